@@ -27,7 +27,7 @@ pub struct Leader {
 }
 
 /// A message with an item to store.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct Incoming {
     /// Id of the message, which is the idempotency key.
     pub message_id: String,
@@ -50,7 +50,7 @@ impl Incoming {
 }
 
 /// The outcome of storing one item, file or mail.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum Outcome {
     /// It was stored.
@@ -62,7 +62,7 @@ pub enum Outcome {
 }
 
 /// A stored item.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct StoredItem {
     /// The item.
     #[serde(flatten)]
@@ -78,7 +78,7 @@ pub struct StoredItem {
 }
 
 /// A search for items.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, utoipa::ToSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, schemars::JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct ItemQuery {
     /// Words that the title or the fields must contain, in any case.
@@ -96,7 +96,8 @@ pub struct ItemQuery {
 }
 
 /// One page of rows, the latest first.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[schemars(rename = "{T}Page")]
 pub struct Page<T> {
     /// The rows.
     pub rows: Vec<T>,
@@ -121,7 +122,7 @@ pub struct NewFile {
 }
 
 /// A stored file, without its content.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct StoredFile {
     /// SHA-256 of the content in lower-case hexadecimal, which identifies the file.
     pub sha256: String,
@@ -140,7 +141,7 @@ pub struct StoredFile {
 }
 
 /// One version of a file on the FTP server.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, utoipa::ToSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct FileState {
     /// Path on the FTP server.
     pub path: String,
@@ -160,7 +161,7 @@ pub struct LedgerEntry {
 }
 
 /// A file that can never be stored.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct DeadFile {
     /// The file. Another version of it may be stored.
     #[serde(flatten)]
@@ -196,7 +197,7 @@ pub struct ClaimedMail {
 }
 
 /// A mail that could not be sent and is not tried again.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct DeadMail {
     /// Id of the row.
     pub id: i64,
@@ -247,7 +248,7 @@ pub enum MailOutcome {
 }
 
 /// Numbers of rows in the database.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct Counts {
     /// Items.
     pub items: u64,

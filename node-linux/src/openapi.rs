@@ -3,9 +3,9 @@
 //! Each module with routes has a function `describe` beside them. Schemas and their descriptions are derived from the
 //! types that the handlers read and write. `tests/browser/api.py` fails if a route is missing or behaves differently.
 
+use schemars::{JsonSchema, SchemaGenerator, generate::SchemaSettings};
 use serde_json::{Map, Value, json};
 use symphony_adapters::http::{Problem, health::Report, pipeline::PipelineReport, problem};
-use utoipa::ToSchema;
 
 const JSON: &str = "application/json";
 
@@ -19,10 +19,10 @@ pub(crate) fn document(title: &str, description: &str, mut groups: Vec<(&str, Ve
             set(&mut operation.object, &["tags"], json!([tag]));
             set(&mut operation.object, &["parameters"], operation.parameters.into());
             set(&mut paths, &[&operation.path, operation.method], operation.object);
-            schemas.append(&mut operation.schemas);
+            schemas.append(&mut operation.schemas.take_definitions(true));
         }
     }
-    let mut document = json!({
+    json!({
         "openapi": "3.1.0",
         "info": { "title": title, "description": description, "version": env!("CARGO_PKG_VERSION") },
         "tags": tags,
@@ -31,9 +31,7 @@ pub(crate) fn document(title: &str, description: &str, mut groups: Vec<(&str, Ve
             "schemas": schemas,
             "securitySchemes": { "token": { "type": "http", "scheme": "bearer", "description": "`api.token`" } },
         },
-    });
-    mark_unsigned(&mut document);
-    document
+    })
 }
 
 /// One method of one path.
@@ -42,18 +40,18 @@ pub(crate) struct Operation {
     path: String,
     object: Value,
     parameters: Vec<Value>,
-    /// The schemas that the operation refers to, by name.
-    schemas: Map<String, Value>,
+    /// Collects the schemas that the operation refers to.
+    schemas: SchemaGenerator,
 }
 
 impl Operation {
     /// Returns an operation that reads, and answers 200 with a `T`.
-    pub(crate) fn get<T: ToSchema>(path: &str, summary: &str) -> Self {
+    pub(crate) fn get<T: JsonSchema>(path: &str, summary: &str) -> Self {
         Self::new("get", path, summary).returns::<T>(200, "Success.")
     }
 
     /// Returns an operation that needs the token, and answers 200 with a `T`.
-    pub(crate) fn change<T: ToSchema>(method: &'static str, path: &str, summary: &str) -> Self {
+    pub(crate) fn change<T: JsonSchema>(method: &'static str, path: &str, summary: &str) -> Self {
         Self::new(method, path, summary).needs_token().returns::<T>(200, "Success.")
     }
 
@@ -62,7 +60,7 @@ impl Operation {
         let words = path.split(|letter: char| !letter.is_alphanumeric()).filter(|word| !word.is_empty());
         let id = words.fold(method.to_owned(), |id, word| format!("{id}_{word}"));
         let object = json!({ "operationId": id, "summary": summary });
-        Self { method, path: path.to_owned(), object, parameters: Vec::new(), schemas: Map::new() }
+        Self { method, path: path.to_owned(), object, parameters: Vec::new(), schemas: generator() }
             .fails(400, "The request is malformed.")
             .fails(403, "The host name is not in `api.hosts`.")
             .fails(503, "Try again later.")
@@ -74,12 +72,12 @@ impl Operation {
     }
 
     /// Adds a parameter of the path.
-    pub(crate) fn segment<T: ToSchema>(self, name: &str, description: &str) -> Self {
+    pub(crate) fn segment<T: JsonSchema>(self, name: &str, description: &str) -> Self {
         self.parameter::<T>("path", name, description).fails(404, "It does not exist.")
     }
 
     /// Adds a parameter. `place` is `path`, `header` or `query`. Only that of a query is optional.
-    pub(crate) fn parameter<T: ToSchema>(mut self, place: &str, name: &str, description: &str) -> Self {
+    pub(crate) fn parameter<T: JsonSchema>(mut self, place: &str, name: &str, description: &str) -> Self {
         let schema = self.schema::<T>();
         let required = place != "query";
         let parameter =
@@ -89,8 +87,8 @@ impl Operation {
     }
 
     /// Adds the fields of `T` as parameters of the query.
-    pub(crate) fn query<T: ToSchema>(mut self) -> Self {
-        let query = json!(T::schema());
+    pub(crate) fn query<T: JsonSchema>(mut self) -> Self {
+        let query = T::json_schema(&mut self.schemas).into();
         for (name, field) in members(&query, "properties") {
             let mut schema = field.as_object().cloned().unwrap_or_default();
             let description = schema.remove("description").unwrap_or_else(|| "".into());
@@ -105,7 +103,7 @@ impl Operation {
     }
 
     /// Adds a request body in JSON.
-    pub(crate) fn takes<T: ToSchema>(mut self) -> Self {
+    pub(crate) fn takes<T: JsonSchema>(mut self) -> Self {
         let schema = self.schema::<T>();
         self.takes_media(JSON, schema)
     }
@@ -119,7 +117,7 @@ impl Operation {
     }
 
     /// Adds a response in JSON.
-    pub(crate) fn returns<T: ToSchema>(mut self, status: u16, description: &str) -> Self {
+    pub(crate) fn returns<T: JsonSchema>(mut self, status: u16, description: &str) -> Self {
         let schema = self.schema::<T>();
         self.answers(status, description).content(status, JSON, schema)
     }
@@ -147,17 +145,8 @@ impl Operation {
     }
 
     /// Returns the schema of `T`, or a reference to it.
-    fn schema<T: ToSchema>(&mut self) -> Value {
-        let mut parts = Vec::new();
-        T::schemas(&mut parts);
-        self.schemas.extend(parts.into_iter().map(|(name, schema)| (name, json!(schema))));
-        let schema = json!(T::schema());
-        // All instances of a generic type have the same name.
-        if schema.get("description").is_none() || std::any::type_name::<T>().contains('<') {
-            return schema;
-        }
-        self.schemas.insert(T::name().into_owned(), schema);
-        json!({ "$ref": format!("#/components/schemas/{}", T::name()) })
+    fn schema<T: JsonSchema>(&mut self) -> Value {
+        self.schemas.subschema_for::<T>().into()
     }
 }
 
@@ -183,17 +172,8 @@ fn describe() -> Vec<Operation> {
     ]
 }
 
-/// Corrects the format of unsigned numbers. utoipa calls them `int32` and `int64`, which would halve their range.
-fn mark_unsigned(value: &mut Value) {
-    let is_unsigned = value.get("minimum").and_then(Value::as_u64) == Some(0);
-    if is_unsigned && let Some(Value::String(format)) = value.get_mut("format") {
-        format.insert(0, 'u');
-    }
-    match value {
-        Value::Object(members) => members.values_mut().for_each(mark_unsigned),
-        Value::Array(elements) => elements.iter_mut().for_each(mark_unsigned),
-        _ => {}
-    }
+fn generator() -> SchemaGenerator {
+    SchemaSettings::draft2020_12().with(|settings| settings.definitions_path = "/components/schemas".into()).into()
 }
 
 /// Sets a nested member, and creates the objects on the way to it.

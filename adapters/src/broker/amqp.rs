@@ -14,6 +14,7 @@ mod dial;
 mod headers;
 mod link;
 mod publisher;
+mod reactor;
 mod topology;
 
 use std::{

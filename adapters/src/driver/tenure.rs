@@ -12,7 +12,7 @@ const TENURES_MAX: usize = 32;
 
 /// The leadership of one node in one term.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[cfg_attr(feature = "http", derive(serde::Serialize, serde::Deserialize, utoipa::ToSchema))]
+#[cfg_attr(feature = "http", derive(serde::Serialize, serde::Deserialize, schemars::JsonSchema))]
 pub struct Tenure {
     /// The term.
     pub term: u64,
@@ -28,7 +28,7 @@ pub struct Tenure {
 
 /// How a node became leader. Its own monotonic clock measures the times.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[cfg_attr(feature = "http", derive(serde::Serialize, serde::Deserialize, utoipa::ToSchema))]
+#[cfg_attr(feature = "http", derive(serde::Serialize, serde::Deserialize, schemars::JsonSchema))]
 pub struct Takeover {
     /// The term of the previous leader; none if the node has known none since its start.
     pub previous_term: Option<u64>,
@@ -40,7 +40,7 @@ pub struct Takeover {
 
 /// How a leadership ended.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[cfg_attr(feature = "http", derive(serde::Serialize, serde::Deserialize, utoipa::ToSchema))]
+#[cfg_attr(feature = "http", derive(serde::Serialize, serde::Deserialize, schemars::JsonSchema))]
 pub struct TenureEnd {
     /// When, in milliseconds since the Unix epoch.
     pub at_ms: i64,

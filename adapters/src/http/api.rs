@@ -13,11 +13,11 @@ pub const TERM_HEADER: &str = "symphony-term";
 pub const IDEMPOTENCY_KEY_HEADER: &str = "idempotency-key";
 
 /// Body of `POST /v1/items`.
-#[derive(Clone, Debug, Serialize, Deserialize, utoipa::ToSchema)]
+#[derive(Clone, Debug, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ItemsRequest {
     /// 1 to 500 items, each with an idempotency key.
-    #[schema(min_items = 1, max_items = 500)]
+    #[schemars(length(min = 1, max = ItemsRequest::ENTRIES_MAX))]
     pub items: Vec<Incoming>,
 }
 
@@ -27,7 +27,7 @@ impl ItemsRequest {
 }
 
 /// Response to `POST /v1/items`: 200, with a result for each item, in the same order.
-#[derive(Clone, Debug, Serialize, Deserialize, utoipa::ToSchema)]
+#[derive(Clone, Debug, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct ItemsResponse {
     /// Term of the leader that stored the items.
     pub term: u64,
@@ -36,7 +36,7 @@ pub struct ItemsResponse {
 }
 
 /// The outcome of one item.
-#[derive(Clone, Debug, Serialize, Deserialize, utoipa::ToSchema)]
+#[derive(Clone, Debug, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct ItemResult {
     /// Id of the message, as in the request.
     pub message_id: String,
@@ -48,7 +48,7 @@ pub struct ItemResult {
 ///
 /// The request is `multipart/form-data` with the text parts `path`, `modified_at_ms` and `sha256`, and the part `file`,
 /// which has the content, a file name and a media type.
-#[derive(Clone, Debug, Serialize, Deserialize, utoipa::ToSchema)]
+#[derive(Clone, Debug, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct FileResponse {
     /// Term of the leader that stored the file.
     pub term: u64,
@@ -61,7 +61,7 @@ pub struct FileResponse {
 /// Body of `PUT /v1/leader` to a manager, and response to `GET /leader` of a web node.
 ///
 /// The leader answers `GET /leader` with 200. Other nodes answer with 503 and the leader that they know.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct LeaderInfo {
     /// Term in which the node leads.
     pub term: u64,
@@ -97,7 +97,8 @@ impl DeadKind {
 }
 
 /// Response of a manager to `GET` for a [`DeadKind`]: 200.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[schemars(rename = "{T}List")]
 pub struct DeadList<T> {
     /// Number of all entries, including those that are not in this list.
     pub total: u64,
@@ -106,14 +107,14 @@ pub struct DeadList<T> {
 }
 
 /// Response of a manager to `POST …/retry` and `POST …/discard` for a [`DeadKind`]: 200.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct Changed {
     /// Number of entries that will be tried again, or were deleted.
     pub changed: u64,
 }
 
 /// A message in the dead-letter queue.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct DeadLetterInfo {
     /// Id of the message; empty if it has none.
     pub message_id: String,
@@ -132,7 +133,7 @@ pub struct DeadLetterInfo {
 }
 
 /// Response of a manager or a scraper to `GET /v1/trace`: 200.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct TraceResponse {
     /// Id of the item.
     pub item: String,
@@ -149,7 +150,7 @@ impl TraceResponse {
 }
 
 /// A step of an item through the pipeline.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct TraceStep {
     /// What happened.
     pub step: TraceStepKind,
@@ -161,7 +162,7 @@ pub struct TraceStep {
 }
 
 /// The steps of the pipeline, in order.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, utoipa::ToSchema)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum TraceStepKind {
     /// Found on its site.
@@ -181,7 +182,7 @@ pub enum TraceStepKind {
 }
 
 /// Response of a node to `GET /v1/members`: 200.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct Members {
     /// The node that answers.
     pub node: u16,
@@ -232,7 +233,7 @@ impl Members {
 }
 
 /// A member of the election.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct MemberInfo {
     /// Its id. Ignored in requests.
     #[serde(default)]

@@ -116,7 +116,7 @@ impl Dependency {
 }
 
 /// Response of `/readyz`: 200 if the process is ready, otherwise 503.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct Report {
     /// State of the process.
     pub status: Readiness,
@@ -144,7 +144,7 @@ impl Report {
 }
 
 /// Whether a process accepts work.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum Readiness {
     /// It accepts work.
@@ -156,7 +156,7 @@ pub enum Readiness {
 }
 
 /// State of one dependency.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct DependencyReport {
     /// Name.
     pub name: String,
@@ -170,7 +170,7 @@ pub struct DependencyReport {
 }
 
 /// Whether a dependency works.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum DependencyStatus {
     /// It works.

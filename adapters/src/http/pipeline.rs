@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 /// Response to `GET /v1/pipeline`: 200. Web nodes and managers report on all stages, a scraper on the first two.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct PipelineReport {
     /// The stages, in the order in which data pass them.
     pub stages: Vec<Stage>,
@@ -24,7 +24,7 @@ impl PipelineReport {
 }
 
 /// A stage of the pipeline. A figure is null if it is unknown, or if the stage has no such figure.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct Stage {
     /// Name of the stage.
     pub name: StageName,
@@ -62,7 +62,7 @@ impl Stage {
 }
 
 /// The stages of the pipeline.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum StageName {
     /// The websites that are scraped.
@@ -101,7 +101,7 @@ impl StageName {
 }
 
 /// Whether a stage works.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum StageState {
     /// It works.
@@ -113,7 +113,7 @@ pub enum StageState {
 }
 
 /// What is wrong with a stage.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct Diagnosis {
     /// The error.
     pub reason: String,

@@ -20,7 +20,7 @@ pub const CONTENT_TYPE: &str = "application/problem+json";
 const DETAIL_SIZE_MAX: usize = 8 * 1024;
 
 /// An error response for machines and people.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct Problem {
     /// URI of the kind of problem; `about:blank` if the status describes it.
     #[serde(rename = "type", default = "about_blank")]
@@ -39,7 +39,6 @@ pub struct Problem {
     pub instance: Option<Box<str>>,
     /// Additional members, such as `term` and `leader`.
     #[serde(flatten)]
-    #[schema(value_type = std::collections::BTreeMap<String, Value>)]
     pub extensions: Box<Map<String, Value>>,
     /// Value of the header `Retry-After`, which has whole seconds.
     #[serde(skip)]

@@ -75,8 +75,6 @@ const HEADERS_MAX: usize = 64;
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
 /// Longest wait for running requests when the server stops.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(10);
-/// Time between two calls of [`metrics::Handle::upkeep`].
-const UPKEEP_INTERVAL: Duration = Duration::from_secs(5);
 /// Pause after a connection could not be accepted, because there was no file descriptor or memory left.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(200);
 
@@ -111,8 +109,7 @@ pub async fn serve(listener: impl Into<Listener>, router: Router, shutdown: Canc
     let connections_max = descriptors_share(CONNECTIONS_MAX);
     let mut connections = Connections::default();
     let mut tasks = JoinSet::new();
-    let (mut upkeep, mut stall_check) = (interval(UPKEEP_INTERVAL), interval(STALL_CHECK_INTERVAL));
-    let metrics = metrics::install();
+    let mut stall_check = interval(STALL_CHECK_INTERVAL);
     loop {
         tokio::select! {
             () = shutdown.cancelled() => break,
@@ -143,7 +140,6 @@ pub async fn serve(listener: impl Into<Listener>, router: Router, shutdown: Canc
                 connections.close_stalled(STALL_TIMEOUT);
                 connections.limit_unread(UNREAD_SIZE_MAX, UNREAD_AGE_MIN);
             }
-            _ = upkeep.tick() => metrics.upkeep(),
         }
     }
     drop(listener);

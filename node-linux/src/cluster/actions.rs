@@ -20,7 +20,7 @@ const RECORDING_TIMEOUT: Duration = Duration::from_secs(15);
 const RETRY_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Response to `POST /v1/cluster/switchover`.
-#[derive(Clone, Debug, Serialize, Deserialize, utoipa::ToSchema)]
+#[derive(Clone, Debug, Serialize, Deserialize, schemars::JsonSchema)]
 pub(crate) struct Switchover {
     /// The old leader.
     pub(crate) from: u16,
@@ -35,7 +35,7 @@ pub(crate) struct Switchover {
 }
 
 /// Response to `POST /v1/cluster/nodes/{id}/pause` and `resume`.
-#[derive(Clone, Debug, Serialize, Deserialize, utoipa::ToSchema)]
+#[derive(Clone, Debug, Serialize, Deserialize, schemars::JsonSchema)]
 pub(crate) struct Pause {
     /// The node.
     pub(crate) node: u16,
@@ -44,7 +44,7 @@ pub(crate) struct Pause {
 }
 
 /// Response to `GET /v1/cluster/nodes/{id}/recording`.
-#[derive(Clone, Debug, Serialize, Deserialize, utoipa::ToSchema)]
+#[derive(Clone, Debug, Serialize, Deserialize, schemars::JsonSchema)]
 pub(crate) struct NodeRecording {
     /// The node.
     pub(crate) node: u16,

@@ -22,7 +22,7 @@ const FINISH_TIMEOUT: Duration = Duration::from_secs(3);
 const ANNOUNCED_MAX: usize = 16;
 
 /// Response to `GET /v1/cluster/history`.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 pub(crate) struct History {
     /// The changes of leadership, the oldest first.
     pub(crate) changes: Vec<LeaderChange>,

@@ -13,7 +13,7 @@ pub(super) const TENURES_MAX: usize = 500;
 const REASON_SIZE_MAX: usize = 200;
 
 /// A change of leadership.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 pub(crate) struct LeaderChange {
     /// When the new leader was elected, in milliseconds since the Unix epoch.
     pub(crate) at_ms: i64,

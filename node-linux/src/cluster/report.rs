@@ -18,7 +18,7 @@ use super::{Cluster, VERSION, micros, millis};
 const REPORT_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// Response to `GET /v1/cluster`.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 pub(crate) struct ClusterReport {
     /// The node that made the report.
     pub(crate) node: u16,
@@ -35,7 +35,7 @@ pub(crate) struct ClusterReport {
 }
 
 /// The leader of a cluster.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 pub(crate) struct LeaderReport {
     /// Its id.
     pub(crate) id: u16,
@@ -48,7 +48,7 @@ pub(crate) struct LeaderReport {
 }
 
 /// A member of a cluster.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 pub(crate) struct MemberReport {
     /// Its id.
     pub(crate) id: u16,
@@ -79,7 +79,7 @@ pub(crate) struct MemberReport {
 }
 
 /// What a member does at present.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum MemberState {
     /// It leads.
@@ -97,7 +97,7 @@ pub(crate) enum MemberState {
 }
 
 /// Response to `GET /v1/node`: what one node knows first-hand.
-#[derive(Debug, Serialize, Deserialize, utoipa::ToSchema)]
+#[derive(Debug, Serialize, Deserialize, schemars::JsonSchema)]
 pub(super) struct NodeReport {
     id: u16,
     version: String,
@@ -114,7 +114,7 @@ pub(super) struct NodeReport {
     tenures: Vec<Tenure>,
 }
 
-#[derive(Debug, Serialize, Deserialize, utoipa::ToSchema)]
+#[derive(Debug, Serialize, Deserialize, schemars::JsonSchema)]
 struct Contact {
     id: u16,
     ago_ms: u64,

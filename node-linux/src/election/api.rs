@@ -30,7 +30,7 @@ pub(super) struct Election {
 }
 
 /// What a node knows.
-#[derive(Debug, Serialize, utoipa::ToSchema)]
+#[derive(Debug, Serialize, schemars::JsonSchema)]
 struct View {
     id: u16,
     role: String,
@@ -40,7 +40,7 @@ struct View {
 }
 
 /// Whom to hand the leadership to; the best peer if none is named.
-#[derive(Debug, Deserialize, utoipa::ToSchema)]
+#[derive(Debug, Deserialize, schemars::JsonSchema)]
 struct Successor {
     /// Id of the next leader. By default, the best peer.
     to: Option<u16>,

@@ -33,7 +33,7 @@ const CHANGE_TIME_MAX: Duration = Duration::from_secs(2);
 const CHANGE_INTERVAL: Duration = Duration::from_millis(10);
 
 /// Query of `PUT /v1/value`.
-#[derive(Debug, Deserialize, utoipa::ToSchema)]
+#[derive(Debug, Deserialize, schemars::JsonSchema)]
 pub(super) struct ValueCondition {
     /// The value is refused in any other term.
     term: Option<u64>,

@@ -22,10 +22,10 @@ use tokio::sync::watch;
 use crate::openapi::Operation;
 
 /// `?for=3s`: how long the node must have led. In that time, the previous leader's host gives up a floating address.
-#[derive(Debug, Deserialize, utoipa::ToSchema)]
+#[derive(Debug, Deserialize, schemars::JsonSchema)]
 pub(crate) struct Tenure {
     /// How long the node must have led, such as `3s`.
-    #[schema(value_type = String)]
+    #[schemars(with = "String")]
     #[serde(default, rename = "for", with = "crate::config::duration")]
     min: Duration,
 }

@@ -6,72 +6,65 @@
 
 use std::{
     io,
-    net::{Shutdown, TcpStream},
-    os::fd::AsFd,
-    sync::{Arc, Mutex, PoisonError},
+    net::Shutdown,
+    os::fd::AsFd as _,
+    sync::{Mutex, PoisonError},
     time::Duration,
 };
 
 use lapin::{
     Connection, ConnectionProperties,
-    tcp::{AsyncTcpStream, RustlsConnector},
+    tcp::AsyncTcpStream,
     uri::{AMQPScheme, AMQPUri},
 };
-use tokio::time::timeout;
+use rustls::pki_types::ServerName;
+use tokio::{net::TcpStream, time::timeout};
+use tokio_rustls::TlsConnector;
+use tokio_util::{compat::TokioAsyncReadCompatExt as _, either::Either};
 
+use super::reactor::{self, BrokerStream};
 use crate::tls::Tls;
 
 /// Longest wait for a connection, from the first packet to the end of AMQP's handshake.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Shuts down the socket of a connection when it is dropped.
-pub(super) struct SocketGuard(Arc<Mutex<Option<TcpStream>>>);
+pub(super) struct SocketGuard(std::net::TcpStream);
 
 impl Drop for SocketGuard {
     fn drop(&mut self) {
-        if let Some(socket) = self.0.lock().unwrap_or_else(PoisonError::into_inner).take() {
-            // It fails if the socket is closed already.
-            let _ = socket.shutdown(Shutdown::Both);
-        }
+        // It fails if the socket is closed already.
+        let _ = self.0.shutdown(Shutdown::Both);
     }
 }
 
 /// Connects once. lapin's own recovery stays off, because [`super::link::Link`] reconnects.
 pub(super) async fn connect(uri: &AMQPUri, name: &str, tls: &Tls) -> Result<(Connection, SocketGuard), lapin::Error> {
-    let guard = SocketGuard(Arc::default());
-    let socket = guard.0.clone();
-    let connector = RustlsConnector::from(tls.client());
-    let properties = ConnectionProperties::default().with_connection_name(name.into());
-    let connecting = Connection::connector(
-        uri.clone(),
-        lapin::runtime::default_runtime()?,
-        async move |uri, runtime| {
-            let host = uri.authority.host.as_str();
-            let stream = timeout(CONNECT_TIMEOUT, async {
-                let mut last_error = io::Error::new(io::ErrorKind::NotFound, "the broker's name has no address");
-                for address in tokio::net::lookup_host((host, uri.authority.port)).await? {
-                    match AsyncTcpStream::connect(&runtime, address).await {
-                        Ok(stream) => return Ok(stream),
-                        Err(error) => last_error = error,
-                    }
-                }
-                Err(last_error)
-            })
-            .await
-            .map_err(io::Error::from)??;
-            if let AsyncTcpStream::Plain(plain) = &stream {
-                let duplicate = TcpStream::from(plain.get_ref().as_fd().try_clone_to_owned()?);
-                *socket.lock().unwrap_or_else(PoisonError::into_inner) = Some(duplicate);
-            }
-            Ok(match uri.scheme {
-                AMQPScheme::AMQP => stream,
-                AMQPScheme::AMQPS => {
-                    timeout(CONNECT_TIMEOUT, stream.into_rustls(&connector, host)).await.map_err(io::Error::from)??
-                }
-            })
-        },
-        properties,
-    );
-    let connection = timeout(CONNECT_TIMEOUT, connecting).await.map_err(io::Error::from)??;
-    Ok((connection, guard))
+    let connecting = async {
+        let (stream, guard) = open(uri, tls).await?;
+        let stream = Mutex::new(Some(stream));
+        let take_stream = async move |_, _| {
+            let stream = stream.lock().unwrap_or_else(PoisonError::into_inner).take();
+            Ok(AsyncTcpStream::Plain(stream.ok_or_else(|| io::Error::from(io::ErrorKind::ConnectionAborted))?))
+        };
+        let properties = ConnectionProperties::default().with_connection_name(name.into());
+        Ok((Connection::connector(uri.clone(), reactor::runtime(), take_stream, properties).await?, guard))
+    };
+    timeout(CONNECT_TIMEOUT, connecting).await.map_err(io::Error::from)?
+}
+
+/// Opens the socket, and performs the TLS handshake if the URI asks for it.
+async fn open(uri: &AMQPUri, tls: &Tls) -> io::Result<(BrokerStream, SocketGuard)> {
+    let host = uri.authority.host.as_str();
+    let socket = TcpStream::connect((host, uri.authority.port)).await?;
+    socket.set_nodelay(true)?;
+    let guard = SocketGuard(socket.as_fd().try_clone_to_owned()?.into());
+    let stream = match uri.scheme {
+        AMQPScheme::AMQP => Either::Left(socket),
+        AMQPScheme::AMQPS => {
+            let name = ServerName::try_from(host.to_owned()).map_err(io::Error::other)?;
+            Either::Right(Box::new(TlsConnector::from(tls.client()).connect(name, socket).await?))
+        }
+    };
+    Ok((stream.compat(), guard))
 }

@@ -51,7 +51,7 @@ async fn list_letters(State(broker): Queue, Query(limit): Query<Limit>) -> JsonR
     Ok(Json(DeadList { total, entries: letters.iter().map(letter_info).collect() }))
 }
 
-#[derive(Deserialize, utoipa::ToSchema)]
+#[derive(Deserialize, schemars::JsonSchema)]
 #[serde(deny_unknown_fields)]
 struct LetterQuery {
     /// Id of the message.
@@ -169,7 +169,7 @@ impl<T> Selection<T> {
 }
 
 /// Limits the number of entries in an answer.
-#[derive(Deserialize, utoipa::ToSchema)]
+#[derive(Deserialize, schemars::JsonSchema)]
 #[serde(deny_unknown_fields)]
 struct Limit {
     /// Most entries, 1 to 1000. The default is 50.

@@ -29,7 +29,7 @@ pub(super) fn routes(database: Database, broker: Arc<dyn Broker>) -> Router {
     Router::new().route("/v1/trace", get(trace)).with_state((database, broker))
 }
 
-#[derive(Deserialize, utoipa::ToSchema)]
+#[derive(Deserialize, schemars::JsonSchema)]
 #[serde(deny_unknown_fields)]
 struct TraceQuery {
     /// Id of the item.

@@ -36,7 +36,7 @@ fn of(leadership: &Leadership) -> Response {
 }
 
 /// Response to `GET /v1/status`.
-#[derive(Debug, Serialize, utoipa::ToSchema)]
+#[derive(Debug, Serialize, schemars::JsonSchema)]
 struct Status {
     node: u16,
     term: u64,

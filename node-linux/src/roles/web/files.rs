@@ -51,7 +51,7 @@ pub(super) async fn store(
 }
 
 /// Which page of files.
-#[derive(Debug, Default, Deserialize, utoipa::ToSchema)]
+#[derive(Debug, Default, Deserialize, schemars::JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub(super) struct FileQuery {
     /// `next` of the previous page.

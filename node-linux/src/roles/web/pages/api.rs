@@ -107,7 +107,7 @@ impl Reference {
     fn fields(&self, schema: &Value) -> Markup {
         let schema = self.resolve(schema);
         html! {
-            @for part in elements(schema, "allOf").chain(elements(schema, "oneOf")).chain(schema.get("items")) {
+            @for part in elements(schema, "anyOf").chain(schema.get("items")) {
                 (self.fields(part))
             }
             @if schema.get("properties").is_some() {
@@ -116,7 +116,7 @@ impl Reference {
                         @let is_required = elements(schema, "required").any(|required| required == name);
                         dt { code { (name) } " " span.muted { (self.kind(field)) @if !is_required { ", optional" } } }
                         dd {
-                            @for part in elements(field, "oneOf").chain([field]) { (prose(text(part, "/description"))) }
+                            (prose(text(field, "/description")))
                             (self.fields(field))
                         }
                     }
@@ -129,13 +129,13 @@ impl Reference {
     fn kind(&self, schema: &Value) -> String {
         let schema = self.resolve(schema);
         let choices: Vec<_> = elements(schema, "enum")
+            .chain(schema.get("const"))
             .map(Value::to_string)
-            .chain(elements(schema, "oneOf").map(|choice| self.kind(choice)))
+            .chain(elements(schema, "oneOf").chain(elements(schema, "anyOf")).map(|choice| self.kind(choice)))
             .chain(elements(schema, "type").map(|kind| text(kind, "").to_owned()))
             .collect();
         match schema.get("items") {
             Some(items) => format!("array of {}", self.kind(items)),
-            None if schema.get("allOf").is_some() => "object".to_owned(),
             None if choices.is_empty() => text(schema, "/type").to_owned(),
             None => choices.join(" or "),
         }
