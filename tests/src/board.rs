@@ -74,7 +74,8 @@ impl Cluster {
         Self { name: name.to_owned(), members, timing, board_joins: false, key: rand::random() }
     }
 
-    /// Returns the cluster with other election timeouts in milliseconds, and a tenth of the shortest as heartbeat interval.
+    /// Returns the cluster with other election timeouts in milliseconds, and a tenth of the shortest as heartbeat
+    /// interval.
     #[must_use]
     pub fn with_timeouts(mut self, min_ms: u64, max_ms: u64) -> Self {
         self.timing.heartbeat_interval = symphony_raft::Duration::from_millis(min_ms / 10);
@@ -152,7 +153,8 @@ impl Cluster {
     }
 }
 
-/// The id of a member that is switched off. For the board, its address is on the same network, and nobody answers there.
+/// The id of a member that is switched off. For the board, its address is on the same network, and nobody answers
+/// there.
 pub const ABSENT: u16 = 4;
 const ABSENT_ADDRESS: &str = "10.0.2.99";
 
@@ -253,7 +255,8 @@ impl Board {
         let sum = command.bytes().fold(0_u8, u8::wrapping_add);
         write!(debugger, "+${command}#{sum:02x}").expect("the debugger reads the command");
         self.wait_for_start_after(starts);
-        // After its receive buffer was full, QEMU's Ethernet controller receives nothing until the emulation is paused once.
+        // After its receive buffer was full, QEMU's Ethernet controller receives nothing until the emulation is paused
+        // once.
         self.tell_emulator("stop");
         self.tell_emulator("cont");
     }

@@ -1,9 +1,8 @@
-//! Faults, with real servers: what the pipeline makes of each is counted, item by item.
+//! Injects faults into a pipeline of real servers, and checks every item afterwards.
 //!
-//! RabbitMQ, PostgreSQL and every role run as processes of their own. While a scraper runs over and over, a fault is
-//! struck; then everything may settle, and the account is drawn up: what the scraper says that it published against
-//! what the database has, and what the queues still hold. The account asks nobody who could be wrong: the files of the
-//! runs, the tables, and PostgreSQL's own times of commits.
+//! RabbitMQ, PostgreSQL and every role run as separate processes. A fault strikes while a scraper runs in a loop. Then
+//! the pipeline drains, and an [`Account`] compares the published messages with the database and the queues. It relies
+//! on primary records, not on metrics: the scraper's files, the tables, and PostgreSQL's commit timestamps.
 
 mod account;
 mod broker;
@@ -31,25 +30,25 @@ use symphony_sim::rng::Rng;
 use crate::servers;
 use world::World;
 
-/// What to do to the pipeline, and for how long.
+/// The settings of a run.
 #[derive(Clone, Debug)]
 pub struct Settings {
-    /// A program that plays every role.
+    /// The program that runs every role.
     pub program: String,
-    /// Time for all faults together. Up to [`Settings::WHOLE`] most faults are fewer in proportion, but each server is
-    /// killed ten times and the leader for a minute; beyond, all of them are struck again until the time is over.
+    /// Time for all faults. Below [`Settings::WHOLE`], most faults strike proportionally less often, but each server is
+    /// still killed ten times, and the leader for a minute. All faults repeat until the time is over.
     pub time: Duration,
-    /// What is drawn is drawn from it: moments, kinds and victims.
+    /// Seed for the timing and the kinds of faults.
     pub seed: u64,
-    /// Only the fault of this name.
+    /// Selects the faults whose name contains this text.
     pub only: Option<String>,
 }
 
 impl Settings {
-    /// Time in which every fault is struck as often as it should be.
+    /// The time for a round in which every fault has its full number of strikes.
     pub const WHOLE: Duration = Duration::from_secs(5 * 60);
 
-    /// Programs that must be installed.
+    /// Returns the programs that must be installed.
     #[must_use]
     pub fn programs() -> Vec<&'static str> {
         [
@@ -62,7 +61,7 @@ impl Settings {
     }
 }
 
-/// A fault by its name: strikes as often as told (at least once), and returns how often it did.
+/// The name of a fault, and a function that injects it at least once and returns the number of strikes.
 type Fault = (&'static str, for<'a> fn(&'a mut World, &'a mut Rng, Share) -> Struck<'a>);
 type Struck<'a> = Pin<Box<dyn Future<Output = u32> + 'a>>;
 
@@ -77,7 +76,7 @@ const FAULTS: [Fault; 8] = [
     ("disk of the scraper full", |world, rng, share| Box::pin(scraper::strike(world, rng, share))),
 ];
 
-/// The part of a whole run that there is time for.
+/// The fraction of a full round that fits into the time.
 #[derive(Clone, Copy, Debug)]
 struct Share(f64);
 
@@ -87,7 +86,7 @@ impl Share {
     }
 }
 
-/// Strikes every fault, and draws up an account after each.
+/// Injects every fault, and checks the data after each.
 ///
 /// # Errors
 /// There is no such fault.
@@ -112,7 +111,7 @@ pub async fn run(settings: &Settings, mut progress: impl FnMut(&Figures)) -> Res
             progress(&figures);
             report.add(figures);
         }
-        // Half a round more is nearer to what was asked for than none.
+        // Run another round only if at least half of it fits into the time.
         let round = begun.elapsed() / report.rounds(chosen.len());
         if begun.elapsed() + round / 2 > settings.time {
             break;

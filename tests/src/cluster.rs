@@ -19,22 +19,22 @@ use crate::{
     symphony::Symphony,
 };
 
-/// What requests that change something carry.
+/// The API token for requests that change data.
 pub const TOKEN: &str = "token-of-the-cluster";
 
-/// Longest wait of a node for a heartbeat. More patience than usual: on a busy machine a heartbeat may be late.
+/// The longest election timeout. It is generous, because a busy machine delays heartbeats.
 pub const ELECTION_TIMEOUT_MAX: Duration = Duration::from_secs(2);
 
-/// What a process has to end in good order, at the most: requests in flight get ten seconds.
+/// Time limit for a graceful shutdown, in which requests in flight get ten seconds.
 pub const GRACE: Duration = Duration::from_secs(60);
 
-/// The programs that every cluster needs.
+/// Returns the programs that every cluster needs, and `others`.
 #[must_use]
 pub fn programs(others: &[&'static str]) -> Vec<&'static str> {
     [rabbitmq::PROGRAMS, postgres::PROGRAMS, others].concat()
 }
 
-/// Who is where. Nobody runs until started.
+/// The configuration and addresses of a cluster. Its processes are started separately.
 #[derive(Debug)]
 pub struct Cluster {
     program: String,
@@ -54,13 +54,13 @@ struct Node {
 }
 
 impl Cluster {
-    /// Writes the configuration: what every process of `program` needs to know, `more` of it, and the site to scrape.
+    /// Writes the configuration for all processes of `program`, with the further TOML `more` and the site to scrape.
     #[must_use]
     pub fn new(program: &str, nodes: u16, broker: &str, database: &str, more: &str, site: config::Site) -> Self {
         Self::over("http", program, nodes, broker, database, more, site)
     }
 
-    /// The same, whose processes call each other by URLs of this scheme.
+    /// Works like [`Self::new`], but the processes call each other by URLs with this scheme.
     #[must_use]
     pub fn over(
         scheme: &'static str,
@@ -106,19 +106,19 @@ impl Cluster {
         }
     }
 
-    /// Where the processes leave their logs, and what they keep.
+    /// Returns the folder with the logs and the data of the processes.
     #[must_use]
     pub fn folder(&self) -> &Path {
         self.folder.path()
     }
 
-    /// What every process runs.
+    /// Returns the program that every process runs.
     #[must_use]
     pub fn program(&self) -> &str {
         &self.program
     }
 
-    /// Base URL of each web node, by id.
+    /// Returns the base URL of each web node, by id.
     #[must_use]
     pub fn urls(&self) -> BTreeMap<u16, String> {
         self.nodes.iter().map(|(id, node)| (*id, format!("{}://127.0.0.1:{}", self.scheme, node.web))).collect()
@@ -130,13 +130,13 @@ impl Cluster {
         self.start_as(role, role, arguments, &[])
     }
 
-    /// Starts a web node: a flag, or a variable, says what sets it apart from the others.
+    /// Starts a web node. Its own settings are passed as flags and environment variables.
     #[must_use]
     pub fn start_node(&self, id: u16) -> Symphony {
         self.start_node_by(&self.program, id, &[])
     }
 
-    /// Starts a web node by another program than the cluster's, with more variables, the last of which count.
+    /// Starts a web node with another program and further environment variables. Later variables override earlier ones.
     #[must_use]
     pub fn start_node_by(&self, program: &str, id: u16, more: &[(&str, String)]) -> Symphony {
         let Node { web, election } = &self.nodes[&id];
@@ -155,7 +155,7 @@ impl Cluster {
         self.start_by(&self.program, name, role, arguments, variables)
     }
 
-    /// The same, by another program than the cluster's.
+    /// Works like [`Self::start_as`], with another program than the cluster's.
     #[must_use]
     pub fn start_by(
         &self,
@@ -165,7 +165,7 @@ impl Cluster {
         arguments: &[&str],
         variables: &[(&str, String)],
     ) -> Symphony {
-        // What holds a password is read from a file of its own.
+        // The URL contains a password, so it is read from a file.
         let secret = ("SYMPHONY_DATABASE__URL_FILE", "database.url".to_owned());
         let variables: Vec<_> = variables.iter().cloned().chain([secret]).collect();
         let arguments = ["--config", "symphony.toml", role].into_iter().chain(arguments.iter().copied());
@@ -173,7 +173,7 @@ impl Cluster {
     }
 }
 
-/// The section that says what is scraped.
+/// Returns the `scraper.sites` section of the configuration.
 fn sites(site: config::Site) -> String {
     #[derive(Serialize)]
     struct Document {

@@ -1,4 +1,4 @@
-//! Promises that every implementation of a trait keeps, written once and held against each.
+//! Contract tests, which run against every implementation of a trait.
 
 #![allow(
     clippy::expect_used,
@@ -13,7 +13,7 @@ pub mod broker;
 /// Runs one test to its end on a runtime of its own.
 ///
 /// # Panics
-/// If there is no runtime to be had, or the test panics.
+/// If the runtime cannot be built, or the test panics.
 pub fn block_on<T>(test: impl Future<Output = T>) -> T {
     tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build().unwrap().block_on(test)
 }

@@ -1,4 +1,4 @@
-//! What the shared database promises, whichever it is: written once, run on SQLite and on PostgreSQL.
+//! Contract tests for the shared database. They run on SQLite and on PostgreSQL.
 #![allow(
     clippy::unwrap_used,
     clippy::expect_used,
@@ -30,13 +30,13 @@ use symphony_adapters::{
     item::Item,
 };
 
-/// A promise and the proof of it, on the empty database that a URL names.
+/// The name of a test, and the test, which takes the URL of an empty database.
 pub type Case = (&'static str, fn(String) -> Proof);
 
-/// Ends if the promise is kept, panics if it is not.
+/// A running test. It panics on failure.
 pub type Proof = Pin<Box<dyn Future<Output = ()> + Send>>;
 
-/// All promises.
+/// Returns all tests.
 #[must_use]
 pub fn cases() -> Vec<Case> {
     [
@@ -54,7 +54,7 @@ pub fn cases() -> Vec<Case> {
     .concat()
 }
 
-/// Names the functions of a module that are cases.
+/// Defines `cases()`, which lists these functions as tests.
 macro_rules! promises {
     ($($name:ident),* $(,)?) => {
         pub(super) fn cases() -> Vec<super::Case> {
@@ -64,7 +64,7 @@ macro_rules! promises {
 }
 use promises;
 
-/// How long anything that must happen may take.
+/// The time limit for every expected event.
 pub const SOON: Duration = Duration::from_secs(60);
 
 /// Runs a case to its end.
@@ -75,7 +75,7 @@ pub fn run(case: impl Future<Output = ()>) {
     });
 }
 
-/// A leader of this term.
+/// Returns a leader of this term.
 #[must_use]
 pub fn leader(term: u64, holder: u16) -> Leader {
     Leader { token: Token { term, holder }, url: format!("http://node-{holder}:8080") }
@@ -89,10 +89,10 @@ pub async fn open_as_leader(url: &str) -> (Database, Token) {
     (database, leader.token)
 }
 
-/// Promotes, however long others keep the database from it: it gives up by itself after some seconds.
+/// Promotes a leader. Retries, because an attempt times out after some seconds if other sessions block it.
 ///
 /// # Panics
-/// If it is refused, or does not come through within [`SOON`].
+/// If the promotion is refused, or does not succeed within [`SOON`].
 pub async fn promote(database: &Database, leader: &Leader) {
     let start = Instant::now();
     while let Err(error) = database.promote(leader).await {
@@ -100,19 +100,19 @@ pub async fn promote(database: &Database, leader: &Leader) {
     }
 }
 
-/// A message with an item of its own.
+/// Returns a message with an item of its own.
 #[must_use]
 pub fn incoming(number: usize) -> Incoming {
     message(&format!("message-{number}"), item(number))
 }
 
-/// A message.
+/// Returns a message.
 #[must_use]
 pub fn message(message_id: &str, item: Item) -> Incoming {
     Incoming::new(message_id, item)
 }
 
-/// An item like those of the demonstration shop.
+/// Returns an item like those of the demonstration shop.
 #[must_use]
 pub fn item(number: usize) -> Item {
     Item {
@@ -142,7 +142,7 @@ pub async fn eventually<F: Future<Output = bool>>(what: &str, mut condition: imp
     }
 }
 
-/// Asserts that a stale leader was refused, and in whose favour.
+/// Asserts that the fence refused a write, and that the error names `by` as the current leader.
 pub fn assert_fenced<T: std::fmt::Debug>(result: Result<T, DatabaseError>, by: Option<&Leader>) {
     match result {
         Err(DatabaseError::Fenced(leader)) => assert_eq!(leader.as_ref(), by),

@@ -1,8 +1,8 @@
-//! How long a cluster of real drivers is without a leader after its leader stops dead.
+//! Measures how long a cluster of real drivers is without a leader after its leader is killed.
 //!
-//! Real sockets on loopback, real files, real clocks. The expectation is what no implementation can beat on average:
-//! the shortest of the followers' waits, less the part of it that has passed when the leader dies; where datagrams are
-//! lost, it counts what that costs any protocol of these rules.
+//! It uses real loopback sockets, files and clocks. The expectation is a lower bound for the mean of any
+//! implementation: the shortest of the followers' timeouts, minus the part that has passed when the leader dies. With
+//! packet loss, it includes the retries that the protocol needs.
 
 mod cluster;
 mod expectation;
@@ -14,7 +14,7 @@ use serde::Serialize;
 
 pub use cluster::Cluster;
 
-/// What to measure.
+/// The settings of a measurement.
 #[derive(Clone, Debug)]
 pub struct Settings {
     /// Voters.
@@ -42,11 +42,11 @@ pub struct Report {
     pub p99_ms: f64,
     /// Longest.
     pub max_ms: f64,
-    /// Mean of the waits alone, and of what is lost: no network, no disk, no split vote.
+    /// The mean from timeouts and packet loss alone, without network delay, disk or split votes.
     pub expected_ms: f64,
-    /// What is to be beaten, if these timeouts have a precedent and nothing is lost.
+    /// The target, if there are reference figures for these settings.
     pub target: Option<Target>,
-    /// Everything is below the target, and the mean below 1.25 times the expectation.
+    /// Whether all figures are below the target, and the mean is at most 1.25 times the expectation.
     pub is_met: Option<bool>,
     /// Mean over expectation.
     pub ratio: f64,
@@ -54,8 +54,8 @@ pub struct Report {
     pub repeated: u32,
 }
 
-/// Figures to beat, milliseconds, of 1,000 trials with 5 servers: for 12 to 24 ms those of Ongaro's thesis, section 9.3,
-/// for 150 to 300 ms the best that were found.
+/// Figures to beat, milliseconds, of 1,000 trials with 5 servers: for 12 to 24 ms those of Ongaro's thesis, section
+/// 9.3, for 150 to 300 ms the best that were found.
 #[derive(Clone, Copy, Debug, Serialize)]
 pub struct Target {
     /// Mean.
@@ -72,7 +72,7 @@ pub struct Target {
 const RATIO_MAX: f64 = 1.25;
 
 impl Target {
-    /// The precedent with these timeouts and 5 servers.
+    /// Returns the reference figures for these settings, if there are any.
     fn of(settings: &Settings) -> Option<Self> {
         let ms = |(min, max): (Duration, Duration)| (min.as_millis(), max.as_millis());
         match (settings.nodes, settings.loss_percent, ms(settings.timeout)) {
@@ -91,7 +91,7 @@ impl Target {
     }
 }
 
-/// Stops a leader, measures, starts it again, as often as told.
+/// Kills the leader, measures the failover and restarts the node, once for each trial.
 ///
 /// # Errors
 /// The cluster did not start, or elected nobody within a minute.
@@ -153,7 +153,7 @@ mod tests {
         assert_eq!(verdict([13, 13, 13, 30]), Some(false), "1.25 times the expectation is 16.1 ms");
         assert_eq!(verdict([1, 1, 1, 90]), Some(false), "the 99th percentile");
         let lossy = Settings { loss_percent: 10, ..settings };
-        assert_eq!(report(&lossy, vec![ms(13)], 0).is_met, None, "without a precedent");
+        assert_eq!(report(&lossy, vec![ms(13)], 0).is_met, None, "no reference figures");
     }
 
     #[tokio::test(flavor = "multi_thread")]

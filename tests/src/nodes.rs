@@ -29,7 +29,7 @@ pub const NAME: &str = "symphony";
 /// The token of the cluster's HTTP interfaces.
 const TOKEN: &str = "api.token=token-of-the-tests";
 
-/// Datagrams that make a talk: several heartbeats and answers.
+/// The number of datagrams that [`Cluster::talk`] waits for: several heartbeats and replies.
 const DATAGRAMS_EACH: u64 = 10;
 
 /// Ids of the members.
@@ -54,7 +54,7 @@ struct Member {
 }
 
 impl Cluster {
-    /// Three members with the same key, which do not run yet.
+    /// Prepares three members with the same key, which do not run yet.
     ///
     /// # Panics
     /// If the files cannot be made.
@@ -84,7 +84,7 @@ impl Cluster {
         Self { command: command.iter().map(ToString::to_string).collect(), ..self }
     }
 
-    /// The path of a file of this cluster.
+    /// Returns the path of a file of this cluster.
     #[must_use]
     pub fn path(&self, name: &str) -> PathBuf {
         self.folder.path().join(name)
@@ -109,7 +109,7 @@ impl Cluster {
         }
     }
 
-    /// Starts a member, also again.
+    /// Starts or restarts a member.
     ///
     /// # Panics
     /// If it cannot be started.
@@ -132,7 +132,7 @@ impl Cluster {
         self.start_with(id, format!("node.join={}", self.url(known)));
     }
 
-    /// Base URL of a member.
+    /// Returns the base URL of a member.
     #[must_use]
     pub fn url(&self, id: u16) -> String {
         format!("http://{}", self.member(id).operations)
@@ -180,7 +180,7 @@ impl Cluster {
         self.members[usize::from(id) - 1].process = Some(process);
     }
 
-    /// A member's process.
+    /// Returns a member's process.
     ///
     /// # Panics
     /// If it was never started.
@@ -188,7 +188,7 @@ impl Cluster {
         self.members[usize::from(id) - 1].process.as_mut().expect("it was started")
     }
 
-    /// What a member has logged.
+    /// Returns the log of a member.
     ///
     /// # Panics
     /// If it was never started.
@@ -197,19 +197,19 @@ impl Cluster {
         self.member(id).process.as_ref().expect("it was started").log()
     }
 
-    /// UDP port of a member.
+    /// Returns the UDP port of a member.
     #[must_use]
     pub fn port(&self, id: u16) -> u16 {
         self.member(id).election
     }
 
-    /// The answer of a member to a GET; none if there is none.
+    /// Sends a GET request to a member, and returns the status and the body if it answers.
     pub async fn get(&self, id: u16, path: &str) -> Option<(StatusCode, String)> {
         let response = self.visitor.try_get(&format!("http://{}{path}", self.member(id).operations)).await?;
         Some((response.status(), response.text().await.ok()?))
     }
 
-    /// A cluster whose members all run and know a leader.
+    /// Starts a cluster, and waits until all members know a leader.
     pub async fn running(program: &'static str) -> Self {
         let mut cluster = Self::new(program);
         for id in IDS {
@@ -227,13 +227,13 @@ impl Cluster {
         }
     }
 
-    /// All that each member was told of leadership: a change of leader, term or role is a line.
+    /// Returns the output of each member's hook: a line for each change of leader, term or role.
     #[must_use]
     pub fn told(&self) -> [String; 3] {
         IDS.map(|id| fs::read_to_string(self.path(&format!("told-{id}"))).unwrap_or_default())
     }
 
-    /// Waits until these members were told of the same leader in the same term, and returns term and leader.
+    /// Waits until the hooks of these members report the same term and leader, and returns both.
     pub async fn leader(&self, ids: &[u16]) -> (u64, u16) {
         until("one leader in all hooks", async || {
             let last = |id: &u16| {
@@ -247,12 +247,12 @@ impl Cluster {
         .await
     }
 
-    /// Datagrams that a member has refused for a reason.
+    /// Returns the number of datagrams that a member has refused for a reason.
     pub async fn refused(&self, id: u16, reason: &str) -> u64 {
         self.counted(id, "symphony_datagrams_refused_total", &format!(",reason=\"{reason}\"")).await
     }
 
-    /// Waits until each of these members has taken in more datagrams.
+    /// Waits until each of these members has accepted more datagrams.
     pub async fn talk(&self, ids: &[u16]) {
         for id in ids {
             let accepted = async || self.counted(*id, "symphony_datagrams_accepted_total", "").await;
@@ -272,7 +272,7 @@ impl Cluster {
     }
 }
 
-/// The id of the cluster, as others make it of its name.
+/// Returns the id of the cluster, derived from its name as the nodes do.
 ///
 /// # Panics
 /// Never.
@@ -281,7 +281,7 @@ pub fn cluster_id() -> ClusterId {
     ClusterId(*Sha256::digest(NAME).first_chunk().expect("32 bytes"))
 }
 
-/// A program that writes down what it is told.
+/// Writes a hook script that records the role, the term, the leader and the shared value.
 fn write_hook(folder: &Path) {
     let hook = folder.join("hook");
     let script = "#!/bin/sh\nprintf %s \"$SYMPHONY_VALUE\" > value-$SYMPHONY_ID\n\

@@ -1,4 +1,4 @@
-//! A TCP proxy that can stop forwarding: to each side, the other looks paused. It can also cut what is under way.
+//! A TCP proxy that can cut connections, or stop forwarding so that each side sees the other as paused.
 #![allow(clippy::expect_used, reason = "a test whose proxy cannot be started has failed")]
 
 use std::net::SocketAddr;
@@ -22,11 +22,11 @@ pub struct Proxy {
 #[derive(Clone, Copy, Debug)]
 struct State {
     way: Way,
-    /// So far: a connection that slept through a cut ends all the same.
+    /// The number of cuts so far. It ends a connection even if its task did not run during the cut.
     cuts: u64,
 }
 
-/// What becomes of the bytes.
+/// The forwarding mode.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Way {
     Open,
@@ -38,7 +38,7 @@ impl Proxy {
     /// Starts a proxy to the loopback server that `url` names.
     ///
     /// # Panics
-    /// If the URL has no port, or loopback none free.
+    /// If the URL has no loopback port, or no port is free.
     pub async fn start(url: &str) -> Self {
         let port = url.rsplit_once("127.0.0.1:").and_then(|(_, rest)| rest.split('/').next()?.parse::<u16>().ok());
         let server = SocketAddr::from(([127, 0, 0, 1], port.expect("a URL with a loopback port")));
@@ -49,7 +49,7 @@ impl Proxy {
         Self { url: url.replace(&server.to_string(), &own.to_string()), state }
     }
 
-    /// The URL, through the proxy.
+    /// Returns the URL that reaches the server through the proxy.
     #[must_use]
     pub fn url(&self) -> String {
         self.url.clone()
@@ -60,12 +60,12 @@ impl Proxy {
         self.state.send_modify(|state| state.way = Way::Paused);
     }
 
-    /// Ends every connection, with what was held back, and every new one at once.
+    /// Closes all connections and discards held data. New connections are closed at once.
     pub fn cut(&self) {
         self.state.send_modify(|state| *state = State { way: Way::Cut, cuts: state.cuts + 1 });
     }
 
-    /// Forwards again, first what was held back.
+    /// Resumes forwarding, starting with the held data.
     pub fn resume(&self) {
         self.state.send_modify(|state| state.way = Way::Open);
     }
@@ -93,7 +93,7 @@ async fn dropped(state: &mut watch::Receiver<State>) {
     while state.changed().await.is_ok() {}
 }
 
-/// Forwards until there are more cuts than these.
+/// Forwards until the number of cuts exceeds `cuts`.
 async fn forward(from: OwnedReadHalf, to: OwnedWriteHalf, mut state: watch::Receiver<State>, cuts: u64) {
     let pass_on = pass_on(from, to, state.clone(), cuts);
     tokio::select! {
@@ -129,6 +129,6 @@ mod tests {
         proxy.cut();
         proxy.resume();
         let _ = client.write_all(b"after").await;
-        assert!(!matches!(served.read(&mut [0; 6]).await, Ok(1..)), "what was cut is forwarded");
+        assert!(!matches!(served.read(&mut [0; 6]).await, Ok(1..)), "a cut connection still forwards data");
     }
 }

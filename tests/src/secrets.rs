@@ -1,4 +1,4 @@
-//! Looks for secrets in what a program has written.
+//! Searches the output of a program for secrets.
 
 #![allow(clippy::indexing_slicing, reason = "a failed step fails the test")]
 
@@ -10,7 +10,7 @@ use base64::{Engine as _, engine::general_purpose::STANDARD};
 pub fn lines_with<'a>(text: &'a str, secret: &str) -> Vec<&'a str> {
     let bytes: Vec<_> = secret.bytes().map(|byte| byte.to_string()).collect();
     let mut forms = vec![secret.to_owned(), bytes.join(", "), hex::encode(secret)];
-    // Base64 writes 3 bytes as 4 characters: what stands before the secret moves it by 0, 1 or 2 bytes.
+    // Base64 writes 3 bytes as 4 characters, so a prefix shifts the secret by 0, 1 or 2 bytes.
     for (moved, mixed) in [(0, 0), (1, 2), (2, 3)] {
         let padded = [&vec![0; moved], secret.as_bytes()].concat();
         forms.push(STANDARD.encode(&padded[..padded.len() / 3 * 3])[mixed..].to_owned());

@@ -28,13 +28,13 @@ use libtest_mimic::{Failed, Trial};
 /// Where Debian keeps programs that are not on everyone's path.
 const FURTHER_FOLDERS: [&str; 2] = ["/usr/sbin", "/usr/local/sbin"];
 
-/// Below the ports that Linux gives to whoever connects, so that a port that is free stays so.
+/// Below Linux's ephemeral ports, so that no outgoing connection takes a port that was found free.
 const PORTS: Range<u16> = 12_000..30_000;
 
-/// What file servers choose from for data connections, each port for a moment; nobody else is given any of these.
+/// Ports reserved for the short-lived data connections of FTP servers.
 pub const PASSIVE_PORTS: RangeInclusive<u16> = 30_000..=32_767;
 
-/// The program of that name, if it is installed.
+/// Returns the path of the program of that name, if it is installed.
 #[must_use]
 pub fn find_program(name: &str) -> Option<PathBuf> {
     let path = env::var_os("PATH").unwrap_or_default();
@@ -42,13 +42,13 @@ pub fn find_program(name: &str) -> Option<PathBuf> {
     folders.chain(postgresql_folders()).map(|folder| folder.join(name)).find(|program| is_executable(program))
 }
 
-/// Those of the programs that are not installed.
+/// Returns the programs that are not installed.
 #[must_use]
 pub fn missing<'a>(programs: &[&'a str]) -> Vec<&'a str> {
     programs.iter().copied().filter(|program| find_program(program).is_none()).collect()
 }
 
-/// Debian keeps each version of PostgreSQL in a folder of its own; the latest comes first.
+/// Returns Debian's folders of PostgreSQL programs, one for each version, the latest first.
 fn postgresql_folders() -> Vec<PathBuf> {
     let versions = Path::new("/usr/lib/postgresql").read_dir().into_iter().flatten().flatten();
     let mut folders: Vec<_> = versions.map(|version| version.path().join("bin")).collect();
@@ -62,7 +62,7 @@ fn is_executable(program: &Path) -> bool {
     program.metadata().is_ok_and(|metadata| metadata.is_file() && metadata.permissions().mode() & 0o111 != 0)
 }
 
-/// A test that needs `programs`: ignored where one is missing, or failed if `SYMPHONY_REQUIRE_SERVERS` is set.
+/// Returns a test that needs `programs`: ignored where one is missing, or failed if `SYMPHONY_REQUIRE_SERVERS` is set.
 #[must_use]
 pub fn trial(name: &str, programs: &[&str], test: impl FnOnce() + Send + 'static) -> Trial {
     let missing = missing(programs);
@@ -75,7 +75,7 @@ pub fn trial(name: &str, programs: &[&str], test: impl FnOnce() + Send + 'static
     })
 }
 
-/// A test that cannot be run here for want of something: ignored, or failed if `SYMPHONY_REQUIRE_SERVERS` is set.
+/// Returns a test whose requirement `need` is missing. It is ignored, or fails if `SYMPHONY_REQUIRE_SERVERS` is set.
 #[must_use]
 pub fn impossible(name: &str, need: &str) -> Trial {
     let reason = format!("needs {need}");
@@ -84,14 +84,14 @@ pub fn impossible(name: &str, need: &str) -> Trial {
     Trial::test(name, move || Err(Failed::from(message))).with_kind(reason).with_ignored_flag(!is_required)
 }
 
-/// A loopback port that is free, for TCP and for UDP, and that the system gives to nobody who does not ask for it, nor
-/// this function to anybody else while this process lives.
+/// Returns a loopback port outside the ephemeral range that is free for TCP and UDP. A lock file reserves it against
+/// other callers until this process ends.
 ///
 /// # Panics
-/// If there can be no lock files.
+/// If the lock file cannot be created.
 #[must_use]
 pub fn free_port() -> u16 {
-    // Another user could not open our files.
+    // One folder for each user, because users cannot open each other's lock files.
     let user = fs::metadata("/proc/self").expect("Linux has /proc").uid();
     let folder = env::temp_dir().join(format!("symphony-ports-{user}"));
     fs::create_dir_all(&folder).expect("a folder for lock files");
@@ -109,7 +109,7 @@ pub fn free_port() -> u16 {
     }
 }
 
-/// Asks `condition` until it holds, and returns whether it did within `deadline`.
+/// Polls `condition` until it holds, and returns whether it did within `deadline`.
 #[must_use]
 pub fn wait_until(deadline: Duration, mut condition: impl FnMut() -> bool) -> bool {
     let start = Instant::now();

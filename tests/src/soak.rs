@@ -1,5 +1,5 @@
-//! Runs the whole pipeline under constant load for minutes or days, and checks that a run of the scraper costs as much at
-//! the end as at the beginning.
+//! Runs the whole pipeline under constant load for minutes or days, and checks that a run of the scraper costs as much
+//! at the end as at the beginning.
 
 #![allow(clippy::expect_used, clippy::panic, reason = "a soak whose program does not start has failed")]
 
@@ -16,10 +16,10 @@ use crate::symphony::{Symphony, until};
 use log::Log;
 use usage::Watch;
 
-/// What to run, and for how long.
+/// The settings of a soak test.
 #[derive(Clone, Debug)]
 pub struct Settings {
-    /// A program that plays every role.
+    /// The program that runs every role.
     pub program: String,
     /// Time measured, after the warm-up.
     pub time: Duration,
@@ -36,8 +36,8 @@ const SAMPLE_EVERY: Duration = Duration::from_secs(1);
 /// Time for the program to end.
 const GRACE: Duration = Duration::from_secs(60);
 
-/// One scrape and some changed prices a second, and limits that old data reach during the warm-up. The elections are
-/// patient, because the machine may be busy.
+/// One scrape and some price changes a second, with retention limits that are reached during the warm-up. Election
+/// timeouts are long, because the machine may be busy.
 const SETTINGS: [&str; 10] = [
     "scraper.every=1s",
     "shop.price_change_every=1s",

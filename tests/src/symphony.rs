@@ -1,4 +1,4 @@
-//! The program under test, as a process of its own, and what can be asked of it over HTTP.
+//! The program under test as a child process, and an HTTP client for it.
 
 #![allow(clippy::expect_used, clippy::panic, clippy::unwrap_used, reason = "a failed step fails the test")]
 
@@ -22,13 +22,13 @@ use symphony_adapters::database::{Page, StoredItem};
 
 use crate::servers::{process::Process, wait_until};
 
-/// Time for anything that is expected to happen, on a machine that does other things too.
+/// The time limit for every expected event, long enough for a busy machine.
 pub const PATIENCE: Duration = Duration::from_secs(120);
 
 /// Time for one answer.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// Waits until `look` sees what it looks for, and returns that.
+/// Polls `look` until it returns a value, and returns that value.
 ///
 /// # Panics
 /// If it does not within [`PATIENCE`].
@@ -79,13 +79,13 @@ impl Symphony {
         Self { process, name: name.to_owned(), output }
     }
 
-    /// What it has written to standard output so far.
+    /// Returns its standard output so far.
     #[must_use]
     pub fn output(&self) -> String {
         fs::read_to_string(&self.output).unwrap_or_default()
     }
 
-    /// The addresses that the role `dev` prints at its start, by name; none until the table is whole.
+    /// Returns the addresses that the role `dev` prints at its start, by name; none until the table is whole.
     #[must_use]
     pub fn table(&self) -> Option<BTreeMap<String, String>> {
         let output = self.output();
@@ -94,11 +94,11 @@ impl Symphony {
             Some((words.next()?, words.next()?))
         });
         let table: BTreeMap<_, _> = rows.collect::<Option<_>>()?;
-        // The row of the control is the last.
+        // `control` is the last row.
         table.contains_key("control").then_some(table)
     }
 
-    /// What it has written to standard error so far.
+    /// Returns its standard error so far.
     #[must_use]
     pub fn log(&self) -> String {
         self.process.log()
@@ -112,16 +112,16 @@ impl Symphony {
         self.process.signal(name);
     }
 
-    /// Its process id.
+    /// Returns its process id.
     #[must_use]
     pub fn id(&self) -> u32 {
         self.process.id()
     }
 
-    /// Whether it has not ended.
+    /// Returns whether it is still running.
     ///
     /// # Panics
-    /// If the system does not tell.
+    /// If the status of the process cannot be read.
     pub fn is_running(&mut self) -> bool {
         self.process.ended().is_none()
     }
@@ -134,33 +134,33 @@ impl Symphony {
         self.wait_within(PATIENCE)
     }
 
-    /// Waits for its end in good order.
+    /// Waits until it exits successfully.
     ///
     /// # Panics
-    /// If it ends otherwise or not within [`PATIENCE`], with what it wrote.
+    /// If it fails, or does not exit within [`PATIENCE`]. The message includes its output.
     pub fn succeed(&mut self) {
         self.succeed_within(PATIENCE);
     }
 
-    /// Waits for its end in good order.
+    /// Waits until it exits successfully.
     ///
     /// # Panics
-    /// If it ends otherwise or not within `deadline`, with what it wrote.
+    /// If it fails, or does not exit within `deadline`. The message includes its output.
     pub fn succeed_within(&mut self, deadline: Duration) {
         let code = self.wait_within(deadline);
         assert_eq!(code, Some(0), "{} ended with {code:?}:\n{}\n{}", self.name, self.output(), self.log());
     }
 
-    /// Asks it to end, and waits until it has in good order, within its grace period.
+    /// Sends SIGTERM, and waits until it exits successfully.
     ///
     /// # Panics
-    /// If it ends otherwise, or not within `grace`; with what it wrote.
+    /// If it fails, or does not exit within `grace`. The message includes its output.
     pub fn stop(&mut self, grace: Duration) {
         self.signal("TERM");
         self.succeed_within(grace);
     }
 
-    /// Ends it as a loss of power would.
+    /// Sends SIGKILL, and waits until it has exited.
     ///
     /// # Panics
     /// If it has ended.
@@ -180,17 +180,18 @@ impl Symphony {
     }
 }
 
-/// The name under which a binary of these tests plays the program: cargo builds no other binary for it.
+/// Under this name, a binary of this package acts as the program. `cargo run` builds no second binary that it could
+/// start.
 const STAND_NAME: &str = "symphony";
 
-/// A link to the running binary, by which it is the program.
+/// A stand-in for the program: a symbolic link named `symphony` to the running binary.
 #[derive(Debug)]
 pub struct Stand {
     folder: tempfile::TempDir,
 }
 
 impl Stand {
-    /// Whether this process was started by the link.
+    /// Returns whether this process was started by the link.
     #[must_use]
     pub fn is_for_program() -> bool {
         env::args_os().next().is_some_and(|program| Path::new(&program).file_name() == Some(OsStr::new(STAND_NAME)))
@@ -208,7 +209,7 @@ impl Stand {
         Self { folder }
     }
 
-    /// The program.
+    /// Returns the path of the link.
     #[must_use]
     pub fn program(&self) -> String {
         self.folder.path().join(STAND_NAME).display().to_string()
@@ -228,29 +229,29 @@ pub struct Visitor {
 }
 
 impl Visitor {
-    /// A client.
+    /// Creates a client.
     ///
     /// # Panics
-    /// If there is none to be had.
+    /// If the client cannot be built.
     #[must_use]
     pub fn new() -> Self {
         Self::with_authorities(None)
     }
 
-    /// A client of servers that the authority in this PEM file certifies.
+    /// Creates a client that trusts the authority in this PEM file.
     ///
     /// # Panics
-    /// If there is none to be had.
+    /// If the client cannot be built.
     #[must_use]
     pub fn trusting(ca: &Path) -> Self {
         let ca = fs::read(ca).expect("a file of the authority");
         Self::with_authorities(Some(Certificate::from_pem(&ca).expect("an authority")))
     }
 
-    /// A client whose requests carry this token.
+    /// Creates a client whose requests carry this token.
     ///
     /// # Panics
-    /// If there is none to be had.
+    /// If the client cannot be built.
     #[must_use]
     pub fn bearing(token: &str) -> Self {
         let header: HeaderValue = format!("Bearer {token}").parse().expect("a token");
@@ -262,35 +263,35 @@ impl Visitor {
         Self { client: builder(ca).build().expect("a client") }
     }
 
-    /// The client, for requests of other kinds.
+    /// Returns the client, for requests of other kinds.
     #[must_use]
     pub fn client(&self) -> &Client {
         &self.client
     }
 
-    /// Whatever is answered; none if nobody does.
+    /// Sends a GET request. Returns the response with any status, or `None` if the request fails.
     pub async fn try_get(&self, url: &str) -> Option<Response> {
         self.client.get(url).send().await.ok()
     }
 
-    /// Whatever is answered.
+    /// Sends a GET request, and returns the response with any status.
     ///
     /// # Panics
-    /// If nobody answers.
+    /// If the request fails.
     pub async fn get(&self, url: &str) -> Response {
         self.client.get(url).send().await.unwrap_or_else(|error| panic!("GET {url}: {error}"))
     }
 
-    /// What is answered with status 200; none if something else is, or nothing.
+    /// Fetches JSON. Returns `None` unless the status is 200 and the body is valid.
     pub async fn try_json<T: DeserializeOwned>(&self, url: &str) -> Option<T> {
         let response = self.try_get(url).await.filter(|response| response.status() == StatusCode::OK)?;
         response.json().await.ok()
     }
 
-    /// What is answered with status 200.
+    /// Fetches JSON.
     ///
     /// # Panics
-    /// If anything else is.
+    /// Unless the status is 200 and the body is valid.
     pub async fn json<T: DeserializeOwned>(&self, url: &str) -> T {
         let response = self.get(url).await;
         let status = response.status();
@@ -299,7 +300,7 @@ impl Visitor {
         serde_json::from_str(&body).unwrap_or_else(|error| panic!("GET {url}: {error}: {body}"))
     }
 
-    /// All items of a web node, page by page.
+    /// Fetches all items of a web node, page by page.
     ///
     /// # Panics
     /// If the node does not answer as it should.
@@ -324,7 +325,7 @@ impl Visitor {
         problem(self.get(url).await, status).await
     }
 
-    /// Products of a demonstration shop, by its own account.
+    /// Counts the products in the site map of a demonstration shop.
     ///
     /// # Panics
     /// If it has no site map.
@@ -335,7 +336,7 @@ impl Visitor {
 }
 
 fn builder(ca: Option<Certificate>) -> ClientBuilder {
-    // An error only says that another test was first.
+    // This fails only if another test has installed the provider already.
     let _ = rustls::crypto::ring::default_provider().install_default();
     let builder = Client::builder().no_proxy().redirect(Policy::none()).timeout(ANSWER_TIMEOUT);
     match ca {

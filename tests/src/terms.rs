@@ -1,4 +1,4 @@
-//! Looks at who leads, again and again, from every side: terms only rise, and none has two leaders.
+//! Polls every process for the leader, and checks that terms only rise and that none has two leaders.
 
 #![allow(clippy::missing_panics_doc, clippy::unwrap_used, reason = "a failed step fails the test")]
 
@@ -13,7 +13,7 @@ use tokio::task::JoinHandle;
 
 use crate::symphony::Visitor;
 
-/// Time between two looks.
+/// Time between two polls.
 const LOOK_INTERVAL: Duration = Duration::from_millis(50);
 
 /// A watch over the manager and the web nodes.

@@ -1,5 +1,5 @@
-//! An attacker who controls the network and does not have the key. It records, repeats, changes, reflects, drops and injects
-//! datagrams.
+//! An attacker who controls the network and does not have the key. It records, repeats, changes, reflects, drops and
+//! injects datagrams.
 
 use std::collections::VecDeque;
 
@@ -18,8 +18,8 @@ use crate::{
 /// How many datagrams an attacker records.
 const RECORDED_MAX: usize = 512;
 
-/// How many datagrams an attacker injects in one longest election timeout for each node. More would slow down the simulator;
-/// [`super::attacks`] has real floods.
+/// How many datagrams an attacker injects in one longest election timeout for each node. More would slow down the
+/// simulator; [`super::attacks`] has real floods.
 const INJECTED_MAX: u64 = 100;
 
 /// How often first requests are repeated in one longest election timeout: at least once in each heartbeat interval.
@@ -54,8 +54,8 @@ pub enum Trick {
     HoldAndRelease,
     /// Drops all datagrams of one kind while faults strike.
     DropKind,
-    /// Sends the first handshake requests of one node again in every heartbeat interval. After a restart of that node, they
-    /// make its peers look for yet another incarnation.
+    /// Sends the first handshake requests of one node again in every heartbeat interval. After a restart of that node,
+    /// they make its peers look for yet another incarnation.
     RepeatFirstRequests,
 }
 
@@ -79,8 +79,8 @@ impl Trick {
     ];
 }
 
-/// Which datagrams an attacker repeats and delays for a while. Most weaknesses show only when similar datagrams are repeated
-/// several times in a row.
+/// Which datagrams an attacker repeats and delays for a while. Most weaknesses show only when similar datagrams are
+/// repeated several times in a row.
 #[derive(Clone, Copy, Debug, Default)]
 struct Focus {
     topic: Option<Topic>,
@@ -117,7 +117,7 @@ pub struct Attacker {
     repeated_us: u64,
     dropped: Kind,
     timeout_us: u64,
-    /// The begin of the election timeout in which `injected` datagrams were injected.
+    /// The start of the election timeout in which `injected` datagrams were injected.
     since_us: u64,
     injected: u64,
 }
@@ -332,8 +332,8 @@ fn exchange(bytes: &mut [u8], first: usize, second: usize, size: usize) {
     }
 }
 
-/// Returns a datagram from another cluster with the same key, the same members and incarnations, and an id that begins with
-/// the same bytes.
+/// Returns a datagram from another cluster with the same key, the same members and incarnations, and an id that begins
+/// with the same bytes.
 fn from_other_cluster(envelope: &Envelope, (sender, receiver): (Incarnation, Incarnation), rng: &mut Rng) -> Vec<u8> {
     let header = &envelope.header;
     let mut cluster = CLUSTER;

@@ -1,5 +1,5 @@
-//! Attacks by name. Each one tries something that [`symphony_raft::secure`] rules out. All invariants hold throughout, and
-//! each attack checks in addition that it has achieved nothing.
+//! Attacks by name. Each one tries something that [`symphony_raft::secure`] rules out. All invariants hold throughout,
+//! and each attack checks in addition that it has achieved nothing.
 
 mod late;
 
@@ -192,7 +192,8 @@ fn replay_after_restart() -> Outcome {
     Ok(())
 }
 
-/// Holds back the last heartbeats of a leader, and delivers them after its end, each just before the followers' timeouts.
+/// Holds back the last heartbeats of a leader, and delivers them after its end, each just before the followers'
+/// timeouts.
 fn held_heartbeats() -> Outcome {
     (0..8).try_for_each(|seed| {
         let mut world = world_of(5, seed, CLUSTER);
@@ -339,8 +340,8 @@ fn old_state() -> Outcome {
     elect(&mut world).map(|_| ())
 }
 
-/// Starts a node with an old state, or another device with its id, and delivers only its peers' requests to it, not their
-/// replies. The node cannot learn that it is outdated, but its peers know and ignore it.
+/// Starts a node with an old state, or another device with its id, and delivers only its peers' requests to it, not
+/// their replies. The node cannot learn that it is outdated, but its peers know and ignore it.
 fn without_answers(state: Option<State>) -> Outcome {
     let mut world = world(3);
     let (node, old) = stop_with_old_disk(&mut world)?;
@@ -401,8 +402,8 @@ fn lost_state() -> Outcome {
     expect_same(&mut world, before)
 }
 
-/// Sends more old and forged requests than the nodes decrypt. Nodes that know each other elect a leader nevertheless. A node
-/// that restarts is known when the flood is over.
+/// Sends more old and forged requests than the nodes decrypt. Nodes that know each other elect a leader nevertheless. A
+/// node that restarts is known when the flood is over.
 fn request_flood() -> Outcome {
     let mut world = world(5);
     elect(&mut world)?;
@@ -434,8 +435,9 @@ fn request_flood() -> Outcome {
     elect(&mut world).map(|_| ())
 }
 
-/// Repeats and changes what earlier incarnations of a node have sent to the present one of another. Few of these datagrams
-/// are accepted. When the node restarts during the flood, its peers get to know it, though they are flooded, too.
+/// Repeats and changes what earlier incarnations of a node have sent to the present one of another. Few of these
+/// datagrams are accepted. When the node restarts during the flood, its peers get to know it, though they are flooded,
+/// too.
 fn flood_from_earlier_incarnations() -> Outcome {
     let mut world = world(3);
     let leader = elect(&mut world)?;

@@ -13,8 +13,8 @@ use crate::{
     run::{Outcome, run},
 };
 
-/// Runs `seeds` seeds from `start` on, and returns their outcomes in order. With `stop_early`, no seed is started after the
-/// first violation.
+/// Runs `seeds` seeds from `start` on, and returns their outcomes in order. With `stop_early`, no seed is started after
+/// the first violation.
 #[must_use]
 pub fn batch(start: u64, seeds: u64, sizes: Sizes, threads: usize, stop_early: bool) -> Vec<Outcome> {
     in_parallel(
@@ -26,7 +26,8 @@ pub fn batch(start: u64, seeds: u64, sizes: Sizes, threads: usize, stop_early: b
     )
 }
 
-/// Returns the results of `run` for `seeds` seeds from `start` on, in order. No seed is started after a result that `stops`.
+/// Returns the results of `run` for `seeds` seeds from `start` on, in order. No seed is started after a result that
+/// `stops`.
 pub fn in_parallel<T: Send>(
     start: u64,
     seeds: u64,

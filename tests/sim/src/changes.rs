@@ -1,7 +1,7 @@
 //! Clusters whose members and shared value change while nodes crash, links fail and disks are slow.
 //!
-//! Messages are values here, not datagrams, so a run is quick. Each run ends in a healthy time, in which the cluster must
-//! recover and accept another change.
+//! Messages are values here, not datagrams, so a run is quick. Each run ends in a healthy time, in which the cluster
+//! must recover and accept another change.
 
 pub(crate) mod history;
 
@@ -151,7 +151,7 @@ impl Cluster {
         self.history.observe(id, election, DocumentVersion::default())
     }
 
-    /// Does something that can happen to a cluster in bad times.
+    /// Injects a random fault, repair, command or change.
     fn disturb(&mut self) -> Result<(), String> {
         let (node, other) = (self.rng.index(NODES), self.rng.index(NODES));
         match self.rng.below(100) {

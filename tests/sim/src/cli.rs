@@ -26,7 +26,8 @@ use crate::{
 #[derive(Clone, Debug, Parser)]
 #[command(name = "sim")]
 pub struct Arguments {
-    /// The number of seeds. The default is 1,000; for planted mistakes it is 10,000, and the first violation ends the search.
+    /// The number of seeds. The default is 1,000; for planted mistakes it is 10,000, and the first violation ends the
+    /// search.
     #[arg(long, default_value_t = 1_000, default_value_if("plant", ArgPredicate::IsPresent, "10000"))]
     pub seeds: u64,
     /// The first seed.

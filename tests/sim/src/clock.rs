@@ -40,8 +40,8 @@ impl Clock {
         Instant::from_micros(self.local_us(now_us) % self.wraps_us)
     }
 
-    /// Returns the true time at which a timer of the length `wait` ends that starts at `now_us`. Timers are on time even if
-    /// the clock wraps meanwhile.
+    /// Returns the true time at which a timer of the length `wait` ends that starts at `now_us`. Timers are on time
+    /// even if the clock wraps meanwhile.
     #[must_use]
     pub fn timer_end(&self, now_us: u64, wait: Duration) -> u64 {
         let end_us = self.local_us(now_us).saturating_add(wait.as_micros());

@@ -1,5 +1,5 @@
-//! Encrypts and decrypts datagrams as [`symphony_raft::secure`] specifies, without the core's code. The simulator knows the
-//! key and every incarnation, so it can check what each datagram should be.
+//! Encrypts and decrypts datagrams as [`symphony_raft::secure`] specifies, without the core's code. The simulator knows
+//! the key and every incarnation, so it can check what each datagram should be.
 
 #[path = "../../../core/tests/common/cipher.rs"]
 pub mod cipher;
@@ -62,8 +62,8 @@ impl Sender {
         Self { id, incarnation, cluster: CLUSTER, counter: 0 }
     }
 
-    /// Encrypts a datagram for an incarnation of another member. `answers` is the counter of the request that a handshake
-    /// reply answers.
+    /// Encrypts a datagram for an incarnation of another member. `answers` is the counter of the request that a
+    /// handshake reply answers.
     pub fn encrypt(&mut self, kind: Kind, to: NodeId, receiver: &Incarnation, answers: u32, content: &[u8]) -> Vec<u8> {
         self.counter += 1;
         let ((key_id, key), sender) = (&KEY, (self.id, &self.incarnation));

@@ -128,8 +128,8 @@ impl World {
     /// Replaces the disk of a node that does not run, by an earlier copy or by a new state.
     ///
     /// This is done only if a peer knows a later incarnation, because otherwise nobody could notice (see
-    /// [`symphony_raft::secure`], "Copies and lost states"). The network is healthy now, so the node hears that peer before it
-    /// votes, and retires. A majority must be left without it.
+    /// [`symphony_raft::secure`], "Copies and lost states"). The network is healthy now, so the node hears that peer
+    /// before it votes, and retires. A majority must be left without it.
     fn roll_back(&mut self, node: usize) {
         if self.node(node).is_some() || !self.plan.disk_rollback || !self.can_lose(node) {
             return;

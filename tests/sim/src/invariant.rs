@@ -44,8 +44,8 @@ pub enum Invariant {
     OldHeartbeatsAreIgnored,
     /// After a bounded number of outputs, a node returns `Wait` with a time that is not zero.
     PollingEnds,
-    /// A message is accepted if it was encrypted for its receiver's present incarnation by the incarnation that the receiver
-    /// knows, has not come before, and has not been overtaken by 64 others.
+    /// A message is accepted if it was encrypted for its receiver's present incarnation by the incarnation that the
+    /// receiver knows, has not come before, and has not been overtaken by 64 others.
     AuthenticAreAccepted,
     /// No other datagram is accepted: none that is forged, damaged, replayed, reflected, or for another incarnation.
     OnlyAuthenticAreAccepted,
@@ -63,10 +63,10 @@ pub enum Invariant {
     RetiredNodesAreSilent,
     /// A node whose clock has gone back raises an alarm.
     ClockIsWatched,
-    /// Copies, old states and new states under an old id retire when they hear a peer that knows better.
+    /// Copies, old states and new states under an old id retire when they hear a peer that knows them to be outdated.
     OutdatedNodesRetire,
-    /// In a healthy cluster, a node that starts is known to all others after two heartbeat intervals, plus the time that
-    /// datagrams and saves take.
+    /// In a healthy cluster, a node that starts is known to all others after two heartbeat intervals, plus the time
+    /// that datagrams and saves take.
     StartedNodesAreKnownSoon,
     /// They know it after 50 election timeouts at the latest. This tells a late handshake from one that never succeeds.
     StartedNodesAreKnown,

@@ -1,5 +1,5 @@
-//! All datagrams that nodes have sent, and who has accepted them. A datagram counts once, for the one incarnation that it
-//! was encrypted for.
+//! All datagrams that nodes have sent, and who has accepted them. A datagram counts once, for the one incarnation that
+//! it was encrypted for.
 
 use std::{
     collections::{BTreeMap, HashMap, HashSet},
@@ -165,8 +165,8 @@ impl Ledger {
     /// Checks what a node does with a datagram that arrives.
     ///
     /// # Errors
-    /// The node has accepted a datagram that it should refuse, or the other way round, or has changed its state without a
-    /// reason.
+    /// The node has accepted a datagram that it should refuse, or the other way round, or has changed its state without
+    /// a reason.
     pub fn receive(
         &mut self,
         receiver: Receiver<'_>,
@@ -201,8 +201,8 @@ impl Ledger {
         self.check_state(receiver, bytes, result)
     }
 
-    /// Returns whether a node may accept a datagram. A handshake request changes nothing, so it may come late and often; so
-    /// may the reply of an incarnation that is not accepted.
+    /// Returns whether a node may accept a datagram. A handshake request changes nothing, so it may come late and
+    /// often; so may the reply of an incarnation that is not accepted.
     fn is_for(&self, Receiver { own, before, after }: Receiver<'_>, sent: &Sent, tag: &Tag) -> bool {
         let Sent { header, answers, sender, receiver, .. } = sent;
         let is_repeated = self.accepted.contains(&(own.session, *tag));
@@ -217,8 +217,8 @@ impl Ledger {
         }
     }
 
-    /// Checks how a datagram has changed a node's state. A handshake request changes nothing. A new incarnation of a peer
-    /// comes from a handshake reply, exists, and is later than the known one.
+    /// Checks how a datagram has changed a node's state. A handshake request changes nothing. A new incarnation of a
+    /// peer comes from a handshake reply, exists, and is later than the known one.
     fn check_state(
         &self,
         Receiver { before, after, .. }: Receiver<'_>,

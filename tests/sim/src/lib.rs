@@ -1,8 +1,8 @@
-//! The simulator: whole clusters of real nodes in virtual time, on networks, disks and clocks that fail at random; and a
-//! [model checker][model].
+//! The simulator: whole clusters of real nodes in virtual time, on networks, disks and clocks that fail at random; and
+//! a [model checker][model].
 //!
-//! Everything that happens is drawn from one seed, so the same seed always gives the same run. This package depends only on
-//! the core, so it can also be built with a changed copy of the core: see [`plant`].
+//! Everything that happens is drawn from one seed, so the same seed always gives the same run. This package depends
+//! only on the core, so it can also be built with a changed copy of the core: see [`plant`].
 
 pub mod attacker;
 pub mod attacks;

@@ -1,26 +1,29 @@
-//! Checks every run of three voters, within a bound, with [stateright](https://docs.rs/stateright) and the real election.
+//! Checks every run of three voters, within a bound, with [stateright](https://docs.rs/stateright) and the real
+//! election.
 //!
-//! **Bound**: three voters, and terms up to [`Bound::term_max`]. Nothing else is bounded: any number of restarts of any node at
-//! any point of a save, of timeouts, of lost, late, repeated and reordered messages, and of commands to transfer the
-//! leadership. Each clock advances independently, in steps of the shortest election timeout.
+//! **Bound**: three voters, and terms up to [`Bound::term_max`]. Nothing else is bounded: any number of restarts of any
+//! node at any point of a save, of timeouts, of lost, late, repeated and reordered messages, and of commands to
+//! transfer the leadership. Each clock advances independently, in steps of the shortest election timeout.
 //!
 //! **Steps** of a node are calls of [`symphony_raft::Election`]: messages, commands, polls at any time, saves and their
 //! acknowledgement, and restarts with the state on the disk.
 //!
-//! **The network** is stronger than one that loses, repeats, reorders and delays messages. Messages without a commitment can
-//! arrive at any time, with any timestamp. Votes can arrive as soon as they are saved, and heartbeats and `TimeoutNow` as soon
-//! as their sender is elected, all of them for ever. The model also checks that nodes send nothing else: see [`SAVED`].
+//! **The network** is stronger than one that loses, repeats, reorders and delays messages. Messages without a
+//! commitment can arrive at any time, with any timestamp. Votes can arrive as soon as they are saved, and heartbeats
+//! and `TimeoutNow` as soon as their sender is elected, all of them for ever. The model also checks that nodes send
+//! nothing else: see [`SAVED`].
 //!
-//! **Sets of states.** The others know of a node only its commitments: the votes that it has saved, and the terms that it has
-//! led. Its invisible steps can be done as late as possible, just before its next visible one. So a state of the model has, for
-//! each node, its commitments and the set of states that it may be in.
+//! **Sets of states.** The others know of a node only its commitments: the votes that it has saved, and the terms that
+//! it has led. Its invisible steps can be done as late as possible, just before its next visible one. So a state of the
+//! model has, for each node, its commitments and the set of states that it may be in.
 //!
-//! **Equal states.** Nodes are compared by their [`symphony_raft::Snapshot`], with times relative to now, and without fields
-//! that cannot matter: counters, priorities, and which messages are repeated. [`Bound::is_finer`] distinguishes more states, and
-//! must reach the same commitments.
+//! **Equal states.** Nodes are compared by their [`symphony_raft::Snapshot`], with times relative to now, and without
+//! fields that cannot matter: counters, priorities, and which messages are repeated. [`Bound::is_finer`] distinguishes
+//! more states, and must reach the same commitments.
 //!
-//! Not covered: datagrams, because an attacker can do no more than this network; leases, because they depend on accurate
-//! clocks; priorities, witnesses and pauses. The simulator covers them. Changes of members have [a model of their own][changes].
+//! Not covered: datagrams, because an attacker can do no more than this network; leases, because they depend on
+//! accurate clocks; priorities, witnesses and pauses. The simulator covers them. Changes of members have
+//! [a model of their own][changes].
 
 mod canonical;
 pub mod changes;
@@ -102,7 +105,8 @@ pub struct Report {
     pub seconds: f64,
 }
 
-/// Checks every run within the bound. With a fault, it stops at the first violation, or at the one of the property `until`.
+/// Checks every run within the bound. With a fault, it stops at the first violation, or at the one of the property
+/// `until`.
 #[must_use]
 pub fn check(bound: Bound, until: Option<&'static str>) -> Report {
     let start = Instant::now();

@@ -53,9 +53,9 @@ impl Run {
 
 /// Returns the time within which a node that starts is known to all others.
 ///
-/// Each of them sends it a request after a heartbeat interval at the latest, and again after another. The reply arrives two
-/// round trips later. No node sends anything before its own state is saved, and the state of the new node changes with each
-/// peer that it gets to know.
+/// Each of them sends it a request after a heartbeat interval at the latest, and again after another. The reply arrives
+/// two round trips later. No node sends anything before its own state is saved, and the state of the new node changes
+/// with each peer that it gets to know.
 fn handshakes_us(plan: &Plan) -> u64 {
     let interval_us = plan.timings.iter().map(|Timing { heartbeat_interval, .. }| heartbeat_interval.as_micros()).max();
     let distance_us: u64 = plan.distances_us.iter().map(|(from_us, to_us)| from_us + to_us).max().unwrap_or(0);

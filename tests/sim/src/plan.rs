@@ -1,5 +1,5 @@
-//! The plan of a seed: the cluster, its timing, and the faults that will strike. Every seed has its own selection of faults,
-//! so that some strike often together and others not at all ("swarm testing", Groce et al., 2012).
+//! The plan of a seed: the cluster, its timing, and the faults that will strike. Every seed has its own selection of
+//! faults, so that some strike often together and others not at all ("swarm testing", Groce et al., 2012).
 
 use symphony_raft::{Boot, ClusterId, Duration, Member, MemberKind, NodeId, PersistentState, Term, Timing};
 
@@ -220,8 +220,8 @@ impl Plan {
 
 /// Returns the longest additional round trip between two nodes with which a leader keeps its leadership.
 ///
-/// Its heartbeats must be answered before the followers' promises end, for all errors of the clocks. Half of the time is left
-/// to an attacker with a faster path, because a heartbeat that it delivers early is not answered again.
+/// Its heartbeats must be answered before the followers' promises end, for all errors of the clocks. Half of the time
+/// is left to an attacker with a faster path, because a heartbeat that it delivers early is not answered again.
 fn round_trip_max(timing: &Timing, delay_us: u64, save_us: u64) -> u64 {
     let promise_us = timing.election_timeout_min.as_micros() * 74 / 100;
     promise_us.saturating_sub(timing.heartbeat_interval.as_micros() + 2 * (delay_us + save_us)) / 2

@@ -1,7 +1,7 @@
 //! Tests the simulator: it must find mistakes that are planted into a copy of the core.
 //!
-//! One copy has all mistakes. Each planted function chooses at run time between its original and its mistaken version, so a
-//! single build serves all plants. The core itself has no trace of them.
+//! One copy has all mistakes. Each planted function chooses at run time between its original and its mistaken version,
+//! so a single build serves all plants. The core itself has no trace of them.
 
 mod build;
 mod document;
@@ -30,7 +30,8 @@ pub struct Plant {
 /// A check that looks for a mistake.
 #[derive(Clone, Copy, Debug)]
 pub enum Finder {
-    /// Random runs with fixed members. To save time, the search for a rare mistake skips to a seed that found it before.
+    /// Random runs with fixed members. To save time, the search for a rare mistake skips to a seed that found it
+    /// before.
     Seeds {
         /// The number of seeds to skip.
         skip: u64,
@@ -48,7 +49,8 @@ pub enum Finder {
 pub struct Change {
     /// The file in `core/src`, and the function in it.
     pub function: (&'static str, &'static str),
-    /// The changed part of its body, which it has exactly once; none for the whole body. Spaces and comments do not matter.
+    /// The changed part of its body, which it has exactly once; none for the whole body. Spaces and comments do not
+    /// matter.
     pub old: Option<&'static str>,
     /// The mistaken code.
     pub new: &'static str,

@@ -1,4 +1,5 @@
-//! One seed: first faults, then healthy times in which the cluster must recover, stay stable, and survive smaller trials.
+//! One seed: first faults, then healthy times in which the cluster must recover, stay stable, and survive smaller
+//! trials.
 
 use symphony_raft::{MemberKind, Node, NodeId, Role};
 
@@ -104,8 +105,8 @@ impl Run {
         self.lose_leader(&mut rng);
     }
 
-    /// Waits for a leader that a majority follows, then until everybody follows it and it has its lease. It has none during a
-    /// transfer.
+    /// Waits for a leader that a majority follows, then until everybody follows it and it has its lease. It has none
+    /// during a transfer.
     pub(super) fn settle(&mut self) -> Option<usize> {
         let start_us = self.world.now_us;
         let timeout_us = self.world.plan.timeout_us;
@@ -114,7 +115,8 @@ impl Run {
             self.fail(Invariant::LeaderInTime, "no majority follows a leader");
             return None;
         }
-        // Two candidates that split the vote lose the time of several saves, so with slow disks only the limit above counts.
+        // Two candidates that split the vote lose the time of several saves, so with slow disks only the limit above
+        // counts.
         if self.world.now_us > start_us && !self.world.plan.disks_are_slow {
             self.elections_permille.push((self.world.now_us - start_us) * 1_000 / timeout_us);
         }

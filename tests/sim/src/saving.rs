@@ -8,8 +8,8 @@ use crate::{
 };
 
 impl World {
-    /// Saves a state as soon as the disk is free. The node repeats a state until it is told that it is saved; repetitions of
-    /// what is being written are ignored.
+    /// Saves a state as soon as the disk is free. The node repeats a state until it is told that it is saved;
+    /// repetitions of what is being written are ignored.
     pub(super) fn save(&mut self, machine: usize, state: State) {
         match &self.machines[machine].saving {
             Some(save) if save.state == state => {}

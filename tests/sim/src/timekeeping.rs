@@ -4,8 +4,8 @@ use symphony_raft::Instant;
 
 use crate::{clock::Clock, world::World};
 
-/// How many election timeouts a program may be paused or wait for its disk. A clock that goes back by more is noticed even
-/// then.
+/// How many election timeouts a program may be paused or wait for its disk. A clock that goes back by more is noticed
+/// even then.
 const UNNOTICED_TIMEOUTS_MAX: u64 = 12;
 
 impl World {
@@ -15,8 +15,8 @@ impl World {
         self.machines[machine].clock.local(self.now_us)
     }
 
-    /// Changes a machine's clock. Leases are not checked from then on, unless the clock goes back so far that the node must
-    /// notice. Timers that run already end at the same true time as before.
+    /// Changes a machine's clock. Leases are not checked from then on, unless the clock goes back so far that the node
+    /// must notice. Timers that run already end at the same true time as before.
     pub fn disturb_clock(&mut self, machine: usize, disturb: impl FnOnce(&mut Clock, u64)) {
         let before = self.local(machine);
         disturb(&mut self.machines[machine].clock, self.now_us);
@@ -36,8 +36,8 @@ impl World {
         self.machines[machine].latest - now > self.plan.timings[self.member_index(machine)].heartbeat_interval
     }
 
-    /// Returns what the clock shows to the program, and records the latest time that it has shown. A node whose clock has gone
-    /// back starts over, and must raise an alarm.
+    /// Returns what the clock shows to the program, and records the latest time that it has shown. A node whose clock
+    /// has gone back starts over, and must raise an alarm.
     pub(super) fn read_clock(&mut self, machine: usize) -> Instant {
         let local = self.local(machine);
         if self.is_step_back(machine, local) {

@@ -3,8 +3,8 @@
 use crate::{invariant::Invariant, rng::Rng, run::Run, trials::QUIET_TIMEOUTS};
 
 impl Run {
-    /// Checks how many datagrams were sent since there were `before`, in the latest election timeouts. A healthy leader sends
-    /// a heartbeat to each peer in each interval, and each peer answers.
+    /// Checks how many datagrams were sent since there were `before`, in the latest election timeouts. A healthy leader
+    /// sends a heartbeat to each peer in each interval, and each peer answers.
     pub(super) fn check_traffic(&mut self, before: u64, timeouts: u64) {
         let (sent, plan) = (self.world.datagrams - before, &self.world.plan);
         let interval_us = plan.timings[0].heartbeat_interval.as_micros();
@@ -30,8 +30,8 @@ impl Run {
         self.world.run(timeout_us * timeouts);
         self.check_traffic(before, timeouts);
         self.world.network.repair();
-        // An attacker's replays can carry enough datagrams over cut links to elect a leader. Its lease may end before the
-        // first round trip on the repaired links.
+        // An attacker's replays can carry enough datagrams over cut links to elect a leader. Its lease may end before
+        // the first round trip on the repaired links.
         if (0..self.world.size()).any(|node| self.world.has_lease(node)) {
             self.world.run(self.world.plan.timeout_us * 2);
         }

@@ -1,5 +1,5 @@
-//! What a healthy cluster must survive: a minority that comes back, a network that only one node holds together, and the
-//! loss of its leader in ways that test the lease.
+//! What a healthy cluster must survive: a minority that comes back, a network that only one node holds together, and
+//! the loss of its leader in ways that test the lease.
 
 use symphony_raft::{Command, Duration, MemberKind, NodeId, Role, Timing};
 
@@ -34,13 +34,13 @@ enum Loss {
     HoldHeartbeats,
 }
 
-/// The time after which a healthy peer of the highest priority leads, in election timeouts: ten, doubled six times at most,
-/// and the time of an election.
+/// The time after which a healthy peer of the highest priority leads, in election timeouts: ten, doubled six times at
+/// most, and the time of an election.
 const TRANSFER_TIMEOUTS_MAX: u64 = 10 * 64 + LEADER_TIMEOUTS_MAX;
 
 impl Run {
-    /// Waits until no running voter has a higher priority than the leader. In a healthy network no transfer fails, so each
-    /// one raises the priority.
+    /// Waits until no running voter has a higher priority than the leader. In a healthy network no transfer fails, so
+    /// each one raises the priority.
     pub(super) fn expect_highest_priority(&mut self) -> Option<usize> {
         let elections_before = self.world.checker.leaders().len();
         let first = self.world.leader().map_or(0, |leader| self.world.plan.members[leader].priority);
@@ -96,8 +96,8 @@ impl Run {
         self.watch(leader, Invariant::HealthyLeaderStays, QUIET_TIMEOUTS);
     }
 
-    /// Cuts all links but those of one voter. A leader must be elected with its help (Omni-Paxos, section 2.1, "quorum loss"
-    /// and "constrained election").
+    /// Cuts all links but those of one voter. A leader must be elected with its help (Omni-Paxos, section 2.1, "quorum
+    /// loss" and "constrained election").
     pub(super) fn cut_all_links_but_one_hub(&mut self, rng: &mut Rng) {
         let size = self.world.size();
         let hub = rng.index(size);
@@ -173,14 +173,15 @@ impl Run {
     }
 
     /// Holds back heartbeats of a leader, ends its program, and releases the heartbeats one by one, each before the
-    /// followers' election timeouts end. All of them are older than the end of the leader, so an election must begin as if
-    /// they had not come.
+    /// followers' election timeouts end. All of them are older than the end of the leader, so an election must begin as
+    /// if they had not come.
     fn release_heartbeats_of_dead_leader(&mut self, leader: usize) {
         let timings = &self.world.plan.timings;
         let longest = |of: fn(&Timing) -> Duration| timings.iter().map(of).max().unwrap_or_default().as_micros();
         let timeout_min_us = longest(|timing| timing.election_timeout_min);
         let interval_us = longest(|timing| timing.heartbeat_interval);
-        // The slowest clock counts a tenth less, and a node that grants a pre-vote waits for another heartbeat interval.
+        // The slowest clock counts a tenth less, and a node that grants a pre-vote waits for another heartbeat
+        // interval.
         let limit_us = (timeout_min_us + self.world.plan.timeout_us + interval_us) * 10 / 9 + interval_us;
         let shortest = timings.iter().map(|timing| timing.election_timeout_min).min().unwrap_or_default();
         let step_us = shortest.as_micros() * 85 / 100;

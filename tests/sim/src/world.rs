@@ -16,7 +16,8 @@ use crate::{
     trace::Trace,
 };
 
-/// The largest number of outputs of one node at one moment. More than one message of each kind for each peer is a mistake.
+/// The largest number of outputs of one node at one moment. More than one message of each kind for each peer is a
+/// mistake.
 const OUTPUTS_MAX: usize = 200;
 
 /// The longest time that a node waits, whatever is due next.
@@ -116,7 +117,7 @@ impl World {
         self.machines[machine].node.is_some() && !self.machines[machine].paused
     }
 
-    /// Returns whether a machine is out of service for good: its disk is lost, or its node must retire.
+    /// Returns whether a machine is permanently out of service: its disk is lost, or its node must retire.
     #[must_use]
     pub fn is_lost(&self, machine: usize) -> bool {
         self.machines[machine].lost || self.checker.outdated().contains(&machine)
@@ -228,8 +229,8 @@ impl World {
         (0..self.size()).filter(|machine| *machine != than).collect()
     }
 
-    /// Holds back what a node sends for a while, and then ends its program. Returns the datagrams for each other member, the
-    /// last ones first.
+    /// Holds back what a node sends for a while, and then ends its program. Returns the datagrams for each other
+    /// member, the last ones first.
     pub fn crash_with_datagrams_held(&mut self, machine: usize, for_us: u64) -> Vec<Vec<Datagram>> {
         let others = self.others(machine);
         others.iter().for_each(|other| self.network.hold(machine, *other));
@@ -306,8 +307,8 @@ impl World {
         self.schedule_arrivals();
     }
 
-    /// Starts another machine with the id of a member and a disk of its own, and returns its index. It receives everything
-    /// that is sent to the member, too.
+    /// Starts another machine with the id of a member and a disk of its own, and returns its index. It receives
+    /// everything that is sent to the member, too.
     pub fn add_machine(&mut self, of: usize, disk: Disk) -> usize {
         let index = self.machines.len();
         let mut machine = Machine::new(&self.plan, of, self.now_us, self.rng.below(10_000_000_000));
@@ -327,7 +328,8 @@ impl World {
         &self.machines[machine].disk
     }
 
-    /// Puts another disk into a machine that does not run. Its node must find out that its state is outdated, and retire.
+    /// Puts another disk into a machine that does not run. Its node must find out that its state is outdated, and
+    /// retire.
     pub fn replace_disk(&mut self, machine: usize, disk: Disk) {
         self.checker.expect_retirement(machine);
         self.machines[machine].lost = false;
@@ -360,8 +362,8 @@ impl World {
         }
     }
 
-    /// Does what every program does: polls its node until that returns `Wait`, and checks what the node shows then. Returns
-    /// the number of other outputs.
+    /// Does what every program does: polls its node until that returns `Wait`, and checks what the node shows then.
+    /// Returns the number of other outputs.
     pub(super) fn poll(&mut self, machine: usize) -> usize {
         if self.machines[machine].is_busy(self.plan.disk_blocks) {
             self.machines[machine].wake_us = u64::MAX;

@@ -96,8 +96,8 @@ fn role(world: &World, node: usize) -> Option<Role> {
     world.node(node).map(Node::role)
 }
 
-/// Cloudflare, 2020-11-02, "A Byzantine failure in the real world": a switch failed in part, so two of three etcd nodes did
-/// not hear each other. The third heard both, and took part in one election after another for six minutes.
+/// Cloudflare, 2020-11-02, "A Byzantine failure in the real world": a switch failed in part, so two of three etcd nodes
+/// did not hear each other. The third heard both, and took part in one election after another for six minutes.
 #[test]
 fn a_partial_switch_failure_between_one_pair_of_three_deposes_nobody() {
     let mut world = world(3);
@@ -111,8 +111,8 @@ fn a_partial_switch_failure_between_one_pair_of_three_deposes_nobody() {
     assert_no_violation(&world);
 }
 
-/// A node that votes, crashes and forgets could vote twice in a term (thesis, section 3.8; etcd#4765). Here it crashes at each
-/// point between the decision and the reply.
+/// A node that votes, crashes and forgets could vote twice in a term (thesis, section 3.8; etcd#4765). Here it crashes
+/// at each point between the decision and the reply.
 #[test]
 fn a_crash_between_a_vote_and_its_reply_makes_no_second_vote() {
     for (seed, outcome) in (0..20).flat_map(|seed| SaveOutcome::CRASHES.map(|outcome| (seed, outcome))) {
@@ -126,8 +126,8 @@ fn a_crash_between_a_vote_and_its_reply_makes_no_second_vote() {
     }
 }
 
-/// "PostgreSQL's fsync() surprise" (LWN, 2018-04-18): after a failed sync, the next one reports success, though the pages are
-/// lost. A node returns its state again after a failure, and sends nothing before the write has succeeded.
+/// "PostgreSQL's fsync() surprise" (LWN, 2018-04-18): after a failed sync, the next one reports success, though the
+/// pages are lost. A node returns its state again after a failure, and sends nothing before the write has succeeded.
 #[test]
 fn a_failed_sync_that_later_succeeds_violates_no_invariant() {
     for (seed, written) in (0..20).flat_map(|seed| [(seed, false), (seed, true)]) {
@@ -142,8 +142,8 @@ fn a_failed_sync_that_later_succeeds_violates_no_invariant() {
     }
 }
 
-/// hashicorp/raft#503: a leader with a dead disk kept sending heartbeats. A leader needs no disk to go on. But once it has
-/// lost its leadership, it neither votes nor leads until a save succeeds.
+/// hashicorp/raft#503: a leader with a dead disk kept sending heartbeats. A leader needs no disk to go on. But once it
+/// has lost its leadership, it neither votes nor leads until a save succeeds.
 #[test]
 fn a_node_with_a_dead_disk_neither_votes_nor_leads_again() {
     let mut world = world_of(1, &voters(3), |plan| plan.disk_blocks = false);
@@ -219,8 +219,8 @@ fn two_nodes_of_different_terms_elect_a_leader_with_pre_vote() {
     }
 }
 
-/// etcd#8501: the timeouts of the members were changed one after another. Each follower promises its own timeout, so leases
-/// hold while the timeouts differ.
+/// etcd#8501: the timeouts of the members were changed one after another. Each follower promises its own timeout, so
+/// leases hold while the timeouts differ.
 #[test]
 fn leases_hold_while_the_settings_are_changed_node_by_node() {
     for seed in 0..20 {
@@ -269,8 +269,8 @@ fn an_isolated_minority_that_rejoins_changes_nothing() {
     assert_no_violation(&world);
 }
 
-/// Another library for microcontrollers counted vote replies, not voters, so two of five nodes elected a leader with repeated
-/// replies. Here replies take longer than the interval of requests, so the only voter sends several replies.
+/// Another library for microcontrollers counted vote replies, not voters, so two of five nodes elected a leader with
+/// repeated replies. Here replies take longer than the interval of requests, so the only voter sends several replies.
 #[test]
 fn repeated_vote_replies_of_two_nodes_of_five_make_no_leader() {
     for seed in 0..20 {
@@ -333,8 +333,8 @@ fn a_late_timeout_now_ends_no_lease() {
     }
 }
 
-/// openraft#1838: nodes that drew their timeout only once split the votes for ever. Here all delays are equal, so only random
-/// timeouts can prevent that.
+/// openraft#1838: nodes that drew their timeout only once split the votes for ever. Here all delays are equal, so only
+/// random timeouts can prevent that.
 #[test]
 fn votes_are_not_split_for_ever() {
     for seed in 0..50 {
@@ -349,8 +349,8 @@ fn votes_are_not_split_for_ever() {
     }
 }
 
-/// Omni-Paxos (Ng, Haridi and Carbone, EuroSys 2023), section 2, "quorum-loss scenario": all nodes hear only the hub. The
-/// leader runs but has lost its quorum, and only the hub can lead.
+/// Omni-Paxos (Ng, Haridi and Carbone, EuroSys 2023), section 2, "quorum-loss scenario": all nodes hear only the hub.
+/// The leader runs but has lost its quorum, and only the hub can lead.
 #[test]
 fn a_hub_takes_over_when_the_leader_has_lost_its_quorum() {
     let mut world = world(5);
@@ -377,8 +377,8 @@ fn a_hub_takes_over_when_the_leader_is_cut_off_altogether() {
     assert_no_violation(&world);
 }
 
-/// The same paper, "chained scenario": the ends of a chain do not hear each other, and depose each other in turn. Here the one
-/// that does not hear the leader wins no pre-vote.
+/// The same paper, "chained scenario": the ends of a chain do not hear each other, and depose each other in turn. Here
+/// the one that does not hear the leader wins no pre-vote.
 #[test]
 fn the_far_end_of_a_chain_does_not_depose_the_leader() {
     let mut world = world(3);
@@ -391,8 +391,8 @@ fn the_far_end_of_a_chain_does_not_depose_the_leader() {
     assert_no_violation(&world);
 }
 
-/// An attacker holds back the last heartbeats of a leader that crashes, and releases them one by one. They must not delay the
-/// next election.
+/// An attacker holds back the last heartbeats of a leader that crashes, and releases them one by one. They must not
+/// delay the next election.
 #[test]
 fn held_heartbeats_of_a_dead_leader_delay_no_election() {
     let mut world = world(3);
@@ -418,21 +418,22 @@ fn assert_attacks_fail(names: &[&str]) {
     }
 }
 
-/// A virtual machine is cloned with its disk, or a board is set up with an id that is in use. Two nodes would vote under one id,
-/// so the one that the peers do not know retires.
+/// A virtual machine is cloned with its disk, or a board is set up with an id that is in use. Two nodes would vote
+/// under one id, so the one that the peers do not know retires.
 #[test]
 fn one_of_two_machines_with_the_same_id_retires() {
     assert_attacks_fail(&["copy-started-second", "copy-started-first", "copy-of-disk"]);
 }
 
-/// hashicorp/raft#643: nodes of one cluster got the addresses of another one, joined its elections and deposed its leader.
+/// hashicorp/raft#643: nodes of one cluster got the addresses of another one, joined its elections and deposed its
+/// leader.
 #[test]
 fn two_clusters_on_one_network_do_not_mix() {
     assert_attacks_fail(&["other-cluster", "other-cluster-with-same-tag"]);
 }
 
-/// If the replay window moved before the tag is checked, one forged datagram with a high counter would exclude a member (RFC
-/// 4303, section 3.4.3).
+/// If the replay window moved before the tag is checked, one forged datagram with a high counter would exclude a member
+/// (RFC 4303, section 3.4.3).
 #[test]
 fn a_forged_high_counter_excludes_no_member() {
     assert_attacks_fail(&["forged-tags", "forged-high-counter"]);

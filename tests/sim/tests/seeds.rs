@@ -1,4 +1,5 @@
-//! Seeds in the debug build, with overflow checks: some of all, and those that once failed. Runs of a seed are identical.
+//! Runs a sample of seeds, and those that once failed, in the debug build with overflow checks. Also checks
+//! determinism.
 
 use symphony_sim::{
     batch::batch,

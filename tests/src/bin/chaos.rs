@@ -1,4 +1,4 @@
-//! Strikes every fault at a pipeline of real servers, and counts what came of each.
+//! Injects faults into a pipeline of real servers, and checks the data after each.
 
 use std::{process::ExitCode, time::Duration};
 
@@ -9,26 +9,26 @@ use symphony_tests::{
     symphony::Stand,
 };
 
-/// Strikes every fault at a pipeline of real servers, and counts what came of each.
+/// Injects faults into a pipeline of real servers, and checks the data after each.
 #[derive(Parser)]
 struct Arguments {
-    /// Time for all faults. In five minutes each is struck as often as it should be; less is fewer strikes of most (each
-    /// server is killed ten times, and the leader for a minute, all the same), more is all of them again.
+    /// Time for all faults. A full round takes five minutes. With less time, most faults strike less often, but each
+    /// server is still killed ten times, and the leader for a minute. With more time, the round repeats.
     #[arg(long, default_value_t = 5.0)]
     minutes: f64,
-    /// What moments, kinds and victims are drawn from; the threads of real processes are not.
+    /// Seed for the timing and the kinds of faults. It does not control how real processes are scheduled.
     #[arg(long, default_value_t = 1)]
     seed: u64,
     /// Only faults that have this in their name.
     #[arg(long)]
     only: Option<String>,
-    /// One JSON object instead of lines.
+    /// Print one JSON object instead of lines.
     #[arg(long)]
     json: bool,
 }
 
 fn main() -> ExitCode {
-    // This program plays the roles, too.
+    // This binary also runs as `symphony`: see `Stand`.
     if Stand::is_for_program() {
         return symphony::main();
     }
@@ -39,7 +39,7 @@ fn main() -> ExitCode {
         return ExitCode::FAILURE;
     }
     if !Disk::can_be_had() {
-        eprintln!("the system lets us have no disk of our own: unshare --mount --map-root-user fails");
+        eprintln!("cannot mount a disk: unshare --mount --map-root-user fails");
         return ExitCode::FAILURE;
     }
     let stand = Stand::new();

@@ -1,4 +1,4 @@
-//! Stops leaders dead and measures how long the cluster is without one.
+//! Kills leaders, and measures how long the cluster is without one.
 
 use std::{
     io::{IsTerminal as _, Write as _},
@@ -9,7 +9,7 @@ use std::{
 use clap::Parser;
 use symphony_tests::failover::{Settings, measure};
 
-/// Stops leaders dead and measures how long the cluster is without one.
+/// Kills leaders, and measures how long the cluster is without one.
 #[derive(Parser)]
 struct Arguments {
     /// Voters.
@@ -18,7 +18,7 @@ struct Arguments {
     /// Shortest and longest election timeout, milliseconds.
     #[arg(long, default_value = "150-300", value_parser = range)]
     timeout_ms: (u64, u64),
-    /// Time between heartbeats, milliseconds; a quarter of the shortest timeout unless told.
+    /// Time between heartbeats, milliseconds. The default is a quarter of the shortest timeout.
     #[arg(long)]
     heartbeat_ms: Option<u64>,
     /// Leaders to stop.
@@ -27,7 +27,7 @@ struct Arguments {
     /// Share of datagrams lost, per cent.
     #[arg(long, default_value_t = 0, value_parser = clap::value_parser!(u8).range(0..=50))]
     loss_percent: u8,
-    /// One JSON object instead of a table.
+    /// Print one JSON object instead of a table.
     #[arg(long)]
     json: bool,
 }

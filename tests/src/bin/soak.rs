@@ -24,7 +24,7 @@ struct Arguments {
 }
 
 fn main() -> ExitCode {
-    // This program plays the roles, too.
+    // This binary also runs as `symphony`: see `Stand`.
     if Stand::is_for_program() {
         return symphony::main();
     }

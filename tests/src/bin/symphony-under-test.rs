@@ -1,4 +1,4 @@
-//! The very program `symphony`, linked here, so that tests which start processes never run a stale build of it.
+//! The program `symphony`, linked in this package so that tests never run a stale build of it.
 
 fn main() -> std::process::ExitCode {
     symphony::main()

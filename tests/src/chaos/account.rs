@@ -1,4 +1,4 @@
-//! What there should be, against what there is.
+//! Compares the scraper's output with the contents of the database.
 
 #![allow(clippy::expect_used, clippy::unwrap_used, reason = "an account that cannot be drawn up has failed")]
 
@@ -14,10 +14,10 @@ use serde_json::Value;
 use sqlx::{Connection as _, PgConnection};
 use symphony_adapters::{broker::DeadLetter, item::Item};
 
-/// Time in which a due mail is taken up: longer than the manager's longest pause.
+/// Time limit for claiming a due mail. It exceeds the manager's longest backoff.
 const MAIL_WAIT_MAX: Duration = Duration::from_secs(120);
 
-/// What the scraper says.
+/// The scraper's output.
 #[derive(Debug, Default)]
 pub(super) struct Scraped {
     /// The item of each message that was published, by the message's id.
@@ -29,10 +29,10 @@ pub(super) struct Scraped {
 }
 
 impl Scraped {
-    /// Adds up the runs' documents in a folder.
+    /// Reads the files that the scraper has uploaded to `folder`.
     pub(super) fn read(folder: &Path, published: BTreeMap<String, String>) -> Self {
         let mut scraped = Self { published, ..Self::default() };
-        // What is on its way has another name.
+        // The names of unfinished uploads start with a dot.
         let mut paths: Vec<PathBuf> = fs::read_dir(folder).into_iter().flatten().flatten().map(|e| e.path()).collect();
         paths.retain(|path| !path.file_name().is_some_and(|name| name.to_string_lossy().starts_with('.')));
         paths.sort();
@@ -46,21 +46,21 @@ impl Scraped {
     }
 }
 
-/// Published messages beside those that had their effect, one by one.
+/// The differences between published and stored messages.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Difference {
-    /// Published and without effect.
+    /// Messages that were published but not stored.
     pub missing: u64,
-    /// With an effect that nobody published, or on another item.
+    /// Messages that were stored but not published, or stored for another item.
     pub foreign: u64,
-    /// Items that have been in more or fewer states than they had messages.
+    /// Items whose revision differs from their number of messages.
     pub doubled: u64,
 }
 
-/// Compares what was published, the item of each message by the message's id, with what had its effect.
+/// Compares the stored messages with `published`, which maps message ids to item ids.
 ///
 /// # Errors
-/// The database is away.
+/// The database is unavailable.
 pub async fn difference(database: &str, published: &BTreeMap<String, String>) -> sqlx::Result<Difference> {
     let mut session = PgConnection::connect(database).await?;
     let rows: Vec<(String, String)> =
@@ -83,17 +83,17 @@ pub async fn difference(database: &str, published: &BTreeMap<String, String>) ->
     })
 }
 
-/// What became of the mails.
+/// Counts of mails that did not arrive.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Mails {
-    /// Sent, by the database, and not received.
+    /// Marked as sent in the database, but not received.
     pub(super) lost: u64,
-    /// Given up, or due and in nobody's hands for long.
+    /// Given up, or due and unclaimed for longer than [`MAIL_WAIT_MAX`].
     pub(super) stuck: u64,
 }
 
-/// Compares the outbox with the subjects of the mails that were received. What a manager had claimed when it was killed
-/// waits until the claim runs out.
+/// Compares the outbox with the subjects of the received mails. A mail that a killed manager had claimed is not due
+/// until the claim expires.
 pub(super) async fn mails(database: &str, received: &BTreeSet<String>) -> sqlx::Result<Mails> {
     let mut session = PgConnection::connect(database).await?;
     let sent: Vec<(String,)> =
@@ -110,14 +110,14 @@ pub(super) async fn mails(database: &str, received: &BTreeSet<String>) -> sqlx::
     Ok(Mails { lost, stuck: u64::try_from(stuck).unwrap_or(0) })
 }
 
-/// What the database has.
+/// Counts of the database's contents.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Stored {
-    /// Messages that had their effect.
+    /// Stored messages.
     pub messages: u64,
-    /// States that all items have been in; as many as messages, if each had its effect once.
+    /// The sum of all items' revisions. It equals `messages` if each message was applied once.
     pub effects: u64,
-    /// Rows that were committed after a later term was promoted, or in a term that never was.
+    /// Rows that were committed after the promotion of a later term, or in a term that was never promoted.
     pub stale: u64,
     /// Files.
     pub files: u64,
@@ -125,10 +125,10 @@ pub struct Stored {
     pub terms: u64,
 }
 
-/// Sees to it that every promotion is written down beside the data; [`audit`] needs it.
+/// Installs a trigger that records every promotion for [`audit`].
 ///
 /// # Panics
-/// If the database has no schema yet, or is away.
+/// If the database has no schema yet, or is unavailable.
 pub async fn prepare(database: &str) {
     let mut session = PgConnection::connect(database).await.unwrap();
     let script = "CREATE TABLE promotions (term BIGINT PRIMARY KEY); \
@@ -139,11 +139,11 @@ pub async fn prepare(database: &str) {
     session.close().await.unwrap();
 }
 
-/// Counts what the database has. Whether a row is stale is told by the times of commits, which PostgreSQL keeps
-/// (`track_commit_timestamp`): no row of a term is committed after the promotion of a later one.
+/// Counts the database's contents. Finds stale rows by PostgreSQL's commit timestamps (`track_commit_timestamp`): no
+/// row of a term may be committed after the promotion of a later term.
 ///
 /// # Errors
-/// The database is away.
+/// The database is unavailable.
 pub async fn audit(database: &str) -> sqlx::Result<Stored> {
     let mut session = PgConnection::connect(database).await?;
     let (messages, effects, stale, files, terms): (i64, i64, i64, i64, i64) = sqlx::query_as(
@@ -166,7 +166,7 @@ pub async fn audit(database: &str) -> sqlx::Result<Stored> {
     Ok(Stored { messages, effects, stale, files, terms })
 }
 
-/// Items whose state in the database is not the one given.
+/// Counts the item states that are only in the database or only in `expected`.
 pub(super) async fn differing(database: &str, expected: &BTreeMap<String, Item>) -> sqlx::Result<u64> {
     let mut session = PgConnection::connect(database).await?;
     let rows: Vec<(String, String, String, String, String)> =
@@ -186,45 +186,45 @@ pub(super) async fn differing(database: &str, expected: &BTreeMap<String, Item>)
     Ok(stored.symmetric_difference(&expected).count() as u64)
 }
 
-/// What came of everything so far.
+/// The totals since the start of the run.
 #[derive(Clone, Debug, Default, Serialize)]
 pub struct Account {
     /// Messages that the scraper published: new or changed items.
     pub scraped: u64,
-    /// Messages that had their effect.
+    /// Stored messages.
     pub stored: u64,
-    /// Published, and without effect.
+    /// Messages that were published but not stored.
     pub missing: u64,
-    /// With an effect, and not published.
+    /// Messages that were stored but not published.
     pub foreign: u64,
-    /// Items with more or fewer effects than messages.
+    /// Items whose revision differs from their number of messages.
     pub doubled: u64,
-    /// Items that are not as they were last seen.
+    /// Items that differ from their last scraped state.
     pub differing: u64,
-    /// Rows of a term that was over.
+    /// Rows written by a stale leader.
     pub stale: u64,
     /// Files that are not in the database.
     pub files_missing: u64,
     /// Mails that were sent and not received.
     pub mails_lost: u64,
-    /// Mails that were given up, or that nobody takes up.
+    /// Mails that were given up, or are overdue and unclaimed.
     pub mails_stuck: u64,
-    /// Messages in the queue, with nobody at work on it.
+    /// Messages left in the queue after the manager has stopped.
     pub queued: u64,
     /// Bad messages that were published.
     pub bad: u64,
-    /// Of those, dead letters.
+    /// Bad messages that became dead letters.
     pub dead: u64,
-    /// Dead letters that are none of those.
+    /// Dead letters other than the bad messages.
     pub dead_unexpected: u64,
-    /// Dead letters that are there twice: whoever buried one died before it had acknowledged the original.
+    /// Duplicate dead letters, from a crash between writing a dead letter and acknowledging the original.
     pub dead_copies: u64,
     /// Why the scraper failed, if it did.
     pub scraper_failed: Option<String>,
 }
 
 impl Account {
-    /// Enters the dead letters beside the bad messages that were published.
+    /// Adds the comparison of the dead letters with the published bad messages.
     pub(super) fn with_letters(self, bad: &BTreeSet<String>, dead: &[DeadLetter]) -> Self {
         let ids: BTreeSet<_> = dead.iter().map(|letter| letter.message.id.clone()).collect();
         Self {
@@ -236,7 +236,7 @@ impl Account {
         }
     }
 
-    /// Nothing lost, nothing twice, nothing stale, nothing left over.
+    /// Returns whether nothing is lost, duplicated, stale or left over.
     #[must_use]
     pub fn is_right(&self) -> bool {
         let Self {

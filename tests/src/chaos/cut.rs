@@ -7,17 +7,17 @@ use tokio::time::sleep;
 use super::{Share, world::World};
 use symphony_sim::rng::Rng;
 
-/// Times in a whole run.
+/// The number of strikes in a full round.
 const STRIKES: u32 = 10;
 
-/// What becomes of what was on its way.
+/// The effect of the cut on data in flight.
 #[derive(Clone, Copy)]
 enum Kind {
     /// It arrives late.
     Held,
     /// It is lost, after both sides have waited for it.
     Lost,
-    /// It is lost at once, and nobody can connect.
+    /// It is lost at once, and new connections are closed.
     Refused,
 }
 

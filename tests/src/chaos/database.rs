@@ -7,7 +7,7 @@ use tokio::{task::block_in_place, time::sleep};
 use super::{Share, world::World};
 use symphony_sim::rng::Rng;
 
-/// Times, however short the run.
+/// The number of strikes, also in a short run.
 const STRIKES: u32 = 10;
 
 pub(super) async fn strike(world: &mut World, rng: &mut Rng, _: Share) -> u32 {

@@ -1,5 +1,5 @@
-//! The leader's disk is full. Its record is written in place, so it goes on: it leads, starts again, and votes. Were it
-//! written anew, nobody would lead.
+//! The leader's disk is full. The state file is overwritten in place, so the node can still lead, restart and vote. If
+//! saving needed a new file, no leader would be elected here.
 
 use std::time::Duration;
 
@@ -11,7 +11,7 @@ use super::{
 };
 use symphony_sim::rng::Rng;
 
-/// Times in a whole run.
+/// The number of strikes in a full round.
 const STRIKES: u32 = 3;
 
 pub(super) async fn strike(world: &mut World, rng: &mut Rng, share: Share) -> u32 {
@@ -21,7 +21,7 @@ pub(super) async fn strike(world: &mut World, rng: &mut Rng, share: Share) -> u3
             block_in_place(|| disk.fill());
         }
         world.flows().await;
-        // From now on there is no leader without the one whose disk is full, and it has a new boot and a vote to save.
+        // From now on, a majority needs the node with the full disk, which must save a new boot and a vote.
         let other = leader.node % NODES + 1;
         world.kill_node(other);
         sleep(Duration::from_millis(rng.below(1_000))).await;

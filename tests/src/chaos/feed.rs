@@ -1,4 +1,4 @@
-//! A scraper that runs over and over.
+//! Runs a scraper in a loop.
 
 use std::{
     collections::BTreeMap,
@@ -24,7 +24,7 @@ use crate::{
     symphony::{Symphony, until},
 };
 
-/// Longest time of one run: it goes on while the broker is away.
+/// Time limit for one run, which includes waiting for an unavailable broker.
 const RUN_TIME_MAX: Duration = Duration::from_secs(300);
 
 /// Bytes of the scraper's disk: its journal, and files that could not be uploaded yet.
@@ -33,7 +33,7 @@ const DISK_SIZE: usize = 16 * 1024 * 1024;
 /// Where the scraper keeps its state, on its disk.
 const STATE: &str = "disk-scraper/state";
 
-/// The scraper, its disk, and what is known of its runs.
+/// The scraper, its disk, and the results of its runs.
 pub(super) struct Scraper {
     cluster: Arc<Cluster>,
     pub(super) disk: Disk,
@@ -61,19 +61,19 @@ impl Scraper {
         }
     }
 
-    /// The item of each message that was published, by the message's id.
+    /// Returns the item of each message that was published, by the message's id.
     pub(super) fn published(&self) -> BTreeMap<String, String> {
         self.published.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
-    /// Lets runs fail, until one has failed.
+    /// Allows runs to fail, and waits until one has failed.
     pub(super) async fn fails(&self) {
         self.may_fail.store(true, SeqCst);
         let before = self.failed.load(SeqCst);
         until("a run to fail", async || (self.failed.load(SeqCst) > before).then_some(())).await;
     }
 
-    /// Waits for a run that began after this and succeeded, and lets none fail from then on.
+    /// Waits until a run succeeds that began after this call. From then on, a failed run is an error again.
     pub(super) async fn recovers(&self) {
         // The run under way may have begun before.
         let before = self.succeeded.load(SeqCst) + 1;
@@ -95,8 +95,8 @@ impl Scraper {
         Ok(())
     }
 
-    /// A run tells of an item once, and the next one first of what the last one could not send. So after each, the journal
-    /// has every message id there is, also of a run that failed.
+    /// Collects the message ids from the journal. A run publishes an item once, and first sends the messages that the
+    /// previous run could not. So reading the journal after each run, failed or not, finds every id.
     fn read_journal(&self) {
         let state = self.disk.path().join("state");
         let sites = fs::read_dir(state).into_iter().flatten().flatten();
@@ -107,7 +107,7 @@ impl Scraper {
     }
 }
 
-/// Message and item of every line of a journal; one that was torn off was never published.
+/// Returns the message id and item id of each line of a journal. Skips a torn line: its message was never published.
 fn messages(journal: &Path) -> Vec<(String, String)> {
     let journal = fs::read_to_string(journal).unwrap_or_default();
     let message = |line: &str| {
@@ -139,7 +139,7 @@ impl Feed {
         Self { stop, task }
     }
 
-    /// Lets the run that is under way end.
+    /// Waits for the current run to end, and starts no other.
     ///
     /// # Errors
     /// A run failed.

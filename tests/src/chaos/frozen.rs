@@ -1,4 +1,4 @@
-//! The manager is frozen with messages in its hands, and thawed when another leads.
+//! The manager is frozen while it holds unacknowledged messages, and resumes after the next election.
 
 use std::time::Duration;
 
@@ -7,7 +7,7 @@ use tokio::time::{Instant, sleep};
 use super::{Share, world::World};
 use symphony_sim::rng::Rng;
 
-/// Times in a whole run.
+/// The number of strikes in a full round.
 const STRIKES: u32 = 5;
 
 pub(super) async fn strike(world: &mut World, rng: &mut Rng, share: Share) -> u32 {

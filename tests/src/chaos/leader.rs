@@ -7,7 +7,7 @@ use tokio::time::sleep;
 use super::{Share, world::World};
 use symphony_sim::rng::Rng;
 
-/// Time, however short the run.
+/// The duration of this fault, also in a short run.
 const TIME: Duration = Duration::from_secs(60);
 
 pub(super) async fn strike(world: &mut World, rng: &mut Rng, _: Share) -> u32 {

@@ -1,4 +1,4 @@
-//! The manager is killed between POST and acknowledgement: items are committed, and the broker never hears of it.
+//! The manager is killed between POST and acknowledgement, so the broker redelivers committed items.
 
 use std::time::Duration;
 
@@ -9,10 +9,10 @@ use symphony_sim::rng::Rng;
 
 use crate::symphony::until;
 
-/// Times in a whole run.
+/// The number of strikes in a full round.
 const STRIKES: u32 = 10;
 
-/// What the manager has in its hands is committed within this time, or it had nothing.
+/// If nothing is committed within this time, the manager held no messages.
 const COMMIT_TIME_MAX: Duration = Duration::from_secs(5);
 
 pub(super) async fn strike(world: &mut World, rng: &mut Rng, share: Share) -> u32 {
@@ -24,22 +24,22 @@ pub(super) async fn strike(world: &mut World, rng: &mut Rng, share: Share) -> u3
         sleep(Duration::from_millis(rng.below(300))).await;
         let before = world.recognised().await;
         world.kill_manager();
-        // What the proxy has held back dies with the manager.
+        // Discard the acknowledgements that the proxy has held back.
         world.to_broker.cut();
         world.to_broker.resume();
         world.start_manager();
         world.ready().await;
         let recognised = async || (world.recognised().await > before).then_some(());
-        until("what was committed to come again, and to be recognised", recognised).await;
+        until("committed messages to be redelivered as duplicates", recognised).await;
     }
     share.of(STRIKES)
 }
 
-/// Lets nothing more through to the broker, and waits until items are committed that it will not hear of. `false` if
-/// there were none.
+/// Pauses the proxy to the broker, and waits for a commit that the manager cannot acknowledge. Returns `false` if there
+/// is none.
 async fn hold_acknowledgements(world: &World) -> bool {
     world.to_broker.pause();
-    // What was acknowledged before was committed before.
+    // This count includes all acknowledged messages, because the commit comes first.
     let before = world.stored().await.messages;
     let begun = Instant::now();
     while begun.elapsed() < COMMIT_TIME_MAX {

@@ -1,4 +1,4 @@
-//! The figures.
+//! The results of a run.
 
 use std::time::Duration;
 
@@ -6,14 +6,14 @@ use serde::Serialize;
 
 use super::{account::Account, world::Before};
 
-/// One fault, and what came of it.
+/// The result of one fault.
 #[derive(Clone, Debug, Serialize)]
 pub struct Figures {
-    /// Which.
+    /// The name of the fault.
     pub fault: String,
-    /// How often it was struck.
+    /// The number of strikes.
     pub strikes: u32,
-    /// Time of striking, settling and counting, seconds.
+    /// Time for the strikes, draining and counting, seconds.
     pub seconds: f64,
     /// New or changed items that the scraper found meanwhile.
     pub scraped: u64,
@@ -21,11 +21,11 @@ pub struct Figures {
     pub stored: u64,
     /// Terms that began meanwhile.
     pub terms: u64,
-    /// Messages that came again and were recognised, as far as nodes that still run have counted.
+    /// Redelivered messages that were recognised as duplicates. A node's count is lost when it restarts.
     pub recognised: u64,
-    /// Everything since the start.
+    /// The totals since the start.
     pub account: Account,
-    /// Nothing lost, nothing twice, nothing stale, nothing left over, since the start.
+    /// Whether nothing was lost, duplicated, stale or left over since the start.
     pub right: bool,
 }
 
@@ -51,7 +51,7 @@ impl Figures {
         }
     }
 
-    /// One line.
+    /// Formats the result as one line.
     #[must_use]
     pub fn text(&self) -> String {
         let Account { missing, foreign, doubled, stale, mails_lost, queued, bad, dead, .. } = &self.account;
@@ -65,14 +65,14 @@ impl Figures {
     }
 }
 
-/// All faults.
+/// The results of all faults.
 #[derive(Clone, Debug, Serialize)]
 pub struct Report {
-    /// What moments, kinds and victims were drawn from.
+    /// The seed of the run.
     pub seed: u64,
     /// Time of all faults, seconds.
     pub seconds: f64,
-    /// In their order.
+    /// The results, in the order of injection.
     pub faults: Vec<Figures>,
     /// Every account is right.
     pub right: bool,
@@ -88,7 +88,7 @@ impl Report {
         self.faults.push(figures);
     }
 
-    /// Times that every one of this many faults was struck.
+    /// Returns the number of complete rounds of `faults` faults, at least 1.
     pub(super) fn rounds(&self, faults: usize) -> u32 {
         u32::try_from(self.faults.len() / faults.max(1)).unwrap_or(u32::MAX).max(1)
     }

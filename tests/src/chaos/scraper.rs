@@ -1,4 +1,4 @@
-//! The scraper's disk is full: a run that cannot write down what it is about to publish fails, and loses nothing.
+//! The scraper's disk is full. A run that cannot write its journal fails, and loses nothing.
 
 use std::time::Duration;
 
@@ -7,7 +7,7 @@ use tokio::{task::block_in_place, time::sleep};
 use super::{Share, world::World};
 use symphony_sim::rng::Rng;
 
-/// Times in a whole run.
+/// The number of strikes in a full round.
 const STRIKES: u32 = 3;
 
 pub(super) async fn strike(world: &mut World, rng: &mut Rng, share: Share) -> u32 {

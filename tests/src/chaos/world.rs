@@ -1,4 +1,4 @@
-//! The pipeline: servers, roles, and what stands between them.
+//! The pipeline: servers, roles, and the proxies between them.
 
 #![allow(
     clippy::expect_used,
@@ -51,7 +51,7 @@ use crate::{
 /// Products of the shop that is scraped. Prices change faster than it can be scraped, so every run brings all of them.
 const PRODUCTS: usize = 300;
 
-/// Time between two requests to the shop: so that a run is a stream and not a burst.
+/// Time between two requests to the shop, so that a run is a stream and not a burst.
 const PAGE_EVERY: Duration = Duration::from_millis(5);
 
 /// Web nodes.
@@ -60,10 +60,10 @@ pub(super) const NODES: u16 = 3;
 /// Bytes of a node's disk.
 const DISK_SIZE: usize = 256 * 1024;
 
-/// Time to settle: whoever waits for a server looks for it every 15 seconds at the least.
+/// Time limit for the pipeline to drain. It covers the roles' backoffs after an outage.
 const SETTLE_TIME_MAX: Duration = Duration::from_secs(180);
 
-/// Messages that show that something flows.
+/// The number of newly stored messages that shows that the pipeline works.
 const FLOW: u64 = 10;
 
 pub(super) struct World {
@@ -76,12 +76,12 @@ pub(super) struct World {
     pub(super) to_broker: Proxy,
     /// Between manager and each node.
     pub(super) to_nodes: BTreeMap<u16, Proxy>,
-    /// Each node has its state on a disk of its own, where there may be one.
+    /// A separate disk for the state of each node.
     pub(super) disks: BTreeMap<u16, Disk>,
     pub(super) scraper: Arc<Scraper>,
     smtp: SmtpServer,
     files: PathBuf,
-    /// Our own eye on the queues.
+    /// A direct connection to the broker, without the proxy.
     broker: Arc<dyn Broker>,
     bad: BTreeSet<String>,
     _fixed: Vec<Symphony>,
@@ -90,7 +90,7 @@ pub(super) struct World {
     latest: Account,
 }
 
-/// Counts from which a fault counts on.
+/// The counts before a fault.
 #[derive(Debug, Default)]
 pub(super) struct Before {
     pub(super) scraped: u64,
@@ -158,12 +158,12 @@ impl World {
         world
     }
 
-    /// Lets the scraper run until told otherwise.
+    /// Starts running the scraper in a loop.
     pub(super) fn feed(&self) -> Feed {
         Feed::start(Arc::clone(&self.scraper))
     }
 
-    /// Starts a node, also again.
+    /// Starts or restarts a node.
     pub(super) fn start_node(&mut self, id: u16) {
         let url = ("SYMPHONY_WEB__URL", self.to_nodes[&id].url());
         let state = ("SYMPHONY_NODE__STATE", format!("disk-{id}/node.state"));
@@ -173,7 +173,7 @@ impl World {
         self.nodes.insert(id, node);
     }
 
-    /// Starts the manager, also again.
+    /// Starts or restarts the manager.
     pub(super) fn start_manager(&mut self) {
         let web: Vec<_> = self.to_nodes.values().map(|proxy| format!("{:?}", proxy.url())).collect();
         let variables =
@@ -181,17 +181,15 @@ impl World {
         self.manager = Some(self.cluster.start_as("manager", "manager", &[], &variables));
     }
 
-    /// Ends a node at once.
     pub(super) fn kill_node(&mut self, id: u16) {
         block_in_place(|| self.nodes.get_mut(&id).expect("a node").kill());
     }
 
-    /// Freezes or thaws the manager.
+    /// Sends a signal to the manager.
     pub(super) fn signal_manager(&self, name: &str) {
         self.manager.as_ref().expect("a manager").signal(name);
     }
 
-    /// Ends the manager at once.
     pub(super) fn kill_manager(&mut self) {
         let mut manager = self.manager.take().expect("a manager");
         block_in_place(|| manager.kill());
@@ -206,7 +204,7 @@ impl World {
         }
     }
 
-    /// Waits for a leader of a later term than this, by its own account.
+    /// Waits until a node reports that it leads a later term than `term`.
     pub(super) async fn leader_after(&self, term: u64) -> LeaderInfo {
         until("a leader", async || {
             for url in self.cluster.urls().into_values() {
@@ -224,12 +222,12 @@ impl World {
         .await
     }
 
-    /// What the database has; waits while it is away.
+    /// Counts the database's contents. Waits while it is unavailable.
     pub(super) async fn stored(&self) -> Stored {
         until("the database", async || audit(&self.database).await.ok()).await
     }
 
-    /// Waits until more items have arrived: the fault strikes in mid-stream.
+    /// Waits until more items are stored, so that the next fault strikes under load.
     pub(super) async fn flows(&self) {
         let before = self.stored().await.messages;
         until("more items", async || (self.stored().await.messages >= before + FLOW).then_some(())).await;
@@ -246,14 +244,14 @@ impl World {
         }
     }
 
-    /// Counts from which the next fault counts on.
+    /// Returns the current counts, as the baseline for the next fault.
     pub(super) async fn before(&self) -> Before {
         let terms = self.stored().await.terms;
         let Account { scraped, stored, .. } = self.latest;
         Before { scraped, stored, terms, recognised: self.recognised().await }
     }
 
-    /// Messages that came again, as the nodes have counted them since they were started.
+    /// Returns the number of duplicate messages that the nodes have counted since they started.
     pub(super) async fn recognised(&self) -> u64 {
         let mut sum = 0;
         for url in self.cluster.urls().values() {
@@ -267,8 +265,8 @@ impl World {
         sum
     }
 
-    /// Gives everything time to arrive, and draws up the account. Meanwhile the manager is stopped: then no message is
-    /// in anybody's hands, and what the queue has is all there is.
+    /// Waits for the pipeline to drain, and returns the account. The manager is stopped during the count, so that
+    /// unacknowledged messages return to the queue and show in its depth.
     pub(super) async fn settle(&mut self, scraper: Result<(), String>) -> Account {
         self.ready().await;
         let scraped = Scraped::read(&self.files, self.scraper.published());
@@ -277,7 +275,7 @@ impl World {
             let stored = self.stored().await;
             let depth = self.broker.depth().await;
             let all = stored.messages >= scraped.published.len() as u64 && stored.files >= scraped.files;
-            // What comes again waits with all others.
+            // `ready` includes messages that wait for redelivery.
             let settled = depth.is_ok_and(|depth| depth.dead >= self.bad.len() as u64 && depth.ready == 0);
             if (all && settled) || begun.elapsed() > SETTLE_TIME_MAX {
                 break;
@@ -321,7 +319,7 @@ impl World {
         .await
     }
 
-    /// Asks every role to end in good order.
+    /// Stops the manager and the nodes, and expects them to exit successfully.
     pub(super) fn stop(mut self) {
         block_in_place(|| {
             for role in self.manager.iter_mut().chain(self.nodes.values_mut()) {

@@ -1,4 +1,4 @@
-//! What [`Broker`] promises, whoever carries the messages.
+//! Contract tests for every implementation of [`Broker`].
 
 use std::{
     collections::BTreeSet,
@@ -17,16 +17,16 @@ use tokio::{
     time::{Instant, sleep, timeout},
 };
 
-/// How long anything that must happen may take.
+/// The time limit for every expected event.
 pub const SOON: Duration = Duration::from_secs(180);
 
 /// How long to watch that something does not happen.
 const A_WHILE: Duration = Duration::from_millis(500);
 
-/// One promise, held against the broker at a URL with a queue that nobody has used.
+/// A test, which takes the URL of a broker and the name of an unused queue.
 pub type Promise = fn(url: String, queue: String) -> Pin<Box<dyn Future<Output = ()>>>;
 
-/// Every promise with its name.
+/// All tests, with their names.
 pub const PROMISES: &[(&str, Promise)] = &[
     ("a message is delivered as it was published", |u, q| Box::pin(delivered_as_published(u, q))),
     ("messages arrive in the order of publication", |u, q| Box::pin(in_order(u, q))),
@@ -45,9 +45,7 @@ pub const PROMISES: &[(&str, Promise)] = &[
     ("a dropped consumer gives back what it did not hand out", |u, q| Box::pin(dropped_consumer_gives_back(u, q))),
     ("a cancelled wait for a delivery loses nothing", |u, q| Box::pin(cancelled_next_loses_nothing(u, q))),
     ("closing gives unsettled deliveries back", |u, q| Box::pin(closing_gives_back(u, q))),
-    ("what cannot be carried is refused for good, and may be a dead letter", |u, q| {
-        Box::pin(impossible_is_refused(u, q))
-    }),
+    ("an unfit message is refused permanently, and may be a dead letter", |u, q| Box::pin(impossible_is_refused(u, q))),
 ];
 
 /// Opens a broker and waits until it can be used.
@@ -72,13 +70,13 @@ pub async fn eventually(what: &str, mut condition: impl AsyncFnMut() -> bool) {
     }
 }
 
-/// A message with the body `body of ID`.
+/// Returns a message with the body `body of ID`.
 #[must_use]
 pub fn message(id: &str) -> Message {
     Message { id: id.into(), content_type: "text/plain".into(), body: format!("body of {id}").into() }
 }
 
-/// The next delivery.
+/// Returns the next delivery.
 ///
 /// # Panics
 /// If there is none within [`SOON`].
@@ -86,7 +84,7 @@ pub async fn next(consumer: &mut Box<dyn Consumer>) -> Delivery {
     timeout(SOON, consumer.next()).await.expect("a delivery in time")
 }
 
-/// Waits until the broker counts this.
+/// Waits until the broker has these numbers of ready messages and dead letters.
 ///
 /// # Panics
 /// If it does not within [`SOON`].
@@ -95,7 +93,7 @@ pub async fn settles_at(broker: &Arc<dyn Broker>, ready: u64, dead: u64) {
     eventually(&format!("{expected:?}"), async || broker.depth().await.is_ok_and(|depth| depth == expected)).await;
 }
 
-/// Milliseconds since the Unix epoch.
+/// Returns the milliseconds since the Unix epoch.
 fn now_ms() -> i64 {
     let since = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH).unwrap();
     i64::try_from(since.as_millis()).unwrap()
@@ -205,7 +203,7 @@ async fn bury(broker: &Arc<dyn Broker>, ids: &[&str]) {
     settles_at(broker, 0, ids.len() as u64).await;
 }
 
-/// More looks than RabbitMQ 4 allows of itself.
+/// More reads than the default delivery limit of RabbitMQ 4 allows.
 const LOOKS: usize = 25;
 
 async fn dead_letters_are_shown(url: String, queue: String) {
@@ -218,7 +216,7 @@ async fn dead_letters_are_shown(url: String, queue: String) {
         letters.into_iter().map(|letter| (letter.message.id.clone(), letter)).collect::<Vec<_>>()
     };
     for _ in 0..LOOKS {
-        // On their way back they are out of sight.
+        // Dead letters that were just read are invisible until they are requeued.
         settles_at(&broker, 0, 3).await;
         let letters = show(None, 10).await;
         assert_eq!(letters.iter().map(|(id, _)| id.as_str()).collect::<Vec<_>>(), ["1", "2", "3"]);
@@ -248,7 +246,7 @@ async fn replayed_one(url: String, queue: String) {
     let mut consumer = broker.consume(10).await.unwrap();
     let delivery = next(&mut consumer).await;
     assert_eq!((&delivery.message, delivery.redeliveries), (&message("2"), 0));
-    // It may die again, for another reason.
+    // It can be rejected again, for another reason.
     delivery.reject("still no 2").await.unwrap();
     settles_at(&broker, 0, 3).await;
     let again = broker.dead_letters(Some("2"), 10).await.unwrap();
@@ -305,7 +303,7 @@ async fn expired(url: String, queue: String) {
     settles_at(&broker, 1, 2).await;
     assert_eq!(ids().await, before[1..]);
     settles_at(&broker, 1, 2).await;
-    // The two may be of the same millisecond.
+    // Both may have been rejected in the same millisecond.
     let expired = before[1..].iter().filter(|(_, rejected_at_ms)| *rejected_at_ms <= before[1].1).count();
     assert_eq!(broker.expire(before[1].1 + 1, 9).await.unwrap(), expired as u64);
     settles_at(&broker, 1, 2 - expired as u64).await;
@@ -349,7 +347,7 @@ async fn consumers_share(url: String, queue: String) {
         let (each_has_one, settled, count) = (each_has_one.clone(), settled.clone(), expected.len());
         tasks.spawn(async move {
             let mut seen = Vec::new();
-            // Whoever is first leaves some to the others.
+            // The barrier keeps the fastest consumer from taking all messages.
             let mut delivery = Some(next(&mut consumer).await);
             each_has_one.wait().await;
             let deadline = Instant::now() + SOON;
@@ -396,7 +394,7 @@ async fn dropped_consumer_gives_back(url: String, queue: String) {
     let held = next(&mut consumer).await;
     settles_at(&broker, 0, 0).await;
     drop(consumer);
-    // Although one delivery is still unsettled.
+    // The others are requeued although one delivery is still unacknowledged.
     settles_at(&broker, 9, 0).await;
     held.ack().await.unwrap();
     let mut other = broker.consume(10).await.unwrap();

@@ -1,4 +1,4 @@
-//! Files that were given up: visible, left alone as they are, and tried again when somebody says so.
+//! Files that were given up are listed, skipped while unchanged, and retried on request.
 
 use symphony_adapters::database::{FileState, NewFile, Token};
 
@@ -12,7 +12,7 @@ promises![
     a_stale_leader_gives_up_nothing,
 ];
 
-/// A file of seven bytes.
+/// Returns the state of a file of seven bytes.
 pub(super) fn state(path: &str, modified_at_ms: i64) -> FileState {
     FileState { path: path.into(), size: 7, modified_at_ms }
 }
@@ -23,7 +23,7 @@ async fn a_file_that_was_given_up_is_shown_with_its_reason(url: String) {
     for path in ["/a", "/b", "/\u{fc} b"] {
         database.give_up_file(&token, &state(path, 1), "422: no\0pe").await.unwrap();
     }
-    // As it is now: one file has one row.
+    // A path has one row, with its latest state.
     database.give_up_file(&token, &FileState { size: 9, ..state("/a", 2) }, &"\u{fc}".repeat(5_000)).await.unwrap();
     let (files, total) = database.dead_files(2).await.unwrap();
     assert_eq!((files.len(), total), (2, 3));
@@ -46,7 +46,7 @@ async fn one_mail_for_each_state_of_a_file(url: String) {
     let (database, token) = open_as_leader(&url).await;
     for (modified_at_ms, mails) in [(1, 2), (1, 2), (2, 3)] {
         database.give_up_file(&token, &state("/a\nb", modified_at_ms), "422: nope").await.unwrap();
-        assert_eq!(database.counts().await.unwrap().mails_waiting, mails, "its leader's, and one a state");
+        assert_eq!(database.counts().await.unwrap().mails_waiting, mails, "one for the leader, one per state");
     }
     let mails = database.claim_mails(&token, 10, std::time::Duration::from_secs(60)).await.unwrap();
     let mail = &mails.last().unwrap().mail;
@@ -75,7 +75,7 @@ async fn what_is_stored_at_a_path_is_not_dead_any_more(url: String) {
     let good = file("/a", b"content");
     database.store_file(&token, &good).await.unwrap();
     assert_eq!(database.files_given_up().await.unwrap(), [state("/b", 1)]);
-    // As a duplicate, too.
+    // Storing a duplicate clears the entry, too.
     database.store_file(&token, &NewFile { path: "/b".into(), ..good }).await.unwrap();
     assert_eq!(database.files_given_up().await.unwrap(), []);
 }

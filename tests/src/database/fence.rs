@@ -160,10 +160,10 @@ async fn a_write_given_up_at_any_moment_is_whole_or_nothing(url: String) {
         let current = leader(round + 1, 1);
         promote(&database, &current).await;
         let batch: Vec<_> = (0..20).map(|n| incoming(round as usize * 20 + n)).collect();
-        // From far less to far more than any machine takes for it.
+        // The timeouts range from far below to far above the time of the write on any machine.
         let patience = Duration::from_micros(100).mul_f64(1.4_f64.powi(round as i32));
         let _ = tokio::time::timeout(patience, database.store_items(&current.token, &batch)).await;
-        // What was given up may still be on its way through the server.
+        // The cancelled write may still be running in the server.
         let start = Instant::now();
         promote(&database, &current).await;
         slow += u32::from(start.elapsed() > Duration::from_secs(3));

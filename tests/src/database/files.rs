@@ -1,4 +1,4 @@
-//! Files: one row per content, one ledger entry per place and time.
+//! Files: one row per content, and one ledger entry per path and modification time.
 
 use symphony_adapters::database::{Database, NewFile, Outcome};
 
@@ -13,7 +13,7 @@ promises![
     a_large_file_comes_back_whole_and_in_parts,
 ];
 
-/// A file with the right hash.
+/// Returns a file with the right hash.
 pub(super) fn file(path: &str, content: &[u8]) -> NewFile {
     NewFile {
         path: path.into(),
@@ -106,7 +106,7 @@ async fn files_are_listed_latest_first(url: String) {
     assert!(listed.iter().all(|file| file.path != "/late"));
 }
 
-/// It travels in parts, in both directions.
+/// A large file is written and read in chunks.
 async fn a_large_file_comes_back_whole_and_in_parts(url: String) {
     let (database, token) = open_as_leader(&url).await;
     let content: Vec<u8> = (0..20_000_000_u32).map(|n| (n.wrapping_mul(2_654_435_761) >> 24) as u8).collect();

@@ -1,4 +1,4 @@
-//! What the schema itself refuses, whatever the code above forgets: every case writes past that code.
+//! The schema's triggers refuse unfenced writes. These tests bypass the adapter and use plain SQL.
 
 use sqlx::{AnyConnection, AssertSqlSafe, Connection};
 use symphony_adapters::database::{Counts, Database, Outcome};
@@ -121,7 +121,7 @@ async fn the_fence_only_rises(url: String) {
     assert_eq!(database.leader().await.unwrap(), Some(leader(5, 1)));
 }
 
-/// A table that somebody adds later must not stay outside.
+/// Reads the tables from the schema, so that a new table without the guard fails this test.
 async fn every_table_of_data_has_the_guard_against_every_kind_of_change(url: String) {
     let (_database, mut session) = filled(&url).await;
     let (columns, kinds) =
@@ -137,7 +137,7 @@ async fn every_table_of_data_has_the_guard_against_every_kind_of_change(url: Str
     assert_eq!(all_rows(&mut session).await, before);
 }
 
-/// Every table of data, with its first column. The index of texts holds nothing that is not in the items.
+/// Lists every data table with its first column. The full-text index is left out, because it is derived from the items.
 const COLUMNS_SQLITE: &str = "SELECT tables.name, columns.name FROM sqlite_schema AS tables, \
                               pragma_table_info(tables.name) AS columns WHERE tables.type = 'table' AND columns.cid = 0 \
                               AND tables.name NOT LIKE 'sqlite_%' AND tables.name NOT LIKE '_sqlx_%' \
@@ -147,7 +147,7 @@ const COLUMNS_POSTGRES: &str = "SELECT table_name::TEXT, column_name::TEXT FROM 
                                 WHERE table_schema = 'public' AND ordinal_position = 1 \
                                 AND table_name NOT LIKE '\\_sqlx\\_%' AND table_name <> 'fence'";
 
-/// What can change a table's rows; none of it finds fault with the values, so only the guard can refuse.
+/// Every kind of statement that changes rows. The values are valid, so only the guard can refuse them.
 const KINDS_SQLITE: &[&str] = &[
     "INSERT INTO $TABLE SELECT * FROM $TABLE",
     "INSERT OR IGNORE INTO $TABLE SELECT * FROM $TABLE",
@@ -167,7 +167,7 @@ const KINDS_POSTGRES: &[&str] = &[
     "MERGE INTO $TABLE AS old USING $TABLE AS new ON old.$COLUMN = new.$COLUMN WHEN MATCHED THEN DELETE",
 ];
 
-/// A database with a row in every table and its leader in term 5, and a session beside it.
+/// Returns a database with a row in every table and a leader in term 5, and a direct connection to it.
 async fn filled(url: &str) -> (Database, AnyConnection) {
     let database = Database::open(url).await.unwrap();
     let leader = leader(5, 1);
@@ -182,7 +182,7 @@ pub(super) fn is_sqlite(url: &str) -> bool {
     url.starts_with("sqlite:")
 }
 
-/// Says for whom a transaction writes, without a look at the fence.
+/// Returns a statement that sets the token of a transaction without checking the fence.
 pub(super) fn carry(url: &str, term: u64, holder: u16) -> String {
     if is_sqlite(url) {
         format!("INSERT INTO token (term, holder) VALUES ({term}, {holder})")

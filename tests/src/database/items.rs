@@ -1,4 +1,4 @@
-//! Nothing lost, nothing twice.
+//! Items: every message is applied exactly once.
 
 use serde_json::json;
 use symphony_adapters::{
@@ -116,7 +116,7 @@ async fn a_state_that_has_come_back_under_its_first_message_is_the_items_state(u
     for message in [first.clone(), message("second", at(12, 2_000))] {
         assert_eq!(database.store_items(&token, &[message]).await.unwrap(), [Outcome::Stored]);
     }
-    // Merely delivered again, alone and beside others: nothing.
+    // A redelivery changes nothing, whether the rest of its batch is new or not.
     for _ in 0..2 {
         let batch = [first.clone(), message("another", item(2))];
         assert_eq!(database.store_items(&token, &batch).await.unwrap()[0], Outcome::Duplicate);
@@ -129,7 +129,7 @@ async fn a_state_that_has_come_back_under_its_first_message_is_the_items_state(u
         let stored = database.item(&item(1).id).await.unwrap().unwrap();
         assert_eq!((stored.item, stored.revision), (at(10, 3_000), 2), "two messages");
     }
-    // What says nothing new changes nothing, however late.
+    // A later timestamp with the same content changes nothing.
     database.store_items(&token, &[message("first", at(10, 4_000))]).await.unwrap();
     assert_eq!(database.item(&item(1).id).await.unwrap().unwrap().item, at(10, 3_000));
 }

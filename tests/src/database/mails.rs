@@ -162,7 +162,7 @@ async fn a_digest_stays_what_it_was_until_it_has_left(url: String) {
     for number in 5..9 {
         database.enqueue_mail(&token, &mail(number)).await.unwrap();
     }
-    // Its claim has run out: whoever comes next sends the very same, and no part of it alone.
+    // The claim has expired. The next claimer gets the same digest, and none of its mails separately.
     let others = database.claim_mails(&token, 1, Duration::ZERO).await.unwrap();
     assert_eq!(others[0].mail.key, "mail-4");
     let again = database.claim_digest(&token, 4, 10, LONG).await.unwrap().unwrap();
@@ -223,7 +223,7 @@ async fn a_claim_that_was_taken_over_settles_nothing_but_a_delivery(url: String)
     assert_eq!(database.counts().await.unwrap(), Counts { mails_sent: 6, mails_waiting: 1, ..Counts::default() });
     let [retry, _] = late;
     database.settle_mail(&again.1, &retry).await.unwrap();
-    assert_eq!(database.counts().await.unwrap().mails_sent, 6, "what has left has left");
+    assert_eq!(database.counts().await.unwrap().mails_sent, 6, "a sent mail must stay sent");
 }
 
 async fn two_claimers_of_a_burst_share_nothing(url: String) {
@@ -251,7 +251,7 @@ fn mail(number: usize) -> NewMail {
     NewMail { key: format!("mail-{number}"), subject: format!("Mail {number}"), body: "Hello\n".into() }
 }
 
-/// A leader whose own announcement has been sent.
+/// Opens the database as leader, and marks the mail that announces the leader as sent.
 async fn open(url: &str) -> (Database, Token) {
     let (database, token) = open_as_leader(url).await;
     let announcement = database.claim_mails(&token, 1, LONG).await.unwrap();

@@ -25,7 +25,7 @@ promises![
 
 async fn pages_neither_skip_nor_repeat_while_items_arrive(url: String) {
     let (database, token) = open_as_leader(&url).await;
-    // One batch: all of one millisecond, told apart by their ids alone.
+    // The items of one batch have the same timestamp, so only their ids order them.
     let batch: Vec<_> = (0..100).map(incoming).collect();
     database.store_items(&token, &batch).await.unwrap();
     let expected: HashSet<_> = batch.iter().map(|incoming| incoming.item.id.clone()).collect();
@@ -124,7 +124,7 @@ async fn a_filter_takes_one_value_of_a_field(url: String) {
     assert_eq!(by("dimmable", "true").await, ["red"]);
     assert_eq!(by("$.odd\" ['name", "yes").await, ["underscore"]);
     assert_eq!(by("no such field", "x").await, [""; 0]);
-    // Forms send what was left empty.
+    // HTML forms also send empty fields.
     assert_eq!(by("watts", "").await, ["green", "red"]);
     assert_eq!(by("", "").await.len(), 4);
 }
@@ -153,8 +153,8 @@ async fn a_changed_item_is_found_by_what_it_says_now(url: String) {
     assert_eq!([by("teapot", None).await, by("brass", Some("surface")).await], [1, 1]);
 }
 
-/// What an index leads to is found wherever it is; what it would take long for, and what none knows, by going through
-/// the list a stretch at a time.
+/// The index finds a rare word in one request. For words that are frequent or not indexed, each request scans a bounded
+/// part of the list.
 async fn what_is_rare_is_found_at_once_and_all_else_in_bounded_steps(url: String) {
     const ITEMS: usize = 40_500;
     let (database, token) = open_as_leader(&url).await;
@@ -163,7 +163,7 @@ async fn what_is_rare_is_found_at_once_and_all_else_in_bounded_steps(url: String
     let numbers: Vec<_> = (1..ITEMS).collect();
     for numbers in numbers.chunks(500) {
         let mut batch: Vec<_> = numbers.iter().copied().map(incoming).collect();
-        // In so many of the oldest that every sample has some.
+        // Put the word into so many of the oldest items that every sample contains it.
         batch.iter_mut().filter(|_| numbers[0] < 30_000).for_each(|one| one.item.title += " stovepipe");
         database.store_items(&token, &batch).await.unwrap();
     }
@@ -181,11 +181,11 @@ async fn what_is_rare_is_found_at_once_and_all_else_in_bounded_steps(url: String
     let common = ItemQuery { search: some("product 12.30"), ..ItemQuery::default() };
     assert_eq!(ids(&database, &common).await.len(), 50);
 
-    // An index would lead to all of them for the page of the latest.
+    // The index would have to read all matches to find the latest, so the list is scanned.
     let mut aged = ItemQuery { search: some("stovepipe"), ..ItemQuery::default() };
     let page = database.items(&aged).await.unwrap();
     assert_eq!(page.rows.len(), 0);
-    aged.cursor = Some(page.next.expect("a stretch without any is not the end"));
+    aged.cursor = Some(page.next.expect("an empty page of a scan has a cursor"));
     assert_eq!(ids(&database, &aged).await.len(), 50);
 
     for (word, expected) in [("xy", vec![oldest.id.clone()]), ("qq", Vec::new())] {
@@ -204,7 +204,7 @@ async fn what_is_rare_is_found_at_once_and_all_else_in_bounded_steps(url: String
     }
 }
 
-/// Four items of two sites.
+/// Returns a database with four items of two sites.
 async fn filled(url: &str) -> Database {
     let (database, token) = open_as_leader(url).await;
     let entry = |id: &str, site: &str, title: &str, fields: serde_json::Value| -> Incoming {

@@ -1,5 +1,5 @@
-//! Ways to check the term that are known to let a stale write through, and ours, each run as a race of two sessions: an
-//! old leader checks, a new one is promoted, the old one goes on.
+//! Compares our check of the term with others that are known to let a stale write through. Each runs as a race of two
+//! sessions: the old leader checks, a new leader is promoted, and the old leader continues.
 
 use std::time::Duration;
 
@@ -11,7 +11,7 @@ use super::{SOON, leader, promises, promote};
 
 promises![without_the_guard_racy_checks_let_a_stale_write_through, the_guard_stops_what_racy_checks_let_through];
 
-/// What became of the old leader's write.
+/// The outcome of the old leader's write.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Fate {
     /// It appeared after the promotion had returned: the race is lost.
@@ -24,12 +24,12 @@ enum Fate {
 
 use Fate::{Refused, Stale, Whole};
 
-/// One way to check, and what becomes of its write without the guard and with it.
+/// One way to check the term, and its outcomes without and with the guard.
 struct Way {
     name: &'static str,
-    /// Until the promotion comes.
+    /// Statements before the promotion.
     before: &'static [&'static str],
-    /// From then on.
+    /// Statements after the promotion has returned or blocked.
     after: &'static [&'static str],
     /// None: PostgreSQL has no such statement.
     postgres: Option<[Fate; 2]>,
@@ -39,7 +39,7 @@ struct Way {
 
 const CHECK: &str = "SELECT 1 FROM fence WHERE resource = 'leader' AND term = $TERM AND holder = 1";
 const WRITE: &str = "INSERT INTO $TABLE (message_id, body_hash, term, stored_at_ms) VALUES ('$TERM', '', $TERM, 0)";
-/// Only with the guard: says for whom the transaction writes, without a look at the fence.
+/// Placeholder for setting the transaction's token without checking the fence. Skipped without the guard.
 const CARRY: &str = "carry";
 const COMMIT: &str = "commit";
 
@@ -68,7 +68,7 @@ const WAYS: [Way; 6] = [
              FROM fence WHERE resource = 'leader' AND term = $TERM AND holder = 1",
         ],
         after: &[COMMIT],
-        // The guard holds the fence, which the statement itself only looks at.
+        // The guard locks the fence. The statement itself only reads it.
         postgres: Some([Stale, Whole]),
         sqlite: Some([Whole, Whole]),
     },
@@ -137,7 +137,7 @@ impl Races {
         AnyConnection::connect(&self.url).await.unwrap()
     }
 
-    /// Returns what became of the write; what is expected says only how long to wait where nobody tells.
+    /// Runs a race, and returns its outcome. `expected` only decides how long to wait on SQLite.
     async fn run(&self, way: &Way, expected: Fate) -> Fate {
         let term = self.new.leader().await.unwrap().map_or(1, |leader| leader.token.term + 1);
         promote(&self.new, &leader(term, 1)).await;
@@ -183,14 +183,14 @@ impl Races {
         run(session, &statement).await
     }
 
-    /// Rows that the old leader of a term has written.
+    /// Counts the rows that the old leader of a term has written.
     async fn rows(&self, term: u64) -> i64 {
         let count = format!("SELECT COUNT(*) FROM {} WHERE term = {term}", self.table);
         sqlx::query_scalar(AssertSqlSafe(count)).fetch_one(&mut self.session().await).await.unwrap()
     }
 
-    /// Returns once a session of this database waits for a lock. SQLite does not tell: there time has to, where the
-    /// promotion is to wait; elsewhere it is waited for, however slow it is.
+    /// Returns once a session of this database waits for a lock. SQLite does not report that. There, it returns after a
+    /// fixed time if the promotion should block, and otherwise never, so that a slow promotion can finish.
     async fn something_waits(&self, expected: Fate) {
         if self.is_sqlite {
             return match expected {

@@ -1,4 +1,4 @@
-//! What is done with is deleted when it is old enough, and nothing else.
+//! Retention deletes expired data that is no longer needed, and nothing else.
 
 use std::{fs, path::Path, time::Duration};
 
@@ -33,11 +33,11 @@ promises![
     a_database_from_before_there_were_limits_is_brought_up_to_date,
 ];
 
-/// Nothing at all.
+/// Limits under which nothing has expired.
 const NOTHING: Expired =
     Expired { files: i64::MIN, messages: i64::MIN, mails: i64::MIN, ledger: i64::MIN, dead_mails: i64::MIN };
 
-/// Everything that may ever be deleted.
+/// Limits under which everything has expired.
 const EVERYTHING: Expired =
     Expired { files: i64::MAX, messages: i64::MAX, mails: i64::MAX, ledger: i64::MAX, dead_mails: i64::MAX };
 
@@ -64,7 +64,7 @@ async fn what_is_past_its_limit_goes_and_what_is_newer_stays(url: String) {
     let repeated = database.store_items(&token, &[incoming(1), incoming(2)]).await.unwrap();
     assert_eq!(repeated, [Outcome::Stored, Outcome::Duplicate]);
 
-    // By age, as the configuration has it.
+    // The same with maximum ages, as in the configuration.
     let long = Some(Duration::from_secs(3600));
     let retention = Retention { files: long, files_size: None, history: long, dead: long };
     let expired = database.expired(&retention).await.unwrap();
@@ -93,7 +93,7 @@ async fn a_mail_that_waits_is_never_too_old(url: String) {
             }
         }
     }
-    // The one that nobody has ever tried to send goes with the dead mail: no mail server is configured.
+    // A mail that was never attempted is deleted like a dead one. That happens if no mail server is configured.
     let deleted = delete_all(&database, &token, &EVERYTHING).await;
     assert_eq!(deleted, Deleted { dead_mails: 2, ..Deleted::default() });
     assert_eq!(database.counts().await.unwrap(), Counts { mails_waiting: 2, ..Counts::default() });
@@ -214,7 +214,7 @@ async fn nobody_is_told_twice_who_leads(url: String) {
     let (database, token) = open_as_leader(&url).await;
     settle(&database, &token, &MailOutcome::Sent).await;
     delete_all(&database, &token, &EVERYTHING).await;
-    // The fence is raised again after a doubt.
+    // A leader repeats its promotion if it is unsure of the fence.
     database.promote(&leader(1, 1)).await.unwrap();
     assert_eq!(database.counts().await.unwrap(), Counts { mails_sent: 1, ..Counts::default() });
 }
@@ -256,7 +256,7 @@ async fn a_database_from_before_there_were_limits_is_brought_up_to_date(url: Str
     assert!(database.has_file("/a", 7, 1).await.unwrap());
 }
 
-/// Step by step, until nothing is left to delete.
+/// Deletes in steps until nothing expired is left, and returns the totals.
 async fn delete_all(database: &Database, token: &Token, expired: &Expired) -> Deleted {
     let mut total = Deleted::default();
     loop {
@@ -267,14 +267,14 @@ async fn delete_all(database: &Database, token: &Token, expired: &Expired) -> De
     }
 }
 
-/// Gives every mail in the outbox the same end.
+/// Records the same outcome for every mail in the outbox.
 async fn settle(database: &Database, token: &Token, outcome: &MailOutcome) {
     for mail in database.claim_mails(token, 100, Duration::from_secs(600)).await.unwrap() {
         database.settle_mail(&mail, outcome).await.unwrap();
     }
 }
 
-/// Waits until the database's clock has moved on, and returns the new time: all there is now is from before it.
+/// Waits until the database's clock has advanced, and returns a time later than all existing rows.
 async fn a_moment(database: &Database) -> i64 {
     let before = database.now_ms().await.unwrap();
     eventually("another millisecond", || async { database.now_ms().await.unwrap() > before }).await;

@@ -1,4 +1,4 @@
-//! The database knows where an item has been.
+//! The trace of an item: its messages, files and mails.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! Drivers on loopback that can be stopped dead and started again.
+//! Drivers on loopback that can be killed and restarted.
 
 use std::{
     collections::BTreeMap,
@@ -70,7 +70,7 @@ impl Cluster {
         Ok(cluster)
     }
 
-    /// Stops a node without a word to the others.
+    /// Stops a node without notifying its peers.
     ///
     /// # Errors
     /// Its thread panicked.
@@ -81,7 +81,7 @@ impl Cluster {
         }
     }
 
-    /// Starts a stopped node again, with what its disk has.
+    /// Restarts a stopped node from its persistent state.
     ///
     /// # Errors
     /// Its socket or file cannot be opened.
@@ -112,7 +112,7 @@ impl Cluster {
         }
     }
 
-    /// Waits for a leader of a later term, and tells when it was seen and its term.
+    /// Waits for a leader of a later term. Returns when it was seen, and its term.
     ///
     /// # Errors
     /// There is none within a minute.
@@ -124,7 +124,7 @@ impl Cluster {
                 let elected = status.wait_for(|status| status.is_leader() && status.term > term).await;
                 let elected = elected.map(|status| status.term);
                 if let Ok(term) = elected {
-                    // Only the first is asked for.
+                    // Only the first result is read.
                     let _ = found.try_send((Instant::now(), term));
                 }
             });

@@ -1,19 +1,19 @@
-//! How long a cluster is without a leader on average, if nothing but the waits and the losses takes time.
+//! The mean failover time if only timeouts and packet loss take time.
 
 use std::time::Duration;
 
 use super::Settings;
 use symphony_sim::rng::Rng;
 
-/// Deaths that are drawn where there is no formula.
+/// The number of simulated failovers with packet loss, for which there is no formula.
 const DRAWS: u32 = 20_000;
 
-/// Mean time to the next leader: no delay, no disk, no two candidates.
+/// Returns the mean time to the next leader, without network delay, disk or split votes.
 pub(super) fn mean(settings: &Settings) -> Duration {
     if settings.loss_percent == 0 { without_loss(settings) } else { drawn(settings) }
 }
 
-/// Mean of the shortest of `nodes - 1` waits, uniform between the timeouts, less half a heartbeat interval.
+/// Returns the mean of the shortest of `nodes - 1` waits, uniform between the timeouts, less half a heartbeat interval.
 fn without_loss(settings: &Settings) -> Duration {
     let (min, max) = settings.timeout;
     (min + (max - min) / u32::from(settings.nodes)).saturating_sub(settings.heartbeat / 2)
@@ -25,9 +25,9 @@ fn drawn(settings: &Settings) -> Duration {
     Duration::from_micros(total / u64::from(DRAWS))
 }
 
-/// One death at the moment 0: who last heard the leader when, who asks first, and when a majority has been asked and heard
-/// twice, for pre-votes and for votes. Requests are repeated with every heartbeat interval; who has heard the leader for
-/// less than the shortest timeout refuses.
+/// Simulates a leader that dies at time 0, and returns when the first candidate has a majority of pre-votes and then of
+/// votes. Requests repeat in every heartbeat interval. A voter refuses if it has heard the leader within the shortest
+/// timeout.
 fn draw_us(settings: &Settings, rng: &mut Rng) -> u64 {
     let micros = |duration: Duration| u64::try_from(duration.as_micros()).unwrap_or(u64::MAX);
     let (min, max) = (micros(settings.timeout.0), micros(settings.timeout.1));
@@ -57,7 +57,7 @@ fn draw_us(settings: &Settings, rng: &mut Rng) -> u64 {
                 grants.push(asked);
             }
             grants.sort_unstable();
-            // The candidate's own is the first of the majority.
+            // The candidate's own vote counts towards the majority.
             now = grants.get(quorum.saturating_sub(2)).copied().unwrap_or(u64::MAX);
         }
         elected = elected.min(now);

@@ -7,7 +7,8 @@ use std::{
 
 use tokio::net::UdpSocket;
 
-/// Passes on to `to` what it receives, but for `percent` of it, until the program ends; returns where to send.
+/// Starts a relay to `to` that drops `percent` of the datagrams, and returns its address. It runs until the program
+/// ends.
 pub(super) async fn start(to: SocketAddr, percent: u8) -> io::Result<SocketAddr> {
     let socket = UdpSocket::bind((Ipv4Addr::LOCALHOST, 0)).await?;
     let address = socket.local_addr()?;

@@ -14,20 +14,20 @@ use tempfile::TempDir;
 /// A certificate and its private key, as files.
 #[derive(Clone, Debug)]
 pub struct Certificate {
-    /// PEM, with the authority's.
+    /// PEM file with the certificate chain.
     pub certificate: PathBuf,
-    /// PEM, for its owner alone.
+    /// PEM file with the key, readable only by its owner.
     pub key: PathBuf,
 }
 
-/// An authority with what it has certified.
+/// A certificate authority and the certificates that it has issued.
 #[derive(Debug)]
 pub struct Certificates {
     folder: TempDir,
 }
 
 impl Certificates {
-    /// A new authority, as `symphony cert dev` makes it, and a certificate `server` for this machine.
+    /// Creates a new authority, as `symphony cert dev` makes it, and a certificate `server` for this machine.
     ///
     /// # Panics
     /// If it cannot be made.
@@ -38,13 +38,13 @@ impl Certificates {
         Self { folder }
     }
 
-    /// File of the authority.
+    /// Returns the path of the authority's certificate.
     #[must_use]
     pub fn ca(&self) -> PathBuf {
         self.folder.path().join("ca.pem")
     }
 
-    /// What a client knows that trusts the authority.
+    /// Returns the TLS settings of a client that trusts the authority.
     ///
     /// # Panics
     /// If the file cannot be read.
@@ -53,19 +53,19 @@ impl Certificates {
         Tls::new(Some(&self.ca())).expect("an authority")
     }
 
-    /// For `localhost`, `127.0.0.1` and `::1`.
+    /// Returns a certificate for `localhost`, `127.0.0.1` and `::1`.
     #[must_use]
     pub fn good(&self) -> Certificate {
         self.at("server")
     }
 
-    /// For `localhost`, and not for any address.
+    /// Returns a certificate for `localhost`, and not for any address.
     #[must_use]
     pub fn nameless(&self) -> Certificate {
         self.sign("nameless", "localhost", |_| {})
     }
 
-    /// For `localhost`, until 2021.
+    /// Returns a certificate for `localhost` that expired in 2021.
     #[must_use]
     pub fn expired(&self) -> Certificate {
         self.sign("expired", "localhost", |params| {
@@ -102,7 +102,7 @@ impl Default for Certificates {
 }
 
 impl Certificate {
-    /// As our own servers use it.
+    /// Loads the certificate and its key for Symphony's servers.
     ///
     /// # Panics
     /// If it cannot be used.

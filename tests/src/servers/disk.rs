@@ -18,7 +18,7 @@ const MOUNT_TIME_MAX: Duration = Duration::from_secs(60);
 /// Programs that a disk needs.
 pub const PROGRAMS: &[&str] = &["unshare", "nsenter", "mount"];
 
-/// A test that needs a disk and `programs`: like [`super::trial`] where there is no disk to be had.
+/// Works like [`super::trial`], for a test that also needs the right to mount a disk.
 #[must_use]
 pub fn trial(name: &str, programs: &[&str], test: impl FnOnce() + Send + 'static) -> Trial {
     let needed = [PROGRAMS, programs].concat();
@@ -38,17 +38,17 @@ pub struct Disk {
 }
 
 impl Disk {
-    /// Whether the system lets us have one.
+    /// Returns whether this process may mount a disk.
     #[must_use]
     pub fn can_be_had() -> bool {
         let status = Command::new("unshare").args(["--mount", "--map-root-user", "true"]).status();
         PROGRAMS.iter().all(|program| find_program(program).is_some()) && status.is_ok_and(|status| status.success())
     }
 
-    /// Mounts a disk of this many bytes on the folder `mount`, which is made.
+    /// Creates the folder `mount`, and mounts a disk of this many bytes on it.
     ///
     /// # Panics
-    /// If the system does not let us.
+    /// If mounting fails.
     #[must_use]
     pub fn mount(mount: &Path, bytes: usize) -> Self {
         fs::create_dir_all(mount).expect("a folder to mount on");
@@ -59,23 +59,23 @@ impl Disk {
         let keeper = Process::start(&mut keeper, mount.with_extension("log"));
         let disk = Self { pid: keeper.id(), _keeper: keeper, mount: mount.to_owned() };
         let mounted = wait_until(MOUNT_TIME_MAX, || disk.path().join("mounted").exists());
-        assert!(mounted, "no disk of our own: {}", disk._keeper.log());
+        assert!(mounted, "cannot mount a disk: {}", disk._keeper.log());
         disk
     }
 
-    /// The disk, as we see it.
+    /// Returns the path of the disk from outside its namespace.
     #[must_use]
     pub fn path(&self) -> PathBuf {
         let inner = self.mount.strip_prefix("/").unwrap_or(&self.mount);
         PathBuf::from(format!("/proc/{}/root", self.pid)).join(inner)
     }
 
-    /// A program at `path` that runs `program`, with the same arguments, where the disk is mounted.
+    /// Writes a script to `path` that runs `program` with the same arguments in the disk's namespace.
     ///
     /// # Panics
     /// If it cannot be written.
     pub fn write_program(&self, path: &Path, program: &str) {
-        // The working folder of before would be that of the namespace of before, without the disk.
+        // Enter the working directory again: the inherited one belongs to the old namespace, which lacks the disk.
         let script = format!(
             "#!/bin/sh\nexec nsenter --preserve-credentials --user --mount --target {} -- \\\n\
              sh -c 'cd \"$0\" && exec \"$@\"' \"$PWD\" {program} \"$@\"\n",
@@ -108,7 +108,7 @@ impl Disk {
     /// # Panics
     /// If it was not full.
     pub fn free(&self) {
-        fs::remove_file(self.filler()).expect("what filled the disk");
+        fs::remove_file(self.filler()).expect("the filler file exists");
     }
 
     fn filler(&self) -> PathBuf {

@@ -13,20 +13,20 @@ use tempfile::TempDir;
 use super::{PASSIVE_PORTS, disk::Disk, free_port, vsftpd::Vsftpd, wait_until};
 use crate::symphony::{PATIENCE, Symphony};
 
-/// What a slow vsftpd moves in a second.
+/// The transfer rate of a slow vsftpd, bytes per second.
 const RATE: usize = 1 << 20;
 
 /// A running file server.
 #[derive(Debug)]
 pub enum FileServer {
-    /// Another's, which knows no MLSD.
+    /// vsftpd, which does not support MLSD.
     Vsftpd(Vsftpd),
     /// Role `ftp` of the program under test.
     Own(Own),
 }
 
 impl FileServer {
-    /// vsftpd, at full speed.
+    /// Starts vsftpd, at full speed.
     ///
     /// # Panics
     /// If it does not listen.
@@ -35,7 +35,7 @@ impl FileServer {
         Self::Vsftpd(Vsftpd::start())
     }
 
-    /// vsftpd, so slow that a file of [`FileServer::large`] bytes is under way for seconds.
+    /// Starts a vsftpd that takes seconds to transfer [`FileServer::large`] bytes.
     ///
     /// # Panics
     /// If it does not listen.
@@ -44,7 +44,7 @@ impl FileServer {
         Self::Vsftpd(Vsftpd::start_slow(RATE))
     }
 
-    /// Our own, played by `program`.
+    /// Starts the role `ftp` of `program`.
     ///
     /// # Panics
     /// If it does not listen.
@@ -53,19 +53,19 @@ impl FileServer {
         Self::Own(Own::start(program, None))
     }
 
-    /// Our own, with a disk of so many bytes.
+    /// Starts the role `ftp` of `program` with a disk of this many bytes.
     ///
     /// # Panics
-    /// If it does not listen, or there is no such disk to be had ([`Disk::can_be_had`]).
+    /// If it does not listen, or no disk can be mounted ([`Disk::can_be_had`]).
     #[must_use]
     pub fn own_with_disk_of(program: &str, bytes: usize) -> Self {
         Self::Own(Own::start(program, Some(bytes)))
     }
 
-    /// A client that has logged in.
+    /// Returns a client that has logged in.
     ///
     /// # Panics
-    /// If it is not let in.
+    /// If the connection or the login fails.
     pub async fn connect(&self) -> FtpClient {
         let (address, user) = match self {
             Self::Vsftpd(server) => (server.address(), Vsftpd::USER),
@@ -81,7 +81,7 @@ impl FileServer {
         FtpClient::connect(&settings).await.expect("a server that lets us in")
     }
 
-    /// The folder served, as we see it.
+    /// Returns the local path of the served folder.
     #[must_use]
     pub fn home(&self) -> PathBuf {
         match self {
@@ -90,7 +90,7 @@ impl FileServer {
         }
     }
 
-    /// A file's path on the server.
+    /// Returns a file's path on the server.
     #[must_use]
     pub fn path(&self, name: &str) -> String {
         match self {
@@ -99,24 +99,24 @@ impl FileServer {
         }
     }
 
-    /// Bytes of a file that does not travel at once.
+    /// Returns a file size in bytes whose transfer lasts long enough to be interrupted.
     #[must_use]
     pub fn large(&self) -> usize {
         match self {
             Self::Vsftpd(_) => 3 * RATE,
-            // Many times what the connection itself holds.
+            // Many times the size of the socket buffers.
             Self::Own(_) => 64 << 20,
         }
     }
 
-    /// Whether a download of the file is under way: the server, or a child of it, has read some of it.
+    /// Returns whether a download of the file is under way: the server, or a child of it, has read some of it.
     #[must_use]
     pub fn is_sending(&self, file: &Path) -> bool {
         let processes = fs::read_dir("/proc").into_iter().flatten().flatten();
         processes.map(|process| has_read_of(&process.path(), file)).any(|bytes| bytes > 0)
     }
 
-    /// Whether an upload of the file `name` is under way: some of it is on the server's disk.
+    /// Returns whether an upload of the file `name` is under way: some of it is on the server's disk.
     #[must_use]
     pub fn is_receiving(&self, name: &str) -> bool {
         let parts = match self {
@@ -129,7 +129,7 @@ impl FileServer {
         parts.iter().any(|part| fs::metadata(part).is_ok_and(|part| part.len() > 0))
     }
 
-    /// Ends it at once, with all its connections.
+    /// Kills the server, which closes all its connections.
     pub fn stop(&mut self) {
         match self {
             Self::Vsftpd(server) => server.stop(),
@@ -137,7 +137,7 @@ impl FileServer {
         }
     }
 
-    /// Starts it again at the same address, with the files of before.
+    /// Restarts the server with the same address and files.
     ///
     /// # Panics
     /// If it does not listen.
@@ -194,7 +194,7 @@ impl Own {
     }
 }
 
-/// Bytes of a file that a process has read so far; none if it has not opened it.
+/// Returns a process's position in a file, or 0 if the file is not open.
 fn has_read_of(process: &Path, file: &Path) -> u64 {
     let descriptors = fs::read_dir(process.join("fd")).into_iter().flatten().flatten();
     let open = descriptors.filter(|descriptor| fs::read_link(descriptor.path()).is_ok_and(|at| at == file));

@@ -33,7 +33,7 @@ pub struct Postgres {
     databases: AtomicU32,
 }
 
-/// Who runs the server when we are root: it refuses to be.
+/// The account that runs the server if the tests run as root, which PostgreSQL refuses.
 #[derive(Clone, Copy, Debug)]
 struct Account {
     uid: u32,
@@ -86,7 +86,7 @@ impl Postgres {
         format!("postgres://symphony:{PASSWORD}@127.0.0.1:{}/{name}", self.port)
     }
 
-    /// Starts the server again, with this certificate; connections without TLS are still taken.
+    /// Restarts the server with this certificate. It still accepts connections without TLS.
     pub fn certify(&mut self, certificate: &Certificate) {
         self.crash();
         let names = ["server.crt", "server.key"];
@@ -101,7 +101,7 @@ impl Postgres {
         self.resume();
     }
 
-    /// Loopback port.
+    /// Returns the loopback port.
     #[must_use]
     pub fn port(&self) -> u16 {
         self.port

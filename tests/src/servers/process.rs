@@ -33,7 +33,7 @@ impl Process {
         Self::start_with_errors_in(command, log)
     }
 
-    /// Starts the program with its standard error in the file `log`; standard output is the command's matter.
+    /// Starts the program with its standard error in the file `log`. Leaves standard output as `command` has set it.
     ///
     /// # Panics
     /// If it cannot be started.
@@ -47,7 +47,7 @@ impl Process {
     /// Waits until something listens on `address`.
     ///
     /// # Panics
-    /// If the program ends before, or takes too long; with what it wrote.
+    /// If the program exits first, or takes too long. The message includes its log.
     pub fn wait_for(&mut self, address: SocketAddr) {
         let child = &mut self.child;
         let mut has_ended = false;
@@ -68,21 +68,21 @@ impl Process {
         assert!(status.is_ok_and(|status| status.success()), "{kill} fails");
     }
 
-    /// How the program ended; none if it is running.
+    /// Returns the exit status, or `None` if the program is running.
     ///
     /// # Panics
-    /// If the system does not tell.
+    /// If the status of the process cannot be read.
     pub fn ended(&mut self) -> Option<ExitStatus> {
         self.child.try_wait().expect("the state of our own child")
     }
 
-    /// Its process id.
+    /// Returns its process id.
     #[must_use]
     pub fn id(&self) -> u32 {
         self.child.id()
     }
 
-    /// What the program wrote to its log.
+    /// Returns the program's log.
     #[must_use]
     pub fn log(&self) -> String {
         fs::read_to_string(&self.log).unwrap_or_default()
@@ -93,7 +93,7 @@ impl Drop for Process {
     fn drop(&mut self) {
         let group = format!("kill -s KILL -- -{}", self.child.id());
         let _ = Command::new("/bin/sh").args(["-c", &group]).stderr(Stdio::null()).status();
-        // Never wait for a leader that the shell did not reach.
+        // Kill the child directly too, so that the wait ends even if the shell has failed.
         let _ = self.child.kill();
         let _ = self.child.wait();
     }

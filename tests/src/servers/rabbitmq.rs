@@ -16,10 +16,10 @@ use super::{certificates::Certificate, find_program, free_port, wait_until};
 /// The programs without which a node cannot run.
 pub const PROGRAMS: &[&str] = &["rabbitmq-server", "epmd"];
 
-/// Debian's program on the path insists on the user `rabbitmq`; this one runs as whoever runs the test.
+/// Debian's wrapper on the path requires the user `rabbitmq`. This script runs as any user.
 const SCRIPT: &str = "/usr/lib/rabbitmq/bin/rabbitmq-server";
 
-/// Of the account `guest`.
+/// The password of the account `guest`.
 pub const PASSWORD: &str = "battery-staple";
 
 const START_DEADLINE: Duration = Duration::from_secs(600);
@@ -69,7 +69,7 @@ impl RabbitMq {
         }
     }
 
-    /// A new node, running.
+    /// Creates and starts a node.
     ///
     /// # Panics
     /// If it does not start.
@@ -80,7 +80,7 @@ impl RabbitMq {
         node
     }
 
-    /// What a client connects to.
+    /// Returns the URL for clients.
     #[must_use]
     pub fn url(&self) -> String {
         format!("amqp://guest:{PASSWORD}@127.0.0.1:{}/%2f", self.port)
@@ -100,7 +100,7 @@ impl RabbitMq {
         fs::write(self.folder.path().join("settings.conf"), settings(&more)).expect("a file of settings");
     }
 
-    /// What a client connects to that calls this machine `host` and speaks TLS.
+    /// Returns the URL for TLS clients, with `host` as the name of this machine.
     ///
     /// # Panics
     /// Without a certificate.
@@ -112,7 +112,7 @@ impl RabbitMq {
     /// Starts the node and waits until it takes connections.
     ///
     /// # Panics
-    /// If it does not; with what it wrote.
+    /// If it does not start. The message includes its log.
     pub fn start(&mut self) {
         let folder = self.folder.path();
         let log = folder.join("output.log");

@@ -13,7 +13,7 @@ use super::{certificates::Certificate, find_program, free_port, process::Process
 
 /// A running SMTP server.
 ///
-/// Some recipients' names make it misbehave, as `smtp_keeper.py` tells; mail to anyone else is kept.
+/// Some recipient names make it misbehave: see `smtp_keeper.py`. All other mail is kept.
 #[derive(Debug)]
 pub struct SmtpServer {
     process: Option<Process>,
@@ -90,13 +90,14 @@ impl SmtpServer {
         self.process = None;
     }
 
-    /// Where it listens.
+    /// Returns the address that it listens on.
     #[must_use]
     pub fn address(&self) -> SocketAddr {
         self.address
     }
 
-    /// The mails kept so far, in the order they came, each after a line with the envelope's sender and recipients.
+    /// Returns the mails kept so far, in the order they came, each after a line with the envelope's sender and
+    /// recipients.
     ///
     /// # Panics
     /// If they cannot be read.
@@ -114,7 +115,7 @@ impl SmtpServer {
     }
 }
 
-/// Subjects of all mails that a digest stands for, or of the mail itself.
+/// Returns the subjects of all mails that a digest stands for, or of the mail itself.
 #[must_use]
 pub fn subjects(mail: &str) -> Vec<String> {
     // The same text follows in HTML.

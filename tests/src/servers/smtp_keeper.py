@@ -2,7 +2,7 @@
 
 code-NNN: refused with that code when named; data-NNN: the mail is, with that code, once it is all there.
 drop-rcpt, drop-data: the connection is cut when the recipient is named, or once the mail is all there.
-hang-rcpt, hang-data: no answer ever comes. keep-drop, keep-hang: nor then, though the mail was kept.
+hang-rcpt, hang-data: no answer ever comes. keep-drop, keep-hang: the same faults, after the mail was kept.
 """
 
 import asyncio

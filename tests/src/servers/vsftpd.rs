@@ -11,8 +11,8 @@ use tempfile::TempDir;
 
 use super::{PASSIVE_PORTS, certificates::Certificate, find_program, free_port, process::Process};
 
-/// A running vsftpd. It needs no privileges and no accounts: it runs as whoever runs the tests, without a chroot, so
-/// its users' home is [`Vsftpd::home`] and not `/`.
+/// A running vsftpd. It needs no privileges and no accounts: it runs as the current user, without a chroot, so its
+/// users' home is [`Vsftpd::home`] and not `/`.
 #[derive(Debug)]
 pub struct Vsftpd {
     process: Option<Process>,
@@ -21,10 +21,10 @@ pub struct Vsftpd {
     disk: Disk,
 }
 
-/// What the users' home is on.
+/// The disk that holds the users' home.
 #[derive(Clone, Copy, Debug)]
 enum Disk {
-    /// The disk of the tests, where [`Vsftpd::home`] can be looked into.
+    /// The normal file system, where tests can read [`Vsftpd::home`].
     Shared,
     /// A disk of this many bytes, which nobody but the server sees, and which is gone when it stops.
     Own(usize),
@@ -51,7 +51,7 @@ impl Vsftpd {
     /// If it does not listen.
     #[must_use]
     pub fn start_slow(bytes_per_second: usize) -> Self {
-        // What it reads itself shows in the position of the file.
+        // Without sendfile, the file position shows how much the server has read.
         Self::start_with(&format!("anon_max_rate={bytes_per_second}\nuse_sendfile=NO\n"), Disk::Shared)
     }
 
@@ -100,12 +100,12 @@ impl Vsftpd {
         server
     }
 
-    /// Ends it at once, with all its connections.
+    /// Kills the server, which closes all its connections.
     pub fn stop(&mut self) {
         self.process = None;
     }
 
-    /// Starts it again at the same address, with the files of before.
+    /// Restarts the server with the same address and files.
     ///
     /// # Panics
     /// If it does not listen.
@@ -127,13 +127,13 @@ impl Vsftpd {
         self.process = Some(process);
     }
 
-    /// `host:port` of the control connection.
+    /// Returns the `host:port` of the control connection.
     #[must_use]
     pub fn address(&self) -> SocketAddr {
         self.address
     }
 
-    /// The users' home.
+    /// Returns the users' home.
     #[must_use]
     pub fn home(&self) -> PathBuf {
         self.folder.path().join("home")

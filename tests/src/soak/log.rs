@@ -1,14 +1,14 @@
-//! What the program complained about.
+//! Collects the errors and warnings in the program's log.
 
 use std::collections::BTreeMap;
 
 use serde::Serialize;
 use serde_json::Value;
 
-/// Different messages that are kept.
+/// The largest number of different messages that are kept.
 const MESSAGES_MAX: usize = 50;
 
-/// Complaints of one kind.
+/// The log events with one message.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 pub struct Complaint {
     /// How often it was logged.
@@ -20,10 +20,10 @@ pub struct Complaint {
 /// Complaints by message.
 pub type Complaints = BTreeMap<String, Complaint>;
 
-/// A log, sorted.
+/// The errors and warnings of a log.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Log {
-    /// Errors, panics, and lines that are no events.
+    /// Errors, panics, and lines that are not log events.
     pub(super) errors: Complaints,
     pub(super) warnings: Complaints,
 }

@@ -10,7 +10,7 @@ use super::{
 };
 use crate::throughput::median;
 
-/// What one tenth of the time took.
+/// Resource use during one tenth of the time.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize)]
 pub struct Figures {
     /// Runs of the scraper.
@@ -30,7 +30,7 @@ pub struct Figures {
 }
 
 impl Figures {
-    /// Medians over the samples: a moment of other load on the machine does not move them.
+    /// Takes medians over the samples, so that brief other load on the machine has no effect.
     fn of(samples: &[Sample]) -> Self {
         let middle = |value: fn(&Sample) -> u64| median(samples.iter().map(|sample| value(sample) as f64).collect());
         Self {
@@ -64,7 +64,7 @@ fn growth(samples: &[Sample], value: impl Fn(&Sample) -> f64) -> f64 {
     samples.first().zip(samples.last()).map_or(0.0, |(first, last)| value(last) - value(first))
 }
 
-/// How much a figure may grow: by a factor, and by an amount that does not matter however small the figure is.
+/// The allowed growth of a figure: a factor, plus a fixed amount for noise in small figures.
 struct Limit {
     name: &'static str,
     value: fn(&Figures) -> f64,
@@ -77,14 +77,14 @@ impl Limit {
         Self { name, value, factor, amount }
     }
 
-    /// A figure that is missing is no number, and within no limit.
+    /// Returns whether the growth is within the limit. A missing figure is NaN, and fails.
     fn is_kept(&self, first: &Figures, last: &Figures) -> bool {
         (..=(self.value)(first) * self.factor + self.amount).contains(&(self.value)(last))
     }
 }
 
-/// Other load on the machine stretches the runs: each takes more processor time, because more time passes in which the rest
-/// of the program goes on, but a second takes less. Growth raises both, so only that is a fault.
+/// Only exceeding both limits is a failure. Other load on the machine makes runs longer. That raises the processor time
+/// per run, which includes background work, but lowers it per second. Real growth raises both.
 const PROCESSOR: [Limit; 2] = [
     Limit::new("processor time of a run, ms", |figures| figures.processor_ms_per_run, 1.5, 0.0),
     Limit::new("processor use, % of a core", |figures| figures.processor_percent, 1.5, 0.0),
@@ -97,7 +97,7 @@ const LIMITS: [Limit; 4] = [
     Limit::new("disk space, MB", |figures| figures.disk_mb, 1.2, 8.0),
 ];
 
-/// What came of a soak.
+/// The result of a soak test.
 #[derive(Clone, Debug, Serialize)]
 pub struct Report {
     /// Time measured, seconds.
@@ -167,7 +167,7 @@ mod tests {
 
     const TEN_MINUTES: u32 = 600;
 
-    /// A sample each second of a program whose run takes `processor_ms`, and the seconds in between 50 ms each.
+    /// Returns one sample a second of a program that uses `processor_ms` per run, plus 50 ms per second.
     fn samples(runs_per_second: fn(f64) -> f64, processor_ms: fn(f64) -> f64, disk: fn(f64) -> f64) -> Vec<Sample> {
         let (mut runs, mut processor) = (0.0, 0.0);
         let sample = |second: u32| {

@@ -1,4 +1,4 @@
-//! What the program uses at one moment.
+//! Samples the resource use of the program.
 
 use std::{
     collections::BTreeMap,
@@ -16,7 +16,7 @@ const TICK: Duration = Duration::from_millis(10);
 /// Unit of `st_blocks`, bytes.
 const BLOCK: u64 = 512;
 
-/// One look at the program.
+/// The resource use at one moment.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Sample {
     /// Since the start of the watch.
@@ -35,7 +35,7 @@ pub(super) struct Sample {
     pub(super) disk: u64,
 }
 
-/// Looks at one process.
+/// Samples one process.
 pub(super) struct Watch {
     process: PathBuf,
     data: PathBuf,
@@ -47,7 +47,7 @@ pub(super) struct Watch {
 }
 
 impl Watch {
-    /// Watches the process `id`, `dev` with its data in the folder `data`, through the addresses of its table.
+    /// Watches the `symphony dev` process `id`, which has its data in `data` and has printed the addresses in `table`.
     pub(super) async fn new(id: u32, data: PathBuf, table: &BTreeMap<String, String>) -> Self {
         let visitor = Visitor::new();
         let base = |name: &str| {
@@ -59,7 +59,7 @@ impl Watch {
         Self { process, data, metrics, visitor, begun: Instant::now(), products }
     }
 
-    /// A sample; none if the program does not answer now, or has ended.
+    /// Takes a sample. Returns `None` if the program does not answer or has exited.
     pub(super) async fn sample(&self) -> Option<Sample> {
         let metrics = self.visitor.try_get(&self.metrics).await?.text().await.ok()?;
         let status = fs::read_to_string(self.process.join("status")).ok()?;
@@ -78,7 +78,7 @@ impl Watch {
     }
 }
 
-/// Items that the scraper has seen, each once a run.
+/// Returns the number of items that the scraper has seen, each once a run.
 fn items_seen(metrics: &str) -> Option<f64> {
     metrics
         .lines()
@@ -89,15 +89,15 @@ fn items_seen(metrics: &str) -> Option<f64> {
         .ok()
 }
 
-/// From `/proc/PID/stat`: fields 14 and 15. The name of the program, field 2, may hold anything but ends with the last
-/// parenthesis.
+/// Adds fields 14 and 15 of `/proc/PID/stat`. Field 2, the program's name, may contain any character, and ends at the
+/// last parenthesis.
 fn processor_time(stat: &str) -> Option<Duration> {
     let mut fields = stat.rsplit_once(") ")?.1.split(' ').skip(11);
     let ticks = fields.next()?.parse::<u32>().ok()? + fields.next()?.parse::<u32>().ok()?;
     Some(TICK * ticks)
 }
 
-/// Files that vanish meanwhile take nothing.
+/// Returns the disk space of a folder in bytes. Skips files that are deleted meanwhile.
 fn disk_use(folder: &Path) -> u64 {
     let entries = folder.read_dir().into_iter().flatten().flatten();
     let sizes = entries.filter_map(|entry| {

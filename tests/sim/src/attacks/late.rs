@@ -1,4 +1,5 @@
-//! Attacks with late datagrams: requests that were never delivered, and replies that take longer than a heartbeat interval.
+//! Attacks with late datagrams: requests that were never delivered, and replies that take longer than a heartbeat
+//! interval.
 
 use symphony_raft::{Duration, Member, Timing, secure::Kind};
 
@@ -36,8 +37,8 @@ pub(super) fn late_pre_votes() -> Outcome {
     expect_same(&mut world, before)
 }
 
-/// Repeats the first handshake request of a near peer 40 times a second while a distant one restarts, whose replies take
-/// longer than a heartbeat interval.
+/// Repeats the first handshake request of a near peer 40 times a second while a distant one restarts, whose replies
+/// take longer than a heartbeat interval.
 pub(super) fn repeated_request_of_near_peer() -> Outcome {
     let timing = Timing {
         heartbeat_interval: Duration::from_millis(50),
@@ -63,8 +64,8 @@ pub(super) fn repeated_request_of_near_peer() -> Outcome {
     elect(&mut world).map(|_| ())
 }
 
-/// Cuts off a leader whose clock is as slow as the configuration allows, while those of the others are as fast. Its lease
-/// must have ended when another node is elected.
+/// Cuts off a leader whose clock is as slow as the configuration allows, while those of the others are as fast. Its
+/// lease must have ended when another node is elected.
 pub(super) fn slow_leader_cut_off() -> Outcome {
     let drift_percent = 10_u8;
     let timing = Timing { clock_drift_max_percent: drift_percent, ..Timing::LOCAL };

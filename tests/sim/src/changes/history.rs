@@ -80,7 +80,8 @@ impl History {
         Ok(())
     }
 
-    /// Returns whether these nodes are a majority of the committed document, and of every change that may still succeed.
+    /// Returns whether these nodes are a majority of the committed document, and of every change that may still
+    /// succeed.
     pub(crate) fn is_majority(&self, is_up: impl Fn(NodeId) -> bool) -> bool {
         self.documents.range(self.committed..).all(|(_, entry)| entry.has_majority(&is_up))
     }

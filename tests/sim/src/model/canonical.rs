@@ -1,5 +1,5 @@
-//! Decides which states of a node are equal. Times are replaced by the number of steps from now, and fields are left out that
-//! cannot matter.
+//! Decides which states of a node are equal. Times are replaced by the number of steps from now, and fields are left
+//! out that cannot matter.
 
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 
@@ -19,7 +19,8 @@ pub(super) struct Clock {
     pub(super) is_finer: bool,
 }
 
-/// Returns a hash of everything that tells a node from others. A new field of the core does not compile until it is handled.
+/// Returns a hash of everything that tells a node from others. A new field of the core does not compile until it is
+/// handled.
 pub(super) fn digest(snapshot: &Snapshot<PEERS>, clock: Clock) -> u64 {
     let Snapshot {
         term,
@@ -57,8 +58,8 @@ pub(super) fn digest(snapshot: &Snapshot<PEERS>, clock: Clock) -> u64 {
     // The term of a heartbeat matters as long as the node protects the leader.
     last_heartbeat.filter(|(at, _)| clock.steps(*at) >= 0).map(|(_, term)| term).hash(hasher);
     (clock.until(*quorum_timer), clock.until(*transfer_timer)).hash(hasher);
-    // A node can wait until its election timer ends. So it matters only whether the timer runs, and whether it ends at the next
-    // poll.
+    // A node can wait until its election timer ends. So it matters only whether the timer runs, and whether it ends at
+    // the next poll.
     (*election_timer == Instant::MAX, clock.steps(*election_timer) <= 0).hash(hasher);
     if clock.is_finer {
         (clock.until(*election_timer), unsaved_vote_since.is_some()).hash(hasher);

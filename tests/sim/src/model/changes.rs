@@ -4,9 +4,10 @@
 //! voter, remove any member, or set the value. Giving a joining member its vote counts as a change of its own.
 //!
 //! The steps are as coarse as those in the paper that the rules come from. One step is a whole election among any
-//! majority of the voters, or a heartbeat with its reply. All other messages get lost. Every document that was ever sent can arrive at
-//! any node at any later time. A leader saves its document in a step of its own, and may restart before; all other saves
-//! happen at once. Each node has its own clock, so a deposed leader can go on for any number of steps.
+//! majority of the voters, or a heartbeat with its reply. All other messages get lost. Every document that was ever
+//! sent can arrive at any node at any later time. A leader saves its document in a step of its own, and may restart
+//! before; all other saves happen at once. Each node has its own clock, so a deposed leader can go on for any number of
+//! steps.
 //!
 //! In the first state, node 1 leads term 1, and all voters have confirmed its document. States are compared without
 //! their times.

@@ -4,7 +4,7 @@ use std::fmt;
 
 use super::NODES;
 
-/// What the other nodes can know of a node, and it cannot take back.
+/// The irrevocable actions of a node that other nodes can observe.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub(super) struct Commitments {
     /// The latest term that it has saved.
@@ -77,8 +77,9 @@ impl Arrival {
 
     /// Returns whether the network can deliver this message.
     ///
-    /// Messages without a commitment (requests for pre-votes, their replies, and refusals) can arrive as soon as the sender
-    /// has saved their term, whether it has sent them or not. The others need a saved vote, or a term that the sender has led.
+    /// Messages without a commitment (requests for pre-votes, their replies, and refusals) can arrive as soon as the
+    /// sender has saved their term, whether it has sent them or not. The others need a saved vote, or a term that the
+    /// sender has led.
     pub(super) const fn is_possible(&self, to: usize, commitments: &[Commitments; NODES]) -> bool {
         let Commitments { term, votes, led } = commitments[self.from];
         let vote = votes[self.term as usize];

@@ -249,8 +249,8 @@ impl Node {
         if own_vote_counts && !has_saved_own_vote { violation::COUNTED_EARLY } else { 0 }
     }
 
-    /// Returns whether the network of the model can deliver this message. If this holds for all messages, the model includes
-    /// every order, loss, delay and repetition of what nodes really send.
+    /// Returns whether the network of the model can deliver this message. If this holds for all messages, the model
+    /// includes every order, loss, delay and repetition of what nodes really send.
     fn may_send(&self, message: &Message, to: NodeId) -> bool {
         let own_vote = self.stored.vote() == Some(id(self.own));
         let is_committed = match message.body {
@@ -279,8 +279,8 @@ fn time(clock: u64) -> Instant {
     START + STEP * u32::try_from(clock).unwrap_or(u32::MAX)
 }
 
-/// Returns the configuration of a node. Its election timer ends after one or two steps. It would end after exactly one step
-/// only if the very shortest timeout was drawn, one of 1.7 billion.
+/// Returns the configuration of a node. Its election timer ends after one or two steps. It would end after exactly one
+/// step only if the very shortest timeout was drawn, one of 1.7 billion.
 fn config(own: usize) -> Config<PEERS> {
     let timing = Timing {
         heartbeat_interval: Duration::from_secs(100),

@@ -98,8 +98,8 @@ impl Possible {
 
     /// Returns the visible steps that the node can do next, if it is in one of the states of the set.
     ///
-    /// Invisible steps are done as late as possible. No run is missed, because new commitments of the others only add to the
-    /// messages that can arrive.
+    /// Invisible steps are done as late as possible. No run is missed, because new commitments of the others only add
+    /// to the messages that can arrive.
     pub(super) fn next(&self, set: SetNumber, mut commitments: [Commitments; NODES]) -> Next {
         commitments[self.own] = Commitments::default();
         if let Some(next) = self.nexts.read().unwrap().get(&(set, commitments)) {

@@ -197,7 +197,8 @@ fn first_violation(report: &serde_json::Value) -> (Option<u64>, Option<String>) 
     (first["seed"].as_u64(), first["invariant"].as_str().map(str::to_owned))
 }
 
-/// Returns the seed and the invariant from the first line of the form `seed 7: invariant: …` or `violated: invariant: …`.
+/// Returns the seed and the invariant from the first line of the form `seed 7: invariant: …` or
+/// `violated: invariant: …`.
 fn first_failure(output: &Output) -> (Option<u64>, Option<String>) {
     let text = String::from_utf8_lossy(&output.stdout);
     let line = text.lines().find(|line| line.starts_with("seed ") || line.starts_with("violated: "));

@@ -1,7 +1,7 @@
 //! Adds the planted mistakes to the source text of the core.
 //!
-//! Functions are found by name, and code is compared token by token. So a plant survives other formatting, other comments, and
-//! changes elsewhere in its function.
+//! Functions are found by name, and code is compared token by token. So a plant survives other formatting, other
+//! comments, and changes elsewhere in its function.
 
 use std::{
     collections::BTreeMap,

@@ -1,4 +1,4 @@
-//! Counts allocations. One thread measures, so plain loads and stores do, and cost those who allocate next to nothing.
+//! Counts allocations. Only one thread measures, so plain loads and stores are enough, and add almost no cost.
 
 #![allow(unsafe_code, reason = "an allocator cannot be written without; it only counts and passes on")]
 
@@ -13,12 +13,12 @@ static BYTES_LIVE: AtomicI64 = AtomicI64::new(0);
 /// The system's allocator, counted.
 pub struct Counting;
 
-/// Allocations since the start.
+/// Returns the number of allocations since the start.
 pub fn allocations() -> u64 {
     ALLOCATIONS.load(Relaxed)
 }
 
-/// Bytes allocated and not freed.
+/// Returns the number of bytes allocated and not freed.
 pub fn bytes_live() -> i64 {
     BYTES_LIVE.load(Relaxed)
 }
@@ -32,11 +32,11 @@ fn signed(bytes: usize) -> i64 {
     i64::try_from(bytes).unwrap_or(i64::MAX)
 }
 
-// SAFETY: every call goes to the system's allocator as it came.
+// SAFETY: every call is forwarded unchanged to the system allocator.
 unsafe impl GlobalAlloc for Counting {
     unsafe fn alloc(&self, layout: Layout) -> *mut u8 {
         note(1, signed(layout.size()));
-        // SAFETY: the caller's promises are the system's allocator's.
+        // SAFETY: the caller upholds the same contract that the system allocator requires.
         unsafe { System.alloc(layout) }
     }
 

@@ -1,5 +1,5 @@
-//! A cold election in memory, the same for every library: the first node's timer ends, every message is delivered once
-//! and in the order of sending, and a node's answers are taken from it after each message. Records count as saved at once.
+//! A cold election in memory, the same for every library. The first node times out. Every message is delivered once and
+//! in order, and the replies are collected after each. Saving takes no time.
 
 use std::collections::VecDeque;
 
@@ -12,17 +12,17 @@ pub type Wire<M> = VecDeque<(usize, usize, M)>;
 pub trait Node {
     type Message;
 
-    /// Ends the wait for a leader.
+    /// Fires the election timeout.
     fn time_out(&mut self, wire: &mut Wire<Self::Message>);
-    /// Takes a message in, and puts the answers on the wire.
+    /// Handles a message, and puts the replies on the wire.
     fn receive(&mut self, from: usize, message: Self::Message, wire: &mut Wire<Self::Message>);
     fn leads(&self) -> bool;
     fn knows_a_leader(&self) -> bool;
-    /// The message's bytes on a wire.
+    /// Returns the encoded size of a message.
     fn bytes(message: &Self::Message) -> usize;
 }
 
-/// What an election takes.
+/// The messages and bytes of an election.
 #[derive(Clone, Copy, Debug, Default, serde::Serialize)]
 pub struct Toll {
     /// Messages delivered until one node leads.
@@ -56,7 +56,7 @@ pub fn elect<N: Node>(nodes: &mut [N], wire: &mut Wire<N::Message>) {
     wire.clear();
 }
 
-/// Counts what an election takes.
+/// Counts the messages and bytes of an election.
 pub fn toll<N: Node>(mut nodes: Vec<N>) -> Toll {
     let mut wire = Wire::new();
     let mut toll = Toll::default();
@@ -76,7 +76,7 @@ pub fn toll<N: Node>(mut nodes: Vec<N>) -> Toll {
     toll
 }
 
-/// The election as something to measure; making the nodes is not part of it.
+/// Returns the benchmark of an election. Creating the nodes is not measured.
 pub fn case<N: Node + 'static>(library: &'static str, make: impl Fn() -> Vec<N> + 'static) -> Case
 where
     N::Message: 'static,

@@ -1,14 +1,14 @@
-//! What the core costs: time, allocations, messages, bytes and memory, and beside it, in the same run, two other Raft
-//! crates under the feature `peers`.
+//! Measures the core's time, allocations, messages, bytes and memory. With the feature `peers`, the same run measures
+//! two other Raft crates.
 //!
 //! ```text
 //! cargo run --release -p symphony-sim --features peers --bin bench-core -- --json
 //! ```
 //!
-//! - `heartbeat`: a follower takes its leader's message in and gives the answer out, both as types.
+//! - `heartbeat`: a follower handles a heartbeat and builds the reply, both as values.
 //! - `heartbeat_bytes`: the same with encrypted datagrams, and `heartbeat_cycle` with all that a program does after
 //!   one. `heartbeat_cipher`: the cipher's library decrypts and encrypts the same bytes, and nothing else happens.
-//! - `reply_cycle`: a leader with a lease takes an answer's datagram in, with all that a host does after it.
+//! - `reply_cycle`: a leader with a lease handles the datagram of a reply, with all that a host does after it.
 //! - `tick`, `tick_bytes`: a leader's timer ends, and a heartbeat to each peer comes out, as types or as datagrams.
 //! - `refuse_*`: a forged datagram: of another session, sender or cluster, with an old counter or an unknown key, or a
 //!   handshake beyond the rate limit.
@@ -42,7 +42,7 @@ static ALLOCATOR: allocator::Counting = allocator::Counting;
 /// Measures what the core costs, and with the feature `peers` two other Raft crates beside it.
 #[derive(Parser)]
 struct Arguments {
-    /// One JSON object instead of tables.
+    /// Print one JSON object instead of tables.
     #[arg(long)]
     json: bool,
     /// Rounds, of which the median is taken.
@@ -54,7 +54,7 @@ struct Arguments {
     /// Sizes of the cluster; any of 3, 5, 9, 31 and 63.
     #[arg(long, value_delimiter = ',', default_value = "3,5,9,31,63")]
     members: Vec<usize>,
-    /// Runs this case of this core alone, so many times, without measuring: for instruction counters.
+    /// Run only this case of the core, 10,000 times and without a report, for instruction counters.
     #[arg(long)]
     only: Option<String>,
 }
@@ -63,20 +63,20 @@ struct Arguments {
 #[derive(Clone, Debug, serde::Serialize)]
 pub struct Wired {
     pub kind: &'static str,
-    /// With sender and receiver, without what protects it.
+    /// With sender and receiver, without the overhead of encryption.
     pub message_bytes: usize,
-    /// As it leaves the socket, where the library goes that far.
+    /// The whole datagram, if the library builds one.
     pub datagram_bytes: Option<usize>,
 }
 
-/// What a node takes, at rest.
+/// The memory of an idle node.
 #[derive(Clone, Copy, Debug, serde::Serialize)]
 pub struct Memory {
     /// The node's own size, bytes.
     pub size: usize,
-    /// What it has allocated, bytes.
+    /// Its heap memory, bytes.
     pub heap: usize,
-    /// Allocations that made it.
+    /// Allocations during its creation.
     pub allocations: u64,
 }
 

@@ -1,4 +1,4 @@
-//! Takes turns among what is measured, so that a noisy moment of the machine meets all alike, and keeps the medians.
+//! Runs the cases in turns, so that noise on the machine affects all alike, and keeps the medians.
 
 use std::{
     ops::AddAssign,
@@ -7,17 +7,17 @@ use std::{
 
 use super::allocator::allocations;
 
-/// Something to measure.
+/// A benchmark.
 pub struct Case {
-    /// Which library does it.
+    /// The library under test.
     pub library: &'static str,
-    /// What it does.
+    /// The name of the operation.
     pub what: &'static str,
-    /// Does it as often as told, and says what that took without what prepares it.
+    /// Runs the operation this many times, and returns the cost without the setup.
     pub run: Box<dyn FnMut(u32) -> Took>,
 }
 
-/// What some work took.
+/// The time and the allocations of some work.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Took {
     time: Duration,
@@ -25,7 +25,7 @@ pub struct Took {
 }
 
 impl Took {
-    /// Does the work and watches it.
+    /// Runs and measures `work`.
     pub fn by(work: impl FnOnce()) -> Self {
         let (before, start) = (allocations(), Instant::now());
         work();
@@ -40,19 +40,19 @@ impl AddAssign for Took {
     }
 }
 
-/// What one time costs.
+/// The cost of one operation.
 #[derive(Clone, Copy, Debug, serde::Serialize)]
 pub struct Cost {
     /// Median over all rounds.
     pub ns: f64,
-    /// The quickest round: what the machine can do when nobody disturbs it.
+    /// The quickest round, which has the least noise.
     pub ns_min: f64,
     /// Allocations.
     pub allocations: f64,
 }
 
 impl Case {
-    /// A case that prepares nothing.
+    /// Returns a case without setup.
     pub fn new(library: &'static str, what: &'static str, mut once: impl FnMut() + 'static) -> Self {
         let run = move |times| {
             Took::by(|| {
@@ -65,7 +65,7 @@ impl Case {
     }
 }
 
-/// Measures every case in as many rounds, each of about `batch`.
+/// Measures every case in `rounds` rounds of about `batch` each.
 pub fn measure(cases: &mut [Case], rounds: usize, batch: Duration) -> Vec<Cost> {
     let times: Vec<u32> = cases.iter_mut().map(|case| calibrate(case, batch)).collect();
     let mut samples = vec![Vec::with_capacity(rounds); cases.len()];
@@ -89,7 +89,7 @@ pub fn measure(cases: &mut [Case], rounds: usize, batch: Duration) -> Vec<Cost> 
         .collect()
 }
 
-/// How often a case runs in `batch`; it is warm afterwards.
+/// Warms a case up, and returns how many operations fit into `batch`.
 fn calibrate(case: &mut Case, batch: Duration) -> u32 {
     let mut times = 16;
     loop {

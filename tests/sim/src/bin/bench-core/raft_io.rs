@@ -116,7 +116,7 @@ pub fn cases(members: usize) -> Vec<Case> {
     vec![typed, bytes, tick, tick_bytes, case(NAME, move || cluster(members))]
 }
 
-/// Bytes of each kind of message, in term 1000 after a million entries.
+/// Returns the bytes of each kind of message, in term 1000 after a million entries.
 pub fn wire() -> Vec<Wired> {
     let (term, last_log_index, last_log_term) = (1000, 1_000_000, 1000);
     [

@@ -17,7 +17,7 @@ use super::{
 
 pub const NAME: &str = "raft-rs";
 
-/// Ticks that never come.
+/// A number of ticks that is never reached.
 const NEVER: usize = 1 << 40;
 
 pub struct Placed {
@@ -137,7 +137,7 @@ pub fn cases(members: usize) -> Vec<Case> {
     vec![typed, bytes, tick, tick_bytes, case(NAME, move || cluster(members))]
 }
 
-/// Bytes of each kind of message, in term 1000 after a million entries.
+/// Returns the bytes of each kind of message, in term 1000 after a million entries.
 pub fn wire() -> Vec<Wired> {
     [
         ("pre_vote", MessageType::MsgRequestPreVote),

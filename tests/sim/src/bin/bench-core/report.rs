@@ -2,14 +2,14 @@
 
 use super::{Memory, Wired, cluster::Toll, measure::Cost, symphony::Handshakes};
 
-/// All that was measured.
+/// All measurements.
 #[derive(Default, serde::Serialize)]
 pub struct Report {
     pub sizes: Vec<Sized>,
     pub wire: Vec<(&'static str, Vec<Wired>)>,
 }
 
-/// What was measured with one size of cluster.
+/// The measurements for one cluster size.
 #[derive(Default, serde::Serialize)]
 pub struct Sized {
     pub members: usize,
@@ -50,7 +50,7 @@ impl Report {
 }
 
 impl Sized {
-    /// The quickest round of a case of this core.
+    /// Returns the time of the quickest round of a case of this core.
     fn least(&self, what: &str) -> Option<f64> {
         self.figures.iter().find(|figure| figure.what == what).map(|figure| figure.cost.ns_min)
     }

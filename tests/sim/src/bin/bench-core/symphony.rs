@@ -32,7 +32,7 @@ fn timing() -> Timing {
     Timing { heartbeat_interval: Duration::from_millis(50), ..Timing::LOCAL }
 }
 
-/// The timing of a leader that needs no answers.
+/// Returns the timing of a leader that needs no answers.
 fn patient() -> Timing {
     let (hour, heartbeat_interval) = (Duration::from_secs(3600), Duration::from_micros(100));
     Timing {
@@ -54,14 +54,14 @@ fn sender(id: usize) -> Sender {
     Sender::new(NodeId(id as u16), incarnation)
 }
 
-/// The state of a node that has met all peers.
+/// Returns the state of a node that has met all peers.
 fn state<const PEERS: usize>(id: usize) -> PersistentState<PEERS> {
     let others = (1..=PEERS + 1).filter(|other| *other != id).map(sender);
     let peers = others.map(|other| KnownPeer { id: other.id, incarnation: other.incarnation });
     PersistentState::new([id as u8; 8]).with_peers(peers)
 }
 
-/// A day after the start of the clock.
+/// Returns the time a day after the start of the clock.
 fn start() -> Instant {
     Instant::from_secs(86_400)
 }
@@ -79,7 +79,7 @@ fn heartbeat_reply(now: Instant) -> Message {
     message(1, Body::HeartbeatReply { echo: Some(now), sent: now, promise, available: true })
 }
 
-/// What makes a leader of node 1: its peers' votes, and the terms that they are in.
+/// Returns the pre-vote reply and the vote reply that elect node 1.
 fn votes(now: Instant) -> [Message; 2] {
     let verdict = Verdict::Granted;
     let pre_vote = Body::RequestPreVoteReply { round: now, verdict, sent: now };
@@ -109,7 +109,7 @@ impl<const PEERS: usize> Host<PEERS> {
         host
     }
 
-    /// A follower of node 2, which has heard it.
+    /// Returns a follower of node 2, which has heard it.
     fn follower() -> Self {
         let mut host = Self::new(timing());
         host.now += Duration::from_millis(10);
@@ -118,7 +118,7 @@ impl<const PEERS: usize> Host<PEERS> {
         host
     }
 
-    /// A node that has been elected.
+    /// Returns a node that has been elected.
     fn leader(timing: Timing) -> Self {
         let mut host = Self::new(timing);
         loop {
@@ -135,7 +135,7 @@ impl<const PEERS: usize> Host<PEERS> {
         host
     }
 
-    /// A datagram of the peer at an index.
+    /// Returns a datagram of the peer at an index.
     fn datagram(&mut self, peer: usize, message: &Message) -> Vec<u8> {
         let receiver = self.node.incarnation();
         self.senders[peer].encrypt(Kind::Message, NodeId(1), &receiver, 0, &encode(message))
@@ -143,7 +143,7 @@ impl<const PEERS: usize> Host<PEERS> {
 
     fn hear(&mut self, peer: usize, message: &Message) {
         let mut datagram = self.datagram(peer, message);
-        // Those who are heard twice are refused nothing: every datagram is another.
+        // Every datagram has a new counter, so a repeated message is not refused as a replay.
         self.node.handle_datagram(self.now, &mut datagram).expect("a sound datagram");
         self.run();
     }
@@ -189,7 +189,7 @@ fn received<const PEERS: usize>(
     Case { library: NAME, what, run: Box::new(run) }
 }
 
-/// The same, from the leader alone.
+/// Removes all senders but the leader.
 fn from_leader<const PEERS: usize>(mut host: Host<PEERS>) -> Host<PEERS> {
     host.senders.truncate(1);
     host
@@ -228,7 +228,7 @@ pub fn cases<const PEERS: usize>() -> Vec<Case> {
     ]
 }
 
-/// The cipher alone, with the library that the core uses: opens a heartbeat, and seals an answer, in place.
+/// Measures the core's cipher library alone: decrypts a heartbeat and encrypts a reply, in place.
 fn cipher_case() -> Case {
     let (key, nonce, associated) = (black_box([9; 32]), [7; 24], [3; HEADER_SIZE + 16 + 8 + 4]);
     let plain = encode(&heartbeat(start()));
@@ -247,7 +247,7 @@ fn cipher_case() -> Case {
     })
 }
 
-/// A leader's timer ends: a datagram to every peer.
+/// Measures a leader that sends a heartbeat datagram to every peer.
 fn tick_case<const PEERS: usize>() -> Case {
     let mut host = Host::<PEERS>::leader(patient());
     Case::new(NAME, "tick_bytes", move || {
@@ -256,7 +256,7 @@ fn tick_case<const PEERS: usize>() -> Case {
     })
 }
 
-/// A datagram that somebody has spoofed, and that is refused before the cipher.
+/// Measures a forged datagram that is refused before decryption.
 fn spoofed_case<const PEERS: usize>(what: &'static str, spoof: fn(&mut [u8])) -> Case {
     let mut host = Host::<PEERS>::follower();
     let mut datagram = host.datagram(0, &heartbeat(host.now));
@@ -264,7 +264,7 @@ fn spoofed_case<const PEERS: usize>(what: &'static str, spoof: fn(&mut [u8])) ->
     refused_case(what, host, datagram)
 }
 
-/// A forged handshake request in the name of another device, after earlier ones have reached the limit.
+/// Measures a forged handshake request in the name of another device, after earlier ones have reached the limit.
 fn flood_case<const PEERS: usize>() -> Case {
     let mut host = Host::<PEERS>::follower();
     let mut impostor = sender(2);
@@ -279,14 +279,14 @@ fn flood_case<const PEERS: usize>() -> Case {
 fn refused_case<const PEERS: usize>(what: &'static str, mut host: Host<PEERS>, mut datagram: Vec<u8>) -> Case {
     let before = host.node.stats().datagrams_refused;
     let (now, mut heard) = (host.now, datagram.clone());
-    assert!(host.node.handle_datagram(now, &mut heard).is_err() && heard == datagram, "refused as it came");
+    assert!(host.node.handle_datagram(now, &mut heard).is_err() && heard == datagram, "must be refused unchanged");
     assert_eq!(host.node.stats().datagrams_refused, before + 1);
     Case::new(NAME, what, move || {
         let _ = black_box(host.node.handle_datagram(now, black_box(&mut datagram)));
     })
 }
 
-/// Bytes of each kind of message: a day after the start, in term 1000.
+/// Returns the bytes of each kind of message: a day after the start, in term 1000.
 pub fn wire() -> Vec<Wired> {
     let (time, promise, verdict) = (start(), Duration::from_millis(150), Verdict::Granted);
     [
@@ -299,7 +299,7 @@ pub fn wire() -> Vec<Wired> {
     ]
     .map(|(kind, body)| {
         let message_bytes = encode(&message(1000, body)).len();
-        // Sender and receiver are part of the peers' messages; what protects ours is not.
+        // Add sender and receiver, because the other libraries' messages include them. Encryption is not counted.
         Wired { kind, message_bytes: message_bytes + 4, datagram_bytes: Some(HEADER_SIZE + message_bytes + TAG_SIZE) }
     })
     .into()
@@ -309,7 +309,7 @@ pub fn memory<const PEERS: usize>() -> Memory {
     Memory::of(|| symphony_raft::Node::<PEERS>::new(config(1, timing()), state(1), start()))
 }
 
-/// What nodes that have never met exchange until all know each other.
+/// The traffic between new nodes until all know each other.
 #[derive(Clone, Copy, Debug, serde::Serialize)]
 pub struct Handshakes {
     pub datagrams: usize,
