@@ -31,7 +31,7 @@ use tokio::{
 
 const PATIENCE: Duration = Duration::from_secs(60);
 
-/// So long that a leader stays one on a machine that stands still for half a second now and then.
+/// Timeouts long enough for a leader to survive when the machine stalls for half a second.
 const TIMING: Timing = Timing {
     heartbeat_interval: symphony_raft::Duration::from_millis(100),
     election_timeout_min: symphony_raft::Duration::from_millis(1000),
@@ -85,7 +85,7 @@ impl Cluster {
         self.start_node(id, socket);
     }
 
-    /// Waits until a node's status is as `condition` wants it.
+    /// Waits until a node's status satisfies `condition`.
     async fn see(&self, id: u16, condition: impl FnMut(&Status) -> bool) -> Status {
         let mut status = self.drivers[&id].status();
         timeout(PATIENCE, status.wait_for(condition)).await.unwrap().unwrap().clone()
@@ -95,7 +95,7 @@ impl Cluster {
         self.drivers.remove(&id).unwrap().stop().await.unwrap();
     }
 
-    /// Waits until all that run agree on a leader among themselves.
+    /// Waits until all running nodes agree that one of them leads. Returns its id and term.
     async fn leader(&self) -> (u16, u64) {
         let deadline = Instant::now() + PATIENCE;
         loop {
@@ -113,14 +113,14 @@ impl Cluster {
     }
 }
 
-/// A record that can stop being writable: a file in memory, which can be sealed, behind a link in a folder that can go.
+/// A state file whose writes can be made to fail: a link to a sealable in-memory file, in a folder that can be deleted.
 struct MortalDisk {
     folder: std::path::PathBuf,
     file: OwnedFd,
 }
 
 impl MortalDisk {
-    /// Takes the place of the record of a node that does not run.
+    /// Replaces the state file of a stopped node.
     fn replace(record: &Path) -> Self {
         let file = fs::memfd_create(c"record", MemfdFlags::ALLOW_SEALING).unwrap();
         let behind = format!("/proc/self/fd/{}", file.as_raw_fd());
@@ -130,25 +130,25 @@ impl MortalDisk {
         Self { folder: record.parent().unwrap().to_owned(), file }
     }
 
-    /// Nothing can be written from now on, here or anew.
+    /// Makes both overwriting and recreating the state file fail.
     fn die(&self) {
-        // In this order: who finds the record sealed would write it anew in a folder that is there.
+        // Delete the folder first. Otherwise the store would replace the sealed file with a new one.
         std::fs::remove_dir_all(&self.folder).unwrap();
         fs::fcntl_add_seals(&self.file, SealFlags::WRITE).unwrap();
     }
 
-    /// A new record can be written.
+    /// Allows the store to create a new state file.
     fn mend(&self) {
         std::fs::create_dir(&self.folder).unwrap();
     }
 }
 
-/// A key of the cluster.
+/// Returns the cluster key with this id.
 fn key(id: u8) -> Key {
     Key::new(id, [id; 32])
 }
 
-/// Waits until something has come to be of which nobody is told.
+/// Polls `condition` until it holds.
 async fn until(what: &str, condition: impl Fn() -> bool) {
     let deadline = Instant::now() + PATIENCE;
     while !condition() {
@@ -157,7 +157,7 @@ async fn until(what: &str, condition: impl Fn() -> bool) {
     }
 }
 
-/// What the process has counted under `name`, for a node; 0 if nothing.
+/// Returns a counter of the process-wide metrics recorder, or 0 if it does not exist.
 fn counted(name: &str, labels: &str) -> u64 {
     let metrics = metrics::install().render();
     let line = metrics.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(labels));
@@ -239,7 +239,7 @@ async fn the_key_is_changed_under_a_leader_that_stays() {
     for keys in steps {
         for driver in cluster.drivers.values() {
             driver.set_keys(keys.clone()).await.unwrap();
-            // The leader's lease is kept by answers that arrive.
+            // The lease is extended only if heartbeat replies still arrive.
             let lease = cluster.see(before.0, |status| status.lease.is_some()).await.lease.unwrap();
             let status = cluster.drivers[&before.0].status();
             until("a longer lease", || status.borrow().lease.is_some_and(|later| later != lease)).await;
@@ -258,13 +258,13 @@ async fn a_node_that_lost_its_record_retires_for_good() {
     cluster.restart(lost).await;
     let retired = cluster.see(lost, |status| status.retirement().is_some()).await;
     assert!(matches!(retired.retirement(), Some(Retirement::IdTaken { .. })), "{retired:?}");
-    // It is known before it is saved.
-    until("a record that says so", || store::read(&cluster.state(lost)).unwrap().is_retired()).await;
+    // The status shows the retirement before it is saved.
+    until("the saved retirement", || store::read(&cluster.state(lost)).unwrap().is_retired()).await;
 
     cluster.stop(lost).await;
     cluster.restart(lost).await;
     let retired = cluster.see(lost, |status| status.retirement().is_some()).await;
-    assert_eq!(retired.retirement(), Some(Retirement::Earlier), "its record says so");
+    assert_eq!(retired.retirement(), Some(Retirement::Earlier), "the retirement was not read from the state file");
     let refused = cluster.drivers[&lost].command(Command::Resume).await;
     assert!(matches!(refused, Err(DriverError::Command(CommandError::Retired))));
     cluster.see(before.0, |status| status.is_leader() && status.term == before.1).await;
@@ -275,7 +275,7 @@ async fn a_node_with_a_wrong_key_is_refused_counted_and_disturbs_nobody() {
     metrics::install();
     let mut cluster = Cluster::start(3).await;
     let before = cluster.leader().await;
-    // Other tests count for the nodes 1 to 3 too, but none of them has a stranger.
+    // Other tests share the counters of nodes 1 to 3, but none of them uses a wrong key.
     let refused = |reason: &str| {
         counted("symphony_datagrams_refused_total", &format!("{{node=\"{}\",reason=\"{reason}\"}}", before.0))
     };
@@ -286,12 +286,12 @@ async fn a_node_with_a_wrong_key_is_refused_counted_and_disturbs_nobody() {
     cluster.start_node_with(wrong, socket, &members, KeyRing::new(Key::new(1, [0xEE; 32])));
     until("forged datagrams counted", || refused("forged") >= 3).await;
     let status = cluster.drivers[&wrong].status().borrow().clone();
-    assert_eq!(status.leader, None, "it hears nobody");
+    assert_eq!(status.leader, None, "the node with the wrong key knows a leader");
     cluster.see(before.0, |status| status.is_leader() && status.term == before.1).await;
     assert!(counted("symphony_datagrams_accepted_total", &format!("{{node=\"{}\"}}", before.0)) > 0);
 }
 
-/// With ids of its own: the other tests measure the nodes 1 to 3.
+/// Uses unique node ids, because metrics are process-wide and other tests use nodes 1 to 3.
 #[tokio::test(flavor = "multi_thread")]
 async fn what_a_node_is_can_be_measured() {
     metrics::install();
@@ -310,7 +310,7 @@ async fn what_a_node_is_can_be_measured() {
         assert_eq!(measured("symphony_state_unsaved", &label), 0.0, "{id}");
     }
     cluster.stop(leader).await;
-    assert_eq!(measured("symphony_leader", &format!("{{node=\"{leader}\"}}")), 0.0, "one that has ended");
+    assert_eq!(measured("symphony_leader", &format!("{{node=\"{leader}\"}}")), 0.0, "a stopped node");
     std::fs::remove_file(cluster.state(leader)).unwrap();
     cluster.restart(leader).await;
     cluster.see(leader, |status| status.retirement().is_some()).await;
@@ -320,7 +320,7 @@ async fn what_a_node_is_can_be_measured() {
     }
 }
 
-/// As a leader does whom the database tells of a term that no node remembers.
+/// A leader raises its term like this when the fence in the database has a term that no node remembers.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_term_from_outside_takes_the_cluster_there() {
     let mut cluster = Cluster::start(3).await;
@@ -331,10 +331,10 @@ async fn a_term_from_outside_takes_the_cluster_there() {
     assert!(term > 1000);
     cluster.stop(next).await;
     cluster.restart(next).await;
-    assert!(cluster.leader().await.1 > 1000, "it is in the records");
+    assert!(cluster.leader().await.1 > 1000, "the term was not saved");
 }
 
-/// A node that reaches a follower and not the leader is told by the follower that there is one.
+/// The node reaches only a follower, which refuses the pre-vote because it hears the leader.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_node_without_a_leader_says_who_stands_in_its_way_and_why() {
     let mut cluster = Cluster::start(3).await;
@@ -363,7 +363,7 @@ async fn a_leader_whose_disk_dies_hands_over_and_follows_again_when_it_is_mended
     cluster.restart(mortal).await;
     let deadline = Instant::now() + PATIENCE;
     while !cluster.drivers[&mortal].status().borrow().is_leader() {
-        assert!(Instant::now() < deadline, "it is never handed the leadership");
+        assert!(Instant::now() < deadline, "the transfer of leadership never succeeded");
         let leader = cluster.leader().await.0;
         let _ = cluster.drivers[&leader].command(Command::Transfer(Some(NodeId(mortal)))).await;
         tokio::time::sleep(Duration::from_millis(20)).await;
@@ -394,7 +394,7 @@ async fn with_a_dead_disk_no_command_makes_a_node_campaign_before_it_is_mended()
         Duration::from_micros(quiet.as_micros()),
         cluster.see(61, |status| status.role != Role::Follower || status.term != led.term),
     );
-    assert!(campaign.await.is_err(), "it has campaigned");
+    assert!(campaign.await.is_err(), "the node campaigned with a dead disk");
     disk.mend();
     let again = cluster.see(61, Status::is_leader).await;
     assert_eq!((again.term, again.store_error), (led.term + 1, None));

@@ -1,4 +1,4 @@
-//! The program as its users meet it: exit codes, messages, precedence.
+//! The command line: exit codes, messages, and the precedence of settings.
 
 #![allow(clippy::indexing_slicing, clippy::unwrap_used, reason = "a test fails by panicking")]
 
@@ -13,7 +13,7 @@ use std::{
 
 use tempfile::TempDir;
 
-/// A working directory, and the program run in it with nothing else in its environment.
+/// A working directory and the complete environment in which the program runs.
 struct Place {
     folder: TempDir,
     variables: Vec<(String, String)>,
@@ -44,7 +44,7 @@ impl Place {
         command.stdin(Stdio::null()).output().unwrap()
     }
 
-    /// What the program says of a configuration that it refuses.
+    /// Asserts that the program refuses its configuration, and returns its standard error.
     fn refusal(&self, arguments: &[&str]) -> String {
         let output = self.run(arguments);
         let stderr = String::from_utf8(output.stderr).unwrap();
@@ -53,14 +53,14 @@ impl Place {
         stderr
     }
 
-    /// What the program prints.
+    /// Asserts that the program succeeds, and returns its standard output.
     fn success(&self, arguments: &[&str]) -> String {
         let output = self.run(arguments);
         assert_eq!(output.status.code(), Some(0), "{}", String::from_utf8_lossy(&output.stderr));
         String::from_utf8(output.stdout).unwrap()
     }
 
-    /// The effective value of a key.
+    /// Returns the effective value of a key.
     fn effective(&self, section: &str, key: &str, arguments: &[&str]) -> toml::Value {
         let shown: toml::Table = self.success(&[arguments, &["config", "show"]].concat()).parse().unwrap();
         shown[section][key].clone()

@@ -1,4 +1,4 @@
-//! The log, as machines read it.
+//! The log in JSON format.
 
 use std::{
     env,
@@ -28,7 +28,7 @@ fn every_line_is_one_object_also_for_a_panic() {
     assert!(lines[1]["place"].as_str().unwrap().starts_with("node-linux/tests/logging.rs:"), "{text}");
 }
 
-/// Not a test of its own, but the process that the test starts.
+/// Runs as the child process of the test above. Does nothing in a normal test run.
 #[test]
 fn logging_process() {
     if env::var_os(STARTED_BY_TEST).is_none() {

@@ -30,7 +30,7 @@ impl Place {
     fn of(vector: &Value) -> Self {
         let place = Self(tempfile::tempdir().unwrap());
         assert!(place.run(&["key", "gen", "keys"]).status.success());
-        // Written over, it keeps its mode.
+        // Overwriting the generated file keeps its permissions.
         fs::write(place.path("keys"), format!("send {} {}\n", vector["key_id"], vector["key"].as_str().unwrap()))
             .unwrap();
         for (own, other) in [("sender", "receiver"), ("receiver", "sender")] {
@@ -57,14 +57,14 @@ impl Place {
         (String::from_utf8(output.stdout).unwrap(), String::from_utf8(output.stderr).unwrap(), output.status.code())
     }
 
-    /// What is printed of a datagram that opens.
+    /// Asserts that decoding succeeds, and returns the output.
     fn success(&self, datagram: &str, further: &[&str]) -> String {
         let (text, error, code) = self.decode(datagram, further);
         assert_eq!((code, error.as_str()), (Some(0), ""), "{text}");
         text
     }
 
-    /// Why it does not open.
+    /// Asserts that decoding fails, and returns the error message.
     fn refusal(&self, datagram: &str, further: &[&str]) -> String {
         let (_, error, code) = self.decode(datagram, further);
         assert_eq!(code, Some(1), "{error}");

@@ -1,4 +1,4 @@
-//! What signals do to a process: the first asks, the second ends it.
+//! The first signal requests a graceful shutdown. The second ends the process immediately.
 
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
@@ -41,8 +41,8 @@ fn either_signal_asks_and_leaves_the_exit_code_to_the_process() {
     }
 }
 
-/// Not a test of its own, but the process that the tests start. It says when it listens and when it was asked to end;
-/// then it keeps its runtime's only thread busy until its standard input ends.
+/// Runs as the child process of the tests above. Prints a line when its signal handlers are installed, and another
+/// when shutdown is requested. Then blocks its runtime's only thread until standard input is closed.
 #[test]
 fn busy_process() {
     if env::var_os(STARTED_BY_TEST).is_none() {
@@ -58,7 +58,7 @@ fn busy_process() {
     });
 }
 
-/// This test program once more, as [`busy_process`].
+/// A child process of this test program that runs [`busy_process`].
 struct BusyProcess {
     child: Child,
     lines: mpsc::Receiver<String>,

@@ -34,7 +34,7 @@ use tokio::{
 };
 use tokio_util::sync::{CancellationToken, DropGuard};
 
-/// What requests that change something carry.
+/// The API token for write requests.
 const TOKEN: &str = "token-of-the-tests";
 
 const DEADLINE: Duration = Duration::from_secs(20);
@@ -156,7 +156,7 @@ fn signed(request: reqwest::RequestBuilder) -> reqwest::RequestBuilder {
 }
 
 fn browser() -> reqwest::Client {
-    // Installs the provider of TLS that every client needs.
+    // Installs the TLS provider that every client needs.
     client();
     reqwest::Client::builder().no_proxy().redirect(reqwest::redirect::Policy::none()).build().unwrap()
 }
@@ -183,7 +183,7 @@ async fn until(what: &str, mut condition: impl AsyncFnMut() -> bool) {
             sleep(Duration::from_millis(20)).await;
         }
     };
-    timeout(DEADLINE, reached).await.unwrap_or_else(|_| panic!("never: {what}"));
+    timeout(DEADLINE, reached).await.unwrap_or_else(|_| panic!("timed out: {what}"));
 }
 
 #[tokio::test]
@@ -318,7 +318,7 @@ async fn nobody_without_the_token_writes_and_everybody_reads() {
     let other = WebClient::new(Bearer::new("token-of-somebody-else").unwrap()).unwrap();
     let error = other.store_items(&leader.url, 1, &ItemsRequest { items: vec![item(1)] }).await.unwrap_err();
     assert!(matches!(error, ClientError::Refused { status: 401, .. }), "{error}");
-    // Larger than what fits into the buffers on the way.
+    // Larger than the buffers between client and server.
     let content = vec![b'x'; 900_000];
     let hash = hex::encode(Sha256::digest(&content));
     let error = other.store_file(&leader.url, 1, "/a", 1, "text/csv", &hash, content).await.unwrap_err();
@@ -359,7 +359,7 @@ async fn a_batch_has_bounds_and_a_form() {
 async fn a_file_is_stored_once_and_downloaded_as_it_was() {
     let folder = tempfile::tempdir().unwrap();
     let leader = Node::start_leader(4, &folder).await;
-    // More than is read at once.
+    // Larger than one read.
     let content = "id,price\n1,2.50\n".repeat(10_000);
     let content = content.as_bytes();
     assert_eq!(leader.store_file(4, "/out/run 1.csv", content).await.unwrap(), Outcome::Stored);

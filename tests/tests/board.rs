@@ -85,8 +85,8 @@ fn a_voter_elects_the_remaining_server(folder: &Path) {
     elects_the_remaining_server(folder, &cluster, time_max);
 }
 
-/// Returns how long an election takes on an idle machine: two timeouts, because votes may be split once, and a second for the
-/// emulator.
+/// Returns how long an election takes on an idle machine: two timeouts, because votes may be split once, and a second
+/// for the emulator.
 fn election_time_max(cluster: &Cluster) -> std::time::Duration {
     2 * timeout_max(cluster) + std::time::Duration::from_secs(1)
 }

@@ -1,4 +1,4 @@
-//! The embedded broker keeps every promise of a broker.
+//! Runs the broker contract against the embedded broker.
 
 use libtest_mimic::{Arguments, Trial};
 use symphony_tests::contract::{block_on, broker::PROMISES};

@@ -1,4 +1,4 @@
-//! The promises of the shared database, on SQLite.
+//! Runs the database contract against SQLite.
 
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, reason = "a failed step fails the test")]
 
@@ -78,7 +78,7 @@ async fn many_nodes_that_make_the_file_at_once_all_open_it() {
     }
 }
 
-/// Left behind, it would let writes without a token pass.
+/// A committed token row would let later writes pass without a token.
 async fn a_token_cannot_be_committed() {
     use sqlx::{AssertSqlSafe, Connection, SqliteConnection};
 
@@ -126,6 +126,6 @@ async fn deleted_files_make_room_for_new_ones() {
         while database.delete_expired(&token, &expired).await.unwrap().files > 0 {}
         sizes.push(std::fs::metadata(folder.path().join("data/symphony.db")).unwrap().len());
     }
-    // Of 40 MB, 2 are kept, and 4 were there at once.
+    // 40 MB were written and 2 MB are kept. At most 4 MB were stored at any time.
     assert!(sizes[19] < 6_000_000, "{sizes:?}");
 }

@@ -33,10 +33,10 @@ use symphony_tests::{
 /// Linked from the same sources as this test.
 const PROGRAM: &str = env!("CARGO_BIN_EXE_symphony-under-test");
 
-/// The longest that `dev` takes to end: what is in flight may finish, and each leader hands over.
+/// Time limit for a graceful shutdown, in which requests finish and the leader hands over.
 const GRACE: Duration = Duration::from_secs(60);
 
-/// The longest that a full pass takes, and more than `dev` itself waits for it.
+/// Time limit for a full pass. It is longer than the limit of `dev` itself.
 const PASS_TIME_MAX: Duration = Duration::from_secs(360);
 
 #[test]
@@ -44,7 +44,7 @@ fn one_command_takes_a_whole_shop_to_the_database_again_and_again() {
     let folder = tempfile::tempdir().unwrap();
     let mut terms = Vec::new();
     for round in 1..=2 {
-        // One scrape, however soon the next would come.
+        // `--once` must scrape only once, however short the interval is.
         let mut pass = start(folder.path(), "once", &["--once", "--json", "--set", "scraper.every=1ms"]);
         pass.succeed_within(PASS_TIME_MAX);
         let output = pass.output();
@@ -109,7 +109,7 @@ async fn every_item_arrives_once_though_the_leader_is_stopped_in_mid_flow() {
     .await;
     assert_eq!(visitor.get(&format!("{}/leader", old.url)).await.status(), StatusCode::SERVICE_UNAVAILABLE);
 
-    // Each node shows the same: every product, once, in the one state it was scraped in.
+    // Every node shows every product once, in its first revision.
     for node in dev.nodes().await {
         let items = visitor.items(&node.url).await;
         let ids: BTreeSet<_> = items.iter().map(|stored| stored.item.id.as_str()).collect();
@@ -121,10 +121,10 @@ async fn every_item_arrives_once_though_the_leader_is_stopped_in_mid_flow() {
     dev.process.stop(GRACE);
     let mut database = open(&folder.path().join("data/symphony.db")).await;
     let inbox: i64 = sqlx::query_scalar("SELECT COUNT(*) FROM inbox").fetch_one(&mut database).await.unwrap();
-    assert_eq!(usize::try_from(inbox), Ok(products), "each message had its effect once");
+    assert_eq!(usize::try_from(inbox), Ok(products), "each message must be stored once");
     let queue = format!("sqlite:{}", folder.path().join("data/queue.db").display());
     let queue = broker::open(&queue, &config::Broker::default().queue).await.unwrap();
-    assert_eq!(queue.depth().await.unwrap(), Depth::default(), "nothing waits, and nothing is set aside");
+    assert_eq!(queue.depth().await.unwrap(), Depth::default(), "messages or dead letters remain");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -137,14 +137,14 @@ async fn a_web_page_in_the_users_browser_can_neither_read_nor_change_anything() 
             let request = dev.visitor.client().get(format!("{}/nowhere", dev.base(name))).header("host", host);
             request.send().await.unwrap()
         };
-        // The page's own name, which it has pointed at this machine.
+        // DNS rebinding: the attacker's host name resolves to this machine.
         let refused = problem(get("evil.example:8000").await, 403).await;
         assert!(refused.to_string().contains("api.hosts"), "{name}: {refused}");
         for host in ["localhost", "127.0.0.1:1", "[::1]", "dev.example"] {
             assert_eq!(get(host).await.status(), StatusCode::NOT_FOUND, "{name} as {host}");
         }
     }
-    // What a page may send to a server that it cannot read.
+    // Cross-site requests: a page can send them even if it cannot read the responses.
     let writes = [
         ("control", "POST", "/v1/dev/nodes/leader/stop"),
         ("control", "POST", "/v1/dev/nodes/1/stop"),
@@ -171,11 +171,11 @@ async fn a_web_page_in_the_users_browser_can_neither_read_nor_change_anything() 
 #[tokio::test(flavor = "multi_thread")]
 async fn two_at_once_share_the_machine_and_not_the_folder() {
     let (one, two) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
-    // Where nothing else has these ports, this takes care that something does.
+    // Occupy some default ports, unless another process already has them.
     let taken: Vec<_> =
         [8000, 8081, 8099].into_iter().filter_map(|port| TcpListener::bind(("127.0.0.1", port)).ok()).collect();
     let held: Vec<_> = taken.iter().map(|listener| listener.local_addr().unwrap().to_string()).collect();
-    // At the same time, so that they meet at every port.
+    // Start both at once, so that they compete for every port.
     let (mut first, mut second) =
         tokio::join!(Dev::start(one.path(), "first", &[]), Dev::start(two.path(), "second", &[]));
     drop(taken);
@@ -197,7 +197,7 @@ async fn two_at_once_share_the_machine_and_not_the_folder() {
     assert_eq!(third.wait(), Some(1));
     assert!(third.log().contains("another"), "{}", third.log());
     assert!(first.process.is_running(), "{}", first.process.log());
-    // The token is still that of the first.
+    // The failed start has not replaced the token of the first process.
     problem(first.post(9, "stop").await, 404).await;
 
     first.process.stop(GRACE);
@@ -207,7 +207,7 @@ async fn two_at_once_share_the_machine_and_not_the_folder() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_second_signal_does_not_wait_for_what_is_in_flight() {
     let folder = tempfile::tempdir().unwrap();
-    // Unless told, the log has errors alone.
+    // By default, `dev` logs only errors.
     let mut dev = Dev::start(folder.path(), "dev", &["--set", "log.filter=info"]).await;
     until("a leader", || dev.leader()).await;
     let manager = dev.authority("start");
@@ -242,7 +242,7 @@ fn the_most_talkative_log_shows_no_secret() {
     let log = pass.log();
     assert!(log.contains("DEBUG"), "{log}");
     let shown = [lines_with(&log, &token), lines_with(&log, key)].concat();
-    // Nobody but the two ends knows the password of the file server.
+    // The test does not know the FTP password, so it looks for the command that carries it.
     let logins = log.lines().filter(|line| line.contains("PASS "));
     let shown: Vec<_> = shown.into_iter().chain(logins).collect();
     assert!(shown.is_empty(), "{}", shown.join("\n"));
@@ -252,7 +252,7 @@ fn the_most_talkative_log_shows_no_secret() {
 fn nobody_else_can_read_what_dev_keeps() {
     let folder = tempfile::tempdir().unwrap();
     let data = folder.path().join("data");
-    // As an earlier version left them.
+    // An earlier version created these folders readable by everyone.
     fs::create_dir_all(data.join("mail")).unwrap();
     fs::write(data.join("mail/old.eml"), "Subject: old\n").unwrap();
     for path in [&data, &data.join("mail")] {
@@ -318,7 +318,7 @@ fn start(folder: &Path, name: &str, arguments: &[&str]) -> Symphony {
 /// A running `dev`.
 struct Dev {
     process: Symphony,
-    /// From the table that it prints: what is where.
+    /// The table of addresses that it prints, by name.
     table: BTreeMap<String, String>,
     visitor: Visitor,
     folder: PathBuf,
@@ -342,7 +342,7 @@ struct Leader {
 }
 
 impl Dev {
-    /// Returns when everything is started.
+    /// Starts `dev`, and waits until its control API responds.
     async fn start(folder: &Path, name: &str, arguments: &[&str]) -> Self {
         let mut process = start(folder, name, arguments);
         let table = until("the table", || {
@@ -360,12 +360,12 @@ impl Dev {
         Self { process, table, visitor, folder: folder.to_owned() }
     }
 
-    /// Base URL of what the table has under this name.
+    /// Returns the base URL of an entry in the table.
     fn base(&self, name: &str) -> String {
         format!("http://{}", self.authority(name))
     }
 
-    /// `host:port` of what the table has under this name.
+    /// Returns `host:port` of an entry in the table.
     fn authority(&self, name: &str) -> String {
         self.table[name].split('/').nth(2).unwrap().to_owned()
     }
@@ -392,7 +392,7 @@ impl Dev {
     }
 }
 
-/// Items that a node counts.
+/// Returns the number of stored items that a node reports.
 async fn stored(visitor: &Visitor, node: &str) -> Option<usize> {
     let status: Value = visitor.try_json(&format!("{node}/v1/status")).await?;
     usize::try_from(status["counts"]["items"].as_u64()?).ok()

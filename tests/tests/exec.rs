@@ -1,7 +1,7 @@
 //! `symphony exec` never runs two copies of a program at once.
 //!
-//! Every copy takes a file lock, which its children inherit. So the kernel is the judge: a copy gets the lock only if
-//! every process of the previous copy has ended.
+//! Every copy takes a file lock, which its children inherit. So the kernel detects overlaps: a copy gets the lock only
+//! if every process of the previous copy has ended.
 
 #![allow(clippy::unwrap_used, reason = "a failed step fails the test")]
 
@@ -79,7 +79,7 @@ fn finishes_without_a_majority() {
         let followers = IDS.into_iter().filter(|id| *id != old.node);
         followers.clone().for_each(|id| copies.cluster.process(id).signal("STOP"));
         let lock = copies.cluster.path("lock");
-        assert!(wait_until(PATIENCE, || fs::File::open(&lock).unwrap().try_lock().is_ok()), "it runs on");
+        assert!(wait_until(PATIENCE, || fs::File::open(&lock).unwrap().try_lock().is_ok()), "still running");
         followers.for_each(|id| copies.cluster.process(id).signal("CONT"));
         old = copies.wait_for(|new| new.guard != old.guard);
         copies.cluster.path("finished").exists()
@@ -130,7 +130,7 @@ fn help_example_works() {
         script += &match line.strip_prefix("  ") {
             None => format!("{}; do sleep 0.2; done\n", wait(1)),
             Some(stop) if stop.starts_with("kill") => format!("{}; do sleep 0.2; done\n{stop}\nwait\n", wait(2)),
-            // An election may come between.
+            // Retry, because an election may interrupt the command.
             Some(question) if question.contains('#') => format!("until {question}\ndo sleep 1; done\n"),
             Some(command) => format!("{command}\n"),
         };
@@ -167,7 +167,7 @@ impl Copies {
         Self { cluster }
     }
 
-    /// Waits until the latest start is a wanted one, and checks that no copy has met another.
+    /// Waits until the latest start satisfies `is_wanted`, and asserts that no two copies have overlapped.
     fn wait_for(&self, is_wanted: impl Fn(&Start) -> bool) -> Start {
         let latest = || {
             let starts = fs::read_to_string(self.cluster.path("starts")).ok()?;

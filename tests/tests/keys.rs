@@ -18,10 +18,10 @@ use symphony_tests::{
 /// Linked from the same sources as this test.
 const PROGRAM: &str = env!("CARGO_BIN_EXE_symphony-under-test");
 
-/// What a process has to end in good order.
+/// Time limit for a graceful shutdown.
 const GRACE: Duration = Duration::from_secs(60);
 
-/// The key that member 1 sends with, according to its file.
+/// Reads the sending key of member 1 from its key file.
 fn sending_key(cluster: &Cluster) -> Key {
     let text = fs::read_to_string(cluster.path("1.keys")).unwrap();
     let line = text.lines().find_map(|line| line.strip_prefix("send ")).unwrap();
@@ -116,15 +116,15 @@ async fn a_node_with_a_wrong_key_never_joins_and_disturbs_nobody() {
     cluster.start(3);
     for id in members {
         until("it is refused", async || (cluster.refused(id, "forged").await >= 10).then_some(())).await;
-        assert_eq!(cluster.log(id).matches("datagrams are refused").count(), 1, "said once: {}", cluster.log(id));
+        assert_eq!(cluster.log(id).matches("datagrams are refused").count(), 1, "log: {}", cluster.log(id));
     }
     let (status, _) = cluster.get(3, "/readyz").await.unwrap();
     assert_eq!(status, StatusCode::SERVICE_UNAVAILABLE);
     let [.., three] = cluster.told();
-    assert!(three.lines().all(|line| line.ends_with(' ')), "it knows no leader: {three}");
+    assert!(three.lines().all(|line| line.ends_with(' ')), "node 3 knows a leader: {three}");
     undisturbed(&cluster);
 
-    // A file of other keys alone is no step of a change, so it is taken at a start alone.
+    // A reload must keep a key that is in use, as each rotation step does. Replacing all keys needs a restart.
     fs::copy(cluster.path("1.keys"), cluster.path("3.keys")).unwrap();
     cluster.process(3).signal("HUP");
     let reason = "3.keys: none of its keys is in use here";
@@ -135,7 +135,7 @@ async fn a_node_with_a_wrong_key_never_joins_and_disturbs_nobody() {
     undisturbed(&cluster);
 }
 
-/// Nothing is in the way of the next attempt.
+/// A leftover file would make the next attempt fail.
 #[test]
 fn a_file_of_keys_that_cannot_be_written_is_not_left_behind() {
     let folder = tempfile::tempdir().unwrap();
@@ -186,7 +186,7 @@ async fn a_node_that_lost_its_state_says_so_and_sends_nothing() {
         assert!(metrics.contains(&raised), "{metrics}");
         cluster.process(lost).stop(GRACE);
     }
-    assert_eq!(others(cluster.told()), before, "nobody is disturbed");
+    assert_eq!(others(cluster.told()), before, "the other nodes saw a change of leadership");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -1,4 +1,4 @@
-//! Members come and go while a cluster of processes runs.
+//! Adds and removes members of a running cluster of processes.
 
 #![allow(clippy::expect_used, clippy::unwrap_used, reason = "a failed step fails the test")]
 
@@ -15,7 +15,7 @@ use symphony_tests::{
 /// Linked from the same sources as this test.
 const PROGRAM: &str = env!("CARGO_BIN_EXE_symphony-under-test");
 
-/// What a process has to end in good order.
+/// Time limit for a graceful shutdown.
 const GRACE: Duration = Duration::from_secs(60);
 
 #[tokio::test(flavor = "multi_thread")]
@@ -30,7 +30,7 @@ async fn a_cluster_grows_and_loses_a_dead_member_and_its_leader_stays() {
     let members = cluster.ask(follower, &["member", "add", "4", &address, "--http", &url]);
     let line = members.lines().find(|line| line.trim_start().starts_with("4 ")).expect("a line for node 4");
     assert!(line.contains("voter") && line.contains(&address) && !line.contains("joins"), "{members}");
-    assert_eq!(cluster.leader(&[1, 2, 3, 4]).await, leader, "nobody else was elected");
+    assert_eq!(cluster.leader(&[1, 2, 3, 4]).await, leader, "the leader changed");
 
     assert_eq!(cluster.ask(follower, &["value", "set", "set-point 42"]), "");
     assert_eq!(cluster.ask(4, &["value", "get"]), "set-point 42\n");
@@ -78,7 +78,7 @@ async fn commands_say_why_they_refuse_and_what_they_wait_for() {
     until("the reason to wait", async || adding.log().find("waiting: node 5 gets its vote when it answers")).await;
     println!("{}", adding.log());
 
-    // A node that nobody adds says what to do, and can be stopped.
+    // A node that has not been added logs the command that adds it, and can be stopped.
     cluster.join(4, 1);
     until("the advice", async || cluster.log(4).find("symphony member add 4 127.0.0.1:")).await;
     assert_eq!(cluster.get(4, "/readyz").await.unwrap().0, 503);

@@ -45,7 +45,7 @@ async fn a_failover_is_shown_explained_and_replayed() {
     let table = succeed(&cluster, rest[1], "status").await;
     assert!(table.contains("unreachable") && !table.contains('\x1b'), "{table}");
 
-    // The hooks are independent witnesses of what the processes have decided.
+    // The hooks record the nodes' decisions independently of the recording.
     let told = cluster.told();
     let summary = parse(&succeed(&cluster, rest[0], "record --out failover.json --json").await);
     assert!(summary["missing"][old.to_string()].is_string(), "{summary}");
@@ -99,11 +99,11 @@ async fn pauses_and_the_history_survive_restarts() {
         assert!(code == 1 && output.contains(why), "{command}: {output}");
     }
 
-    // All nodes stop, and the one that has led stays away.
+    // All nodes stop, and the last leader is not restarted.
     cluster.process(3).stop(PATIENCE);
     for id in [1, 2] {
         let file = cluster.path(&format!("{id}.state.history"));
-        until("the news on disk", async || fs::read_to_string(&file).ok().filter(|file| file.contains("stopped")))
+        until("the saved history", async || fs::read_to_string(&file).ok().filter(|file| file.contains("stopped")))
             .await;
         cluster.process(id).kill();
     }
@@ -180,7 +180,7 @@ async fn beside_dev_the_commands_need_no_options() {
         assert!(dev.is_running(), "{}", dev.log());
     }
     let mut switchover = Symphony::start(PROGRAM, folder.path(), "switchover", ["switchover"], &[]);
-    // The second report leaves a switchover that does not wait the time to return.
+    // Ask twice, so that a switchover that wrongly does not wait has time to return.
     for _ in 0..2 {
         let is_refused = || !switchover.log().is_empty();
         until("no writes", async || (run(folder.path(), "status").0 == 3 || is_refused()).then_some(())).await;

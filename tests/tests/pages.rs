@@ -1,4 +1,4 @@
-//! The documentation keeps its promises: commands run, links lead somewhere, and files and functions that it names exist.
+//! Checks the documentation: its commands run, its links resolve, and the files and functions that it names exist.
 
 #![allow(
     clippy::expect_used,
@@ -20,7 +20,7 @@ use symphony_tests::{board, servers::trial, symphony::Stand};
 
 use markdown::{Page, Section, repository};
 
-/// Who runs the commands of a section.
+/// The test or script that runs the commands of a section.
 enum Runner {
     /// A trial of this file, which needs these programs.
     Here(&'static [&'static str], fn(&[Section])),
@@ -34,7 +34,7 @@ enum Runner {
 
 use Runner::{Board, Here, Reads, Scripts};
 
-/// A page, a section or all of the page (`""`), and who runs its commands.
+/// Page, section title (`""` for the whole page), and the runner of its commands.
 const RUNNERS: &[(&str, &str, Runner)] = &[
     ("README.md", "Try it", Here(&["curl"], reader::tries_it)),
     ("README.md", "Run the tests", Scripts(&[".ci/steps/test"])),
@@ -80,7 +80,7 @@ const RUNNERS: &[(&str, &str, Runner)] = &[
 ];
 
 fn main() -> ExitCode {
-    // Pages call the program `symphony`: this one plays it.
+    // When started through a link named `symphony`, this test program acts as that program.
     if Stand::is_for_program() {
         return symphony::main();
     }
@@ -155,7 +155,7 @@ fn every_command_is_run_by_something() {
     assert!(unused.is_empty(), "no such commands: {unused:?}");
 }
 
-/// A command as it is compared: CI locks dependencies, and optimises only what it measures.
+/// Removes flags that may differ between a page and CI, which locks dependencies and optimises only for measurements.
 fn plain(text: &str) -> String {
     text.replace(" --locked", "").replace(" --release", "")
 }

@@ -1,4 +1,4 @@
-//! Roles that need no server beside them, each as a process of its own.
+//! Roles that need no external server, each in its own process.
 
 #![allow(
     clippy::expect_used,
@@ -20,7 +20,7 @@ use symphony_tests::{
 /// Linked from the same sources as this test.
 const PROGRAM: &str = env!("CARGO_BIN_EXE_symphony-under-test");
 
-/// What a process has to end in good order.
+/// Time limit for a graceful shutdown.
 const GRACE: Duration = Duration::from_secs(60);
 
 #[tokio::test(flavor = "multi_thread")]
@@ -62,7 +62,7 @@ async fn nodes_elect_tell_their_hooks_and_hand_over_when_asked_to_end() {
     for id in &others {
         cluster.process(*id).stop(GRACE);
     }
-    // Whoever followed was told of both leaders.
+    // The hook of the remaining follower was called for both leaders.
     let third = 6 - old - new;
     let told = &cluster.told()[usize::from(third) - 1];
     for (term, leader) in [(term, old), (new_term, new)] {

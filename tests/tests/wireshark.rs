@@ -42,11 +42,11 @@ const FIELDS: [&str; 16] = [
     "udp.payload",
 ];
 
-/// Neither a version of the format nor long enough for one.
+/// Invalid datagrams: one with an unknown version, and one that is too short.
 const STRANGE: &[u8] = &[0x95, 0x01];
 const SHORT: &[u8] = &[0x10, 0x01];
 
-/// So many datagrams of each kind are waited for, and opened.
+/// Number of datagrams of each kind to capture and decrypt.
 const OF_EACH_KIND: usize = 6;
 
 const PATIENCE: Duration = Duration::from_secs(180);
@@ -63,7 +63,7 @@ fn may_capture() -> bool {
     interfaces.is_ok_and(|output| String::from_utf8_lossy(&output.stdout).lines().any(|line| line.contains(". lo")))
 }
 
-/// A capture under way, which ends when this is dropped.
+/// A running capture, stopped when dropped.
 struct Capture(Child);
 
 impl Capture {
@@ -77,20 +77,20 @@ impl Capture {
 
 impl Drop for Capture {
     fn drop(&mut self) {
-        // One that has ended is no failure.
+        // The process may have ended already.
         let _ = self.0.kill();
         let _ = self.0.wait();
     }
 }
 
-/// One line of tshark for each datagram in the file.
+/// Returns the fields that tshark shows for each datagram in the file.
 fn dissect(file: &Path, ports: &[u16]) -> Vec<Vec<String>> {
     let ports: Vec<_> = ports.iter().map(u16::to_string).collect();
     let mut command = Command::new(find_program("tshark").unwrap());
     command.arg("-r").arg(file).args(["-X", &format!("lua_script:{DISSECTOR}")]);
     command.args(["-o", &format!("symphony.ports:{}", ports.join(",")), "-T", "fields", "-E", "separator=|"]);
     command.args(FIELDS.iter().flat_map(|field| ["-e", field]));
-    // A file that is still written to may end amid a datagram: tshark shows those before it, and then complains.
+    // The growing file may end in the middle of a datagram. tshark then prints the earlier ones and fails.
     let output = command.output().unwrap();
     let lines = String::from_utf8(output.stdout).unwrap();
     lines.lines().map(|line| line.split('|').map(str::to_owned).collect()).collect()
@@ -107,7 +107,7 @@ fn every_field() {
             socket.send_to(stranger, ("127.0.0.1", ports[0])).unwrap();
         }
     };
-    // It captures once it has a datagram of ours.
+    // Send datagrams until they show up, which proves that the capture has started.
     let captures = wait_until(PATIENCE, || {
         strangers();
         dissect(&file, &ports).len() >= 2
@@ -167,7 +167,7 @@ fn check(row: &[String]) {
     assert_eq!(shown[2..], expected);
 }
 
-/// The state of either node opens it: here the sender's for one half, the receiver's for the other.
+/// Decrypts a datagram with the sender's state if its counter is even, and with the receiver's otherwise.
 fn check_decoded(cluster: &Cluster, row: &[String], kind: &str) {
     let Header { from, to, counter, .. } = Envelope::read(&hex::decode(&row[15]).unwrap()).unwrap().header;
     let state = format!("{}.state", if counter % 2 == 0 { from.0 } else { to.0 });

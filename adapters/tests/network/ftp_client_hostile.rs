@@ -11,7 +11,7 @@ use tokio::{
 
 use crate::flood;
 
-/// What a server does on a data connection.
+/// The server's behaviour on a data connection.
 #[derive(Clone, Copy, PartialEq)]
 enum Data {
     /// Sends this and closes.
@@ -28,7 +28,7 @@ struct Script {
     features: &'static str,
     /// Reply to EPSV, instead of a port.
     epsv: Option<&'static str>,
-    /// Reply to SIZE; none: never.
+    /// Reply to SIZE. With `None`, the server never replies.
     size: Option<&'static str>,
     data: Data,
 }

@@ -94,7 +94,7 @@ async fn a_client_that_stops_sending_its_body_is_disconnected() {
     client.write_all(b"12345").await.unwrap();
     let mut answer = String::new();
     let ended = timeout(PATIENCE, client.read_to_string(&mut answer)).await.expect("the connection stays open");
-    assert!(ended.is_err() || answer.is_empty(), "the upload had 30 seconds and no answer, not {answer}");
+    assert!(ended.is_err() || answer.is_empty(), "expected a disconnect without a response: {answer}");
 }
 
 #[tokio::test]

@@ -1,4 +1,4 @@
-//! Nothing is lost: not in a crash, not while the broker or the file server is away.
+//! The scraper loses nothing in a crash, or while the broker or the file server is unavailable.
 
 use std::{collections::BTreeSet, sync::atomic::Ordering::SeqCst, time::Duration};
 
@@ -17,7 +17,7 @@ use crate::{
     start,
 };
 
-/// A site of 30 pages with 5 items each.
+/// Starts a site of 30 pages with 5 items each. Returns it and the ids of the items.
 async fn large() -> (std::sync::Arc<Site>, BTreeSet<String>) {
     let site = Site::start().await;
     let links: String = (0..30).map(|page| format!("<a href=/p{page}>{page}</a>")).collect();
@@ -95,7 +95,7 @@ async fn what_was_sent_and_not_confirmed_is_sent_again_even_if_the_site_has_chan
 
     let prices: Vec<_> =
         broker.items().iter().map(|item| item.fields["price"]["amount"].as_str().unwrap().to_owned()).collect();
-    assert_eq!(prices, ["10.00", "12.00", "10.00"], "the last word is the site's");
+    assert_eq!(prices, ["10.00", "12.00", "10.00"], "the current price must be published last");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -134,7 +134,7 @@ async fn an_item_that_no_queue_takes_is_a_dead_letter_and_keeps_no_other() {
     }
     let state = tempfile::tempdir().unwrap();
     let (broker, folder) = (Recorder::new(), Folder::new());
-    // Unchanged, it is not tried again; changed, it is.
+    // The item is retried only after it has changed.
     for (price, refused) in [("€1", 1), ("€1", 0), ("€2", 1)] {
         site.page("/", page(price));
         let (result, progress) = scrape(settings.clone(), state.path(), &broker, &folder).await;
@@ -146,7 +146,7 @@ async fn an_item_that_no_queue_takes_is_a_dead_letter_and_keeps_no_other() {
     assert_eq!(broker.titles(), ["a", "b"].map(str::to_owned).into());
     for document in folder.documents() {
         assert_eq!(document["statistics"]["items_refused"], 1);
-        assert_eq!(document["items"].as_array().unwrap().len(), 3, "it is among the processed data all the same");
+        assert_eq!(document["items"].as_array().unwrap().len(), 3, "the file must include the refused item");
     }
 }
 
@@ -164,7 +164,7 @@ async fn a_shutdown_ends_a_run_whose_broker_is_silent_and_the_next_run_ends_its_
     tokio::time::timeout(PATIENCE, begun).await.unwrap().unwrap();
     shutdown.cancel();
     tokio::time::timeout(PATIENCE, running).await.unwrap().unwrap().unwrap();
-    assert!(folder.names().is_empty(), "half a run is no data");
+    assert!(folder.names().is_empty(), "an interrupted run uploaded files");
 
     broker.silent_after.store(0, SeqCst);
     scrape(settings(&site.url()), state.path(), &broker, &folder).await.0.unwrap();
@@ -230,7 +230,7 @@ async fn files_of_two_scrapers_of_a_site_have_names_of_their_own() {
     for (result, _) in futures_util::future::join_all(runs).await {
         result.unwrap();
     }
-    // The site, the second, and then what differs, whether or not the second did.
+    // A name consists of the site, the time in seconds and a suffix. The suffixes must differ even if the times do.
     let marks: BTreeSet<_> =
         folder.names().iter().map(|name| name.rsplit_once('-').unwrap().1.replace(".json", ".csv")).collect();
     assert_eq!((folder.names().len(), marks.len()), (4, 2), "{:?}", folder.names());

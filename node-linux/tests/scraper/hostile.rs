@@ -1,4 +1,4 @@
-//! Sites that mean harm, or look as if they did.
+//! The scraper with malicious and broken sites.
 
 use std::{
     net::{Ipv4Addr, SocketAddr},
@@ -14,7 +14,7 @@ use crate::{
     site::Site,
 };
 
-/// A site with two known items, and where its data went.
+/// A site with two items that was scraped once, with the scraper's state and output.
 struct Known {
     site: Arc<Site>,
     state: tempfile::TempDir,
@@ -38,7 +38,7 @@ impl Known {
         scrape(settings, self.state.path(), &self.broker, &self.folder).await.0
     }
 
-    /// Runs again, now that the site is as it was: neither item was taken for gone, and there is nothing new.
+    /// Asserts that no item was recorded as gone so far: removes one, and expects the next run to report exactly one.
     async fn check_nothing_is_gone(&self) {
         assert_eq!(self.folder.names().len(), 2, "a run that changed nothing uploads nothing");
         self.site.page("/p1", item("a", "€1"));
@@ -148,7 +148,7 @@ async fn a_page_that_describes_a_huge_tree_does_not_keep_the_others() {
     assert_eq!((&statistics["errors"], &statistics["complete"]), (&2.into(), &false.into()), "{statistics}");
 }
 
-/// A server that the site's configuration does not name, at another address of this machine.
+/// Starts a server at a loopback address that the site's configuration does not name.
 async fn private() -> Arc<Site> {
     let private = Site::start_at(SocketAddr::from((Ipv4Addr::new(127, 0, 0, 2), 0))).await;
     private.page("/", item("secret", "€1")).page("/robots.txt", "User-agent: *\nDisallow:");
@@ -174,7 +174,7 @@ async fn a_site_cannot_lead_to_private_addresses() {
         assert_eq!(broker.titles(), ["a".to_owned()].into(), "{target}");
         assert_eq!(folder.documents()[0]["statistics"]["complete"], false);
 
-        // The same as a start page that has moved.
+        // A redirect of the start page is refused too.
         site.redirect("/", &format!("{target}/"));
         let result = scrape(settings.clone(), state.path(), &broker, &folder).await.0;
         assert!(matches!(&result, Err(ScrapeError::Unreachable { .. })), "{result:?}");
@@ -209,7 +209,7 @@ async fn a_site_is_closed_if_one_of_its_rules_is_odd() {
         format!("User-agent: *\nDisallow: /\n{odd}"),
         format!("User-agent: *\n{odd}\nDisallow: /"),
         "User-agent: symphony/1.0\nDisallow: /\nUser-agent: *\nAllow: /".to_owned(),
-        // Half of the last line that is read would allow everything.
+        // The size limit cuts the last line. The truncated rule would allow everything.
         format!("User-agent: *\nDisallow: /\n#{}\nAllow: /xyz", "x".repeat(512 * 1024 - 36)),
     ];
     for rules in rules {

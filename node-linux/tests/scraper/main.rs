@@ -1,4 +1,4 @@
-//! What the scraper promises, against the shop and against sites that misbehave.
+//! Tests of the scraper, against the shop and against sites that misbehave.
 
 #![allow(clippy::expect_used, clippy::indexing_slicing, clippy::unwrap_used, reason = "a failed step fails the test")]
 
@@ -19,10 +19,10 @@ use symphony::{
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
-/// Longer than anything here takes.
+/// Longest wait for an expected event.
 const PATIENCE: Duration = Duration::from_secs(60);
 
-/// One run over one site, and how far it came.
+/// Scrapes one site once. Returns the result and the final progress.
 async fn scrape(
     site: config::Site,
     state: &Path,
@@ -45,7 +45,7 @@ fn start(
     progress: watch::Sender<Progress>,
     shutdown: CancellationToken,
 ) -> impl Future<Output = Result<(), ScrapeError>> + Send + 'static {
-    // An error only says that another test was first.
+    // This fails only if a provider is already installed.
     let _ = rustls::crypto::ring::default_provider().install_default();
     let tls = symphony_adapters::tls::Tls::new(None).unwrap();
     let settings = config::Scraper { every, state: state.to_owned(), sites: vec![site], ..config::Scraper::default() };
@@ -53,7 +53,7 @@ fn start(
     async move { run(settings, &tls, broker as _, folder as _, progress, shutdown).await }
 }
 
-/// A site whose items are the elements of class `item`, by their id, followed along all links to `/p`.
+/// Returns settings that extract elements of class `item`, keyed by their id, and follow links that contain `/p`.
 fn settings(url: &str) -> config::Site {
     let fields = [
         (

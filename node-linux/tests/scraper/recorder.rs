@@ -1,4 +1,4 @@
-//! A broker and a file server that remember, and fail when told.
+//! A fake broker and a fake file server that record their input and can be made to fail.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -15,15 +15,15 @@ use symphony_adapters::{
     item::Item,
 };
 
-/// Keeps what was published, in order.
+/// Records published messages in order.
 #[derive(Default)]
 pub(crate) struct Recorder {
     messages: Mutex<Vec<Message>>,
-    /// Ids and reasons.
+    /// Ids and reasons of the dead letters.
     pub(crate) buried: Mutex<Vec<(String, String)>>,
-    /// Publications refused before the first is taken.
+    /// Number of publications still to be refused.
     pub(crate) refusals: AtomicU64,
-    /// After so many messages (if not 0), every further one is taken and never confirmed.
+    /// After this many messages, further ones are recorded but never confirmed. 0 disables this.
     pub(crate) silent_after: AtomicU64,
 }
 
@@ -40,7 +40,7 @@ impl Recorder {
         self.messages.lock().unwrap().len()
     }
 
-    /// What the inbox would keep: each message id once, and always with the same body.
+    /// Returns one item per message id, as the inbox would keep them. Asserts that duplicates have the same body.
     pub(crate) fn items(&self) -> Vec<Item> {
         let mut bodies = BTreeMap::new();
         let mut items = Vec::new();
@@ -121,11 +121,11 @@ impl Broker for Recorder {
     async fn close(&self) {}
 }
 
-/// Keeps what was uploaded.
+/// Records uploaded files.
 #[derive(Default)]
 pub(crate) struct Folder {
     pub(crate) files: Mutex<BTreeMap<String, Vec<u8>>>,
-    /// Uploads refused before the first is taken.
+    /// Number of uploads still to be refused.
     pub(crate) refusals: AtomicU64,
 }
 
@@ -138,7 +138,7 @@ impl Folder {
         self.files.lock().unwrap().keys().cloned().collect()
     }
 
-    /// The JSON documents, oldest first.
+    /// Returns the JSON documents, oldest first.
     pub(crate) fn documents(&self) -> Vec<serde_json::Value> {
         let files = self.files.lock().unwrap();
         let documents = files.iter().filter(|(name, _)| name.ends_with(".json"));

@@ -1,4 +1,4 @@
-//! The demonstration shop, scraped as its own description says.
+//! The demonstration shop, scraped with the settings of `shop::site`.
 
 use std::{
     collections::{BTreeMap, HashSet},

@@ -15,15 +15,15 @@ use axum::{
 };
 use tokio::net::TcpListener;
 
-/// Answers by path and query; counts who asked for what. Everything has an ETag.
+/// Serves pages by path and query, and records each request. Every page has an ETag.
 #[derive(Default)]
 pub(crate) struct Site {
     pages: Mutex<HashMap<String, String>>,
     redirects: Mutex<HashMap<String, String>>,
-    /// Statuses to answer with before the page is given.
+    /// Error statuses to return before the page is served.
     troubles: Mutex<HashMap<String, Vec<u16>>>,
     hits: Mutex<Vec<(String, StatusCode)>>,
-    /// What to answer for a path that is not known.
+    /// Generates the page for an unknown path.
     endless: Option<fn(&str) -> String>,
     url: Mutex<String>,
 }
@@ -69,20 +69,20 @@ impl Site {
         self
     }
 
-    /// From now on there are only pages, and robots.txt closes nothing.
+    /// Removes all redirects, error statuses and robots.txt.
     pub(crate) fn end_troubles(&self) {
         self.redirects.lock().unwrap().clear();
         self.troubles.lock().unwrap().clear();
         self.pages.lock().unwrap().remove("/robots.txt");
     }
 
-    /// Requests for a path, with their answers, in order.
+    /// Returns the status of each response for a path, in order.
     pub(crate) fn hits(&self, path: &str) -> Vec<u16> {
         let hits = self.hits.lock().unwrap();
         hits.iter().filter(|(at, _)| at == path).map(|(_, status)| status.as_u16()).collect()
     }
 
-    /// Requests for anything but robots.txt.
+    /// Counts the requests for anything but robots.txt.
     pub(crate) fn pages_hit(&self) -> usize {
         self.hits.lock().unwrap().iter().filter(|(at, _)| at != "/robots.txt").count()
     }

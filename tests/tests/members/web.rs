@@ -96,7 +96,7 @@ async fn after_a_recovery_the_database_refuses_the_former_members() {
     }
 }
 
-/// Six places for web nodes. The first three begin the cluster.
+/// Addresses for six web nodes. The first three are the initial members.
 struct Web {
     cluster: Cluster,
     ports: [u16; 6],

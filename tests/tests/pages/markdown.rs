@@ -1,11 +1,11 @@
-//! What a page of the documentation shows.
+//! Extracts commands, links and file names from the documentation.
 
 use std::{
     fs,
     path::{Path, PathBuf},
 };
 
-/// Folders of the repository: what begins with one of them is the path of a file.
+/// Top-level folders of the repository. Inline code that begins with one of them is taken as a path.
 const FOLDERS: [&str; 10] =
     [".ci/", "adapters/", "contrib/", "core/", "deploy/", "docs/", "node-linux/", "node-mcu/", "tests/", ".github/"];
 
@@ -18,19 +18,19 @@ pub(crate) struct Page {
 /// A heading with the shell commands below it.
 pub(crate) struct Section {
     pub(crate) title: String,
-    /// The blocks marked `sh`, as they stand there.
+    /// The blocks marked `sh`, verbatim.
     pub(crate) blocks: Vec<String>,
     /// Their commands, without comments, each in one line.
     pub(crate) commands: Vec<String>,
 }
 
-/// The root of the repository.
+/// Returns the root of the repository.
 pub(crate) fn repository() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap()
 }
 
 impl Page {
-    /// Returns all pages but the changelog, which speaks of the past.
+    /// Returns all pages but the changelog, which describes earlier versions.
     pub(crate) fn all() -> Vec<Self> {
         let mut names = Vec::new();
         for folder in ["", "docs"] {

@@ -1,4 +1,4 @@
-//! Follows pages as their reader would: runs the commands as they stand there, with names and ports filled in.
+//! Runs the commands of the documentation as a reader would, with only names and ports filled in.
 
 use std::{env, fs, path::PathBuf};
 
@@ -20,11 +20,11 @@ use super::markdown::{Section, repository};
 pub(crate) const BACKUP_PROGRAMS: &[&str] =
     &["initdb", "postgres", "pg_isready", "createdb", "dropdb", "pg_dump", "pg_restore"];
 
-/// Makes a request fail if the server refuses it. An election may be on its way, so it is repeated for some time.
+/// Makes curl fail on an HTTP error. It retries for a minute, because an election may be in progress.
 const CURL: &str =
     "curl() { command curl --silent --show-error --fail --retry 60 --retry-delay 1 --retry-all-errors \"$@\"; }\n";
 
-/// A folder with nothing in it, and the program on the path.
+/// An empty working directory, with the program on the `PATH`.
 pub(crate) struct Place {
     folder: tempfile::TempDir,
     stand: Stand,
@@ -78,7 +78,7 @@ struct Dev {
 }
 
 impl Dev {
-    /// Returns id and address of the leader, once there is another than `old`.
+    /// Waits for a leader other than `old`, and returns its id and address.
     async fn leader(&self, old: Option<u64>) -> (u64, String) {
         let url = format!("http://{}/v1/dev/nodes", self.control);
         until("a leader", async || {
@@ -92,7 +92,7 @@ impl Dev {
     }
 }
 
-/// Starts `dev`, opens the page, and stops the leader.
+/// Starts `dev`, and checks that the cluster page has the button that stops the leader.
 pub(crate) fn tries_it(sections: &[Section]) {
     assert_eq!(sections[0].commands, ["cargo run -- dev"]);
     let place = Place::new();
@@ -104,7 +104,7 @@ pub(crate) fn tries_it(sections: &[Section]) {
     });
 }
 
-/// Runs the whole page in one folder. A role that is started must become ready, and end well when it is stopped.
+/// Runs the whole page in one folder. Each web node must become ready, and exit with code 0 when it is stopped.
 pub(crate) fn configures(sections: &[Section]) {
     const ROLES: &str = r#"
         is_ready() { command curl --silent --fail --insecure --output ready "$1://$SYMPHONY_WEB__LISTEN/readyz"; }
@@ -130,7 +130,7 @@ pub(crate) fn creates_secrets(sections: &[Section]) {
     }
 }
 
-/// Runs commands beside `dev`. An election may be on its way, so each is repeated until it succeeds.
+/// Runs commands beside `dev`. An election may be in progress, so each is repeated until it succeeds.
 pub(crate) fn operates(sections: &[Section]) {
     let place = Place::new();
     let dev = place.dev();
@@ -159,7 +159,7 @@ pub(crate) fn changes_the_key(sections: &[Section]) {
     assert!(wait_until(PATIENCE, || node.log().contains("keys were read again")), "{}", node.log());
 }
 
-/// Looks at letters that were there before `dev` was started.
+/// Creates two dead letters, starts `dev`, and runs the commands on them.
 pub(crate) fn looks_at_dead_letters(sections: &[Section]) {
     let place = Place::new();
     fs::create_dir(place.path("symphony-data")).unwrap();
@@ -257,7 +257,7 @@ pub(crate) fn emulates_a_board(sections: &[Section]) {
     cluster.succeed_within(board::PATIENCE);
 }
 
-/// Returns the beginning that three free ports share, which end in 1, 2 and 3.
+/// Finds three free UDP ports that end in 1, 2 and 3, and returns their common leading digits.
 fn free_ports() -> String {
     loop {
         let tens = free_port() / 10;

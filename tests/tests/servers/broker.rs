@@ -1,4 +1,4 @@
-//! RabbitMQ: every promise of a broker, and what only a real one can put to the test.
+//! Runs the broker contract against RabbitMQ, and tests specific to RabbitMQ.
 
 use std::{
     collections::BTreeSet,
@@ -28,7 +28,7 @@ use symphony_tests::{
 };
 use tokio::{net::TcpListener, time::sleep};
 
-/// One node for all trials that leave it running: the last trial to go stops it.
+/// One node, shared by all trials that do not stop it. It stops when the last of them ends.
 type SharedNode = Arc<OnceLock<RabbitMq>>;
 
 pub(super) fn trials() -> Vec<Trial> {
@@ -69,7 +69,7 @@ async fn delete(channel: &Channel, queue: &str) {
     channel.queue_delete(queue.into(), QueueDeleteOptions::default()).await.unwrap();
 }
 
-/// The reason, id and body of the next dead letter of a queue.
+/// Returns the reason, id and body of the next dead letter of a queue.
 async fn dead_letter(channel: &Channel, queue: &str) -> (String, Option<String>, Vec<u8>) {
     let dead = format!("{queue}.dead");
     let letter = channel.basic_get(dead.into(), BasicGetOptions { no_ack: true }).await.unwrap().unwrap().delivery;
@@ -96,7 +96,7 @@ async fn foreign_message(url: String) {
     let broker = ready(&url, queue).await;
     let (_connection, channel) = channel(&url).await;
     channel.confirm_select(ConfirmSelectOptions::default()).await.unwrap();
-    // What would send every copy to the queue again, and take the letter away after a moment.
+    // If copied to the dead letter, `CC` would route it back to the queue, and the expiration would delete it.
     let mut headers = FieldTable::default();
     headers.insert("CC".into(), AMQPValue::FieldArray(vec![AMQPValue::LongString(queue.into())].into()));
     let properties = BasicProperties::default()
@@ -116,7 +116,7 @@ async fn foreign_message(url: String) {
     assert_eq!(letter.properties.expiration(), &None);
     let headers = letter.properties.headers().clone().unwrap();
     let mut names: Vec<_> = headers.inner().keys().map(ToString::to_string).collect();
-    // RabbitMQ's own.
+    // RabbitMQ adds this header.
     names.retain(|name| name != "x-delivery-count");
     assert_eq!(names, ["x-symphony-reason", "x-symphony-rejected-at-ms"]);
     settles_at(&broker, 0, 0).await;
@@ -155,7 +155,7 @@ async fn deleted_queue(url: String) {
     let mut consumer = broker.consume(1).await.unwrap();
     let delivery = next(&mut consumer).await;
     assert_eq!(delivery.message, message("2"));
-    // The dead-letter queue goes too: the letter still arrives.
+    // The dead letter must arrive even if its queue was deleted too.
     delete(&channel, &format!("{queue}.dead")).await;
     delivery.reject("no").await.unwrap();
     settles_at(&broker, 0, 1).await;
@@ -170,7 +170,7 @@ async fn consumer_outlives_queue(url: String) {
     next(&mut consumer).await.ack().await.unwrap();
     let (connection, channel) = channel(&url).await;
     delete(&channel, queue).await;
-    // Whoever publishes declares it anew, which RabbitMQ does not survive while it still knows the old one's consumers.
+    // Publishing would redeclare the queue. If that happens at once, RabbitMQ loses messages for its old consumers.
     eventually("the consumer has its queue back", async || exists(&connection, queue).await).await;
     broker.publish(&message("2")).await.unwrap();
     let delivery = next(&mut consumer).await;
@@ -179,7 +179,7 @@ async fn consumer_outlives_queue(url: String) {
     broker.close().await;
 }
 
-/// Whether there is such a queue; the question makes none.
+/// Returns whether a queue exists, without creating it.
 async fn exists(connection: &Connection, queue: &str) -> bool {
     let channel = connection.create_channel().await.unwrap();
     let passive = QueueDeclareOptions { passive: true, ..QueueDeclareOptions::durable() };
@@ -193,7 +193,7 @@ async fn declared_otherwise(url: String) {
     let broker = broker::open(&url, queue).await.unwrap();
     let told =
         async || matches!(broker.health(), Err(BrokerError::Disconnected(why)) if why.contains("PRECONDITION_FAILED"));
-    eventually("the reason is told", told).await;
+    eventually("the reason is reported", told).await;
     delete(&channel, queue).await;
     eventually("the queue is declared", async || broker.health().is_ok()).await;
     broker.close().await;
@@ -213,7 +213,7 @@ async fn many_at_once(url: String) {
     broker.close().await;
 }
 
-/// One stream of messages over a node that starts late, stops, starts, crashes and starts again.
+/// Streams messages through a node that starts late, stops, starts, crashes and starts again.
 fn restarts_lose_nothing() {
     let mut node = RabbitMq::new();
     let url = node.url();
@@ -237,7 +237,7 @@ fn restarts_lose_nothing() {
                     return seen;
                 }
                 seen.insert(id);
-                // Where the answer is lost the broker may have been told, and then the message does not come again.
+                // A failed acknowledgement may still have reached the broker. Then the message is not redelivered.
                 let _ = delivery.ack().await;
             }
         });
@@ -267,7 +267,7 @@ fn restarts_lose_nothing() {
     });
 }
 
-/// Publishes ever new messages, each until it is confirmed, counts them, and returns the ids of all.
+/// Publishes new messages until `stop`, and retries each until it is confirmed. Returns their ids.
 async fn publish_until(broker: Arc<dyn Broker>, stop: Arc<AtomicBool>, count: Arc<AtomicUsize>) -> BTreeSet<String> {
     let mut published = BTreeSet::new();
     while !stop.load(Ordering::Relaxed) {
@@ -290,7 +290,7 @@ async fn in_background(mut node: RabbitMq, act: fn(&mut RabbitMq)) -> RabbitMq {
     .unwrap()
 }
 
-/// A socket that is accepted and then ignored: each attempt ends, and so does its thread.
+/// The server accepts connections and never responds. Each attempt must end, together with its thread.
 async fn silent_peer() {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let port = listener.local_addr().unwrap().port();
@@ -298,7 +298,7 @@ async fn silent_peer() {
     let (mut first, _) = listener.accept().await.unwrap();
     let (_second, _) = tokio::time::timeout(SOON, listener.accept()).await.unwrap().unwrap();
     assert!(matches!(broker.health(), Err(BrokerError::Disconnected(_))));
-    // The first socket is closed from the other side.
+    // The client closes its first connection.
     let mut greeting = Vec::new();
     let closing = tokio::io::AsyncReadExt::read_to_end(&mut first, &mut greeting);
     tokio::time::timeout(SOON, closing).await.unwrap().unwrap();

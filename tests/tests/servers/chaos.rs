@@ -1,4 +1,4 @@
-//! The account that `chaos` draws up finds what it looks for.
+//! The audit of `chaos` detects planted faults.
 
 use std::collections::BTreeMap;
 
@@ -40,7 +40,7 @@ async fn messages_are_compared_one_by_one(url: String) {
     let found = difference(&url, &published).await.unwrap();
     assert_eq!(found, Difference { missing: 1, foreign: 1, doubled: 0 });
 
-    // Two items' effects make up for each other in sum.
+    // Two wrong revisions that cancel out in the sum.
     let mut session = PgConnection::connect(&url).await.unwrap();
     let plant = format!(
         "SET session_replication_role = replica; UPDATE items SET revision = 2 WHERE id = '{}'; \
@@ -65,7 +65,7 @@ async fn planted_rows_are_counted(url: String) {
     let healthy = audit(&url).await.unwrap();
     assert_eq!((healthy.messages, healthy.effects, healthy.terms, healthy.stale), (3, 3, 3, 0));
 
-    // Nothing in the product lets these through, so the guard is off.
+    // The database's triggers would refuse these rows, so they are disabled.
     let mut session = PgConnection::connect(&url).await.unwrap();
     for (plant, stale, effects) in [
         ("INSERT INTO inbox VALUES ('late', 'hash', 1, 1)", 1, 3),

@@ -20,7 +20,7 @@ const IDS: [u16; 3] = [1, 2, 3];
 
 const DISK_SIZE: usize = 1 << 20;
 
-/// On a busy machine a heartbeat may be late.
+/// Long timeouts, because a busy machine delays heartbeats.
 const TIMING: Timing = Timing {
     heartbeat_interval: symphony_raft::Duration::from_millis(100),
     election_timeout_min: symphony_raft::Duration::from_millis(1000),
@@ -33,7 +33,7 @@ pub(crate) fn trials() -> Vec<Trial> {
     vec![disk::trial(name, &[], || run(a_leader_with_a_dead_disk_hands_over()))]
 }
 
-/// hashicorp/raft#503: a leader whose disk was dead kept its followers quiet by heartbeats, and could not have led again.
+/// hashicorp/raft#503: a leader with a dead disk could not lead, but its heartbeats prevented a new election.
 async fn a_leader_with_a_dead_disk_hands_over() {
     let folder = tempfile::tempdir().unwrap();
     let disks = IDS.map(|id| Disk::mount(&folder.path().join(id.to_string()), DISK_SIZE));
@@ -42,14 +42,14 @@ async fn a_leader_with_a_dead_disk_hands_over() {
     let leader = first(&drivers, leads).await;
 
     let disk = &disks[usize::from(leader) - 1];
-    // The record is written in place, where a full disk still has room for it: it must find no room of its own.
+    // The state file is overwritten in place, which works on a full disk. Truncate it, so that it needs new blocks.
     File::options().write(true).open(disk.path().join("state")).unwrap().set_len(0).unwrap();
     disk.fill();
     see(&drivers, leader, |status| status.store_error.is_some() && !status.is_leader()).await;
     let next = first(&drivers, leads).await;
     assert_ne!(next, leader);
 
-    // Of the two that are left, one has no disk: it does not vote, so nobody can lead.
+    // One of the two remaining nodes cannot save a vote, so no leader can be elected.
     drivers.remove(&next).unwrap().stop().await.unwrap();
     let somebody = timeout(Duration::from_secs(10), first(&drivers, leads)).await;
     assert!(somebody.is_err(), "{somebody:?} leads, with {leader}'s disk dead");
@@ -76,15 +76,15 @@ async fn start(disks: &[Disk; 3]) -> BTreeMap<u16, Driver> {
     sockets.into_iter().map(start).collect()
 }
 
-/// Waits until one of the nodes is as `condition` wants it.
+/// Waits until any node's status satisfies `condition`, and returns that node's id.
 async fn first(drivers: &BTreeMap<u16, Driver>, condition: impl Fn(&Status) -> bool) -> u16 {
-    symphony_tests::symphony::until("a node as wanted", async || {
+    symphony_tests::symphony::until("a node with the expected status", async || {
         drivers.iter().find(|(_, driver)| condition(&driver.status().borrow())).map(|(id, _)| *id)
     })
     .await
 }
 
-/// Waits until a node is as `condition` wants it.
+/// Waits until a node's status satisfies `condition`.
 async fn see(drivers: &BTreeMap<u16, Driver>, id: u16, condition: impl FnMut(&Status) -> bool) {
     let mut status = drivers[&id].status();
     timeout(PATIENCE, status.wait_for(condition)).await.unwrap().unwrap();

@@ -1,5 +1,5 @@
-//! What can never be stored, on its way through real processes: it ends among the dead letters, with its reason, and stops
-//! nothing; `symphony dlq` shows it and puts it back.
+//! A message that can never be stored becomes a dead letter with a reason, and does not block other messages.
+//! `symphony dlq` shows, replays and discards it. All roles run as real processes.
 
 use libtest_mimic::Trial;
 use serde_json::json;
@@ -23,7 +23,7 @@ use symphony_tests::{
 
 use crate::PROGRAM;
 
-/// Items among which the bad messages are.
+/// Number of valid items, between which the bad messages are published.
 const ITEMS: usize = 60;
 
 pub(crate) fn trials() -> Vec<Trial> {
@@ -56,7 +56,7 @@ async fn bad_messages_among_items(url: &str) {
             None => {}
         }
     }
-    // The embedded queue is one process's at a time.
+    // Only one process at a time can open the embedded queue.
     queue.close().await;
     drop(queue);
 
@@ -75,7 +75,7 @@ async fn bad_messages_among_items(url: &str) {
     let letters = until("the dead letters", || async {
         let letters: DeadList<DeadLetterInfo> =
             visitor.try_json(&format!("{}/v1/dead-letters", cluster.manager)).await?;
-        // One more may die between the count and the look.
+        // Another dead letter may arrive between counting and listing.
         (letters.entries.len() == bad.len() && letters.total == bad.len() as u64).then_some(letters)
     })
     .await;
@@ -85,7 +85,7 @@ async fn bad_messages_among_items(url: &str) {
         assert!(letter.rejected_at_ms.is_some() && letter.body.is_none(), "{letter:?}");
     }
 
-    // So does what the manager measures.
+    // The manager's metrics agree.
     until("the measured dead letters", || async {
         let figures = visitor.try_get(&format!("{}/metrics", cluster.manager)).await?.text().await.ok()?;
         let has = |line: &str| figures.lines().any(|other| other == line);
@@ -93,7 +93,7 @@ async fn bad_messages_among_items(url: &str) {
     })
     .await;
 
-    // The command line says the same, once the letters are back from the look before.
+    // The command line agrees, once the previous listing has returned the letters to their queue.
     let listed = until("the same letters", async || {
         let listed: DeadList<DeadLetterInfo> = serde_json::from_str(&dlq(&cluster, &["ls", "--json"])?).unwrap();
         (listed == letters).then_some(listed)
@@ -120,7 +120,7 @@ async fn bad_messages_among_items(url: &str) {
     assert_eq!(unknown.wait(), Some(1));
     assert!(unknown.log().contains("nobody has seen"), "{}", unknown.log());
 
-    // Replayed, they are what they were, and end where they did.
+    // Replayed messages are still invalid, so they become dead letters again.
     let bare = refused(&cluster, "bare", &["replay", "garbage", "--set", "api.token="]);
     assert!(bare.contains("401") && bare.contains("token"), "{bare}");
     let back = until("a letter replayed", async || dlq(&cluster, &["replay", "garbage"])).await;
@@ -143,7 +143,7 @@ async fn bad_messages_among_items(url: &str) {
         if letters.entries.iter().all(is_new) {
             return Some(());
         }
-        // One that is on its way back from the look is left for the next time.
+        // The replay misses letters that the listing has not returned to their queue yet. The next attempt gets them.
         let all: Changed = serde_json::from_str(&dlq(&cluster, &["replay", "--all", "--json"])?).unwrap();
         assert!(all.changed <= bad.len() as u64, "{all:?}");
         None
@@ -164,7 +164,7 @@ async fn bad_messages_among_items(url: &str) {
     web.stop(GRACE);
 }
 
-/// Publishes as somebody who keeps no limit of ours.
+/// Publishes directly to the queue, bypassing the adapter's size limit.
 async fn by_a_stranger(url: &str, message: &Message) {
     let queue = config::Broker::default().queue;
     if url.starts_with("sqlite:") {
@@ -196,7 +196,7 @@ fn good(number: usize) -> Message {
     Message { id: format!("message-{number}"), content_type: Item::CONTENT_TYPE.into(), body }
 }
 
-/// Messages that no manager can deliver, each with a part of the reason.
+/// Returns messages that can never be stored, each with a part of the expected reason.
 fn bad_messages() -> Vec<(Message, &'static str)> {
     let bad = |id: &str, content_type: &str, body: Vec<u8>| Message {
         id: id.into(),
@@ -212,24 +212,24 @@ fn bad_messages() -> Vec<(Message, &'static str)> {
         (bad("picture", "image/png", vec![0xff; 10]), "image/png"),
         // The leader itself refuses it.
         (bad("nowhere", Item::CONTENT_TYPE, without_site.to_message().unwrap()), "site of the item is empty"),
-        // Known by its id, and another.
+        // Reuses the id of a stored message for a different item.
         (bad("message-0", Item::CONTENT_TYPE, item(9).to_message().unwrap()), "another item was stored"),
     ]
 }
 
-/// What `symphony dlq` prints; none if it fails, as it does for a letter that is not there.
+/// Returns the output of `symphony dlq`, or `None` if it fails, for example because a letter is not found.
 fn dlq(cluster: &Cluster, arguments: &[&str]) -> Option<String> {
     let mut process = start(cluster, "dlq", arguments);
     (process.wait() == Some(0)).then(|| process.output())
 }
 
-/// What `symphony trace` prints; none if nobody has seen the item.
+/// Returns the output of `symphony trace`, or `None` if it fails, for example because the item is unknown.
 fn traced(cluster: &Cluster, item: &str) -> Option<String> {
     let mut process = cluster.start_as("trace", "trace", &[item], &[]);
     (process.wait() == Some(0)).then(|| process.output())
 }
 
-/// What it complains of.
+/// Asserts that `symphony dlq` fails, and returns its standard error.
 fn refused(cluster: &Cluster, name: &str, arguments: &[&str]) -> String {
     let mut process = start(cluster, name, arguments);
     assert_eq!(process.wait(), Some(1), "{}", process.log());

@@ -1,4 +1,4 @@
-//! The FTP client against vsftpd, which knows no MLSD; and against names that try what they can, with our own server, too.
+//! The FTP client against vsftpd, which lacks MLSD. Hostile names and deletion are also tested with our own server.
 
 use std::{fs, future::Future, time::Duration};
 
@@ -128,7 +128,7 @@ fn deletion(server: &FileServer) {
         let mut client = server.connect().await;
         let mut listed = client.list("").await.unwrap();
         listed.sort_by(|one, other| one.name.cmp(&other.name));
-        // Another file under its name, and one that is gone.
+        // After the listing, one file is replaced and one is deleted.
         fs::write(server.home().join("b"), "another").unwrap();
         fs::remove_file(server.home().join("c")).unwrap();
         client.remove(&listed[0]).await.unwrap();
@@ -139,7 +139,7 @@ fn deletion(server: &FileServer) {
     assert_eq!(fs::read(server.home().join("b")).unwrap(), b"another");
     // Our own server keeps a folder for uploads there.
     let mut entries = fs::read_dir(server.home()).unwrap().map(|entry| entry.unwrap().file_name());
-    assert!(!entries.any(|name| name.to_string_lossy().ends_with(".old")), "nothing is left aside");
+    assert!(!entries.any(|name| name.to_string_lossy().ends_with(".old")), "a renamed file remains");
 }
 
 fn growing() {

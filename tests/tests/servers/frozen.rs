@@ -1,4 +1,4 @@
-//! A leader that is frozen in mid-flow and thawed long after another has taken over.
+//! A leader is frozen during writes, and resumed long after another node has taken over.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -26,9 +26,9 @@ use crate::PROGRAM;
 
 /// How long the leader is frozen.
 const FREEZE: Duration = ELECTION_TIMEOUT_MAX.saturating_mul(10);
-/// Requests to the leader at any time.
+/// Concurrent requests to the leader.
 const WRITERS: usize = 4;
-/// Requests that wait at the frozen leader's door.
+/// Requests that are sent while the leader is frozen.
 const WAITING: usize = 20;
 /// Items in one request.
 const BATCH: usize = 20;
@@ -62,7 +62,7 @@ async fn a_frozen_leader() {
     let at_promotion = rows_of(&database, old.term).await;
     println!("a new leader {:?} after the old one froze; rows of its term: {at_promotion:?}", frozen.elapsed());
 
-    // Its kernel takes them; the process will find them first of all.
+    // The kernel queues these requests, so the process sees them as soon as it resumes.
     let mut waiting = JoinSet::new();
     for number in 0..WAITING {
         let flow = flow.clone();
@@ -70,7 +70,7 @@ async fn a_frozen_leader() {
     }
     assert_eq!(Flow::new(&cluster, &new).write(2_000_000).await, Some(StatusCode::OK));
     tokio::time::sleep(FREEZE.saturating_sub(frozen.elapsed())).await;
-    assert_eq!(rows_of(&database, old.term).await, at_promotion, "nobody writes for a frozen leader");
+    assert_eq!(rows_of(&database, old.term).await, at_promotion, "rows of the old term were added");
 
     nodes[&old.node].signal("CONT");
     while let Some(answer) = waiting.join_next().await {
@@ -91,15 +91,15 @@ async fn a_frozen_leader() {
     .await;
     assert_eq!(rows_of(&database, old.term).await, at_promotion, "the thawed leader wrote");
     let inbox = message_ids(&database, old.term).await;
-    assert!(flow.stored().is_subset(&inbox), "what was acknowledged is there");
-    until("a write of whoever leads now", async || {
+    assert!(flow.stored().is_subset(&inbox), "acknowledged messages are missing");
+    until("a write by the current leader", async || {
         let now = Flow::new(&cluster, &leader(&cluster, &visitor).await?);
         (now.write(4_000_000).await? == StatusCode::OK).then_some(())
     })
     .await;
 }
 
-/// The node that leads, by its own account.
+/// Returns the first node that reports itself as leader.
 async fn leader(cluster: &Cluster, visitor: &Visitor) -> Option<LeaderInfo> {
     for url in cluster.urls().into_values() {
         // A frozen node never answers.
@@ -110,7 +110,7 @@ async fn leader(cluster: &Cluster, visitor: &Visitor) -> Option<LeaderInfo> {
     None
 }
 
-/// Writes for one leader and its term, whatever others say.
+/// Sends writes to a fixed node with a fixed term, ignoring changes of leader.
 #[derive(Clone)]
 struct Flow {
     leader: LeaderInfo,
@@ -124,12 +124,12 @@ impl Flow {
         Self { leader, visitor: Visitor::new(), stored: Arc::default() }
     }
 
-    /// Ids of the messages that were acknowledged.
+    /// Returns the ids of the acknowledged messages.
     fn stored(&self) -> BTreeSet<String> {
         self.stored.lock().unwrap().clone()
     }
 
-    /// One batch after the other. The answer to the one in flight while the leader is frozen may get lost.
+    /// Sends batches until one is refused with 421. A request in flight during the freeze may get no response.
     async fn write_until_refused(self, writer: usize) {
         for round in 0.. {
             let answer = self.write((writer * 10_000 + round) * BATCH).await;
@@ -152,7 +152,7 @@ impl Flow {
     }
 }
 
-/// Rows of a term, table by table.
+/// Counts the rows of a term in each table.
 async fn rows_of(database: &str, term: u64) -> BTreeMap<String, i64> {
     let mut session = PgConnection::connect(database).await.unwrap();
     let rows = sqlx::query_as::<_, (String, i64)>(

@@ -41,7 +41,7 @@ client.delete("hello")
 client.mkd("empty")
 client.rmd("empty")
 
-# A download that is given up.
+# Abort a download.
 client.voidcmd("TYPE I")
 data = client.transfercmd("RETR new/folder/file")
 data.recv(1)

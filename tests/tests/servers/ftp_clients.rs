@@ -19,7 +19,7 @@ use symphony_tests::servers::{
 };
 use tokio_util::sync::CancellationToken;
 
-/// Bytes of the file that travels: more than one chunk, and not a multiple of one.
+/// Size of the transferred file in bytes: more than one chunk, and not a multiple of one.
 const SIZE: usize = 700_001;
 
 type Test = fn(&Served);
@@ -40,7 +40,7 @@ pub(crate) fn trials() -> Vec<Trial> {
 struct Served {
     folder: PathBuf,
     port: u16,
-    /// File of the authority, if the server asks for TLS.
+    /// The CA certificate, if the server requires TLS.
     ca: Option<PathBuf>,
 }
 
@@ -64,13 +64,13 @@ fn transfer(has_tls: bool, test: Test) {
         fs::write(served.sent(), &content).unwrap();
         fs::write(root.join("hello"), "hello").unwrap();
         test(&served);
-        assert!(fs::read(root.join("new/folder/file")).unwrap() == content, "what was sent is there");
-        assert!(fs::read(served.received()).unwrap() == content, "what was received is what was sent");
-        assert!(!root.join("hello").exists(), "a file can be deleted");
+        assert!(fs::read(root.join("new/folder/file")).unwrap() == content, "the uploaded file differs");
+        assert!(fs::read(served.received()).unwrap() == content, "the downloaded file differs");
+        assert!(!root.join("hello").exists(), "the file was not deleted");
     });
 }
 
-/// Serves a folder while `test` runs, which is given the port.
+/// Serves a folder, and calls `test` with the port.
 fn with_server(root: &Path, identity: Option<Identity>, test: impl FnOnce(u16)) {
     let settings = FtpServerSettings {
         listen: "127.0.0.1:0".parse().unwrap(),

@@ -1,4 +1,4 @@
-//! What the scraper remembers, on a disk that is full.
+//! The scraper's journal on a full disk.
 
 use std::{fs, path::Path, sync::Arc, time::Duration};
 
@@ -25,7 +25,7 @@ pub(crate) fn trials() -> Vec<Trial> {
     vec![disk::trial(name, &[], a_full_disk)]
 }
 
-/// Takes every file, and keeps none.
+/// Accepts and discards every upload.
 struct Taken;
 
 #[async_trait]
@@ -60,13 +60,13 @@ async fn a_full_disk() {
     assert!(fs::read(&journal).unwrap() == written, "the journal has changed");
     disk.free();
     scrape(&site, &state, &broker).await.unwrap();
-    assert_eq!(broker.depth().await.unwrap().ready, PRODUCTS as u64, "all of it was known");
+    assert_eq!(broker.depth().await.unwrap().ready, PRODUCTS as u64, "items were published again");
 
     closing.cancel();
     shop.await.unwrap().unwrap();
 }
 
-/// One run.
+/// Scrapes the site once.
 async fn scrape(site: &config::Site, state: &Path, broker: &Arc<dyn Broker>) -> Result<(), ScrapeError> {
     let settings = config::Scraper {
         every: None,

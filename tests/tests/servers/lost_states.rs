@@ -1,4 +1,4 @@
-//! All nodes lose their records, and the database is what it was.
+//! All nodes lose their persistent state, while the database keeps its fence.
 
 use std::fs;
 
@@ -19,7 +19,7 @@ use symphony_tests::{
 
 use crate::PROGRAM;
 
-/// Terms that the records knew of and are forgotten.
+/// Number of terms that are lost with the state files.
 const TERMS_LOST: u64 = 40;
 
 pub(crate) fn trials() -> Vec<Trial> {
@@ -54,7 +54,7 @@ async fn all_records_lost() {
     for id in cluster.urls().keys() {
         fs::remove_file(cluster.folder().join(format!("node-{id}.state"))).unwrap();
     }
-    // As if there had been as many elections before.
+    // Simulate that many earlier elections.
     let fence = before.term + TERMS_LOST;
     let mut session = PgConnection::connect(&database).await.unwrap();
     let raise = format!("UPDATE fence SET term = {fence}");
@@ -93,7 +93,7 @@ fn start(cluster: &Cluster) -> Vec<Symphony> {
     cluster.urls().keys().map(|id| cluster.start_node(*id)).collect()
 }
 
-/// Waits for a leader of a later term than this, that may write.
+/// Waits for a leader that accepts writes in a term later than `term`.
 async fn leader_after(cluster: &Cluster, visitor: &Visitor, term: u64) -> LeaderInfo {
     until("a leader", async || {
         for url in cluster.urls().values() {
@@ -109,7 +109,7 @@ async fn leader_after(cluster: &Cluster, visitor: &Visitor, term: u64) -> Leader
     .await
 }
 
-/// Waits until a leader of a later term than this, whoever it is by then, has stored an item.
+/// Retries until any leader of a term later than `term` has stored an item. Returns that leader.
 async fn leader_that_stores(cluster: &Cluster, visitor: &Visitor, term: u64, number: usize) -> LeaderInfo {
     until("an item stored", async || {
         let leader = leader_after(cluster, visitor, term).await;

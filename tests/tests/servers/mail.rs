@@ -24,7 +24,7 @@ pub(crate) fn trials() -> Vec<Trial> {
     ]
 }
 
-/// More than an honest server needs on a busy machine, and what a silent one costs.
+/// Long enough for a working server on a busy machine. Each mail to a silent server takes this long.
 const TIMEOUT: Duration = Duration::from_secs(15);
 
 fn mailer(url: &str, to: &str) -> Mailer {
@@ -124,7 +124,7 @@ fn drops_and_hangs() {
             let result = mailer.send(&mail("a", "b")).await;
             assert!(matches!(result, Err(MailError::Transient(_))), "{trouble}: {result:?}");
             assert!(start.elapsed() < 3 * TIMEOUT, "{trouble}: {:?}", start.elapsed());
-            // The same mailer is none the worse for it: whatever answer was owed is not taken for that to another mail.
+            // The mailer must not mistake a late reply to the first mail for a reply to the next.
             let again = mailer.send(&mail("a", "b")).await;
             assert!(matches!(again, Err(MailError::Transient(_))), "{trouble}: {again:?}");
             assert!(server.received().is_empty());

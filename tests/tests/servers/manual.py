@@ -1,7 +1,7 @@
 """Reads the pages of a folder that can be reached from index.html, by means of Python's own parser.
 
 Prints one JSON object: for each page its title, its first heading of class "title", and where "next" and "previous"
-lead. It shares nothing with the scraper it is held against.
+lead. It shares no code with the scraper that it checks.
 """
 
 import json

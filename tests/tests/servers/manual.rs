@@ -1,5 +1,5 @@
-//! A site nobody here wrote: the PostgreSQL manual, served as it is by Python, scraped by configuration alone, and held
-//! against what Python's own parser finds in the files: as published, and as stored at the end of the whole way.
+//! Scrapes a third-party site by configuration alone: the PostgreSQL manual, served unchanged by Python. The published
+//! and the stored items are compared with the results of Python's HTML parser.
 
 use std::{
     collections::BTreeMap,
@@ -53,7 +53,7 @@ pub(crate) fn trials() -> Vec<Trial> {
     tests.into_iter().map(on_the_manual).collect()
 }
 
-/// Where Debian's package puts the manual, whatever its version.
+/// Returns the folder of the manual from Debian's package, of any version.
 fn manual() -> Option<PathBuf> {
     let packages = Path::new("/usr/share/doc").read_dir().ok()?.flatten();
     let mut folders: Vec<PathBuf> = packages
@@ -65,7 +65,7 @@ fn manual() -> Option<PathBuf> {
     folders.pop()
 }
 
-/// The longest that a run takes.
+/// Time limit for one scrape.
 const SCRAPE_TIME_MAX: Duration = Duration::from_secs(900);
 
 const SITE: &str = r#"
@@ -111,7 +111,7 @@ fn scrape_the_manual(folder: &Path) {
     assert_eq!((second.totals.pages_unchanged, second.totals.items_seen), (count, count));
 }
 
-/// Scraper, queue, manager, three web nodes and the database, and our own file server for the processed data.
+/// Runs scraper, queue, manager, three web nodes and the database, with our own FTP server for the processed data.
 fn take_the_manual_to_the_database(folder: &Path) {
     let expected = read_independently(folder);
     let server = Server::start(folder);
@@ -154,7 +154,7 @@ fn take_the_manual_to_the_database(folder: &Path) {
             assert_eq!(stored.len(), count, "each page has an item of its own");
             assert!(stored == expected, "{url}: {}", difference(&stored, &expected));
         }
-        // The processed data have taken the other way, and say the same.
+        // The processed data arrive over FTP, and must contain the same items.
         let files = until("the files", || async {
             let page: Page<StoredFile> = visitor.try_json(&format!("{}/v1/files", urls[&1])).await?;
             (page.rows.len() == 2).then_some(page.rows)
@@ -171,14 +171,14 @@ fn take_the_manual_to_the_database(folder: &Path) {
     }
 }
 
-/// What of the two differs, for the first page that does.
+/// Describes the first page that differs.
 fn difference(found: &BTreeMap<String, ManualPage>, expected: &BTreeMap<String, ManualPage>) -> String {
     let first = expected.iter().find(|(name, page)| found.get(*name) != Some(page));
     format!("{} pages, not {}; {first:?} is {:?}", found.len(), expected.len(), first.map(|(name, _)| found.get(name)))
 }
 
 fn scrape(site: &config::Site, state: &Path, recorder: &Arc<Recorder>) -> Progress {
-    // An error only says that another test was first.
+    // This fails only if a provider is already installed.
     let _ = rustls::crypto::ring::default_provider().install_default();
     let (sender, progress) = watch::channel(Progress::default());
     let settings = config::Scraper { state: state.to_owned(), sites: vec![site.clone()], ..config::Scraper::default() };
@@ -190,7 +190,7 @@ fn scrape(site: &config::Site, state: &Path, recorder: &Arc<Recorder>) -> Progre
     progress.borrow().clone()
 }
 
-/// What a page says of itself.
+/// The fields extracted from a page.
 #[derive(Debug, PartialEq, serde::Deserialize)]
 struct ManualPage {
     title: String,
@@ -199,7 +199,7 @@ struct ManualPage {
     previous: Option<String>,
 }
 
-/// The file that an item was scraped from, and what the item says of it.
+/// Returns the name of the file that an item was scraped from, and the item's fields.
 fn read_item(base: &str, item: &Item) -> (String, ManualPage) {
     let name = |url: &str| url.strip_prefix(base).unwrap().trim_start_matches('/').to_owned();
     let text = |field: &str| item.fields.get(field).and_then(Value::as_str).map(str::to_owned);
@@ -250,14 +250,14 @@ impl Drop for Server {
     }
 }
 
-/// A broker and a file server that take everything.
+/// A fake broker and file server that accept everything.
 #[derive(Default)]
 struct Recorder {
     messages: Mutex<Vec<Message>>,
 }
 
 impl Recorder {
-    /// The pages that arrived since the last call, by file name.
+    /// Returns the pages published since the last call, by file name.
     fn take(&self, base: &str) -> BTreeMap<String, ManualPage> {
         let messages = std::mem::take(&mut *self.messages.lock().unwrap());
         let count = messages.len();

@@ -20,7 +20,7 @@ use tempfile::TempDir;
 use tokio::{net::TcpListener, task::JoinHandle};
 use tokio_util::sync::CancellationToken;
 
-/// Mails in the outbox at the start, besides that about the leader.
+/// Mails in the outbox at the start, besides the one about the new leader.
 const MAILS: usize = 6;
 
 pub(crate) fn trials() -> Vec<Trial> {
@@ -69,7 +69,7 @@ async fn waiting_mails() {
     .await;
     assert_eq!(outbox.database.counts().await.unwrap(), Counts { mails_waiting: 7, ..Counts::default() });
     let (database, _folder) = outbox.stop().await;
-    // Another manager, with a server that takes them, finds the same digest.
+    // Act as another manager whose server accepts the mails. It must get the same digest.
     let digest = until("the digest to be due", || async {
         database.claim_digest(&leader(1, 1).token, 1, 100, Duration::ZERO).await.unwrap()
     })
@@ -80,7 +80,7 @@ async fn waiting_mails() {
     assert_eq!(database.counts().await.unwrap().mails_sent, 7);
 }
 
-/// A manager that has nothing to do but to send mails.
+/// A manager that only sends mails.
 struct Outbox {
     database: Database,
     health: Health,

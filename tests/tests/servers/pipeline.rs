@@ -1,5 +1,5 @@
-//! Every role as a process of its own, with RabbitMQ, PostgreSQL, vsftpd and an SMTP server between them, and a leader
-//! that dies in mid-flow.
+//! The whole pipeline with RabbitMQ, PostgreSQL, vsftpd and an SMTP server, and each role in its own process. The
+//! leader is killed while it stores items.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -51,12 +51,12 @@ async fn the_leader_dies_in_mid_flow() {
     let cluster = servers.cluster(&shop);
     let visitor = Visitor::new();
 
-    // The broker is away at first: whoever needs it waits, and says so.
+    // The broker is down at first. The manager must wait for it, and report that it is not ready.
     let mut roles: BTreeMap<String, Symphony> =
         ["shop", "manager"].map(|role| (role.to_owned(), cluster.start(role, &[]))).into();
     roles.extend(cluster.urls().keys().map(|id| (format!("web-{id}"), cluster.start_node(*id))));
     let alive = format!("{}/healthz", cluster.manager);
-    until("life in the manager", || visitor.try_get(&alive)).await;
+    until("the manager to be alive", || visitor.try_get(&alive)).await;
     let report = visitor.get(&format!("{}/readyz", cluster.manager)).await;
     assert_eq!(report.status(), StatusCode::SERVICE_UNAVAILABLE);
     servers.broker.start();
@@ -80,7 +80,7 @@ async fn the_leader_dies_in_mid_flow() {
     an_item_is_traced(&cluster, &first).await;
     assert_errors_are_problems(&cluster, &visitor).await;
 
-    // Prices have changed since. The leader goes while the second run brings them.
+    // Prices have changed by now. Kill the leader while it stores the changes from a second run.
     let second = scrape(&cluster, &visitor).await;
     let old = leader(&cluster, &visitor).await;
     until("changed items", || async { (servers.changed().await > PRODUCTS / 10).then_some(()) }).await;
@@ -115,14 +115,14 @@ async fn the_leader_dies_in_mid_flow() {
         assert!(metrics.contains("symphony_http_requests_total"), "{metrics}");
         assert!(!metrics.contains("outcome=\"conflict\""), "{metrics}");
     }
-    until("figures that name the leader", || leader_is_measured(&cluster, &visitor)).await;
+    until("metrics that name the leader", || leader_is_measured(&cluster, &visitor)).await;
     let metrics = visitor.get(&format!("{}/metrics", cluster.manager)).await.text().await.unwrap();
     for line in ["symphony_manager_ftp_look_timestamp_seconds 1", "symphony_dependency_up{dependency=\"ftp\"} 1"] {
         assert!(metrics.lines().any(|other| other.starts_with(line)), "{line}: {metrics}");
     }
     files_and_mails_arrive(&servers, &cluster, &visitor, 2).await;
 
-    // Everybody is asked to end while a third run is under way.
+    // Shut all roles down during a third run.
     let mut third = cluster.start("scraper", &["--every", "1s"]);
     until("the scraper to be ready", || ready(&visitor, &cluster.scraper)).await;
     let before = servers.inbox().await;
@@ -136,10 +136,10 @@ async fn the_leader_dies_in_mid_flow() {
     let depth = servers.depth().await;
     assert_eq!(depth.dead, 0);
     let (items, revisions) = servers.items().await;
-    assert_eq!((items, revisions), (PRODUCTS, servers.inbox().await), "each message had its effect once");
+    assert_eq!((items, revisions), (PRODUCTS, servers.inbox().await), "each message must be stored once");
 }
 
-/// Whether the leader, and nobody else, measures that it leads and may write.
+/// Returns `Some` if the metrics of the leader, and of no other node, show that it leads and may write.
 async fn leader_is_measured(cluster: &Cluster, visitor: &Visitor) -> Option<()> {
     let leader = leader(cluster, visitor).await;
     for (node, url) in cluster.urls() {
@@ -152,7 +152,7 @@ async fn leader_is_measured(cluster: &Cluster, visitor: &Visitor) -> Option<()> 
     Some(())
 }
 
-/// What stands around the roles.
+/// The external servers.
 struct Servers {
     broker: RabbitMq,
     _postgres: Postgres,
@@ -161,7 +161,7 @@ struct Servers {
     smtp: SmtpServer,
 }
 
-/// What a run of the scraper put on the file server.
+/// The data that one run of the scraper uploaded.
 struct Data {
     /// New or changed items.
     published: usize,
@@ -169,7 +169,7 @@ struct Data {
 }
 
 impl Servers {
-    /// All but the broker are started.
+    /// Starts all servers but the broker.
     fn start() -> Self {
         let postgres = Postgres::start();
         let database = postgres.create_database();
@@ -186,12 +186,12 @@ impl Servers {
             Vsftpd::USER,
             self.smtp.address()
         );
-        // A run takes some seconds at least.
+        // The delay makes a run last several seconds.
         let site = config::Site { delay: Duration::from_millis(15), ..shop::site(&format!("http://{shop}")) };
         Cluster::new(PROGRAM, 3, &self.broker.url(), &self.database, &more, site)
     }
 
-    /// The data of the run of this number, as vsftpd has them.
+    /// Waits for the data of a run (counted from 1) in vsftpd's folder.
     async fn data(&self, run: usize) -> Data {
         let folder = self.ftp.home().join("data");
         let text = until("the run's data", || async { documents(&folder).into_iter().nth(run - 1) }).await;
@@ -207,7 +207,7 @@ impl Servers {
         }
     }
 
-    /// Waits until this many messages had their effect, and asserts that no other has, and that none is left.
+    /// Waits until this many messages are stored and the queue is empty. Asserts that no more were stored.
     async fn arrived(&self, published: usize) {
         until("all messages", || async { (self.inbox().await >= published).then_some(()) }).await;
         assert_eq!(self.inbox().await, published);
@@ -215,18 +215,18 @@ impl Servers {
         until("an empty queue", || async { (self.depth().await == Depth::default()).then_some(()) }).await;
     }
 
-    /// Messages that had their effect.
+    /// Counts the stored messages.
     async fn inbox(&self) -> usize {
         self.count("SELECT COUNT(*) FROM inbox").await
     }
 
-    /// Items, and the states they have been in.
+    /// Returns the number of items and the sum of their revisions.
     async fn items(&self) -> (usize, usize) {
         let items = self.count("SELECT COUNT(DISTINCT id) FROM items").await;
         (items, self.count("SELECT COALESCE(SUM(revision), 0)::BIGINT FROM items").await)
     }
 
-    /// Items that are not in their first state.
+    /// Counts the items that have more than one revision.
     async fn changed(&self) -> usize {
         self.count("SELECT COUNT(*) FROM items WHERE revision > 1").await
     }
@@ -246,10 +246,10 @@ impl Servers {
     }
 }
 
-/// A scraper at work on a single run.
+/// A scraper process that does a single run.
 struct Run(Symphony);
 
-/// Starts a run, and asks the scraper how it is. On a busy machine it may have ended before it was asked.
+/// Starts a run, and waits until the scraper is ready or, on a busy machine, has already ended.
 async fn scrape(cluster: &Cluster, visitor: &Visitor) -> Run {
     let mut run = cluster.start("scraper", &["--once"]);
     until("the scraper to be ready", || {
@@ -266,7 +266,7 @@ impl Run {
     }
 }
 
-/// Whether a role is alive, ready and has metrics.
+/// Returns `Some` if a role is alive, is ready and serves metrics.
 async fn ready(visitor: &Visitor, url: &str) -> Option<()> {
     for path in ["healthz", "readyz", "metrics"] {
         let answer = visitor.try_get(&format!("{url}/{path}")).await?;
@@ -278,13 +278,13 @@ async fn ready(visitor: &Visitor, url: &str) -> Option<()> {
     Some(())
 }
 
-/// The leader, as the manager has it.
+/// Waits until the manager knows a leader, and returns it.
 async fn leader(cluster: &Cluster, visitor: &Visitor) -> LeaderInfo {
     let url = format!("{}/v1/leader", cluster.manager);
     until("a leader", || visitor.try_json(&url)).await
 }
 
-/// Asserts that a node has the very items that the run found.
+/// Asserts that a node has exactly the items that the run found.
 async fn assert_same(visitor: &Visitor, url: &str, data: &Data) {
     let stored = visitor.items(url).await;
     assert_eq!(stored.len(), data.items.len(), "{url}");
@@ -296,8 +296,8 @@ async fn assert_same(visitor: &Visitor, url: &str, data: &Data) {
     }
 }
 
-/// Waits until both files of each run are in the database, as vsftpd has them, and mails about them and the leaders are
-/// at the SMTP server.
+/// Waits until both files of each run are in the database, and compares them with vsftpd's copies. Then waits for the
+/// mails about the files and the leaders.
 async fn files_and_mails_arrive(servers: &Servers, cluster: &Cluster, visitor: &Visitor, runs: usize) {
     let url = cluster.urls().into_values().next_back().unwrap();
     let files = until("the files", || async {
@@ -324,7 +324,7 @@ async fn files_and_mails_arrive(servers: &Servers, cluster: &Cluster, visitor: &
     assert_eq!(distinct.len(), mails.len(), "a mail came twice: {mails:?}");
 }
 
-/// Asserts that the command line knows the whole way of an item, in order.
+/// Asserts that `symphony trace` shows every step of an item, in order.
 async fn an_item_is_traced(cluster: &Cluster, data: &Data) {
     use TraceStepKind::{Delivered, Filed, Mailed, Queued, Scraped, Stored};
     let (id, item) = data.items.first_key_value().unwrap();
@@ -344,11 +344,11 @@ async fn an_item_is_traced(cluster: &Cluster, data: &Data) {
     assert_eq!(way, [Scraped, Queued, Delivered, Stored]);
 }
 
-/// The runs' documents in JSON, the earliest first.
+/// Returns the JSON documents of all runs, oldest first.
 fn documents(folder: &Path) -> Vec<String> {
     let entries = folder.read_dir().into_iter().flatten().flatten();
     let mut paths: Vec<_> = entries.map(|entry| entry.path()).collect();
-    // What is on its way has another name.
+    // Skip incomplete uploads, which have temporary names.
     paths.retain(|path| {
         path.extension().is_some_and(|extension| extension == "json")
             && !path.file_name().is_some_and(|name| name.to_string_lossy().starts_with('.'))

@@ -1,4 +1,4 @@
-//! The promises of the shared database, on PostgreSQL, and the races only it can have.
+//! Runs the database contract against PostgreSQL, and tests races specific to PostgreSQL.
 
 use std::{
     sync::{Arc, OnceLock},
@@ -18,7 +18,7 @@ use symphony_tests::{
     symphony::until,
 };
 
-/// The server itself ends a transaction that its client leaves alone for this long.
+/// The server aborts a transaction that is idle for this long.
 const IDLE_TIME_MAX: Duration = Duration::from_secs(5);
 
 /// One server for all trials, stopped when the last of them is over.
@@ -55,7 +55,7 @@ pub(crate) fn trials() -> Vec<Trial> {
     trials
 }
 
-/// A session that holds the items, so that a write stops in its middle, its fence checked and its inbox written.
+/// Locks the table `items`, so that a write blocks after it has checked the fence and written the inbox.
 async fn hold_items(url: &str) -> PgConnection {
     let mut session = PgConnection::connect(url).await.unwrap();
     sqlx::raw_sql("BEGIN; LOCK TABLE items IN SHARE MODE").execute(&mut session).await.unwrap();
@@ -89,18 +89,18 @@ async fn a_turn_is_one_process_s_until_it_ends(url: String) {
     let (one, other) = (Database::open(&url).await.unwrap(), Database::open(&url).await.unwrap());
     let turn = one.try_lock("a").await.unwrap();
     assert!(turn.is_some() && !takes(&other).await);
-    assert!(!takes(&one).await, "nor does the same process have it twice");
-    assert!(other.try_lock("b").await.unwrap().is_some(), "another name is another turn");
+    assert!(!takes(&one).await, "the same process got the lock twice");
+    assert!(other.try_lock("b").await.unwrap().is_some(), "locks with different names must be independent");
     drop(turn);
-    eventually("the other's turn", || takes(&other)).await;
-    let _turn = until("the first one's turn again", || async { one.try_lock("a").await.unwrap() }).await;
+    eventually("the second process gets the lock", || takes(&other)).await;
+    let _turn = until("the first process's lock", || async { one.try_lock("a").await.unwrap() }).await;
 
-    // Whoever dies has no turn: it ends with the connection. Other databases of the server are other trials'.
+    // A lock ends with its holder's connection. Spare the server's other databases, which belong to other trials.
     let mut session = PgConnection::connect(&url).await.unwrap();
     let kill = "SELECT pg_terminate_backend(pid) FROM pg_locks WHERE locktype = 'advisory' \
                 AND database = (SELECT oid FROM pg_database WHERE datname = current_database())";
     sqlx::raw_sql(kill).execute(&mut session).await.unwrap();
-    eventually("a dead one's turn", || takes(&other)).await;
+    eventually("the lock of a closed connection is released", || takes(&other)).await;
 }
 
 async fn a_promotion_waits_for_an_open_write(url: String) {
@@ -151,7 +151,7 @@ async fn a_write_that_is_cut_off_leaves_nothing_and_lets_the_promotion_through(u
     drop(holder);
     assert_eq!(new.counts().await.unwrap().items, 0);
     let outcomes = new.store_items(&leader(2, 2).token, &[incoming(1)]).await.unwrap();
-    assert_eq!(outcomes, [Outcome::Stored], "the inbox forgot what was rolled back");
+    assert_eq!(outcomes, [Outcome::Stored], "the inbox kept a message that was rolled back");
 }
 
 async fn a_write_whose_caller_went_away_leaves_nothing(url: String) {
@@ -183,12 +183,12 @@ async fn a_leader_that_pauses_in_a_write_does_not_block_promotion(url: String) {
         async move { old.store_items(&token, &[incoming(1)]).await }
     });
     blocked(&mut holder, 1).await;
-    // From here on the leader hears nothing and says nothing, with its transaction open.
+    // Cut the leader off while its transaction is open.
     proxy.pause();
     let start = Instant::now();
     sqlx::raw_sql("COMMIT").execute(&mut holder).await.unwrap();
     new.promote(&leader(2, 2)).await.unwrap();
-    assert!(start.elapsed() >= IDLE_TIME_MAX, "the write was open");
+    assert!(start.elapsed() >= IDLE_TIME_MAX, "the promotion did not wait for the open write");
     assert_eq!(new.counts().await.unwrap().items, 0);
     proxy.resume();
     let error = write.await.unwrap().unwrap_err();
@@ -255,7 +255,7 @@ async fn a_database_that_comes_back_is_used_again() {
     assert_eq!(database.store_items(&token, &[incoming(2)]).await.unwrap(), [Outcome::Stored]);
 }
 
-/// A common word's part of the index is as long as the table. Counted in pages, because a time proves nothing.
+/// A common word has an index entry for every row. The cost is counted in index pages, because times are unreliable.
 async fn a_rare_word_costs_no_more_of_the_index_beside_a_common_one(url: String) {
     const ITEMS: usize = 40_000;
     let (database, _) = open_as_leader(&url).await;
@@ -284,8 +284,8 @@ async fn a_rare_word_costs_no_more_of_the_index_beside_a_common_one(url: String)
     assert!(pages[0] > 0 && pages.iter().all(|other| *other <= pages[0]), "{pages:?}");
 }
 
-/// Looks at pages of the index of texts so far, when all sessions but this one have ended: only its end makes sure that
-/// a session has told all of its own.
+/// Returns the number of page accesses to the text index so far. Waits for all other sessions to end first, because
+/// only then are their statistics certain to be flushed.
 async fn pages_of_the_index(session: &mut PgConnection) -> i64 {
     let deadline = Instant::now() + SOON;
     let others = "SELECT COUNT(*) FROM pg_stat_activity WHERE datname = current_database() AND pid <> pg_backend_pid()";

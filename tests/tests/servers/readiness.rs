@@ -1,4 +1,4 @@
-//! What makes a web node ready, and what does not make it less so.
+//! A web node stays ready while its tables are slow to read.
 
 use std::time::{Duration, Instant};
 
@@ -18,7 +18,7 @@ use symphony_tests::{
 
 use crate::PROGRAM;
 
-/// Several signs of life, and more than the longest wait for one.
+/// Covers several health checks of the database, and is longer than the timeout of one.
 const WATCH: Duration = Duration::from_secs(8);
 
 pub(crate) fn trials() -> Vec<Trial> {
@@ -35,7 +35,7 @@ async fn tables_that_take_long(database: String) {
     let ready = async || visitor.try_get(&url).await.filter(|answer| answer.status() == StatusCode::OK);
     until("a node that is ready", ready).await;
 
-    // Whoever looks into a table now waits.
+    // Block every read of these tables.
     let mut holder = PgConnection::connect(&database).await.unwrap();
     let hold = "BEGIN; LOCK TABLE items, files, mails IN ACCESS EXCLUSIVE MODE";
     sqlx::raw_sql(hold).execute(&mut holder).await.unwrap();

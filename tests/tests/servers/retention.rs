@@ -1,5 +1,5 @@
-//! What is done with disappears from the database, the FTP server, the queue and the folder of mails when it is old enough.
-//! What is newer stays, and so does what is not delivered yet.
+//! Retention deletes old, fully processed data from the database, the FTP server, the queue and the mail folder. Newer
+//! and undelivered data stay.
 
 use std::{
     fs::{self, File},
@@ -27,7 +27,7 @@ use symphony_tests::{
 
 use crate::PROGRAM;
 
-/// More than everything is kept by default.
+/// Longer than every default retention period.
 const AGE: Duration = Duration::from_secs(31 * 24 * 3600);
 
 const ITEMS: usize = 3;
@@ -64,10 +64,10 @@ async fn everything_gets_old(ftp: Vsftpd, may_delete: bool) {
     let mails = cluster.folder().join("mails");
 
     fs::write(ftp.home().join("old.csv"), "old").unwrap();
-    // Larger than any leader takes, without the disk that it would need.
+    // A sparse file above the leader's size limit.
     File::create(ftp.home().join("large.csv")).unwrap().set_len(65 << 20).unwrap();
     let (mut web, mut manager) = (cluster.start_node(1), cluster.start("manager", &[]));
-    // About the leader, a file, a dead file and a dead letter.
+    // The four mails are about the leader, a file, a dead file and a dead letter.
     let all = json!({"items": ITEMS, "files": 1, "mails_sent": 4, "mails_waiting": 0, "mails_dead": 0});
     until("everything to be stored and sent", || async {
         let status: Value = visitor.try_json(&format!("{node}/v1/status")).await?;
@@ -99,7 +99,7 @@ async fn everything_gets_old(ftp: Vsftpd, may_delete: bool) {
     } else {
         let warnings = || manager.log().matches("does not let this account delete").count();
         until("a warning", async || (warnings() > 0).then_some(())).await;
-        // Rounds go on, and nothing is fetched that was stored before.
+        // The manager keeps polling, and does not fetch files that it has stored before.
         fs::write(ftp.home().join("newer.csv"), "newer").unwrap();
         until("a newer file", async || (files().await? == ["newer.csv", "new.csv"]).then_some(())).await;
         assert_eq!(names(&ftp.home()), ["large.csv", "new.csv", "newer.csv", "old.csv"]);
@@ -109,7 +109,7 @@ async fn everything_gets_old(ftp: Vsftpd, may_delete: bool) {
     let problem = visitor.problem(&format!("{node}/v1/files/{sha256}"), 404).await;
     assert!(problem["detail"].as_str().unwrap().contains("kept for 30d"), "{problem}");
 
-    // What is data, or not delivered yet, is never too old.
+    // Items and unsent mails never expire.
     until("all mails but one to be sent", || async {
         let status: Value = visitor.try_json(&format!("{node}/v1/status")).await?;
         assert_eq!(status["counts"]["items"], ITEMS);
@@ -120,7 +120,7 @@ async fn everything_gets_old(ftp: Vsftpd, may_delete: bool) {
     web.stop(GRACE);
 }
 
-/// Publishes some items, and a message that is none.
+/// Publishes some items and one invalid message.
 async fn publish(url: &str) {
     let queue = ready(url, &config::Broker::default().queue).await;
     for number in 0..ITEMS {
@@ -160,7 +160,7 @@ async fn make_older(database: &str, queue: &str, mails: &Path) {
     }
 }
 
-/// Names of a folder's files, in order.
+/// Returns the sorted names of a folder's files.
 fn names(folder: &Path) -> Vec<String> {
     let entries = fs::read_dir(folder).unwrap();
     let mut names: Vec<_> = entries.map(|entry| entry.unwrap().file_name().into_string().unwrap()).collect();

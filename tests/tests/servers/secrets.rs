@@ -1,4 +1,4 @@
-//! The most talkative log of every role, searched for every secret.
+//! Searches the trace-level log of every role for every secret.
 
 use std::{fs, time::Duration};
 
@@ -36,7 +36,7 @@ pub(crate) fn trials() -> Vec<Trial> {
 async fn no_filter_shows_a_secret() {
     let certificates = Certificates::new();
     let (postgres, broker, ftp) = (Postgres::start(), RabbitMq::started(), Vsftpd::start());
-    // It asks for a password only under TLS.
+    // The server offers authentication only over TLS.
     let smtp = SmtpServer::start_with_tls(&certificates.good());
     let shop_address = format!("127.0.0.1:{}", free_port());
     let more = format!(
@@ -65,7 +65,7 @@ async fn no_filter_shows_a_secret() {
     let mut scraper = cluster.start("scraper", &["--once"]);
     scraper.succeed();
 
-    // By then every password has been used, the one for mail in vain.
+    // Wait until every password has been used. The mail server refuses the login.
     until("all items", || async { (visitor.items(web).await.len() == PRODUCTS).then_some(()) }).await;
     until("a file", || async {
         let page: serde_json::Value = visitor.try_json(&format!("{web}/v1/files")).await?;

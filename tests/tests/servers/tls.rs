@@ -1,4 +1,4 @@
-//! TLS on every hop: the whole pipeline encrypted, and on each hop the three servers that must be refused.
+//! The pipeline with TLS on every hop. Each client must refuse a wrong name, an unknown CA and an expired certificate.
 
 use std::{fmt::Display, time::Duration};
 
@@ -58,7 +58,7 @@ fn run(test: impl Future<Output = ()>) {
     tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build().unwrap().block_on(test);
 }
 
-/// The server certified for `localhost` alone is called by that name, and then by its address.
+/// Asserts the error for connecting by IP address to a server whose certificate names only `localhost`.
 fn assert_wrong_name(error: &impl Display) {
     let error = error.to_string();
     let expected = "wrong name: the server's certificate is for localhost, not for 127.0.0.1; use one of its names, or give the \
@@ -271,7 +271,7 @@ async fn pipeline() {
         })
         .await;
     }
-    // It is not ready for a moment when it has found the leader and connects again, to consume.
+    // The manager is briefly not ready after it has found the leader, while it reconnects to consume.
     until("the manager to be ready by the command", || async {
         (cluster.start_as("health", "health", &["manager"], &[]).wait() == Some(0)).then_some(())
     })
@@ -285,7 +285,7 @@ async fn pipeline() {
     .await;
     until("a mail", || async { (!smtp.received().is_empty()).then_some(()) }).await;
 
-    // Who says so is the database itself.
+    // Ask the database itself whether its connections are encrypted.
     let mut session = PgConnection::connect(&database).await.unwrap();
     let query = "SELECT COUNT(*) FILTER (WHERE ssl), COUNT(*) FILTER (WHERE NOT ssl) FROM pg_stat_ssl JOIN pg_stat_activity USING (pid) WHERE datname = current_database() \
                  AND client_addr IS NOT NULL AND pid <> pg_backend_pid()";

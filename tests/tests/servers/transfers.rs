@@ -1,4 +1,4 @@
-//! Transfers to and from vsftpd, and our own file server, that something gets in the way of.
+//! Interrupted and disturbed transfers, with vsftpd and with our own FTP server.
 
 use std::{
     fmt::Debug,
@@ -16,7 +16,7 @@ use tokio::time::timeout;
 
 use crate::PROGRAM;
 
-/// Bytes of a disk that is soon full.
+/// Size in bytes of the disk that the tests fill.
 const DISK_SIZE: usize = 3 << 20;
 
 type Test<F> = fn(FileServer) -> F;
@@ -34,7 +34,7 @@ pub(crate) fn trials() -> Vec<Trial> {
     .collect()
 }
 
-/// A test with each server, for which a large file is under way for long enough.
+/// Returns one trial for each server. With both, a large transfer lasts long enough to be disturbed.
 fn on_both<F: Future<Output = ()> + 'static>(name: &str, test: Test<F>) -> [Trial; 2] {
     [
         trial(&format!("transfers::{name}::vsftpd"), &[Vsftpd::PROGRAM], move || run(test(FileServer::slow_vsftpd()))),
@@ -56,11 +56,11 @@ fn run(test: impl Future<Output = ()>) {
     tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build().unwrap().block_on(test);
 }
 
-/// Lets a transfer go on until it has begun, and not to its end.
+/// Drives a transfer until `has_begun` holds. Panics if the transfer ends first.
 async fn in_mid_flight<T: Debug>(transfer: &mut (impl Future<Output = T> + Unpin), has_begun: impl Fn() -> bool) {
     while !has_begun() {
         if let Ok(ended) = timeout(Duration::from_millis(1), &mut *transfer).await {
-            panic!("it has ended before it was seen: {ended:?}");
+            panic!("the transfer ended before it could be disturbed: {ended:?}");
         }
     }
 }
@@ -69,7 +69,7 @@ fn content(server: &FileServer) -> Vec<u8> {
     (0..u32::try_from(server.large() / 4).unwrap()).flat_map(u32::to_le_bytes).collect()
 }
 
-/// A large file of an hour ago.
+/// Creates a large file, modified an hour ago. Returns its local and remote paths.
 fn put(server: &FileServer) -> (PathBuf, String) {
     let local = server.home().join("a");
     fs::write(&local, content(server)).unwrap();
@@ -78,7 +78,7 @@ fn put(server: &FileServer) -> (PathBuf, String) {
     (local, server.path("a"))
 }
 
-/// Size of a download, without its bytes: a test that fails says what it was.
+/// Replaces a download's content with its size, to keep failure messages short.
 fn size_of(result: Result<Vec<u8>, FtpError>) -> Result<usize, FtpError> {
     result.map(|content| content.len())
 }
@@ -91,11 +91,11 @@ async fn a_file_that_grows(server: FileServer) {
         let mut download = Box::pin(async { size_of(client.download(&path, size_max).await) });
         in_mid_flight(&mut download, || server.is_sending(&local)).await;
         fs::File::options().append(true).open(&local).unwrap().write_all(b"more").unwrap();
-        // One server sends what was there when it began, the other what is there when it comes to the end.
+        // One server stops at the original size. The other also sends the appended bytes.
         let error = download.await.unwrap_err();
         assert!(matches!(error, FtpError::Incomplete { .. } | FtpError::Changed(_)), "{error}");
     }
-    // It has stopped growing, and the connection is none the worse.
+    // The file has stopped growing, and the connection still works.
     assert!(client.download(&path, size_max).await.unwrap() == fs::read(&local).unwrap());
 }
 
@@ -145,10 +145,10 @@ async fn dies_in_mid_upload(mut server: FileServer) {
     server.restart();
     let mut client = server.connect().await;
     let files = client.list("").await.unwrap();
-    assert_eq!(files.iter().map(|file| file.name.as_str()).collect::<Vec<_>>(), ["a"], "what is unfinished is hidden");
+    assert_eq!(files.iter().map(|file| file.name.as_str()).collect::<Vec<_>>(), ["a"], "a partial upload is listed");
     client.upload("", "a", &content).await.unwrap();
     assert!(fs::read(&whole).unwrap() == content);
-    assert!(!part.exists(), "the part that was left over has become the file");
+    assert!(!part.exists(), "the partial upload remains");
 }
 
 async fn full_disk(server: FileServer) {
@@ -158,7 +158,7 @@ async fn full_disk(server: FileServer) {
     for name in ["big", "kept"] {
         let error = client.upload("", name, &too_much).await.unwrap_err();
         assert!(!matches!(error, FtpError::Timeout(_)), "{error}");
-        // However the server said it, the next connection works.
+        // The servers report a full disk differently, but a new connection must work.
         client = server.connect().await;
     }
     let files = client.list("").await.unwrap();
