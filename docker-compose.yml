@@ -1,11 +1,11 @@
-# The whole pipeline, safe as it stands: docker compose up --build --wait. docs/compose.md has the settings for .env.
+# The whole pipeline, secure by default: docker compose up --build --wait. docs/compose.md has the settings for .env.
 #
 # `init` creates every secret once and gives each service its own volume of them. Services share a network only if they talk
 # to each other, and users reach only the manager.
 
 name: symphony
 
-# What every container is: no rights, no writable file system, and back after a crash.
+# Every container has no privileges and a read-only file system, and restarts after a crash.
 x-container: &container
   restart: unless-stopped
   read_only: true
@@ -19,7 +19,7 @@ x-container: &container
 x-role: &role
   <<: *container
   image: ${SYMPHONY_IMAGE:-symphony:local}
-  # Built here, unless .env says otherwise: no registry is asked for it.
+  # The image is built locally and never pulled, unless .env sets SYMPHONY_PULL.
   pull_policy: ${SYMPHONY_PULL:-never}
   configs: [{ source: symphony, target: /etc/symphony/symphony.toml }]
   mem_limit: ${SYMPHONY_MEMORY:-192m}
@@ -28,7 +28,7 @@ x-environment: &environment
   SYMPHONY_CONFIG: /etc/symphony/symphony.toml
   SYMPHONY_LOG__FILTER: ${SYMPHONY_LOG:-info}
 
-# Certified by the deployment's own authority, and trusting nobody else.
+# Roles have certificates from the deployment's own authority, and trust no other.
 x-tls: &tls
   SYMPHONY_TLS__CA: /run/symphony/ca.pem
   SYMPHONY_TLS__CERTIFICATE: /run/symphony/certificate.pem
@@ -60,7 +60,7 @@ services:
     command: [init, --out, /out, --group, web=10001, --group, manager=10001, --group, scraper=10001, --group, ftp=10001,
       --group, rabbitmq=999, --group, postgres=999, --group, prometheus=65534, --group, grafana=472,
       --group, board=10001, --host, "${SYMPHONY_HOST:-localhost}"]
-    # Root without one capability: it owns the volumes, and may give files to these groups.
+    # Root without capabilities. It owns the volumes, and can assign files to these groups.
     user: "0:0"
     group_add: ["10001", "999", "65534", "472"]
     network_mode: none
@@ -84,7 +84,7 @@ services:
     image: ${RABBITMQ_IMAGE:-rabbitmq:4.0.5-management}
     hostname: rabbitmq
     user: "999:999"
-    # The distribution of Erlang stays inside the container.
+    # Erlang's distribution protocol listens on loopback only.
     environment:
       RABBITMQ_NODENAME: rabbit@localhost
       ERL_EPMD_ADDRESS: 127.0.0.1
@@ -97,7 +97,7 @@ services:
     mem_limit: ${RABBITMQ_MEMORY:-512m}
     # Erlang has several threads for each of the machine's cores.
     pids_limit: 1024
-    # The listener opens last, when everything else is there.
+    # RabbitMQ opens this port at the end of its startup.
     healthcheck:
       test: [CMD, bash, -c, "exec 3<> /dev/tcp/127.0.0.1/5671"]
       interval: 3s
@@ -120,7 +120,7 @@ services:
     tmpfs: [/tmp, /var/run/postgresql]
     networks: [data]
     mem_limit: ${POSTGRES_MEMORY:-512m}
-    # By TCP: while the first start prepares the database, it listens on its socket alone.
+    # Check over TCP: during initialization, PostgreSQL listens only on its Unix socket.
     healthcheck:
       test: [CMD, pg_isready, -q, -h, 127.0.0.1, -U, symphony, -d, symphony]
       interval: 3s
@@ -140,15 +140,15 @@ services:
     networks: [files]
     depends_on: { init: { condition: service_completed_successfully } }
 
-  # Catches every mail, and shows it to whoever has the password of its page.
+  # Catches all mails, and shows them on a password-protected page.
   mail:
     <<: *container
     image: ${MAIL_IMAGE:-axllent/mailpit:v1.21.8}
-    # Root without one capability, because its volume is root's.
+    # Root without capabilities, because root owns the volume.
     user: "0:0"
     environment:
       MP_DATABASE: /data/mail.db
-      # The latest are kept.
+      # Older mails are deleted.
       MP_MAX_MESSAGES: 2000
       MP_SMTP_AUTH_FILE: /run/symphony/smtp.accounts
       MP_SMTP_TLS_CERT: /run/symphony/certificate.pem
@@ -170,7 +170,7 @@ services:
     environment:
       <<: *environment
       SYMPHONY_HEALTH: shop
-      # It has no certificate that names it.
+      # The shop has no certificate to take its host name from.
       SYMPHONY_API__HOSTS: '["shop"]'
       SYMPHONY_SHOP__PRODUCTS: ${SHOP_PRODUCTS:-240}
       SYMPHONY_SHOP__PRICE_CHANGE_EVERY: ${SHOP_PRICE_CHANGE_EVERY:-1min}
@@ -178,7 +178,7 @@ services:
 
   scraper:
     <<: *role
-    # Each has the first folder that no other has, for its journal, which stays when a container goes.
+    # Each scraper locks the first free folder for its journal. The folders outlive the containers.
     entrypoint:
       - sh
       - -c
@@ -218,13 +218,13 @@ services:
       SYMPHONY_MAIL__TO: '["${MAIL_TO:-operator@localhost}"]'
       SYMPHONY_MANAGER__WEB: '["https://web1:8080","https://web2:8080","https://web3:8080"]'
     volumes: [secrets-manager:/run/symphony:ro]
-    # A name in one network alone, for Prometheus, which shares two with it.
+    # Prometheus shares two networks with the manager, and needs a name that resolves in only one.
     networks: { users: {}, web: { aliases: [manager.web] }, data: {}, queue: {}, files: {}, mail: {} }
     ports: ["${SYMPHONY_BIND:-127.0.0.1}:${SYMPHONY_PORT:-8000}:8000"]
     depends_on:
       init: { condition: service_completed_successfully }
-      # It waits for all of these by itself, and serves with whatever is there: one that is broken, such as a web node
-      # that has retired, does not keep it from starting.
+      # The manager retries these itself, and works with those that are available. An unhealthy one, such as a retired
+      # web node, must not block its start.
       rabbitmq: { condition: service_started }
       postgres: { condition: service_started }
       ftp: { condition: service_started }
@@ -265,7 +265,7 @@ services:
     volumes: [web5:/var/lib/symphony, secrets-web:/run/symphony:ro]
     networks: { election: { aliases: [web5.election] }, web: {}, data: {} }
 
-  # Only its own certificate and Grafana's open it: it is reached from the networks whose roles it asks.
+  # Accepts only its own and Grafana's client certificates, because the roles that it scrapes can reach it.
   prometheus:
     <<: *container
     profiles: [observability]
@@ -289,7 +289,7 @@ services:
       start_period: 60s
     depends_on: { init: { condition: service_completed_successfully } }
 
-  # The page of the operator: everything is provisioned, and nothing asked of the world outside.
+  # The operator's dashboard. It is provisioned from files, and makes no requests to the internet.
   grafana:
     <<: *container
     profiles: [observability]
@@ -341,7 +341,7 @@ services:
       SYMPHONY_BOARD_JOIN: "yes"
       SYMPHONY_NODE__MEMBERS: >-
         [{id=${BOARD_WEB1_ID:-1},address="web1.election:7400"},{id=${BOARD_ID:-100},address="board.election:7400",kind="witness"}]
-    # Its flash.
+    # The volume `board` holds the emulated flash.
     volumes: [board:/var/lib/board, secrets-board:/run/symphony:ro]
     tmpfs: [/tmp, "/run/board:uid=10001,gid=10001,mode=0700"]
     networks: { election: { aliases: [board.election] } }
@@ -367,7 +367,7 @@ networks:
   operator: {}
   # From the scraper to its sites, wherever they are.
   sites: {}
-  # The rest leads nowhere else.
+  # The other networks have no route to the outside.
   election: { internal: true }
   web: { internal: true }
   data: { internal: true }

@@ -1,5 +1,5 @@
 #!/bin/bash
-# At the first start: an account that owns its own database and nothing else.
+# Runs at the first start. Creates an account that owns its database and nothing else.
 set -euo pipefail
 password=$(cat /run/symphony/symphony.password)
 psql --quiet --username postgres --set ON_ERROR_STOP=1 --set password="$password" <<'SQL'

@@ -1,4 +1,4 @@
-# One server, because a folder is on one volume; while it is away, the scraper keeps its files and the manager waits.
+# One replica, because the files are on one volume. While it is down, the scraper keeps its files and the manager waits.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -56,7 +56,7 @@ kind: Service
 metadata:
   name: ftp
 spec:
-  # Clients reach the pod itself: passive connections come to ports that it chooses.
+  # Clients connect directly to the pod, because it chooses the ports of passive connections.
   clusterIP: None
   selector: { app: ftp }
   ports: [{ name: ftp, port: 2121 }, { name: operations, port: 8091 }]

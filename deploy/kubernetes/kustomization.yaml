@@ -1,7 +1,7 @@
 # kubectl apply -k deploy/kubernetes. The secrets must be there first: docs/operations.md.
 #
-# RabbitMQ and PostgreSQL are clusters of their own, known by the URLs in the secrets. Take this folder as the base of a
-# kustomization of yours, which names your image, sites and recipients of mail.
+# RabbitMQ and PostgreSQL run separately; their URLs are in the secrets. Use this folder as the base of your own
+# kustomization, with your image, sites and mail recipients.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: symphony

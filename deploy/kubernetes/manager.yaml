@@ -36,7 +36,7 @@ spec:
           ports: [{ name: http, containerPort: 8000 }]
           livenessProbe: { httpGet: { path: /healthz, port: http, scheme: HTTPS }, periodSeconds: 10, timeoutSeconds: 5 }
           readinessProbe: { httpGet: { path: /readyz, port: http, scheme: HTTPS }, periodSeconds: 3, timeoutSeconds: 3 }
-          # Until nobody sends new users here.
+          # Keep serving until the Service no longer routes new connections to this pod.
           lifecycle: { preStop: { exec: { command: [sleep, "5"] } } }
           resources: { requests: { cpu: 100m, memory: 64Mi }, limits: { memory: 256Mi } }
           securityContext:
@@ -53,7 +53,7 @@ spec:
             defaultMode: 0440
             sources: [{ secret: { name: symphony-manager } }, { secret: { name: symphony-manager-tls } }]
 ---
-# Where users come in: put your ingress before it.
+# The entry point for users. Point your ingress at it.
 apiVersion: v1
 kind: Service
 metadata:

@@ -3,5 +3,5 @@ kind: Namespace
 metadata:
   name: symphony
   labels:
-    # Refuses pods that are root, write to their image or keep a capability.
+    # Refuses pods that run as root, can gain privileges or do not drop their capabilities.
     pod-security.kubernetes.io/enforce: restricted

@@ -1,4 +1,4 @@
-# What comes in. What goes out is left to you: names of queue, database, mail and sites are yours.
+# Ingress rules only. Egress rules depend on where your queue, database, mail server and sites are.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:

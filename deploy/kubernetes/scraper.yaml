@@ -1,4 +1,4 @@
-# Keeps a journal of what it has published; without it, everything is published once more, and stored once all the same.
+# The volume holds the journal of published items. If it is lost, all items are published again, but not stored twice.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:

@@ -6,11 +6,11 @@ metadata:
 spec:
   serviceName: web
   replicas: 3
-  # web-1 is the first: ids begin at 1, and so do ordinals here.
+  # Start at web-1, because node ids start at 1.
   ordinals: { start: 1 }
-  # A new cluster needs a majority before anybody leads. Updates go one pod at a time all the same.
+  # Start all pods together, because an election needs a majority. Updates still replace one pod at a time.
   podManagementPolicy: Parallel
-  # Long enough to hear the leader again before the next pod goes.
+  # Lets an updated pod hear from the leader before the next pod stops.
   minReadySeconds: 10
   selector: { matchLabels: { app: web } }
   template:
@@ -62,7 +62,7 @@ spec:
             - { name: secrets, mountPath: /run/symphony, readOnly: true }
       volumes:
         - { name: config, configMap: { name: symphony } }
-        # As symphony wants the cluster's keys: root's, and readable for the group.
+        # Symphony accepts a group-readable key file only if root owns it.
         - name: secrets
           projected:
             defaultMode: 0440
@@ -73,7 +73,7 @@ spec:
         accessModes: [ReadWriteOnce]
         resources: { requests: { storage: 1Gi } }
 ---
-# Names for the voters, also of those that are not ready: they must find each other first.
+# DNS names for the voters. They must be able to find each other before they are ready.
 apiVersion: v1
 kind: Service
 metadata:
@@ -86,7 +86,7 @@ spec:
     - { name: http, port: 8080 }
     - { name: election, port: 7400, protocol: UDP }
 ---
-# Draining machines takes one voter at a time.
+# Draining machines evicts at most one voter at a time.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:

@@ -1,4 +1,4 @@
-# How Prometheus asks itself whether it is ready.
+# TLS settings for the health check of Prometheus.
 tls_config:
   ca_file: /run/symphony/ca.pem
   cert_file: /run/symphony/certificate.pem

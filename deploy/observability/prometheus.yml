@@ -8,7 +8,7 @@ global:
 rule_files: [rules.yml]
 
 scrape_configs:
-  # Known one by one: one that is gone is missed.
+  # Static targets, so that a missing one raises an alert.
   - job_name: symphony
     scheme: https
     tls_config: { ca_file: /run/symphony/ca.pem }
@@ -16,7 +16,7 @@ scrape_configs:
       - { targets: ["web1:8080", "web2:8080", "web3:8080"], labels: { role: web } }
       - { targets: ["ftp:8091"], labels: { role: ftp } }
 
-  # Of these there may be as many as the load asks for; each is known by its address, its certificate by its name.
+  # Managers and scrapers can be scaled. DNS gives their addresses, and certificates are checked against the role name.
   - job_name: manager
     scheme: https
     tls_config: { ca_file: /run/symphony/ca.pem, server_name: manager }
@@ -31,7 +31,7 @@ scrape_configs:
     dns_sd_configs: [{ names: [scraper], type: A, port: 8092, refresh_interval: 5s }]
     relabel_configs: *as_one_job
 
-  # Web nodes beyond the third, where there are any: whichever leads is seen.
+  # Optional further web nodes. They are scraped too, because any of them may lead.
   - job_name: web
     scheme: https
     tls_config: { ca_file: /run/symphony/ca.pem, server_name: web }

@@ -1,9 +1,9 @@
-# promtool test rules rules.test.yml: each alert fires when it should, says what it should, and is quiet before.
+# Checks when each alert fires, and its text. Run with: promtool test rules rules.test.yml
 rule_files: [rules.yml]
 evaluation_interval: 5s
 
 tests:
-  - name: a healthy cluster, a change of leaders among it, is quiet
+  - name: a healthy cluster raises no alert, even during a failover
     interval: 5s
     input_series:
       - { series: 'up{job="symphony", role="web", instance="web1:8080"}', values: 1x360 }
@@ -17,7 +17,7 @@ tests:
       - { series: 'symphony_alarm{node="1", kind="impostor"}', values: 0x360 }
       - { series: 'symphony_alarm{node="1", kind="members_differ"}', values: 0x360 }
       - { series: 'symphony_state_unsaved{node="1"}', values: 0x360 }
-      # Datagrams of a node's former start, and one stray forgery.
+      # Datagrams of a node's earlier incarnation, and one stray forgery.
       - { series: 'symphony_datagrams_refused_total{node="1", reason="session"}', values: 0+9x360 }
       - { series: 'symphony_datagrams_refused_total{node="1", reason="forged"}', values: 0x100 1x259 }
       - { series: 'symphony_unauthorized_requests_total{instance="web1:8080"}', values: 0x100 1x259 }
@@ -44,7 +44,7 @@ tests:
           - { exp_labels: { severity: critical }, exp_annotations: { summary: Nobody leads. Items and files wait. } }
       - { eval_time: 2m, alertname: LeaderMayNotWrite }
 
-  - name: nobody is there at all
+  - name: no node is running
     interval: 5s
     input_series: [{ series: 'up{job="symphony", role="web", instance="web1:8080"}', values: 1 0x60 }]
     alert_rule_test:
@@ -87,7 +87,7 @@ tests:
             exp_annotations:
               summary: "The leader cannot raise the fence: the database is away, or knows a later term."
 
-  - name: nodes say what is wrong
+  - name: nodes report problems
     interval: 5s
     input_series:
       - { series: 'symphony_ready{role="manager", instance="manager:8000"}', values: 1 0x200 }
@@ -176,7 +176,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning }
             exp_annotations: { summary: "A file can never be stored: symphony files ls." }
-      # An hour later it is history.
+      # The alert clears after an hour.
       - { eval_time: 70m, alertname: FileRefused }
       - eval_time: 6m
         alertname: MailsDead

@@ -1,4 +1,4 @@
-# What wants a person. docs/operations.md says of each what it means and what to do.
+# Alerts for operators. docs/operations.md explains each one and how to respond.
 groups:
   - name: symphony
     rules:
@@ -9,7 +9,8 @@ groups:
         annotations: { summary: Nobody leads. Items and files wait. }
 
       - alert: TwoLeaders
-        # A leader that is cut off may think so for one election timeout, and one look is older than the other.
+        # A leader that is cut off may report leadership for one more election timeout, and nodes are scraped at
+        # different times.
         expr: sum(symphony_leader) > 1
         for: 20s
         labels: { severity: critical }
@@ -55,7 +56,7 @@ groups:
         annotations: { summary: "Node {{ $labels.node }} ignores a peer that began with other members, or is from before a recovery." }
 
       - alert: DatagramsRefused
-        # Reasons that do not come and go with restarts and delays: a wrong key or configuration, or an attack.
+        # Restarts and delays do not cause these reasons. They mean a wrong key or configuration, or an attack.
         expr: sum by (node, reason) (rate(symphony_datagrams_refused_total{reason=~"version|cluster|receiver|sender|key|forged"}[1m])) > 0.1
         for: 2m
         labels: { severity: warning }
@@ -90,19 +91,19 @@ groups:
         annotations: { summary: "Nobody has seen the FTP server for {{ $value | humanizeDuration }}." }
 
       - alert: FileRefused
-        # Not by increase(): the first count comes with the counter.
+        # increase() would miss the first event, because the counter does not exist before it.
         expr: sum(symphony_manager_files_total{outcome="refused"}) - (sum(symphony_manager_files_total{outcome="refused"} offset 1h) or vector(0)) > 0
         labels: { severity: warning }
         annotations: { summary: "A file can never be stored: symphony files ls." }
 
       - alert: MailsDead
-        # Not by increase(): the first count comes with the counter.
+        # increase() would miss the first event, because the counter does not exist before it.
         expr: sum(symphony_manager_mails_total{outcome="dead"}) - (sum(symphony_manager_mails_total{outcome="dead"} offset 1h) or vector(0)) > 0
         labels: { severity: warning }
         annotations: { summary: "A mail was given up: symphony mail ls." }
 
       - alert: ItemRefused
-        # Not by increase(): the first count comes with the counter.
+        # increase() would miss the first event, because the counter does not exist before it.
         expr: sum(symphony_scraper_items_refused_total) - (sum(symphony_scraper_items_refused_total offset 1h) or vector(0)) > 0
         labels: { severity: warning }
         annotations: { summary: "The scraper found an item that no queue takes: symphony dlq ls." }

@@ -1,4 +1,4 @@
-# Of Prometheus's own address: whoever has no certificate of its name or Grafana's is turned away.
+# Prometheus accepts only clients with its own certificate or Grafana's.
 tls_server_config:
   cert_file: /run/symphony/certificate.pem
   key_file: /run/symphony/certificate.key

@@ -1,7 +1,7 @@
 # docker stack deploy --compose-file deploy/swarm/stack.yml symphony
 #
-# RabbitMQ and PostgreSQL are clusters of their own, known by the URLs in the secrets. The secrets, and the labels that
-# tie whoever keeps state to its machine, must be there first: docs/operations.md.
+# RabbitMQ and PostgreSQL run separately; their URLs are in the secrets. First create the secrets, and the labels that
+# pin stateful services to their machines: docs/operations.md.
 
 x-role: &role
   image: ${SYMPHONY_IMAGE:-symphony:local}
@@ -12,12 +12,12 @@ x-role: &role
   stop_grace_period: 30s
   logging: { driver: json-file, options: { max-size: 10m, max-file: "3" } }
 
-# Life, not readiness: Swarm ends what fails, and a new container helps neither a role whose database is away nor a node
-# that has retired.
+# Check liveness, not readiness. Swarm replaces unhealthy containers, which helps neither a role whose database is down
+# nor a retired node.
 x-check: &check { interval: 10s, timeout: 10s, retries: 6, start_period: 60s }
 
 x-deploy: &deploy
-  # Never two of one voter, one journal or one folder.
+  # Stop first, so that two containers never share a state file, a journal or a folder.
   update_config: { parallelism: 1, order: stop-first, monitor: 15s, failure_action: pause }
   restart_policy: { condition: any, delay: 2s }
   resources: { limits: { memory: 256M } }
@@ -27,7 +27,7 @@ x-web: &web
   command: [web]
   healthcheck: { <<: *check, test: [CMD, symphony, health, "https://127.0.0.1:8080/healthz"] }
   secrets:
-    # As symphony wants the cluster's keys: root's, and readable for the group.
+    # Symphony accepts a group-readable key file only if root owns it.
     - { source: symphony_cluster_keys, target: /run/symphony/cluster.keys, gid: "10001", mode: 0440 }
     - { source: symphony_api_token, target: /run/symphony/api.token, gid: "10001", mode: 0440 }
     - { source: symphony_database_url, target: /run/symphony/database.url, gid: "10001", mode: 0440 }
@@ -47,7 +47,7 @@ services:
     <<: *web
     environment: { <<: *web-environment, SYMPHONY_NODE__ADDRESS: "web1:7400", SYMPHONY_WEB__URL: "https://web1:8080" }
     volumes: ["web1:/var/lib/symphony"]
-    # Names are addresses of containers, not of a balancer before them: datagrams are answered to where they came from.
+    # With dnsrr, the name resolves to the container, so datagrams do not pass through a load balancer.
     deploy: { <<: *deploy, endpoint_mode: dnsrr, placement: { constraints: [node.labels.symphony.web1 == yes] } }
 
   web2:
@@ -132,7 +132,7 @@ services:
     deploy: { <<: *deploy, endpoint_mode: dnsrr, placement: { constraints: [node.labels.symphony.ftp == yes] } }
 
 configs:
-  # What the roles share is the same everywhere; a config cannot be changed, only replaced: count this name up.
+  # Kubernetes uses the same file. Swarm configs are immutable, so increment the number in the name after each change.
   symphony: { name: symphony-1, file: ../kubernetes/symphony.toml }
 
 secrets:

@@ -14,7 +14,7 @@ from processes import DEADLINE, Roles, get, wait_for
 
 PAGES = 1000
 MEMORY_MAX_MB = 50
-# Two rounds of events to so many pages.
+# Long enough for two rounds of events to all pages.
 SECONDS = 12
 
 

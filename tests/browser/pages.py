@@ -248,7 +248,7 @@ def failover(page, old, how):
 
 
 def stop_the_leader(page, stopped):
-    """Presses the button, again if it meets an election, until so many nodes are stopped."""
+    """Presses the button, retrying during an election. Then expects `stopped` stopped nodes."""
 
     def press():
         with page.expect_response("**/stop") as response:
@@ -260,7 +260,7 @@ def stop_the_leader(page, stopped):
 
 
 def tab_to(page, name):
-    """Presses Tab until the control with this name has the focus, and shows it."""
+    """Presses Tab until the control with this name has the focus. Checks that the focus is visible."""
     for _ in range(60):
         page.keyboard.press("Tab")
         if page.evaluate("document.activeElement.ariaLabel ?? document.activeElement.textContent").startswith(name):

@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
-"""What docker-compose.yml gives Grafana: files where it reads them, that fit each other, the secrets of `symphony init`
-and the network. Grafana itself is not run here, and this says so.
+"""Checks Grafana's setup in docker-compose.yml, without running Grafana: its files are mounted in the right places,
+and are consistent with each other, the secrets of `symphony init` and the networks.
 
-Usage: grafana.py SYMPHONY, with the program; needs docker compose and PyYAML."""
+Usage: grafana.py PATH_OF_SYMPHONY. Needs docker compose and PyYAML."""
 
 import json
 import pathlib
@@ -16,7 +16,7 @@ import yaml
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 PROVISIONING = "/etc/grafana/provisioning"
-# Of those that every Grafana has.
+# Panel types that need no plugin.
 PANELS = {"state-timeline", "stat", "timeseries", "table", "gauge", "bargauge", "text"}
 COLUMNS = 24
 
@@ -39,11 +39,11 @@ def secrets_of(program, service):
 
 
 def check_source(source, services, networks, secrets):
-    check(source["type"] == "prometheus" and source["access"] == "proxy", "its source is not Prometheus, by way of Grafana")
+    check(source["type"] == "prometheus" and source["access"] == "proxy", "the source is not a proxied Prometheus")
     url = urlsplit(source["url"])
     check(url.scheme == "https" and url.hostname in services, f"{source['url']} is no service, or not encrypted")
     check(networks & set(services[url.hostname]["networks"]), f"{url.hostname} is in none of its networks")
-    check(source["jsonData"]["serverName"] == url.hostname, "the name in the certificate is another")
+    check(source["jsonData"]["serverName"] == url.hostname, "serverName differs from the host in the URL")
     check(source["jsonData"]["tlsAuth"] and source["jsonData"]["tlsAuthWithCACert"], "TLS is off")
     for name in ("tlsCACert", "tlsClientCert", "tlsClientKey"):
         path = re.fullmatch(r"\$__file\{(.+)\}", source["secureJsonData"][name])[1]
@@ -57,15 +57,15 @@ def check_dashboard(dashboard, sources):
         title, place = panel["title"], panel["gridPos"]
         check(panel["type"] in PANELS, f"{title}: no panel of the type {panel['type']}")
         check(panel["datasource"]["uid"] in sources, f"{title}: no source {panel['datasource']['uid']}")
-        check(title not in titles, f"{title}: twice")
+        check(title not in titles, f"{title}: duplicate title")
         titles.add(title)
         check(place["x"] + place["w"] <= COLUMNS, f"{title}: wider than the page")
         cells = {(place["x"] + x, place["y"] + y) for x in range(place["w"]) for y in range(place["h"])}
-        check(not cells & taken, f"{title}: lies on another panel")
+        check(not cells & taken, f"{title}: overlaps another panel")
         taken |= cells
         letters = [target["refId"] for target in panel["targets"]]
-        check(len(set(letters)) == len(letters) > 0, f"{title}: two questions of one letter, or none")
-        check(all(target["expr"] for target in panel["targets"]), f"{title}: an empty question")
+        check(len(set(letters)) == len(letters) > 0, f"{title}: duplicate refId, or no query")
+        check(all(target["expr"] for target in panel["targets"]), f"{title}: an empty query")
     return len(titles)
 
 
@@ -95,7 +95,7 @@ def main():
         check(found, f"nothing is mounted below {provider['options']['path']}")
         for file in found.values():
             panels += check_dashboard(json.loads(file.read_text()), {source["uid"] for source in sources})
-    print(f"what Grafana reads fits together: {len(sources)} source, {panels} panels; Grafana itself was NOT run")
+    print(f"Grafana's files are consistent: {len(sources)} source, {panels} panels; Grafana itself was NOT run")
 
 
 if __name__ == "__main__":

@@ -1,9 +1,8 @@
 #!/usr/bin/env python3
-"""The manifests of deploy/kubernetes: valid by the API's own schemas, and what they hand to each role is a
-configuration that the role takes.
+"""Checks that the manifests of deploy/kubernetes match the API schemas, and that each role accepts its configuration.
 
 Usage: kubernetes.py SYMPHONY MANIFESTS IMAGE, with the program, the output of `kubectl kustomize` and the image; it needs
-kubernetes-validate, which brings the schemas. Exits with 1, saying what is wrong."""
+kubernetes-validate, which brings the schemas. On failure, it prints the problem and exits with 1."""
 
 import copy
 import os
@@ -19,7 +18,7 @@ import yaml
 
 import web_pods
 
-# The oldest that has all that is used (ordinals that start at 1, for good), and the newest whose schemas are there.
+# The oldest version in which all features used are stable (start ordinals), and the newest with available schemas.
 VERSIONS = ["1.31.0", "1.37.0"]
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 SECRETS = {
@@ -32,7 +31,7 @@ SECRETS = {
 
 
 def problem_of(manifest, version):
-    """Why the schemas refuse a manifest, or none."""
+    """Returns the manifest's validation error, or None."""
     try:
         kubernetes_validate.validate(manifest, version, strict=True)
     except kubernetes_validate.ValidationError as error:
@@ -46,17 +45,17 @@ def check_schemas(manifests):
         for version in VERSIONS:
             if problem := problem_of(manifest, version):
                 sys.exit(f"{name}: Kubernetes {version}: {problem}")
-    # A mistake must not pass: a check that finds nothing proves nothing.
+    # Prove that the validation works: it must refuse a misspelled field.
     wrong = copy.deepcopy(next(manifest for manifest in manifests if manifest["kind"] == "StatefulSet"))
     wrong["spec"]["template"]["spec"]["containers"][0]["securityContext"]["readOnlyRootFileSystem"] = True
     for version in VERSIONS:
         if not problem_of(wrong, version):
-            sys.exit(f"Kubernetes {version}: a field that does not exist was not found")
+            sys.exit(f"Kubernetes {version}: an unknown field passed the validation")
     print(f"{len(manifests)} manifests are valid for Kubernetes {' and '.join(VERSIONS)}")
 
 
 def check_security(name, pod):
-    """What makes a pod one of the profile `restricted`, and more."""
+    """Checks the pod against the security profile `restricted` and some stricter rules."""
     context = pod["securityContext"]
     container = pod["containers"][0]
     inner = container["securityContext"]
@@ -73,11 +72,11 @@ def check_security(name, pod):
     }
     for what, true in holds.items():
         if not true:
-            sys.exit(f"{name}: {what}: not so")
+            sys.exit(f"{name}: requirement not met: {what}")
 
 
 def lack_of_voters(manifests, state):
-    """What a voter needs beside its pod, and does not have, whose record lies at a path; or none."""
+    """Returns the first requirement of voters that the manifests miss, or None. `state` is the state file's path."""
     named = {(item["kind"], item["metadata"]["name"]): item["spec"] for item in manifests if "spec" in item}
     web = named.get(("StatefulSet", "web"))
     if not web:
@@ -99,7 +98,7 @@ def lack_of_voters(manifests, state):
         for port in rule["ports"]
     }
     has = {
-        "a volume of its own for its record": mounts.get(str(pathlib.PurePath(state).parent)) in claims,
+        "a volume of its own for its state file": mounts.get(str(pathlib.PurePath(state).parent)) in claims,
         "a machine of its own": any(
             term["topologyKey"] == "kubernetes.io/hostname" and chosen(term["labelSelector"].get("matchLabels"))
             for term in apart
@@ -107,10 +106,10 @@ def lack_of_voters(manifests, state):
         "a name before it is ready": service.get("clusterIP") == "None"
         and service.get("publishNotReadyAddresses") is True
         and chosen(service.get("selector")),
-        "a budget of disruptions": budget.get("maxUnavailable") == 1
+        "a disruption budget": budget.get("maxUnavailable") == 1
         and chosen(budget.get("selector", {}).get("matchLabels")),
         "a closed namespace": named.get(("NetworkPolicy", "closed"), {}).get("podSelector") == {},
-        "a way to the other voters": {7400, 8080} <= reached,
+        "network access to the other voters": {7400, 8080} <= reached,
     }
     return next((what for what, true in has.items() if not true), None)
 
@@ -136,11 +135,11 @@ def check_voters(manifests, state):
             if item["metadata"]["name"] in ("web", "closed", "election") and "spec" in item:
                 make(item["kind"], item["spec"])
         if not lack_of_voters([item for item in wrong if item.get("spec")], state):
-            sys.exit(f"web: {name}: not found")
+            sys.exit(f"web: this mistake was not detected: {name}")
     print(f"voters have volume, machine, name, budget and network of their own; {len(mistakes)} mistakes are found")
 
 
-# Stands in for kubectl, because there is no cluster: does what kubectl can do without one, and writes down the rest.
+# Replaces kubectl, because there is no cluster. Runs the commands that work offline, and records the others.
 KUBECTL = r"""
 kubectl() {
     case "$*" in
@@ -157,7 +156,7 @@ kubectl() {
 
 
 def commands(page, section):
-    """The commands of the blocks below a heading."""
+    """Returns the commands of the shell blocks below a heading."""
     found, fence, heading = [], None, None
     for line in page.splitlines():
         if line.startswith("```"):
@@ -189,7 +188,7 @@ def run_commands(program):
 
 
 def check_secrets(objects, pods, workloads):
-    """docs/operations.md creates each secret that a pod names, with each file that its role reads."""
+    """Checks that docs/operations.md creates each secret that a pod names, with each file that its role reads."""
     made = {item["metadata"]["name"]: item["data"] for item in objects if item["kind"] == "Secret"}
     web = next(workload for workload in workloads if workload["metadata"]["name"] == "web")
     if len(set(pods)) != web["spec"]["replicas"] or not all(pod.startswith("web-") for pod in pods):
@@ -215,7 +214,7 @@ def run(program, arguments, environment):
 
 
 def check_role(program, workload, config_maps, pod_name):
-    """Lays the pod's files out, and asks the program what it makes of them. Returns the configuration that it shows."""
+    """Runs `config check` with the pod's files and environment. Returns the output of `config show`."""
     pod = workload["spec"]["template"]["spec"]
     container = pod["containers"][0]
     volumes = {volume["name"]: volume for volume in pod["volumes"]}
@@ -243,7 +242,7 @@ def check_role(program, workload, config_maps, pod_name):
 
 
 def ports(role, text):
-    """The port that a role's health answers at, by its own configuration."""
+    """Returns the port of a role's health checks, and its parsed configuration."""
     shown = tomllib.loads(text)
     address = {
         "web": lambda: shown["web"]["listen"],
@@ -255,7 +254,7 @@ def ports(role, text):
 
 
 def check_changes(program, changes, workloads, config_maps):
-    """The commands that change members name objects that exist, and further pods need no change of the manifests."""
+    """Checks that the commands for changing members name existing objects, and that new pods need no new manifest."""
     web = next(workload for workload in workloads if workload["metadata"]["name"] == "web")
     claim = web["spec"]["volumeClaimTemplates"][0]["metadata"]["name"]
     if changes != ["scale statefulset web --replicas=5", f"delete pvc/{claim}-web-2 pod/web-2"]:
@@ -296,7 +295,7 @@ def main():
         sys.exit(f"the members are {members}, the pods are {addresses}")
     check_voters(manifests, state)
     check_changes(program, changes, workloads, config_maps)
-    print(f"{len(workloads)} roles take their configuration; the members are {', '.join(sorted(members))}")
+    print(f"{len(workloads)} roles accept their configuration; the members are {', '.join(sorted(members))}")
     web_pods.check(image, next(item for item in workloads if item["metadata"]["name"] == "web"), config_maps, objects)
 
 

@@ -1,9 +1,10 @@
 #!/usr/bin/env python3
-"""Rules and dashboard of deploy/observability: every metric they name is in the sources, every alert has a test and a
-line on the page of operations, and a real Prometheus that scrapes `symphony dev` has an answer to every question of the
-dashboard, and fires NoLeader when all nodes are stopped.
+"""Checks the rules and the dashboard of deploy/observability.
 
-Usage: metrics.py SYMPHONY, with the program; needs prometheus and PyYAML."""
+Every metric must exist in the sources. Every alert needs a test and a row in docs/operations.md. A real Prometheus that
+scrapes `symphony dev` must answer every dashboard query, and fire NoLeader when all nodes are stopped.
+
+Usage: metrics.py PATH_OF_SYMPHONY. Needs prometheus and PyYAML."""
 
 import json
 import pathlib
@@ -23,7 +24,7 @@ OBSERVABILITY = ROOT / "deploy/observability"
 NAME = re.compile(r"\bsymphony_[a-z_]+")
 PATIENCE_S = 120
 
-# Counted only when something goes wrong: no answer is the good one.
+# These queries return data only when something is wrong, so an empty result is fine.
 RARE = {
     "symphony_dependency_up == 0",
     "sum by (node, reason) (rate(symphony_datagrams_refused_total[1m]))",
@@ -31,7 +32,7 @@ RARE = {
 
 
 def expressions():
-    """Of the rules by alert, and of the dashboard by panel."""
+    """Returns the expressions of the rules by alert, and those of the dashboard by panel."""
     rules = yaml.safe_load((OBSERVABILITY / "rules.yml").read_text())["groups"]
     alerts = {rule["alert"]: rule["expr"] for group in rules for rule in group["rules"]}
     panels = json.loads((OBSERVABILITY / "grafana/dashboards/symphony.json").read_text())["panels"]
@@ -59,7 +60,7 @@ def check_names(alerts, panels):
             sys.exit(f"{alert}: no test makes it fire")
         if f"| `{alert}` |" not in page:
             sys.exit(f"{alert}: docs/operations.md does not say what it means")
-    print(f"{len(alerts)} alerts and {len(panels)} questions of the dashboard name metrics of the sources")
+    print(f"{len(alerts)} alerts and {len(panels)} dashboard queries name metrics of the sources")
 
 
 def get(url, **request):
@@ -76,11 +77,11 @@ def until(what, condition):
         except (urllib.error.URLError, ConnectionError, TimeoutError):
             pass
         time.sleep(0.5)
-    sys.exit(f"waited {PATIENCE_S} s in vain for {what}")
+    sys.exit(f"timed out after {PATIENCE_S} s waiting for {what}")
 
 
 class Prometheus:
-    """One that scrapes a manager of `dev`, whose roles share their metrics."""
+    """A Prometheus process that scrapes the manager of `dev`, whose roles share their metrics."""
 
     def __init__(self, folder, target):
         config = yaml.safe_load((OBSERVABILITY / "prometheus.yml").read_text())
@@ -90,7 +91,7 @@ class Prometheus:
         config["scrape_configs"] = [job]
         (folder / "prometheus.yml").write_text(yaml.safe_dump(config))
         log = (folder / "prometheus.log").open("w")
-        # Port 0: its log tells which it is.
+        # With port 0, Prometheus picks a free port and logs it.
         command = ["prometheus", f"--config.file={folder}/prometheus.yml", f"--storage.tsdb.path={folder}/tsdb"]
         self.process = subprocess.Popen([*command, "--web.listen-address=127.0.0.1:0"], stderr=log, stdout=log)
         told = lambda: re.search(r"address=(127\.0\.0\.1:[1-9]\d*)", (folder / "prometheus.log").read_text())
@@ -119,7 +120,7 @@ def check_live(program, panels):
                 else:
                     until(f"an answer to {panel}: {expression}", lambda: prometheus.ask(expression))
             if critical := prometheus.ask('ALERTS{alertstate="firing", severity="critical"}'):
-                sys.exit(f"a healthy cluster alarms: {critical}")
+                sys.exit(f"alerts fire in a healthy cluster: {critical}")
             token = (data / "api.token").read_text().strip()
             for node in (1, 2, 3):
                 url = f"http://{control}/v1/dev/nodes/{node}/stop"
@@ -130,7 +131,7 @@ def check_live(program, panels):
             for process in reversed(running):
                 process.terminate()
                 process.wait(timeout=PATIENCE_S)
-    print("a real Prometheus answers every question of the dashboard, and fires NoLeader when nobody leads")
+    print("a real Prometheus answers every dashboard query, and fires NoLeader when nobody leads")
 
 
 if __name__ == "__main__":

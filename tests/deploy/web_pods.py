@@ -17,7 +17,7 @@ import time
 DEADLINE = 180
 NETWORK = f"symphony-pods-{os.getpid()}"
 OVERRIDES = {
-    # So long that a busy machine causes no election.
+    # Long timeouts, so that a busy machine causes no election.
     "SYMPHONY_NODE__ELECTION_TIMEOUT_MIN": "5s",
     "SYMPHONY_NODE__ELECTION_TIMEOUT_MAX": "7s",
 }
@@ -37,7 +37,7 @@ class Pods:
         os.chown(folder / "database", self.user, self.user)
         for mount in self.pod["containers"][0]["volumeMounts"]:
             if mount["name"] not in files:
-                # The claim: a volume that ends with its container.
+                # An anonymous volume replaces the claim, and is deleted with its container.
                 self.mounts += ["--volume", mount["mountPath"]]
                 continue
             source = folder / mount["name"]

@@ -54,7 +54,7 @@ class Programs:
         deadline = time.monotonic() + PATIENCE
         while not (result := condition()):
             meanwhile()
-            assert time.monotonic() < deadline, f"waited in vain for {what}"
+            assert time.monotonic() < deadline, f"timed out waiting for {what}"
             assert all(program.poll() is None for program in self.running.values()), f"a program ended before {what}"
         return result
 

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Encrypts and decrypts the datagrams of this folder, from the documentation in core/src/secure.rs alone.
 
-After a change of the format, edit the fields in the files, and run this program with --write: it makes the datagrams anew.
+After a change of the format, edit the fields in the files, and regenerate the datagrams with --write.
 
 XChaCha20-Poly1305 is libsodium's (PyNaCl); Ascon-AEAD128 is written out below from NIST SP 800-232.
 """
@@ -75,12 +75,12 @@ def plaintext(vector):
 
 
 def variant(value):
-    """The name and the fields of a value that may have none."""
+    """Returns [(name, fields)] of an enum variant. A unit variant has no fields."""
     return [(value, {})] if isinstance(value, str) else value.items()
 
 
 def verdict(value):
-    """The number of the verdict; LeaderHeard has a time, too."""
+    """Encodes the number of the verdict, followed by a time for LeaderHeard."""
     ((name, fields),) = variant(value)
     return varint(VERDICTS.index(name)) + b"".join(map(varint, fields.values()))
 
@@ -94,7 +94,7 @@ def member(value):
 
 
 def varint(number):
-    """Seven bits a byte, the lowest first; the high bit says that more follow. A truth value is 0 or 1."""
+    """Encodes seven bits per byte, the lowest first. The high bit means that more follow. A boolean is 0 or 1."""
     low, rest = number & 0x7F, number >> 7
     return bytes([low | 0x80]) + varint(rest) if rest else bytes([low])
 

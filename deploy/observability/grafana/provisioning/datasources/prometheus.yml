@@ -6,7 +6,7 @@ datasources:
     access: proxy
     url: https://prometheus:9090
     isDefault: true
-    # It knows Grafana by its certificate.
+    # Grafana authenticates with its client certificate.
     jsonData: { tlsAuth: true, tlsAuthWithCACert: true, serverName: prometheus }
     secureJsonData:
       tlsCACert: $__file{/run/symphony/ca.pem}
