@@ -73,8 +73,9 @@ impl Database {
         open::open(url, tls.ca()).await
     }
 
-    /// Sets the name of the cluster, which is empty by default, and the digest of its first members. A database belongs to
-    /// the first cluster that promotes a leader on it. Only a recovery of a cluster with the same name takes it over.
+    /// Sets the name of the cluster, which is empty by default, and the digest of its first members. A database belongs
+    /// to the first cluster that promotes a leader on it. Only a recovery of a cluster with the same name takes it
+    /// over.
     #[must_use]
     pub fn of_cluster(self, name: &str, origin: u32) -> Self {
         Self { cluster: value::text(name), origin, ..self }

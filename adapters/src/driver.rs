@@ -180,8 +180,8 @@ impl Commander {
 
     /// Confirms that this node can serve as leader for the next `patience`.
     ///
-    /// When that time is over, the node hands the leadership over, and campaigns again only after the next call. Without a
-    /// first call, there is no watchdog.
+    /// When that time is over, the node hands the leadership over, and campaigns again only after the next call.
+    /// Without a first call, there is no watchdog.
     ///
     /// # Errors
     /// [`DriverError::Ended`].
@@ -288,8 +288,8 @@ impl Driver {
         answered.await.map_err(|_| DriverError::Ended)
     }
 
-    /// Hands the leadership over if this node has it, and does not campaign again. Returns when it no longer leads, or after
-    /// `patience`.
+    /// Hands the leadership over if this node has it, and does not campaign again. Returns when it no longer leads, or
+    /// after `patience`.
     pub async fn resign(&self, patience: std::time::Duration) {
         let mut status = self.status();
         let handed_over = async {

@@ -105,7 +105,7 @@ pub enum MailError {
     /// A temporary error of the network, the server or its configuration. Try again.
     #[error("the mail could not be sent yet: {0}")]
     Transient(String),
-    /// The server refuses this mail for good.
+    /// The server refuses this mail permanently.
     #[error("mail refused ({code}): {message}")]
     Permanent {
         /// SMTP reply code, 5xx.
@@ -176,7 +176,7 @@ impl Mailer {
 
     /// Sends a mail to all recipients. Returns when the server has accepted it.
     ///
-    /// If the server refuses one recipient for good, nobody gets the mail.
+    /// If the server refuses one recipient permanently, nobody gets the mail.
     ///
     /// # Errors
     /// [`MailError`].

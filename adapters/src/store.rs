@@ -1,8 +1,8 @@
 //! The state file of a node. It has two slots.
 //!
-//! A save overwrites the older slot, syncs it and reads it back, so a crash at any moment leaves the old state or the new
-//! one. After a failure, the file is written again under another name and renamed into place: a kernel that has failed to
-//! sync a page may mark it as clean without having written it.
+//! A save overwrites the older slot, syncs it and reads it back, so a crash at any moment leaves the old state or the
+//! new one. After a failure, the file is written again under another name and renamed into place: a kernel that has
+//! failed to sync a page may mark it as clean without having written it.
 
 use std::{
     fs::{self, File, OpenOptions, TryLockError},
@@ -46,10 +46,10 @@ pub enum StoreError {
     Io {
         /// The file.
         path: PathBuf,
-        /// What the system said.
+        /// Error of the system.
         source: io::Error,
     },
-    /// What was read back is not what was written.
+    /// The data that were read back differ from those written.
     #[error("{0}: the disk did not keep what was written")]
     NotKept(PathBuf),
 }
@@ -87,7 +87,7 @@ impl Store {
     /// Puts `state` on stable storage. Blocks the thread until the disk is done.
     ///
     /// # Errors
-    /// [`StoreError`]: the state may not be state. The next call writes a new file.
+    /// [`StoreError`]: the state may not be saved. The next call writes a new file.
     pub fn save(&mut self, state: &State) -> Result<(), StoreError> {
         let sequence = self.sequence.saturating_add(1);
         let result = if self.intact {

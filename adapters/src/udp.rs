@@ -9,7 +9,7 @@ use tokio::{
     task::JoinSet,
 };
 
-/// Where the members are at the moment.
+/// The current addresses of the members.
 pub type AddressBook = BTreeMap<NodeId, SocketAddr>;
 
 /// Time between two look-ups of a name; a member that is moved is found within it.
@@ -24,7 +24,7 @@ const LOOKUP_TIMEOUT: Duration = Duration::from_secs(2);
 /// Opens a socket at `listen`; port 0 takes a free one.
 ///
 /// # Errors
-/// What the system said: address in use, or not of this machine.
+/// The address is in use, or does not belong to this machine.
 pub async fn bind(listen: SocketAddr) -> io::Result<UdpSocket> {
     UdpSocket::bind(listen).await
 }
@@ -32,8 +32,8 @@ pub async fn bind(listen: SocketAddr) -> io::Result<UdpSocket> {
 /// The members' names: `host:port` of their sockets.
 pub type Names = BTreeMap<NodeId, String>;
 
-/// Looks up the members' names again and again, in a task of its own, so a slow name server delays no heartbeat. The task
-/// ends when the receiver is dropped.
+/// Looks up the members' names again and again, in a task of its own, so a slow name server delays no heartbeat. The
+/// task ends when the receiver is dropped.
 pub fn resolve(names: Names) -> watch::Receiver<AddressBook> {
     resolve_changing(watch::channel(names).1)
 }

@@ -1,7 +1,7 @@
 //! The whole cluster, from any one of its nodes: report, history, switchover, pause and recordings.
 //!
-//! The node that is asked sends requests to the others. So an operator needs to reach only one node, and the names of the
-//! members need to resolve only inside the cluster.
+//! The node that is asked sends requests to the others. So an operator needs to reach only one node, and the names of
+//! the members need to resolve only inside the cluster.
 
 mod actions;
 mod api;

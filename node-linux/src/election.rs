@@ -1,4 +1,4 @@
-//! From the configuration to a running election.
+//! Starts the election from the configuration.
 
 pub(crate) mod api;
 pub(crate) mod directory;
@@ -28,40 +28,40 @@ use crate::{
     keys::{KeyFileError, LiveKeys},
 };
 
-/// How far the clocks of two machines may drift apart, per cent; crystals are a thousand times better.
+/// Largest drift between the clocks of two machines, in percent. Crystals are a thousand times more accurate.
 const CLOCK_DRIFT_MAX_PERCENT: u8 = 1;
 
 /// Why an election did not start.
 #[derive(Debug, Error)]
 #[non_exhaustive]
 pub enum ElectionError {
-    /// The members or the timing make no cluster.
+    /// The members or the timing are invalid.
     #[error("[node]: {0}")]
     Config(#[from] ConfigError),
-    /// The cluster's keys.
+    /// The key file cannot be used.
     #[error(transparent)]
     Keys(#[from] KeyFileError),
-    /// The record that must survive a crash.
+    /// The state file cannot be used.
     #[error(transparent)]
     Store(#[from] StoreError),
-    /// The number of this start: without it a record that was put back could repeat a datagram's nonce.
+    /// There is no random number for this incarnation. Without one, a restored state file could repeat a nonce.
     #[error("the system gives no random bytes: {0}")]
     Random(getrandom::Error),
-    /// The UDP socket.
+    /// The UDP socket cannot be opened.
     #[error("cannot listen on UDP {address}: {source}")]
     Socket {
         /// `node.listen`.
         address: std::net::SocketAddr,
-        /// What the system said.
+        /// Error of the system.
         source: std::io::Error,
     },
-    /// The running cluster does not take this node.
+    /// The node cannot join the running cluster.
     #[error("cannot join the cluster: {0}")]
     Join(#[from] JoinError),
-    /// The node would retire for good if it were started.
+    /// The node would retire permanently if it were started.
     #[error("the state file belongs to node {0}: set node.id to {0}, or node.state to another file")]
     OtherId(u16),
-    /// The thread.
+    /// The driver did not start.
     #[error(transparent)]
     Driver(#[from] DriverError),
 }
@@ -74,7 +74,8 @@ pub(crate) struct Started {
     pub(crate) origin: u32,
 }
 
-/// Opens the state file and the socket, and starts the election. A node that joins a cluster waits until it is a member.
+/// Opens the state file and the socket, and starts the election. A node that joins a cluster waits until it is a
+/// member.
 ///
 /// # Errors
 /// [`ElectionError`]: nothing was started.
@@ -218,7 +219,7 @@ fn core_member(member: &config::Member) -> Member {
     Member { id: NodeId(member.id), kind, priority: member.priority }
 }
 
-/// A cluster is known by its name.
+/// Derives the id of a cluster from its name.
 pub(crate) fn cluster_id(name: &str) -> ClusterId {
     let mut id = [0; 16];
     for (byte, hashed) in id.iter_mut().zip(Sha256::digest(name)) {

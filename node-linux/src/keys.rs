@@ -1,11 +1,10 @@
 //! The file of the cluster's keys, which every member has.
 //!
-//! Lines: `send ID KEY`, once, and `receive ID KEY` while the key is being changed; ID is a number up to 255, KEY is 64
-//! hexadecimal digits; `#` begins a comment. Of two keys the newer one has the next id, after 255 comes 0.
+//! The file has one line `send ID KEY`, and a line `receive ID KEY` during a key rotation. ID is a number up to 255,
+//! and KEY is 64 hexadecimal digits. `#` begins a comment. The newer key has the next id; 0 follows 255.
 //!
-//! Only its owner may have any right to the file. One that root owns may also be read by its group, because that is how
-//! Docker and Kubernetes mount a secret for a process that is not root's (mode 0440). A member takes keys from a file of
-//! its own user or of root alone.
+//! The file must belong to the member's user or to root, and only its owner may have access. The group may read a file
+//! of root, because Docker and Kubernetes mount secrets that way for other users (mode 0440).
 
 mod edit;
 mod hangup;
@@ -28,24 +27,24 @@ pub use edit::{Step, generate, rotate};
 pub use hangup::LiveKeys;
 pub(crate) use hangup::{Hangups, reload_until};
 
-/// What tells a fingerprint of a key from any other use of it.
+/// Prefix that separates the fingerprint from other hashes of a key.
 const FINGERPRINT_LABEL: &[u8] = b"symphony key fingerprint";
 
-/// Bytes of the longest file that is read.
+/// Largest key file, in bytes.
 const FILE_SIZE_MAX: u64 = 64 * 1024;
 
 /// Why a file of keys could not be used.
 #[derive(Debug, Error)]
 #[non_exhaustive]
 pub enum KeyFileError {
-    /// There is none.
+    /// The file does not exist.
     #[error(
         "{path}: there is no such file of the cluster's keys; copy that of another member, or, for a new cluster, run: \
          symphony key gen {path}",
         path = .0.display()
     )]
     Missing(PathBuf),
-    /// Others than its owner may read or change it.
+    /// Other users can read or change the file.
     #[error(
         "{path}: others may read or change the cluster's keys (mode {mode:04o}); run: chmod 600 {path} (a secret mounted \
          by Docker or Kubernetes: set its mode to 0440, owned by root)",
@@ -57,7 +56,7 @@ pub enum KeyFileError {
         /// Its permissions.
         mode: u32,
     },
-    /// The file is not as it should be.
+    /// The content of the file is invalid.
     #[error("{path}:{line}: {reason}", path = .path.display())]
     Malformed {
         /// The file.
@@ -67,7 +66,7 @@ pub enum KeyFileError {
         /// What is wrong.
         reason: String,
     },
-    /// The file belongs to somebody else, who can read and change it.
+    /// The file belongs to another user, who can read and change it.
     #[error(
         "{path}: the cluster's keys belong to another user (uid {owner}); run: chown {user} {path}",
         path = .path.display()
@@ -75,25 +74,25 @@ pub enum KeyFileError {
     Foreign {
         /// The file.
         path: PathBuf,
-        /// Who owns it.
+        /// User id of its owner.
         owner: u32,
-        /// Who should.
+        /// User id of this process.
         user: u32,
     },
-    /// It is not the time for that step of a change of keys.
+    /// The steps of a key rotation were taken in the wrong order.
     #[error("{path}: {reason}", path = .path.display())]
     OutOfOrder {
         /// The file.
         path: PathBuf,
-        /// Why not, and what comes next.
+        /// The reason, and the next step.
         reason: String,
     },
-    /// The system did not do as asked.
+    /// The system reported an error.
     #[error("{path}: {source}", path = .path.display())]
     Io {
         /// The file.
         path: PathBuf,
-        /// What the system said.
+        /// Error of the system.
         source: io::Error,
     },
 }
@@ -107,12 +106,12 @@ impl KeyFileError {
 /// Reads the keys.
 ///
 /// # Errors
-/// [`KeyFileError`], which says how to mend it.
+/// [`KeyFileError`], with advice for the operator.
 pub fn load(path: &Path) -> Result<KeyRing, KeyFileError> {
     Ok(KeyFile::read(path)?.ring())
 }
 
-/// What a file holds.
+/// The keys in a file.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct KeyFile {
     send: Entry,
@@ -126,19 +125,19 @@ struct Entry {
     secret: Zeroizing<[u8; 32]>,
 }
 
-/// How far a change of keys has come.
+/// The stage of a key rotation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Stage {
     /// There is one key.
     Settled,
-    /// A newer key is there to receive with.
+    /// The newer key is used only for receiving.
     Added,
-    /// The newer key is sent with.
+    /// The newer key is used for sending.
     Switched,
 }
 
 impl KeyFile {
-    /// For a member: nobody but root and its own user may have chosen the keys.
+    /// Reads the keys for a running member. The file must belong to root or to the user of this process.
     fn read_own(path: &Path) -> Result<Self, KeyFileError> {
         let (file, owner) = Self::read_with_owner(path)?;
         let user = current_user();
@@ -161,12 +160,12 @@ impl KeyFile {
             }
             opened => opened.map_err(&io)?,
         };
-        // Of the file that was opened, whatever its name means a moment later.
+        // Check the open file, because its path may be replaced at any moment.
         let metadata = file.metadata().map_err(&io)?;
         if is_exposed(metadata.mode(), metadata.uid()) {
             return Err(KeyFileError::Exposed { path: path.to_owned(), mode: metadata.mode() & 0o7777 });
         }
-        // A text that grows leaves copies of the keys behind.
+        // Allocate once: a reallocation would leave copies of the keys in memory.
         let size = usize::try_from(metadata.len().min(FILE_SIZE_MAX)).unwrap_or_default();
         let mut text = Zeroizing::new(String::with_capacity(size.saturating_add(1)));
         file.take(FILE_SIZE_MAX).read_to_string(&mut text).map_err(&io)?;
@@ -210,7 +209,7 @@ impl KeyFile {
         }
     }
 
-    /// Whether members with these files can hear each other.
+    /// Returns whether the two files have a key in common.
     fn shares_a_key_with(&self, other: &Self) -> bool {
         let keys = |file: &Self| [Some(file.send.clone()), file.receive.clone()].into_iter().flatten();
         keys(self).any(|key| keys(other).any(|theirs| theirs == key))
@@ -225,7 +224,7 @@ impl KeyFile {
     }
 }
 
-/// What it does with which keys, for people; no secret.
+/// Describes which keys are used for sending and receiving, without secrets.
 impl fmt::Display for KeyFile {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "sends with {}", self.send)?;
@@ -257,7 +256,7 @@ impl Entry {
         }
     }
 
-    /// Ids are counted around: 0 is newer than 255.
+    /// Returns whether this key is the newer one. Ids wrap around: 0 is newer than 255.
     fn is_newer_than(&self, other: &Self) -> bool {
         let ahead = self.id.wrapping_sub(other.id);
         ahead != 0 && ahead < 128
@@ -267,7 +266,7 @@ impl Entry {
         Key::new(self.id, *self.secret)
     }
 
-    /// The same for the same key, and nothing that helps to guess it.
+    /// Returns a hash that identifies the key without revealing it.
     fn fingerprint(&self) -> String {
         let digest = Sha256::new().chain_update(FINGERPRINT_LABEL).chain_update(*self.secret).finalize();
         digest.iter().take(4).map(|byte| format!("{byte:02x}")).collect()
@@ -333,7 +332,7 @@ mod tests {
         let file = KeyFile::parse(&format!("send 1 {ONE}\nreceive 2 {TWO}")).unwrap();
         let shown = format!("{file} {file:?}");
         assert!(!shown.contains(&ONE[..8]) && !shown.contains(&TWO[..8]), "{shown}");
-        // What another program computes: printf 'symphony key fingerprint' + key | sha256sum.
+        // Computed independently: printf 'symphony key fingerprint' + key | sha256sum.
         assert_eq!(file.send.fingerprint(), "db13c787");
         assert_ne!(file.send.fingerprint(), file.receive.unwrap().fingerprint());
     }

@@ -35,8 +35,8 @@ const RUNTIME_END_MAX: Duration = Duration::from_secs(5);
 
 /// Runs the program: reads the command line and the configuration, and runs the command or role.
 ///
-/// The exit code is 0 after success, 1 after a failure, 2 for an invalid command line and 78 for an invalid configuration. A
-/// second signal ends the process at once, with 128 and the number of the signal.
+/// The exit code is 0 after success, 1 after a failure, 2 for an invalid command line and 78 for an invalid
+/// configuration. A second signal ends the process at once, with 128 and the number of the signal.
 #[must_use]
 pub fn main() -> ExitCode {
     if let Some(code) = roles::exec::guard::main() {

@@ -1,4 +1,4 @@
-//! Shutdown: the first signal ends the process in order, the second one at once.
+//! Shutdown: the first signal ends the process gracefully, the second one at once.
 
 use std::{
     io,

@@ -12,8 +12,8 @@ pub trait Board {
     /// Shows an event.
     fn on_event(&mut self, _event: &Event) {}
 
-    /// Feeds the watchdog. It is called at least every [`FEED_INTERVAL_MAX`], but not while a state is being saved. So the
-    /// watchdog must wait for as long as the flash takes to erase a page, and some seconds more.
+    /// Feeds the watchdog. It is called at least every [`FEED_INTERVAL_MAX`], but not while a state is being saved. So
+    /// the watchdog must wait for as long as the flash takes to erase a page, and some seconds more.
     fn feed_watchdog(&mut self) {}
 
     /// Waits for a command from somebody at the board. The future may be dropped at any time, and is then created anew.

@@ -1,5 +1,5 @@
-//! The part of the firmware that all boards share: the loop around a node of `symphony-raft`, its sockets, and the storage
-//! of its state in flash.
+//! The part of the firmware that all boards share: the loop around a node of `symphony-raft`, its sockets, and the
+//! storage of its state in flash.
 //!
 //! A board adds a network driver, a time driver and a flash driver. `rp2040` and `stm32f429` are complete programs for
 //! boards that can be bought; QEMU emulates the board of `lm3s6965`.

@@ -74,8 +74,8 @@ fn now() -> Instant {
     embassy_time::Instant::now().into()
 }
 
-/// Counts refused datagrams, and logs them at most once in [`REFUSALS_INTERVAL`]. Anybody can send such datagrams, and a
-/// slow serial line would keep the node from its work.
+/// Counts refused datagrams, and logs them at most once in [`REFUSALS_INTERVAL`]. Anybody can send such datagrams, and
+/// a slow serial line would keep the node from its work.
 struct Refusals {
     count: u32,
     log_at: Instant,

@@ -22,7 +22,8 @@ pub const MEMBERS_MAX: usize = 8;
 /// The largest number of peers.
 pub const PEERS_MAX: usize = MEMBERS_MAX - 1;
 
-/// The room for the value that the members share, in bytes: the same as on Linux, where it holds the members' addresses.
+/// The room for the value that the members share, in bytes: the same as on Linux, where it holds the members'
+/// addresses.
 pub const VALUE_MAX: usize = 384;
 
 /// The longest datagram.
@@ -59,10 +60,11 @@ pub enum StartError {
     Port(BindError),
 }
 
-/// Runs a node for ever, from the `state` that it saved last, or from [`PersistentState::with_value`] if it has never run.
+/// Runs a node for ever, from the `state` that it saved last, or from [`PersistentState::with_value`] if it has never
+/// run.
 ///
-/// Draw a new `seed` at every start. It need not be secret. It must not come from a counter in the same flash as the state:
-/// it tells two starts apart even if the second began with an old copy of the flash.
+/// Draw a new `seed` at every start. It need not be secret. It must not come from a counter in the same flash as the
+/// state: it tells two starts apart even if the second began with an old copy of the flash.
 ///
 /// # Errors
 /// [`StartError`]: nothing was sent.

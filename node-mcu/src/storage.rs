@@ -1,11 +1,11 @@
 //! The storage of a node's state in flash.
 //!
-//! States are appended to a ring of pages, and a page is erased once in each round. After a loss of power during a write,
-//! the new state fails its checksum and the previous one is read. That is safe, because the node has sent nothing that
-//! depends on the new one.
+//! States are appended to a ring of pages, and a page is erased once in each round. After a loss of power during a
+//! write, the new state fails its checksum and the previous one is read. That is safe, because the node has sent
+//! nothing that depends on the new one.
 //!
-//! If the latest state decays later, the previous one is read too, and a vote may be forgotten. Peers tell a node at its
-//! start which vote they got last, so it finds out, unless it reaches none of them before it votes again.
+//! If the latest state decays later, the previous one is read too, and a vote may be forgotten. Peers tell a node at
+//! its start which vote they got last, so it finds out, unless it reaches none of them before it votes again.
 //!
 //! # Wear
 //!

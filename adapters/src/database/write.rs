@@ -49,7 +49,7 @@ impl Database {
         Write::begin(session, self.dialect, token).await
     }
 
-    /// Begins a transaction for the current leader, whoever that is.
+    /// Begins a transaction for the leader that holds the fence.
     pub(super) async fn write_for_current_leader(&self) -> Result<Write, DatabaseError> {
         let leader = self.leader().await?.ok_or(DatabaseError::Fenced(None))?;
         self.write(&leader.token).await

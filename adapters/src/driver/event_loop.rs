@@ -35,8 +35,8 @@ const DATAGRAMS_PER_TURN: usize = 64;
 const RETRY_MIN: Duration = Duration::from_millis(100);
 const RETRY_MAX: Duration = Duration::from_secs(5);
 
-/// How often a leader tests its disk. It writes nothing while it leads, so it would not notice a dead disk, but could not
-/// take part in the next election.
+/// How often a leader tests its disk. It writes nothing while it leads, so it would not notice a dead disk, but could
+/// not take part in the next election.
 const DISK_TEST_INTERVAL: Duration = Duration::from_secs(2);
 
 /// How long the source of a datagram serves as the address of its sender.
@@ -68,8 +68,8 @@ pub(super) struct EventLoop {
     timer: Timer,
     socket: UdpSocket,
     addresses: watch::Receiver<AddressBook>,
-    /// Where the latest authentic datagram of each node came from, and until when that counts. It stands in for the address
-    /// of a node that was just removed, or that was added while this one was away.
+    /// Where the latest authentic datagram of each node came from, and until when that counts. It stands in for the
+    /// address of a node that was just removed, or that was added while this one was away.
     sources: BTreeMap<NodeId, (SocketAddr, Instant)>,
     status: watch::Sender<Status>,
     requests: mpsc::Receiver<Request>,
@@ -80,7 +80,8 @@ pub(super) struct EventLoop {
     test_disk_at: Instant,
     store_error: Option<String>,
     watchdog: Watchdog,
-    /// What the program wants: [`Command::Pause`] or [`Command::Resume`]. It is carried out when disk and watchdog allow.
+    /// What the program wants: [`Command::Pause`] or [`Command::Resume`]. It is carried out when disk and watchdog
+    /// allow.
     wanted: Command,
     /// The latest reason in the status, and its time.
     reported: (Instant, Reason),
@@ -150,7 +151,7 @@ impl EventLoop {
             tokio::select! {
                 biased;
                 result = written => self.finish_write(result),
-                // Before the socket, because anybody can keep that readable.
+                // This branch comes before the socket, because a flood keeps the socket readable.
                 request = self.requests.recv() => match request {
                     Some(request) => self.answer(request),
                     None => return,
@@ -165,7 +166,7 @@ impl EventLoop {
         }
     }
 
-    /// Does what the node wants until it wants to wait, and returns for how long.
+    /// Handles the node's outputs until it asks to wait, and returns for how long.
     fn poll(&mut self) -> symphony_raft::Duration {
         let mut buffer = [0; DATAGRAM_SIZE_MAX];
         loop {

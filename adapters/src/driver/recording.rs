@@ -10,14 +10,15 @@ use super::{PEERS_MAX, VALUE_MAX};
 const PART_SIZE: usize = 32 * 1024;
 /// How many of the latest parts are kept.
 const RECENT_MAX: usize = 24;
-/// How many older parts are kept because the node changed its role in them. An operator may come hours after a failover.
+/// How many older parts are kept because the node changed its role in them. An operator may come hours after a
+/// failover.
 const EVENTFUL_MAX: usize = 8;
 
 /// The finished parts of a recording. Each can be replayed on its own.
 #[derive(Debug)]
 pub(super) struct Parts {
     eventful: VecDeque<Arc<[u8]>>,
-    /// With whether the part is eventful.
+    /// Each part, and whether the node changed its role in it.
     recent: VecDeque<(Arc<[u8]>, bool)>,
     /// The latest change of role when the present part began.
     change: (Instant, Reason),

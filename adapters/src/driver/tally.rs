@@ -7,11 +7,12 @@ use symphony_raft::{Alarm, DatagramError, Duration, Instant, NodeId};
 
 use super::Status;
 
-/// The interval between two log lines about datagrams that are refused for the same reason. Anybody can send such datagrams.
+/// The interval between two log lines about datagrams that are refused for the same reason. Anybody can send such
+/// datagrams.
 const LOG_INTERVAL: Duration = Duration::from_secs(60);
 
-/// How long there must be no leader before the log says why, and the interval between two such lines. The reason may change
-/// with every datagram.
+/// How long there must be no leader before the log says why, and the interval between two such lines. The reason may
+/// change with every datagram.
 const LEADERLESS_MIN: Duration = Duration::from_secs(1);
 const LEADERLESS_LOG_INTERVAL: Duration = Duration::from_secs(10);
 
@@ -100,8 +101,8 @@ const fn alarm_kind(alarm: Alarm) -> &'static str {
     }
 }
 
-/// Returns whether such datagrams will be refused until somebody changes a configuration or a key. Other errors come and go
-/// with restarts, delays and attacks.
+/// Returns whether such datagrams will be refused until somebody changes a configuration or a key. Other errors come
+/// and go with restarts, delays and attacks.
 const fn is_lasting(error: DatagramError) -> bool {
     matches!(
         error,

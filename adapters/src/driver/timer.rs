@@ -1,4 +1,5 @@
-//! A timer with a resolution of microseconds. Tokio's has milliseconds, which is a tenth of the shortest election timeouts.
+//! A timer with a resolution of microseconds. Tokio's has milliseconds, which is a tenth of the shortest election
+//! timeouts.
 
 use std::{io, os::fd::OwnedFd, time::Duration};
 
@@ -65,7 +66,7 @@ mod tests {
             () = timer.wait(short) => {}
             () = std::future::ready(()) => {}
         }
-        // It rings, the runtime knows, and nobody has looked.
+        // The timer expires and the runtime notices, but nothing reads the descriptor.
         tokio::time::sleep(short * 5).await;
         let began = Instant::now();
         timer.wait(short * 20).await;

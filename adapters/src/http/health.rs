@@ -51,7 +51,7 @@ impl Health {
         Dependency { health: self.clone(), name: name.into() }
     }
 
-    /// Makes the process not ready for good, because it is shutting down.
+    /// Marks the process as permanently not ready, because it is shutting down.
     pub fn set_draining(&self) {
         self.0.draining.store(true, Ordering::Relaxed);
     }

@@ -144,7 +144,8 @@ impl Cluster {
         })
     }
 
-    /// Returns a time just before this node gave up its lease. A successor that has just started gets time to become ready.
+    /// Returns a time just before this node gave up its lease. A successor that has just started gets time to become
+    /// ready.
     async fn begin_transfer(&self, to: Option<u16>, deadline: Instant) -> Result<Instant, Problem> {
         let deadline = deadline.min(Instant::now() + 4 * self.election_timeout_max);
         loop {

@@ -47,7 +47,8 @@ impl Records {
         records
     }
 
-    /// Replaces the file. It is not synced, because a vote may be waiting for the same disk, and other nodes have copies.
+    /// Replaces the file. It is not synced, because a vote may be waiting for the same disk, and other nodes have
+    /// copies.
     pub(super) async fn save(&self, path: &Path) -> io::Result<()> {
         let new = path.with_added_extension("new");
         tokio::fs::write(&new, serde_json::to_vec(&self.latest(TENURES_MAX))?).await?;

@@ -1,4 +1,4 @@
-//! The report on a cluster: who leads, and how each member is.
+//! The report on a cluster: its leader, and the state of each member.
 
 use std::{fmt, time::Duration};
 
@@ -60,7 +60,7 @@ pub(crate) struct MemberReport {
     pub(crate) address: Option<String>,
     /// Base URL of its HTTP interface.
     pub(crate) url: Option<String>,
-    /// What it does at present.
+    /// Its current state.
     pub(crate) state: MemberState,
     /// Whether an operator keeps it from leading.
     pub(crate) paused: bool,
@@ -78,8 +78,8 @@ pub(crate) struct MemberReport {
     pub(crate) error: Option<String>,
 }
 
-/// What a member does at present.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+/// The current state of a member.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum MemberState {
     /// It leads.
@@ -90,7 +90,7 @@ pub(crate) enum MemberState {
     Candidate,
     /// It has no vote yet.
     Joining,
-    /// It has shut itself out for good.
+    /// It has permanently stopped taking part in the election.
     Retired,
     /// It answers neither over HTTP nor in the election.
     Unreachable,

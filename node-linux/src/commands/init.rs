@@ -1,7 +1,7 @@
 //! `symphony init`: makes the secrets of a new deployment.
 //!
-//! The folder `authority` has every secret. Each service has a folder with the secrets that it needs, and no others. Existing
-//! files are never overwritten: a second run adds the missing files, with the same secrets.
+//! The folder `authority` has every secret. Each service has a folder with the secrets that it needs, and no others.
+//! Existing files are never overwritten: a second run adds the missing files, with the same secrets.
 
 mod folder;
 mod nodes;
@@ -261,7 +261,7 @@ mod tests {
         assert!(report.contains("manager: database.url written"), "{report}");
         let mut second = files(out.path());
         let changed = second.insert("ftp/ftp.password".into(), first["ftp/ftp.password"].clone());
-        assert_eq!(changed.as_deref(), Some("changed by hand"), "what is there stays");
+        assert_eq!(changed.as_deref(), Some("changed by hand"), "existing files are kept");
         assert_eq!(first, second);
     }
 

@@ -22,10 +22,10 @@ use crate::{
 const SILENCE_MAX: Duration = Duration::from_secs(1);
 /// Longest search for a leader that makes the change.
 const LEADER_TIME_MAX: Duration = Duration::from_secs(60);
-/// Time between two looks at something that is under way.
+/// Time between two checks of a change in progress.
 pub(super) const INTERVAL: Duration = Duration::from_millis(100);
 
-/// Longest wait for a sign of a node.
+/// Longest wait for a node's first response.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Options of commands that ask a node.
@@ -108,7 +108,7 @@ fn find_dev() -> Option<(Vec<String>, Bearer)> {
     Some((read(URLS_FILE)?.lines().map(str::to_owned).collect(), Bearer::new(&read(TOKEN_FILE)?).ok()?))
 }
 
-/// Returns the members as the leader knows them, or as the node does that was asked.
+/// Returns the leader's list of members, or else the list of the node that was asked.
 pub(super) async fn latest(client: &WebClient, url: &str) -> Result<Members, ClientError> {
     let members = client.members(url).await?;
     match members.leader_url() {

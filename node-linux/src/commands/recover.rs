@@ -1,4 +1,4 @@
-//! `symphony member recover`: starts a cluster again from one node, after its majority is lost for good.
+//! `symphony member recover`: starts a cluster again from one node, after its majority is permanently lost.
 
 use std::{path::PathBuf, process::ExitCode};
 

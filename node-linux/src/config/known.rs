@@ -1,4 +1,4 @@
-//! Names of all sections and keys, asked of the types themselves.
+//! Names of all sections and keys, taken from serde's errors about unknown keys.
 
 use super::{
     Config,
@@ -10,12 +10,12 @@ use super::{
 /// A key that does not exist.
 const NOBODY: &str = "";
 
-/// Names of the sections.
+/// Returns the names of the sections.
 pub(super) fn sections() -> &'static [&'static str] {
     keys_of(Table::from([(NOBODY.to_owned(), TableEntry::new(Origin::Default, Value::Unset))]))
 }
 
-/// Names of the keys of `section`; none if there is no such section.
+/// Returns the names of the keys of `section`; none if there is no such section.
 pub(super) fn keys(section: &str) -> &'static [&'static str] {
     if !sections().contains(&section) {
         return &[];

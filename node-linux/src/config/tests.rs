@@ -1,4 +1,4 @@
-//! Promises of the configuration as a whole.
+//! Tests of the configuration as a whole.
 
 use proptest::prelude::*;
 

@@ -1,4 +1,4 @@
-//! `/v1/election`: what a node knows of the election, and what an operator can ask of it.
+//! `/v1/election`: the state of the election on this node, and commands of operators.
 
 use std::sync::Arc;
 
@@ -21,7 +21,7 @@ use tokio::sync::watch;
 use super::{directory::AddressBook, members};
 use crate::openapi::Operation;
 
-/// A running election, from outside.
+/// The state that the routes of the election share.
 #[derive(Clone)]
 pub(super) struct Election {
     pub(super) commander: Commander,
@@ -29,8 +29,8 @@ pub(super) struct Election {
     pub(super) book: Arc<AddressBook>,
 }
 
-/// What a node knows.
-#[derive(Debug, Serialize, schemars::JsonSchema)]
+/// Response to `GET /v1/election`.
+#[derive(Debug, Serialize, utoipa::ToSchema)]
 struct View {
     id: u16,
     role: String,
@@ -39,14 +39,14 @@ struct View {
     reason: String,
 }
 
-/// Whom to hand the leadership to; the best peer if none is named.
-#[derive(Debug, Deserialize, schemars::JsonSchema)]
+/// Query of `POST /v1/election/transfer`.
+#[derive(Debug, Deserialize, utoipa::ToSchema)]
 struct Successor {
     /// Id of the next leader. By default, the best peer.
     to: Option<u16>,
 }
 
-/// The routes, of which those that change something want the token.
+/// Returns the routes. Those that change something need the token.
 pub(crate) fn routes(
     commander: Commander,
     status: watch::Receiver<Status>,
@@ -92,7 +92,7 @@ async fn transfer(state: State<Election>, Query(Successor { to }): Query<Success
     obey(state, Command::Transfer(to.map(NodeId))).await
 }
 
-/// Done as soon as it has begun: what comes of it is what `GET /v1/election` tells then.
+/// Passes a command to the node, and answers 202 without waiting for the outcome. `GET /v1/election` shows that.
 async fn obey(State(election): State<Election>, command: Command) -> Result<StatusCode, Problem> {
     let result = match command {
         Command::Pause | Command::Resume => election.commander.set_paused(command == Command::Pause).await,
@@ -139,7 +139,7 @@ mod tests {
 
     const PATIENCE: Duration = Duration::from_secs(60);
 
-    /// So long that a leader stays one on a machine that stands still for half a second now and then.
+    /// Long enough that a leader survives when the machine pauses for half a second.
     const TIMING: Timing = Timing {
         heartbeat_interval: symphony_raft::Duration::from_millis(100),
         election_timeout_min: symphony_raft::Duration::from_millis(1000),
@@ -147,7 +147,7 @@ mod tests {
         ..Timing::LOCAL
     };
 
-    /// A node with a real socket, record and HTTP interface.
+    /// A node with a real socket, state file and HTTP interface.
     struct Node {
         driver: Driver,
         url: String,
@@ -194,7 +194,7 @@ mod tests {
         nodes
     }
 
-    /// Waits until all know one leader that `wanted` accepts, by their HTTP interfaces.
+    /// Waits until all nodes report the same leader over HTTP, and `wanted` accepts it.
     async fn leader(nodes: &BTreeMap<u64, Node>, wanted: impl Fn(u64) -> bool) -> u64 {
         let deadline = Instant::now() + PATIENCE;
         loop {
@@ -213,7 +213,7 @@ mod tests {
         }
     }
 
-    /// Asks again while it answers 409: a successor must have answered the leader first.
+    /// Repeats a command while the node answers 409: a successor must have answered the leader first.
     async fn until_accepted(node: &Node, command: &str) {
         let deadline = Instant::now() + PATIENCE;
         loop {

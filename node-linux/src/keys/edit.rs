@@ -1,4 +1,4 @@
-//! New keys, and the steps from one key to the next.
+//! Generates and rotates keys.
 
 use std::{
     fmt::Write as _,
@@ -14,10 +14,10 @@ use super::{Entry, KeyFile, KeyFileError, Stage};
 
 const HEAD: &str = "# Keys of the cluster. Whoever has them can speak for every member.\n";
 
-/// One step of a change of keys. Every member has taken a step before any takes the next.
+/// One step of a key rotation. All members must finish a step before any takes the next.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Step {
-    /// Receive with a newer key, too: a new one, or that of the file of another member.
+    /// Also receive with a newer key, which is generated or taken from another member's file.
     Add {
         /// The other member's file.
         from: Option<PathBuf>,
@@ -39,12 +39,12 @@ pub fn generate(path: &Path) -> Result<(), KeyFileError> {
     write_new(path, &file).and_then(|_| sync_folder(path)).map_err(&io)
 }
 
-/// Takes one step: replaces the file at once, with its mode and its owner.
+/// Takes one step of a rotation. Replaces the file atomically, and keeps its mode and owner.
 ///
 /// # Errors
-/// [`KeyFileError`]: the file is as it was.
+/// [`KeyFileError`]: the file is unchanged.
 pub fn rotate(path: &Path, step: &Step) -> Result<(), KeyFileError> {
-    // A link stays a link.
+    // Replace the target of a symbolic link, not the link.
     let target = fs::canonicalize(path).unwrap_or_else(|_| path.to_owned());
     let KeyFile { send, receive } = KeyFile::read(&target)?;
     let file = match (step, receive) {
@@ -84,7 +84,7 @@ fn out_of_order(step: &Step, stage: Stage) -> String {
     format!("{so_far}: the next step is `{next}`, not `{wanted}`")
 }
 
-/// The newer key of another member, whose file has ours as well.
+/// Returns the newer key in another member's file, which must also contain our key.
 fn newer_of(other: &Path, ours: &Entry) -> Result<Entry, KeyFileError> {
     let KeyFile { send, receive } = KeyFile::read(other)?;
     let keys = [Some(send), receive].map(|key| key.filter(|key| key != ours));
@@ -103,7 +103,7 @@ fn new_key(id: u8) -> io::Result<Entry> {
     Ok(Entry { id, secret })
 }
 
-/// Puts a file in the place of another: a crash leaves the one or the other.
+/// Replaces a file atomically: a crash leaves the old file or the new one.
 fn replace(path: &Path, file: &KeyFile) -> io::Result<()> {
     let mut temporary = path.as_os_str().to_owned();
     temporary.push(".new");
@@ -123,7 +123,7 @@ fn replace(path: &Path, file: &KeyFile) -> io::Result<()> {
         fs::rename(temporary, path)
     };
     if let Err(error) = put() {
-        // The error that matters is the first one.
+        // Only the first error matters.
         let _ = fs::remove_file(temporary);
         return Err(error);
     }
@@ -132,7 +132,7 @@ fn replace(path: &Path, file: &KeyFile) -> io::Result<()> {
 
 fn write_new(path: &Path, keys: &KeyFile) -> io::Result<File> {
     let mut text = Zeroizing::new(HEAD.to_owned());
-    // All of it is written in place: a text that grows leaves copies behind.
+    // Allocate once: a reallocation would leave copies of the keys in memory.
     text.reserve(512);
     for (word, entry) in [("send", Some(&keys.send)), ("receive", keys.receive.as_ref())] {
         let Some(entry) = entry else { continue };
@@ -143,7 +143,7 @@ fn write_new(path: &Path, keys: &KeyFile) -> io::Result<File> {
     let mut file = OpenOptions::new().write(true).create_new(true).mode(0o600).open(path)?;
     let written = file.write_all(text.as_bytes()).and_then(|()| file.sync_all());
     if let Err(error) = written {
-        // It would be in the way of the next attempt; the error that matters is the first one.
+        // An incomplete file would block the next attempt. Only the first error matters.
         let _ = fs::remove_file(path);
         return Err(error);
     }

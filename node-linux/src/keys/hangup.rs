@@ -1,4 +1,4 @@
-//! SIGHUP: the keys are read again, while the election goes on.
+//! Reloads the keys on SIGHUP, without interrupting the election.
 
 use std::{
     io,
@@ -28,8 +28,8 @@ impl LiveKeys {
         self.used.ring()
     }
 
-    /// Reads the file again. Keys of which it has none are not taken: those who have not changed them, or are on the way
-    /// from the one to the other, would not hear this node any more.
+    /// Reads the file again. Refuses a file that has none of the keys in use, because that would cut this node off from
+    /// members that have not finished the rotation.
     fn read_again(&self) -> Result<KeyFile, KeyFileError> {
         let file = KeyFile::read_own(&self.path)?;
         if file.shares_a_key_with(&self.used) {
@@ -65,15 +65,15 @@ impl LiveKeys {
 pub(crate) struct Hangups(Option<Signal>);
 
 impl Hangups {
-    /// From now on SIGHUP does not end the process any more.
+    /// Installs a handler for SIGHUP, which then no longer ends the process.
     ///
     /// # Errors
-    /// The system takes no handler.
+    /// The system refused the signal handler.
     pub(crate) fn listen() -> io::Result<Self> {
         signal(SignalKind::hangup()).map(|signal| Self(Some(signal)))
     }
 
-    /// None ever comes: for a process of a terminal, which ends when that is closed.
+    /// Installs no handler, so that SIGHUP still ends the process when its terminal is closed.
     pub(crate) const fn none() -> Self {
         Self(None)
     }

@@ -21,8 +21,8 @@ use crate::{
 const RETRY_MIN: Duration = Duration::from_millis(200);
 const RETRY_MAX: Duration = Duration::from_secs(5);
 
-/// Opens the database, and retries while it is unavailable. In the meantime, `listener` answers that the role is not ready.
-/// Returns none if `shutdown` came first.
+/// Opens the database, and retries while it is unavailable. In the meantime, `listener` answers that the role is not
+/// ready. Returns none if `shutdown` came first.
 pub(super) async fn open_database(
     settings: &config::Database,
     tls: &Tls,

@@ -73,7 +73,7 @@ pub(super) async fn run(
     finish(operations).await
 }
 
-/// Tells of every change of leadership, one after the other; what changes while the hook runs is told when it has ended.
+/// Reports changes of leadership one at a time. A change while the hook runs is reported after the hook has ended.
 async fn follow(mut status: watch::Receiver<Status>, hook: Option<std::path::PathBuf>, health: Health) {
     let leader = health.dependency("leader");
     let mut told = None;

@@ -10,8 +10,8 @@ pub mod stack;
 /// The capacity of the node that is measured.
 pub const PEERS_MAX: usize = 4;
 
-/// Links functions without calling them. A caller would add code of its own, and the optimizer would adapt the functions to
-/// its arguments. This adds four bytes for each function.
+/// Links functions without calling them. A caller would add code of its own, and the optimizer would adapt the
+/// functions to its arguments. This adds four bytes for each function.
 #[macro_export]
 macro_rules! link {
     ($($function:expr),+ $(,)?) => {

@@ -1,4 +1,5 @@
-//! Measures stack use: fills the free stack with a pattern, runs a function, and looks for the lowest word that has changed.
+//! Measures stack use: fills the free stack with a pattern, runs a function, and looks for the lowest word that has
+//! changed.
 
 #![allow(unsafe_code, reason = "nothing in Rust owns the free stack")]
 

@@ -1,5 +1,5 @@
-//! The button SELECT at pin F1, which is low while the button is pressed. In QEMU it is the key Ctrl, and the pin is low until
-//! that key has been pressed and released once.
+//! The button SELECT at pin F1, which is low while the button is pressed. In QEMU it is the key Ctrl, and the pin is
+//! low until that key has been pressed and released once.
 
 use crate::mmio::{Peripheral::GpioF, Register};
 

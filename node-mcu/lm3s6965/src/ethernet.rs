@@ -78,8 +78,8 @@ impl Ethernet {
         Self { address, inbound: [0; FRAME_SIZE_MAX], outbound: [0; FRAME_SIZE_MAX] }
     }
 
-    /// Reads the next frame from the FIFO into `inbound`, and returns its length. Returns none if the frame is too long, or
-    /// if the FIFO does not begin with a frame; then it is emptied.
+    /// Reads the next frame from the FIFO into `inbound`, and returns its length. Returns none if the frame is too
+    /// long, or if the FIFO does not begin with a frame; then it is emptied.
     fn take_frame(&mut self) -> Option<usize> {
         // The first word holds the length and the first two bytes.
         let [low, high, first, second] = DATA.read().to_le_bytes();

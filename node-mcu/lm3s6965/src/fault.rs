@@ -1,5 +1,5 @@
-//! Panics and faults are logged. Then the board stops, until the watchdog restarts it. The pause keeps a board that fails at
-//! every start from wearing out its flash.
+//! Panics and faults are logged. Then the board stops, until the watchdog restarts it. The pause keeps a board that
+//! fails at every start from wearing out its flash.
 
 #![allow(unsafe_code, reason = "exception handlers are unsafe functions")]
 

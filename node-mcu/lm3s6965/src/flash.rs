@@ -1,8 +1,8 @@
 //! A file on the emulator's host that behaves like the chip's flash.
 //!
-//! QEMU does not emulate the flash controller of this board, so its flash cannot be written. The file `board.flash` in the
-//! emulator's folder, reached through semihosting, replaces three pages of it. It has the same words and pages, and a write
-//! only clears bits. It survives resets, and each write is synced to the host's disk.
+//! QEMU does not emulate the flash controller of this board, so its flash cannot be written. The file `board.flash` in
+//! the emulator's folder, reached through semihosting, replaces three pages of it. It has the same words and pages, and
+//! a write only clears bits. It survives resets, and each write is synced to the host's disk.
 
 use embedded_storage_async::nor_flash::{ErrorType, NorFlash, NorFlashError, NorFlashErrorKind, ReadNorFlash};
 use semihosting::{

@@ -54,7 +54,8 @@ pub(crate) fn start() {
     delay(16);
 }
 
-/// Returns the hardware address, which the board's manufacturer writes to the two user registers; none if they are empty.
+/// Returns the hardware address, which the board's manufacturer writes to the two user registers; none if they are
+/// empty.
 pub(crate) fn hardware_address() -> Option<[u8; 6]> {
     let ([a, b, c, _], [d, e, f, _]) = (USER_REG0.read().to_le_bytes(), USER_REG1.read().to_le_bytes());
     let address = [a, b, c, d, e, f];

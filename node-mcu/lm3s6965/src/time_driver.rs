@@ -1,8 +1,8 @@
 //! The time driver. SysTick is the clock, and Timer0 wakes tasks.
 //!
-//! SysTick has 24 bits and interrupts when it wraps, three times a second. If interrupts are held back for longer than that,
-//! the clock loses a third of a second, and a leader's lease lasts too long. The firmware never does that. A busy host that
-//! emulates the board can, so do not rely on the lease of an emulated board.
+//! SysTick has 24 bits and interrupts when it wraps, three times a second. If interrupts are held back for longer than
+//! that, the clock loses a third of a second, and a leader's lease lasts too long. The firmware never does that. A busy
+//! host that emulates the board can, so do not rely on the lease of an emulated board.
 //!
 //! Timer0 (data sheet, chapter 10: 32 bits, one shot) is set to the next deadline.
 

@@ -1,5 +1,5 @@
-//! One node of the simulator in the browser. `site/world.js` makes an instance of this module for each node, and plays the
-//! clock, the network and the disks. Times are milliseconds.
+//! One node of the simulator in the browser. `site/world.js` makes an instance of this module for each node, and plays
+//! the clock, the network and the disks. Times are milliseconds.
 
 #![no_std]
 #![allow(unsafe_code, reason = "exports, imports and one static variable")]
@@ -30,7 +30,8 @@ pub extern "C" fn buffer() -> *mut u8 {
     with(|machine| machine.buffer.as_mut_ptr())
 }
 
-/// Starts node `id` of the members 1 to `count`, from the state in the buffer. Bit N of `witnesses` makes node N a witness.
+/// Starts node `id` of the members 1 to `count`, from the state in the buffer. Bit N of `witnesses` makes node N a
+/// witness.
 #[unsafe(no_mangle)]
 pub extern "C" fn start(now: u32, id: u16, count: usize, witnesses: u32, seed: u32, state_size: usize) -> bool {
     let members =

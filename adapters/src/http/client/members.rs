@@ -23,8 +23,8 @@ impl WebClient {
     /// Adds or changes a member, and returns when the members have agreed: `PUT /v1/members/ID`.
     ///
     /// # Errors
-    /// [`ClientError::NotLeader`], [`ClientError::Refused`]: 409 with the reason. After [`ClientError::Unavailable`], the change
-    /// may have been made.
+    /// [`ClientError::NotLeader`], [`ClientError::Refused`]: 409 with the reason. After [`ClientError::Unavailable`],
+    /// the change may have been made.
     pub async fn set_member(&self, leader_url: &str, member: &MemberInfo) -> Result<Members, ClientError> {
         let url = join(leader_url, &format!("/v1/members/{}", member.id));
         self.change(self.client.put(url).json(member)).await

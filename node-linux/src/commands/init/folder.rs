@@ -12,7 +12,7 @@ use zeroize::Zeroizing;
 
 use super::{InitError, io_error};
 
-/// One folder, and what was done in it.
+/// A folder, and the files that this run has written or kept in it.
 pub(super) struct Folder {
     name: String,
     path: PathBuf,
@@ -22,14 +22,14 @@ pub(super) struct Folder {
 }
 
 impl Folder {
-    /// Makes the folder, or takes the one that is there, such as the root of a volume.
+    /// Creates the folder, or uses an existing one, such as the root of a volume.
     pub(super) fn open(parent: &Path, name: &str, group: Option<u32>) -> Result<Self, InitError> {
         let path = parent.join(name);
         prepare(&path, group).map_err(io_error(&path))?;
         Ok(Self { name: name.to_owned(), path, group, written: Vec::new(), kept: 0 })
     }
 
-    /// Keeps every other run out of this folder, and waits for one that is in it, until what is returned is dropped.
+    /// Locks the folder until the result is dropped. Waits if another run holds the lock.
     pub(super) fn lock(&self) -> Result<File, InitError> {
         let lock = || {
             let folder = File::open(&self.path)?;
@@ -39,18 +39,18 @@ impl Folder {
         lock().map_err(io_error(&self.path))
     }
 
-    /// Whether a file is in it.
+    /// Returns whether a file exists.
     pub(super) fn has(&self, name: &str) -> Result<bool, InitError> {
         let path = self.path(name);
         path.try_exists().map_err(io_error(&path))
     }
 
-    /// Path of a file in it.
+    /// Returns the path of a file.
     pub(super) fn path(&self, name: &str) -> PathBuf {
         self.path.join(name)
     }
 
-    /// Content of a file, without newlines around it.
+    /// Returns the content of a file, without newlines around it.
     pub(super) fn read(&self, name: &str) -> Result<Zeroizing<String>, InitError> {
         let path = self.path(name);
         let text = Zeroizing::new(fs::read_to_string(&path).map_err(io_error(&path))?);
@@ -60,7 +60,7 @@ impl Folder {
         }
     }
 
-    /// Content of a file that is made, by its owner for its owner, if it is not there.
+    /// Returns the content of a file. A missing file is first written with the result of `make`.
     pub(super) fn read_or_make(
         &mut self,
         name: &str,
@@ -73,21 +73,21 @@ impl Folder {
         self.read(name)
     }
 
-    /// Writes a file unless it is there.
+    /// Writes a file unless it exists.
     pub(super) fn write(&mut self, name: &str, content: &[u8]) -> Result<(), InitError> {
         let path = self.path(name);
         if self.has(name)? {
             self.kept += 1;
             return Ok(());
         }
-        // Under another name first: a run that was cut off leaves no half a secret behind.
+        // Write under a temporary name, so that an interrupted run leaves no incomplete secret.
         let temporary = self.path(&format!(".{name}.new"));
         self.write_whole(&temporary, content).and_then(|()| fs::rename(&temporary, &path)).map_err(io_error(&path))?;
         self.note_written(name);
         Ok(())
     }
 
-    /// Takes note of a file that somebody else wrote.
+    /// Records a file that the caller has written.
     pub(super) fn note_written(&mut self, name: &str) {
         self.written.push(name.to_owned());
     }
@@ -108,7 +108,8 @@ impl Folder {
     }
 }
 
-/// Without a group, a folder that is there stays as it is: a run that forgets to name the group locks nobody out.
+/// Creates a folder and sets its permissions. Without a group, an existing folder keeps its permissions, so a run that
+/// omits the group locks no service out.
 fn prepare(path: &Path, group: Option<u32>) -> io::Result<()> {
     let is_new = !path.try_exists()?;
     fs::create_dir_all(path)?;
@@ -127,7 +128,7 @@ fn prepare(path: &Path, group: Option<u32>) -> io::Result<()> {
     Ok(())
 }
 
-/// What was done, without any content.
+/// Reports the written and kept files, without their content.
 impl fmt::Display for Folder {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.written.as_slice() {

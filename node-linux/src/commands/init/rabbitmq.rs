@@ -9,7 +9,7 @@ use sha2::{Digest as _, Sha256};
 /// Bytes of salt that RabbitMQ puts before a password.
 const SALT_SIZE: usize = 4;
 
-/// Definitions that RabbitMQ reads at its start. The roles declare the queues themselves.
+/// Returns the definitions that RabbitMQ reads at its start. The roles declare the queues themselves.
 pub(super) fn definitions(account: &str, password: &str) -> io::Result<String> {
     let mut salt = [0; SALT_SIZE];
     getrandom::fill(&mut salt).map_err(io::Error::other)?;
@@ -26,7 +26,7 @@ pub(super) fn definitions(account: &str, password: &str) -> io::Result<String> {
     Ok(format!("{definitions:#}\n"))
 }
 
-/// The salt, and the SHA-256 of salt and password, in base 64.
+/// Returns the salt, and the SHA-256 of salt and password, in Base64.
 fn hash(salt: [u8; SALT_SIZE], password: &str) -> String {
     let digest = Sha256::new().chain_update(salt).chain_update(password).finalize();
     let mut bytes = salt.to_vec();

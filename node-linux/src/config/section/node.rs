@@ -24,8 +24,8 @@ pub struct Node {
     pub members: Vec<Member>,
     /// Base URL, or `host:port` of the HTTP interface, of a member of a running cluster to join.
     pub join: Option<String>,
-    /// `host:port` at which the others reach this node's UDP socket. With it, the node needs no `id`, and adds itself to a
-    /// running cluster.
+    /// `host:port` at which the others reach this node's UDP socket. With it, the node needs no `id`, and adds itself
+    /// to a running cluster.
     pub address: Option<String>,
     /// Time between heartbeats; at most half of `election_timeout_min`.
     #[serde(with = "crate::config::duration")]

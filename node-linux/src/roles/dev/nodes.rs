@@ -125,7 +125,7 @@ impl Nodes {
         let NodeState::Running(RunningNode { stop, task }) = mem::replace(state, NodeState::Stopped) else {
             return Err(NodeError::Stopped(id));
         };
-        // First of all: whoever asked for the stop may not wait for its end.
+        // Publish this first, because the caller may be cancelled before the node has stopped.
         self.seen.send_modify(|seen| drop(seen.insert(id, None)));
         stop.cancel();
         let ended = task.await;

@@ -33,7 +33,8 @@ struct Pass {
     peak_rss_mb: u64,
 }
 
-/// Returns when the site is scraped, every item stored, the file delivered and the mail written; never without `--once`.
+/// Returns when the site is scraped, every item stored, the file delivered and the mail written; never without
+/// `--once`.
 pub(super) async fn pass(pipeline: &Pipeline, started: Instant, options: &DevOptions) -> Result<(), RunError> {
     if !options.once {
         return std::future::pending().await;
@@ -100,7 +101,7 @@ fn figures(pipeline: &Pipeline, leader: &Status, counts: &Counts, started: Insta
     }
 }
 
-/// The result is what was asked for, so it goes to standard output.
+/// The figures are the result of the command, so they go to standard output.
 #[expect(clippy::print_stdout, reason = "the command's result")]
 fn print(pass: &Pass, json: bool) {
     match serde_json::to_string(pass) {
@@ -120,7 +121,7 @@ fn print(pass: &Pass, json: bool) {
     }
 }
 
-/// Largest resident set of this process so far, MB.
+/// Returns the largest resident set of this process so far, in MB.
 fn peak_rss_mb() -> Option<u64> {
     let status = fs::read_to_string("/proc/self/status").ok()?;
     let line = status.lines().find_map(|line| line.strip_prefix("VmHWM:"))?;

@@ -38,8 +38,8 @@ pub(crate) const URLS_FILE: &str = "node-urls";
 /// Default time between price changes, which is short for the demonstration.
 const PRICE_CHANGE_EVERY: Duration = Duration::from_secs(20);
 
-/// Ports tried at most for each address of a web node, and the distance between them. None is among those that the
-/// system gives to whoever connects: the node must get it back after a stop.
+/// Most ports that are tried for each address of a web node, and the distance between them. None is an ephemeral port,
+/// because the node must get it back after a stop.
 const PORTS_TRIED_MAX: u16 = 100;
 const PORTS_APART: u16 = 100;
 
@@ -52,9 +52,9 @@ pub(super) struct PlannedNode {
     pub(super) held: HeldPorts,
 }
 
-/// Keeps the ports of a node that is stopped from other processes of this role. The ports themselves cannot be held:
-/// nobody must answer there, and the node must get them back. What is held is the other protocol's port of the same
-/// number, which every process of this role takes as well.
+/// Reserves the ports of a stopped node against other `dev` processes. The ports themselves must stay closed, so that
+/// nothing answers there and the node can bind them again. Instead, every `dev` process binds the same port number in
+/// the other protocol (UDP for TCP, TCP for UDP).
 pub(super) struct HeldPorts {
     _of_web: UdpSocket,
     _of_election: TcpSocket,
@@ -83,7 +83,7 @@ pub(super) struct Addresses {
 }
 
 impl Plan {
-    /// Takes what the configuration says about shop, manager and sites, and puts everything else on this machine.
+    /// Takes shop, manager and sites from the configuration, and puts everything else on this machine.
     pub(super) async fn make(data: &Path, mut config: Config) -> Result<Self, RunError> {
         data::prepare(data)?;
         let shop = take(8093).await?;
@@ -143,7 +143,7 @@ impl Plan {
         })
     }
 
-    /// Writes the token and the URLs of this run, once the data are known to be nobody else's.
+    /// Writes the token and the URLs of this run. Call it when it is certain that no other process uses the data.
     pub(super) fn write_token(&self) -> Result<(), RunError> {
         let unusable = |source| RunError::Data { folder: self.data.clone(), source };
         write_secret(&self.data.join(URLS_FILE), &self.config.manager.web.join("\n")).map_err(unusable)?;
@@ -207,7 +207,7 @@ async fn bind_ftp(config: &mut Config) -> Result<FtpServer, RunError> {
     Ok(ftp::bind(&config.ftp_server).await?)
 }
 
-/// The usual port of a web node, or the next that is free, with what holds it while the node is stopped.
+/// Binds the default port of a web node, or the next free one. Also returns its reservation.
 async fn hold_web(usual: u16) -> Result<(TcpListener, UdpSocket), RunError> {
     let hold = async |port| {
         let listener = listen(loopback(port)).await?;
@@ -225,7 +225,7 @@ async fn hold_web(usual: u16) -> Result<(TcpListener, UdpSocket), RunError> {
     held
 }
 
-/// The usual address of a node's election, or the next that is free, with what holds it until the node opens its socket.
+/// Returns the default UDP address of a node, or the next free one, with its reservation.
 fn hold_election(usual: u16) -> io::Result<(SocketAddr, TcpSocket)> {
     let hold = |port| {
         let held = TcpSocket::new_v4()?;

@@ -42,8 +42,8 @@ pub(super) const STOPPING: &str = "stopping";
 /// First argument of the processes of this file. They are not for users, so `--help` does not list them.
 const INTERNAL: &str = "internal";
 
-/// The sentinel wakes a guard that got SIGSTOP, and kills the program if the guard dies. It is a shell, so that a signal
-/// to all processes of Symphony misses it.
+/// The sentinel wakes a guard that got SIGSTOP, and kills the program if the guard dies. It is a shell, so that a
+/// signal to all processes of Symphony misses it.
 const SENTINEL: &str = r#"trap '' HUP INT TERM
 while sleep "$INTERVAL"; do kill -s CONT "$PPID"; done &
 read -r _

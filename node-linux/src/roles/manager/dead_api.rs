@@ -145,7 +145,8 @@ fn unknown(kind: &str, id: &impl Debug) -> Problem {
     Problem::not_found(format!("there is no {kind} {id:?}"))
 }
 
-/// Selects one entry by `id=…`, or all by `all=true`. An empty query selects nothing, so that nobody deletes all by mistake.
+/// Selects one entry by `id=…`, or all by `all=true`. An empty query selects nothing, so that nobody deletes all by
+/// mistake.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Selection<T> {

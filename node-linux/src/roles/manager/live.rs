@@ -1,7 +1,7 @@
 //! Keeps the live pages available while any web node runs, even without a leader.
 //!
-//! The manager reads one event stream for each page, and passes it on to all browsers. If the node dies, it continues with
-//! another, and the browsers keep their connections.
+//! The manager reads one event stream for each page, and passes it on to all browsers. If the node dies, it continues
+//! with another, and the browsers keep their connections.
 
 use std::{sync::Arc, time::Duration};
 

@@ -73,7 +73,8 @@ pub enum ManagerError {
 }
 
 impl ManagerRole {
-    /// Runs until `shutdown`. Then it finishes the deliveries in flight within ten seconds, and returns the rest to the queue.
+    /// Runs until `shutdown`. Then it finishes the deliveries in flight within ten seconds, and returns the rest to the
+    /// queue.
     ///
     /// # Errors
     /// [`ManagerError`]. An unavailable dependency is not an error.

@@ -44,7 +44,7 @@ use crate::roles::web::{
 /// Longer than a test.
 const CLAIM: Duration = Duration::from_secs(600);
 
-/// A manager at work, and what surrounds it.
+/// A running manager and its dependencies.
 struct RunningManager {
     url: String,
     address: SocketAddr,
@@ -57,14 +57,14 @@ struct RunningManager {
     manager: JoinHandle<Result<(), ManagerError>>,
 }
 
-/// What is to run besides HTTP and the queue.
+/// Optional parts of the manager under test.
 #[derive(Default)]
 struct With {
     route: config::RouteMode,
     web: Vec<String>,
     ftp: Option<config::Ftp>,
     mail: bool,
-    /// Instead of the recording one.
+    /// Replaces the recording broker.
     broker: Option<Arc<dyn Broker>>,
     /// The fence at start.
     fence: Option<Leader>,
@@ -125,7 +125,7 @@ impl RunningManager {
         self.get("/v1/leader").await.json().await.unwrap()
     }
 
-    /// Status and Location of the answer to a request written by hand.
+    /// Sends a raw request, and returns the status and the `Location` of the response.
     async fn raw(&self, target: &str) -> (u16, Option<String>) {
         let mut stream = TcpStream::connect(self.address).await.unwrap();
         let request = format!("GET {target} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n");
@@ -136,7 +136,7 @@ impl RunningManager {
         (answer.split(' ').nth(1).unwrap().parse().unwrap(), location)
     }
 
-    /// Subjects of the mails sent so far.
+    /// Returns the subjects of the mails sent so far.
     fn mails(&self) -> Vec<String> {
         let entries = std::fs::read_dir(self.folder.path().join("mails")).into_iter().flatten();
         let subject = |path: PathBuf| {
@@ -171,7 +171,7 @@ fn leader(term: u64, holder: u16, url: &str) -> Leader {
     Leader { token: Token { term, holder }, url: url.to_owned() }
 }
 
-/// A real web node that leads `term`, over the database of `folder`.
+/// Starts a real web node that leads `term`, with the database in `folder`.
 async fn web_node(folder: &TempDir, term: u64, managers: Vec<String>, stop: &CancellationToken) -> String {
     let database = open(folder).await;
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
@@ -201,7 +201,7 @@ async fn web_node(folder: &TempDir, term: u64, managers: Vec<String>, stop: &Can
     url
 }
 
-/// A file server on `folder`.
+/// Starts an FTP server for `folder`.
 async fn ftp_server(folder: PathBuf, stop: &CancellationToken) -> config::Ftp {
     let server = FtpServer::bind(FtpServerSettings {
         listen: "127.0.0.1:0".parse().unwrap(),

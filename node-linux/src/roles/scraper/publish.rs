@@ -85,24 +85,24 @@ impl Publisher<'_> {
         tokio::pin!(grace);
         loop {
             tokio::select! {
-                            sent = sending.next() => match sent {
-                                Some(sent) => {
-                                    journal.sent(&sent).await?;
-            self.meter.settled();
-                                    if sent.is_confirmed() {
-                                        self.meter.published();
-                                    } else {
-                                        self.meter.refused();
-                                    }
-                                    confirmed.push(sent);
-                                }
-                                None => return Ok(true),
-                            },
-                            () = &mut grace => {
-                                tracing::info!(waiting = sending.len(), "unconfirmed items are sent at the next start");
-                                return Ok(false);
-                            }
+                sent = sending.next() => match sent {
+                    Some(sent) => {
+                        journal.sent(&sent).await?;
+                        self.meter.settled();
+                        if sent.is_confirmed() {
+                            self.meter.published();
+                        } else {
+                            self.meter.refused();
                         }
+                        confirmed.push(sent);
+                    }
+                    None => return Ok(true),
+                },
+                () = &mut grace => {
+                    tracing::info!(waiting = sending.len(), "unconfirmed items are sent at the next start");
+                    return Ok(false);
+                }
+            }
         }
     }
 

@@ -44,7 +44,7 @@ pub(super) fn home(catalogue: &Catalogue, now: Period) -> String {
     frame("Good things for home and away", "", None, &main)
 }
 
-/// One page of a department with the products on it; none if there is no such page.
+/// Returns one page of a department with the products on it; none if there is no such page.
 pub(super) fn category<'a>(
     catalogue: &'a Catalogue,
     slug: &str,

@@ -109,7 +109,7 @@ pub(super) fn escape(text: &str) -> String {
     escaped
 }
 
-/// Prices are left out of pages that are not listed anywhere: they would only go stale.
+/// Returns links to the departments. They have no prices, which would go stale on a page that is not listed.
 fn suggestions(catalogue: &Catalogue) -> String {
     let mut html = String::from("<ul class=\"chips\">");
     for department in DEPARTMENTS.iter().filter(|department| !catalogue.of_department(department).is_empty()) {

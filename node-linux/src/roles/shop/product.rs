@@ -47,7 +47,7 @@ pub(super) fn page(catalogue: &Catalogue, product: &Product, now: Period) -> Str
     frame(&product.name, &head, Some(product.department.slug), &main)
 }
 
-/// Other products of the department, without prices: this page changes only when its own price does.
+/// Returns other products of the department, without prices, so the page changes only with its own price.
 fn related(catalogue: &Catalogue, product: &Product) -> String {
     let all = catalogue.of_department(product.department);
     let at = all.iter().position(|other| other.sku == product.sku).unwrap_or(0);

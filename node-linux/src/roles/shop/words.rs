@@ -1,4 +1,4 @@
-//! The words products are named and described with.
+//! Words for the names and descriptions of products.
 
 /// A department of the shop.
 pub(super) struct Department {
@@ -14,7 +14,7 @@ pub(super) struct Department {
     pub(super) uses: &'static [&'static str],
 }
 
-/// Prime in number, so that combinations with the other lists repeat late.
+/// The length is prime, so that combinations with the other lists rarely repeat.
 pub(super) const ADJECTIVES: &[&str] =
     &["Nordic", "Harbour", "Alder", "Hollow", "Quiet", "Meadow", "Northern", "Little", "Everyday", "Juniper", "Dune"];
 

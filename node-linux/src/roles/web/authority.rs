@@ -69,7 +69,8 @@ fn misdirected(leadership: &Leadership, detail: &str) -> Problem {
     Problem::not_leader(leadership.term, leadership.info().as_ref()).with_detail(detail)
 }
 
-/// Reads the rest of a body, up to the route's limit. If the connection were closed first, the client could miss the response.
+/// Reads the rest of a body, up to the route's limit. If the connection were closed first, the client could miss the
+/// response.
 async fn discard_body(request: Request) {
     let mut body = request.into_limited_body().into_data_stream();
     while let Some(Ok(_)) = body.next().await {}

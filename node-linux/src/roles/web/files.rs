@@ -109,7 +109,8 @@ pub(super) async fn content(
     Ok((answer, Body::from_stream(parts(web.database, file))).into_response())
 }
 
-/// Streams the content as fast as the client reads it. After an error, the response is shorter than its `Content-Length`.
+/// Streams the content as fast as the client reads it. After an error, the response is shorter than its
+/// `Content-Length`.
 fn parts(database: Database, file: StoredFile) -> impl Stream<Item = Result<Vec<u8>, DatabaseError>> {
     stream::try_unfold(0, move |offset| {
         let (database, sha256, size) = (database.clone(), file.sha256.clone(), file.size);

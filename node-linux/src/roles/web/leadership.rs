@@ -1,8 +1,8 @@
 //! Leads: raises the fence in the database after a won election, and says who may write.
 //!
-//! A node that wins a term raises the fence to that term, and retries until the database accepts it. Only then is the node
-//! promoted, and only then it writes. The promotion ends at once when the node loses the election or its lease, or when the
-//! database reports that the fence has moved on.
+//! A node that wins a term raises the fence to that term, and retries until the database accepts it. Only then is the
+//! node promoted, and only then it writes. The promotion ends at once when the node loses the election or its lease, or
+//! when the database reports that the fence has moved on.
 
 mod announce;
 mod promotion;
@@ -105,8 +105,8 @@ impl LeadershipHandle {
         }
     }
 
-    /// Ends the promotion to `token`, because the database refused a write with it. The fence is raised again unless a later
-    /// leader holds it.
+    /// Ends the promotion to `token`, because the database refused a write with it. The fence is raised again unless a
+    /// later leader holds it.
     pub fn fenced(&self, token: &Token) {
         // If the channel is full, the same report is already on its way.
         let _ = self.fenced.try_send(token.clone());

@@ -15,7 +15,8 @@ use crate::roles::gauge::as_gauge;
 /// Time between searches for old data.
 const LOOK_EVERY: Duration = Duration::from_secs(10);
 
-/// Largest difference between the clocks of the database and this machine. If one of them is wrong, everything may look old.
+/// Largest difference between the clocks of the database and this machine. If one of them is wrong, everything may look
+/// old.
 const CLOCKS_APART_MAX: Duration = Duration::from_secs(3600);
 
 /// Deletes old data while this node leads, until dropped.

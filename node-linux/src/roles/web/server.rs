@@ -1,6 +1,7 @@
 //! HTTP server of a web node: `/v1` for programs, `/app` for people.
 //!
-//! Every node answers reads. Only the promoted leader accepts writes. The others answer 421 with the leader that they know.
+//! Every node answers reads. Only the promoted leader accepts writes. The others answer 421 with the leader that they
+//! know.
 
 use std::{io, sync::LazyLock, time::Duration};
 

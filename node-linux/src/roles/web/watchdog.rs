@@ -1,8 +1,8 @@
 //! Makes a leader that cannot serve HTTP hand the leadership over.
 //!
-//! Each node requests `/healthz` from its own server, over a new connection each time, as a client would. The responses feed the
-//! watchdog of the election ([`Commander::feed_watchdog`]). It runs on another thread, so it also notices if the runtime of
-//! the HTTP server hangs.
+//! Each node requests `/healthz` from its own server, over a new connection each time, as a client would. The responses
+//! feed the watchdog of the election ([`Commander::feed_watchdog`]). It runs on another thread, so it also notices if
+//! the runtime of the HTTP server hangs.
 
 use std::time::Duration;
 
@@ -16,7 +16,8 @@ pub(crate) struct Timing {
     pub(crate) every: Duration,
     /// Longest wait for a response.
     pub(crate) timeout: Duration,
-    /// Time without a response after which the node does not lead. It covers several requests, because a machine may pause.
+    /// Time without a response after which the node does not lead. It covers several requests, because a machine may
+    /// pause.
     pub(crate) patience: Duration,
     /// Responses in a row after which the node may lead again.
     pub(crate) recovery: u32,
@@ -93,7 +94,7 @@ mod tests {
 
     const PATIENCE: Duration = Duration::from_secs(120);
 
-    /// A machine that stands still for a second or two changes nothing.
+    /// Tolerates a machine that pauses for a second or two.
     const TIMING: Timing = Timing {
         every: Duration::from_millis(50),
         timeout: Duration::from_secs(5),
@@ -164,7 +165,7 @@ mod tests {
             nodes[&leader].see(|status| status.leader.is_some_and(|next| next.0 != leader)).await.leader.unwrap().0;
         nodes[&next].see(Status::is_leader).await;
 
-        // It is not available as a successor, whatever an operator says.
+        // An operator cannot make it the successor.
         nodes[&leader].driver.command(Command::Resume).await.unwrap();
         let take_back = Command::Transfer(Some(NodeId(leader)));
         assert!(nodes[&next].driver.command(take_back).await.is_err(), "it would campaign");
@@ -173,7 +174,7 @@ mod tests {
         let returns = async {
             while !nodes[&leader].driver.status().borrow().is_leader() {
                 for node in nodes.values() {
-                    // Refused by those that do not lead, and before the node campaigns again.
+                    // Nodes that do not lead refuse this. So does the leader, until the node campaigns again.
                     let _ = node.driver.command(take_back).await;
                 }
                 sleep(Duration::from_millis(50)).await;

@@ -1,5 +1,5 @@
-//! Runs elections in the emulator. Prints the memory of a node, the peak stack of all calls, and timer ticks for each datagram
-//! as a JSON object. With QEMU's `-icount shift=0`, an instruction takes a nanosecond.
+//! Runs elections in the emulator. Prints the memory of a node, the peak stack of all calls, and timer ticks for each
+//! datagram as a JSON object. With QEMU's `-icount shift=0`, an instruction takes a nanosecond.
 
 #![no_std]
 #![no_main]

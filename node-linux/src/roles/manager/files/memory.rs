@@ -153,7 +153,7 @@ mod tests {
         for _ in 0..8 {
             memory.put_back(&listing[0], now, every);
             assert_eq!(memory.look(&listing, now), [file("b", 1)]);
-            assert!(!memory.knows_all(&listing), "the other is not done with");
+            assert!(!memory.knows_all(&listing), "the other file is still pending");
             let before = now;
             while memory.look(&listing, now).len() < 2 {
                 now += every;

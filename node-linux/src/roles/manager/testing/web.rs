@@ -23,7 +23,7 @@ use symphony_adapters::{
 use tokio::{net::TcpListener, time::sleep};
 use tokio_util::task::AbortOnDropHandle;
 
-/// What a web node does with a POST.
+/// How the web node answers a POST.
 #[derive(Clone, Debug)]
 pub(in crate::roles::manager) enum Mood {
     Store,
@@ -31,7 +31,7 @@ pub(in crate::roles::manager) enum Mood {
     Conflict,
     NotLeader(Option<LeaderInfo>),
     Status(u16),
-    /// A verdict on what was sent.
+    /// Refuses the content of the request.
     Content,
     Garbage,
     /// 200, with results for something else.

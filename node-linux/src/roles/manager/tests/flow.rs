@@ -28,7 +28,7 @@ async fn items_files_and_mails_reach_their_places_once() {
     let file = &running.database.files(None, None).await.unwrap().rows[0];
     assert_eq!((file.path.as_str(), file.content_type.as_str(), file.size), ("/run.csv", "text/csv", 15));
 
-    // Another manager, with no memory but the ledger, fetches only what is new.
+    // A new manager knows only the ledger, and fetches only new files.
     let RunningManager { folder, shutdown, manager, .. } = running;
     shutdown.cancel();
     manager.await.unwrap().unwrap();

@@ -1,4 +1,4 @@
-//! What was given up, shown and tried again.
+//! Listing and retrying dead letters, mails and files.
 
 use symphony_adapters::{
     database::{DeadFile, DeadMail},
@@ -10,7 +10,7 @@ use super::*;
 #[tokio::test]
 async fn dead_mails_are_shown_and_tried_again_by_whoever_has_the_token() {
     let running = RunningManager::start(With { fence: Some(leader(1, 1, "http://one")), ..With::default() }).await;
-    // What the promotion told of.
+    // The mail about the promotion.
     let mail = running.database.claim_mails(&Token { term: 1, holder: 1 }, 1, CLAIM).await.unwrap().remove(0);
     running.database.settle_mail(&mail, &MailOutcome::Dead { error: "550 no".into() }).await.unwrap();
     assert_eq!(running.get("/v1/dead-mails").await.status(), 401);
@@ -57,7 +57,7 @@ async fn dead_letters_are_replayed_by_name_or_all_in_so_many_words() {
         let answer = get.header(AUTHORIZATION, testing::bearer().header()).send().await.unwrap();
         assert_eq!(answer.status(), 400, "{query}");
     }
-    // A look takes the letters out of everybody else's reach for that time, and shows what is in them.
+    // Listing dead letters hides them from other clients for a moment, and reveals their content.
     for path in ["/v1/dead-letters", "/v1/dead-letter?id=bad", "/v1/trace?item=bad"] {
         assert_eq!(running.get(path).await.status(), 401, "{path}");
     }
@@ -79,7 +79,7 @@ async fn a_file_that_no_leader_takes_is_shown_left_alone_and_tried_again_when_as
     for name in ["bad.csv", "good.csv"] {
         std::fs::write(ftp_root.path().join(name), name).unwrap();
     }
-    // As large as no leader takes it, without the disk that it would need.
+    // A sparse file that is too large for the leader.
     std::fs::File::create(ftp_root.path().join("large.csv")).unwrap().set_len(65 << 20).unwrap();
     let with = || With { ftp: Some(ftp.clone()), fence: Some(web.leader(1)), ..With::default() };
     let running = RunningManager::start(with()).await;
@@ -96,12 +96,12 @@ async fn a_file_that_no_leader_takes_is_shown_left_alone_and_tried_again_when_as
     assert_eq!(reasons["/bad.csv"], (7, "422: bad".to_owned()));
     assert!(reasons["/large.csv"].0 == 65 << 20 && reasons["/large.csv"].1.contains("larger than"), "{reasons:?}");
 
-    // Another manager, with no memory but the database, leaves them alone, too.
+    // A new manager knows only the database, and does not fetch them either.
     let RunningManager { folder, shutdown, manager, .. } = running;
     shutdown.cancel();
     manager.await.unwrap().unwrap();
     let running = RunningManager::start_in(folder, with()).await;
-    // Whatever comes in which order in the first round: the second begins after it.
+    // The order within the first round is unknown, but the second round begins after it.
     for name in ["next.csv", "last.csv"] {
         std::fs::write(ftp_root.path().join(name), name).unwrap();
         wait_until(|| web.set(|script| script.files.contains(&format!("/{name}")))).await;
@@ -118,7 +118,7 @@ async fn a_file_that_no_leader_takes_is_shown_left_alone_and_tried_again_when_as
     web.set(|script| script.poison.clear());
     assert_eq!(client.retry_dead(&running.url, DeadKind::Files, Some("/bad.csv")).await.unwrap().changed, 1);
     wait_until(|| times("/bad.csv") == 2).await;
-    // What is as bad as before is given up again, without another mail.
+    // A file that still cannot be stored is given up again, without another mail.
     assert_eq!(client.retry_dead(&running.url, DeadKind::Files, None).await.unwrap().changed, 1);
     eventually(async || running.database.dead_files(9).await.unwrap().1 == 1).await;
     assert_eq!(running.database.counts().await.unwrap().mails_waiting, 3, "of the leader, and of two files");

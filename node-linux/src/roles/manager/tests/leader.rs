@@ -1,4 +1,4 @@
-//! Who leads, and who may say so.
+//! Finding the leader, and authorizing its announcements.
 
 use super::*;
 

@@ -1,4 +1,4 @@
-//! Users' requests, on their way to the leader.
+//! Redirecting and forwarding users' requests to the leader.
 
 use axum::{body::Body, routing::get};
 use futures_util::{StreamExt as _, stream};
@@ -42,7 +42,7 @@ async fn no_request_is_sent_anywhere_but_to_the_leader() {
             "/v1/items",
         ] {
             let (status, location) = running.raw(target).await;
-            // The only thing a stranger's target can become is a path on the leader, below /app/.
+            // A client's request target can only become a path below /app/ on the leader.
             if let Some(location) = location {
                 assert!(
                     location.starts_with(&format!("{}/app/", web.url)) || location == "/app/",
@@ -68,7 +68,7 @@ async fn the_proxy_fetches_for_the_user_and_says_when_it_cannot() {
     assert_eq!(running.get("/app/").await.status(), 503);
     let node = web_node(&running.folder, 1, vec![running.url.clone()], &stop).await;
     eventually(async || running.get("/v1/leader").await.status() == 200).await;
-    // A node may be known as leader a moment before it knows.
+    // The manager may know the leader a moment before that node knows of its promotion.
     eventually(async || browser().get(format!("{node}/leader")).send().await.is_ok_and(|told| told.status() == 200))
         .await;
     let page = running.get("/app/").await;

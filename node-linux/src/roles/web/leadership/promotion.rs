@@ -181,8 +181,8 @@ impl<F: Fence> Task<F> {
 
     /// Asks for elections above the term of the fence.
     ///
-    /// The fence is ahead if the nodes have lost their persistent state. It is also ahead for a leader that was replaced, and
-    /// then this changes nothing: the node enters its successor's term anyway.
+    /// The fence is ahead if the nodes have lost their persistent state. It is also ahead for a leader that was
+    /// replaced, and then this changes nothing: the node enters its successor's term anyway.
     async fn raise_term(&self, won: &Token, fence: &Token) {
         let term = fence.term.max(won.term.saturating_add(1));
         metrics::counter!("symphony_fence_ahead_total", "node" => self.me.to_string()).increment(1);

@@ -20,7 +20,8 @@ use crate::roles::web::WebState;
 
 /// Longest value with a link to other items that have it, in bytes.
 const SHARED_SIZE_MAX: usize = 60;
-/// Traces that are read at once. A trace searches the content of files, which must not occupy the connections of writes.
+/// Traces that are read at once. A trace searches the content of files, which must not occupy the connections of
+/// writes.
 static TRACES: Semaphore = Semaphore::const_new(1);
 /// Longest wait for other traces. After that, the page has no steps and no chart.
 const TRACE_WAIT_MAX: Duration = Duration::from_secs(2);

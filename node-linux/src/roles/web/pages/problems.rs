@@ -1,7 +1,7 @@
 //! The page `/app/problems`: dead letters, mails and files.
 //!
-//! Everybody sees their numbers. The entries need a login, as they need the token in the API: a reason can quote a message or
-//! a mail address.
+//! Everybody sees their numbers. The entries need a login, as they need the token in the API: a reason can quote a
+//! message or a mail address.
 
 use axum::{
     Form,

@@ -1,7 +1,7 @@
 //! Login with the API token, and protection against cross-site request forgery (CSRF).
 //!
-//! The cookie holds the end of the session, signed with the token. Nodes store nothing, so a session survives a change of
-//! leaders, and a new token ends all sessions. Each form carries a second signature, which other sites cannot read.
+//! The cookie holds the end of the session, signed with the token. Nodes store nothing, so a session survives a change
+//! of leaders, and a new token ends all sessions. Each form carries a second signature, which other sites cannot read.
 
 use axum::{
     Form,

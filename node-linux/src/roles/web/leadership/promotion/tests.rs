@@ -14,7 +14,7 @@ use crate::roles::web::leadership::testing::{LEASE, status};
 
 const PATIENCE: Duration = Duration::from_secs(10);
 
-/// A fence whose door opens when told, after failing as often as told.
+/// A fake fence. The test sets how often a promotion fails, and when it may succeed.
 #[derive(Clone)]
 struct Door {
     failures: Arc<AtomicU32>,
@@ -123,7 +123,7 @@ async fn losing_the_election_ends_the_promotion_at_once() {
     let node = start_with(Door::new(0, true));
     node.election.send_replace(won(1));
     promoted_becomes(&node, token(1)).await;
-    // No turn for the task: the view itself must not be older than the election.
+    // The task does not run in between: the handle itself must reflect the latest election.
     node.election.send_replace(status(1, None));
     assert_eq!(node.handle.current().promoted, None, "a leader that steps down stays in its term");
     node.election.send_replace(won(2));
@@ -151,7 +151,7 @@ async fn a_lease_runs_out_while_the_machine_sleeps() {
     let node = start_with(Door::new(0, true));
     node.election.send_replace(won(1));
     promoted_becomes(&node, token(1)).await;
-    // Nobody has told the web role of anything yet.
+    // The web role has not been notified yet.
     let resumed = BootTime::now() + LEASE;
     assert_eq!(node.handle.current_at(resumed).promoted, None);
 }
@@ -204,7 +204,7 @@ async fn a_winner_behind_the_fence_asks_for_a_later_term_and_is_promoted_in_it()
     }
 }
 
-/// A fence that another cluster has, until it is given up.
+/// A fence that belongs to another cluster until the test releases it.
 struct Foreign(Arc<AtomicBool>);
 
 #[async_trait]
