@@ -55,8 +55,8 @@ pub(crate) struct Cluster {
     saved: Arc<Mutex<Records>>,
     /// This node's latest tenure, as it was last sent to the others.
     announced: Arc<Mutex<Option<Tenure>>>,
-    reports: Arc<Shared<ClusterReport>>,
-    histories: Arc<Shared<History>>,
+    reports: Arc<SharedRound<ClusterReport>>,
+    histories: Arc<SharedRound<History>>,
 }
 
 impl Cluster {
@@ -85,8 +85,8 @@ impl Cluster {
             saved: Arc::new(Mutex::new(records.clone())),
             records: watch::Sender::new(records),
             announced: Arc::default(),
-            reports: Arc::new(Shared(Mutex::default())),
-            histories: Arc::new(Shared(Mutex::default())),
+            reports: Arc::new(SharedRound(Mutex::default())),
+            histories: Arc::new(SharedRound(Mutex::default())),
         };
         tokio::spawn(cluster.clone().keep_history());
         cluster
@@ -126,9 +126,9 @@ pub(crate) fn format_span(ms: u64) -> String {
 
 /// The result of a round of requests to all members, and when the round began. Callers that wait at the same time share
 /// the next round, so that strangers cannot multiply their requests through a node.
-struct Shared<T>(Mutex<Option<(Instant, T)>>);
+struct SharedRound<T>(Mutex<Option<(Instant, T)>>);
 
-impl<T: Clone> Shared<T> {
+impl<T: Clone> SharedRound<T> {
     async fn get(&self, round: impl Future<Output = Result<T, Problem>>) -> Result<T, Problem> {
         let asked_at = Instant::now();
         let mut latest = self.0.lock().await;

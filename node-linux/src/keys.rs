@@ -23,7 +23,7 @@ use symphony_raft::{Key, KeyRing};
 use thiserror::Error;
 use zeroize::Zeroizing;
 
-pub use edit::{Step, generate, rotate};
+pub use edit::{RotationStep, generate, rotate};
 pub use hangup::LiveKeys;
 pub(crate) use hangup::{Hangups, reload_until};
 
@@ -114,13 +114,13 @@ pub fn load(path: &Path) -> Result<KeyRing, KeyFileError> {
 /// The keys in a file.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct KeyFile {
-    send: Entry,
-    receive: Option<Entry>,
+    send: KeyEntry,
+    receive: Option<KeyEntry>,
 }
 
 /// One key of a file.
 #[derive(Clone, PartialEq, Eq)]
-struct Entry {
+struct KeyEntry {
     id: u8,
     secret: Zeroizing<[u8; 32]>,
 }
@@ -174,7 +174,7 @@ impl KeyFile {
     }
 
     fn parse(text: &str) -> Result<Self, (usize, String)> {
-        let (mut send, mut receive): (Option<Entry>, Option<Entry>) = (None, None);
+        let (mut send, mut receive): (Option<KeyEntry>, Option<KeyEntry>) = (None, None);
         let mut last = 1;
         for (number, line) in text.lines().enumerate() {
             let line = line.split('#').next().unwrap_or_default();
@@ -189,7 +189,7 @@ impl KeyFile {
             if slot.is_some() {
                 return Err((last, format!("a second key to {word} with")));
             }
-            let entry = Entry::parse(words.next(), words.next()).map_err(|reason| (last, reason))?;
+            let entry = KeyEntry::parse(words.next(), words.next()).map_err(|reason| (last, reason))?;
             if words.next().is_some() {
                 return Err((last, "expected nothing after the key".into()));
             }
@@ -232,7 +232,7 @@ impl fmt::Display for KeyFile {
     }
 }
 
-impl Entry {
+impl KeyEntry {
     fn parse(id: Option<&str>, secret: Option<&str>) -> Result<Self, String> {
         const DIGITS: &str = "expected 64 hexadecimal digits";
         let id = id.and_then(|id| id.parse().ok()).ok_or("expected the key's number, up to 255")?;
@@ -273,13 +273,13 @@ impl Entry {
     }
 }
 
-impl fmt::Display for Entry {
+impl fmt::Display for KeyEntry {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "key {} ({})", self.id, self.fingerprint())
     }
 }
 
-impl fmt::Debug for Entry {
+impl fmt::Debug for KeyEntry {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{self}")
     }

@@ -42,12 +42,12 @@ const DISK_TEST_INTERVAL: Duration = Duration::from_secs(2);
 /// How long the source of a datagram serves as the address of its sender.
 const SOURCE_LIFETIME: Duration = Duration::from_secs(10);
 
-type Write = Pin<Box<dyn Future<Output = Result<(Store, State, Result<(), StoreError>), JoinError>> + Send>>;
+type PendingSave = Pin<Box<dyn Future<Output = Result<(Store, State, Result<(), StoreError>), JoinError>> + Send>>;
 
 /// The store, which another thread has during a write.
 enum Disk {
     Idle(Store),
-    Writing(Write),
+    Writing(PendingSave),
     /// The thread that had the store has panicked.
     Lost,
 }

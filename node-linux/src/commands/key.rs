@@ -8,7 +8,7 @@ use std::{
 use clap::Subcommand;
 
 use crate::{
-    keys::{KeyFile, KeyFileError, Stage, Step, generate, rotate},
+    keys::{KeyFile, KeyFileError, RotationStep, Stage, generate, rotate},
     output,
 };
 
@@ -58,10 +58,10 @@ pub(crate) fn run(command: &KeyCommand) -> ExitCode {
         KeyCommand::Gen { file } => (file, generate(file)),
         KeyCommand::Show { file } => (file, Ok(())),
         KeyCommand::Rotate { step: RotateCommand::Add { file, from } } => {
-            (file, rotate(file, &Step::Add { from: from.clone() }))
+            (file, rotate(file, &RotationStep::Add { from: from.clone() }))
         }
-        KeyCommand::Rotate { step: RotateCommand::Switch { file } } => (file, rotate(file, &Step::Switch)),
-        KeyCommand::Rotate { step: RotateCommand::Drop { file } } => (file, rotate(file, &Step::Drop)),
+        KeyCommand::Rotate { step: RotateCommand::Switch { file } } => (file, rotate(file, &RotationStep::Switch)),
+        KeyCommand::Rotate { step: RotateCommand::Drop { file } } => (file, rotate(file, &RotationStep::Drop)),
     };
     match done.and_then(|()| report(file, command)) {
         Ok(text) => output::print(&text),

@@ -40,7 +40,7 @@ pub(crate) struct DecodeOptions {
 }
 
 /// What is needed to decrypt a datagram.
-struct Secrets {
+struct Decryption {
     key_file: PathBuf,
     keys: KeyRing,
     cluster_name: String,
@@ -65,7 +65,7 @@ pub(crate) fn run(command: &PacketCommand, sources: &Sources) -> ExitCode {
         Err(error) => return fail(&error.to_string()),
     };
     let cluster = cluster_id(&cluster_name);
-    let secrets = Secrets { key_file, keys, cluster_name, cluster, state: options.state.clone() };
+    let secrets = Decryption { key_file, keys, cluster_name, cluster, state: options.state.clone() };
     match decode(&options.datagram.concat(), &secrets) {
         Ok((text, Ok(()))) => crate::output::print(&text),
         Ok((text, Err(reason))) => {
@@ -83,7 +83,7 @@ fn fail(reason: &str) -> ExitCode {
 /// The text to print, and why the datagram could not be decrypted, if so.
 type Decoded = (String, Result<(), String>);
 
-fn decode(digits: &str, secrets: &Secrets) -> Result<Decoded, String> {
+fn decode(digits: &str, secrets: &Decryption) -> Result<Decoded, String> {
     let digits = digits.trim_start_matches("0x").replace(|c: char| c.is_whitespace() || c == ':', "");
     let mut datagram = hex::decode(digits).map_err(|error| format!("not a datagram in hexadecimal: {error}"))?;
     let envelope = Envelope::read(&datagram).map_err(|error| unreadable(error, &datagram))?;
@@ -116,8 +116,8 @@ fn unreadable(error: DatagramError, datagram: &[u8]) -> String {
     }
 }
 
-fn decrypt<'a>(envelope: &Envelope, datagram: &'a mut [u8], secrets: &Secrets) -> Result<Content<'a>, String> {
-    let Secrets { key_file, keys, cluster_name, cluster, state } = secrets;
+fn decrypt<'a>(envelope: &Envelope, datagram: &'a mut [u8], secrets: &Decryption) -> Result<Content<'a>, String> {
+    let Decryption { key_file, keys, cluster_name, cluster, state } = secrets;
     let endpoints = endpoints::find(&envelope.header, state.as_deref());
     // A wrong cluster or key is the clearer reason, so unknown endpoints are reported after these.
     let content = envelope.decrypt(datagram, keys, *cluster, endpoints.as_ref().unwrap_or(&Default::default()));

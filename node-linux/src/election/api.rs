@@ -148,13 +148,13 @@ mod tests {
     };
 
     /// A node with a real socket, state file and HTTP interface.
-    struct Node {
+    struct TestNode {
         driver: Driver,
         url: String,
         client: reqwest::Client,
     }
 
-    impl Node {
+    impl TestNode {
         async fn ask(&self, command: &str, token: Option<&str>) -> u16 {
             let request = self.client.post(format!("{}/v1/election/{command}", self.url));
             let request = token.into_iter().fold(request, reqwest::RequestBuilder::bearer_auth);
@@ -166,7 +166,7 @@ mod tests {
         }
     }
 
-    async fn cluster(folder: &std::path::Path) -> BTreeMap<u64, Node> {
+    async fn cluster(folder: &std::path::Path) -> BTreeMap<u64, TestNode> {
         let mut sockets = BTreeMap::new();
         for id in 1..=3 {
             sockets.insert(id, udp::bind("127.0.0.1:0".parse().unwrap()).await.unwrap());
@@ -189,13 +189,13 @@ mod tests {
             // Installs the provider of TLS that every client needs.
             http::WebClient::new(Bearer::new(TOKEN).unwrap()).unwrap();
             let client = reqwest::Client::builder().no_proxy().build().unwrap();
-            nodes.insert(u64::from(id), Node { driver, url, client });
+            nodes.insert(u64::from(id), TestNode { driver, url, client });
         }
         nodes
     }
 
     /// Waits until all nodes report the same leader over HTTP, and `wanted` accepts it.
-    async fn leader(nodes: &BTreeMap<u64, Node>, wanted: impl Fn(u64) -> bool) -> u64 {
+    async fn leader(nodes: &BTreeMap<u64, TestNode>, wanted: impl Fn(u64) -> bool) -> u64 {
         let deadline = Instant::now() + PATIENCE;
         loop {
             let mut seen = Vec::new();
@@ -214,7 +214,7 @@ mod tests {
     }
 
     /// Repeats a command while the node answers 409: a successor must have answered the leader first.
-    async fn until_accepted(node: &Node, command: &str) {
+    async fn until_accepted(node: &TestNode, command: &str) {
         let deadline = Instant::now() + PATIENCE;
         loop {
             match node.ask(command, Some(TOKEN)).await {

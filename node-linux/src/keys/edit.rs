@@ -10,13 +10,13 @@ use std::{
 
 use zeroize::Zeroizing;
 
-use super::{Entry, KeyFile, KeyFileError, Stage};
+use super::{KeyEntry, KeyFile, KeyFileError, Stage};
 
 const HEAD: &str = "# Keys of the cluster. Whoever has them can speak for every member.\n";
 
 /// One step of a key rotation. All members must finish a step before any takes the next.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Step {
+pub enum RotationStep {
     /// Also receive with a newer key, which is generated or taken from another member's file.
     Add {
         /// The other member's file.
@@ -43,20 +43,22 @@ pub fn generate(path: &Path) -> Result<(), KeyFileError> {
 ///
 /// # Errors
 /// [`KeyFileError`]: the file is unchanged.
-pub fn rotate(path: &Path, step: &Step) -> Result<(), KeyFileError> {
+pub fn rotate(path: &Path, step: &RotationStep) -> Result<(), KeyFileError> {
     // Replace the target of a symbolic link, not the link.
     let target = fs::canonicalize(path).unwrap_or_else(|_| path.to_owned());
     let KeyFile { send, receive } = KeyFile::read(&target)?;
     let file = match (step, receive) {
-        (Step::Add { from }, None) => {
+        (RotationStep::Add { from }, None) => {
             let newer = match from {
                 Some(other) => newer_of(other, &send)?,
                 None => new_key(send.id.wrapping_add(1)).map_err(KeyFileError::io(path))?,
             };
             KeyFile { send, receive: Some(newer) }
         }
-        (Step::Switch, Some(receive)) if receive.is_newer_than(&send) => KeyFile { send: receive, receive: Some(send) },
-        (Step::Drop, Some(receive)) if send.is_newer_than(&receive) => KeyFile { send, receive: None },
+        (RotationStep::Switch, Some(receive)) if receive.is_newer_than(&send) => {
+            KeyFile { send: receive, receive: Some(send) }
+        }
+        (RotationStep::Drop, Some(receive)) if send.is_newer_than(&receive) => KeyFile { send, receive: None },
         (_, receive) => {
             let reason = out_of_order(step, KeyFile { send, receive }.stage());
             return Err(KeyFileError::OutOfOrder { path: path.to_owned(), reason });
@@ -65,16 +67,16 @@ pub fn rotate(path: &Path, step: &Step) -> Result<(), KeyFileError> {
     replace(&target, &file).map_err(KeyFileError::io(path))
 }
 
-fn out_of_order(step: &Step, stage: Stage) -> String {
+fn out_of_order(step: &RotationStep, stage: Stage) -> String {
     let so_far = match stage {
         Stage::Settled => "there is one key, and nothing to switch to or to drop",
         Stage::Added => "the newer key is there to receive with, and not yet sent with",
         Stage::Switched => "the newer key is sent with, and the older one still there",
     };
     let wanted = match step {
-        Step::Add { .. } => "add",
-        Step::Switch => "switch",
-        Step::Drop => "drop",
+        RotationStep::Add { .. } => "add",
+        RotationStep::Switch => "switch",
+        RotationStep::Drop => "drop",
     };
     let next = match stage {
         Stage::Settled => "add",
@@ -85,7 +87,7 @@ fn out_of_order(step: &Step, stage: Stage) -> String {
 }
 
 /// Returns the newer key in another member's file, which must also contain our key.
-fn newer_of(other: &Path, ours: &Entry) -> Result<Entry, KeyFileError> {
+fn newer_of(other: &Path, ours: &KeyEntry) -> Result<KeyEntry, KeyFileError> {
     let KeyFile { send, receive } = KeyFile::read(other)?;
     let keys = [Some(send), receive].map(|key| key.filter(|key| key != ours));
     match keys {
@@ -97,10 +99,10 @@ fn newer_of(other: &Path, ours: &Entry) -> Result<Entry, KeyFileError> {
     }
 }
 
-fn new_key(id: u8) -> io::Result<Entry> {
+fn new_key(id: u8) -> io::Result<KeyEntry> {
     let mut secret = Zeroizing::new([0; 32]);
     getrandom::fill(&mut *secret).map_err(io::Error::other)?;
-    Ok(Entry { id, secret })
+    Ok(KeyEntry { id, secret })
 }
 
 /// Replaces a file atomically: a crash leaves the old file or the new one.
@@ -165,7 +167,7 @@ fn folder(path: &Path) -> &Path {
 mod tests {
     use super::*;
 
-    const ADD: Step = Step::Add { from: None };
+    const ADD: RotationStep = RotationStep::Add { from: None };
 
     fn generated() -> (tempfile::TempDir, PathBuf) {
         let folder = tempfile::tempdir().unwrap();
@@ -191,25 +193,25 @@ mod tests {
     #[test]
     fn the_steps_lead_from_one_key_to_the_next_in_one_order() {
         let (_folder, path) = generated();
-        let refuse = |step: Step| {
+        let refuse = |step: RotationStep| {
             let before = fs::read(&path).unwrap();
             assert!(matches!(rotate(&path, &step), Err(KeyFileError::OutOfOrder { .. })), "{step:?}");
             assert_eq!(fs::read(&path).unwrap(), before);
         };
         let old = KeyFile::read(&path).unwrap().send;
-        refuse(Step::Switch);
-        refuse(Step::Drop);
+        refuse(RotationStep::Switch);
+        refuse(RotationStep::Drop);
         rotate(&path, &ADD).unwrap();
         let added = KeyFile::read(&path).unwrap();
         let new = added.receive.unwrap();
         assert_eq!((added.send, new.id), (old.clone(), 2));
         refuse(ADD);
-        refuse(Step::Drop);
-        rotate(&path, &Step::Switch).unwrap();
+        refuse(RotationStep::Drop);
+        rotate(&path, &RotationStep::Switch).unwrap();
         assert_eq!(KeyFile::read(&path).unwrap(), KeyFile { send: new.clone(), receive: Some(old) });
         refuse(ADD);
-        refuse(Step::Switch);
-        rotate(&path, &Step::Drop).unwrap();
+        refuse(RotationStep::Switch);
+        rotate(&path, &RotationStep::Drop).unwrap();
         assert_eq!(KeyFile::read(&path).unwrap(), KeyFile { send: new, receive: None });
     }
 
@@ -218,7 +220,7 @@ mod tests {
         let (folder, path) = generated();
         let other = folder.path().join("other.keys");
         fs::copy(&path, &other).unwrap();
-        let add = Step::Add { from: Some(other.clone()) };
+        let add = RotationStep::Add { from: Some(other.clone()) };
         assert!(rotate(&path, &add).is_err(), "it has no newer key yet");
         rotate(&other, &ADD).unwrap();
         rotate(&path, &add).unwrap();
@@ -252,12 +254,12 @@ mod tests {
     #[test]
     fn ids_are_counted_around() {
         let (_folder, path) = generated();
-        let last = KeyFile { send: Entry { id: 255, ..KeyFile::read(&path).unwrap().send }, receive: None };
+        let last = KeyFile { send: KeyEntry { id: 255, ..KeyFile::read(&path).unwrap().send }, receive: None };
         replace(&path, &last).unwrap();
         rotate(&path, &ADD).unwrap();
         assert_eq!(KeyFile::read(&path).unwrap().receive.unwrap().id, 0);
-        rotate(&path, &Step::Switch).unwrap();
-        rotate(&path, &Step::Drop).unwrap();
+        rotate(&path, &RotationStep::Switch).unwrap();
+        rotate(&path, &RotationStep::Drop).unwrap();
         assert_eq!(KeyFile::read(&path).unwrap().send.id, 0);
     }
 }

@@ -60,7 +60,7 @@ enum Claimed {
 }
 
 /// Why the task pauses.
-enum Pause {
+enum PauseReason {
     /// No mail is due, or no leader is known.
     Idle,
     /// A digest was sent.
@@ -81,12 +81,12 @@ impl Mails {
                 () = drained(&shutdown) => return,
             };
             let wait = match pause {
-                Pause::Idle => {
+                PauseReason::Idle => {
                     backoff.reset();
                     EVERY
                 }
-                Pause::Digest => AFTER_DIGEST,
-                Pause::Trouble => backoff.next_wait(),
+                PauseReason::Digest => AFTER_DIGEST,
+                PauseReason::Trouble => backoff.next_wait(),
             };
             tokio::select! {
                 () = shutdown.cancelled() => return,
@@ -96,33 +96,33 @@ impl Mails {
     }
 
     /// Claims and sends mails one by one, so that other managers can send the rest.
-    async fn send_due(&self, shutdown: &CancellationToken) -> Pause {
+    async fn send_due(&self, shutdown: &CancellationToken) -> PauseReason {
         while !shutdown.is_cancelled() {
-            let Some(leader) = self.route.current() else { return Pause::Idle };
+            let Some(leader) = self.route.current() else { return PauseReason::Idle };
             let claim = Lease::new(BootTime::now(), SEND_WITHIN);
             let claimed = match timeout(DATABASE_TIMEOUT, self.claim(&leader.token)).await {
                 Ok(Ok(claimed)) => claimed,
                 Ok(Err(DatabaseError::Fenced(fence))) => {
                     self.route.follow_fence(fence);
-                    return Pause::Idle;
+                    return PauseReason::Idle;
                 }
                 Ok(Err(error)) => {
                     tracing::debug!(%error, "cannot read the outbox");
-                    return Pause::Trouble;
+                    return PauseReason::Trouble;
                 }
-                Err(_) => return Pause::Trouble,
+                Err(_) => return PauseReason::Trouble,
             };
             match claimed {
-                Claimed::Nothing => return Pause::Idle,
+                Claimed::Nothing => return PauseReason::Idle,
                 Claimed::Mail(mail) => {
                     if !self.send_and_settle(&mail, claim).await {
-                        return Pause::Trouble;
+                        return PauseReason::Trouble;
                     }
                 }
                 Claimed::Digest(digest) => return self.send_digest(&digest, claim, shutdown).await,
             }
         }
-        Pause::Idle
+        PauseReason::Idle
     }
 
     async fn claim(&self, token: &Token) -> Result<Claimed, DatabaseError> {
@@ -141,18 +141,18 @@ impl Mails {
     }
 
     /// Sends several mails as a digest. If the mail server refuses it permanently, each mail is sent alone.
-    async fn send_digest(&self, digest: &ClaimedDigest, claim: Lease, shutdown: &CancellationToken) -> Pause {
-        let Some(outcome) = self.send(&as_one(digest), claim).await else { return Pause::Trouble };
+    async fn send_digest(&self, digest: &ClaimedDigest, claim: Lease, shutdown: &CancellationToken) -> PauseReason {
+        let Some(outcome) = self.send(&as_one(digest), claim).await else { return PauseReason::Trouble };
         if matches!(outcome, MailOutcome::Dead { .. }) {
             for mail in &digest.mails {
                 if shutdown.is_cancelled() || !self.send_and_settle(mail, claim).await {
-                    return Pause::Trouble;
+                    return PauseReason::Trouble;
                 }
             }
-            return Pause::Digest;
+            return PauseReason::Digest;
         }
         self.settle(digest.id, || self.database.settle_digest(digest, &outcome)).await;
-        if matches!(outcome, MailOutcome::Sent) { Pause::Digest } else { Pause::Trouble }
+        if matches!(outcome, MailOutcome::Sent) { PauseReason::Digest } else { PauseReason::Trouble }
     }
 
     /// Sends a mail and returns the outcome; none if the claim was almost over.

@@ -9,17 +9,17 @@ use tokio::time::Instant;
 
 /// Keeps a minimum time between the starts of requests.
 pub(super) struct Pace {
-    state: Mutex<Schedule>,
+    state: Mutex<PaceState>,
 }
 
-struct Schedule {
+struct PaceState {
     distance: Duration,
     next: Instant,
 }
 
 impl Pace {
     pub(super) fn new(distance: Duration) -> Self {
-        Self { state: Mutex::new(Schedule { distance, next: Instant::now() }) }
+        Self { state: Mutex::new(PaceState { distance, next: Instant::now() }) }
     }
 
     /// Waits until the next request may start.
@@ -45,7 +45,7 @@ impl Pace {
         state.next = state.next.max(Instant::now() + duration);
     }
 
-    fn lock(&self) -> MutexGuard<'_, Schedule> {
+    fn lock(&self) -> MutexGuard<'_, PaceState> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

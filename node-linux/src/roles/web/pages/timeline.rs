@@ -16,7 +16,7 @@ const CHANGES_MAX: usize = 10;
 const WIDTH_MIN: f64 = 0.6;
 
 /// A time with one leader, or without any.
-struct Period {
+struct TimelinePeriod {
     leader: Option<u16>,
     start_ms: i64,
     /// None if the period has not ended.
@@ -41,13 +41,13 @@ pub(super) fn section(report: &ClusterReport, cluster: &Cluster) -> Markup {
     }
 }
 
-fn periods(report: &ClusterReport, changes: &[LeaderChange], ended_ms: Option<i64>) -> Vec<Period> {
-    let mut periods: Vec<Period> = Vec::new();
+fn periods(report: &ClusterReport, changes: &[LeaderChange], ended_ms: Option<i64>) -> Vec<TimelinePeriod> {
+    let mut periods: Vec<TimelinePeriod> = Vec::new();
     let mut begin = |leader, start_ms, reason| {
         if let Some(previous) = periods.last_mut() {
             previous.end_ms = Some(start_ms);
         }
-        periods.push(Period { leader, start_ms, end_ms: None, reason });
+        periods.push(TimelinePeriod { leader, start_ms, end_ms: None, reason });
     };
     for LeaderChange { at_ms, term, from, to, gap_ms, reason, .. } in changes {
         let elected = match from.filter(|from| from != to) {
@@ -72,7 +72,7 @@ fn periods(report: &ClusterReport, changes: &[LeaderChange], ended_ms: Option<i6
 }
 
 /// Returns a lane of bars for each node. Screen readers skip it, because the list says the same.
-fn lanes(report: &ClusterReport, periods: &[Period]) -> Markup {
+fn lanes(report: &ClusterReport, periods: &[TimelinePeriod]) -> Markup {
     let start_ms = periods.first().map_or(report.at_ms, |period| period.start_ms);
     let x = |at_ms: i64| position(at_ms as f64, start_ms as f64, report.at_ms as f64);
     let leaders: BTreeSet<_> = periods.iter().filter_map(|period| period.leader).collect();
@@ -93,7 +93,7 @@ fn lanes(report: &ClusterReport, periods: &[Period]) -> Markup {
     }
 }
 
-fn entry(period: &Period, now_ms: i64) -> Markup {
+fn entry(period: &TimelinePeriod, now_ms: i64) -> Markup {
     html! {
         li.(tone(period.leader)) {
             b { (name(period.leader)) }
