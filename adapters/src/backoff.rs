@@ -29,7 +29,12 @@ impl Backoff {
     pub fn next_wait(&mut self) -> Duration {
         // Without random numbers, all clients wait the whole span.
         let random = f64::from(getrandom::u32().unwrap_or(u32::MAX)) / f64::from(u32::MAX);
-        let wait = self.next.mul_f64(0.5 + random / 2.0);
+        self.next_wait_without_jitter().mul_f64(0.5 + random / 2.0)
+    }
+
+    /// Returns the whole span as the next wait, for attempts that compete with no other client.
+    pub fn next_wait_without_jitter(&mut self) -> Duration {
+        let wait = self.next;
         self.next = self.next.saturating_mul(2).min(self.max);
         wait
     }

@@ -23,6 +23,7 @@ use super::{
     recording::Parts, tally::Tally, tenure::Tenures, timer::Timer,
 };
 use crate::{
+    backoff::Backoff,
     lease::BootTime,
     store::{State, Store, StoreError},
     udp::AddressBook,
@@ -31,7 +32,7 @@ use crate::{
 /// How many datagrams are read before anything else gets its turn.
 const DATAGRAMS_PER_TURN: usize = 64;
 
-/// Backoff after a failed write: it doubles from the first to the second.
+/// Backoff after a failed write.
 const RETRY_MIN: Duration = Duration::from_millis(100);
 const RETRY_MAX: Duration = Duration::from_secs(5);
 
@@ -76,7 +77,7 @@ pub(super) struct EventLoop {
     disk: Disk,
     /// No write starts before this time, because an earlier one has failed.
     write_at: Instant,
-    backoff: Duration,
+    backoff: Backoff,
     test_disk_at: Instant,
     store_error: Option<String>,
     watchdog: Watchdog,
@@ -117,7 +118,7 @@ impl EventLoop {
             requests,
             disk: Disk::Idle(store),
             write_at: Instant::MIN,
-            backoff: RETRY_MIN,
+            backoff: Backoff::new(RETRY_MIN, RETRY_MAX),
             test_disk_at: clock.now(),
             store_error: None,
             watchdog: Watchdog::Off,
@@ -249,7 +250,7 @@ impl EventLoop {
         match result {
             Ok((store, state, Ok(()))) => {
                 self.disk = Disk::Idle(store);
-                self.backoff = RETRY_MIN;
+                self.backoff.reset();
                 self.node.handle_saved(now, &state);
                 if self.store_error.take().is_some() {
                     tracing::info!("the state of the election can be saved again");
@@ -258,9 +259,8 @@ impl EventLoop {
             }
             Ok((store, _, Err(error))) => {
                 self.disk = Disk::Idle(store);
-                self.write_at = now + self.backoff.into();
+                self.write_at = now + self.backoff.next_wait_without_jitter().into();
                 self.test_disk_at = self.write_at;
-                self.backoff = self.backoff.saturating_mul(2).min(RETRY_MAX);
                 self.report_disk_error(error.to_string());
             }
             Err(error) => {

@@ -6,7 +6,7 @@ use std::{
     time::Duration,
 };
 
-use symphony_adapters::{database::FileState, ftp::RemoteFile};
+use symphony_adapters::{backoff::Backoff, database::FileState, ftp::RemoteFile};
 use tokio::time::Instant;
 
 use super::state;
@@ -75,7 +75,7 @@ impl Memory {
     pub(super) fn put_back(&mut self, file: &RemoteFile, now: Instant, wait: Duration) {
         if let Some(listed) = self.listed.get_mut(&file.path) {
             let attempts = listed.failed.map_or(0, |failed| failed.attempts);
-            let next_at = now + wait.saturating_mul(2u32.saturating_pow(attempts)).min(RETRY_MAX);
+            let next_at = now + Backoff::after(attempts, wait, RETRY_MAX).next_wait_without_jitter();
             listed.failed = Some(Failed { attempts: attempts.saturating_add(1), next_at });
         }
     }
