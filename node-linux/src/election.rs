@@ -6,6 +6,7 @@ mod join;
 pub(crate) mod leader_search;
 pub(crate) mod members;
 pub(crate) mod probes;
+mod state;
 
 use sha2::{Digest as _, Sha256};
 use symphony_adapters::{

@@ -15,7 +15,7 @@ mod systemd;
 
 use std::{io, process::ExitCode, time::Duration};
 
-use clap::Parser as _;
+use clap::{CommandFactory as _, Parser as _};
 
 use crate::{
     cli::{Cli, Command, roles::RoleCommand},
@@ -64,7 +64,7 @@ pub fn main() -> ExitCode {
         Command::Mail { command } => command.run(&sources),
         Command::Files { command } => command.run(&sources),
         Command::Cert { command } => cert::run(&command),
-        Command::Generate { command } => commands::generate::run(&command),
+        Command::Generate { command } => commands::generate::run(&command, Cli::command()),
         Command::Init(options) => init::run(&options),
         Command::Key { command } => key::run(&command),
         Command::Member { command } => command.run(&sources),

@@ -23,8 +23,18 @@ use tokio::{
 };
 use tokio_util::sync::CancellationToken;
 
+use crate::descriptors;
+
 /// The part of an IPv6 address that identifies a client. A client can choose the other 64 bits.
 const IPV6_PREFIX: u128 = !0 << 64;
+/// The connections of one server may take one file descriptor in so many. The role `dev` runs six servers.
+const DESCRIPTORS_PART: usize = 8;
+
+/// Returns `wanted` connections, or fewer if they would not leave enough file descriptors for the rest of the process.
+pub(super) fn descriptors_share(wanted: usize) -> usize {
+    let descriptors = descriptors::limit().and_then(|limit| usize::try_from(limit).ok());
+    descriptors.map_or(wanted, |limit| (limit / DESCRIPTORS_PART).clamp(1, wanted))
+}
 
 /// The open connections, by the task that serves each.
 #[derive(Debug, Default)]

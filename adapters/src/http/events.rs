@@ -18,7 +18,7 @@ use tokio::{
 };
 use tokio_util::sync::CancellationToken;
 
-use super::{Problem, server::descriptors_share};
+use super::{Problem, connections::descriptors_share};
 
 /// Most readers of one feed. They do not count towards the server's limit of connections, so they displace no request.
 const READERS_MAX: usize = 1200;

@@ -38,14 +38,13 @@ use tower_http::{limit::RequestBodyLimitLayer, timeout::TimeoutLayer, trace::Tra
 use tracing::{debug, warn};
 
 use super::{
-    connections::{Activity, Connections, RequestBody, TrackedStream},
+    connections::{Activity, Connections, RequestBody, TrackedStream, descriptors_share},
     events::EventStream,
     health::Health,
     hosts::{self, Hosts},
     listener::Listener,
     metrics, problem,
 };
-use crate::descriptors;
 
 /// Largest body of a request, in bytes: a file of 64 MiB and its form. Most routes have a lower limit.
 pub const BODY_SIZE_MAX: usize = (64 + 1) * 1024 * 1024;
@@ -53,8 +52,6 @@ pub const BODY_SIZE_MAX: usize = (64 + 1) * 1024 * 1024;
 /// Most open connections. When there is one more, another is closed ([`Connections::close_one`]). A connection takes up
 /// to 200 KB while the proxy sends a file to a slow client, and a container of the compose cluster has 192 MiB.
 const CONNECTIONS_MAX: usize = 512;
-/// The connections of one server may take one file descriptor in so many. The role `dev` runs six servers.
-const DESCRIPTORS_PART: usize = 8;
 /// Longest wait for a client to send or receive the next byte.
 const STALL_TIMEOUT: Duration = Duration::from_secs(30);
 /// Most memory for responses that clients have not read for [`UNREAD_AGE_MIN`], in bytes.
@@ -148,12 +145,6 @@ pub async fn serve(listener: impl Into<Listener>, router: Router, shutdown: Canc
     }
     tasks.shutdown().await;
     Ok(())
-}
-
-/// Returns `wanted` connections, or fewer if they would not leave enough file descriptors for the rest of the process.
-pub(super) fn descriptors_share(wanted: usize) -> usize {
-    let descriptors = descriptors::limit().and_then(|limit| usize::try_from(limit).ok());
-    descriptors.map_or(wanted, |limit| (limit / DESCRIPTORS_PART).clamp(1, wanted))
 }
 
 /// Adds the layers of all servers, the outermost last.

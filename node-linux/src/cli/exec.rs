@@ -1,10 +1,4 @@
-//! Options and help of `symphony exec`.
-
-use std::ffi::OsString;
-
-use clap::Args;
-
-use super::roles::NodeOptions;
+//! Help texts of `symphony exec`.
 
 /// The example that `symphony --help` and `symphony exec --help` begin with.
 pub(super) const FIRST_CLUSTER: &str = r#"Start a cluster of three on this machine, with a program on the leader only:
@@ -40,18 +34,3 @@ If the program ends by itself, the node keeps running and voting:
 
 Exit codes: 0 after SIGTERM or SIGINT, 1 failure, 2 invalid command line,
 78 invalid configuration.";
-
-#[derive(Debug, Args)]
-pub(crate) struct ExecOptions {
-    #[command(flatten)]
-    pub(super) node: NodeOptions,
-    /// Write the log as JSON (log.format)
-    #[arg(long, conflicts_with = "log_format")]
-    pub(super) json: bool,
-    /// Do not put the program into a cgroup; its children are still found and killed
-    #[arg(long)]
-    pub(crate) no_cgroup: bool,
-    /// The program and its arguments; it must stay in the foreground
-    #[arg(last = true, required = true, value_name = "COMMAND")]
-    pub(crate) command: Vec<OsString>,
-}

@@ -1,11 +1,11 @@
 //! Roles and their options.
 
-use std::path::PathBuf;
+use std::{ffi::OsString, path::PathBuf};
 
 use clap::{Args, Subcommand};
 
 use super::{
-    exec::{self, ExecOptions},
+    exec,
     options::{Options, setting},
 };
 use crate::config::{Role, Setting};
@@ -139,6 +139,21 @@ pub(crate) struct NodeOptions {
     /// Program to run on every change of leadership (node.hook)
     #[arg(long, value_name = "PROGRAM")]
     hook: Option<String>,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct ExecOptions {
+    #[command(flatten)]
+    node: NodeOptions,
+    /// Write the log as JSON (log.format)
+    #[arg(long, conflicts_with = "log_format")]
+    json: bool,
+    /// Do not put the program into a cgroup; its children are still found and killed
+    #[arg(long)]
+    pub(crate) no_cgroup: bool,
+    /// The program and its arguments; it must stay in the foreground
+    #[arg(last = true, required = true, value_name = "COMMAND")]
+    pub(crate) command: Vec<OsString>,
 }
 
 #[derive(Debug, Args)]

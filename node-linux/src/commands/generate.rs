@@ -2,10 +2,10 @@
 
 use std::{fs, path::PathBuf, process::ExitCode};
 
-use clap::{CommandFactory as _, Subcommand};
+use clap::Subcommand;
 use clap_complete::Shell;
 
-use crate::{cli::Cli, output};
+use crate::output;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum GenerateCommand {
@@ -21,15 +21,15 @@ pub(crate) enum GenerateCommand {
     },
 }
 
-pub(crate) fn run(command: &GenerateCommand) -> ExitCode {
+pub(crate) fn run(command: &GenerateCommand, mut cli: clap::Command) -> ExitCode {
     match command {
         GenerateCommand::Completions { shell } => {
             let mut script = Vec::new();
-            clap_complete::generate(*shell, &mut Cli::command(), "symphony", &mut script);
+            clap_complete::generate(*shell, &mut cli, "symphony", &mut script);
             output::print(&String::from_utf8_lossy(&script))
         }
         GenerateCommand::Man { folder } => {
-            match fs::create_dir_all(folder).and_then(|()| clap_mangen::generate_to(Cli::command(), folder)) {
+            match fs::create_dir_all(folder).and_then(|()| clap_mangen::generate_to(cli, folder)) {
                 Ok(()) => ExitCode::SUCCESS,
                 Err(error) => output::fail(format_args!("{}: {error}", folder.display())),
             }

@@ -18,16 +18,8 @@ use symphony_adapters::{
 use symphony_raft::{Command, NodeId};
 use tokio::sync::watch;
 
-use super::{directory::AddressBook, members};
+use super::{directory::AddressBook, members, state::Election};
 use crate::openapi::Operation;
-
-/// The state that the routes of the election share.
-#[derive(Clone)]
-pub(super) struct Election {
-    pub(super) commander: Commander,
-    status: watch::Receiver<Status>,
-    pub(super) book: Arc<AddressBook>,
-}
 
 /// Response to `GET /v1/election`.
 #[derive(Debug, Serialize, utoipa::ToSchema)]

@@ -22,8 +22,8 @@ use symphony_raft::{ChangeError, DocumentVersion, Member, MemberChange, MemberKi
 use tokio::time::{Instant, sleep};
 
 use super::{
-    api::Election,
     directory::{Address, AddressBook, Directory, USER_VALUE_MAX},
+    state::Election,
 };
 use crate::{config, openapi::Operation};
 

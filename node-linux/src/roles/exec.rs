@@ -37,7 +37,7 @@ use tokio::{
 use tokio_util::sync::CancellationToken;
 
 use super::RunError;
-use crate::{cli::exec::ExecOptions, config, systemd};
+use crate::{cli::roles::ExecOptions, config, systemd};
 
 /// Backoff before this node starts a program that has failed on it.
 const RESTART_MIN: Duration = Duration::from_secs(1);

@@ -34,7 +34,7 @@ use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM};
 use symphony_adapters::lease::BootTime;
 
 use super::{Schedule, cgroup::Cgroup, descendants};
-use crate::{cli::exec::ExecOptions, output};
+use crate::{cli::roles::ExecOptions, output};
 
 /// The guard's report that the program did not end by itself.
 pub(super) const STOPPING: &str = "stopping";
