@@ -9,6 +9,7 @@
 
 mod board;
 mod button;
+mod capacity;
 pub mod example;
 mod node;
 mod sockets;
@@ -17,5 +18,6 @@ mod storage;
 
 pub use board::{Board, FEED_INTERVAL_MAX};
 pub use button::Button;
-pub use start::{MEMBERS_MAX, PEERS_MAX, Settings, StartError, VALUE_MAX, run};
+pub use capacity::{MEMBERS_MAX, PEERS_MAX, VALUE_MAX};
+pub use start::{Settings, StartError, run};
 pub use storage::{SAVES_PER_PAGE, Storage, StorageError};

@@ -7,8 +7,8 @@ use symphony_raft::{DatagramError, Duration, Event, Instant, Node, Output, secur
 
 use crate::{
     board::{Board, FEED_INTERVAL_MAX},
+    capacity::{DATAGRAM_SIZE, PEERS_MAX, VALUE_MAX},
     sockets::Sockets,
-    start::{DATAGRAM_SIZE, PEERS_MAX, VALUE_MAX},
     storage::Storage,
 };
 

@@ -17,7 +17,7 @@ use embassy_net::{
 use heapless::Vec;
 use symphony_raft::{KnownPeer, NodeId};
 
-use crate::start::{DATAGRAM_SIZE, PEERS_MAX};
+use crate::capacity::{DATAGRAM_SIZE, PEERS_MAX};
 
 /// The largest number of sockets of a node.
 pub(crate) const SOCKETS_MAX: usize = 1 + PEERS_MAX;

@@ -11,23 +11,11 @@ use symphony_raft::{ClusterId, Config, ConfigError, KeyRing, Member, Node, NodeI
 
 use crate::{
     board::Board,
+    capacity::{MEMBERS_MAX, PEERS_MAX, VALUE_MAX},
     node,
     sockets::{Buffers, SOCKETS_MAX, Sockets},
     storage::Storage,
 };
-
-/// The largest cluster that a board can be a member of.
-pub const MEMBERS_MAX: usize = 8;
-
-/// The largest number of peers.
-pub const PEERS_MAX: usize = MEMBERS_MAX - 1;
-
-/// The room for the value that the members share, in bytes: the same as on Linux, where it holds the members'
-/// addresses.
-pub const VALUE_MAX: usize = 384;
-
-/// The longest datagram.
-pub(crate) const DATAGRAM_SIZE: usize = Node::<PEERS_MAX, VALUE_MAX>::BUFFER_SIZE_MIN;
 
 /// The settings of a board.
 #[derive(Clone, Debug)]

@@ -41,7 +41,7 @@ use sequential_storage::{
 };
 use symphony_raft::PersistentState;
 
-use crate::start::{PEERS_MAX, VALUE_MAX};
+use crate::capacity::{PEERS_MAX, VALUE_MAX};
 
 /// The number of states in a page of 1 KiB with words of 4 bytes, in a cluster of five that shares no value.
 pub const SAVES_PER_PAGE: usize = (1024 - 8) / (8 + (1 + PersistentState::<4>::SIZE_MAX).next_multiple_of(4));
