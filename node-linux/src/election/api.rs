@@ -140,13 +140,13 @@ mod tests {
     };
 
     /// A node with a real socket, state file and HTTP interface.
-    struct TestNode {
+    struct ApiNode {
         driver: Driver,
         url: String,
         client: reqwest::Client,
     }
 
-    impl TestNode {
+    impl ApiNode {
         async fn ask(&self, command: &str, token: Option<&str>) -> u16 {
             let request = self.client.post(format!("{}/v1/election/{command}", self.url));
             let request = token.into_iter().fold(request, reqwest::RequestBuilder::bearer_auth);
@@ -158,7 +158,7 @@ mod tests {
         }
     }
 
-    async fn cluster(folder: &std::path::Path) -> BTreeMap<u64, TestNode> {
+    async fn cluster(folder: &std::path::Path) -> BTreeMap<u64, ApiNode> {
         let mut sockets = BTreeMap::new();
         for id in 1..=3 {
             sockets.insert(id, udp::bind("127.0.0.1:0".parse().unwrap()).await.unwrap());
@@ -181,13 +181,13 @@ mod tests {
             // Installs the provider of TLS that every client needs.
             http::WebClient::new(Bearer::new(TOKEN).unwrap()).unwrap();
             let client = reqwest::Client::builder().no_proxy().build().unwrap();
-            nodes.insert(u64::from(id), TestNode { driver, url, client });
+            nodes.insert(u64::from(id), ApiNode { driver, url, client });
         }
         nodes
     }
 
     /// Waits until all nodes report the same leader over HTTP, and `wanted` accepts it.
-    async fn leader(nodes: &BTreeMap<u64, TestNode>, wanted: impl Fn(u64) -> bool) -> u64 {
+    async fn leader(nodes: &BTreeMap<u64, ApiNode>, wanted: impl Fn(u64) -> bool) -> u64 {
         let deadline = Instant::now() + PATIENCE;
         loop {
             let mut seen = Vec::new();
@@ -206,7 +206,7 @@ mod tests {
     }
 
     /// Repeats a command while the node answers 409: a successor must have answered the leader first.
-    async fn until_accepted(node: &TestNode, command: &str) {
+    async fn until_accepted(node: &ApiNode, command: &str) {
         let deadline = Instant::now() + PATIENCE;
         loop {
             match node.ask(command, Some(TOKEN)).await {
