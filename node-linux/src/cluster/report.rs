@@ -79,7 +79,7 @@ pub(crate) struct MemberReport {
 }
 
 /// The current state of a member.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum MemberState {
     /// It leads.

@@ -22,7 +22,7 @@ use super::{directory::AddressBook, members, state::Election};
 use crate::openapi::Operation;
 
 /// Response to `GET /v1/election`.
-#[derive(Debug, Serialize, utoipa::ToSchema)]
+#[derive(Debug, Serialize, schemars::JsonSchema)]
 struct View {
     id: u16,
     role: String,
@@ -32,7 +32,7 @@ struct View {
 }
 
 /// Query of `POST /v1/election/transfer`.
-#[derive(Debug, Deserialize, utoipa::ToSchema)]
+#[derive(Debug, Deserialize, schemars::JsonSchema)]
 struct Successor {
     /// Id of the next leader. By default, the best peer.
     to: Option<u16>,
