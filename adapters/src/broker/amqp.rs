@@ -16,6 +16,7 @@ mod link;
 mod publisher;
 mod reactor;
 mod topology;
+mod unsettled;
 
 use std::{
     net::Ipv6Addr,

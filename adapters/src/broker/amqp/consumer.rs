@@ -5,12 +5,10 @@ use std::{sync::Arc, time::Duration};
 use async_trait::async_trait;
 use futures_util::{FutureExt as _, StreamExt as _};
 use lapin::{
-    Acker, BasicProperties, Channel,
+    BasicProperties, Channel,
     message::Delivery as Received,
-    options::{
-        BasicAckOptions, BasicCancelOptions, BasicConsumeOptions, BasicNackOptions, BasicQosOptions, BasicRejectOptions,
-    },
-    types::{AMQPValue, FieldTable},
+    options::{BasicCancelOptions, BasicConsumeOptions, BasicQosOptions},
+    types::{AMQPValue, DeliveryTag, FieldTable},
 };
 use tokio::{
     sync::mpsc,
@@ -22,6 +20,7 @@ use super::{
     link::{Link, OpenConnection},
     publisher::Publisher,
     topology::{DELETION_GRACE, Topology, explain},
+    unsettled::Unsettled,
 };
 use crate::{
     backoff::Backoff,
@@ -52,7 +51,7 @@ impl Consumer for AmqpConsumer {
         loop {
             match self.deliveries.recv().await {
                 // The connection is lost, so the broker delivers this message again.
-                Some(received) if !received.settler.acker.usable() => {}
+                Some(received) if !received.settler.unsettled.is_open() => {}
                 Some(ReceivedMessage { message, redeliveries, settler }) => {
                     telemetry::delivered(NAME);
                     let published_at_ms = headers::milliseconds(&settler.properties, headers::PUBLISHED_AT);
@@ -68,7 +67,7 @@ impl Drop for AmqpConsumer {
     fn drop(&mut self) {
         self.deliveries.close();
         while let Ok(received) = self.deliveries.try_recv() {
-            return_unseen(&received.settler.acker);
+            received.settler.unsettled.return_unseen(received.settler.tag);
         }
     }
 }
@@ -81,23 +80,19 @@ struct ReceivedMessage {
 
 /// Settles one delivery. If it is dropped before, the message goes back to the queue.
 struct AmqpSettler {
-    acker: Acker,
     /// Keeps the channel open until all of its deliveries are settled.
-    _channel: Channel,
+    unsettled: Arc<Unsettled>,
+    tag: DeliveryTag,
     properties: BasicProperties,
     publisher: Arc<Publisher>,
 }
 
 impl AmqpSettler {
-    async fn ack(&self) -> Result<(), BrokerError> {
-        settled(timeout(REPLY_TIMEOUT, self.acker.ack(BasicAckOptions::default())).await)
-    }
-
     /// Publishes a copy to the dead-letter queue, and then acknowledges the original. After a crash in between, the
     /// message is in both queues, but it is never lost. RabbitMQ's own dead-lettering would not keep the reason.
     async fn reject(&self, id: &str, body: &[u8], reason: &str) -> Result<(), BrokerError> {
         self.publisher.publish_dead_letter(id, body, &self.properties, reason).await?;
-        self.ack().await?;
+        self.unsettled.ack(self.tag).await?;
         telemetry::rejected(NAME);
         Ok(())
     }
@@ -106,11 +101,11 @@ impl AmqpSettler {
 #[async_trait]
 impl Settle for AmqpSettler {
     async fn ack(self: Box<Self>) -> Result<(), BrokerError> {
-        AmqpSettler::ack(&self).await
+        self.unsettled.ack(self.tag).await
     }
 
     async fn requeue(self: Box<Self>) -> Result<(), BrokerError> {
-        settled(timeout(REPLY_TIMEOUT, self.acker.reject(REQUEUE)).await)
+        self.unsettled.requeue(self.tag)
     }
 
     async fn reject(self: Box<Self>, message: &Message, reason: &str) -> Result<(), BrokerError> {
@@ -120,25 +115,8 @@ impl Settle for AmqpSettler {
 
 impl Drop for AmqpSettler {
     fn drop(&mut self) {
-        if self.acker.usable() {
-            // The first poll passes the frame to lapin. RabbitMQ does not answer it.
-            let _ = self.acker.reject(REQUEUE).now_or_never();
-        }
+        let _ = self.unsettled.requeue(self.tag);
     }
-}
-
-/// For `basic.reject`, which every version of RabbitMQ counts in [`DELIVERY_COUNT_HEADER`]. Since 4.3, `basic.nack`
-/// does not count.
-const REQUEUE: BasicRejectOptions = BasicRejectOptions { requeue: true };
-
-fn settled<E>(outcome: Result<lapin::Result<bool>, E>) -> Result<(), BrokerError> {
-    let reason = match outcome {
-        Ok(Ok(true)) => return Ok(()),
-        Ok(Ok(false)) => "the connection of this delivery was lost".to_owned(),
-        Ok(Err(error)) => explain(&error),
-        Err(_) => "the broker did not accept the acknowledgement in time".to_owned(),
-    };
-    Err(BrokerError::Disconnected(reason))
 }
 
 /// The task of an [`AmqpConsumer`]. It ends when the consumer is dropped.
@@ -152,6 +130,7 @@ struct Subscriber {
 
 struct Subscription {
     channel: Channel,
+    unsettled: Arc<Unsettled>,
     consumer: lapin::Consumer,
 }
 
@@ -208,7 +187,7 @@ impl Subscriber {
         let queue = self.topology.queue().clone();
         let consumer =
             channel.basic_consume(queue, "".into(), BasicConsumeOptions::default(), FieldTable::default()).await?;
-        Ok(Subscription { channel, consumer })
+        Ok(Subscription { unsettled: Arc::new(Unsettled::new(channel.clone())), channel, consumer })
     }
 
     /// Passes deliveries to the consumer until the subscription ends.
@@ -220,7 +199,7 @@ impl Subscriber {
             };
             match received {
                 Some(Ok(received)) => {
-                    if let Some(received) = self.check(received, subscription.channel.clone()).await
+                    if let Some(received) = self.check(received, &subscription.unsettled).await
                         && self.deliveries.send(received).await.is_err()
                     {
                         return End::Dropped;
@@ -233,11 +212,17 @@ impl Subscriber {
     }
 
     /// Rejects a message without an id, because its duplicates could not be recognised.
-    async fn check(&self, received: Received, channel: Channel) -> Option<ReceivedMessage> {
-        let Received { properties, data, acker, redelivered, .. } = received;
+    async fn check(&self, received: Received, unsettled: &Arc<Unsettled>) -> Option<ReceivedMessage> {
+        let Received { properties, data, delivery_tag, redelivered, .. } = received;
+        unsettled.insert(delivery_tag);
         let redeliveries = redeliveries(&properties, redelivered);
         let message = headers::message(&properties, data);
-        let settler = AmqpSettler { acker, _channel: channel, properties, publisher: self.publisher.clone() };
+        let settler = AmqpSettler {
+            unsettled: unsettled.clone(),
+            tag: delivery_tag,
+            properties,
+            publisher: self.publisher.clone(),
+        };
         if message.id.is_empty() {
             if let Err(error) = settler.reject("", &message.body, "the message has no message_id").await {
                 tracing::warn!(%error, "cannot reject a message without message_id yet");
@@ -257,16 +242,9 @@ impl Subscription {
             return;
         }
         while let Some(Some(Ok(received))) = self.consumer.next().now_or_never() {
-            return_unseen(&received.acker);
+            self.unsettled.return_unseen(received.delivery_tag);
         }
     }
-}
-
-/// Returns a message that the consumer has not received to the queue. RabbitMQ 4.3 and later do not count `basic.nack`
-/// as a delivery.
-fn return_unseen(acker: &Acker) {
-    // The first poll passes the frame to lapin. If it is lost, the end of the channel returns the message.
-    let _ = acker.nack(BasicNackOptions { requeue: true, multiple: false }).now_or_never();
 }
 
 /// Returns how often a message was delivered before. Without RabbitMQ's count, the flag tells at least whether it was.

@@ -23,8 +23,8 @@ const ATTEMPTS_MAX: u32 = 3;
 const RETRY_BACKOFF: (Duration, Duration) = (Duration::from_millis(100), Duration::from_secs(3));
 /// Backoff between readiness checks.
 const READINESS_BACKOFF: (Duration, Duration) = (Duration::from_millis(100), Duration::from_secs(2));
-/// Acknowledgements under way at once.
-const ACKNOWLEDGEMENTS_MAX: usize = 16;
+/// Messages returned to the queue at once.
+const REQUEUES_MAX: usize = 16;
 
 /// How long the uploader keeps messages when something is wrong.
 #[derive(Clone, Copy, Debug)]
@@ -247,9 +247,10 @@ impl Uploader {
             && self.client.readiness(&leader.url).await.is_ok()
     }
 
+    /// Acknowledges all entries at the same time, so that RabbitMQ receives one acknowledgement for many messages.
     async fn acknowledge(&self, entries: Vec<Entry>, results: Vec<ItemResult>) {
         stream::iter(entries.into_iter().zip(results))
-            .for_each_concurrent(ACKNOWLEDGEMENTS_MAX, |(entry, result)| async move {
+            .for_each_concurrent(None, |(entry, result)| async move {
                 match result.outcome {
                     Outcome::Stored | Outcome::Duplicate => acknowledge::ack(entry.delivery).await,
                     Outcome::Conflict => {
@@ -269,7 +270,7 @@ impl Uploader {
 }
 
 async fn requeue(entries: impl IntoIterator<Item = Entry>) {
-    stream::iter(entries).for_each_concurrent(ACKNOWLEDGEMENTS_MAX, |entry| acknowledge::requeue(entry.delivery)).await;
+    stream::iter(entries).for_each_concurrent(REQUEUES_MAX, |entry| acknowledge::requeue(entry.delivery)).await;
 }
 
 fn request(entries: &[Entry]) -> ItemsRequest {

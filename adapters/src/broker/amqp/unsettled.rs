@@ -1,0 +1,115 @@
+//! The unsettled deliveries of one channel.
+//!
+//! One `basic.ack` can acknowledge a delivery and all before it. That saves RabbitMQ most of its work on
+//! acknowledgements: a quorum queue logs each frame, not each message.
+
+use std::{
+    collections::BTreeMap,
+    sync::{Mutex, MutexGuard, PoisonError},
+};
+
+use futures_util::FutureExt as _;
+use lapin::{
+    Channel,
+    options::{BasicAckOptions, BasicNackOptions, BasicRejectOptions},
+    types::DeliveryTag,
+};
+use tokio::task::yield_now;
+
+use super::topology::explain;
+use crate::broker::BrokerError;
+
+/// A channel with its unsettled deliveries. They keep it open.
+pub(super) struct Unsettled {
+    channel: Channel,
+    /// Whether each delivery is to be acknowledged, in the order of delivery.
+    deliveries: Mutex<BTreeMap<DeliveryTag, bool>>,
+}
+
+impl Unsettled {
+    pub(super) fn new(channel: Channel) -> Self {
+        Self { channel, deliveries: Mutex::default() }
+    }
+
+    pub(super) fn insert(&self, tag: DeliveryTag) {
+        self.deliveries().insert(tag, false);
+    }
+
+    /// Returns whether deliveries can still be settled. Otherwise, RabbitMQ delivers them again.
+    pub(super) fn is_open(&self) -> bool {
+        self.channel.status().connected()
+    }
+
+    /// Acknowledges a delivery, together with others that are acknowledged at the same time.
+    pub(super) async fn ack(&self, tag: DeliveryTag) -> Result<(), BrokerError> {
+        if let Some(is_processed) = self.deliveries().get_mut(&tag) {
+            *is_processed = true;
+        }
+        yield_now().await;
+        let mut deliveries = self.deliveries();
+        let Some((tag, multiple)) = take_processed(&mut deliveries, tag) else { return Ok(()) };
+        sent(self.channel.basic_ack(tag, BasicAckOptions { multiple }))
+    }
+
+    /// Returns a delivery to the queue, unless it is settled. Every version of RabbitMQ counts `basic.reject` as a
+    /// delivery. Since 4.3, `basic.nack` does not count.
+    pub(super) fn requeue(&self, tag: DeliveryTag) -> Result<(), BrokerError> {
+        let mut deliveries = self.deliveries();
+        let Some(_) = deliveries.remove(&tag) else { return Ok(()) };
+        sent(self.channel.basic_reject(tag, BasicRejectOptions { requeue: true }))
+    }
+
+    /// Returns a delivery that nobody has seen to the queue.
+    pub(super) fn return_unseen(&self, tag: DeliveryTag) {
+        let mut deliveries = self.deliveries();
+        deliveries.remove(&tag);
+        // If this is lost, the end of the channel returns the message.
+        let _ = sent(self.channel.basic_nack(tag, BasicNackOptions { requeue: true, multiple: false }));
+    }
+
+    /// Frames are sent under this lock, because RabbitMQ closes a channel that settles a delivery twice.
+    fn deliveries(&self) -> MutexGuard<'_, BTreeMap<DeliveryTag, bool>> {
+        self.deliveries.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// Takes a delivery that is to be acknowledged, and returns the tag of the frame and whether it includes all before it.
+/// Returns none if an earlier frame included the delivery.
+fn take_processed(deliveries: &mut BTreeMap<DeliveryTag, bool>, tag: DeliveryTag) -> Option<(DeliveryTag, bool)> {
+    deliveries.get(&tag)?;
+    let last = deliveries.iter().take_while(|(_, is_processed)| **is_processed).last().map(|(last, _)| *last);
+    match last {
+        Some(last) if last >= tag => {
+            *deliveries = deliveries.split_off(&(last + 1));
+            Some((last, true))
+        }
+        _ => {
+            deliveries.remove(&tag);
+            Some((tag, false))
+        }
+    }
+}
+
+/// Sends a frame that RabbitMQ does not answer. The first poll passes it to lapin, which keeps the order.
+fn sent(frame: impl Future<Output = lapin::Result<()>>) -> Result<(), BrokerError> {
+    match frame.now_or_never() {
+        Some(Err(error)) => Err(BrokerError::Disconnected(explain(&error))),
+        Some(Ok(())) | None => Ok(()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_frame_acknowledges_all_processed_deliveries_but_no_other() {
+        let mut deliveries = BTreeMap::from([(1, true), (2, true), (3, false), (4, true), (5, true)]);
+        assert_eq!(take_processed(&mut deliveries, 1), Some((2, true)));
+        assert_eq!(take_processed(&mut deliveries, 2), None);
+        assert_eq!(take_processed(&mut deliveries, 5), Some((5, false)));
+        deliveries.insert(3, true);
+        assert_eq!(take_processed(&mut deliveries, 4), Some((4, true)));
+        assert!(deliveries.is_empty());
+    }
+}
