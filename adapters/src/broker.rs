@@ -11,8 +11,8 @@ mod telemetry;
 
 use std::sync::Arc;
 
-use async_trait::async_trait;
 use bytes::Bytes;
+use futures_util::future::BoxFuture;
 use thiserror::Error;
 
 use crate::tls::Tls;
@@ -83,15 +83,20 @@ pub enum BrokerError {
     Configuration(String),
 }
 
+/// The future of an operation on the queue.
+///
+/// The traits do not use `async_trait`. Its bounds make the compiler prove again in each method that the types of lapin
+/// and sqlx are `Send`, which took a third of this crate's build time.
+pub type BrokerFuture<'a, T> = BoxFuture<'a, Result<T, BrokerError>>;
+
 /// A durable queue with a dead-letter queue behind it.
-#[async_trait]
 pub trait Broker: Send + Sync + 'static {
     /// Publishes a message. Returns `Ok` when the broker has it on stable storage.
     ///
     /// # Errors
     /// Any [`BrokerError`]. The message may have been published: publish it again, unless it is [`BrokerError::Unfit`].
     /// Without a connection, returns [`BrokerError::Disconnected`] at once.
-    async fn publish(&self, message: &Message) -> Result<(), BrokerError>;
+    fn publish<'a>(&'a self, message: &'a Message) -> BrokerFuture<'a, ()>;
 
     /// Starts a consumer that has at most `prefetch` unsettled deliveries. Consumers of one queue compete for its
     /// messages.
@@ -100,13 +105,13 @@ pub trait Broker: Send + Sync + 'static {
     ///
     /// # Errors
     /// [`BrokerError::Configuration`] for a prefetch of 0.
-    async fn consume(&self, prefetch: u16) -> Result<Box<dyn Consumer>, BrokerError>;
+    fn consume(&self, prefetch: u16) -> BrokerFuture<'_, Box<dyn Consumer>>;
 
     /// Counts the messages in the queue and in the dead-letter queue.
     ///
     /// # Errors
     /// [`BrokerError::Disconnected`].
-    async fn depth(&self) -> Result<Depth, BrokerError>;
+    fn depth(&self) -> BrokerFuture<'_, Depth>;
 
     /// Returns the dead letters with this id, or all, the oldest first: up to `limit`, or fewer if they are large
     /// ([`DeadLetter::SIZE_MAX`]).
@@ -115,34 +120,34 @@ pub trait Broker: Send + Sync + 'static {
     ///
     /// # Errors
     /// [`BrokerError::Disconnected`].
-    async fn dead_letters(&self, id: Option<&str>, limit: usize) -> Result<Vec<DeadLetter>, BrokerError>;
+    fn dead_letters<'a>(&'a self, id: Option<&'a str>, limit: usize) -> BrokerFuture<'a, Vec<DeadLetter>>;
 
     /// Publishes a message to the dead-letter queue, so that operators see why it could not be published. A body that
     /// is too long is cut.
     ///
     /// # Errors
     /// As [`Broker::publish`]. [`BrokerError::Unfit`] if the id or the content type is too long.
-    async fn bury(&self, message: &Message, reason: &str) -> Result<(), BrokerError>;
+    fn bury<'a>(&'a self, message: &'a Message, reason: &'a str) -> BrokerFuture<'a, ()>;
 
     /// Publishes the dead letters with this id, or all, again, and removes them from the dead-letter queue. Letters
     /// without an id stay there. Returns how many were published.
     ///
     /// # Errors
     /// Any [`BrokerError`]. Some letters may have been published. The others are still in the dead-letter queue.
-    async fn replay(&self, id: Option<&str>) -> Result<u64, BrokerError>;
+    fn replay<'a>(&'a self, id: Option<&'a str>) -> BrokerFuture<'a, u64>;
 
     /// Deletes the dead letters with this id, or all. Returns how many.
     ///
     /// # Errors
     /// [`BrokerError::Disconnected`]. Some letters may have been deleted.
-    async fn discard(&self, id: Option<&str>) -> Result<u64, BrokerError>;
+    fn discard<'a>(&'a self, id: Option<&'a str>) -> BrokerFuture<'a, u64>;
 
     /// Deletes dead letters that were rejected before `before_ms` (milliseconds since the Unix epoch), and the oldest
     /// while there are more than `letters_max`. Returns how many. One call deletes at most [`DeadLetter::EXPIRED_MAX`].
     ///
     /// # Errors
     /// [`BrokerError::Disconnected`]. Some letters may have been deleted.
-    async fn expire(&self, before_ms: i64, letters_max: u64) -> Result<u64, BrokerError>;
+    fn expire(&self, before_ms: i64, letters_max: u64) -> BrokerFuture<'_, u64>;
 
     /// Returns whether the broker can be used now.
     ///
@@ -151,7 +156,7 @@ pub trait Broker: Send + Sync + 'static {
     fn health(&self) -> Result<(), BrokerError>;
 
     /// Closes the connections. Unsettled messages go back to the queue.
-    async fn close(&self);
+    fn close(&self) -> BoxFuture<'_, ()>;
 }
 
 /// Numbers of messages.
@@ -188,11 +193,10 @@ impl DeadLetter {
 }
 
 /// One consumer of the queue.
-#[async_trait]
 pub trait Consumer: Send {
     /// Waits for the next delivery, and for a connection if there is none. The first poll returns a delivery that has
     /// already arrived. Cancel safe.
-    async fn next(&mut self) -> Delivery;
+    fn next(&mut self) -> BoxFuture<'_, Delivery>;
 }
 
 /// A message that was delivered and not settled yet. If it is dropped, the message is delivered again.
@@ -246,23 +250,22 @@ impl Delivery {
 }
 
 /// Settles one delivery of a broker.
-#[async_trait]
 pub trait Settle: Send + Sync {
     /// See [`Delivery::ack`].
     ///
     /// # Errors
     /// [`BrokerError::Disconnected`].
-    async fn ack(self: Box<Self>) -> Result<(), BrokerError>;
+    fn ack(self: Box<Self>) -> BrokerFuture<'static, ()>;
     /// See [`Delivery::requeue`].
     ///
     /// # Errors
     /// [`BrokerError::Disconnected`].
-    async fn requeue(self: Box<Self>) -> Result<(), BrokerError>;
+    fn requeue(self: Box<Self>) -> BrokerFuture<'static, ()>;
     /// See [`Delivery::reject`].
     ///
     /// # Errors
     /// [`BrokerError::Disconnected`].
-    async fn reject(self: Box<Self>, message: &Message, reason: &str) -> Result<(), BrokerError>;
+    fn reject<'a>(self: Box<Self>, message: &'a Message, reason: &'a str) -> BrokerFuture<'a, ()>;
 }
 
 /// Opens a queue in RabbitMQ (`amqp://…`, `amqps://…`) or in a file (`sqlite:PATH`).

@@ -27,6 +27,7 @@ pub use crate::store::{PEERS_MAX, VALUE_MAX};
 use crate::{
     lease::{BootTime, Lease},
     store::{State, Store},
+    task,
     udp::AddressBook,
 };
 use clock::Clock;
@@ -310,7 +311,7 @@ impl Driver {
     /// [`DriverError::Ended`] if the thread had panicked.
     pub async fn stop(self) -> Result<(), DriverError> {
         drop(self.requests);
-        let joined = tokio::task::spawn_blocking(move || self.thread.join()).await;
+        let joined = task::blocking(move || self.thread.join()).await;
         joined.map_err(|_| DriverError::Ended)?.map_err(|_| DriverError::Ended)
     }
 }

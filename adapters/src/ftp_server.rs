@@ -20,7 +20,7 @@ use tokio_util::{sync::CancellationToken, task::TaskTracker};
 use tracing::{debug, info, warn};
 
 use self::{account::Account, folder::Folder, guests::Guests, ports::PassivePorts, session::ClientSession};
-use crate::tls::Identity;
+use crate::{task, tls::Identity};
 
 /// Most clients that are logged in at the same time.
 const SESSIONS_MAX: usize = 64;
@@ -224,5 +224,5 @@ impl Acceptors {
 
 /// Runs blocking work on the disk.
 async fn on_disk<T: Send + 'static>(work: impl FnOnce() -> io::Result<T> + Send + 'static) -> io::Result<T> {
-    tokio::task::spawn_blocking(work).await.map_err(io::Error::other)?
+    task::blocking(work).await?
 }

@@ -33,6 +33,7 @@ pub mod secret;
 pub mod smtp;
 #[cfg(feature = "udp")]
 pub mod store;
+pub mod task;
 #[cfg(feature = "tls")]
 pub mod tls;
 #[cfg(feature = "udp")]

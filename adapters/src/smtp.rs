@@ -21,7 +21,10 @@ use thiserror::Error;
 use tokio::time;
 
 use self::{route::Route, server::SmtpServer};
-use crate::tls::{self, Tls, TlsError};
+use crate::{
+    task,
+    tls::{self, Tls, TlsError},
+};
 
 /// Longest error message, in characters.
 const MESSAGE_LEN_MAX: usize = 300;
@@ -202,9 +205,7 @@ impl Mailer {
     pub async fn expire(&self, before: SystemTime, files_max: usize) -> io::Result<u64> {
         let Transport::Files(_, folder) = &self.transport else { return Ok(0) };
         let folder = folder.clone();
-        tokio::task::spawn_blocking(move || folder::expire(&folder, before, files_max))
-            .await
-            .map_err(io::Error::other)?
+        task::blocking(move || folder::expire(&folder, before, files_max)).await?
     }
 }
 

@@ -9,6 +9,8 @@ use tokio::{
     task::JoinSet,
 };
 
+use crate::task;
+
 /// The current addresses of the members.
 pub type AddressBook = BTreeMap<NodeId, SocketAddr>;
 
@@ -41,7 +43,7 @@ pub fn resolve(names: Names) -> watch::Receiver<AddressBook> {
 /// Like [`resolve`], for names that change.
 pub fn resolve_changing(mut all_names: watch::Receiver<Names>) -> watch::Receiver<AddressBook> {
     let (sender, receiver) = watch::channel(AddressBook::new());
-    tokio::spawn(async move {
+    task::spawn(async move {
         loop {
             let names = all_names.borrow_and_update().clone();
             sender.send_modify(|book| book.retain(|id, _| names.contains_key(id)));

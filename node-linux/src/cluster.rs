@@ -16,6 +16,7 @@ use serde::de::DeserializeOwned;
 use symphony_adapters::{
     driver::{Commander, Driver, Status, Tenure},
     http::{ClientError, Health, Problem, WebClient, api::MemberInfo},
+    task,
 };
 use tokio::{
     sync::{Mutex, watch},
@@ -88,7 +89,7 @@ impl Cluster {
             reports: Arc::new(SharedRound(Mutex::default())),
             histories: Arc::new(SharedRound(Mutex::default())),
         };
-        tokio::spawn(cluster.clone().keep_history());
+        task::spawn(cluster.clone().keep_history());
         cluster
     }
 

@@ -13,6 +13,7 @@ use symphony_adapters::{
     driver::{Driver, DriverError, Status},
     http::{Health, WebClient},
     store::{State, Store, StoreError},
+    task,
     tls::Tls,
     udp::{self, Names},
 };
@@ -115,7 +116,7 @@ pub(crate) async fn start(book: &AddressBook, api: &config::Api, tls: &Tls) -> R
     let known = known.filter_map(|member| Some((NodeId(member.id), member.address.clone()?)));
     let (names, latest) = watch::channel(known.collect());
     let driver = Driver::start(config, (store, state), socket, udp::resolve_changing(latest))?;
-    tokio::spawn(follow_names(driver.status(), book.clone(), names));
+    task::spawn(follow_names(driver.status(), book.clone(), names));
     crate::systemd::watch_election(driver.commander());
     let origin = match joined {
         Some(list) => list.origin,
@@ -132,7 +133,7 @@ pub(crate) fn user_value(status: &Status) -> String {
 /// Makes a role not ready, with the reason, while this node is not a full member. The task ends with the driver.
 pub(crate) fn report_membership(mut status: watch::Receiver<Status>, health: &Health) -> JoinHandle<()> {
     let membership = health.dependency("membership");
-    tokio::spawn(async move {
+    task::spawn(async move {
         loop {
             match membership_problem(&status.borrow_and_update()) {
                 Some(problem) => membership.down(problem),

@@ -22,6 +22,7 @@ use symphony_adapters::{
     ftp_server::FtpServerError,
     http::{BearerError, ClientError, Listener},
     smtp::MailSettingsError,
+    task,
     tls::{Tls, TlsError},
 };
 use thiserror::Error;
@@ -144,7 +145,7 @@ pub(crate) async fn run(command: &RoleCommand, config: Config, shutdown: Shutdow
 /// Listens for HTTPS if this process has a certificate, and for HTTP otherwise. Tells systemd when the server answers.
 async fn listen_with(address: SocketAddr, config: &Config, tls: &Tls) -> Result<Listener, RunError> {
     let socket = listen(address).await?;
-    tokio::spawn(crate::systemd::notify(config.local_url(socket.local_addr().unwrap_or(address))));
+    task::spawn(crate::systemd::notify(config.local_url(socket.local_addr().unwrap_or(address))));
     Ok(Listener::new(socket, tls).with_hosts(config.hosts()))
 }
 

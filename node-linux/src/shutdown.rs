@@ -5,6 +5,7 @@ use std::{
     sync::{Arc, atomic::AtomicBool},
 };
 
+use symphony_adapters::task;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio_util::sync::{CancellationToken, WaitForCancellationFutureOwned};
 
@@ -45,7 +46,7 @@ impl Shutdown {
         }
         for mut stream in streams {
             let shutdown = shutdown.clone();
-            tokio::spawn(async move {
+            task::spawn(async move {
                 stream.recv().await;
                 tracing::info!("asked to end");
                 shutdown.request();

@@ -7,7 +7,7 @@
 //! Publishing and consuming use separate connections. Each reconnects for ever, with backoff. Without a connection,
 //! [`Broker::publish`] fails at once.
 
-mod channels;
+mod confirms;
 mod consumer;
 mod dead;
 mod dial;
@@ -24,7 +24,7 @@ use std::{
     time::Duration,
 };
 
-use async_trait::async_trait;
+use futures_util::future::BoxFuture;
 use lapin::uri::AMQPUri;
 use tokio::time::timeout;
 use url::{Host, Url};
@@ -35,7 +35,7 @@ use self::{
     publisher::Publisher,
     topology::{Topology, explain},
 };
-use super::{Broker, BrokerError, Consumer, DeadLetter, Depth, Message};
+use super::{Broker, BrokerError, BrokerFuture, Consumer, DeadLetter, Depth, Message};
 use crate::tls::Tls;
 
 /// Label of this broker in metrics.
@@ -84,49 +84,55 @@ impl AmqpBroker {
     }
 }
 
-#[async_trait]
 impl Broker for AmqpBroker {
-    async fn publish(&self, message: &Message) -> Result<(), BrokerError> {
-        self.publisher.publish(message).await
+    fn publish<'a>(&'a self, message: &'a Message) -> BrokerFuture<'a, ()> {
+        Box::pin(self.publisher.publish(message))
     }
 
-    async fn consume(&self, prefetch: u16) -> Result<Box<dyn Consumer>, BrokerError> {
-        if prefetch == 0 {
-            return Err(BrokerError::Configuration("a prefetch of 0 would be unlimited".into()));
-        }
-        let link = self
-            .consuming
-            .get_or_init(|| Arc::new(Link::spawn(self.uri.clone(), self.topology.clone(), self.tls.clone(), "consume")))
-            .clone();
-        Ok(Box::new(AmqpConsumer::spawn(link, self.topology.clone(), self.publisher.clone(), prefetch)))
+    fn consume(&self, prefetch: u16) -> BrokerFuture<'_, Box<dyn Consumer>> {
+        Box::pin(async move {
+            if prefetch == 0 {
+                return Err(BrokerError::Configuration("a prefetch of 0 would be unlimited".into()));
+            }
+            let link = self
+                .consuming
+                .get_or_init(|| {
+                    Arc::new(Link::spawn(self.uri.clone(), self.topology.clone(), self.tls.clone(), "consume"))
+                })
+                .clone();
+            Ok(Box::new(AmqpConsumer::spawn(link, self.topology.clone(), self.publisher.clone(), prefetch)) as Box<dyn Consumer>)
+        })
     }
 
-    async fn depth(&self) -> Result<Depth, BrokerError> {
-        let connection = self.publisher.link.connection()?;
-        match timeout(REPLY_TIMEOUT, async { self.topology.declare(&connection.open_channel().await?).await }).await {
-            Ok(depth) => depth.map_err(|error| BrokerError::Disconnected(explain(&error))),
-            Err(_) => Err(BrokerError::Disconnected("the broker did not answer in time".into())),
-        }
+    fn depth(&self) -> BrokerFuture<'_, Depth> {
+        Box::pin(async move {
+            let connection = self.publisher.link.connection()?;
+            match timeout(REPLY_TIMEOUT, async { self.topology.declare(&connection.open_channel().await?).await }).await
+            {
+                Ok(depth) => depth.map_err(|error| BrokerError::Disconnected(explain(&error))),
+                Err(_) => Err(BrokerError::Disconnected("the broker did not answer in time".into())),
+            }
+        })
     }
 
-    async fn dead_letters(&self, id: Option<&str>, limit: usize) -> Result<Vec<DeadLetter>, BrokerError> {
-        dead::list(&self.publisher, &self.topology, id, limit).await
+    fn dead_letters<'a>(&'a self, id: Option<&'a str>, limit: usize) -> BrokerFuture<'a, Vec<DeadLetter>> {
+        Box::pin(dead::list(&self.publisher, &self.topology, id, limit))
     }
 
-    async fn bury(&self, message: &Message, reason: &str) -> Result<(), BrokerError> {
-        self.publisher.bury(message, reason).await
+    fn bury<'a>(&'a self, message: &'a Message, reason: &'a str) -> BrokerFuture<'a, ()> {
+        Box::pin(self.publisher.bury(message, reason))
     }
 
-    async fn replay(&self, id: Option<&str>) -> Result<u64, BrokerError> {
-        dead::replay(&self.publisher, &self.topology, id).await
+    fn replay<'a>(&'a self, id: Option<&'a str>) -> BrokerFuture<'a, u64> {
+        Box::pin(dead::replay(&self.publisher, &self.topology, id))
     }
 
-    async fn discard(&self, id: Option<&str>) -> Result<u64, BrokerError> {
-        dead::discard(&self.publisher, &self.topology, id).await
+    fn discard<'a>(&'a self, id: Option<&'a str>) -> BrokerFuture<'a, u64> {
+        Box::pin(dead::discard(&self.publisher, &self.topology, id))
     }
 
-    async fn expire(&self, before_ms: i64, letters_max: u64) -> Result<u64, BrokerError> {
-        dead::expire(&self.publisher, &self.topology, before_ms, letters_max).await
+    fn expire(&self, before_ms: i64, letters_max: u64) -> BrokerFuture<'_, u64> {
+        Box::pin(dead::expire(&self.publisher, &self.topology, before_ms, letters_max))
     }
 
     fn health(&self) -> Result<(), BrokerError> {
@@ -134,12 +140,14 @@ impl Broker for AmqpBroker {
         self.consuming.get().map_or(Ok(()), |link| link.health())
     }
 
-    async fn close(&self) {
-        // The consumers' connection first, because rejecting a message publishes it on the other.
-        if let Some(link) = self.consuming.get() {
-            link.close().await;
-        }
-        self.publisher.link.close().await;
+    fn close(&self) -> BoxFuture<'_, ()> {
+        Box::pin(async move {
+            // The consumers' connection first, because rejecting a message publishes it on the other.
+            if let Some(link) = self.consuming.get() {
+                link.close().await;
+            }
+            self.publisher.link.close().await;
+        })
     }
 }
 

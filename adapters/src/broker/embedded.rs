@@ -9,14 +9,14 @@ mod queue_file;
 
 use std::sync::Arc;
 
-use async_trait::async_trait;
+use futures_util::future::BoxFuture;
 use tokio_util::sync::CancellationToken;
 
 use self::{
     consumer::EmbeddedConsumer,
     queue_file::{Holder, QueueFile},
 };
-use super::{Broker, BrokerError, Consumer, DeadLetter, Depth, Message, telemetry};
+use super::{Broker, BrokerError, BrokerFuture, Consumer, DeadLetter, Depth, Message, telemetry};
 
 /// Label of this broker in metrics.
 const NAME: &str = "embedded";
@@ -48,55 +48,70 @@ impl EmbeddedBroker {
     }
 }
 
-#[async_trait]
 impl Broker for EmbeddedBroker {
-    async fn publish(&self, message: &Message) -> Result<(), BrokerError> {
-        self.check_open()?;
-        message.check()?;
-        self.file.insert(&self.queue, message).await?;
-        telemetry::published(NAME);
-        Ok(())
+    fn publish<'a>(&'a self, message: &'a Message) -> BrokerFuture<'a, ()> {
+        Box::pin(async move {
+            self.check_open()?;
+            message.check()?;
+            self.file.insert(&self.queue, message).await?;
+            telemetry::published(NAME);
+            Ok(())
+        })
     }
 
-    async fn consume(&self, prefetch: u16) -> Result<Box<dyn Consumer>, BrokerError> {
-        if prefetch == 0 {
-            return Err(BrokerError::Configuration("a prefetch of 0 would be unlimited".into()));
-        }
-        let queue = self.queue.clone();
-        let closed = self.closed.clone();
-        Ok(Box::new(EmbeddedConsumer::spawn(self.file.clone(), queue, self.holder, prefetch, closed)))
+    fn consume(&self, prefetch: u16) -> BrokerFuture<'_, Box<dyn Consumer>> {
+        Box::pin(async move {
+            if prefetch == 0 {
+                return Err(BrokerError::Configuration("a prefetch of 0 would be unlimited".into()));
+            }
+            let queue = self.queue.clone();
+            let closed = self.closed.clone();
+            Ok(Box::new(EmbeddedConsumer::spawn(self.file.clone(), queue, self.holder, prefetch, closed)) as Box<dyn Consumer>)
+        })
     }
 
-    async fn depth(&self) -> Result<Depth, BrokerError> {
-        self.check_open()?;
-        self.file.depth(&self.queue).await
+    fn depth(&self) -> BrokerFuture<'_, Depth> {
+        Box::pin(async move {
+            self.check_open()?;
+            self.file.depth(&self.queue).await
+        })
     }
 
-    async fn dead_letters(&self, id: Option<&str>, limit: usize) -> Result<Vec<DeadLetter>, BrokerError> {
-        self.check_open()?;
-        self.file.dead_letters(&self.queue, id, limit).await
+    fn dead_letters<'a>(&'a self, id: Option<&'a str>, limit: usize) -> BrokerFuture<'a, Vec<DeadLetter>> {
+        Box::pin(async move {
+            self.check_open()?;
+            self.file.dead_letters(&self.queue, id, limit).await
+        })
     }
 
-    async fn bury(&self, message: &Message, reason: &str) -> Result<(), BrokerError> {
-        self.check_open()?;
-        self.file.insert_dead(&self.queue, message, reason).await?;
-        telemetry::rejected(NAME);
-        Ok(())
+    fn bury<'a>(&'a self, message: &'a Message, reason: &'a str) -> BrokerFuture<'a, ()> {
+        Box::pin(async move {
+            self.check_open()?;
+            self.file.insert_dead(&self.queue, message, reason).await?;
+            telemetry::rejected(NAME);
+            Ok(())
+        })
     }
 
-    async fn replay(&self, id: Option<&str>) -> Result<u64, BrokerError> {
-        self.check_open()?;
-        self.file.replay(&self.queue, id).await
+    fn replay<'a>(&'a self, id: Option<&'a str>) -> BrokerFuture<'a, u64> {
+        Box::pin(async move {
+            self.check_open()?;
+            self.file.replay(&self.queue, id).await
+        })
     }
 
-    async fn discard(&self, id: Option<&str>) -> Result<u64, BrokerError> {
-        self.check_open()?;
-        self.file.discard(&self.queue, id).await
+    fn discard<'a>(&'a self, id: Option<&'a str>) -> BrokerFuture<'a, u64> {
+        Box::pin(async move {
+            self.check_open()?;
+            self.file.discard(&self.queue, id).await
+        })
     }
 
-    async fn expire(&self, before_ms: i64, letters_max: u64) -> Result<u64, BrokerError> {
-        self.check_open()?;
-        self.file.expire(&self.queue, before_ms, letters_max).await
+    fn expire(&self, before_ms: i64, letters_max: u64) -> BrokerFuture<'_, u64> {
+        Box::pin(async move {
+            self.check_open()?;
+            self.file.expire(&self.queue, before_ms, letters_max).await
+        })
     }
 
     fn health(&self) -> Result<(), BrokerError> {
@@ -104,11 +119,13 @@ impl Broker for EmbeddedBroker {
         self.file.health()
     }
 
-    async fn close(&self) {
-        self.closed.cancel();
-        if let Err(error) = self.file.release_all(self.holder).await {
-            tracing::warn!(%error, "cannot return unsettled messages to the queue before it is opened again");
-        }
+    fn close(&self) -> BoxFuture<'_, ()> {
+        Box::pin(async move {
+            self.closed.cancel();
+            if let Err(error) = self.file.release_all(self.holder).await {
+                tracing::warn!(%error, "cannot return unsettled messages to the queue before it is opened again");
+            }
+        })
     }
 }
 

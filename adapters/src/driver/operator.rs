@@ -9,10 +9,13 @@ use std::{
 };
 
 use symphony_raft::NodeId;
-use tokio::{sync::oneshot, task::spawn_blocking};
+use tokio::sync::oneshot;
 
 use super::{Commander, DriverError, Request, Tenure};
-use crate::store::{self, State, Store};
+use crate::{
+    store::{self, State, Store},
+    task,
+};
 
 /// Details that [`super::Status`] leaves out.
 #[derive(Clone, Debug)]
@@ -77,10 +80,10 @@ impl Commander {
     pub async fn set_paused(&self, is_paused: bool) -> Result<(), DriverError> {
         let commander = self.clone();
         // The task and the lock keep file and node equal if the caller gives up, or if there are two callers.
-        let task = tokio::spawn(async move {
+        let task = task::spawn(async move {
             let path = commander.pause_file.lock().await;
             let file = path.clone();
-            let saved = spawn_blocking(move || save_pause(&file, is_paused)).await.map_err(|_| DriverError::Ended)?;
+            let saved = task::blocking(move || save_pause(&file, is_paused)).await.map_err(|_| DriverError::Ended)?;
             saved.map_err(|error| DriverError::PauseFile(path.clone(), error))?;
             Ok(commander.ask(|answer| Request::SetPaused { is_paused, answer }).await??)
         });

@@ -19,6 +19,7 @@ use tokio::{
 use tokio_util::sync::CancellationToken;
 
 use super::{Problem, connections::descriptors_share};
+use crate::task;
 
 /// Most readers of one feed. They do not count towards the server's limit of connections, so they displace no request.
 const READERS_MAX: usize = 1200;
@@ -53,7 +54,7 @@ impl Feed {
     {
         let feed = Self { latest: watch::Sender::new(None), reader_arrived: Arc::default(), stop: stop.clone() };
         let handle = feed.clone();
-        tokio::spawn(stop.clone().run_until_cancelled_owned(async move {
+        task::spawn(stop.clone().run_until_cancelled_owned(async move {
             loop {
                 feed.reader_arrived.notified().await;
                 let producing = produce(feed.clone());

@@ -19,6 +19,7 @@ use tokio::{
 use tokio_rustls::TlsConnector;
 
 use super::{MailError, explain, replies::BoundedReplies};
+use crate::task;
 
 /// Longest wait for a connection to one address.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
@@ -52,7 +53,7 @@ impl SmtpServer {
         let mut connection = self.log_in().await?;
         connection.send(message.envelope(), &message.formatted()).await.map_err(|error| failure(&error))?;
         // The mail has been accepted, so the caller does not wait for the reply to QUIT.
-        tokio::spawn(async move {
+        task::spawn(async move {
             let _ = time::timeout(QUIT_TIMEOUT, connection.quit()).await;
         });
         Ok(())

@@ -6,6 +6,7 @@ use symphony_adapters::{
     backoff::Backoff,
     database::{Database, DatabaseError},
     http::{Health, Listener, operations, serve},
+    task,
     tls::Tls,
 };
 use tokio::task::JoinHandle;
@@ -89,7 +90,7 @@ pub(super) fn serve_operations(
     health: &Health,
     shutdown: CancellationToken,
 ) -> JoinHandle<std::io::Result<()>> {
-    tokio::spawn(serve(listener, operations(health), shutdown))
+    task::spawn(serve(listener, operations(health), shutdown))
 }
 
 /// Waits until a server has stopped.

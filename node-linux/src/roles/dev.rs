@@ -11,7 +11,7 @@ mod stalls;
 
 use std::{future::Future, sync::Arc, time::Instant};
 
-use futures_util::TryFutureExt as _;
+use futures_util::{FutureExt as _, TryFutureExt as _};
 use symphony_adapters::{
     broker::{self, Broker},
     database::Database,
@@ -50,7 +50,7 @@ pub(crate) async fn run(options: &DevOptions, config: Config, shutdown: Cancella
     let mut parts = JoinSet::new();
     let pipeline = Arc::new(start(plan, &mut parts, &stop).await?);
     if !options.json {
-        parts.spawn(report::print_events(pipeline.clone(), stop.clone()));
+        spawn(&mut parts, report::print_events(pipeline.clone(), stop.clone()));
     }
     let watch = data::Watch::start(&options.data)?;
     let result = tokio::select! {
@@ -100,7 +100,7 @@ async fn start(
     let shop = shop::serve(called(shop), config.shop.clone(), stop.clone());
     spawn(parts, shop.map_err(RunError::system("serve the shop")));
     let ftp_stop = stop.clone();
-    parts.spawn(async move {
+    spawn::<RunError>(parts, async move {
         ftp.serve(ftp_stop).await;
         Ok(())
     });
@@ -132,7 +132,7 @@ async fn start(
 
     let queue = broker.clone();
     let stop = stop.clone();
-    parts.spawn(async move {
+    spawn::<RunError>(parts, async move {
         scraper::run(config.scraper, &tls, queue, upload, progress, stop.clone()).await?;
         // The other parts still deliver what was scraped.
         stop.cancelled().await;
@@ -145,7 +145,7 @@ fn spawn<E: Into<RunError> + 'static>(
     parts: &mut JoinSet<Result<(), RunError>>,
     part: impl Future<Output = Result<(), E>> + Send + 'static,
 ) {
-    parts.spawn(async move { part.await.map_err(Into::into) });
+    parts.spawn(part.err_into().boxed());
 }
 
 fn part_failed(error: tokio::task::JoinError) -> RunError {

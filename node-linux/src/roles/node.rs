@@ -9,6 +9,7 @@ use std::{
 use symphony_adapters::{
     driver::Status,
     http::{Health, WebClient, operations, serve},
+    task,
 };
 use tokio::{process::Command, sync::watch};
 use tokio_util::sync::CancellationToken;
@@ -53,9 +54,9 @@ pub(super) async fn run(
     let cluster = Cluster::start(settings, &driver, book.clone(), client, health.clone(), None);
     routes = routes.merge(cluster.routes(config.api.bearer().ok()));
     routes = routes.merge(election::api::routes(driver.commander(), driver.status(), book, config.api.bearer().ok()));
-    let operations = tokio::spawn(serve(listener, routes, stopped.clone()));
+    let operations = task::spawn(serve(listener, routes, stopped.clone()));
     let membership = election::report_membership(driver.status(), &health);
-    let watcher = tokio::spawn(follow(driver.status(), settings.hook.clone(), health.clone()));
+    let watcher = task::spawn(follow(driver.status(), settings.hook.clone(), health.clone()));
     let supervise = async {
         if let Some(program) = program {
             program.supervise(driver.status(), driver.commander(), &shutdown).await;

@@ -33,6 +33,7 @@ use symphony_adapters::{
     broker::{self, Broker},
     ftp::{FtpClient, FtpSettings},
     http::{Health, operations, serve},
+    task,
     tls::Tls,
 };
 use tokio::{sync::watch, time};
@@ -54,13 +55,13 @@ pub(super) async fn play(config: Config, shutdown: CancellationToken) -> Result<
     let listener = listen_with(config.scraper.operations, &config, &tls).await?;
     let health = Health::new();
     let broker = broker::open_with_tls(config.broker.url.expose(), &config.broker.queue, &tls).await?;
-    let probe = tokio::spawn(probe(broker.clone(), health.clone()));
+    let probe = task::spawn(probe(broker.clone(), health.clone()));
     let stopped = CancellationToken::new();
     let (progress, seen) = watch::channel(Progress::default());
     let router =
         operations(&health).merge(trace::routes(config.scraper.state.clone())).merge(stages::routes(seen.clone()));
-    let operations = tokio::spawn(serve(listener, router, stopped.clone()));
-    let shown = tokio::spawn(terminal::show(seen));
+    let operations = task::spawn(serve(listener, router, stopped.clone()));
+    let shown = task::spawn(terminal::show(seen));
     let upload = Arc::new(FtpUpload::new(&config.ftp, &tls));
     let result = run(config.scraper, &tls, broker.clone(), upload, progress, shutdown).await;
     health.set_draining();

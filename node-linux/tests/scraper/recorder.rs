@@ -9,9 +9,10 @@ use std::{
 };
 
 use async_trait::async_trait;
+use futures_util::future::BoxFuture;
 use symphony::scraper::{Upload, UploadError};
 use symphony_adapters::{
-    broker::{Broker, BrokerError, Consumer, DeadLetter, Depth, Message},
+    broker::{Broker, BrokerError, BrokerFuture, Consumer, DeadLetter, Depth, Message},
     item::Item,
 };
 
@@ -65,60 +66,65 @@ impl Recorder {
     }
 }
 
-#[async_trait]
 impl Broker for Recorder {
-    async fn publish(&self, message: &Message) -> Result<(), BrokerError> {
-        self.check_there()?;
-        if message.body.len() > Message::BODY_LEN_MAX {
-            return Err(BrokerError::Unfit(format!("{} bytes", message.body.len())));
-        }
-        let count = {
-            let mut messages = self.messages.lock().unwrap();
-            messages.push(message.clone());
-            messages.len() as u64
-        };
-        let silent_after = self.silent_after.load(Ordering::SeqCst);
-        if silent_after > 0 && count > silent_after {
-            std::future::pending::<()>().await;
-        }
-        Ok(())
+    fn publish<'a>(&'a self, message: &'a Message) -> BrokerFuture<'a, ()> {
+        Box::pin(async move {
+            self.check_there()?;
+            if message.body.len() > Message::BODY_LEN_MAX {
+                return Err(BrokerError::Unfit(format!("{} bytes", message.body.len())));
+            }
+            let count = {
+                let mut messages = self.messages.lock().unwrap();
+                messages.push(message.clone());
+                messages.len() as u64
+            };
+            let silent_after = self.silent_after.load(Ordering::SeqCst);
+            if silent_after > 0 && count > silent_after {
+                std::future::pending::<()>().await;
+            }
+            Ok(())
+        })
     }
 
-    async fn consume(&self, _: u16) -> Result<Box<dyn Consumer>, BrokerError> {
-        Err(BrokerError::Configuration("nobody consumes here".to_owned()))
+    fn consume(&self, _: u16) -> BrokerFuture<'_, Box<dyn Consumer>> {
+        Box::pin(async move { Err(BrokerError::Configuration("nobody consumes here".to_owned())) })
     }
 
-    async fn depth(&self) -> Result<Depth, BrokerError> {
-        Ok(Depth::default())
+    fn depth(&self) -> BrokerFuture<'_, Depth> {
+        Box::pin(async move { Ok(Depth::default()) })
     }
 
-    async fn dead_letters(&self, _: Option<&str>, _: usize) -> Result<Vec<DeadLetter>, BrokerError> {
-        Ok(Vec::new())
+    fn dead_letters<'a>(&'a self, _: Option<&'a str>, _: usize) -> BrokerFuture<'a, Vec<DeadLetter>> {
+        Box::pin(async move { Ok(Vec::new()) })
     }
 
-    async fn bury(&self, message: &Message, reason: &str) -> Result<(), BrokerError> {
-        self.check_there()?;
-        self.buried.lock().unwrap().push((message.id.clone(), reason.to_owned()));
-        Ok(())
+    fn bury<'a>(&'a self, message: &'a Message, reason: &'a str) -> BrokerFuture<'a, ()> {
+        Box::pin(async move {
+            self.check_there()?;
+            self.buried.lock().unwrap().push((message.id.clone(), reason.to_owned()));
+            Ok(())
+        })
     }
 
-    async fn replay(&self, _: Option<&str>) -> Result<u64, BrokerError> {
-        Ok(0)
+    fn replay<'a>(&'a self, _: Option<&'a str>) -> BrokerFuture<'a, u64> {
+        Box::pin(async move { Ok(0) })
     }
 
-    async fn discard(&self, _: Option<&str>) -> Result<u64, BrokerError> {
-        Ok(0)
+    fn discard<'a>(&'a self, _: Option<&'a str>) -> BrokerFuture<'a, u64> {
+        Box::pin(async move { Ok(0) })
     }
 
-    async fn expire(&self, _: i64, _: u64) -> Result<u64, BrokerError> {
-        Ok(0)
+    fn expire(&self, _: i64, _: u64) -> BrokerFuture<'_, u64> {
+        Box::pin(async move { Ok(0) })
     }
 
     fn health(&self) -> Result<(), BrokerError> {
         Ok(())
     }
 
-    async fn close(&self) {}
+    fn close(&self) -> BoxFuture<'_, ()> {
+        Box::pin(async move {})
+    }
 }
 
 /// Records uploaded files.

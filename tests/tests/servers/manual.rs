@@ -11,6 +11,7 @@ use std::{
 };
 
 use async_trait::async_trait;
+use futures_util::future::BoxFuture;
 use libtest_mimic::Trial;
 use reqwest::StatusCode;
 use serde_json::Value;
@@ -19,7 +20,7 @@ use symphony::{
     scraper::{Progress, Upload, UploadError, run},
 };
 use symphony_adapters::{
-    broker::{Broker, BrokerError, Consumer, DeadLetter, Depth, Message},
+    broker::{Broker, BrokerError, BrokerFuture, Consumer, DeadLetter, Depth, Message},
     database::{Page, StoredFile},
     item::Item,
 };
@@ -271,46 +272,49 @@ impl Recorder {
     }
 }
 
-#[async_trait]
 impl Broker for Recorder {
-    async fn publish(&self, message: &Message) -> Result<(), BrokerError> {
-        self.messages.lock().unwrap().push(message.clone());
-        Ok(())
+    fn publish<'a>(&'a self, message: &'a Message) -> BrokerFuture<'a, ()> {
+        Box::pin(async move {
+            self.messages.lock().unwrap().push(message.clone());
+            Ok(())
+        })
     }
 
-    async fn consume(&self, _: u16) -> Result<Box<dyn Consumer>, BrokerError> {
-        Err(BrokerError::Configuration("nobody consumes here".to_owned()))
+    fn consume(&self, _: u16) -> BrokerFuture<'_, Box<dyn Consumer>> {
+        Box::pin(async move { Err(BrokerError::Configuration("nobody consumes here".to_owned())) })
     }
 
-    async fn depth(&self) -> Result<Depth, BrokerError> {
-        Ok(Depth::default())
+    fn depth(&self) -> BrokerFuture<'_, Depth> {
+        Box::pin(async move { Ok(Depth::default()) })
     }
 
-    async fn dead_letters(&self, _: Option<&str>, _: usize) -> Result<Vec<DeadLetter>, BrokerError> {
-        Ok(Vec::new())
+    fn dead_letters<'a>(&'a self, _: Option<&'a str>, _: usize) -> BrokerFuture<'a, Vec<DeadLetter>> {
+        Box::pin(async move { Ok(Vec::new()) })
     }
 
-    async fn bury(&self, message: &Message, reason: &str) -> Result<(), BrokerError> {
-        panic!("{}: {reason}", message.id)
+    fn bury<'a>(&'a self, message: &'a Message, reason: &'a str) -> BrokerFuture<'a, ()> {
+        Box::pin(async move { panic!("{}: {reason}", message.id) })
     }
 
-    async fn replay(&self, _: Option<&str>) -> Result<u64, BrokerError> {
-        Ok(0)
+    fn replay<'a>(&'a self, _: Option<&'a str>) -> BrokerFuture<'a, u64> {
+        Box::pin(async move { Ok(0) })
     }
 
-    async fn discard(&self, _: Option<&str>) -> Result<u64, BrokerError> {
-        Ok(0)
+    fn discard<'a>(&'a self, _: Option<&'a str>) -> BrokerFuture<'a, u64> {
+        Box::pin(async move { Ok(0) })
     }
 
-    async fn expire(&self, _: i64, _: u64) -> Result<u64, BrokerError> {
-        Ok(0)
+    fn expire(&self, _: i64, _: u64) -> BrokerFuture<'_, u64> {
+        Box::pin(async move { Ok(0) })
     }
 
     fn health(&self) -> Result<(), BrokerError> {
         Ok(())
     }
 
-    async fn close(&self) {}
+    fn close(&self) -> BoxFuture<'_, ()> {
+        Box::pin(async move {})
+    }
 }
 
 #[async_trait]

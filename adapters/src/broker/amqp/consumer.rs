@@ -2,8 +2,7 @@
 
 use std::{sync::Arc, time::Duration};
 
-use async_trait::async_trait;
-use futures_util::{FutureExt as _, StreamExt as _};
+use futures_util::{FutureExt as _, StreamExt as _, future::BoxFuture};
 use lapin::{
     BasicProperties, Channel,
     message::Delivery as Received,
@@ -24,7 +23,8 @@ use super::{
 };
 use crate::{
     backoff::Backoff,
-    broker::{BrokerError, Consumer, Delivery, Message, Settle, telemetry},
+    broker::{BrokerError, BrokerFuture, Consumer, Delivery, Message, Settle, telemetry},
+    task,
 };
 
 /// How often RabbitMQ has delivered a message before. Quorum queues alone count.
@@ -40,26 +40,27 @@ impl AmqpConsumer {
     pub(super) fn spawn(link: Arc<Link>, topology: Topology, publisher: Arc<Publisher>, prefetch: u16) -> Self {
         // Room for the whole prefetch, so that the receiver finds everything that the broker has sent without waiting.
         let (sender, deliveries) = mpsc::channel(usize::from(prefetch.max(1)));
-        tokio::spawn(Subscriber { link, topology, publisher, prefetch, deliveries: sender }.run());
+        task::spawn(Subscriber { link, topology, publisher, prefetch, deliveries: sender }.run());
         Self { deliveries }
     }
 }
 
-#[async_trait]
 impl Consumer for AmqpConsumer {
-    async fn next(&mut self) -> Delivery {
-        loop {
-            match self.deliveries.recv().await {
-                // The connection is lost, so the broker delivers this message again.
-                Some(received) if !received.settler.unsettled.is_open() => {}
-                Some(ReceivedMessage { message, redeliveries, settler }) => {
-                    telemetry::delivered(NAME);
-                    let published_at_ms = headers::milliseconds(&settler.properties, headers::PUBLISHED_AT);
-                    return Delivery::new(message, redeliveries, Box::new(settler)).published_at(published_at_ms);
+    fn next(&mut self) -> BoxFuture<'_, Delivery> {
+        Box::pin(async move {
+            loop {
+                match self.deliveries.recv().await {
+                    // The connection is lost, so the broker delivers this message again.
+                    Some(received) if !received.settler.unsettled.is_open() => {}
+                    Some(ReceivedMessage { message, redeliveries, settler }) => {
+                        telemetry::delivered(NAME);
+                        let published_at_ms = headers::milliseconds(&settler.properties, headers::PUBLISHED_AT);
+                        return Delivery::new(message, redeliveries, Box::new(settler)).published_at(published_at_ms);
+                    }
+                    None => std::future::pending().await,
                 }
-                None => std::future::pending().await,
             }
-        }
+        })
     }
 }
 
@@ -98,18 +99,17 @@ impl AmqpSettler {
     }
 }
 
-#[async_trait]
 impl Settle for AmqpSettler {
-    async fn ack(self: Box<Self>) -> Result<(), BrokerError> {
-        self.unsettled.ack(self.tag).await
+    fn ack(self: Box<Self>) -> BrokerFuture<'static, ()> {
+        Box::pin(async move { self.unsettled.ack(self.tag).await })
     }
 
-    async fn requeue(self: Box<Self>) -> Result<(), BrokerError> {
-        self.unsettled.requeue(self.tag)
+    fn requeue(self: Box<Self>) -> BrokerFuture<'static, ()> {
+        Box::pin(async move { self.unsettled.requeue(self.tag) })
     }
 
-    async fn reject(self: Box<Self>, message: &Message, reason: &str) -> Result<(), BrokerError> {
-        AmqpSettler::reject(&self, &message.id, &message.body, reason).await
+    fn reject<'a>(self: Box<Self>, message: &'a Message, reason: &'a str) -> BrokerFuture<'a, ()> {
+        Box::pin(async move { AmqpSettler::reject(&self, &message.id, &message.body, reason).await })
     }
 }
 

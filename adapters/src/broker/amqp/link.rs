@@ -12,11 +12,11 @@ use tokio_util::sync::{CancellationToken, DropGuard};
 
 use super::{
     BACKOFF_MAX, BACKOFF_MIN, NAME, REPLY_TIMEOUT,
-    channels::{ConfirmChannel, ConfirmChannels},
+    confirms::Confirms,
     dial::{self, SocketGuard},
     topology::{Topology, explain},
 };
-use crate::{backoff::Backoff, broker::BrokerError, tls::Tls};
+use crate::{backoff::Backoff, broker::BrokerError, task, tls::Tls};
 
 /// Time between checks whether a connection is still open. lapin does not announce every end.
 const CHECK_INTERVAL: Duration = Duration::from_millis(500);
@@ -30,8 +30,8 @@ pub(super) struct Link {
 
 /// One connection, from handshake to loss.
 pub(super) struct OpenConnection {
-    connection: Connection,
-    pub(super) confirm_channels: ConfirmChannels,
+    connection: Arc<Connection>,
+    pub(super) confirms: Confirms,
     /// Dropped after the connection, so that lapin can still send `connection.close`.
     _socket: SocketGuard,
 }
@@ -48,7 +48,7 @@ impl Link {
         let (sender, state) = watch::channel(LinkState::Down("connecting".into()));
         let stop = CancellationToken::new();
         let supervisor = Supervisor { uri, topology, tls, purpose, state: sender, stop: stop.clone() };
-        tokio::spawn(supervisor.run());
+        task::spawn(supervisor.run());
         Self { state, _stop_on_drop: stop.clone().drop_guard(), stop }
     }
 
@@ -98,11 +98,6 @@ impl OpenConnection {
     /// Opens a channel without confirms.
     pub(super) async fn open_channel(&self) -> Result<Channel, lapin::Error> {
         self.connection.create_channel().await
-    }
-
-    /// Takes an idle channel with confirms, or opens one.
-    pub(super) async fn take_confirm_channel(&self) -> Result<ConfirmChannel, BrokerError> {
-        self.confirm_channels.take(&self.connection).await
     }
 
     /// Returns an error while RabbitMQ blocks publishers because it is short of memory or disk. Meanwhile lapin writes
@@ -176,11 +171,8 @@ impl Supervisor {
         });
         let reason = match declared.await {
             Ok(Ok(_)) => {
-                return Ok(OpenConnection {
-                    connection,
-                    confirm_channels: ConfirmChannels::default(),
-                    _socket: socket,
-                });
+                let connection = Arc::new(connection);
+                return Ok(OpenConnection { confirms: Confirms::spawn(&connection), connection, _socket: socket });
             }
             Ok(Err(error)) => explain(&error),
             Err(_) => "the broker did not declare the queues in time".into(),

@@ -1,25 +1,20 @@
 //! Publishing with confirms, to the queue and to the dead-letter queue.
 
-use std::{sync::Arc, time::Duration};
-
-use lapin::{BasicProperties, types::ShortString};
+use bytes::Bytes;
+use lapin::BasicProperties;
 use tokio::{
-    sync::{Mutex, Semaphore},
+    sync::Mutex,
     time::{sleep, timeout},
 };
 
 use super::{
-    NAME, REPLY_TIMEOUT, headers,
+    NAME, REPLY_TIMEOUT,
+    confirms::{CONFIRM_TIMEOUT, Publication},
+    headers,
     link::{Link, OpenConnection},
     topology::{DELETION_GRACE, Topology, explain},
 };
 use crate::broker::{BrokerError, Message, telemetry};
-
-/// Messages that are published at the same time. More wait.
-const IN_FLIGHT_MAX: usize = 32;
-
-/// Longest wait for a confirm, including the wait for a channel.
-const CONFIRM_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// Publishes to the queue and to the dead-letter queue.
 pub(super) struct Publisher {
@@ -27,7 +22,6 @@ pub(super) struct Publisher {
     /// publish, and acknowledgements must still get through.
     pub(super) link: Link,
     topology: Topology,
-    in_flight: Semaphore,
     declaring: Mutex<()>,
     /// Allows one reader of the dead-letter queue at a time. A second reader could find the queue empty.
     pub(super) reading_dead_letters: Mutex<()>,
@@ -35,13 +29,7 @@ pub(super) struct Publisher {
 
 impl Publisher {
     pub(super) fn new(link: Link, topology: Topology) -> Self {
-        Self {
-            link,
-            topology,
-            in_flight: Semaphore::new(IN_FLIGHT_MAX),
-            declaring: Mutex::default(),
-            reading_dead_letters: Mutex::default(),
-        }
+        Self { link, topology, declaring: Mutex::default(), reading_dead_letters: Mutex::default() }
     }
 
     /// See [`crate::broker::Broker::publish`].
@@ -54,7 +42,8 @@ impl Publisher {
     pub(super) async fn publish_unchecked(&self, message: &Message) -> Result<(), BrokerError> {
         let connection = self.link.connection()?;
         let properties = headers::of_message(message)?;
-        self.send(connection, self.topology.queue(), &message.id, &message.body, properties).await?;
+        let (queue, id, body) = (self.topology.queue().clone(), message.id.clone(), message.body.clone());
+        self.send(&connection, Publication { queue, id, body, properties }).await?;
         telemetry::published(NAME);
         Ok(())
     }
@@ -77,41 +66,25 @@ impl Publisher {
         let connection = timeout(CONFIRM_TIMEOUT, self.link.connected())
             .await
             .map_err(|_| BrokerError::Disconnected("no connection to publish the dead letter on".into()))?;
-        let properties = headers::of_dead_letter(original, reason);
-        let sent = self.send(connection.clone(), self.topology.dead(), id, body, properties.clone()).await;
+        let letter = Publication {
+            queue: self.topology.dead().clone(),
+            id: id.to_owned(),
+            body: Bytes::copy_from_slice(body),
+            properties: headers::of_dead_letter(original, reason),
+        };
+        let sent = self.send(&connection, letter.clone()).await;
         if let Err(BrokerError::Unroutable(_)) = sent {
             // `send` has declared the missing queue.
-            return self.send(connection, self.topology.dead(), id, body, properties).await;
+            return self.send(&connection, letter).await;
         }
         sent
     }
 
-    async fn send(
-        &self,
-        connection: Arc<OpenConnection>,
-        queue: &ShortString,
-        id: &str,
-        body: &[u8],
-        properties: BasicProperties,
-    ) -> Result<(), BrokerError> {
+    async fn send(&self, connection: &OpenConnection, publication: Publication) -> Result<(), BrokerError> {
         connection.check_blocked()?;
-        let sent = timeout(CONFIRM_TIMEOUT, async {
-            let _permit =
-                self.in_flight.acquire().await.map_err(|error| BrokerError::Disconnected(error.to_string()))?;
-            let channel = connection.take_confirm_channel().await?;
-            let sent = channel.publish(queue, id, body, properties).await;
-            if !matches!(sent, Err(BrokerError::Disconnected(_))) {
-                connection.confirm_channels.put_back(channel);
-            }
-            sent
-        })
-        .await
-        .unwrap_or_else(|_| {
-            let reason = format!("no answer within {} s", CONFIRM_TIMEOUT.as_secs());
-            Err(BrokerError::NotConfirmed { id: id.to_owned(), reason })
-        });
+        let sent = connection.confirms.publish(publication).await;
         if let Err(BrokerError::Unroutable(_)) = sent {
-            self.declare_again(&connection).await;
+            self.declare_again(connection).await;
         }
         sent
     }

@@ -5,7 +5,7 @@ use std::{
     time::Duration,
 };
 
-use async_trait::async_trait;
+use futures_util::future::BoxFuture;
 use tokio::{
     runtime::Handle,
     sync::{OwnedSemaphorePermit, Semaphore, mpsc},
@@ -17,7 +17,10 @@ use super::{
     NAME,
     queue_file::{Claim, ClaimedMessage, Holder, QueueFile},
 };
-use crate::broker::{BrokerError, Consumer, Delivery, Message, Settle, telemetry};
+use crate::{
+    broker::{BrokerError, BrokerFuture, Consumer, Delivery, Message, Settle, telemetry},
+    task,
+};
 
 /// Time between two queries when nothing wakes the consumer, and after a failure.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
@@ -42,21 +45,22 @@ impl EmbeddedConsumer {
         // Room for the whole prefetch, so that the receiver finds everything that is claimed without waiting.
         let (sender, deliveries) = mpsc::channel(usize::from(prefetch.max(1)));
         let unsettled = Arc::new(Semaphore::new(prefetch.into()));
-        tokio::spawn(Claimer { file, queue, holder, unsettled, closed, deliveries: sender }.run());
+        task::spawn(Claimer { file, queue, holder, unsettled, closed, deliveries: sender }.run());
         Self { deliveries }
     }
 }
 
-#[async_trait]
 impl Consumer for EmbeddedConsumer {
-    async fn next(&mut self) -> Delivery {
-        match self.deliveries.recv().await {
-            Some(delivery) => {
-                telemetry::delivered(NAME);
-                delivery
+    fn next(&mut self) -> BoxFuture<'_, Delivery> {
+        Box::pin(async move {
+            match self.deliveries.recv().await {
+                Some(delivery) => {
+                    telemetry::delivered(NAME);
+                    delivery
+                }
+                None => std::future::pending().await,
             }
-            None => std::future::pending().await,
-        }
+        })
     }
 }
 
@@ -143,25 +147,30 @@ impl EmbeddedSettler {
     }
 }
 
-#[async_trait]
 impl Settle for EmbeddedSettler {
-    async fn ack(mut self: Box<Self>) -> Result<(), BrokerError> {
-        self.file.remove(self.claim()?).await?;
-        self.claim = None;
-        Ok(())
+    fn ack(mut self: Box<Self>) -> BrokerFuture<'static, ()> {
+        Box::pin(async move {
+            self.file.remove(self.claim()?).await?;
+            self.claim = None;
+            Ok(())
+        })
     }
 
-    async fn requeue(mut self: Box<Self>) -> Result<(), BrokerError> {
-        self.file.release(self.claim()?).await?;
-        self.claim = None;
-        Ok(())
+    fn requeue(mut self: Box<Self>) -> BrokerFuture<'static, ()> {
+        Box::pin(async move {
+            self.file.release(self.claim()?).await?;
+            self.claim = None;
+            Ok(())
+        })
     }
 
-    async fn reject(mut self: Box<Self>, _message: &Message, reason: &str) -> Result<(), BrokerError> {
-        self.file.reject(self.claim()?, reason).await?;
-        self.claim = None;
-        telemetry::rejected(NAME);
-        Ok(())
+    fn reject<'a>(mut self: Box<Self>, _message: &'a Message, reason: &'a str) -> BrokerFuture<'a, ()> {
+        Box::pin(async move {
+            self.file.reject(self.claim()?, reason).await?;
+            self.claim = None;
+            telemetry::rejected(NAME);
+            Ok(())
+        })
     }
 }
 

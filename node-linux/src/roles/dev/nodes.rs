@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, mem, net::SocketAddr};
 
-use symphony_adapters::{driver::Status, http::Listener, tls::Tls};
+use symphony_adapters::{driver::Status, http::Listener, task, tls::Tls};
 use thiserror::Error;
 use tokio::{
     net::TcpListener,
@@ -112,7 +112,7 @@ impl Nodes {
         let node = WebNode::start(&setup.config, &self.tls, listener, &stop).await.map_err(failed)?;
         let Some(node) = node else { return Err(NodeError::Stopped(id)) };
         let status = node.status();
-        let task = tokio::spawn(node.serve(Hangups::none(), Some(self.control.clone()), stop.clone()));
+        let task = task::spawn(node.serve(Hangups::none(), Some(self.control.clone()), stop.clone()));
         *state = NodeState::Running(RunningNode { stop, task });
         self.seen.send_modify(|seen| drop(seen.insert(id, Some(status))));
         Ok(())

@@ -12,6 +12,7 @@ use symphony_adapters::{
     database::{Database, DatabaseError, FileState},
     ftp::{FtpClient, FtpError, FtpSettings, RemoteFile},
     http::{ClientError, Dependency, WebClient},
+    task,
     tls::Tls,
 };
 use thiserror::Error;
@@ -230,7 +231,7 @@ impl Files {
 
     async fn deliver(&mut self, file: &RemoteFile, content: Vec<u8>) -> Result<(), RoundError> {
         let leader = self.route.current().ok_or_else(|| RoundError::Leader("none is known".into()))?;
-        let (content, sha256) = tokio::task::spawn_blocking(move || {
+        let (content, sha256) = task::blocking(move || {
             let sha256 = hex::encode(Sha256::digest(&content));
             (content, sha256)
         })

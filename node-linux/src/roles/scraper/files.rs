@@ -5,7 +5,8 @@
 
 use std::{fs::File, io::Write as _, path::Path, sync::Arc, time::SystemTime};
 
-use tokio::{fs, io, task::spawn_blocking};
+use symphony_adapters::task;
+use tokio::{fs, io};
 
 /// Suffix of files that are being written.
 const PART: &str = ".part";
@@ -48,7 +49,7 @@ fn write_whole(path: &Path, content: &[u8]) -> io::Result<()> {
 }
 
 async fn blocking(work: impl FnOnce() -> io::Result<()> + Send + 'static) -> io::Result<()> {
-    spawn_blocking(work).await.map_err(io::Error::other)?
+    task::blocking(work).await?
 }
 
 /// Returns the content of a file; none if there is no such file.

@@ -3,7 +3,10 @@
 use std::{collections::VecDeque, time::Duration};
 
 use axum::{Json, Router, routing::get};
-use symphony_adapters::http::pipeline::{PipelineReport, Stage, StageName};
+use symphony_adapters::{
+    http::pipeline::{PipelineReport, Stage, StageName},
+    task,
+};
 use tokio::{sync::watch, time::interval};
 
 use super::{Progress, Totals};
@@ -22,7 +25,7 @@ const UPLOAD_ADVICE: &str = "Check the FTP server and the scraper's `[ftp]`. The
 /// Returns the route, and samples `progress` as long as the route exists.
 pub(crate) fn routes(progress: watch::Receiver<Progress>) -> Router {
     let (sender, minute_ago) = watch::channel(Totals::default());
-    tokio::spawn(sample(progress.clone(), sender));
+    task::spawn(sample(progress.clone(), sender));
     let show = move || async move { Json(report(&progress.borrow(), &minute_ago.borrow())) };
     Router::new().route("/v1/pipeline", get(show))
 }

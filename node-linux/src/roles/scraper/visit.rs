@@ -2,7 +2,7 @@
 
 use std::{sync::Arc, time::Duration};
 
-use symphony_adapters::unix_time::now_ms;
+use symphony_adapters::{task, unix_time::now_ms};
 use tokio::sync::Mutex;
 use url::Url;
 
@@ -92,7 +92,7 @@ async fn read(tools: &Arc<Tools>, url: &Url, page: FetchedPage) -> VisitOutcome 
     let validators: Validators = page.validators.clone();
     let (shared, at) = (Arc::clone(tools), url.clone());
     let reading = move || extract(&shared.plan, &at, &page.text(), now_ms(), Deadline::after(READ_TIME_MAX));
-    match tokio::task::spawn_blocking(reading).await {
+    match task::blocking(reading).await {
         Ok(Err(unreadable)) => VisitOutcome::Failed(unreadable.to_string()),
         Ok(Ok(content)) => {
             if let Err(error) = tools.pages.remember(url, validators, &content).await {

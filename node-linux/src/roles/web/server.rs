@@ -13,6 +13,7 @@ use axum::{
 use symphony_adapters::{
     database::Database,
     http::{self, Bearer, Dependency, Health, Listener},
+    task,
 };
 use tokio::{
     task::JoinHandle,
@@ -68,9 +69,9 @@ pub async fn serve(
 ) -> io::Result<()> {
     let dependency = web.health.dependency("database");
     let watching = [
-        tokio::spawn(watch_database(web.database.clone(), dependency)),
-        tokio::spawn(count_rows(web.clone())),
-        tokio::spawn(retention::run(web.clone())),
+        task::spawn(watch_database(web.database.clone(), dependency)),
+        task::spawn(count_rows(web.clone())),
+        task::spawn(retention::run(web.clone())),
     ];
     let served = http::serve(listener, router(web).merge(others), shutdown).await;
     watching.iter().for_each(JoinHandle::abort);

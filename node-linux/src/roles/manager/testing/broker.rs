@@ -5,10 +5,10 @@ use std::{
     sync::{Arc, Mutex, PoisonError},
 };
 
-use async_trait::async_trait;
 use bytes::Bytes;
+use futures_util::future::BoxFuture;
 use symphony_adapters::{
-    broker::{Broker, BrokerError, Consumer, DeadLetter, Delivery, Depth, Message, Settle},
+    broker::{Broker, BrokerError, BrokerFuture, Consumer, DeadLetter, Delivery, Depth, Message, Settle},
     item::Item,
 };
 use tokio::sync::Notify;
@@ -71,73 +71,87 @@ impl RecordingBroker {
     }
 }
 
-#[async_trait]
 impl Broker for RecordingBroker {
-    async fn publish(&self, message: &Message) -> Result<(), BrokerError> {
-        self.put(message.clone());
-        Ok(())
+    fn publish<'a>(&'a self, message: &'a Message) -> BrokerFuture<'a, ()> {
+        Box::pin(async move {
+            self.put(message.clone());
+            Ok(())
+        })
     }
 
-    async fn consume(&self, _prefetch: u16) -> Result<Box<dyn Consumer>, BrokerError> {
-        Ok(Box::new(RecordingConsumer(self.clone())))
+    fn consume(&self, _prefetch: u16) -> BrokerFuture<'_, Box<dyn Consumer>> {
+        Box::pin(async move { Ok(Box::new(RecordingConsumer(self.clone()))) })
     }
 
-    async fn depth(&self) -> Result<Depth, BrokerError> {
-        Ok(self.with(|state| Depth { ready: state.ready.len() as u64, dead: state.dead.len() as u64 }))
+    fn depth(&self) -> BrokerFuture<'_, Depth> {
+        Box::pin(async move {
+            Ok(self.with(|state| Depth { ready: state.ready.len() as u64, dead: state.dead.len() as u64 }))
+        })
     }
 
-    async fn dead_letters(&self, id: Option<&str>, limit: usize) -> Result<Vec<DeadLetter>, BrokerError> {
-        let is_meant = |letter: &&DeadLetter| id.is_none_or(|id| id == letter.message.id);
-        Ok(self.with(|state| state.dead.iter().filter(is_meant).take(limit).cloned().collect()))
+    fn dead_letters<'a>(&'a self, id: Option<&'a str>, limit: usize) -> BrokerFuture<'a, Vec<DeadLetter>> {
+        Box::pin(async move {
+            let is_meant = |letter: &&DeadLetter| id.is_none_or(|id| id == letter.message.id);
+            Ok(self.with(|state| state.dead.iter().filter(is_meant).take(limit).cloned().collect()))
+        })
     }
 
-    async fn bury(&self, _: &Message, _: &str) -> Result<(), BrokerError> {
-        Err(BrokerError::Configuration("the manager buries deliveries".to_owned()))
+    fn bury<'a>(&'a self, _: &'a Message, _: &'a str) -> BrokerFuture<'a, ()> {
+        Box::pin(async move { Err(BrokerError::Configuration("the manager buries deliveries".to_owned())) })
     }
 
-    async fn replay(&self, id: Option<&str>) -> Result<u64, BrokerError> {
-        let is_meant = |letter: &mut DeadLetter| id.is_none_or(|id| id == letter.message.id);
-        let replayed: Vec<_> = self.with(|state| state.dead.extract_if(.., is_meant).collect());
-        let count = replayed.len() as u64;
-        replayed.into_iter().for_each(|letter| self.put(letter.message));
-        Ok(count)
+    fn replay<'a>(&'a self, id: Option<&'a str>) -> BrokerFuture<'a, u64> {
+        Box::pin(async move {
+            let is_meant = |letter: &mut DeadLetter| id.is_none_or(|id| id == letter.message.id);
+            let replayed: Vec<_> = self.with(|state| state.dead.extract_if(.., is_meant).collect());
+            let count = replayed.len() as u64;
+            replayed.into_iter().for_each(|letter| self.put(letter.message));
+            Ok(count)
+        })
     }
 
-    async fn discard(&self, id: Option<&str>) -> Result<u64, BrokerError> {
-        let is_meant = |letter: &mut DeadLetter| id.is_none_or(|id| id == letter.message.id);
-        Ok(self.with(|state| state.dead.extract_if(.., is_meant).count()) as u64)
+    fn discard<'a>(&'a self, id: Option<&'a str>) -> BrokerFuture<'a, u64> {
+        Box::pin(async move {
+            let is_meant = |letter: &mut DeadLetter| id.is_none_or(|id| id == letter.message.id);
+            Ok(self.with(|state| state.dead.extract_if(.., is_meant).count()) as u64)
+        })
     }
 
-    async fn expire(&self, before_ms: i64, _: u64) -> Result<u64, BrokerError> {
-        let is_old = |letter: &mut DeadLetter| letter.rejected_at_ms.is_some_and(|at_ms| at_ms < before_ms);
-        Ok(self.with(|state| state.dead.extract_if(.., is_old).count()) as u64)
+    fn expire(&self, before_ms: i64, _: u64) -> BrokerFuture<'_, u64> {
+        Box::pin(async move {
+            let is_old = |letter: &mut DeadLetter| letter.rejected_at_ms.is_some_and(|at_ms| at_ms < before_ms);
+            Ok(self.with(|state| state.dead.extract_if(.., is_old).count()) as u64)
+        })
     }
 
     fn health(&self) -> Result<(), BrokerError> {
         Ok(())
     }
 
-    async fn close(&self) {}
+    fn close(&self) -> BoxFuture<'_, ()> {
+        Box::pin(async move {})
+    }
 }
 
 struct RecordingConsumer(RecordingBroker);
 
-#[async_trait]
 impl Consumer for RecordingConsumer {
-    async fn next(&mut self) -> Delivery {
-        loop {
-            let taken = self.0.with(|state| {
-                let taken = state.ready.pop_front();
-                state.in_hand += usize::from(taken.is_some());
-                taken
-            });
-            if let Some((message, redeliveries)) = taken {
-                let settle =
-                    Recorder { broker: self.0.clone(), message: message.clone(), redeliveries, settled: false };
-                return Delivery::new(message, redeliveries, Box::new(settle));
+    fn next(&mut self) -> BoxFuture<'_, Delivery> {
+        Box::pin(async move {
+            loop {
+                let taken = self.0.with(|state| {
+                    let taken = state.ready.pop_front();
+                    state.in_hand += usize::from(taken.is_some());
+                    taken
+                });
+                if let Some((message, redeliveries)) = taken {
+                    let settle =
+                        Recorder { broker: self.0.clone(), message: message.clone(), redeliveries, settled: false };
+                    return Delivery::new(message, redeliveries, Box::new(settle));
+                }
+                self.0.0.arrived.notified().await;
             }
-            self.0.0.arrived.notified().await;
-        }
+        })
     }
 }
 
@@ -159,26 +173,31 @@ impl Recorder {
     }
 }
 
-#[async_trait]
 impl Settle for Recorder {
-    async fn ack(mut self: Box<Self>) -> Result<(), BrokerError> {
-        self.settle(|state, id| state.acked.push(id));
-        Ok(())
+    fn ack(mut self: Box<Self>) -> BrokerFuture<'static, ()> {
+        Box::pin(async move {
+            self.settle(|state, id| state.acked.push(id));
+            Ok(())
+        })
     }
 
-    async fn requeue(mut self: Box<Self>) -> Result<(), BrokerError> {
-        self.settle(|state, id| state.requeued.push(id));
-        self.broker.put_redelivered(self.message.clone(), self.redeliveries + 1);
-        Ok(())
+    fn requeue(mut self: Box<Self>) -> BrokerFuture<'static, ()> {
+        Box::pin(async move {
+            self.settle(|state, id| state.requeued.push(id));
+            self.broker.put_redelivered(self.message.clone(), self.redeliveries + 1);
+            Ok(())
+        })
     }
 
-    async fn reject(mut self: Box<Self>, message: &Message, reason: &str) -> Result<(), BrokerError> {
-        let letter = DeadLetter { message: message.clone(), reason: reason.to_owned(), rejected_at_ms: None };
-        self.settle(|state, id| {
-            state.rejected.insert(id, reason.to_owned());
-            state.dead.push(letter);
-        });
-        Ok(())
+    fn reject<'a>(mut self: Box<Self>, message: &'a Message, reason: &'a str) -> BrokerFuture<'a, ()> {
+        Box::pin(async move {
+            let letter = DeadLetter { message: message.clone(), reason: reason.to_owned(), rejected_at_ms: None };
+            self.settle(|state, id| {
+                state.rejected.insert(id, reason.to_owned());
+                state.dead.push(letter);
+            });
+            Ok(())
+        })
     }
 }
 

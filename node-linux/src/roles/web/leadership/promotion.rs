@@ -8,6 +8,7 @@ use symphony_adapters::{
     database::{Database, DatabaseError, Leader, Token},
     driver::Status,
     http::{Dependency, api::LeaderInfo},
+    task,
 };
 use tokio::{
     sync::{mpsc, watch},
@@ -68,7 +69,7 @@ pub(super) fn start(
     let handle = LeadershipHandle { election: election.clone(), fence, fenced };
     promoter.ownership.up();
     let me = election.borrow().id.0;
-    (handle, tokio::spawn(Task { me, promoter, publish }.run(election, reports, shutdown)))
+    (handle, task::spawn(Task { me, promoter, publish }.run(election, reports, shutdown)))
 }
 
 struct Task<F> {
