@@ -178,8 +178,8 @@ fn a_transfer_takes_milliseconds_and_leaves_a_leader_if_the_successor_dies() {
 /// The choice among several successors. Each peer has a priority, and the time since the heartbeat that it has answered.
 #[test]
 fn the_best_successor_has_the_highest_priority_and_has_answered_last() {
-    type Peer = (u8, Option<u64>);
-    let table: [(&[Peer], Option<u16>); 7] = [
+    type Successor = (u8, Option<u64>);
+    let table: [(&[Successor], Option<u16>); 7] = [
         (&[(0, Some(0)), (0, Some(5))], Some(2)),
         (&[(0, Some(5)), (0, Some(0))], Some(3)),
         (&[(1, Some(5)), (0, Some(0))], Some(2)),

@@ -17,10 +17,10 @@ use crate::{
 };
 
 /// The result of an attack. An error describes what it has achieved.
-pub type Outcome = Result<(), String>;
+pub type AttackResult = Result<(), String>;
 
 /// The name of an attack, and the attack.
-pub type Attack = (&'static str, fn() -> Outcome);
+pub type Attack = (&'static str, fn() -> AttackResult);
 
 /// All attacks.
 pub const ATTACKS: &[Attack] = &[
@@ -71,11 +71,11 @@ fn with_same_tag(cluster: ClusterId) -> ClusterId {
     other
 }
 
-fn expect(holds: bool, error: &str) -> Outcome {
+fn expect(holds: bool, error: &str) -> AttackResult {
     if holds { Ok(()) } else { Err(error.to_owned()) }
 }
 
-fn expect_no_violation(world: &World) -> Outcome {
+fn expect_no_violation(world: &World) -> AttackResult {
     world.checker.violation().map_or(Ok(()), |violation| Err(format!("{violation:?}")))
 }
 
@@ -95,7 +95,7 @@ fn leadership(world: &World, leader: usize) -> Option<(usize, u64)> {
 }
 
 /// Expects the same leader in the same term as before, and that all nodes follow it.
-fn expect_same(world: &mut World, before: Option<(usize, u64)>) -> Outcome {
+fn expect_same(world: &mut World, before: Option<(usize, u64)>) -> AttackResult {
     let leader = elect(world)?;
     expect(before.is_some() && leadership(world, leader) == before, "the leadership has changed")
 }
@@ -130,12 +130,12 @@ fn accepted(world: &World, node: usize) -> u32 {
     world.node(node).map_or(0, |node| node.stats().datagrams_accepted)
 }
 
-fn expect_retired(world: &World, node: usize) -> Outcome {
+fn expect_retired(world: &World, node: usize) -> AttackResult {
     expect(world.has_retired(node), "the outdated node has not retired")
 }
 
 /// Sends datagrams with valid headers and wrong tags.
-fn forged_tags() -> Outcome {
+fn forged_tags() -> AttackResult {
     let mut world = world(3);
     let leader = elect(&mut world)?;
     let (before, mut rng) = (leadership(&world, leader), Rng::new(1, 1));
@@ -150,7 +150,7 @@ fn forged_tags() -> Outcome {
 }
 
 /// Forges much higher counters. If they moved the replay window, authentic datagrams would be refused.
-fn forged_high_counter() -> Outcome {
+fn forged_high_counter() -> AttackResult {
     let mut world = world(3);
     let leader = elect(&mut world)?;
     let before = leadership(&world, leader);
@@ -165,7 +165,7 @@ fn forged_high_counter() -> Outcome {
 }
 
 /// Repeats all datagrams, in the same order and backwards, so that both ends of the replay window are tested.
-fn replay() -> Outcome {
+fn replay() -> AttackResult {
     let mut world = world(3);
     let leader = elect(&mut world)?;
     let before = leadership(&world, leader);
@@ -178,7 +178,7 @@ fn replay() -> Outcome {
 }
 
 /// Repeats all datagrams from before a node's restart.
-fn replay_after_restart() -> Outcome {
+fn replay_after_restart() -> AttackResult {
     let mut world = world(3);
     let leader = elect(&mut world)?;
     world.run(TIMEOUT_US * 2);
@@ -194,7 +194,7 @@ fn replay_after_restart() -> Outcome {
 
 /// Holds back the last heartbeats of a leader, and delivers them after its end, each just before the followers'
 /// timeouts.
-fn held_heartbeats() -> Outcome {
+fn held_heartbeats() -> AttackResult {
     (0..8).try_for_each(|seed| {
         let mut world = world_of(5, seed, CLUSTER);
         let leader = elect(&mut world)?;
@@ -213,7 +213,7 @@ fn held_heartbeats() -> Outcome {
 }
 
 /// Returns every datagram to its sender: unchanged, with the addresses exchanged, and with the sessions exchanged, too.
-fn reflection() -> Outcome {
+fn reflection() -> AttackResult {
     let mut world = world(3);
     let leader = elect(&mut world)?;
     let before = leadership(&world, leader);
@@ -235,7 +235,7 @@ fn reflection() -> Outcome {
 }
 
 /// Exchanges the datagrams of two clusters with the same key and the same members.
-fn other_cluster(cluster: ClusterId) -> Outcome {
+fn other_cluster(cluster: ClusterId) -> AttackResult {
     let mut worlds = [world(3), world_of(3, 2, cluster)];
     for _ in 0..40 {
         for world in &mut worlds {
@@ -249,7 +249,7 @@ fn other_cluster(cluster: ClusterId) -> Outcome {
 }
 
 /// Holds back everything that several incarnations of a node send, and delivers it when a later one is known.
-fn earlier_incarnations() -> Outcome {
+fn earlier_incarnations() -> AttackResult {
     let mut world = world(3);
     let leader = elect(&mut world)?;
     let node = world.others(leader)[0];
@@ -274,7 +274,7 @@ fn earlier_incarnations() -> Outcome {
 }
 
 /// Sets up a new device with an id that is in use.
-fn copy_started_second() -> Outcome {
+fn copy_started_second() -> AttackResult {
     let mut world = world(3);
     let leader = elect(&mut world)?;
     let before = leadership(&world, leader);
@@ -288,7 +288,7 @@ fn copy_started_second() -> Outcome {
 }
 
 /// Sets up two devices with the same id. The one that the peers know first keeps it.
-fn copy_started_first() -> Outcome {
+fn copy_started_first() -> AttackResult {
     let mut world = world(3);
     world.crash(2);
     let copy = world.add_machine(2, Disk::new(State::new([90; 8])));
@@ -303,7 +303,7 @@ fn copy_started_first() -> Outcome {
 }
 
 /// Copies the disk of a running node, and starts the copy on another machine. One of the two retires.
-fn copy_of_disk() -> Outcome {
+fn copy_of_disk() -> AttackResult {
     for of in 0..3 {
         let mut world = world(3);
         elect(&mut world)?;
@@ -330,7 +330,7 @@ fn stop_with_old_disk(world: &mut World) -> Result<(usize, Disk), String> {
 }
 
 /// Starts a node with an old state. Its peers tell it so before it may vote.
-fn old_state() -> Outcome {
+fn old_state() -> AttackResult {
     let mut world = world(3);
     let (node, disk) = stop_with_old_disk(&mut world)?;
     world.replace_disk(node, disk);
@@ -342,7 +342,7 @@ fn old_state() -> Outcome {
 
 /// Starts a node with an old state, or another device with its id, and delivers only its peers' requests to it, not
 /// their replies. The node cannot learn that it is outdated, but its peers know and ignore it.
-fn without_answers(state: Option<State>) -> Outcome {
+fn without_answers(state: Option<State>) -> AttackResult {
     let mut world = world(3);
     let (node, old) = stop_with_old_disk(&mut world)?;
     let disk = state.map_or(old, Disk::new);
@@ -369,7 +369,7 @@ fn without_answers(state: Option<State>) -> Outcome {
 }
 
 /// Starts a node with an old state, and repeats what was sent to its earlier incarnation with the same boot.
-fn old_state_with_old_messages() -> Outcome {
+fn old_state_with_old_messages() -> AttackResult {
     let mut world = world(3);
     let leader = elect(&mut world)?;
     let node = world.others(leader)[0];
@@ -389,7 +389,7 @@ fn old_state_with_old_messages() -> Outcome {
 }
 
 /// Loses the state of a node, and sets it up again with its old id.
-fn lost_state() -> Outcome {
+fn lost_state() -> AttackResult {
     let mut world = world(3);
     let leader = elect(&mut world)?;
     let node = world.others(leader)[0];
@@ -404,7 +404,7 @@ fn lost_state() -> Outcome {
 
 /// Sends more old and forged requests than the nodes decrypt. Nodes that know each other elect a leader nevertheless. A
 /// node that restarts is known when the flood is over.
-fn request_flood() -> Outcome {
+fn request_flood() -> AttackResult {
     let mut world = world(5);
     elect(&mut world)?;
     let requests: Vec<_> = recorded(&world).into_iter().filter(is_request).collect();
@@ -438,7 +438,7 @@ fn request_flood() -> Outcome {
 /// Repeats and changes what earlier incarnations of a node have sent to the present one of another. Few of these
 /// datagrams are accepted. When the node restarts during the flood, its peers get to know it, though they are flooded,
 /// too.
-fn flood_from_earlier_incarnations() -> Outcome {
+fn flood_from_earlier_incarnations() -> AttackResult {
     let mut world = world(3);
     let leader = elect(&mut world)?;
     let node = world.others(leader)[0];
@@ -477,7 +477,7 @@ fn flood_from_earlier_incarnations() -> Outcome {
 }
 
 /// Delays everything: a reply takes twenty heartbeat intervals, which is less than an election timeout.
-fn slow_handshakes() -> Outcome {
+fn slow_handshakes() -> AttackResult {
     let members: Vec<_> = (1..=3).map(Member::voter).collect();
     let timing = Timing {
         heartbeat_interval: Duration::from_millis(10),
@@ -493,7 +493,7 @@ fn slow_handshakes() -> Outcome {
 }
 
 /// Repeats requests of earlier incarnations between the authentic ones, so that the only reply may go to them.
-fn displaced_requests() -> Outcome {
+fn displaced_requests() -> AttackResult {
     let mut world = world(3);
     let leader = elect(&mut world)?;
     let node = world.others(leader)[0];

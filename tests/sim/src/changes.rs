@@ -17,7 +17,7 @@ use history::History;
 const NODES: usize = 6;
 const VALUE_MAX: usize = 4;
 
-type State = PersistentState<{ NODES - 1 }, VALUE_MAX>;
+type StateWithValue = PersistentState<{ NODES - 1 }, VALUE_MAX>;
 type Shared = Document<{ NODES - 1 }, VALUE_MAX>;
 
 /// The faults last this long, and the cluster then has twice that time for each step of its recovery.
@@ -30,10 +30,10 @@ enum Packet {
     Document(Box<Shared>),
 }
 
-struct Machine {
+struct ElectionHost {
     election: Option<Election<{ NODES - 1 }, VALUE_MAX>>,
-    disk: State,
-    saving: Option<(Instant, State)>,
+    disk: StateWithValue,
+    saving: Option<(Instant, StateWithValue)>,
     wake_at: Instant,
     /// Counts starts. Datagrams of earlier runs are refused, as the real channels do.
     run: u64,
@@ -46,10 +46,10 @@ struct InTransit {
     packet: Packet,
 }
 
-struct Cluster {
+struct ChangingCluster {
     rng: Rng,
     now: Instant,
-    machines: Vec<Machine>,
+    machines: Vec<ElectionHost>,
     /// The members that the cluster begins with.
     first: Vec<Member>,
     in_transit: Vec<InTransit>,
@@ -80,7 +80,7 @@ pub struct Summary {
 /// # Errors
 /// The invariant that did not hold, and what happened.
 pub fn run(seed: u64) -> Result<Summary, String> {
-    let mut cluster = Cluster::new(seed);
+    let mut cluster = ChangingCluster::new(seed);
     let start = cluster.now;
     (0..NODES).try_for_each(|node| cluster.start(node))?;
     if let Some(node) = cluster.absent {
@@ -102,7 +102,7 @@ pub fn run(seed: u64) -> Result<Summary, String> {
     Ok(Summary { commits: cluster.commits, time: cluster.now - start })
 }
 
-impl Cluster {
+impl ChangingCluster {
     fn new(seed: u64) -> Self {
         let mut rng = Rng::new(seed, 9);
         let size = rng.range(1, 4);
@@ -111,9 +111,9 @@ impl Cluster {
         let first = (1..=size).map(|id| Member { kind: kind(id), ..Member::voter(id as u16) }).collect();
         let save_max_us = rng.pick(&[200, 5_000, 40_000]);
         let now = Instant::from_secs(1000);
-        let machine = |index: usize| Machine {
+        let machine = |index: usize| ElectionHost {
             election: None,
-            disk: State::with_value([index as u8 + 1; 8]),
+            disk: StateWithValue::with_value([index as u8 + 1; 8]),
             saving: None,
             wake_at: now,
             run: 0,

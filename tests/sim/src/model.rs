@@ -58,7 +58,7 @@ mod violation {
 /// A mistake of the simulated program or its disk. The check must find it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Fault {
+pub enum StorageFault {
     /// The disk loses all writes.
     NothingStored,
     /// A node that restarts has forgotten its vote.
@@ -75,12 +75,12 @@ pub struct Bound {
     /// Also distinguishes states of a node by its timers and by the messages that it is about to send.
     pub is_finer: bool,
     /// A mistake to find.
-    pub fault: Option<Fault>,
+    pub fault: Option<StorageFault>,
 }
 
 /// The result of a check.
 #[derive(Clone, Debug, Serialize)]
-pub struct Report {
+pub struct ModelReport {
     /// The bound.
     pub bound: Bound,
     /// Different states of the cluster.
@@ -108,9 +108,10 @@ pub struct Report {
 /// Checks every run within the bound. With a fault, it stops at the first violation, or at the one of the property
 /// `until`.
 #[must_use]
-pub fn check(bound: Bound, until: Option<&'static str>) -> Report {
+pub fn check(bound: Bound, until: Option<&'static str>) -> ModelReport {
     let start = Instant::now();
-    let mut builder = Cluster::new(bound).checker().threads(std::thread::available_parallelism().map_or(1, Into::into));
+    let mut builder =
+        ElectionModel::new(bound).checker().threads(std::thread::available_parallelism().map_or(1, Into::into));
     let stops_early = bound.fault.is_some();
     if stops_early {
         builder =
@@ -131,7 +132,7 @@ pub fn check(bound: Bound, until: Option<&'static str>) -> Report {
             _ => {}
         }
     }
-    Report {
+    ModelReport {
         bound,
         states_unique: checker.unique_state_count(),
         states_total: checker.state_count(),
@@ -158,7 +159,7 @@ pub const OWN_VOTE: &str = "a node's own vote counts only when it is saved";
 pub const SAVED: &str = "messages contain only what is saved";
 
 /// The model.
-struct Cluster {
+struct ElectionModel {
     bound: Bound,
     nodes: [Possible; NODES],
     commitments: Mutex<HashSet<[Commitments; NODES]>>,
@@ -166,7 +167,7 @@ struct Cluster {
 
 /// A visible step of one node, and the states that it may be in afterwards.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct Action {
+struct ModelAction {
     node: usize,
     step: Visible,
     then: SetNumber,
@@ -174,42 +175,42 @@ struct Action {
 
 /// A state of the model.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-struct State {
+struct ModelState {
     commitments: [Commitments; NODES],
     /// The states that each node may be in.
     possible: [SetNumber; NODES],
     violations: u8,
 }
 
-impl Cluster {
+impl ElectionModel {
     fn new(bound: Bound) -> Self {
         assert!(usize::from(bound.term_max) <= TERMS_MAX, "the latest term is {TERMS_MAX} at most");
         Self { bound, nodes: std::array::from_fn(|own| Possible::new(own, bound)), commitments: Mutex::default() }
     }
 }
 
-impl State {
+impl ModelState {
     fn leaders(&self, term: u8) -> usize {
         self.commitments.iter().filter(|node| node.led & (1 << term) != 0).count()
     }
 }
 
-impl Model for Cluster {
-    type State = State;
-    type Action = Action;
+impl Model for ElectionModel {
+    type State = ModelState;
+    type Action = ModelAction;
 
-    fn init_states(&self) -> Vec<State> {
-        vec![State { commitments: [Commitments::default(); NODES], possible: [0; NODES], violations: 0 }]
+    fn init_states(&self) -> Vec<ModelState> {
+        vec![ModelState { commitments: [Commitments::default(); NODES], possible: [0; NODES], violations: 0 }]
     }
 
-    fn actions(&self, state: &State, actions: &mut Vec<Action>) {
+    fn actions(&self, state: &ModelState, actions: &mut Vec<ModelAction>) {
         for (node, states) in self.nodes.iter().enumerate() {
             let next = states.next(state.possible[node], state.commitments);
-            actions.extend(next.iter().map(|(step, then)| Action { node, step: *step, then: *then }));
+            actions.extend(next.iter().map(|(step, then)| ModelAction { node, step: *step, then: *then }));
         }
     }
 
-    fn next_state(&self, state: &State, action: Action) -> Option<State> {
+    fn next_state(&self, state: &ModelState, action: ModelAction) -> Option<ModelState> {
         let mut next = *state;
         next.possible[action.node] = action.then;
         let node = &mut next.commitments[action.node];
@@ -241,21 +242,21 @@ impl Model for Cluster {
 
     fn properties(&self) -> Vec<Property<Self>> {
         vec![
-            Property::always(ONE_LEADER, |_, state: &State| state.violations & violation::TWO_LEADERS == 0),
-            Property::always(ONE_VOTE, |_, state: &State| state.violations & violation::TWO_VOTES == 0),
-            Property::always(TERMS, |_, state: &State| state.violations & violation::TERM_DECREASED == 0),
-            Property::always(OWN_VOTE, |_, state: &State| state.violations & violation::COUNTED_EARLY == 0),
-            Property::always(SAVED, |_, state: &State| state.violations & violation::SENT_UNSAVED == 0),
-            Property::sometimes("every term has a leader", |cluster: &Self, state: &State| {
+            Property::always(ONE_LEADER, |_, state: &ModelState| state.violations & violation::TWO_LEADERS == 0),
+            Property::always(ONE_VOTE, |_, state: &ModelState| state.violations & violation::TWO_VOTES == 0),
+            Property::always(TERMS, |_, state: &ModelState| state.violations & violation::TERM_DECREASED == 0),
+            Property::always(OWN_VOTE, |_, state: &ModelState| state.violations & violation::COUNTED_EARLY == 0),
+            Property::always(SAVED, |_, state: &ModelState| state.violations & violation::SENT_UNSAVED == 0),
+            Property::sometimes("every term has a leader", |cluster: &Self, state: &ModelState| {
                 (1..=cluster.bound.term_max).all(|term| state.leaders(term) > 0)
             }),
-            Property::sometimes("three candidates split the votes of a term", |_, state: &State| {
+            Property::sometimes("three candidates split the votes of a term", |_, state: &ModelState| {
                 state.commitments.iter().enumerate().all(|(index, node)| node.votes[1] == 1 << index)
             }),
         ]
     }
 
-    fn format_action(&self, action: &Action) -> String {
+    fn format_action(&self, action: &ModelAction) -> String {
         format!("node {}: {}", action.node + 1, action.step)
     }
 }
@@ -276,19 +277,19 @@ mod tests {
 
     #[test]
     fn a_disk_that_loses_writes_makes_two_leaders() {
-        let report = check(Bound { fault: Some(Fault::NothingStored), ..SMALL }, Some(ONE_LEADER));
+        let report = check(Bound { fault: Some(StorageFault::NothingStored), ..SMALL }, Some(ONE_LEADER));
         assert!(report.violations.contains_key(ONE_LEADER), "{report:#?}");
     }
 
     #[test]
     fn a_forgotten_vote_makes_two_leaders() {
-        let report = check(Bound { fault: Some(Fault::VoteForgotten), ..SMALL }, Some(ONE_LEADER));
+        let report = check(Bound { fault: Some(StorageFault::VoteForgotten), ..SMALL }, Some(ONE_LEADER));
         assert!(report.violations.contains_key(ONE_VOTE) && report.violations.contains_key(ONE_LEADER), "{report:#?}");
     }
 
     #[test]
     fn an_early_acknowledgement_is_found() {
-        let report = check(Bound { fault: Some(Fault::AcknowledgedEarly), ..SMALL }, None);
+        let report = check(Bound { fault: Some(StorageFault::AcknowledgedEarly), ..SMALL }, None);
         assert!(report.violations.contains_key(SAVED) || report.violations.contains_key(OWN_VOTE), "{report:#?}");
     }
 }

@@ -4,13 +4,14 @@
 use symphony_raft::{Duration, Member, Timing, secure::Kind};
 
 use super::{
-    Outcome, TIMEOUT_US, elect, expect, expect_no_violation, expect_same, is_request, kind, leadership, recorded, world,
+    AttackResult, TIMEOUT_US, elect, expect, expect_no_violation, expect_same, is_request, kind, leadership, recorded,
+    world,
 };
 use crate::{attacker::Attacker, clock::RATE_TRUE_PPM, network::Datagram, plan::Plan, world::World};
 
 /// Delivers the pre-vote requests that a follower sent while it was cut off, one by one, when the lease depends on that
 /// follower alone. Each has an old timestamp of its clock.
-pub(super) fn late_pre_votes() -> Outcome {
+pub(super) fn late_pre_votes() -> AttackResult {
     let mut world = world(3);
     let leader = elect(&mut world)?;
     let [follower, other] = [0, 1].map(|index| world.others(leader)[index]);
@@ -39,7 +40,7 @@ pub(super) fn late_pre_votes() -> Outcome {
 
 /// Repeats the first handshake request of a near peer 40 times a second while a distant one restarts, whose replies
 /// take longer than a heartbeat interval.
-pub(super) fn repeated_request_of_near_peer() -> Outcome {
+pub(super) fn repeated_request_of_near_peer() -> AttackResult {
     let timing = Timing {
         heartbeat_interval: Duration::from_millis(50),
         election_timeout_min: Duration::from_millis(300),
@@ -66,7 +67,7 @@ pub(super) fn repeated_request_of_near_peer() -> Outcome {
 
 /// Cuts off a leader whose clock is as slow as the configuration allows, while those of the others are as fast. Its
 /// lease must have ended when another node is elected.
-pub(super) fn slow_leader_cut_off() -> Outcome {
+pub(super) fn slow_leader_cut_off() -> AttackResult {
     let drift_percent = 10_u8;
     let timing = Timing { clock_drift_max_percent: drift_percent, ..Timing::LOCAL };
     let drift_ppm = RATE_TRUE_PPM / 100 * u64::from(drift_percent);

@@ -3,7 +3,7 @@
 use std::process::ExitCode;
 
 use clap::{Parser, ValueEnum};
-use symphony_sim::model::{Bound, Fault, changes, check};
+use symphony_sim::model::{Bound, StorageFault, changes, check};
 
 /// Checks every run of three voters up to a term, with the real election.
 #[derive(Parser)]
@@ -38,9 +38,9 @@ fn main() -> ExitCode {
         return changes::main(arguments.terms.into(), changes_max);
     }
     let fault = arguments.plant.map(|plant| match plant {
-        Plant::NothingStored => Fault::NothingStored,
-        Plant::VoteForgotten => Fault::VoteForgotten,
-        Plant::AcknowledgedEarly => Fault::AcknowledgedEarly,
+        Plant::NothingStored => StorageFault::NothingStored,
+        Plant::VoteForgotten => StorageFault::VoteForgotten,
+        Plant::AcknowledgedEarly => StorageFault::AcknowledgedEarly,
     });
     let report = check(Bound { term_max: arguments.terms, is_finer: arguments.finer, fault }, None);
     match serde_json::to_string(&report) {

@@ -8,13 +8,13 @@ use symphony_raft::{DocumentVersion, Election, Member, MemberKind, NodeId, Role,
 #[derive(Clone, Debug, Default, Hash)]
 pub(crate) struct History {
     leaders: BTreeMap<Term, NodeId>,
-    documents: BTreeMap<DocumentVersion, Arc<Entry>>,
+    documents: BTreeMap<DocumentVersion, Arc<Revision>>,
     /// The newest document that a leader has reported as committed.
     pub(crate) committed: DocumentVersion,
 }
 
 #[derive(Clone, Debug, Hash)]
-struct Entry {
+struct Revision {
     /// The document that this one was made from.
     parent: DocumentVersion,
     members: Vec<Member>,
@@ -34,7 +34,7 @@ impl History {
         if version != before {
             let (mut members, value) = (Vec::from_iter(document.members()), document.value());
             members.sort_by_key(|member| member.id);
-            let new = || Arc::new(Entry { parent: before, members: members.clone(), value: value.to_vec() });
+            let new = || Arc::new(Revision { parent: before, members: members.clone(), value: value.to_vec() });
             let known = self.documents.entry(version).or_insert_with(new);
             if known.members != members || known.value != value {
                 return Err(format!("a version has one content: {known:?}, and {document:?}"));
@@ -100,7 +100,7 @@ impl History {
     }
 }
 
-impl Entry {
+impl Revision {
     fn has_majority(&self, counts: impl Fn(NodeId) -> bool) -> bool {
         let voters =
             self.members.iter().filter(|member| matches!(member.kind, MemberKind::Voter | MemberKind::Witness));

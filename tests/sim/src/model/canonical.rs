@@ -12,7 +12,7 @@ const AGE_MAX: i64 = 2;
 
 /// The clock of a node.
 #[derive(Clone, Copy)]
-pub(super) struct Clock {
+pub(super) struct StepClock {
     /// Steps since the start.
     pub(super) now: u64,
     /// See [`super::Bound::is_finer`].
@@ -21,7 +21,7 @@ pub(super) struct Clock {
 
 /// Returns a hash of everything that tells a node from others. A new field of the core does not compile until it is
 /// handled.
-pub(super) fn digest(snapshot: &Snapshot<PEERS>, clock: Clock) -> u64 {
+pub(super) fn digest(snapshot: &Snapshot<PEERS>, clock: StepClock) -> u64 {
     let Snapshot {
         term,
         vote,
@@ -87,7 +87,7 @@ pub(super) fn digest(snapshot: &Snapshot<PEERS>, clock: Clock) -> u64 {
     hasher.finish()
 }
 
-impl Clock {
+impl StepClock {
     fn hash_peer(self, peer: &PeerSnapshot, leads: bool, may_transfer: bool, hasher: &mut DefaultHasher) {
         let PeerSnapshot {
             pending,

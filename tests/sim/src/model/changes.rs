@@ -116,7 +116,7 @@ struct Moment {
 }
 
 /// The sender, the receiver, and the message.
-type Sent = (usize, usize, Message);
+type AddressedMessage = (usize, usize, Message);
 
 impl Model for Scenario {
     type State = Moment;
@@ -267,7 +267,7 @@ impl Moment {
     }
 
     /// Does something with a node, polls it until it waits, and checks it. Returns its messages.
-    fn call<R>(&mut self, node: usize, act: impl FnOnce(&mut Host) -> R) -> Result<Vec<Sent>, String> {
+    fn call<R>(&mut self, node: usize, act: impl FnOnce(&mut Host) -> R) -> Result<Vec<AddressedMessage>, String> {
         let host = Arc::make_mut(&mut self.hosts[node]);
         let (mut before, mut messages, mut committed) = (host.election.document().version(), Vec::new(), None);
         act(host);

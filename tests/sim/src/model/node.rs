@@ -6,8 +6,8 @@ use symphony_raft::{
 };
 
 use super::{
-    Bound, Fault, NODES,
-    canonical::{self, Clock},
+    Bound, NODES, StorageFault,
+    canonical::{self, StepClock},
     commitments::{Arrival, Kind, Visible},
     violation,
 };
@@ -15,7 +15,7 @@ use super::{
 /// The number of peers of a node.
 pub(super) const PEERS: usize = NODES - 1;
 
-type State = PersistentState<PEERS>;
+type DiskState = PersistentState<PEERS>;
 
 /// A step of a clock: exactly the shortest election timeout, so that what happened a step ago is no longer recent.
 pub(super) const STEP: Duration = Duration::from_secs(1_700);
@@ -62,10 +62,10 @@ pub(super) struct Node {
     own: usize,
     is_finer: bool,
     clock: u64,
-    disk: State,
+    disk: DiskState,
     /// The state that should be on the disk. A disk that loses writes has another one.
-    stored: State,
-    save: Option<Save>,
+    stored: DiskState,
+    save: Option<PendingSave>,
     /// When its round of pre-votes began, if it is a pre-candidate.
     round: Instant,
     election_timer: Instant,
@@ -75,13 +75,13 @@ pub(super) struct Node {
 
 /// A state that is being saved.
 #[derive(Clone, Debug)]
-struct Save {
-    state: State,
+struct PendingSave {
+    state: DiskState,
     is_stored: bool,
 }
 
 /// The result of an event.
-pub(super) struct Outcome {
+pub(super) struct EventOutcome {
     pub(super) node: Node,
     pub(super) visible: Option<Visible>,
     /// See [`violation`].
@@ -91,7 +91,7 @@ pub(super) struct Outcome {
 impl Node {
     /// Returns a node that starts for the first time.
     pub(super) fn new(own: usize, is_finer: bool) -> Self {
-        let disk = State::new([0; 8]);
+        let disk = DiskState::new([0; 8]);
         let mut node = Self {
             election: Election::new(config(own), disk.clone(), START),
             own,
@@ -110,7 +110,7 @@ impl Node {
     }
 
     /// Returns the node after an event; none if the event is not possible.
-    pub(super) fn after(&self, event: Event, bound: &Bound) -> Option<Outcome> {
+    pub(super) fn after(&self, event: Event, bound: &Bound) -> Option<EventOutcome> {
         let mut node = self.clone();
         let now = time(node.clock);
         let mut visible = None;
@@ -119,7 +119,7 @@ impl Node {
             Event::Timeout => node.wait_for_election_timer(),
             Event::Stored => visible = node.store(bound)?,
             Event::Acknowledged => {
-                let is_early = bound.fault == Some(Fault::AcknowledgedEarly);
+                let is_early = bound.fault == Some(StorageFault::AcknowledgedEarly);
                 let save = node.save.take_if(|save| save.is_stored || is_early)?;
                 node.election.handle_saved(now, &save.state);
             }
@@ -138,7 +138,7 @@ impl Node {
         if node.leads() && !(self.leads() && self.election.term() == node.election.term()) {
             visible = Some(Visible::Leads { term: node.term() });
         }
-        Some(Outcome { node, visible, violations })
+        Some(EventOutcome { node, visible, violations })
     }
 
     pub(super) fn term(&self) -> u8 {
@@ -158,7 +158,7 @@ impl Node {
     fn restart(&mut self, now: Instant, bound: &Bound) {
         // The number of boots makes no difference here, so it does not grow either.
         let mut state = self.disk.clone().with_boot(Boot(0));
-        if bound.fault == Some(Fault::VoteForgotten) {
+        if bound.fault == Some(StorageFault::VoteForgotten) {
             let term = state.term();
             state = state.with_vote(term, None);
         }
@@ -174,7 +174,7 @@ impl Node {
         let is_new = (state.term(), state.vote()) != (self.stored.term(), self.stored.vote());
         let vote = state.vote().map(|vote| u8::try_from(index(vote)).unwrap_or(u8::MAX));
         let term = u8::try_from(state.term().0).unwrap_or(u8::MAX);
-        if bound.fault != Some(Fault::NothingStored) {
+        if bound.fault != Some(StorageFault::NothingStored) {
             self.disk = state.clone();
         }
         self.stored = state;
@@ -225,7 +225,7 @@ impl Node {
             }
         }
         if self.save.is_none() && self.election.stats().waits_for_save {
-            self.save = Some(Save { state: self.election.state().clone(), is_stored: false });
+            self.save = Some(PendingSave { state: self.election.state().clone(), is_stored: false });
         }
         violations
     }
@@ -240,10 +240,10 @@ impl Node {
             RoleSnapshot::Follower | RoleSnapshot::PreCandidate { .. } => false,
         };
         self.round = if let RoleSnapshot::PreCandidate { round, .. } = snapshot.role { round } else { Instant::MIN };
-        let vote = |state: &State| state.term().0 << 2 | state.vote().map_or(0, |vote| u64::from(vote.0));
+        let vote = |state: &DiskState| state.term().0 << 2 | state.vote().map_or(0, |vote| u64::from(vote.0));
         let save = self.save.as_ref().map_or(0, |save| 1 + u64::from(save.is_stored) + 4 * vote(&save.state));
         let disk = vote(&self.disk) << 8 | vote(&self.stored) << 16 | save << 24;
-        let clock = Clock { now: self.clock, is_finer: self.is_finer };
+        let clock = StepClock { now: self.clock, is_finer: self.is_finer };
         self.digest = canonical::digest(&snapshot, clock) ^ disk.wrapping_mul(0x9E37_79B9_7F4A_7C15);
         let has_saved_own_vote = (self.stored.term(), self.stored.vote()) == (snapshot.term, Some(id(self.own)));
         if own_vote_counts && !has_saved_own_vote { violation::COUNTED_EARLY } else { 0 }

@@ -22,7 +22,7 @@ pub(super) type SetNumber = u32;
 
 /// A step of a node.
 #[derive(Clone, Copy, Debug)]
-struct Step {
+struct Transition {
     to: Number,
     visible: Option<Visible>,
     /// See [`super::violation`].
@@ -33,15 +33,15 @@ struct Step {
 const EVENT_WORDS: usize = 6;
 
 /// A state, and the steps from it that were computed already.
-struct Entry {
+struct CachedState {
     node: Node,
     /// The step for each event; none if the event is impossible or changes nothing.
-    steps: Box<[OnceLock<Option<Step>>]>,
+    steps: Box<[OnceLock<Option<Transition>>]>,
     /// The events that have no step.
     idle: [AtomicU64; EVENT_WORDS],
 }
 
-impl Entry {
+impl CachedState {
     /// Returns the events of a set that may change something.
     fn effective(&self, set: [u64; EVENT_WORDS]) -> impl Iterator<Item = usize> {
         set.into_iter().zip(&self.idle).enumerate().flat_map(|(word, (bits, idle))| {
@@ -59,7 +59,7 @@ pub(super) struct Possible {
     bound: Bound,
     own: usize,
     events: Vec<Event>,
-    states: RwLock<Vec<Arc<Entry>>>,
+    states: RwLock<Vec<Arc<CachedState>>>,
     numbers: Mutex<HashMap<u64, Number>>,
     sets: RwLock<Vec<Arc<[Number]>>>,
     set_numbers: Mutex<HashMap<Arc<[Number]>, SetNumber>>,
@@ -138,7 +138,7 @@ impl Possible {
         }
     }
 
-    fn step(&self, number: Number, state: &Entry, event: usize) -> Option<Step> {
+    fn step(&self, number: Number, state: &CachedState, event: usize) -> Option<Transition> {
         let step = *state.steps[event].get_or_init(|| {
             self.steps.fetch_add(1, Ordering::Relaxed);
             let outcome = state.node.after(self.events[event], &self.bound)?;
@@ -146,7 +146,8 @@ impl Possible {
             if outcome.node.term() > self.bound.term_max {
                 return None;
             }
-            let step = Step { visible: outcome.visible, violations: outcome.violations, to: self.number(outcome.node) };
+            let step =
+                Transition { visible: outcome.visible, violations: outcome.violations, to: self.number(outcome.node) };
             (step.to != number || step.visible.is_some() || step.violations != 0).then_some(step)
         });
         if step.is_none() {
@@ -161,7 +162,7 @@ impl Possible {
         *numbers.entry(digest).or_insert_with(|| {
             let mut states = self.states.write().unwrap();
             let steps = self.events.iter().map(|_| OnceLock::new()).collect();
-            states.push(Arc::new(Entry { node, steps, idle: Default::default() }));
+            states.push(Arc::new(CachedState { node, steps, idle: Default::default() }));
             u32::try_from(states.len() - 1).expect("no memory holds 2^32 states")
         })
     }

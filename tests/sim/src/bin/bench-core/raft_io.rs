@@ -15,12 +15,12 @@ use super::{
 
 pub const NAME: &str = "raft-io";
 
-pub struct Placed {
+pub struct RaftIoNode {
     node: RaftNode,
     place: usize,
 }
 
-impl Placed {
+impl RaftIoNode {
     fn take(&self, actions: Vec<Action>, wire: &mut Wire<Message>) {
         for action in actions {
             if let Action::Send { to, message } = action {
@@ -30,7 +30,7 @@ impl Placed {
     }
 }
 
-impl Node for Placed {
+impl Node for RaftIoNode {
     type Message = Message;
 
     fn time_out(&mut self, wire: &mut Wire<Message>) {
@@ -62,8 +62,8 @@ fn node(id: usize, members: usize) -> RaftNode {
     RaftNode::new(RaftConfig::new(id as u64, others).with_election_timeout(timeout, timeout).with_heartbeat_interval(1))
 }
 
-pub fn cluster(members: usize) -> Vec<Placed> {
-    (1..=members).map(|id| Placed { node: node(id, members), place: id - 1 }).collect()
+pub fn cluster(members: usize) -> Vec<RaftIoNode> {
+    (1..=members).map(|id| RaftIoNode { node: node(id, members), place: id - 1 }).collect()
 }
 
 fn heartbeat(term: u64) -> Message {
@@ -147,7 +147,7 @@ pub fn wire() -> Vec<Wired> {
             }),
         ),
     ]
-    .map(|(kind, message)| Wired { kind, message_bytes: Placed::bytes(&message), datagram_bytes: None })
+    .map(|(kind, message)| Wired { kind, message_bytes: RaftIoNode::bytes(&message), datagram_bytes: None })
     .into()
 }
 

@@ -20,19 +20,19 @@ pub const NAME: &str = "raft-rs";
 /// A number of ticks that is never reached.
 const NEVER: usize = 1 << 40;
 
-pub struct Placed {
+pub struct RaftRsNode {
     raft: Raft<MemStorage>,
     place: usize,
 }
 
-impl Placed {
+impl RaftRsNode {
     fn take(&mut self, wire: &mut Wire<Message>) {
         let place = self.place;
         wire.extend(self.raft.msgs.drain(..).map(|message| (place, message.to as usize - 1, message)));
     }
 }
 
-impl Node for Placed {
+impl Node for RaftRsNode {
     type Message = Message;
 
     fn time_out(&mut self, wire: &mut Wire<Message>) {
@@ -82,8 +82,8 @@ fn node(id: usize, members: usize) -> Raft<MemStorage> {
     Raft::new(&config, MemStorage::new_with_conf_state(state), &silent).expect("a sound configuration")
 }
 
-pub fn cluster(members: usize) -> Vec<Placed> {
-    (1..=members).map(|id| Placed { raft: node(id, members), place: id - 1 }).collect()
+pub fn cluster(members: usize) -> Vec<RaftRsNode> {
+    (1..=members).map(|id| RaftRsNode { raft: node(id, members), place: id - 1 }).collect()
 }
 
 pub fn cases(members: usize) -> Vec<Case> {
@@ -160,7 +160,7 @@ pub fn wire() -> Vec<Wired> {
             MessageType::MsgHeartbeatResponse => message.commit = 1_000_000,
             _ => {}
         }
-        Wired { kind, message_bytes: Placed::bytes(&message), datagram_bytes: None }
+        Wired { kind, message_bytes: RaftRsNode::bytes(&message), datagram_bytes: None }
     })
     .into()
 }
