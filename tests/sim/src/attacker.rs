@@ -10,6 +10,7 @@ use symphony_raft::{
 
 use crate::{
     encryption::{CLUSTER, HANDSHAKE_CONTENT_SIZE, HEADER_SIZE, Sender, header_size},
+    hazards::Trick,
     ledger::{Ledger, Topic},
     network::{Datagram, damage},
     rng::Rng,
@@ -24,60 +25,6 @@ const INJECTED_MAX: u64 = 100;
 
 /// How often first requests are repeated in one longest election timeout: at least once in each heartbeat interval.
 const REPEATS: u64 = 40;
-
-/// What an attacker does with a datagram that it sees, or that it has recorded.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Trick {
-    /// Replaces everything behind the header.
-    Forge,
-    /// Changes some bits.
-    Damage,
-    /// Sends it again, soon or late.
-    Replay,
-    /// Delivers one that was lost, soon or late.
-    Delay,
-    /// Sends it back to its sender, unchanged or with the addresses exchanged.
-    Reflect,
-    /// Sends it to another node, unchanged or with the new address.
-    Redirect,
-    /// Gives it a much higher counter.
-    RaiseCounter,
-    /// Copies the sessions or the header of another datagram into it.
-    Splice,
-    /// Makes it longer than any datagram, like a program that passes its whole receive buffer to the node.
-    Lengthen,
-    /// Repeats and forges many handshake requests at once.
-    FloodWithRequests,
-    /// Replaces it by one from a member of another cluster with the same key.
-    OtherCluster,
-    /// Holds it back while faults strike, and releases what it holds one by one.
-    HoldAndRelease,
-    /// Drops all datagrams of one kind while faults strike.
-    DropKind,
-    /// Sends the first handshake requests of one node again in every heartbeat interval. After a restart of that node,
-    /// they make its peers look for yet another incarnation.
-    RepeatFirstRequests,
-}
-
-impl Trick {
-    /// All tricks.
-    pub const ALL: [Self; 14] = [
-        Self::Forge,
-        Self::Damage,
-        Self::Replay,
-        Self::Delay,
-        Self::Reflect,
-        Self::Redirect,
-        Self::RaiseCounter,
-        Self::Splice,
-        Self::Lengthen,
-        Self::FloodWithRequests,
-        Self::OtherCluster,
-        Self::HoldAndRelease,
-        Self::DropKind,
-        Self::RepeatFirstRequests,
-    ];
-}
 
 /// Which datagrams an attacker repeats and delays for a while. Most weaknesses show only when similar datagrams are
 /// repeated several times in a row.

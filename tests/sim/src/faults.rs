@@ -4,78 +4,11 @@ use symphony_raft::{Boot, Command, Incarnation, MemberKind, Node, NodeId, Term};
 
 use crate::{
     disk::Disk,
+    hazards::Fault,
     plan::{PEERS_MAX, State},
     rng::Rng,
     world::World,
 };
-
-/// A kind of fault.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Fault {
-    /// Two groups do not hear each other.
-    Partition,
-    /// Some links work in one direction only.
-    OneWayCuts,
-    /// Two nodes do not hear each other, as when a switch fails in part.
-    PairCut,
-    /// The leader hears nobody, or nobody hears it, or both.
-    LeaderCut,
-    /// Everybody hears one node only.
-    Hub,
-    /// Everybody hears two neighbours only.
-    Chain,
-    /// Some links hold back all datagrams, and deliver them later.
-    Hold,
-    /// A program is paused for up to 10 election timeouts.
-    Pause,
-    /// The leader's program is paused for up to 10 election timeouts.
-    LeaderPause,
-    /// A program crashes, and starts again at once or later.
-    Crash,
-    /// The leader's program crashes, and starts again at once or later.
-    LeaderCrash,
-    /// All programs crash, and start again at once or later.
-    Blackout,
-    /// A disk is lost, so its node never starts again.
-    DiskLoss,
-    /// Every save on a disk fails until it is repaired. The node keeps running.
-    DiskDeath,
-    /// A program restarts with the timing of a slower node. With a faster one, it would forget a promise too early.
-    OtherSettings,
-    /// A clock jumps, falls back or stops for up to 10 election timeouts.
-    ClockJump,
-    /// A random node gets a command.
-    Command,
-    /// The leader gets a command.
-    LeaderCommand,
-    /// The quality of all links changes.
-    Quality,
-}
-
-impl Fault {
-    /// All of them.
-    pub const ALL: [Self; 19] = [
-        Self::Partition,
-        Self::OneWayCuts,
-        Self::PairCut,
-        Self::LeaderCut,
-        Self::Hub,
-        Self::Chain,
-        Self::Hold,
-        Self::Pause,
-        Self::LeaderPause,
-        Self::Crash,
-        Self::LeaderCrash,
-        Self::Blackout,
-        Self::DiskLoss,
-        Self::DiskDeath,
-        Self::OtherSettings,
-        Self::ClockJump,
-        Self::Command,
-        Self::LeaderCommand,
-        Self::Quality,
-    ];
-}
 
 impl World {
     /// Lets the faults of the plan strike, then repairs everything.

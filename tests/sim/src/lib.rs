@@ -4,6 +4,7 @@
 //! Everything that happens is drawn from one seed, so the same seed always gives the same run. This package depends
 //! only on the core, so it can also be built with a changed copy of the core: see [`plant`].
 
+pub mod arguments;
 pub mod attacker;
 pub mod attacks;
 pub mod batch;
@@ -14,7 +15,8 @@ mod delivery;
 pub mod disk;
 pub mod encryption;
 mod expectations;
-pub mod faults;
+mod faults;
+pub mod hazards;
 pub mod invariant;
 pub mod ledger;
 mod machine;
@@ -24,7 +26,6 @@ mod newcomer;
 pub mod plan;
 pub mod plant;
 pub mod report;
-
 pub mod rng;
 pub mod run;
 mod saving;

@@ -46,6 +46,9 @@ use possible::{Possible, SetNumber};
 /// The number of nodes.
 const NODES: usize = 3;
 
+/// The number of peers of a node.
+const PEERS: usize = NODES - 1;
+
 /// Violated properties: a bit for each.
 mod violation {
     pub(super) const TWO_LEADERS: u8 = 1;

@@ -3,7 +3,7 @@
 use symphony_raft::Timing;
 
 use crate::{
-    attacker::Trick,
+    hazards::Trick,
     invariant::Invariant,
     plan::Plan,
     rng::Rng,

@@ -4,10 +4,9 @@
 use symphony_raft::{Boot, ClusterId, Duration, Member, MemberKind, NodeId, PersistentState, Term, Timing};
 
 use crate::{
-    attacker::Trick,
     clock::{RATE_TRUE_PPM, WRAPS_AFTER_32_BITS},
     encryption,
-    faults::Fault,
+    hazards::{Fault, Trick},
     network::Quality,
     rng::Rng,
 };

@@ -11,7 +11,7 @@ mod secure;
 
 use std::{process::ExitCode, time::Instant};
 
-use crate::cli::Arguments;
+use crate::arguments::Arguments;
 use build::Simulator;
 
 /// A mistake that the simulator must find.

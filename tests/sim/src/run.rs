@@ -4,11 +4,10 @@
 use symphony_raft::{MemberKind, Node, NodeId, Role};
 
 use crate::{
-    attacker::Trick,
+    hazards::Trick,
     invariant::{Invariant, Violation},
     plan::{Plan, Sizes},
     rng::Rng,
-    trials::QUIET_TIMEOUTS,
     world::World,
 };
 
@@ -17,6 +16,9 @@ pub const LEADER_TIMEOUTS_MAX: u64 = 50;
 
 /// The time within which a healthy cluster must have a leader in 99.99 % of the seeds, in election timeouts.
 pub const LEADER_TIMEOUTS_USUAL: u64 = 10;
+
+/// How long a healthy cluster is watched, in election timeouts.
+pub(super) const QUIET_TIMEOUTS: u64 = 8;
 
 /// The result of a seed.
 #[derive(Clone, Debug)]

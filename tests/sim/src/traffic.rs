@@ -1,6 +1,10 @@
 //! How many datagrams a cluster sends: while it is healthy, and while no node hears another.
 
-use crate::{invariant::Invariant, rng::Rng, run::Run, trials::QUIET_TIMEOUTS};
+use crate::{
+    invariant::Invariant,
+    rng::Rng,
+    run::{QUIET_TIMEOUTS, Run},
+};
 
 impl Run {
     /// Checks how many datagrams were sent since there were `before`, in the latest election timeouts. A healthy leader

@@ -6,12 +6,9 @@ use symphony_raft::{Command, Duration, MemberKind, NodeId, Role, Timing};
 use crate::{
     invariant::Invariant,
     rng::Rng,
-    run::{LEADER_TIMEOUTS_MAX, Run, leader_of_majority},
+    run::{LEADER_TIMEOUTS_MAX, QUIET_TIMEOUTS, Run, leader_of_majority},
     world::World,
 };
-
-/// How long a healthy cluster is watched, in election timeouts.
-pub(super) const QUIET_TIMEOUTS: u64 = 8;
 
 /// How a leader is lost.
 #[derive(Clone, Copy, Debug)]

@@ -2,8 +2,9 @@
 //! determinism.
 
 use symphony_sim::{
+    arguments::parse_sizes,
     batch::batch,
-    cli::{parse_sizes, replay_command},
+    cli::replay_command,
     network::{Datagram, Network, Quality},
     plan::Plan,
     rng::Rng,

@@ -3,9 +3,15 @@
 
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 
-use symphony_raft::{Instant, PeerSnapshot, RoleSnapshot, Snapshot};
+use symphony_raft::{Duration, Instant, PeerSnapshot, RoleSnapshot, Snapshot};
 
-use super::node::{PEERS, START, STEP};
+use super::PEERS;
+
+/// A step of a clock: exactly the shortest election timeout, so that what happened a step ago is no longer recent.
+pub(super) const STEP: Duration = Duration::from_secs(1_700);
+
+/// The first time that clocks show. Long before it, there is room for earlier times.
+pub(super) const START: Instant = Instant::from_secs(1_700_000);
 
 /// The longest time that matters, in steps. Everything older is equally old.
 const AGE_MAX: i64 = 2;

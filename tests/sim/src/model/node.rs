@@ -6,22 +6,13 @@ use symphony_raft::{
 };
 
 use super::{
-    Bound, NODES, StorageFault,
-    canonical::{self, StepClock},
+    Bound, NODES, PEERS, StorageFault,
+    canonical::{self, START, STEP, StepClock},
     commitments::{Arrival, Kind, Visible},
     violation,
 };
 
-/// The number of peers of a node.
-pub(super) const PEERS: usize = NODES - 1;
-
 type DiskState = PersistentState<PEERS>;
-
-/// A step of a clock: exactly the shortest election timeout, so that what happened a step ago is no longer recent.
-pub(super) const STEP: Duration = Duration::from_secs(1_700);
-
-/// The first time that clocks show. Long before it, there is room for earlier times.
-pub(super) const START: Instant = Instant::from_secs(1_700_000);
 
 /// The time that every sender's clock shows in messages. The receiver can only return it.
 const SENT: Instant = Instant::from_secs(1);

@@ -12,7 +12,7 @@ use std::{
 use serde::Serialize;
 
 use super::{Finder, Plant, edit::planted_sources, plants};
-use crate::{batch::batch, cli::Arguments, invariant::Invariant, report::Report};
+use crate::{arguments::Arguments, batch::batch, invariant::Invariant, report::Report};
 
 /// The environment variable with the number of the active plant.
 const ACTIVE: &str = "SYMPHONY_PLANT";
