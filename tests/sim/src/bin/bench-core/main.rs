@@ -52,7 +52,7 @@ struct Arguments {
     #[arg(long, default_value_t = 4)]
     batch_ms: u64,
     /// Sizes of the cluster; any of 3, 5, 9, 31 and 63.
-    #[arg(long, value_delimiter = ',', default_value = "3,5,9,31,63")]
+    #[arg(long, value_delimiter = ',', default_value = "3,5,9,31,63", value_parser = parse_members)]
     members: Vec<usize>,
     /// Run only this case of the core, 10,000 times and without a report, for instruction counters.
     #[arg(long)]
@@ -99,7 +99,8 @@ macro_rules! of_size {
             5 => $($function)::+::<4>(),
             9 => $($function)::+::<8>(),
             31 => $($function)::+::<30>(),
-            _ => $($function)::+::<62>(),
+            63 => $($function)::+::<62>(),
+            other => unreachable!("`parse_members` refuses the size {other}"),
         }
     };
 }
@@ -119,6 +120,14 @@ fn main() {
         report.sizes.push(one_size(*members, &arguments));
     }
     report.print(arguments.json);
+}
+
+/// Accepts only the sizes that `of_size!` is compiled for.
+fn parse_members(text: &str) -> Result<usize, &'static str> {
+    match text.parse() {
+        Ok(members @ (3 | 5 | 9 | 31 | 63)) => Ok(members),
+        _ => Err("the supported sizes are 3, 5, 9, 31 and 63"),
+    }
 }
 
 fn one_size(members: usize, arguments: &Arguments) -> Sized {
