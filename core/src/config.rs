@@ -4,15 +4,13 @@ use heapless::Vec;
 use serde::{Deserialize, Serialize};
 
 use crate::{
+    encoding::fnv1a,
     error::ConfigError,
     keys::KeyRing,
-    state::fnv1a,
+    limits::MEMBERS_MAX,
     time::Duration,
     types::{ClusterId, MemberKind, NodeId},
 };
-
-/// The largest cluster.
-pub const MEMBERS_MAX: usize = 64;
 
 /// A member of the cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -135,7 +133,7 @@ pub(crate) struct Settings {
     pub(crate) id: NodeId,
     pub(crate) timing: Timing,
     pub(crate) cluster: ClusterId,
-    #[cfg_attr(feature = "record", serde(skip, default = "crate::record::no_keys"))]
+    #[cfg_attr(feature = "record", serde(skip, default = "crate::keys::no_keys"))]
     pub(crate) keys: KeyRing,
 }
 

@@ -17,7 +17,7 @@ pub struct DocumentVersion {
     /// The term of the leader that wrote the document.
     pub term: Term,
     /// Increases by one with every change.
-    #[serde(serialize_with = "crate::message::varint")]
+    #[serde(serialize_with = "crate::encoding::varint")]
     pub number: u64,
 }
 

@@ -78,3 +78,9 @@ impl KeyRing {
         if self.primary.id == id { Some(&self.primary) } else { self.secondary.as_ref().filter(|key| key.id == id) }
     }
 }
+
+/// Returns the keys of a replayed election, which encrypts nothing.
+#[cfg(feature = "record")]
+pub(crate) const fn no_keys() -> KeyRing {
+    KeyRing::new(Key::new(0, [0; KEY_SIZE]))
+}

@@ -107,9 +107,11 @@ mod alarm;
 mod config;
 mod document;
 mod election;
+mod encoding;
 mod error;
 mod event;
 mod keys;
+mod limits;
 mod message;
 mod node;
 mod persistence;
@@ -124,7 +126,7 @@ mod time;
 mod types;
 
 pub use alarm::{Alarm, Retirement};
-pub use config::{Config, MEMBERS_MAX, Member, Timing};
+pub use config::{Config, Member, Timing};
 pub use document::{Document, DocumentVersion};
 pub use election::PeerView;
 #[cfg(feature = "messages")]
@@ -132,10 +134,11 @@ pub use election::{Election, ElectionOutput, PeerSnapshot, RoleSnapshot, Snapsho
 pub use error::{ChangeError, CommandError, ConfigError, DatagramError, RecoverError, StateError};
 pub use event::{Change, Command, Event, MemberChange};
 pub use keys::{KEY_SIZE, Key, KeyRing};
+pub use limits::{DATAGRAM_SIZE_MAX, MEMBERS_MAX};
 pub use message::{Body, Message, Verdict};
 #[cfg(feature = "messages")]
 pub use message::{decode, encode};
-pub use node::{DATAGRAM_SIZE_MAX, Node, Output};
+pub use node::{Node, Output};
 pub use state::{KnownPeer, PersistentState};
 pub use stats::{Reason, Stats};
 pub use time::{Duration, Instant};

@@ -139,9 +139,3 @@ pub fn decode(bytes: &[u8]) -> Option<Message> {
         _ => None,
     }
 }
-
-/// Encodes a number as serde does by default, but with one copy of the code for all fields.
-#[inline(never)] // Saves 850 bytes on a Cortex-M3.
-pub(crate) fn varint<S: serde::Serializer>(number: &u64, serializer: S) -> Result<S::Ok, S::Error> {
-    serializer.serialize_u64(*number)
-}

@@ -12,15 +12,13 @@ use crate::{
     error::{ChangeError, CommandError, DatagramError},
     event::{Change, Command, Event},
     keys::KeyRing,
+    limits::DATAGRAM_SIZE_MAX,
     secure::{self, Channels, Content, HandshakeResult, Local},
     state::PersistentState,
     stats::{Stats, count},
     time::{Duration, Instant},
     types::{Incarnation, NodeId, Role, Term},
 };
-
-/// No datagram is longer. It fits into every network's packets.
-pub const DATAGRAM_SIZE_MAX: usize = 1200;
 
 /// What the program does next for a node.
 #[derive(Debug)]

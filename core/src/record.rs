@@ -16,11 +16,11 @@ use crate::{
     config::{Config, Settings},
     document::{Document, DocumentVersion},
     election::{Election, Outgoing},
+    encoding::fnv1a,
     error::{ChangeError, CommandError},
     event::{Change, Command, Event, MemberChange},
-    keys::{KEY_SIZE, Key, KeyRing},
     message::{Body, Message},
-    state::{PersistentState, fnv1a},
+    state::PersistentState,
     stats::Stats,
     time::{Duration, Instant},
     types::{Incarnation, NodeId, Role, Term},
@@ -276,11 +276,6 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> core::ops::Deref for Record
     fn deref(&self) -> &Self::Target {
         &self.election
     }
-}
-
-/// Returns the keys of a replayed election, which encrypts nothing.
-pub(crate) const fn no_keys() -> KeyRing {
-    KeyRing::new(Key::new(0, [0; KEY_SIZE]))
 }
 
 /// Computes a checksum of the result of an input: the state of the election, its next timer, and the message sent.

@@ -125,6 +125,7 @@
 
 mod channel;
 mod cipher;
+mod claim;
 mod datagram;
 mod handshake;
 mod replay;
@@ -143,11 +144,10 @@ use crate::{
     types::{ClusterId, Incarnation, NodeId, Session},
 };
 use channel::{Channel, RateLimit, Source};
-use handshake::check_claim;
+use claim::check_claim;
 
 pub(crate) use datagram::document_size_max;
-pub use datagram::{Content, Endpoints, Envelope, HandshakeHeader, Header, Kind};
-pub use handshake::Handshake;
+pub use datagram::{Content, Endpoints, Envelope, Handshake, HandshakeHeader, Header, Kind};
 pub(crate) use handshake::HandshakeResult;
 
 /// A peer gets a handshake request after at least this many messages without an answer.

@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 use crate::{
     config::{Config, Member},
     document::{Document, DocumentVersion},
+    encoding::fnv1a,
     error::{RecoverError, StateError},
     types::{Boot, Incarnation, MemberKind, NodeId, Term},
 };
@@ -254,8 +255,3 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> PersistentState<PEERS_MAX, 
 
 /// Bytes before the encoded fields: the format and the checksum.
 const HEAD_SIZE: usize = 1 + 4;
-
-/// Computes a hash (FNV-1a, 32 bits). It detects accidents, not attacks.
-pub(crate) fn fnv1a<'a>(bytes: impl Iterator<Item = &'a u8>) -> u32 {
-    bytes.fold(0x811C_9DC5, |hash: u32, byte| (hash ^ u32::from(*byte)).wrapping_mul(0x0100_0193))
-}

@@ -9,12 +9,12 @@ use serde::{Deserialize, Serialize};
 /// A reading of the program's monotonic clock: microseconds since any fixed moment.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[cfg_attr(feature = "defmt", derive(defmt::Format))]
-pub struct Instant(#[serde(serialize_with = "crate::message::varint")] u64);
+pub struct Instant(#[serde(serialize_with = "crate::encoding::varint")] u64);
 
 /// A length of time, in microseconds.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[cfg_attr(feature = "defmt", derive(defmt::Format))]
-pub struct Duration(#[serde(serialize_with = "crate::message::varint")] u64);
+pub struct Duration(#[serde(serialize_with = "crate::encoding::varint")] u64);
 
 impl Instant {
     /// The earliest instant.

@@ -18,7 +18,7 @@ pub struct ClusterId(pub [u8; 16]);
 /// The number of an election. Each term has at most one leader (thesis, section 3.3).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[cfg_attr(feature = "defmt", derive(defmt::Format))]
-pub struct Term(#[serde(serialize_with = "crate::message::varint")] pub u64);
+pub struct Term(#[serde(serialize_with = "crate::encoding::varint")] pub u64);
 
 impl Term {
     /// The terms between two recoveries. At three elections a second, they last for ten years.

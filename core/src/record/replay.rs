@@ -3,9 +3,9 @@
 use super::{Input, checksum, id_of, index_of, message_of};
 use crate::{
     election::Election,
+    encoding::fnv1a,
     event::{Change, Event},
     message::Message,
-    state::fnv1a,
     stats::Reason,
     time::Instant,
     types::{NodeId, Role, Term},

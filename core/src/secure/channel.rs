@@ -1,6 +1,6 @@
 //! The state of the channel to one peer.
 
-use super::{handshake::Claim, replay::Window};
+use super::{claim::Claim, replay::Window};
 use crate::{
     alarm::{Alarm, AlarmState},
     error::DatagramError,

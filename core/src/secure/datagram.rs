@@ -2,11 +2,11 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{cipher, cluster_tag, handshake::Handshake};
+use super::{cipher, cluster_tag};
 use crate::{
-    DATAGRAM_SIZE_MAX,
     error::DatagramError,
     keys::KeyRing,
+    limits::DATAGRAM_SIZE_MAX,
     message::{self, Message},
     types::{Boot, ClusterId, Incarnation, NodeId, Session},
 };
@@ -105,6 +105,24 @@ pub struct Endpoints {
     pub sender: Incarnation,
     /// The receiver's. A handshake request does not depend on it.
     pub receiver: Incarnation,
+}
+
+/// The encrypted content of a handshake. A request carries only the digest of the members. The other fields are zero in
+/// it, so that it is as long as a reply.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Handshake {
+    /// The sender of this reply wants a reply, too.
+    pub wants_reply: bool,
+    /// The sender's [`crate::Document::origin`]. For a new cluster it is the FNV-1a hash (32 bits) of its members in
+    /// the order of their ids, or 1 if that hash is zero. Each member has four bytes: its id (2, little-endian), its
+    /// kind (0 voter, 1 witness, 2 observer) and its priority.
+    #[serde(with = "postcard::fixint::le")]
+    pub members_digest: u32,
+    /// The latest incarnation of the receiver that the sender knows.
+    pub known: Incarnation,
+    /// The latest term in which the receiver voted for the sender, as far as the sender knows in this run.
+    #[serde(with = "postcard::fixint::le")]
+    pub voted_term: u64,
 }
 
 /// The encrypted part of a datagram.

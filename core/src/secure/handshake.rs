@@ -1,10 +1,9 @@
-//! Handshakes: their content, and how a node sends and processes them.
-
-use serde::{Deserialize, Serialize};
+//! Handshakes: how a node sends and processes them.
 
 use super::{
-    Channels, Content, Endpoints, Envelope, HandshakeHeader, Kind, Local,
+    Channels, Content, Endpoints, Envelope, Handshake, HandshakeHeader, Kind, Local,
     channel::{NextHandshake, Source},
+    claim::{Claim, check_claim},
     header, replay,
 };
 use crate::{
@@ -18,24 +17,6 @@ use crate::{
 /// The longest interval between two requests to a peer that does not answer, as a multiple of the longest election
 /// timeout. A peer that comes back sends a request itself.
 const REQUEST_INTERVAL_MAX: u32 = 4;
-
-/// The encrypted content of a handshake. A request carries only the digest of the members. The other fields are zero in
-/// it, so that it is as long as a reply.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Handshake {
-    /// The sender of this reply wants a reply, too.
-    pub wants_reply: bool,
-    /// The sender's [`crate::Document::origin`]. For a new cluster it is the FNV-1a hash (32 bits) of its members in
-    /// the order of their ids, or 1 if that hash is zero. Each member has four bytes: its id (2, little-endian), its
-    /// kind (0 voter, 1 witness, 2 observer) and its priority.
-    #[serde(with = "postcard::fixint::le")]
-    pub members_digest: u32,
-    /// The latest incarnation of the receiver that the sender knows.
-    pub known: Incarnation,
-    /// The latest term in which the receiver voted for the sender, as far as the sender knows in this run.
-    #[serde(with = "postcard::fixint::le")]
-    pub voted_term: u64,
-}
 
 /// What follows from a handshake reply.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -180,37 +161,6 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Channels<PEERS_MAX, VALUE_M
     pub(crate) fn next_request(&self) -> Instant {
         let requests = self.channels.iter().map(|channel| channel.request_at);
         if self.retirement.is_some() { Instant::MAX } else { requests.fold(Instant::MAX, Instant::min) }
-    }
-}
-
-/// How the incarnation that a peer claims to have compares with the known one.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Claim {
-    /// The known one.
-    Known,
-    /// A later one, or the first one ever.
-    New,
-    /// Another device with the peer's id.
-    Impostor,
-    /// An earlier one, or a second one with the same boot: a copy of the peer's state is in use.
-    RolledBack,
-}
-
-impl Claim {
-    pub(super) const fn is_accepted(self) -> bool {
-        matches!(self, Self::Known | Self::New)
-    }
-}
-
-pub(super) fn check_claim(known: &Incarnation, claimed: &Incarnation) -> Claim {
-    if claimed == known {
-        Claim::Known
-    } else if known.is_known() && claimed.salt != known.salt {
-        Claim::Impostor
-    } else if claimed.boot <= known.boot {
-        Claim::RolledBack
-    } else {
-        Claim::New
     }
 }
 

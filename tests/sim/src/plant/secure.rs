@@ -64,7 +64,7 @@ pub(super) const PLANTS: &[Plant] = &[
     plant(
         "earlier-incarnation-accepted",
         "An earlier incarnation of a peer replaces the known one.",
-        &[part("secure/handshake.rs", "check_claim", "claimed.boot <= known.boot", "claimed.boot.0 == 0")],
+        &[part("secure/claim.rs", "check_claim", "claimed.boot <= known.boot", "claimed.boot.0 == 0")],
     )
     .found_by(Finder::Seeds { skip: 346 }),
     plant(
@@ -97,7 +97,7 @@ pub(super) const PLANTS: &[Plant] = &[
     plant(
         "copy-accepted",
         "Another device with the id of a peer replaces it.",
-        &[part("secure/handshake.rs", "check_claim", "known.is_known() && claimed.salt != known.salt", "false")],
+        &[part("secure/claim.rs", "check_claim", "known.is_known() && claimed.salt != known.salt", "false")],
     )
     .found_by(Finder::Attack("copy-without-answers")),
     plant(
