@@ -39,13 +39,13 @@ const TIMING: Timing = Timing {
     ..Timing::LOCAL
 };
 
-struct Cluster {
+struct DriverCluster {
     folder: tempfile::TempDir,
     names: BTreeMap<NodeId, String>,
     drivers: BTreeMap<u16, Driver>,
 }
 
-impl Cluster {
+impl DriverCluster {
     async fn start(size: u16) -> Self {
         Self::start_from(1, size).await
     }
@@ -166,7 +166,7 @@ fn counted(name: &str, labels: &str) -> u64 {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_leader_is_elected_and_replaced_when_it_stops() {
-    let mut cluster = Cluster::start(3).await;
+    let mut cluster = DriverCluster::start(3).await;
     let (first, term) = cluster.leader().await;
     cluster.stop(first).await;
     let (second, later) = cluster.leader().await;
@@ -178,7 +178,7 @@ async fn a_leader_is_elected_and_replaced_when_it_stops() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_leader_holds_a_lease_and_a_follower_none() {
-    let cluster = Cluster::start(3).await;
+    let cluster = DriverCluster::start(3).await;
     let (leader, _) = cluster.leader().await;
     let mut status: watch::Receiver<Status> = cluster.drivers[&leader].status();
     timeout(PATIENCE, status.wait_for(|status| status.lease.is_some())).await.unwrap().unwrap();
@@ -190,7 +190,7 @@ async fn a_leader_holds_a_lease_and_a_follower_none() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_leader_that_resigns_is_replaced_before_it_goes() {
-    let mut cluster = Cluster::start(3).await;
+    let mut cluster = DriverCluster::start(3).await;
     let (leader, _) = cluster.leader().await;
     let mut status = cluster.drivers[&leader].status();
     timeout(PATIENCE, status.wait_for(|status| status.lease.is_some())).await.unwrap().unwrap();
@@ -206,7 +206,7 @@ async fn a_leader_that_resigns_is_replaced_before_it_goes() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_term_survives_a_restart_of_every_node() {
-    let mut cluster = Cluster::start(3).await;
+    let mut cluster = DriverCluster::start(3).await;
     let (_, term) = cluster.leader().await;
     for id in 1..=3 {
         cluster.stop(id).await;
@@ -219,7 +219,7 @@ async fn the_term_survives_a_restart_of_every_node() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_record_of_a_running_node_cannot_be_opened_again() {
-    let mut cluster = Cluster::start(1).await;
+    let mut cluster = DriverCluster::start(1).await;
     cluster.leader().await;
     assert!(matches!(Store::open(&cluster.state(1)), Err(StoreError::InUse(_))));
     cluster.stop(1).await;
@@ -228,7 +228,7 @@ async fn the_record_of_a_running_node_cannot_be_opened_again() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_key_is_changed_under_a_leader_that_stays() {
-    let cluster = Cluster::start(3).await;
+    let cluster = DriverCluster::start(3).await;
     let before = cluster.leader().await;
     let (old, new) = (key(1), key(2));
     let steps = [
@@ -250,7 +250,7 @@ async fn the_key_is_changed_under_a_leader_that_stays() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_node_that_lost_its_record_retires_for_good() {
-    let mut cluster = Cluster::start(3).await;
+    let mut cluster = DriverCluster::start(3).await;
     let before = cluster.leader().await;
     let lost = if before.0 == 1 { 2 } else { 1 };
     cluster.stop(lost).await;
@@ -273,7 +273,7 @@ async fn a_node_that_lost_its_record_retires_for_good() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_node_with_a_wrong_key_is_refused_counted_and_disturbs_nobody() {
     metrics::install();
-    let mut cluster = Cluster::start(3).await;
+    let mut cluster = DriverCluster::start(3).await;
     let before = cluster.leader().await;
     // Other tests share the counters of nodes 1 to 3, but none of them uses a wrong key.
     let refused = |reason: &str| {
@@ -300,7 +300,7 @@ async fn what_a_node_is_can_be_measured() {
         let value = figures.lines().find_map(|line| line.strip_prefix(&format!("{name}{labels} ")));
         value.unwrap_or_else(|| panic!("{name}{labels}: {figures}")).parse::<f64>().unwrap()
     };
-    let mut cluster = Cluster::start_from(41, 3).await;
+    let mut cluster = DriverCluster::start_from(41, 3).await;
     let (leader, term) = cluster.leader().await;
     for id in 41..=43 {
         let label = format!("{{node=\"{id}\"}}");
@@ -323,7 +323,7 @@ async fn what_a_node_is_can_be_measured() {
 /// A leader raises its term like this when the fence in the database has a term that no node remembers.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_term_from_outside_takes_the_cluster_there() {
-    let mut cluster = Cluster::start(3).await;
+    let mut cluster = DriverCluster::start(3).await;
     let (leader, _) = cluster.leader().await;
     cluster.drivers[&leader].command(Command::RaiseTerm(Term(1000))).await.unwrap();
     cluster.see(leader, |status| status.term > 1000 && status.leader.is_some()).await;
@@ -337,7 +337,7 @@ async fn a_term_from_outside_takes_the_cluster_there() {
 /// The node reaches only a follower, which refuses the pre-vote because it hears the leader.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_node_without_a_leader_says_who_stands_in_its_way_and_why() {
-    let mut cluster = Cluster::start(3).await;
+    let mut cluster = DriverCluster::start(3).await;
     let (leader, _) = cluster.leader().await;
     let cut_off = if leader == 1 { 2 } else { 1 };
     let third = 6 - leader - cut_off;
@@ -355,7 +355,7 @@ async fn a_node_without_a_leader_says_who_stands_in_its_way_and_why() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_leader_whose_disk_dies_hands_over_and_follows_again_when_it_is_mended() {
-    let mut cluster = Cluster::start(3).await;
+    let mut cluster = DriverCluster::start(3).await;
     let (first, _) = cluster.leader().await;
     let mortal = if first == 1 { 2 } else { 1 };
     cluster.stop(mortal).await;
@@ -380,7 +380,7 @@ async fn a_leader_whose_disk_dies_hands_over_and_follows_again_when_it_is_mended
 
 #[tokio::test(flavor = "multi_thread")]
 async fn with_a_dead_disk_no_command_makes_a_node_campaign_before_it_is_mended() {
-    let mut cluster = Cluster::start_from(61, 1).await;
+    let mut cluster = DriverCluster::start_from(61, 1).await;
     cluster.leader().await;
     cluster.stop(61).await;
     let disk = MortalDisk::replace(&cluster.state(61));

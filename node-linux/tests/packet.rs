@@ -24,9 +24,9 @@ fn vector(name: &str) -> Value {
 }
 
 /// A folder with the keys of a vector, and the states of both nodes.
-struct Place(TempDir);
+struct VectorFolder(TempDir);
 
-impl Place {
+impl VectorFolder {
     fn of(vector: &Value) -> Self {
         let place = Self(tempfile::tempdir().unwrap());
         assert!(place.run(&["key", "gen", "keys"]).status.success());
@@ -89,7 +89,7 @@ fn datagram(vector: &Value) -> String {
 #[test]
 fn every_datagram_is_decrypted_with_the_state_of_either_node() {
     for vector in vectors() {
-        let place = Place::of(&vector);
+        let place = VectorFolder::of(&vector);
         let datagram = datagram(&vector);
         for state in ["sender", "receiver"] {
             let text = place.success(&datagram, &["--state", state]);
@@ -119,7 +119,7 @@ echo            3600045678 µs
 promise         150 ms
 available       true
 ";
-    let place = Place::of(&vector);
+    let place = VectorFolder::of(&vector);
     assert_eq!(place.success(&datagram(&vector), &["--state", "sender"]), expected);
     let spaced: Vec<_> =
         datagram(&vector).as_bytes().chunks(4).map(|four| String::from_utf8_lossy(four).into_owned()).collect();
@@ -144,13 +144,13 @@ members digest  deadbeef
 knows receiver  salt 7265636569766572, boot 3, session 01020304
 got its vote in term 12
 ";
-    assert_eq!(Place::of(&vector).success(&datagram(&vector), &["--state", "receiver"]), expected);
+    assert_eq!(VectorFolder::of(&vector).success(&datagram(&vector), &["--state", "receiver"]), expected);
 }
 
 #[test]
 fn a_datagram_that_cannot_be_decrypted_says_why() {
     let vector = vector("heartbeat");
-    let place = Place::of(&vector);
+    let place = VectorFolder::of(&vector);
     let good = datagram(&vector);
     let changed = |at: usize, digit: &str| format!("{}{digit}{}", &good[..at], &good[at + 1..]);
     let stated = ["--state", "receiver"];

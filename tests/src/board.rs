@@ -48,7 +48,7 @@ pub fn programs() -> Vec<&'static str> {
 
 /// The configuration of a cluster.
 #[derive(Clone, Debug)]
-pub struct Cluster {
+pub struct BoardCluster {
     /// Its name.
     pub name: String,
     /// The members, and the port of each on this machine's loopback.
@@ -60,7 +60,7 @@ pub struct Cluster {
     key: [u8; 32],
 }
 
-impl Cluster {
+impl BoardCluster {
     /// Returns a cluster with these members on free ports. Timeouts are long, because a busy machine delays heartbeats.
     #[must_use]
     pub fn new(name: &str, members: &[Member]) -> Self {
@@ -180,7 +180,7 @@ impl Board {
     /// # Panics
     /// If it does not start.
     #[must_use]
-    pub fn start(folder: &Path, cluster: &Cluster) -> Self {
+    pub fn start(folder: &Path, cluster: &BoardCluster) -> Self {
         let folder = folder.join("board");
         fs::create_dir_all(&folder).unwrap();
         fs::write(folder.join("board.conf"), cluster.board_conf()).unwrap();

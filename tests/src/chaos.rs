@@ -23,7 +23,7 @@ use std::{
 };
 
 pub use account::{Account, Difference, audit, difference, prepare};
-pub use report::{Figures, Report};
+pub use report::{ChaosReport, FaultFigures};
 
 use symphony_sim::rng::Rng;
 
@@ -32,11 +32,11 @@ use world::World;
 
 /// The settings of a run.
 #[derive(Clone, Debug)]
-pub struct Settings {
+pub struct ChaosSettings {
     /// The program that runs every role.
     pub program: String,
-    /// Time for all faults. Below [`Settings::WHOLE`], most faults strike proportionally less often, but each server is
-    /// still killed ten times, and the leader for a minute. All faults repeat until the time is over.
+    /// Time for all faults. Below [`ChaosSettings::WHOLE`], most faults strike proportionally less often, but each
+    /// server is still killed ten times, and the leader for a minute. All faults repeat until the time is over.
     pub time: Duration,
     /// Seed for the timing and the kinds of faults.
     pub seed: u64,
@@ -44,7 +44,7 @@ pub struct Settings {
     pub only: Option<String>,
 }
 
-impl Settings {
+impl ChaosSettings {
     /// The time for a round in which every fault has its full number of strikes.
     pub const WHOLE: Duration = Duration::from_secs(5 * 60);
 
@@ -93,16 +93,16 @@ impl Share {
 ///
 /// # Panics
 /// If the servers or the roles do not start, or never come back.
-pub async fn run(settings: &Settings, mut progress: impl FnMut(&Figures)) -> Result<Report, String> {
+pub async fn run(settings: &ChaosSettings, mut progress: impl FnMut(&FaultFigures)) -> Result<ChaosReport, String> {
     let chosen: Vec<_> =
         FAULTS.iter().filter(|(name, _)| settings.only.as_deref().is_none_or(|only| name.contains(only))).collect();
     if chosen.is_empty() {
         let names: Vec<_> = FAULTS.iter().map(|(name, _)| *name).collect();
         return Err(format!("no such fault; there are: {}", names.join(", ")));
     }
-    let share = Share((settings.time.as_secs_f64() / Settings::WHOLE.as_secs_f64()).min(1.0));
+    let share = Share((settings.time.as_secs_f64() / ChaosSettings::WHOLE.as_secs_f64()).min(1.0));
     let mut world = World::start(&settings.program).await;
-    let mut report = Report::new(settings.seed);
+    let mut report = ChaosReport::new(settings.seed);
     let begun = Instant::now();
     let mut rng = Rng::new(settings.seed, 0);
     loop {
@@ -128,7 +128,7 @@ async fn strike_and_count(
     share: Share,
     name: &str,
     strike: for<'a> fn(&'a mut World, &'a mut Rng, Share) -> Struck<'a>,
-) -> Figures {
+) -> FaultFigures {
     let (begun, before) = (Instant::now(), world.before().await);
     let feed = world.feed();
     world.flows().await;
@@ -137,5 +137,5 @@ async fn strike_and_count(
     world.publish_bad(1).await;
     let scraper = feed.finish().await;
     let account = world.settle(scraper).await;
-    Figures::new(name, strikes, begun.elapsed(), &before, &world.before().await, account)
+    FaultFigures::new(name, strikes, begun.elapsed(), &before, &world.before().await, account)
 }

@@ -177,11 +177,11 @@ impl Cluster {
 fn sites(site: config::Site) -> String {
     #[derive(Serialize)]
     struct Document {
-        scraper: Scraper,
+        scraper: ScraperSection,
     }
     #[derive(Serialize)]
-    struct Scraper {
+    struct ScraperSection {
         sites: [config::Site; 1],
     }
-    toml::to_string(&Document { scraper: Scraper { sites: [site] } }).unwrap()
+    toml::to_string(&Document { scraper: ScraperSection { sites: [site] } }).unwrap()
 }

@@ -12,11 +12,11 @@ use std::time::{Duration, Instant};
 
 use serde::Serialize;
 
-pub use cluster::Cluster;
+pub use cluster::FailoverCluster;
 
 /// The settings of a measurement.
 #[derive(Clone, Debug)]
-pub struct Settings {
+pub struct FailoverSettings {
     /// Voters.
     pub nodes: u16,
     /// Shortest and longest election timeout.
@@ -31,7 +31,7 @@ pub struct Settings {
 
 /// Milliseconds without a leader.
 #[derive(Clone, Debug, Serialize)]
-pub struct Report {
+pub struct FailoverReport {
     /// Leaders stopped.
     pub trials: u32,
     /// Mean.
@@ -73,7 +73,7 @@ const RATIO_MAX: f64 = 1.25;
 
 impl Target {
     /// Returns the reference figures for these settings, if there are any.
-    fn of(settings: &Settings) -> Option<Self> {
+    fn of(settings: &FailoverSettings) -> Option<Self> {
         let ms = |(min, max): (Duration, Duration)| (min.as_millis(), max.as_millis());
         match (settings.nodes, settings.loss_percent, ms(settings.timeout)) {
             (5, 0, (12, 24)) => Some(Self { mean_ms: Some(35.0), p50_ms: None, p99_ms: 87.0, max_ms: 152.0 }),
@@ -82,7 +82,7 @@ impl Target {
         }
     }
 
-    fn is_met(&self, report: &Report) -> bool {
+    fn is_met(&self, report: &FailoverReport) -> bool {
         report.ratio <= RATIO_MAX
             && self.mean_ms.is_none_or(|mean_ms| report.mean_ms < mean_ms)
             && self.p50_ms.is_none_or(|p50_ms| report.p50_ms < p50_ms)
@@ -95,8 +95,8 @@ impl Target {
 ///
 /// # Errors
 /// The cluster did not start, or elected nobody within a minute.
-pub async fn measure(settings: &Settings, mut progress: impl FnMut(u32)) -> Result<Report, String> {
-    let mut cluster = Cluster::start(settings).await?;
+pub async fn measure(settings: &FailoverSettings, mut progress: impl FnMut(u32)) -> Result<FailoverReport, String> {
+    let mut cluster = FailoverCluster::start(settings).await?;
     let mut samples = Vec::new();
     let mut repeated = 0;
     for trial in 0..settings.trials {
@@ -114,7 +114,7 @@ pub async fn measure(settings: &Settings, mut progress: impl FnMut(u32)) -> Resu
     Ok(report(settings, samples, repeated))
 }
 
-fn report(settings: &Settings, mut samples: Vec<Duration>, repeated: u32) -> Report {
+fn report(settings: &FailoverSettings, mut samples: Vec<Duration>, repeated: u32) -> FailoverReport {
     samples.sort_unstable();
     let ms = |duration: &Duration| duration.as_secs_f64() * 1e3;
     let rank = |share: f64| {
@@ -124,7 +124,7 @@ fn report(settings: &Settings, mut samples: Vec<Duration>, repeated: u32) -> Rep
     let mean_ms = samples.iter().map(ms).sum::<f64>() / samples.len() as f64;
     let expected_ms = expectation::mean(settings).as_secs_f64() * 1e3;
     let target = Target::of(settings);
-    let mut report = Report {
+    let mut report = FailoverReport {
         trials: settings.trials,
         mean_ms,
         p50_ms: rank(0.5),
@@ -147,12 +147,13 @@ mod tests {
     #[test]
     fn a_verdict_asks_for_all_of_its_figures() {
         let ms = Duration::from_millis;
-        let settings = Settings { nodes: 5, timeout: (ms(12), ms(24)), heartbeat: ms(3), trials: 4, loss_percent: 0 };
+        let settings =
+            FailoverSettings { nodes: 5, timeout: (ms(12), ms(24)), heartbeat: ms(3), trials: 4, loss_percent: 0 };
         let verdict = |samples: [u64; 4]| report(&settings, samples.map(ms).into(), 0).is_met;
         assert_eq!(verdict([13, 13, 13, 13]), Some(true));
         assert_eq!(verdict([13, 13, 13, 30]), Some(false), "1.25 times the expectation is 16.1 ms");
         assert_eq!(verdict([1, 1, 1, 90]), Some(false), "the 99th percentile");
-        let lossy = Settings { loss_percent: 10, ..settings };
+        let lossy = FailoverSettings { loss_percent: 10, ..settings };
         assert_eq!(report(&lossy, vec![ms(13)], 0).is_met, None, "no reference figures");
     }
 
@@ -160,8 +161,13 @@ mod tests {
     async fn a_few_trials_are_measured_with_and_without_loss() {
         let ms = Duration::from_millis;
         for loss_percent in [0, 10] {
-            let settings =
-                Settings { nodes: 3, timeout: (ms(1000), ms(2000)), heartbeat: ms(100), trials: 2, loss_percent };
+            let settings = FailoverSettings {
+                nodes: 3,
+                timeout: (ms(1000), ms(2000)),
+                heartbeat: ms(100),
+                trials: 2,
+                loss_percent,
+            };
             let report = measure(&settings, |_| ()).await.unwrap();
             assert!(report.max_ms >= report.p50_ms && report.p50_ms > 0.0, "{report:?}");
         }

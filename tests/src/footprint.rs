@@ -20,7 +20,7 @@ const NODE_MCU: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../node-mcu");
 const FRONT_PAGES: [&str; 2] = [include_str!("../../core/src/lib.rs"), include_str!("../../core/README.md")];
 
 /// A processor, with the programs and the emulated machine for it.
-struct Board {
+struct MeasuredBoard {
     processor: &'static str,
     target: &'static str,
     /// The package of a complete firmware.
@@ -33,8 +33,8 @@ struct Board {
     code_max: u64,
 }
 
-const BOARDS: [Board; 4] = [
-    Board {
+const BOARDS: [MeasuredBoard; 4] = [
+    MeasuredBoard {
         processor: "Cortex-M0+",
         target: "thumbv6m-none-eabi",
         firmware: "symphony-rp2040",
@@ -42,7 +42,7 @@ const BOARDS: [Board; 4] = [
         timer_hz: 16_000_000,
         code_max: 36 * 1024,
     },
-    Board {
+    MeasuredBoard {
         processor: "Cortex-M3",
         target: "thumbv7m-none-eabi",
         firmware: "symphony-lm3s6965",
@@ -50,7 +50,7 @@ const BOARDS: [Board; 4] = [
         timer_hz: 25_000_000,
         code_max: 32 * 1024,
     },
-    Board {
+    MeasuredBoard {
         processor: "Cortex-M4",
         target: "thumbv7em-none-eabi",
         firmware: "symphony-stm32f429",
@@ -58,7 +58,7 @@ const BOARDS: [Board; 4] = [
         timer_hz: 25_000_000,
         code_max: 32 * 1024,
     },
-    Board {
+    MeasuredBoard {
         processor: "RISC-V",
         target: "riscv32imc-unknown-none-elf",
         firmware: "symphony-esp32c3",
@@ -179,7 +179,7 @@ pub fn measure() -> Result<Vec<Measurement>, Box<dyn Error>> {
     BOARDS.iter().map(measure_board).collect()
 }
 
-fn measure_board(board: &Board) -> Result<Measurement, Box<dyn Error>> {
+fn measure_board(board: &MeasuredBoard) -> Result<Measurement, Box<dyn Error>> {
     let folder = build("symphony-footprint", board.target)?;
     let image = |name: &str| Image::read(&folder.join(format!("footprint-{name}")));
     let (empty, election, core) = (image("empty")?, image("election")?, image("core")?);
@@ -212,7 +212,7 @@ fn measure_board(board: &Board) -> Result<Measurement, Box<dyn Error>> {
     })
 }
 
-fn measure_c_library(board: &Board) -> Result<(Image, CRun), Box<dyn Error>> {
+fn measure_c_library(board: &MeasuredBoard) -> Result<(Image, CRun), Box<dyn Error>> {
     let ffi = Path::new(NODE_MCU).join("ffi");
     let folder = output(Command::new(ffi.join("package")).arg(board.target))?;
     let (example, image) = (ffi.join("examples/board"), format!("measure-{}.elf", board.target));
@@ -231,7 +231,7 @@ fn build(package: &str, target: &str) -> Result<PathBuf, Box<dyn Error>> {
     Ok(Path::new(image.trim()).parent().ok_or("an image without a folder")?.to_owned())
 }
 
-fn run<T: DeserializeOwned>(board: &Board, image: &Path) -> Result<T, Box<dyn Error>> {
+fn run<T: DeserializeOwned>(board: &MeasuredBoard, image: &Path) -> Result<T, Box<dyn Error>> {
     let (program, machine) = board.emulator;
     let mut emulator = Command::new(program);
     emulator.args(machine.split(' ')).args(["-display", "none", "-monitor", "none", "-serial", "none"]);

@@ -29,7 +29,7 @@ pub const NAME: &str = "symphony";
 /// The token of the cluster's HTTP interfaces.
 const TOKEN: &str = "api.token=token-of-the-tests";
 
-/// The number of datagrams that [`Cluster::talk`] waits for: several heartbeats and replies.
+/// The number of datagrams that [`NodeCluster::talk`] waits for: several heartbeats and replies.
 const DATAGRAMS_EACH: u64 = 10;
 
 /// Ids of the members.
@@ -38,7 +38,7 @@ pub const IDS: [u16; 3] = [1, 2, 3];
 /// Members 1 to 3, each a process with files of its own: `N.keys`, `N.state`, and `told-N`, a line for every change of
 /// leadership.
 #[derive(Debug)]
-pub struct Cluster {
+pub struct NodeCluster {
     program: &'static str,
     command: Vec<String>,
     folder: tempfile::TempDir,
@@ -53,7 +53,7 @@ struct Member {
     process: Option<Symphony>,
 }
 
-impl Cluster {
+impl NodeCluster {
     /// Prepares three members with the same key, which do not run yet.
     ///
     /// # Panics

@@ -21,14 +21,14 @@ pub struct Proxy {
 
 #[derive(Clone, Copy, Debug)]
 struct State {
-    way: Way,
+    mode: Forwarding,
     /// The number of cuts so far. It ends a connection even if its task did not run during the cut.
     cuts: u64,
 }
 
 /// The forwarding mode.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Way {
+enum Forwarding {
     Open,
     Paused,
     Cut,
@@ -44,7 +44,7 @@ impl Proxy {
         let server = SocketAddr::from(([127, 0, 0, 1], port.expect("a URL with a loopback port")));
         let listener = TcpListener::bind(("127.0.0.1", 0)).await.expect("loopback has a free port");
         let own = listener.local_addr().expect("a bound socket has an address");
-        let state = watch::Sender::new(State { way: Way::Open, cuts: 0 });
+        let state = watch::Sender::new(State { mode: Forwarding::Open, cuts: 0 });
         tokio::spawn(accept(listener, server, state.subscribe()));
         Self { url: url.replace(&server.to_string(), &own.to_string()), state }
     }
@@ -57,17 +57,17 @@ impl Proxy {
 
     /// Stops forwarding; connections stay open.
     pub fn pause(&self) {
-        self.state.send_modify(|state| state.way = Way::Paused);
+        self.state.send_modify(|state| state.mode = Forwarding::Paused);
     }
 
     /// Closes all connections and discards held data. New connections are closed at once.
     pub fn cut(&self) {
-        self.state.send_modify(|state| *state = State { way: Way::Cut, cuts: state.cuts + 1 });
+        self.state.send_modify(|state| *state = State { mode: Forwarding::Cut, cuts: state.cuts + 1 });
     }
 
     /// Resumes forwarding, starting with the held data.
     pub fn resume(&self) {
-        self.state.send_modify(|state| state.way = Way::Open);
+        self.state.send_modify(|state| state.mode = Forwarding::Open);
     }
 }
 
@@ -77,8 +77,8 @@ async fn accept(listener: TcpListener, server: SocketAddr, mut state: watch::Rec
             // The proxy was dropped.
             () = dropped(&mut state) => return,
             Ok((client, _)) = listener.accept() => {
-                let State { way, cuts } = *state.borrow();
-                if way != Way::Cut && let Ok(server) = TcpStream::connect(server).await {
+                let State { mode, cuts } = *state.borrow();
+                if mode != Forwarding::Cut && let Ok(server) = TcpStream::connect(server).await {
                     let (client_read, client_write) = client.into_split();
                     let (server_read, server_write) = server.into_split();
                     tokio::spawn(forward(client_read, server_write, state.clone(), cuts));
@@ -106,7 +106,8 @@ async fn forward(from: OwnedReadHalf, to: OwnedWriteHalf, mut state: watch::Rece
 async fn pass_on(mut from: OwnedReadHalf, mut to: OwnedWriteHalf, mut state: watch::Receiver<State>, cuts: u64) {
     let mut buffer = [0; 16 * 1024];
     while let Ok(len @ 1..) = from.read(&mut buffer).await {
-        let forwarding = state.wait_for(|state| state.way == Way::Open).await.is_ok_and(|state| state.cuts == cuts);
+        let forwarding =
+            state.wait_for(|state| state.mode == Forwarding::Open).await.is_ok_and(|state| state.cuts == cuts);
         let Some(bytes) = buffer.get(..len).filter(|_| forwarding) else { return };
         if to.write_all(bytes).await.is_err() {
             return;

@@ -10,15 +10,15 @@ mod usage;
 use std::time::{Duration, Instant};
 
 pub use log::{Complaint, Complaints};
-pub use report::{Figures, Report};
+pub use report::{SoakFigures, SoakReport};
 
 use crate::symphony::{Symphony, until};
 use log::Log;
-use usage::Watch;
+use usage::Sampler;
 
 /// The settings of a soak test.
 #[derive(Clone, Debug)]
-pub struct Settings {
+pub struct SoakSettings {
     /// The program that runs every role.
     pub program: String,
     /// Time measured, after the warm-up.
@@ -55,7 +55,7 @@ const SETTINGS: [&str; 10] = [
 ///
 /// # Panics
 /// If the program does not start, or ends before it is asked to.
-pub async fn run(settings: &Settings) -> Report {
+pub async fn run(settings: &SoakSettings) -> SoakReport {
     let folder = tempfile::tempdir().expect("a folder");
     let set = SETTINGS.iter().flat_map(|setting| ["--set", setting]);
     let arguments =
@@ -67,16 +67,17 @@ pub async fn run(settings: &Settings) -> Report {
         async move { table }
     })
     .await;
-    let watch = Watch::new(dev.id(), folder.path().join("data"), &table).await;
-    until("the first run of the scraper", || async { watch.sample().await.filter(|sample| sample.runs >= 1.0) }).await;
+    let sampler = Sampler::new(dev.id(), folder.path().join("data"), &table).await;
+    until("the first run of the scraper", || async { sampler.sample().await.filter(|sample| sample.runs >= 1.0) })
+        .await;
     tokio::time::sleep(WARM_UP).await;
 
     let (begun, mut samples) = (Instant::now(), Vec::new());
     while begun.elapsed() < settings.time {
         assert!(dev.is_running(), "the program has ended:\n{}", dev.log());
-        samples.extend(watch.sample().await);
+        samples.extend(sampler.sample().await);
         tokio::time::sleep(SAMPLE_EVERY).await;
     }
     dev.stop(GRACE);
-    Report::new(&samples, Log::read(&dev.log()))
+    SoakReport::new(&samples, Log::read(&dev.log()))
 }

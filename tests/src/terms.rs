@@ -18,7 +18,7 @@ const LOOK_INTERVAL: Duration = Duration::from_millis(50);
 
 /// A watch over the manager and the web nodes.
 #[derive(Debug)]
-pub struct Watch {
+pub struct TermWatch {
     seen: Arc<Mutex<Seen>>,
     task: JoinHandle<()>,
 }
@@ -30,7 +30,7 @@ struct Seen {
     wrong: Vec<String>,
 }
 
-impl Watch {
+impl TermWatch {
     /// Starts to ask each of `urls` who leads; one that does not answer is asked again.
     #[must_use]
     pub fn start(urls: Vec<String>) -> Self {

@@ -12,7 +12,7 @@ use std::{net::UdpSocket, path::Path, thread, time::Instant};
 use libtest_mimic::Arguments;
 use symphony_raft::{Duration, Member, Node, NodeId, Reason, Role, Session, Timing, Verdict};
 use symphony_tests::{
-    board::{ABSENT, BOARD, Board, Cluster, PATIENCE, programs},
+    board::{ABSENT, BOARD, Board, BoardCluster, PATIENCE, programs},
     servers::{trial, wait_until},
 };
 
@@ -20,11 +20,11 @@ use peer::Peer;
 use server::Server;
 
 /// A test, with a temporary folder.
-type Test = fn(&Path);
+type BoardTest = fn(&Path);
 
 fn main() {
     let programs = programs();
-    let tests: [(&str, Test); 10] = [
+    let tests: [(&str, BoardTest); 10] = [
         ("a board joins, elects a server that it never knew, and leaves", joins_elects_and_leaves),
         ("a witness elects the remaining server", a_witness_elects_the_remaining_server),
         ("a voter elects the remaining server", a_voter_elects_the_remaining_server),
@@ -42,7 +42,8 @@ fn main() {
 
 /// The board's settings have only server 1. After that server's death, server 2 needs the board's vote.
 fn joins_elects_and_leaves(folder: &Path) {
-    let mut cluster = Cluster::new("board that joins", &[Member::voter(1), Member::witness(BOARD), Member::voter(2)]);
+    let mut cluster =
+        BoardCluster::new("board that joins", &[Member::voter(1), Member::witness(BOARD), Member::voter(2)]);
     cluster.board_joins = true;
     let with_first = |count| {
         let mut part = cluster.clone();
@@ -72,7 +73,7 @@ fn joins_elects_and_leaves(folder: &Path) {
 
 fn a_witness_elects_the_remaining_server(folder: &Path) {
     let members = [Member::voter(1), Member::voter(2), Member::witness(BOARD)];
-    let cluster = Cluster::new("board as witness", &members);
+    let cluster = BoardCluster::new("board as witness", &members);
     let time_max = election_time_max(&cluster);
     elects_the_remaining_server(folder, &cluster, time_max);
 }
@@ -80,22 +81,22 @@ fn a_witness_elects_the_remaining_server(folder: &Path) {
 /// The board may be elected first. Then it hands over, because the server has a higher priority.
 fn a_voter_elects_the_remaining_server(folder: &Path) {
     let members = [Member::voter(1).with_priority(1), Member::voter(2).with_priority(1), Member::voter(BOARD)];
-    let cluster = Cluster::new("board as voter", &members);
+    let cluster = BoardCluster::new("board as voter", &members);
     let time_max = election_time_max(&cluster) + 10 * timeout_max(&cluster) + election_time_max(&cluster);
     elects_the_remaining_server(folder, &cluster, time_max);
 }
 
 /// Returns how long an election takes on an idle machine: two timeouts, because votes may be split once, and a second
 /// for the emulator.
-fn election_time_max(cluster: &Cluster) -> std::time::Duration {
+fn election_time_max(cluster: &BoardCluster) -> std::time::Duration {
     2 * timeout_max(cluster) + std::time::Duration::from_secs(1)
 }
 
-fn timeout_max(cluster: &Cluster) -> std::time::Duration {
+fn timeout_max(cluster: &BoardCluster) -> std::time::Duration {
     std::time::Duration::from_millis(cluster.timing.election_timeout_max.as_millis())
 }
 
-fn elects_the_remaining_server(folder: &Path, cluster: &Cluster, time_max: std::time::Duration) {
+fn elects_the_remaining_server(folder: &Path, cluster: &BoardCluster, time_max: std::time::Duration) {
     // The servers start first, so that the board does not lead before them. After one handover it would delay the next.
     let mut servers = [Server::start(folder, cluster, 1), Server::start(folder, cluster, 2)];
     let is_one = wait_until(PATIENCE, || servers.iter().any(|server| server.led_last().is_some()));
@@ -136,7 +137,7 @@ fn elects_the_remaining_server(folder: &Path, cluster: &Cluster, time_max: std::
 }
 
 /// Starts a board that is elected by itself and the witness 2. Returns both and the term.
-fn a_board_that_leads(folder: &Path, cluster: &Cluster) -> (Board, Server, u64) {
+fn a_board_that_leads(folder: &Path, cluster: &BoardCluster) -> (Board, Server, u64) {
     let mut board = Board::start(folder, cluster);
     let witness = Server::start(folder, cluster, 2);
     board.wait_for("its lease", |log| log.contains("LeaseAcquired"));
@@ -151,7 +152,7 @@ fn a_board_that_leads(folder: &Path, cluster: &Cluster) -> (Board, Server, u64) 
 
 fn a_leader_hands_over_to_a_higher_priority(folder: &Path) {
     let members = [Member::voter(1).with_priority(10), Member::witness(2), Member::voter(BOARD)];
-    let cluster = Cluster::new("board as leader", &members);
+    let cluster = BoardCluster::new("board as leader", &members);
     let (mut board, _witness, term) = a_board_that_leads(folder, &cluster);
 
     let server = Server::start(folder, &cluster, 1);
@@ -170,7 +171,7 @@ fn follows_server_after(board: &Board, term: u64) -> bool {
 /// All members have the same priority, so the board leads until its button is pressed.
 fn a_leader_hands_over_when_the_button_is_pressed(folder: &Path) {
     let members = [Member::voter(1), Member::witness(2), Member::voter(BOARD)];
-    let cluster = Cluster::new("board that is asked", &members);
+    let cluster = BoardCluster::new("board that is asked", &members);
     let (mut board, _witness, term) = a_board_that_leads(folder, &cluster);
     let server = Server::start(folder, &cluster, 1);
     assert!(wait_until(PATIENCE, || server.follows(BOARD)), "{}", server.log());
@@ -199,7 +200,7 @@ fn reset_during_its_vote(folder: &Path) {
 /// Two candidates of the same term run in this process. The board is reset between their requests.
 fn does_not_vote_twice(folder: &Path, name: &str, is_time: impl Fn(&Node<4>, &str) -> bool) {
     let members = [Member::voter(1), Member::voter(2), Member::witness(BOARD)];
-    let cluster = Cluster::new(name, &members);
+    let cluster = BoardCluster::new(name, &members);
     let mut board = Board::start(folder, &cluster);
     // Their elections last an hour, so they stay in the same term, however slow the emulator is.
     let hour = Duration::from_secs(3600);
@@ -251,7 +252,7 @@ fn does_not_vote_twice(folder: &Path, name: &str, is_time: impl Fn(&Node<4>, &st
 
 fn the_state_survives_a_power_failure_and_a_fault(folder: &Path) {
     let members = [Member::voter(1), Member::voter(2), Member::witness(BOARD)];
-    let cluster = Cluster::new("board without power", &members);
+    let cluster = BoardCluster::new("board without power", &members);
     let mut board = Board::start(folder, &cluster);
     let servers = [Server::start(folder, &cluster, 1), Server::start(folder, &cluster, 2)];
     assert!(wait_until(PATIENCE, || board.leader().is_some()), "{}", board.log());
@@ -280,7 +281,7 @@ fn the_state_survives_a_power_failure_and_a_fault(folder: &Path) {
 /// The serial line of the log is slow. A line for each refused datagram would delay the board's heartbeats.
 fn a_flood_from_strangers_does_no_harm(folder: &Path) {
     let members = [Member::voter(1), Member::witness(BOARD)];
-    let cluster = Cluster::new("board under a flood", &members);
+    let cluster = BoardCluster::new("board under a flood", &members);
     let board = Board::start(folder, &cluster);
     let server = Server::start(folder, &cluster, 1);
     assert!(wait_until(PATIENCE, || board.leader().is_some()), "{}", board.log());
@@ -307,7 +308,7 @@ fn a_flood_from_strangers_does_no_harm(folder: &Path) {
 fn a_member_that_is_off_does_not_delay_others(folder: &Path) {
     let members = [Member::witness(1), Member::voter(BOARD), Member::observer(ABSENT)];
     // Timeouts as short as the stack's wait for a hardware address.
-    let cluster = Cluster::new("board and an absent member", &members).with_timeouts(1000, 2000);
+    let cluster = BoardCluster::new("board and an absent member", &members).with_timeouts(1000, 2000);
     let mut board = Board::start(folder, &cluster);
     let witness = Server::start(folder, &cluster, 1);
     board.wait_for("its lease", |log| log.contains("LeaseAcquired"));

@@ -13,7 +13,7 @@ use std::{
 use libtest_mimic::Arguments;
 use symphony_tests::{
     contract::block_on,
-    nodes::{Cluster, IDS},
+    nodes::{IDS, NodeCluster},
     servers::{trial, wait_until},
     symphony::{PATIENCE, Symphony, Visitor},
 };
@@ -153,14 +153,14 @@ struct Start {
 
 /// Three nodes with the same program.
 struct Copies {
-    cluster: Cluster,
+    cluster: NodeCluster,
 }
 
 impl Copies {
     fn start(flags: &[&str], prelude: &str, work: &str) -> Self {
         let script = format!("{LOCK}; {prelude}; {REPORT}; {work}");
         let command = [&["exec", "--set", "node.heartbeat=250ms"], flags, &["--", "sh", "-c", &script]].concat();
-        let mut cluster = Cluster::new(PROGRAM).with_command(&command);
+        let mut cluster = NodeCluster::new(PROGRAM).with_command(&command);
         for id in IDS {
             cluster.start(id);
         }

@@ -10,7 +10,7 @@ use symphony_raft::{
     secure::{Endpoints, Envelope, HandshakeHeader, Header, Kind},
 };
 use symphony_tests::{
-    nodes::{Cluster, IDS, cluster_id},
+    nodes::{IDS, NodeCluster, cluster_id},
     servers::free_port,
     symphony::{Symphony, Visitor, until},
 };
@@ -22,7 +22,7 @@ const PROGRAM: &str = env!("CARGO_BIN_EXE_symphony-under-test");
 const GRACE: Duration = Duration::from_secs(60);
 
 /// Reads the sending key of member 1 from its key file.
-fn sending_key(cluster: &Cluster) -> Key {
+fn sending_key(cluster: &NodeCluster) -> Key {
     let text = fs::read_to_string(cluster.path("1.keys")).unwrap();
     let line = text.lines().find_map(|line| line.strip_prefix("send ")).unwrap();
     let (id, secret) = line.split_once(' ').unwrap();
@@ -30,7 +30,7 @@ fn sending_key(cluster: &Cluster) -> Key {
 }
 
 /// Sends a handshake request in the name of member 2 to member 1, as anybody with the key can.
-fn send_handshake(cluster: &Cluster, key: Key) {
+fn send_handshake(cluster: &NodeCluster, key: Key) {
     let header = Header {
         kind: Kind::HandshakeRequest,
         key_id: key.id(),
@@ -52,7 +52,7 @@ fn send_handshake(cluster: &Cluster, key: Key) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_key_is_changed_and_no_election_is_disturbed() {
-    let mut cluster = Cluster::running(PROGRAM).await;
+    let mut cluster = NodeCluster::running(PROGRAM).await;
     let leader = cluster.leader(&IDS).await;
     cluster.talk(&IDS).await;
     let told = cluster.told();
@@ -98,7 +98,7 @@ async fn the_key_is_changed_and_no_election_is_disturbed() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_node_with_a_wrong_key_never_joins_and_disturbs_nobody() {
-    let mut cluster = Cluster::new(PROGRAM);
+    let mut cluster = NodeCluster::new(PROGRAM);
     let members = [1, 2];
     for id in members {
         cluster.start(id);
@@ -106,7 +106,7 @@ async fn a_node_with_a_wrong_key_never_joins_and_disturbs_nobody() {
     cluster.ready(&members).await;
     cluster.leader(&members).await;
     let [one, two, _] = cluster.told();
-    let undisturbed = |cluster: &Cluster| {
+    let undisturbed = |cluster: &NodeCluster| {
         let [now_one, now_two, _] = cluster.told();
         assert_eq!((&now_one, &now_two), (&one, &two));
     };
@@ -153,7 +153,7 @@ fn a_file_of_keys_that_cannot_be_written_is_not_left_behind() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_node_whose_keys_others_can_read_does_not_start_and_says_why() {
-    let mut cluster = Cluster::new(PROGRAM);
+    let mut cluster = NodeCluster::new(PROGRAM);
     fs::set_permissions(cluster.path("1.keys"), fs::Permissions::from_mode(0o644)).unwrap();
     cluster.start(1);
     assert_eq!(cluster.process(1).wait(), Some(1));
@@ -166,7 +166,7 @@ async fn a_node_whose_keys_others_can_read_does_not_start_and_says_why() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_node_that_lost_its_state_says_so_and_sends_nothing() {
-    let mut cluster = Cluster::running(PROGRAM).await;
+    let mut cluster = NodeCluster::running(PROGRAM).await;
     let (_, leader) = cluster.leader(&IDS).await;
     let lost = if leader == 3 { 2 } else { 3 };
     cluster.process(lost).stop(GRACE);

@@ -8,7 +8,7 @@ mod web;
 use std::{fs, time::Duration};
 
 use symphony_tests::{
-    nodes::{Cluster, IDS},
+    nodes::{IDS, NodeCluster},
     symphony::until,
 };
 
@@ -20,7 +20,7 @@ const GRACE: Duration = Duration::from_secs(60);
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_cluster_grows_and_loses_a_dead_member_and_its_leader_stays() {
-    let mut cluster = Cluster::running(PROGRAM).await;
+    let mut cluster = NodeCluster::running(PROGRAM).await;
     let leader = cluster.leader(&IDS).await;
     let [dead, follower] = [1, 2].map(|step| (leader.1 + step - 1) % 3 + 1);
 
@@ -56,7 +56,7 @@ async fn a_cluster_grows_and_loses_a_dead_member_and_its_leader_stays() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn commands_say_why_they_refuse_and_what_they_wait_for() {
-    let mut cluster = Cluster::running(PROGRAM).await;
+    let mut cluster = NodeCluster::running(PROGRAM).await;
     let (_, leader) = cluster.leader(&IDS).await;
     for (command, reason) in [
         ("member remove 9".to_owned(), "9 is not a member"),

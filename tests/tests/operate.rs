@@ -5,20 +5,20 @@ use std::{collections::BTreeSet, fs, path::Path, time::Duration};
 use serde_json::{Value, json};
 use sqlx::{Connection as _, SqliteConnection};
 use symphony_tests::{
-    nodes::{Cluster, IDS},
+    nodes::{IDS, NodeCluster},
     symphony::{PATIENCE, Symphony, Visitor, until},
 };
 
 /// Linked from the same sources as this test.
 const PROGRAM: &str = env!("CARGO_BIN_EXE_symphony-under-test");
-/// The token of a [`Cluster`].
+/// The token of a [`NodeCluster`].
 const TOKEN: &str = "token-of-the-tests";
 /// Time before the next attempt, because each one asks all nodes.
 const INTERVAL: Duration = Duration::from_millis(200);
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_failover_is_shown_explained_and_replayed() {
-    let mut cluster = Cluster::running(PROGRAM).await;
+    let mut cluster = NodeCluster::running(PROGRAM).await;
     let folder = cluster.path("");
     let status = status_with(&cluster, 1, |status| {
         let is_measured = |member: &Value| member["lease_ms"].is_u64() || member["round_trip_us"].as_u64() > Some(0);
@@ -80,7 +80,7 @@ async fn a_failover_is_shown_explained_and_replayed() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn pauses_and_the_history_survive_restarts() {
-    let mut cluster = Cluster::running(PROGRAM).await;
+    let mut cluster = NodeCluster::running(PROGRAM).await;
     for command in ["switchover", "pause 1", "resume 1", "record --out x"] {
         let (code, output) = run(&cluster.path(""), &format!("{command} --url {}", cluster.url(1)));
         assert!(code == 1 && output.contains("api.token_file"), "{command}: {output}");
@@ -125,7 +125,7 @@ async fn pauses_and_the_history_survive_restarts() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_frozen_leader_adds_its_side_to_the_history() {
-    let mut cluster = Cluster::running(PROGRAM).await;
+    let mut cluster = NodeCluster::running(PROGRAM).await;
     let status = status_with(&cluster, 1, |status| status["leader"]["accepts_writes"] == true).await;
     let old = id(&status["leader"]["id"]);
     cluster.process(old).signal("STOP");
@@ -136,7 +136,7 @@ async fn a_frozen_leader_adds_its_side_to_the_history() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_status_shows_the_alarm_of_a_node_that_has_lost_its_state() {
-    let mut cluster = Cluster::running(PROGRAM).await;
+    let mut cluster = NodeCluster::running(PROGRAM).await;
     cluster.process(3).stop(PATIENCE);
     fs::remove_file(cluster.path("3.state")).unwrap();
     cluster.start(3);
@@ -146,7 +146,7 @@ async fn the_status_shows_the_alarm_of_a_node_that_has_lost_its_state() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_history_keeps_the_latest_500_changes() {
-    let mut cluster = Cluster::new(PROGRAM);
+    let mut cluster = NodeCluster::new(PROGRAM);
     cluster.start(1);
     status_with(&cluster, 1, |_| true).await;
     let tenures: Vec<_> = (1..=600).map(|term| json!({ "term": term, "leader": 2, "began_ms": 0 })).collect();
@@ -213,7 +213,7 @@ fn run(folder: &Path, command: &str) -> (i32, String) {
     (code, output)
 }
 
-fn ask(cluster: &Cluster, node: u16, command: &str) -> (i32, String) {
+fn ask(cluster: &NodeCluster, node: u16, command: &str) -> (i32, String) {
     run(&cluster.path(""), &format!("{command} --url {} --set api.token={TOKEN}", cluster.url(node)))
 }
 
@@ -222,16 +222,16 @@ fn success((code, output): (i32, String)) -> Option<String> {
 }
 
 /// Repeats a command until it succeeds, because a busy machine may cause an election at any time.
-async fn succeed(cluster: &Cluster, node: u16, command: &str) -> String {
+async fn succeed(cluster: &NodeCluster, node: u16, command: &str) -> String {
     until(command, async || success(ask(cluster, node, command))).await
 }
 
-async fn status_with(cluster: &Cluster, node: u16, is_wanted: impl Fn(&Value) -> bool) -> Value {
+async fn status_with(cluster: &NodeCluster, node: u16, is_wanted: impl Fn(&Value) -> bool) -> Value {
     until("the status", async || get(cluster, node, "/v1/cluster").await.filter(&is_wanted)).await
 }
 
 /// Waits for a change of leadership with these words in its reason.
-async fn change_with(cluster: &Cluster, node: u16, from: u16, words: &str) -> Value {
+async fn change_with(cluster: &NodeCluster, node: u16, from: u16, words: &str) -> Value {
     until(words, async || {
         let history = get(cluster, node, "/v1/cluster/history").await?;
         list(&history["changes"])
@@ -241,7 +241,7 @@ async fn change_with(cluster: &Cluster, node: u16, from: u16, words: &str) -> Va
     .await
 }
 
-async fn get(cluster: &Cluster, node: u16, path: &str) -> Option<Value> {
+async fn get(cluster: &NodeCluster, node: u16, path: &str) -> Option<Value> {
     tokio::time::sleep(INTERVAL).await;
     cluster.get(node, path).await.filter(|(status, _)| status.is_success()).map(|(_, body)| parse(&body))
 }

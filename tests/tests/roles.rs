@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use reqwest::StatusCode;
 use symphony_tests::{
-    nodes::{Cluster, IDS},
+    nodes::{IDS, NodeCluster},
     servers::free_port,
     symphony::{Symphony, Visitor, until},
 };
@@ -51,7 +51,7 @@ async fn each_role_tells_how_it_is_and_ends_in_good_order_when_asked() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn nodes_elect_tell_their_hooks_and_hand_over_when_asked_to_end() {
-    let mut cluster = Cluster::running(PROGRAM).await;
+    let mut cluster = NodeCluster::running(PROGRAM).await;
     let (term, old) = cluster.leader(&IDS).await;
     cluster.process(old).stop(GRACE);
     let others: Vec<_> = IDS.into_iter().filter(|id| *id != old).collect();

@@ -12,7 +12,7 @@ use std::{
 use libtest_mimic::Arguments;
 use symphony_raft::secure::{Envelope, HandshakeHeader, Header};
 use symphony_tests::{
-    nodes::{Cluster, IDS},
+    nodes::{IDS, NodeCluster},
     servers::{find_program, trial, wait_until},
     symphony::Symphony,
 };
@@ -97,7 +97,7 @@ fn dissect(file: &Path, ports: &[u16]) -> Vec<Vec<String>> {
 }
 
 fn every_field() {
-    let mut cluster = Cluster::new(PROGRAM);
+    let mut cluster = NodeCluster::new(PROGRAM);
     let ports = IDS.map(|id| cluster.port(id));
     let file = cluster.path("capture.pcap");
     let capture = Capture::start(&file, &ports);
@@ -168,7 +168,7 @@ fn check(row: &[String]) {
 }
 
 /// Decrypts a datagram with the sender's state if its counter is even, and with the receiver's otherwise.
-fn check_decoded(cluster: &Cluster, row: &[String], kind: &str) {
+fn check_decoded(cluster: &NodeCluster, row: &[String], kind: &str) {
     let Header { from, to, counter, .. } = Envelope::read(&hex::decode(&row[15]).unwrap()).unwrap().header;
     let state = format!("{}.state", if counter % 2 == 0 { from.0 } else { to.0 });
     let arguments = ["packet", "decode", &row[15], "--key-file", "1.keys", "--cluster", "symphony", "--state", &state];

@@ -4,7 +4,7 @@ use std::{process::ExitCode, time::Duration};
 
 use clap::Parser;
 use symphony_tests::{
-    chaos::{Settings, run},
+    chaos::{ChaosSettings, run},
     servers::{disk::Disk, missing},
     symphony::Stand,
 };
@@ -33,7 +33,7 @@ fn main() -> ExitCode {
         return symphony::main();
     }
     let arguments = Arguments::parse();
-    let missing = missing(&Settings::programs());
+    let missing = missing(&ChaosSettings::programs());
     if !missing.is_empty() {
         eprintln!("not installed: {}", missing.join(", "));
         return ExitCode::FAILURE;
@@ -43,7 +43,7 @@ fn main() -> ExitCode {
         return ExitCode::FAILURE;
     }
     let stand = Stand::new();
-    let settings = Settings {
+    let settings = ChaosSettings {
         program: stand.program(),
         time: Duration::from_secs_f64(arguments.minutes.clamp(0.0, 1e6) * 60.0),
         seed: arguments.seed,

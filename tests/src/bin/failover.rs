@@ -7,7 +7,7 @@ use std::{
 };
 
 use clap::Parser;
-use symphony_tests::failover::{Settings, measure};
+use symphony_tests::failover::{FailoverSettings, measure};
 
 /// Kills leaders, and measures how long the cluster is without one.
 #[derive(Parser)]
@@ -42,7 +42,7 @@ fn range(text: &str) -> Result<(u64, u64), String> {
 async fn main() -> ExitCode {
     let arguments = Arguments::parse();
     let (min, max) = arguments.timeout_ms;
-    let settings = Settings {
+    let settings = FailoverSettings {
         nodes: arguments.nodes,
         timeout: (Duration::from_millis(min), Duration::from_millis(max)),
         heartbeat: arguments.heartbeat_ms.map_or(Duration::from_millis(min) / 4, Duration::from_millis),

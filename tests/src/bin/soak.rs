@@ -4,7 +4,7 @@ use std::{process::ExitCode, time::Duration};
 
 use clap::Parser;
 use symphony_tests::{
-    soak::{Settings, run},
+    soak::{SoakSettings, run},
     symphony::Stand,
 };
 
@@ -30,7 +30,7 @@ fn main() -> ExitCode {
     }
     let arguments = Arguments::parse();
     let stand = Stand::new();
-    let settings = Settings {
+    let settings = SoakSettings {
         program: stand.program(),
         time: Duration::from_secs_f64(arguments.minutes.clamp(0.0, 1e6) * 60.0),
         arguments: arguments.arguments,

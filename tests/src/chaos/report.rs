@@ -8,7 +8,7 @@ use super::{account::Account, world::Before};
 
 /// The result of one fault.
 #[derive(Clone, Debug, Serialize)]
-pub struct Figures {
+pub struct FaultFigures {
     /// The name of the fault.
     pub fault: String,
     /// The number of strikes.
@@ -29,7 +29,7 @@ pub struct Figures {
     pub right: bool,
 }
 
-impl Figures {
+impl FaultFigures {
     pub(super) fn new(
         fault: &str,
         strikes: u32,
@@ -67,23 +67,23 @@ impl Figures {
 
 /// The results of all faults.
 #[derive(Clone, Debug, Serialize)]
-pub struct Report {
+pub struct ChaosReport {
     /// The seed of the run.
     pub seed: u64,
     /// Time of all faults, seconds.
     pub seconds: f64,
     /// The results, in the order of injection.
-    pub faults: Vec<Figures>,
+    pub faults: Vec<FaultFigures>,
     /// Every account is right.
     pub right: bool,
 }
 
-impl Report {
+impl ChaosReport {
     pub(super) fn new(seed: u64) -> Self {
         Self { seed, seconds: 0.0, faults: Vec::new(), right: true }
     }
 
-    pub(super) fn add(&mut self, figures: Figures) {
+    pub(super) fn add(&mut self, figures: FaultFigures) {
         self.right &= figures.right;
         self.faults.push(figures);
     }

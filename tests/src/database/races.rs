@@ -25,7 +25,7 @@ enum Fate {
 use Fate::{Refused, Stale, Whole};
 
 /// One way to check the term, and its outcomes without and with the guard.
-struct Way {
+struct TermCheck {
     name: &'static str,
     /// Statements before the promotion.
     before: &'static [&'static str],
@@ -43,15 +43,15 @@ const WRITE: &str = "INSERT INTO $TABLE (message_id, body_hash, term, stored_at_
 const CARRY: &str = "carry";
 const COMMIT: &str = "commit";
 
-const WAYS: [Way; 6] = [
-    Way {
+const WAYS: [TermCheck; 6] = [
+    TermCheck {
         name: "check, then write",
         before: &[CHECK],
         after: &[WRITE],
         postgres: Some([Stale, Refused]),
         sqlite: Some([Stale, Refused]),
     },
-    Way {
+    TermCheck {
         name: "check, then write, in one transaction",
         before: &["BEGIN", CHECK],
         after: &[CARRY, WRITE, COMMIT],
@@ -59,7 +59,7 @@ const WAYS: [Way; 6] = [
         // A snapshot that is no longer the latest cannot be written to (SQLITE_BUSY_SNAPSHOT).
         sqlite: Some([Refused, Refused]),
     },
-    Way {
+    TermCheck {
         name: "INSERT … SELECT … WHERE term, with a late commit",
         before: &[
             "BEGIN",
@@ -72,7 +72,7 @@ const WAYS: [Way; 6] = [
         postgres: Some([Stale, Whole]),
         sqlite: Some([Whole, Whole]),
     },
-    Way {
+    TermCheck {
         name: "FOR KEY SHARE",
         before: &[
             "BEGIN",
@@ -82,14 +82,14 @@ const WAYS: [Way; 6] = [
         postgres: Some([Stale, Refused]),
         sqlite: None,
     },
-    Way {
+    TermCheck {
         name: "FOR SHARE",
         before: &["BEGIN", "SELECT 1 FROM fence WHERE resource = 'leader' AND term = $TERM AND holder = 1 FOR SHARE"],
         after: &[CARRY, WRITE, COMMIT],
         postgres: Some([Whole, Whole]),
         sqlite: None,
     },
-    Way {
+    TermCheck {
         name: "BEGIN IMMEDIATE",
         before: &["BEGIN IMMEDIATE", CHECK],
         after: &[CARRY, WRITE, COMMIT],
@@ -128,8 +128,8 @@ impl Races {
         Self { url: url.to_owned(), is_sqlite: url.starts_with("sqlite:"), table, new }
     }
 
-    fn ways(&self) -> Vec<(&'static Way, [Fate; 2])> {
-        let fates = |way: &'static Way| if self.is_sqlite { way.sqlite } else { way.postgres };
+    fn ways(&self) -> Vec<(&'static TermCheck, [Fate; 2])> {
+        let fates = |way: &'static TermCheck| if self.is_sqlite { way.sqlite } else { way.postgres };
         WAYS.iter().filter_map(|way| Some((way, fates(way)?))).collect()
     }
 
@@ -138,7 +138,7 @@ impl Races {
     }
 
     /// Runs a race, and returns its outcome. `expected` only decides how long to wait on SQLite.
-    async fn run(&self, way: &Way, expected: Fate) -> Fate {
+    async fn run(&self, way: &TermCheck, expected: Fate) -> Fate {
         let term = self.new.leader().await.unwrap().map_or(1, |leader| leader.token.term + 1);
         promote(&self.new, &leader(term, 1)).await;
         let mut old = self.session().await;

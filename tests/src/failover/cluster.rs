@@ -14,13 +14,13 @@ use symphony_adapters::{
 use symphony_raft::{ClusterId, Config, Key, KeyRing, Member, NodeId, Timing};
 use tokio::{net::UdpSocket, sync::watch};
 
-use super::{Settings, relay};
+use super::{FailoverSettings, relay};
 
 const PATIENCE: Duration = Duration::from_secs(60);
 
 /// A cluster of drivers.
 #[derive(Debug)]
-pub struct Cluster {
+pub struct FailoverCluster {
     folder: tempfile::TempDir,
     members: Vec<Member>,
     timing: Timing,
@@ -30,12 +30,12 @@ pub struct Cluster {
     drivers: BTreeMap<u16, Driver>,
 }
 
-impl Cluster {
+impl FailoverCluster {
     /// Starts all nodes.
     ///
     /// # Errors
     /// No socket, no file or no valid timing.
-    pub async fn start(settings: &Settings) -> Result<Self, String> {
+    pub async fn start(settings: &FailoverSettings) -> Result<Self, String> {
         let mut cluster = Self {
             folder: tempfile::tempdir().map_err(|error| error.to_string())?,
             members: (1..=settings.nodes).map(Member::voter).collect(),

@@ -2,24 +2,24 @@
 
 use std::time::Duration;
 
-use super::Settings;
+use super::FailoverSettings;
 use symphony_sim::rng::Rng;
 
 /// The number of simulated failovers with packet loss, for which there is no formula.
 const DRAWS: u32 = 20_000;
 
 /// Returns the mean time to the next leader, without network delay, disk or split votes.
-pub(super) fn mean(settings: &Settings) -> Duration {
+pub(super) fn mean(settings: &FailoverSettings) -> Duration {
     if settings.loss_percent == 0 { without_loss(settings) } else { drawn(settings) }
 }
 
 /// Returns the mean of the shortest of `nodes - 1` waits, uniform between the timeouts, less half a heartbeat interval.
-fn without_loss(settings: &Settings) -> Duration {
+fn without_loss(settings: &FailoverSettings) -> Duration {
     let (min, max) = settings.timeout;
     (min + (max - min) / u32::from(settings.nodes)).saturating_sub(settings.heartbeat / 2)
 }
 
-fn drawn(settings: &Settings) -> Duration {
+fn drawn(settings: &FailoverSettings) -> Duration {
     let mut rng = Rng::new(1, 5);
     let total: u64 = (0..DRAWS).map(|_| draw_us(settings, &mut rng)).sum();
     Duration::from_micros(total / u64::from(DRAWS))
@@ -28,7 +28,7 @@ fn drawn(settings: &Settings) -> Duration {
 /// Simulates a leader that dies at time 0, and returns when the first candidate has a majority of pre-votes and then of
 /// votes. Requests repeat in every heartbeat interval. A voter refuses if it has heard the leader within the shortest
 /// timeout.
-fn draw_us(settings: &Settings, rng: &mut Rng) -> u64 {
+fn draw_us(settings: &FailoverSettings, rng: &mut Rng) -> u64 {
     let micros = |duration: Duration| u64::try_from(duration.as_micros()).unwrap_or(u64::MAX);
     let (min, max) = (micros(settings.timeout.0), micros(settings.timeout.1));
     let interval = micros(settings.heartbeat);
@@ -69,9 +69,9 @@ fn draw_us(settings: &Settings, rng: &mut Rng) -> u64 {
 mod tests {
     use super::*;
 
-    fn settings(loss_percent: u8) -> Settings {
+    fn settings(loss_percent: u8) -> FailoverSettings {
         let ms = Duration::from_millis;
-        Settings { nodes: 5, timeout: (ms(150), ms(300)), heartbeat: ms(50), trials: 0, loss_percent }
+        FailoverSettings { nodes: 5, timeout: (ms(150), ms(300)), heartbeat: ms(50), trials: 0, loss_percent }
     }
 
     #[test]

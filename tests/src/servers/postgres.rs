@@ -26,7 +26,7 @@ const STOP_TIME_MAX: Duration = Duration::from_secs(120);
 #[derive(Debug)]
 pub struct Postgres {
     folder: TempDir,
-    account: Option<Account>,
+    account: Option<SystemUser>,
     port: u16,
     settings: Vec<String>,
     server: Option<Child>,
@@ -35,7 +35,7 @@ pub struct Postgres {
 
 /// The account that runs the server if the tests run as root, which PostgreSQL refuses.
 #[derive(Clone, Copy, Debug)]
-struct Account {
+struct SystemUser {
     uid: u32,
     gid: u32,
 }
@@ -51,13 +51,13 @@ impl Postgres {
     #[must_use]
     pub fn start_with(settings: &[&str]) -> Self {
         let folder = TempDir::with_prefix("symphony-postgres-").expect("a temporary folder");
-        let account = Account::find();
-        if let Some(Account { uid, gid }) = account {
+        let account = SystemUser::find();
+        if let Some(SystemUser { uid, gid }) = account {
             chown(folder.path(), Some(uid), Some(gid)).expect("root may give its folder away");
         }
         let password = folder.path().join("password");
         fs::write(&password, PASSWORD).expect("the temporary folder is writable");
-        if let Some(Account { uid, gid }) = account {
+        if let Some(SystemUser { uid, gid }) = account {
             chown(&password, Some(uid), Some(gid)).expect("root may give its file away");
         }
         let settings = settings.iter().map(|setting| (*setting).to_owned()).collect();
@@ -91,7 +91,7 @@ impl Postgres {
         self.crash();
         let names = ["server.crt", "server.key"];
         certificate.copy_to(&self.data(), names);
-        if let Some(Account { uid, gid }) = self.account {
+        if let Some(SystemUser { uid, gid }) = self.account {
             for name in names {
                 chown(self.data().join(name), Some(uid), Some(gid)).expect("root may give its file away");
             }
@@ -147,7 +147,7 @@ impl Postgres {
         let program = find_program(program).unwrap_or_else(|| program.into());
         let mut command = match self.account {
             None => Command::new(program),
-            Some(Account { uid, gid }) => {
+            Some(SystemUser { uid, gid }) => {
                 let mut command = Command::new("setpriv");
                 command.args([&format!("--reuid={uid}"), &format!("--regid={gid}"), "--clear-groups", "--"]);
                 command.arg(program);
@@ -165,7 +165,7 @@ impl Drop for Postgres {
     }
 }
 
-impl Account {
+impl SystemUser {
     fn find() -> Option<Self> {
         let own_uid = fs::metadata("/proc/self").expect("Linux has /proc").uid();
         if own_uid != 0 {

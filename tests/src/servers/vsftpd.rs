@@ -18,12 +18,12 @@ pub struct Vsftpd {
     process: Option<Process>,
     folder: TempDir,
     address: SocketAddr,
-    disk: Disk,
+    disk: HomeDisk,
 }
 
 /// The disk that holds the users' home.
 #[derive(Clone, Copy, Debug)]
-enum Disk {
+enum HomeDisk {
     /// The normal file system, where tests can read [`Vsftpd::home`].
     Shared,
     /// A disk of this many bytes, which nobody but the server sees, and which is gone when it stops.
@@ -42,7 +42,7 @@ impl Vsftpd {
     /// If it does not.
     #[must_use]
     pub fn start() -> Self {
-        Self::start_with("", Disk::Shared)
+        Self::start_with("", HomeDisk::Shared)
     }
 
     /// Starts one that moves at most this many bytes a second.
@@ -52,7 +52,7 @@ impl Vsftpd {
     #[must_use]
     pub fn start_slow(bytes_per_second: usize) -> Self {
         // Without sendfile, the file position shows how much the server has read.
-        Self::start_with(&format!("anon_max_rate={bytes_per_second}\nuse_sendfile=NO\n"), Disk::Shared)
+        Self::start_with(&format!("anon_max_rate={bytes_per_second}\nuse_sendfile=NO\n"), HomeDisk::Shared)
     }
 
     /// Starts one whose users may upload files, and neither delete nor rename any.
@@ -61,7 +61,7 @@ impl Vsftpd {
     /// If it does not listen.
     #[must_use]
     pub fn start_without_deletion() -> Self {
-        Self::start_with("anon_other_write_enable=NO\n", Disk::Shared)
+        Self::start_with("anon_other_write_enable=NO\n", HomeDisk::Shared)
     }
 
     /// Starts one with a disk of this many bytes for its users; see [`super::disk::Disk::can_be_had`].
@@ -70,7 +70,7 @@ impl Vsftpd {
     /// If it does not listen.
     #[must_use]
     pub fn start_with_disk_of(bytes: usize) -> Self {
-        Self::start_with("", Disk::Own(bytes))
+        Self::start_with("", HomeDisk::Own(bytes))
     }
 
     /// Starts one that asks for TLS, with this certificate.
@@ -84,10 +84,10 @@ impl Vsftpd {
             "ssl_enable=YES\nallow_anon_ssl=YES\nforce_anon_logins_ssl=YES\nforce_anon_data_ssl=YES\n\
              rsa_cert_file={pem}\nrsa_private_key_file={key}\nssl_ciphers=HIGH\nrequire_ssl_reuse=NO\n"
         );
-        Self::start_with(&more, Disk::Shared)
+        Self::start_with(&more, HomeDisk::Shared)
     }
 
-    fn start_with(more: &str, disk: Disk) -> Self {
+    fn start_with(more: &str, disk: HomeDisk) -> Self {
         let folder = tempfile::tempdir().expect("a folder");
         let home = folder.path().join("home");
         fs::create_dir(&home).expect("a home");
@@ -114,8 +114,8 @@ impl Vsftpd {
         let program = find_program(Self::PROGRAM).expect("vsftpd is installed");
         let configuration = self.folder.path().join("vsftpd.conf");
         let mut command = match self.disk {
-            Disk::Shared => Command::new(program),
-            Disk::Own(bytes) => {
+            HomeDisk::Shared => Command::new(program),
+            HomeDisk::Own(bytes) => {
                 let script = format!("mount -t tmpfs -o size={bytes} tmpfs \"$0\" && exec \"$@\"");
                 let mut command = Command::new("unshare");
                 command.args(["--mount", "--map-root-user", "sh", "-c", &script]).arg(self.home()).arg(program);

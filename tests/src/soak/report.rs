@@ -12,7 +12,7 @@ use crate::throughput::median;
 
 /// Resource use during one tenth of the time.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize)]
-pub struct Figures {
+pub struct SoakFigures {
     /// Runs of the scraper.
     pub runs: f64,
     /// Processor time of the whole program for each run, milliseconds.
@@ -29,7 +29,7 @@ pub struct Figures {
     pub disk_mb: f64,
 }
 
-impl Figures {
+impl SoakFigures {
     /// Takes medians over the samples, so that brief other load on the machine has no effect.
     fn of(samples: &[Sample]) -> Self {
         let middle = |value: fn(&Sample) -> u64| median(samples.iter().map(|sample| value(sample) as f64).collect());
@@ -67,18 +67,18 @@ fn growth(samples: &[Sample], value: impl Fn(&Sample) -> f64) -> f64 {
 /// The allowed growth of a figure: a factor, plus a fixed amount for noise in small figures.
 struct Limit {
     name: &'static str,
-    value: fn(&Figures) -> f64,
+    value: fn(&SoakFigures) -> f64,
     factor: f64,
     amount: f64,
 }
 
 impl Limit {
-    const fn new(name: &'static str, value: fn(&Figures) -> f64, factor: f64, amount: f64) -> Self {
+    const fn new(name: &'static str, value: fn(&SoakFigures) -> f64, factor: f64, amount: f64) -> Self {
         Self { name, value, factor, amount }
     }
 
     /// Returns whether the growth is within the limit. A missing figure is NaN, and fails.
-    fn is_kept(&self, first: &Figures, last: &Figures) -> bool {
+    fn is_kept(&self, first: &SoakFigures, last: &SoakFigures) -> bool {
         (..=(self.value)(first) * self.factor + self.amount).contains(&(self.value)(last))
     }
 }
@@ -99,15 +99,15 @@ const LIMITS: [Limit; 4] = [
 
 /// The result of a soak test.
 #[derive(Clone, Debug, Serialize)]
-pub struct Report {
+pub struct SoakReport {
     /// Time measured, seconds.
     pub seconds: f64,
     /// Runs of the scraper in that time.
     pub runs: f64,
     /// In the first tenth of the time.
-    pub first: Figures,
+    pub first: SoakFigures,
     /// In the last tenth.
-    pub last: Figures,
+    pub last: SoakFigures,
     /// Errors and panics in the log, by message.
     pub errors: Complaints,
     /// Warnings in the log, by message.
@@ -116,11 +116,11 @@ pub struct Report {
     pub faults: Vec<String>,
 }
 
-impl Report {
+impl SoakReport {
     pub(super) fn new(samples: &[Sample], log: Log) -> Self {
         let tenth = samples.len() / 10;
-        let first = Figures::of(samples.get(..tenth).unwrap_or_default());
-        let last = Figures::of(samples.get(samples.len() - tenth..).unwrap_or_default());
+        let first = SoakFigures::of(samples.get(..tenth).unwrap_or_default());
+        let last = SoakFigures::of(samples.get(samples.len() - tenth..).unwrap_or_default());
         let grown: Vec<&Limit> = LIMITS.iter().filter(|limit| !limit.is_kept(&first, &last)).collect();
         let is_slower = PROCESSOR.iter().all(|limit| !limit.is_kept(&first, &last));
         let grown = PROCESSOR.iter().filter(|_| is_slower).chain(grown);
@@ -188,7 +188,7 @@ mod tests {
     }
 
     fn faults(samples: &[Sample]) -> Vec<String> {
-        Report::new(samples, Log::default()).faults
+        SoakReport::new(samples, Log::default()).faults
     }
 
     #[test]
@@ -214,7 +214,7 @@ mod tests {
         let faults = faults(&samples(stops, |_| 150.0, |_| 1e8));
         assert!(matches!(&*faults, [one] if one.starts_with("no run")), "{faults:?}");
         let log = Log::read("{\"level\":\"ERROR\",\"message\":\"no\"}");
-        let report = Report::new(&samples(|_| 0.9, |_| 150.0, |_| 1e8), log);
+        let report = SoakReport::new(&samples(|_| 0.9, |_| 150.0, |_| 1e8), log);
         assert!(matches!(&*report.faults, [one] if one.contains("\"no\"")), "{:?}", report.faults);
     }
 }

@@ -36,7 +36,7 @@ pub(super) struct Sample {
 }
 
 /// Samples one process.
-pub(super) struct Watch {
+pub(super) struct Sampler {
     process: PathBuf,
     data: PathBuf,
     metrics: String,
@@ -46,7 +46,7 @@ pub(super) struct Watch {
     products: f64,
 }
 
-impl Watch {
+impl Sampler {
     /// Watches the `symphony dev` process `id`, which has its data in `data` and has printed the addresses in `table`.
     pub(super) async fn new(id: u32, data: PathBuf, table: &BTreeMap<String, String>) -> Self {
         let visitor = Visitor::new();

@@ -8,7 +8,7 @@ use std::{
 use symphony_raft::{
     Config, DATAGRAM_SIZE_MAX, Duration, Instant, Member, Node, NodeId, Output, PersistentState, Timing,
 };
-use symphony_tests::board::{BOARD, Cluster, PATIENCE};
+use symphony_tests::board::{BOARD, BoardCluster, PATIENCE};
 
 pub(crate) struct Peer {
     node: Node<4>,
@@ -19,7 +19,7 @@ pub(crate) struct Peer {
 }
 
 impl Peer {
-    pub(crate) fn start(cluster: &Cluster, id: u16, timing: Timing) -> Self {
+    pub(crate) fn start(cluster: &BoardCluster, id: u16, timing: Timing) -> Self {
         let members: Vec<Member> = cluster.members.iter().map(|(member, _)| *member).collect();
         let config = Config::new(cluster.id(), NodeId(id), &members, timing, cluster.keys(), rand::random()).unwrap();
         let node = Node::new(config, PersistentState::new(rand::random()), Instant::MIN);

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use symphony_tests::{
-    board::{Cluster, PATIENCE},
+    board::{BoardCluster, PATIENCE},
     servers::{free_port, wait_until},
     symphony::Symphony,
 };
@@ -17,12 +17,12 @@ pub(crate) struct Server {
 }
 
 impl Server {
-    pub(crate) fn start(folder: &Path, cluster: &Cluster, id: u16) -> Self {
+    pub(crate) fn start(folder: &Path, cluster: &BoardCluster, id: u16) -> Self {
         Self::start_with(folder, cluster, id, format!("node.members={}", cluster.members_toml()))
     }
 
     /// Starts a node that joins the cluster of `known`.
-    pub(crate) fn join(folder: &Path, cluster: &Cluster, id: u16, known: &Self) -> Self {
+    pub(crate) fn join(folder: &Path, cluster: &BoardCluster, id: u16, known: &Self) -> Self {
         Self::start_with(folder, cluster, id, format!("node.join={}", known.url))
     }
 
@@ -39,7 +39,7 @@ impl Server {
         assert!(succeeds, "{arguments:?}: {log}\n{}", self.log());
     }
 
-    fn start_with(folder: &Path, cluster: &Cluster, id: u16, members: String) -> Self {
+    fn start_with(folder: &Path, cluster: &BoardCluster, id: u16, members: String) -> Self {
         let operations = format!("127.0.0.1:{}", free_port());
         let (timing, keys) = (cluster.timing, format!("node-{id}.keys"));
         cluster.write_keys(&folder.join(&keys));

@@ -60,24 +60,24 @@ impl Place {
     }
 
     /// Starts `symphony dev`, and returns the addresses that it prints.
-    fn dev(&self) -> Dev {
+    fn dev(&self) -> RunningPipeline {
         let mut process = self.start("dev", "exec symphony dev", &[]);
         let is_up = wait_until(PATIENCE, || !process.is_running() || process.table().is_some());
         assert!(is_up && process.is_running(), "{}{}", process.output(), process.log());
         let table = process.table().unwrap();
         let authority = |name: &str| table[name].split('/').nth(2).unwrap().to_owned();
-        Dev { manager: authority("start"), control: authority("control"), _process: process }
+        RunningPipeline { manager: authority("start"), control: authority("control"), _process: process }
     }
 }
 
 /// A running pipeline.
-struct Dev {
+struct RunningPipeline {
     manager: String,
     control: String,
     _process: Symphony,
 }
 
-impl Dev {
+impl RunningPipeline {
     /// Waits for a leader other than `old`, and returns its id and address.
     async fn leader(&self, old: Option<u64>) -> (u64, String) {
         let url = format!("http://{}/v1/dev/nodes", self.control);

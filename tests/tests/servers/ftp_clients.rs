@@ -22,10 +22,10 @@ use tokio_util::sync::CancellationToken;
 /// Size of the transferred file in bytes: more than one chunk, and not a multiple of one.
 const SIZE: usize = 700_001;
 
-type Test = fn(&Served);
+type ClientTest = fn(&Served);
 
 pub(crate) fn trials() -> Vec<Trial> {
-    let clients: [(&str, Test); 3] = [("curl", curl), ("python3", python), ("lftp", lftp)];
+    let clients: [(&str, ClientTest); 3] = [("curl", curl), ("python3", python), ("lftp", lftp)];
     let full_disk = "ftp_clients::an_upload_to_a_full_disk_is_refused_as_such";
     let transfers = clients.into_iter().flat_map(|(program, test)| {
         [("plain", false), ("tls", true)].map(|(name, has_tls)| {
@@ -54,7 +54,7 @@ impl Served {
     }
 }
 
-fn transfer(has_tls: bool, test: Test) {
+fn transfer(has_tls: bool, test: ClientTest) {
     let (certificates, folder) = (Certificates::new(), tempfile::tempdir().unwrap());
     let content: Vec<u8> = (0..SIZE).map(|i| (i % 251) as u8).collect();
     let root = folder.path().join("root");

@@ -35,8 +35,8 @@ use tokio_util::sync::CancellationToken;
 use crate::PROGRAM;
 
 pub(crate) fn trials() -> Vec<Trial> {
-    type Test = fn(&Path);
-    let tests: [(_, _, Test); 2] = [
+    type ManualTest = fn(&Path);
+    let tests: [(_, _, ManualTest); 2] = [
         ("manual::every_page_is_published_as_an_independent_parser_reads_it", vec!["python3"], scrape_the_manual),
         (
             "manual::every_page_is_stored_as_an_independent_parser_reads_it",
@@ -47,7 +47,7 @@ pub(crate) fn trials() -> Vec<Trial> {
     let Some(folder) = manual() else {
         return tests.into_iter().map(|(name, _, _)| impossible(name, "postgresql-doc")).collect();
     };
-    let on_the_manual = |(name, programs, test): (&str, Vec<&str>, Test)| {
+    let on_the_manual = |(name, programs, test): (&str, Vec<&str>, ManualTest)| {
         let folder = folder.clone();
         trial(name, &programs, move || test(&folder))
     };
@@ -90,7 +90,7 @@ fn scrape_the_manual(folder: &Path) {
     let pages = files.filter(|file| file.path().extension().is_some_and(|extension| extension == "html")).count();
     assert!(pages > 1000 && expected.len() == pages, "{pages} files, {} reachable", expected.len());
 
-    let server = Server::start(folder);
+    let server = ManualServer::start(folder);
     let site: config::Site = toml::from_str(&SITE.replace("URL", &server.url)).unwrap();
     let state = tempfile::tempdir().unwrap();
     let recorder = Arc::new(Recorder::default());
@@ -115,7 +115,7 @@ fn scrape_the_manual(folder: &Path) {
 /// Runs scraper, queue, manager, three web nodes and the database, with our own FTP server for the processed data.
 fn take_the_manual_to_the_database(folder: &Path) {
     let expected = read_independently(folder);
-    let server = Server::start(folder);
+    let server = ManualServer::start(folder);
     let (broker, postgres) = (RabbitMq::started(), Postgres::start());
     let site: config::Site = toml::from_str(&SITE.replace("URL", &server.url)).unwrap();
     let (ftp, operations) = (free_port(), free_port());
@@ -222,12 +222,12 @@ fn read_independently(folder: &Path) -> BTreeMap<String, ManualPage> {
 }
 
 /// Python's file server on a port of its choice, stopped when dropped.
-struct Server {
+struct ManualServer {
     child: Child,
     url: String,
 }
 
-impl Server {
+impl ManualServer {
     fn start(folder: &Path) -> Self {
         let mut child = Command::new(find_program("python3").unwrap())
             .args(["-u", "-m", "http.server", "0", "--bind", "127.0.0.1", "--directory"])
@@ -244,7 +244,7 @@ impl Server {
     }
 }
 
-impl Drop for Server {
+impl Drop for ManualServer {
     fn drop(&mut self) {
         let _ = self.child.kill();
         let _ = self.child.wait();

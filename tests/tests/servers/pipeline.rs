@@ -30,7 +30,7 @@ use symphony_tests::{
         vsftpd::Vsftpd,
     },
     symphony::{PATIENCE, Symphony, Visitor, problem, until},
-    terms::Watch,
+    terms::TermWatch,
 };
 
 use crate::PROGRAM;
@@ -65,7 +65,7 @@ async fn the_leader_dies_in_mid_flow() {
         until(&format!("{url} to be ready"), || ready(&visitor, url)).await;
     }
     let leaders = cluster.urls().into_values().map(|url| format!("{url}/leader"));
-    let watch = Watch::start(leaders.chain([format!("{}/v1/leader", cluster.manager)]).collect());
+    let watch = TermWatch::start(leaders.chain([format!("{}/v1/leader", cluster.manager)]).collect());
 
     let first = scrape(&cluster, &visitor).await;
     first.finish();

@@ -19,7 +19,7 @@ use crate::PROGRAM;
 /// Size in bytes of the disk that the tests fill.
 const DISK_SIZE: usize = 3 << 20;
 
-type Test<F> = fn(FileServer) -> F;
+type TransferTest<F> = fn(FileServer) -> F;
 
 pub(crate) fn trials() -> Vec<Trial> {
     [
@@ -35,7 +35,7 @@ pub(crate) fn trials() -> Vec<Trial> {
 }
 
 /// Returns one trial for each server. With both, a large transfer lasts long enough to be disturbed.
-fn on_both<F: Future<Output = ()> + 'static>(name: &str, test: Test<F>) -> [Trial; 2] {
+fn on_both<F: Future<Output = ()> + 'static>(name: &str, test: TransferTest<F>) -> [Trial; 2] {
     [
         trial(&format!("transfers::{name}::vsftpd"), &[Vsftpd::PROGRAM], move || run(test(FileServer::slow_vsftpd()))),
         trial(&format!("transfers::{name}::own"), &[], move || run(test(FileServer::own(PROGRAM)))),
