@@ -9,6 +9,7 @@ use std::{
 use symphony_adapters::{
     ftp::{FtpClient, FtpError, FtpSettings, RemoteFile, Security},
     ftp_server::{FtpServer, FtpServerError, FtpServerSettings},
+    unix_time::now_ms,
 };
 use tokio::{net::TcpListener, time};
 use tokio_util::sync::CancellationToken;
@@ -82,7 +83,7 @@ async fn an_uploaded_file_is_listed_and_can_be_downloaded() {
     assert_eq!(names(&files), ["items ü.csv"]);
     assert_eq!(files[0].path, path);
     assert_eq!(files[0].size, 1_200_000);
-    let age_ms = i64::try_from(std::time::UNIX_EPOCH.elapsed().unwrap().as_millis()).unwrap() - files[0].modified_at_ms;
+    let age_ms = now_ms() - files[0].modified_at_ms;
     assert!((-2_000..60_000).contains(&age_ms), "{age_ms}");
     assert_eq!(client.download(&path, 1_200_000).await.unwrap(), content);
     client.quit().await;

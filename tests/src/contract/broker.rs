@@ -10,7 +10,10 @@ use std::{
     time::Duration,
 };
 
-use symphony_adapters::broker::{self, Broker, BrokerError, Consumer, Delivery, Depth, Message};
+use symphony_adapters::{
+    broker::{self, Broker, BrokerError, Consumer, Delivery, Depth, Message},
+    unix_time::now_ms,
+};
 use tokio::{
     sync::Barrier,
     task::JoinSet,
@@ -91,12 +94,6 @@ pub async fn next(consumer: &mut Box<dyn Consumer>) -> Delivery {
 pub async fn settles_at(broker: &Arc<dyn Broker>, ready: u64, dead: u64) {
     let expected = Depth { ready, dead };
     eventually(&format!("{expected:?}"), async || broker.depth().await.is_ok_and(|depth| depth == expected)).await;
-}
-
-/// Returns the milliseconds since the Unix epoch.
-fn now_ms() -> i64 {
-    let since = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH).unwrap();
-    i64::try_from(since.as_millis()).unwrap()
 }
 
 async fn nothing_more(consumer: &mut Box<dyn Consumer>) {
