@@ -7,9 +7,12 @@ mod files;
 mod items;
 pub mod leadership;
 mod managers;
+mod openapi;
 mod pages;
 mod retention;
 mod server;
+mod state;
+mod ticks;
 pub(crate) mod watchdog;
 
 use std::{io, time::Duration};
@@ -39,8 +42,8 @@ use leadership::PromotionConfig;
 use managers::Managers;
 use pages::Console;
 pub(crate) use pages::DevControl;
-use server::every;
-pub use server::{WebState, router, serve};
+pub use server::{router, serve};
+pub use state::WebState;
 
 /// Longest wait for another node to take over the leadership before this one stops.
 const HANDOVER_MAX: Duration = Duration::from_secs(3);

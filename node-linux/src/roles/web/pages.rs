@@ -10,6 +10,7 @@ mod item;
 mod items;
 mod layout;
 mod live;
+mod login;
 mod overview;
 mod pipeline;
 mod problems;

@@ -9,7 +9,7 @@ use symphony_adapters::{
 };
 use tokio::time::{Instant, sleep};
 
-use super::{WebState, every};
+use super::{WebState, ticks::every};
 use crate::roles::gauge::as_gauge;
 
 /// Time between searches for old data.

@@ -3,7 +3,7 @@
 //! Every node answers reads. Only the promoted leader accepts writes. The others answer 421 with the leader that they
 //! know.
 
-use std::{io, sync::LazyLock, time::Duration};
+use std::{io, time::Duration};
 
 use axum::{
     Json, Router,
@@ -12,50 +12,19 @@ use axum::{
 };
 use symphony_adapters::{
     database::Database,
-    http::{self, Bearer, Dependency, Health, Listener},
+    http::{self, Dependency, Listener},
     task,
 };
-use tokio::{
-    task::JoinHandle,
-    time::{Interval, MissedTickBehavior, interval},
-};
+use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 
-use super::{cluster, files, items, leadership::LeadershipHandle, pages, retention};
-use crate::{config, election, openapi, roles::gauge::as_gauge};
+use super::{WebState, cluster, files, items, openapi::OPENAPI, pages, retention, ticks::every};
+use crate::roles::gauge::as_gauge;
 
 /// Time between checks of the database.
 const PING_EVERY: Duration = Duration::from_secs(2);
 /// Time between counts of items and files.
 const COUNT_EVERY: Duration = Duration::from_secs(5);
-
-/// The OpenAPI document of a web node.
-pub(super) static OPENAPI: LazyLock<serde_json::Value> = LazyLock::new(|| {
-    let this_node = [cluster::describe(), election::probes::describe(), election::api::describe()];
-    let groups = vec![
-        ("Items", items::describe()),
-        ("Files", files::describe()),
-        ("Cluster", crate::cluster::describe()),
-        ("Members", election::members::describe()),
-        ("This node", this_node.into_iter().flatten().collect()),
-    ];
-    openapi::document("Symphony web node", "Every web node answers reads. Only the leader accepts writes.", groups)
-});
-
-/// Shared by all requests. Cheap to clone.
-#[derive(Clone)]
-pub struct WebState {
-    /// The shared database.
-    pub database: Database,
-    /// Who leads, and whether this node may write.
-    pub leadership: LeadershipHandle,
-    /// Token of requests that change something.
-    pub bearer: Bearer,
-    /// Reports the dependency `database`.
-    pub health: Health,
-    /// How long data are kept.
-    pub retention: config::Retention,
-}
 
 /// Serves the routes of the web role and those of `others` until `shutdown`. Then it finishes the requests in flight.
 ///
@@ -125,10 +94,4 @@ async fn count_rows(web: WebState) {
             files.set(as_gauge(counts.files));
         }
     }
-}
-
-pub(super) fn every(period: Duration) -> Interval {
-    let mut ticks = interval(period);
-    ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    ticks
 }

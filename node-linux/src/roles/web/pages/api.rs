@@ -16,7 +16,7 @@ use crate::{
     openapi::{elements, members},
     roles::{
         manager,
-        web::{WebState, server},
+        web::{WebState, openapi::OPENAPI},
     },
 };
 
@@ -28,7 +28,7 @@ static CONTENT: LazyLock<Markup> = LazyLock::new(|| {
                     `Authorization: Bearer TOKEN`. Errors are problem details (RFC 9457), with the reason in `detail`. \
                     Times that end in `_at_ms` are milliseconds since the Unix epoch."))
         }
-        (Reference(&server::OPENAPI).section("web"))
+        (Reference(&OPENAPI).section("web"))
         (Reference(&manager::OPENAPI).section("manager"))
     }
 });
@@ -37,7 +37,7 @@ static CONTENT: LazyLock<Markup> = LazyLock::new(|| {
 pub(super) fn routes() -> Router<WebState> {
     Router::new()
         .route("/app/api", get(page))
-        .route("/app/api/web.json", get(|| async { Json(&*server::OPENAPI) }))
+        .route("/app/api/web.json", get(|| async { Json(&*OPENAPI) }))
         .route("/app/api/manager.json", get(|| async { Json(&*manager::OPENAPI) }))
 }
 

@@ -10,7 +10,7 @@ use super::{
     DevControl,
     layout::{Frame, Section},
     live::LivePage,
-    problems, session,
+    login, problems,
 };
 use crate::{
     cluster::Cluster,
@@ -37,8 +37,8 @@ impl Console {
             .merge(LivePage::Pipeline.routes(&self, stop))
             .route("/app/problems", get(problems::page))
             .route("/app/problems/retry", post(problems::retry))
-            .route("/app/login", post(session::log_in))
-            .route("/app/logout", post(session::log_out))
+            .route("/app/login", post(login::log_in))
+            .route("/app/logout", post(login::log_out))
             .with_state(self)
     }
 

@@ -23,7 +23,7 @@ use symphony_adapters::{
 use super::{
     Console, Page,
     layout::{self, Section},
-    session::{self, Session},
+    session::Session,
     time, value,
 };
 
@@ -92,15 +92,31 @@ pub(super) async fn retry(
     headers: HeaderMap,
     Form(form): Form<RetryForm>,
 ) -> Result<Redirect, Page> {
-    session::authorize(&console, &headers, &form.csrf).await?;
+    authorize(&console, &headers, &form.csrf).await?;
     match retry_at_manager(&console, &form).await {
         Ok(retried) => Ok(Redirect::to(&format!("/app/problems?retried={retried}"))),
         Err((status, reason)) => Err(failure(&console, &headers, status, &format!("The retry failed: {reason}")).await),
     }
 }
 
+/// Accepts a form only within a session, and only with the field `csrf` of that session.
+pub(super) async fn authorize(console: &Console, headers: &HeaderMap, csrf: &str) -> Result<(), Page> {
+    let reason = match Session::of(&console.web.bearer, headers) {
+        Some(session) if session.accepts_csrf(csrf) => return Ok(()),
+        Some(_) => "Nothing was changed: the form came from another site or an earlier session.",
+        None => "Nothing was changed: you are not logged in.",
+    };
+    Err(refuse(console, headers, reason).await)
+}
+
+/// Counts an unauthorized request, and returns the page with status 403.
+pub(super) async fn refuse(console: &Console, headers: &HeaderMap, reason: &str) -> Page {
+    metrics::counter!("symphony_unauthorized_requests_total").increment(1);
+    failure(console, headers, StatusCode::FORBIDDEN, reason).await
+}
+
 /// Returns the page with an error at its top.
-pub(super) async fn failure(console: &Console, headers: &HeaderMap, status: StatusCode, reason: &str) -> Page {
+async fn failure(console: &Console, headers: &HeaderMap, status: StatusCode, reason: &str) -> Page {
     let banner = html! { p.banner.bad role="alert" { (reason) } };
     Page { status, ..Box::pin(render(console, headers, banner)).await }
 }
