@@ -10,6 +10,7 @@
 
 pub mod codes;
 pub mod config;
+mod layout;
 pub mod output;
 pub mod sizes;
 

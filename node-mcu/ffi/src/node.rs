@@ -52,7 +52,7 @@ pub unsafe extern "C" fn sy_start(
             _ => State::decode(unsafe { bytes(state, state_size) }?)?,
         };
         let config = config.check()?;
-        // SAFETY: an `sy_node` has the size and the alignment for a `Running`: see `sizes`.
+        // SAFETY: an `sy_node` has the size and the alignment for a `Running`: see `layout`.
         unsafe {
             (&raw mut (*running).node).write(Node::new(config, state, Instant::from_micros(now_us)));
             (*running).mark = RUNNING;

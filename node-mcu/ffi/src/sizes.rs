@@ -1,11 +1,4 @@
-//! Sizes. C computes them from the formulas in the header, and this module checks the formulas against the real types.
-
-use crate::{
-    config::{sy_keys, sy_member, sy_timing},
-    node::{Running, sy_node},
-    output::sy_event,
-    status::{sy_peer, sy_reason},
-};
+//! Sizes. C computes them from the formulas in the header, and `layout` checks the formulas against the real types.
 
 /// The longest datagram, in bytes. Heartbeats and votes have fewer than 100.
 pub const SY_DATAGRAM_MAX: usize = 96 + 4 * SY_MEMBERS_MAX + SY_VALUE_MAX;
@@ -28,16 +21,6 @@ pub const SY_VALUE_MAX: usize = setting(option_env!("SY_VALUE_MAX"), 384);
 pub(crate) type Config = symphony_raft::Config<{ SY_MEMBERS_MAX - 1 }>;
 pub(crate) type Node = symphony_raft::Node<{ SY_MEMBERS_MAX - 1 }, SY_VALUE_MAX>;
 pub(crate) type State = symphony_raft::PersistentState<{ SY_MEMBERS_MAX - 1 }, SY_VALUE_MAX>;
-
-/// cbindgen:ignore
-const _: () = {
-    assert!(Node::BUFFER_SIZE_MIN <= SY_DATAGRAM_MAX && State::SIZE_MAX <= SY_STATE_MAX);
-    assert!(size_of::<Running>() <= size_of::<sy_node>() && align_of::<Running>() <= align_of::<sy_node>());
-    // The end of the header asserts the same.
-    assert!(size_of::<sy_node>() == 8 + SY_NODE_SIZE && size_of::<sy_member>() == 4 && size_of::<sy_keys>() == 66);
-    assert!(size_of::<sy_timing>() == 32 && size_of::<sy_event>() == 40);
-    assert!(size_of::<sy_peer>() == 16 && size_of::<sy_reason>() == 32);
-};
 
 #[allow(clippy::panic, reason = "it runs in the compiler")]
 const fn setting(text: Option<&str>, default: usize) -> usize {

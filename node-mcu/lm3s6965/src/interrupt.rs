@@ -1,11 +1,8 @@
-//! Passes interrupts to their drivers.
+//! The interrupts that drivers enable. `handlers.rs` dispatches them.
 
-#![allow(unsafe_code, reason = "exception handlers are unsafe functions")]
+#![allow(unsafe_code, reason = "the interface of the interrupt controller is unsafe")]
 
 use cortex_m::{interrupt::InterruptNumber, peripheral::NVIC};
-use cortex_m_rt::exception;
-
-use crate::{ethernet, time_driver};
 
 /// The numbers of interrupts in the vector table (data sheet, table 2-9).
 #[derive(Clone, Copy)]
@@ -26,18 +23,4 @@ impl Interrupt {
         // SAFETY: no critical section relies on a masked interrupt.
         unsafe { NVIC::unmask(self) }
     }
-}
-
-#[exception]
-unsafe fn DefaultHandler(number: i16) {
-    match number {
-        19 => time_driver::on_alarm(),
-        42 => ethernet::on_interrupt(),
-        _ => defmt::panic!("no driver for interrupt {}", number),
-    }
-}
-
-#[exception]
-fn SysTick() {
-    time_driver::on_wrap();
 }

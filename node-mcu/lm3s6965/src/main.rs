@@ -11,6 +11,7 @@ mod button;
 mod ethernet;
 mod fault;
 mod flash;
+mod handlers;
 mod interrupt;
 mod mmio;
 mod settings;
