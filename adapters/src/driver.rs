@@ -14,8 +14,8 @@ mod timer;
 use std::{io, path::PathBuf, sync::Arc, thread};
 
 use symphony_raft::{
-    Alarm, ChangeError, Command, CommandError, Config, Document, DocumentVersion, KeyRing, Member, MemberChange, Node,
-    NodeId, PeerView, Retirement, Role,
+    Alarm, ChangeError, Command, CommandError, Config, DocumentVersion, KeyRing, Member, MemberChange, Node, NodeId,
+    PeerView, Retirement, Role,
 };
 use thiserror::Error;
 use tokio::{
@@ -61,24 +61,20 @@ pub struct Status {
     pub store_error: Option<String>,
     /// Problems that need a person.
     pub alarms: Vec<Alarm>,
-    /// The version of the list of members and of the shared value: see [`Commander::view`].
+    /// The version of the list of members and of the shared value.
     pub document: DocumentVersion,
 }
 
-/// The members and the shared value, as one node sees them.
+/// The [`Status`] of a node, with the details that are needed to show and change the members.
 #[derive(Clone, Debug)]
 pub struct ClusterView {
-    /// This node.
-    pub id: NodeId,
-    /// The latest term known.
-    pub term: u64,
-    /// The leader of the term.
-    pub leader: Option<NodeId>,
-    /// The members and the value.
-    pub document: Document<PEERS_MAX, VALUE_MAX>,
+    /// The status at the time of the request.
+    pub status: Status,
+    /// The digest of the cluster's first document: see [`symphony_raft::Document::origin`].
+    pub origin: u32,
     /// The latest document that this node, as a leader, knows to be committed.
     pub committed: Option<DocumentVersion>,
-    /// Whether this node is certain to be the only leader.
+    /// Whether the lease was valid at the time of the request.
     pub has_lease: bool,
     /// The nodes with which this one has ever completed a handshake.
     pub met: Vec<NodeId>,
@@ -90,7 +86,7 @@ impl ClusterView {
     /// Returns whether the members have agreed on the document in this term. Only the leader knows.
     #[must_use]
     pub fn is_committed(&self) -> bool {
-        self.committed.is_some_and(|version| version == self.document.version() && version.term.0 == self.term)
+        self.committed.is_some_and(|version| version == self.status.document && version.term.0 == self.status.term)
     }
 }
 
@@ -157,7 +153,7 @@ impl Commander {
         Ok(self.ask(|answer| Request::Command { command, answer }).await??)
     }
 
-    /// Returns the members and the shared value.
+    /// Returns the status, with details about the members.
     ///
     /// # Errors
     /// [`DriverError::Ended`].

@@ -120,7 +120,7 @@ pub(crate) async fn start(book: &AddressBook, api: &config::Api, tls: &Tls) -> R
     crate::systemd::watch_election(driver.commander());
     let origin = match joined {
         Some(list) => list.origin,
-        None => driver.commander().view().await?.document.origin(),
+        None => driver.commander().view().await?.origin,
     };
     Ok(Started { driver, keys, origin })
 }

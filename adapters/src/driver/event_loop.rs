@@ -348,11 +348,10 @@ impl EventLoop {
     }
 
     fn view(&self) -> ClusterView {
-        let document = self.node.document().clone();
         ClusterView {
-            id: self.node.id(),
-            term: self.node.term().0,
-            leader: self.node.leader(),
+            // The status is current, because `run` publishes it before it takes each request.
+            status: self.status.borrow().clone(),
+            origin: self.node.document().origin(),
             committed: self.committed,
             has_lease: self.node.lease(self.clock.now()).is_some(),
             met: self
@@ -363,7 +362,6 @@ impl EventLoop {
                 .filter(|peer| peer.incarnation.boot.0 > 0)
                 .map(|peer| peer.id)
                 .collect(),
-            document,
             peers: self.node.peers(self.clock.now()).collect(),
         }
     }

@@ -42,7 +42,7 @@ pub(super) struct ValueCondition {
 /// Returns the members as the HTTP interface shows them.
 pub(crate) fn info(view: &ClusterView, book: &AddressBook) -> Members {
     let directory = directory(view, book);
-    let mut members: Vec<_> = view.document.members().collect();
+    let mut members = view.status.members.clone();
     members.sort_by_key(|member| member.id);
     let member = |Member { id, kind, priority }: Member| {
         let address = directory.addresses.get(&id.0);
@@ -61,19 +61,19 @@ pub(crate) fn info(view: &ClusterView, book: &AddressBook) -> Members {
             priority,
             address: address.map(|address| address.udp.clone()),
             url: address.map(Address::url),
-            met: id == view.id || view.met.contains(&id),
+            met: id == view.status.id || view.met.contains(&id),
             answered_ms_ago: peer.and_then(|peer| peer.answered_ago).map(symphony_raft::Duration::as_millis),
         }
     };
     Members {
-        node: view.id.0,
+        node: view.status.id.0,
         cluster: book.node.cluster.clone(),
-        origin: view.document.origin(),
+        origin: view.origin,
         election_timeout_ms: symphony_raft::Duration::from(book.node.election_timeout_min).as_millis(),
         next_id: directory.highest_id.saturating_add(1),
-        term: view.term,
-        leader: view.leader.map(|leader| leader.0),
-        version: view.document.version().number,
+        term: view.status.term,
+        leader: view.status.leader.map(|leader| leader.0),
+        version: view.status.document.number,
         committed: view.is_committed(),
         members: members.into_iter().map(member).collect(),
     }
@@ -117,7 +117,7 @@ pub(super) async fn remove(
 /// Returns the committed value. Only a leader with a lease knows it.
 pub(super) async fn value(State(election): State<Election>) -> Result<Json<String>, Problem> {
     let view = commit(&election, |_, _| Ok(None)).await?;
-    Ok(Json(Directory::decode(view.document.value()).value))
+    Ok(Json(Directory::decode(&view.status.value).value))
 }
 
 pub(super) async fn set_value(
@@ -201,11 +201,11 @@ async fn commit(
         let members = info(&view, &election.book);
         let mut obstacle = None;
         if let Some(written) = written {
-            if view.leader != Some(view.id) || view.term != written.term.0 {
+            if view.status.leader != Some(view.status.id) || view.status.term != written.term.0 {
                 return Err(unavailable(&"the leader has changed, so the change may or may not take effect"));
             }
-        } else if view.leader == Some(view.id) {
-            let (version, before) = (view.document.version(), directory(&view, &election.book));
+        } else if view.status.leader == Some(view.status.id) {
+            let (version, before) = (view.status.document, directory(&view, &election.book));
             let mut after = before.clone();
             let member = plan(&members, &mut after).map_err(conflict)?;
             let is_change = member.is_some() || after != before;
@@ -213,7 +213,7 @@ async fn commit(
                 return Ok(view);
             }
             // An empty change makes a new leader commit the document that it has inherited.
-            if is_change || version.term.0 < view.term {
+            if is_change || version.term.0 < view.status.term {
                 let value = if is_change { encode(&after, member)? } else { None };
                 match election.commander.change(version, member, value).await {
                     Ok(version) => written = is_change.then_some(version),
@@ -255,7 +255,7 @@ fn encode(directory: &Directory, member: Option<MemberChange>) -> Result<Option<
 }
 
 fn directory(view: &ClusterView, book: &AddressBook) -> Directory {
-    book.directory(view.id, view.document.members(), view.document.value())
+    book.directory(view.status.id, view.status.members.iter().copied(), &view.status.value)
 }
 
 fn member_id(id: Result<Path<u16>, PathRejection>) -> Result<u16, Problem> {
