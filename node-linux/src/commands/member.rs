@@ -69,7 +69,7 @@ pub(crate) enum MemberCommand {
         #[command(flatten)]
         settings: MemberSettings,
     },
-    /// Make this stopped node the only member, after the majority is lost for good
+    /// Make this stopped node the only member, after the majority is permanently lost
     Recover(RecoverOptions),
 }
 

@@ -63,7 +63,7 @@ fn recover(node: &config::Node, saves: bool) -> Result<String, RecoveryError> {
     if !saves {
         return Ok(format!(
             "Node {id} knows the members {members:?} (term {}, version {}). It would become the only member.\n\
-             Nothing was changed. Stop all other members for good, then run this again with --yes.\n",
+             Nothing was changed. Stop all other members permanently, then run this again with --yes.\n",
             version.term.0, version.number
         ));
     }
