@@ -371,8 +371,7 @@ async fn a_leader_whose_disk_dies_hands_over_and_follows_again_when_it_is_mended
     disk.die();
     let broken = cluster.see(mortal, |status| status.store_error.is_some() && !status.is_leader()).await;
     let third = 6 - first - mortal;
-    let next = cluster.see(third, |status| status.term > broken.term || status.leader != Some(NodeId(mortal))).await;
-    assert_ne!(next.leader, Some(NodeId(mortal)));
+    cluster.see(third, |status| status.term >= broken.term && status.leader.is_some_and(|id| id.0 != mortal)).await;
     disk.mend();
     cluster.see(mortal, |status| status.store_error.is_none() && status.leader.is_some()).await;
     assert_ne!(cluster.leader().await.0, mortal);

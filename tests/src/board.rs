@@ -280,6 +280,7 @@ impl Board {
         let (mut answer, mut part) = (String::new(), [0; 256]);
         while answer.matches("(qemu)").count() < 2 {
             let length = monitor.read(&mut part).expect("an answer of the emulator's console");
+            assert!(length > 0, "the emulator closed its console after `{line}`: {answer}");
             answer.push_str(&String::from_utf8_lossy(&part[..length]));
         }
     }

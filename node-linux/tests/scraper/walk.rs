@@ -78,15 +78,18 @@ async fn passing_failures_are_tried_again_and_lasting_ones_given_up() {
 async fn robots_txt_is_obeyed() {
     let site = Site::start().await;
     site.page("/robots.txt", "User-agent: *\nDisallow: /private\nDisallow: /p2");
-    site.page("/", "<a href=/p1>1</a><a href=/p2>2</a>").page("/p1", item("a", "€1")).page("/p2", item("b", "€1"));
-    site.redirect("/p1x", "/p2");
+    site.page("/", "<a href=/p1>1</a><a href=/p2>2</a><a href=/p3>3</a>");
+    site.page("/p1", item("a", "€1")).page("/p2", item("b", "€1"));
+    site.redirect("/p3", "/private").page("/private", item("c", "€1"));
     let state = tempfile::tempdir().unwrap();
     let (broker, folder) = (Recorder::new(), Folder::new());
     scrape(settings(&site.url()), state.path(), &broker, &folder).await.0.unwrap();
     assert_eq!(broker.titles(), set(&["a"]));
     assert_eq!(site.hits("/p2"), [] as [u16; 0]);
+    assert_eq!(site.hits("/p3"), [302]);
+    assert_eq!(site.hits("/private"), [] as [u16; 0]);
     assert_eq!(site.hits("/robots.txt"), [200]);
-    assert_eq!(folder.documents()[0]["statistics"]["pages_disallowed"], 1);
+    assert_eq!(folder.documents()[0]["statistics"]["pages_disallowed"], 2);
 }
 
 #[tokio::test]

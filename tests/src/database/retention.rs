@@ -21,7 +21,7 @@ use super::{
 
 promises![
     what_is_past_its_limit_goes_and_what_is_newer_stays,
-    a_mail_that_waits_is_never_too_old,
+    a_waiting_mail_expires_only_if_it_was_never_attempted,
     a_stale_leader_deletes_nothing,
     together_files_keep_to_their_size_and_the_newest_stays,
     a_message_that_comes_again_after_it_was_forgotten_changes_nothing,
@@ -76,7 +76,7 @@ async fn what_is_past_its_limit_goes_and_what_is_newer_stays(url: String) {
     assert_eq!((deleted.files, deleted.messages, deleted.mails), (1, 2, 1));
 }
 
-async fn a_mail_that_waits_is_never_too_old(url: String) {
+async fn a_waiting_mail_expires_only_if_it_was_never_attempted(url: String) {
     let (database, token) = open_as_leader(&url).await;
     settle(&database, &token, &MailOutcome::Dead { error: "550 no".into() }).await;
     for (key, outcome) in [
