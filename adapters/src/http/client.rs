@@ -1,5 +1,6 @@
 //! Client of web nodes and managers.
 
+mod dead;
 mod json;
 mod members;
 
@@ -17,13 +18,9 @@ use url::form_urlencoded;
 
 use super::{
     Bearer,
-    api::{
-        Changed, DeadKind, DeadLetterInfo, DeadList, FileResponse, IDEMPOTENCY_KEY_HEADER, ItemsRequest, ItemsResponse,
-        LeaderInfo, TERM_HEADER, TraceResponse,
-    },
+    api::{FileResponse, IDEMPOTENCY_KEY_HEADER, ItemsRequest, ItemsResponse, LeaderInfo, TERM_HEADER, TraceResponse},
     pipeline::PipelineReport,
     problem::{self, Problem},
-    server::BODY_SIZE_MAX,
 };
 use crate::tls::{self, Tls};
 
@@ -201,55 +198,6 @@ impl WebClient {
         check(send(put.json(leader)).await?).await.map(drop)
     }
 
-    /// Returns up to `limit` dead letters, mails or files of a manager, the oldest first.
-    ///
-    /// # Errors
-    /// [`ClientError::Unavailable`], or [`ClientError::Refused`]: 401 without the token.
-    pub async fn list_dead<T: DeserializeOwned>(
-        &self,
-        manager_base_url: &str,
-        kind: DeadKind,
-        limit: usize,
-    ) -> Result<DeadList<T>, ClientError> {
-        let url = join(manager_base_url, &format!("{}?limit={limit}", kind.path()));
-        read_up_to(self.get(url).await?, BODY_SIZE_MAX).await
-    }
-
-    /// Returns a dead letter of the manager with its body: `GET /v1/dead-letter`.
-    ///
-    /// # Errors
-    /// [`ClientError::Unavailable`], or [`ClientError::Refused`]: 401 without the token, 404 for an unknown id.
-    pub async fn dead_letter(&self, manager_base_url: &str, id: &str) -> Result<DeadLetterInfo, ClientError> {
-        let url = join(manager_base_url, &format!("/v1/dead-letter?{}", query("id", id)));
-        read_up_to(self.get(url).await?, BODY_SIZE_MAX).await
-    }
-
-    /// Publishes, sends or fetches the dead letter, mail or file with this id, or all, again.
-    ///
-    /// # Errors
-    /// [`ClientError::Unavailable`], or [`ClientError::Refused`]: 401 without the token, 404 for an unknown id.
-    pub async fn retry_dead(
-        &self,
-        manager_base_url: &str,
-        kind: DeadKind,
-        id: Option<&str>,
-    ) -> Result<Changed, ClientError> {
-        self.post(join(manager_base_url, &format!("{}/retry?{}", kind.path(), one_or_all(id)))).await
-    }
-
-    /// Deletes the dead letter or mail with this id, or all.
-    ///
-    /// # Errors
-    /// [`ClientError::Unavailable`], or [`ClientError::Refused`]: 401 without the token, 404 for an unknown id.
-    pub async fn discard_dead(
-        &self,
-        manager_base_url: &str,
-        kind: DeadKind,
-        id: Option<&str>,
-    ) -> Result<Changed, ClientError> {
-        self.post(join(manager_base_url, &format!("{}/discard?{}", kind.path(), one_or_all(id)))).await
-    }
-
     /// Returns the steps of an item that a manager or a scraper knows: `GET /v1/trace`.
     ///
     /// # Errors
@@ -262,10 +210,6 @@ impl WebClient {
 
     async fn get(&self, url: String) -> Result<Response, ClientError> {
         check(send(self.authorized(self.client.get(url)).timeout(DEAD_LETTERS_TIMEOUT)).await?).await
-    }
-
-    async fn post<T: DeserializeOwned>(&self, url: String) -> Result<T, ClientError> {
-        read(check(send(self.authorized(self.client.post(url)).timeout(DEAD_LETTERS_TIMEOUT)).await?).await?).await
     }
 
     fn authorized(&self, request: RequestBuilder) -> RequestBuilder {
@@ -337,10 +281,6 @@ async fn check(response: Response) -> Result<Response, ClientError> {
 /// Encodes a parameter of a URL.
 fn query(name: &str, value: &str) -> String {
     form_urlencoded::Serializer::new(String::new()).append_pair(name, value).finish()
-}
-
-fn one_or_all(id: Option<&str>) -> String {
-    id.map_or_else(|| query("all", "true"), |id| query("id", id))
 }
 
 async fn read<T: DeserializeOwned>(response: Response) -> Result<T, ClientError> {
