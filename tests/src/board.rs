@@ -1,7 +1,5 @@
 //! An emulated board that runs the firmware of `node-mcu`, and the cluster that it belongs to.
 
-#![allow(clippy::expect_used, clippy::panic, clippy::unwrap_used, reason = "a failed step fails the test")]
-
 use std::{
     fmt::Write as _,
     fs,

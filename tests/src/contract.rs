@@ -1,13 +1,5 @@
 //! Contract tests, which run against every implementation of a trait.
 
-#![allow(
-    clippy::expect_used,
-    clippy::indexing_slicing,
-    clippy::panic,
-    clippy::unwrap_used,
-    reason = "a failed step fails the test"
-)]
-
 pub mod broker;
 
 /// Runs one test to its end on a runtime of its own.

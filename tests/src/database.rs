@@ -1,12 +1,4 @@
 //! Contract tests for the shared database. They run on SQLite and on PostgreSQL.
-#![allow(
-    clippy::unwrap_used,
-    clippy::expect_used,
-    clippy::panic,
-    clippy::indexing_slicing,
-    reason = "a broken promise is a panic"
-)]
-
 mod dead_files;
 mod fence;
 mod files;

@@ -1,13 +1,5 @@
 //! A cluster of three processes of the role `node`: the election alone, with its keys.
 
-#![allow(
-    clippy::expect_used,
-    clippy::panic,
-    clippy::unwrap_used,
-    clippy::indexing_slicing,
-    reason = "a failed step fails the test"
-)]
-
 use std::{
     fs,
     os::unix::fs::PermissionsExt as _,

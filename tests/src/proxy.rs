@@ -1,6 +1,4 @@
 //! A TCP proxy that can cut connections, or stop forwarding so that each side sees the other as paused.
-#![allow(clippy::expect_used, reason = "a test whose proxy cannot be started has failed")]
-
 use std::net::SocketAddr;
 
 use tokio::{

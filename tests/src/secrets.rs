@@ -1,7 +1,5 @@
 //! Searches the output of a program for secrets.
 
-#![allow(clippy::indexing_slicing, reason = "a failed step fails the test")]
-
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 
 /// Returns the lines that show `secret`: as it is, as a list of bytes, in hexadecimal, or as a part of something in

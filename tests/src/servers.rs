@@ -1,7 +1,5 @@
 //! Real servers for tests, each on free loopback ports with a folder of its own, stopped when dropped.
 
-#![allow(clippy::expect_used, clippy::panic, clippy::unwrap_used, reason = "a test that cannot start its server fails")]
-
 pub mod certificates;
 pub mod disk;
 pub mod files;

@@ -1,8 +1,6 @@
 //! Runs the whole pipeline under constant load for minutes or days, and checks that a run of the scraper costs as much
 //! at the end as at the beginning.
 
-#![allow(clippy::expect_used, clippy::panic, reason = "a soak whose program does not start has failed")]
-
 mod log;
 mod report;
 mod usage;

@@ -1,7 +1,5 @@
 //! The program under test as a child process, and an HTTP client for it.
 
-#![allow(clippy::expect_used, clippy::panic, clippy::unwrap_used, reason = "a failed step fails the test")]
-
 use std::{
     collections::BTreeMap,
     env,

@@ -100,7 +100,8 @@ impl Broker for AmqpBroker {
                     Arc::new(Link::spawn(self.uri.clone(), self.topology.clone(), self.tls.clone(), "consume"))
                 })
                 .clone();
-            Ok(Box::new(AmqpConsumer::spawn(link, self.topology.clone(), self.publisher.clone(), prefetch)) as Box<dyn Consumer>)
+            Ok(Box::new(AmqpConsumer::spawn(link, self.topology.clone(), self.publisher.clone(), prefetch))
+                as Box<dyn Consumer>)
         })
     }
 

@@ -66,7 +66,8 @@ impl Broker for EmbeddedBroker {
             }
             let queue = self.queue.clone();
             let closed = self.closed.clone();
-            Ok(Box::new(EmbeddedConsumer::spawn(self.file.clone(), queue, self.holder, prefetch, closed)) as Box<dyn Consumer>)
+            Ok(Box::new(EmbeddedConsumer::spawn(self.file.clone(), queue, self.holder, prefetch, closed))
+                as Box<dyn Consumer>)
         })
     }
 

@@ -1,7 +1,5 @@
 //! Compares the scraper's output with the contents of the database.
 
-#![allow(clippy::expect_used, clippy::unwrap_used, reason = "an account that cannot be drawn up has failed")]
-
 use std::{
     collections::{BTreeMap, BTreeSet},
     fs,

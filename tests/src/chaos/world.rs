@@ -1,13 +1,5 @@
 //! The pipeline: servers, roles, and the proxies between them.
 
-#![allow(
-    clippy::expect_used,
-    clippy::indexing_slicing,
-    clippy::panic,
-    clippy::unwrap_used,
-    reason = "without a pipeline there is nothing to count"
-)]
-
 use std::{
     collections::{BTreeMap, BTreeSet},
     fs,

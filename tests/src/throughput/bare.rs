@@ -1,7 +1,5 @@
 //! What the queue and the database do alone, with the same messages and the same rows.
 
-#![allow(clippy::expect_used, reason = "a failed step ends the run")]
-
 use std::collections::VecDeque;
 
 use futures_util::StreamExt as _;

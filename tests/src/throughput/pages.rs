@@ -1,7 +1,5 @@
 //! What a long table costs its readers.
 
-#![allow(clippy::expect_used, reason = "a failed step ends the run")]
-
 use std::{collections::BTreeMap, time::Instant};
 
 use sqlx::AssertSqlSafe;

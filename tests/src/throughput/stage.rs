@@ -1,7 +1,5 @@
 //! Servers and roles, and what is done to them again and again.
 
-#![allow(clippy::expect_used, clippy::unwrap_used, clippy::indexing_slicing, reason = "a failed step ends the run")]
-
 use std::{sync::Arc, time::Duration};
 
 use lapin::{

@@ -80,7 +80,7 @@ impl Broker for RecordingBroker {
     }
 
     fn consume(&self, _prefetch: u16) -> BrokerFuture<'_, Box<dyn Consumer>> {
-        Box::pin(async move { Ok(Box::new(RecordingConsumer(self.clone()))) })
+        Box::pin(async move { Ok(Box::new(RecordingConsumer(self.clone())) as Box<dyn Consumer>) })
     }
 
     fn depth(&self) -> BrokerFuture<'_, Depth> {

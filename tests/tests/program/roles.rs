@@ -1,13 +1,5 @@
 //! Roles that need no external server, each in its own process.
 
-#![allow(
-    clippy::expect_used,
-    clippy::unwrap_used,
-    clippy::panic,
-    clippy::indexing_slicing,
-    reason = "a failed step fails the test"
-)]
-
 use std::time::Duration;
 
 use reqwest::StatusCode;
@@ -17,8 +9,7 @@ use symphony_tests::{
     symphony::{Symphony, Visitor, until},
 };
 
-/// Linked from the same sources as this test.
-const PROGRAM: &str = env!("CARGO_BIN_EXE_symphony-under-test");
+use crate::PROGRAM;
 
 /// Time limit for a graceful shutdown.
 const GRACE: Duration = Duration::from_secs(60);

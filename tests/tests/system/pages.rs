@@ -1,22 +1,12 @@
 //! Checks the documentation: its commands run, its links resolve, and the files and functions that it names exist.
 
-#![allow(
-    clippy::expect_used,
-    clippy::indexing_slicing,
-    clippy::panic,
-    clippy::unwrap_used,
-    reason = "a failed step fails the test"
-)]
-
-#[path = "pages/markdown.rs"]
 mod markdown;
-#[path = "pages/reader.rs"]
 mod reader;
 
-use std::{collections::BTreeSet, fs, process::ExitCode};
+use std::{collections::BTreeSet, fs};
 
-use libtest_mimic::{Arguments, Trial};
-use symphony_tests::{board, servers::trial, symphony::Stand};
+use libtest_mimic::Trial;
+use symphony_tests::{board, servers::trial};
 
 use markdown::{Page, Section, repository};
 
@@ -79,13 +69,9 @@ const RUNNERS: &[(&str, &str, Runner)] = &[
     ("docs/operations.md", "Dead letters", Here(&[], reader::looks_at_dead_letters)),
 ];
 
-fn main() -> ExitCode {
-    // When started through a link named `symphony`, this test program acts as that program.
-    if Stand::is_for_program() {
-        return symphony::main();
-    }
+pub(crate) fn trials() -> Vec<Trial> {
     let check = |name: &str, check: fn()| {
-        Trial::test(name, move || {
+        Trial::test(format!("pages: {name}"), move || {
             check();
             Ok(())
         })
@@ -107,14 +93,14 @@ fn main() -> ExitCode {
             }
             Scripts(_) | Reads(_) => continue,
         };
-        let name = format!("the commands of {page}, {title:?}");
+        let name = format!("pages: the commands of {page}, {title:?}");
         trials.push(trial(&name, programs, move || {
             let sections: Vec<_> =
                 Page::read(page).sections().into_iter().filter(|section| is_in(title, section)).collect();
             run(&sections);
         }));
     }
-    libtest_mimic::run(&Arguments::from_args(), trials).exit_code()
+    trials
 }
 
 fn is_in(title: &str, section: &Section) -> bool {

@@ -9,8 +9,8 @@ use symphony_tests::{
     symphony::{PATIENCE, Symphony, Visitor, until},
 };
 
-/// Linked from the same sources as this test.
-const PROGRAM: &str = env!("CARGO_BIN_EXE_symphony-under-test");
+use crate::PROGRAM;
+
 /// The token of a [`NodeCluster`].
 const TOKEN: &str = "token-of-the-tests";
 /// Time before the next attempt, because each one asks all nodes.

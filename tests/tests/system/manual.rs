@@ -215,7 +215,7 @@ fn read_item(base: &str, item: &Item) -> (String, ManualPage) {
 }
 
 fn read_independently(folder: &Path) -> BTreeMap<String, ManualPage> {
-    let script = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/servers/manual.py");
+    let script = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/system/manual.py");
     let output = Command::new(find_program("python3").unwrap()).arg(script).arg(folder).output().unwrap();
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     serde_json::from_slice(&output.stdout).unwrap()

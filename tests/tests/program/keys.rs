@@ -1,7 +1,5 @@
 //! The cluster's keys, on a running cluster of processes.
 
-#![allow(clippy::expect_used, clippy::unwrap_used, reason = "a failed step fails the test")]
-
 use std::{fs, net::UdpSocket, os::unix::fs::PermissionsExt as _, process::Command, time::Duration};
 
 use reqwest::StatusCode;
@@ -15,8 +13,7 @@ use symphony_tests::{
     symphony::{Symphony, Visitor, until},
 };
 
-/// Linked from the same sources as this test.
-const PROGRAM: &str = env!("CARGO_BIN_EXE_symphony-under-test");
+use crate::PROGRAM;
 
 /// Time limit for a graceful shutdown.
 const GRACE: Duration = Duration::from_secs(60);

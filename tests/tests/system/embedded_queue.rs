@@ -1,10 +1,9 @@
 //! Runs the broker contract against the embedded broker.
 
-use libtest_mimic::{Arguments, Trial};
+use libtest_mimic::Trial;
 use symphony_tests::contract::{block_on, broker::PROMISES};
 
-fn main() {
-    let arguments = Arguments::from_args();
+pub(crate) fn trials() -> Vec<Trial> {
     let trials = PROMISES.iter().map(|(name, promise)| {
         Trial::test(format!("embedded: {name}"), move || {
             let folder = tempfile::tempdir()?;
@@ -13,5 +12,5 @@ fn main() {
             Ok(())
         })
     });
-    libtest_mimic::run(&arguments, trials.collect()).exit();
+    trials.collect()
 }

@@ -1,15 +1,11 @@
 //! Tests of an emulated board in a cluster with Linux nodes. They are ignored if the emulator is not installed.
 
-#![allow(clippy::unwrap_used, clippy::panic, reason = "a failed step fails the test")]
-
-#[path = "board/peer.rs"]
 mod peer;
-#[path = "board/server.rs"]
 mod server;
 
 use std::{net::UdpSocket, path::Path, thread, time::Instant};
 
-use libtest_mimic::Arguments;
+use libtest_mimic::Trial;
 use symphony_raft::{Duration, Member, Node, NodeId, Reason, Role, Session, Timing, Verdict};
 use symphony_tests::{
     board::{ABSENT, BOARD, Board, BoardCluster, PATIENCE, programs},
@@ -22,7 +18,7 @@ use server::Server;
 /// A test, with a temporary folder.
 type BoardTest = fn(&Path);
 
-fn main() {
+pub(crate) fn trials() -> Vec<Trial> {
     let programs = programs();
     let tests: [(&str, BoardTest); 10] = [
         ("a board joins, elects a server that it never knew, and leaves", joins_elects_and_leaves),
@@ -36,8 +32,10 @@ fn main() {
         ("a flood of datagrams from strangers does no harm", a_flood_from_strangers_does_no_harm),
         ("a member that is switched off does not delay others", a_member_that_is_off_does_not_delay_others),
     ];
-    let trials = tests.map(|(name, test)| trial(name, &programs, move || test(tempfile::tempdir().unwrap().path())));
-    libtest_mimic::run(&Arguments::from_args(), trials.into()).exit();
+    let trials = tests.map(|(name, test)| {
+        trial(&format!("board: {name}"), &programs, move || test(tempfile::tempdir().unwrap().path()))
+    });
+    trials.into()
 }
 
 /// The board's settings have only server 1. After that server's death, server 2 needs the board's vote.

@@ -1,42 +1,40 @@
 //! Runs the database contract against SQLite.
 
-#![allow(clippy::unwrap_used, clippy::indexing_slicing, reason = "a failed step fails the test")]
-
 use std::time::Duration;
 
-use libtest_mimic::{Arguments, Trial};
+use libtest_mimic::Trial;
 use sha2::{Digest as _, Sha256};
 use symphony_adapters::database::{Database, NewFile, Outcome, Retention};
 use symphony_tests::database::{assert_fenced, cases, incoming, leader, open_as_leader, promote, run};
 
-fn main() {
+pub(crate) fn trials() -> Vec<Trial> {
     let mut trials: Vec<_> = cases()
         .into_iter()
         .map(|(name, case)| {
-            Trial::test(name, move || {
+            Trial::test(format!("sqlite::{name}"), move || {
                 let folder = tempfile::tempdir()?;
                 run(case(url(&folder)));
                 Ok(())
             })
         })
         .collect();
-    trials.push(Trial::test("a_promotion_waits_for_an_open_write", || {
+    trials.push(Trial::test("sqlite::a_promotion_waits_for_an_open_write", || {
         run(a_promotion_waits_for_an_open_write());
         Ok(())
     }));
-    trials.push(Trial::test("many_nodes_that_make_the_file_at_once_all_open_it", || {
+    trials.push(Trial::test("sqlite::many_nodes_that_make_the_file_at_once_all_open_it", || {
         run(many_nodes_that_make_the_file_at_once_all_open_it());
         Ok(())
     }));
-    trials.push(Trial::test("a_token_cannot_be_committed", || {
+    trials.push(Trial::test("sqlite::a_token_cannot_be_committed", || {
         run(a_token_cannot_be_committed());
         Ok(())
     }));
-    trials.push(Trial::test("deleted_files_make_room_for_new_ones", || {
+    trials.push(Trial::test("sqlite::deleted_files_make_room_for_new_ones", || {
         run(deleted_files_make_room_for_new_ones());
         Ok(())
     }));
-    libtest_mimic::run(&Arguments::from_args(), trials).exit();
+    trials
 }
 
 fn url(folder: &tempfile::TempDir) -> String {

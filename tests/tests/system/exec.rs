@@ -3,14 +3,9 @@
 //! Every copy takes a file lock, which its children inherit. So the kernel detects overlaps: a copy gets the lock only
 //! if every process of the previous copy has ended.
 
-#![allow(clippy::unwrap_used, reason = "a failed step fails the test")]
+use std::{env, fs, process::Command};
 
-use std::{
-    env, fs,
-    process::{Command, ExitCode},
-};
-
-use libtest_mimic::Arguments;
+use libtest_mimic::Trial;
 use symphony_tests::{
     contract::block_on,
     nodes::{IDS, NodeCluster},
@@ -18,7 +13,7 @@ use symphony_tests::{
     symphony::{PATIENCE, Symphony, Visitor},
 };
 
-const PROGRAM: &str = env!("CARGO_BIN_EXE_symphony-under-test");
+use crate::PROGRAM;
 
 const LOCK: &str = "exec 9> lock; flock -n 9 || echo $SYMPHONY_ID >> overlaps";
 const REPORT: &str = "echo $SYMPHONY_ID $SYMPHONY_TERM $PPID >> starts";
@@ -34,7 +29,7 @@ const WORK: &str = "sleep 300 & wait";
 
 type Fault = fn(&mut Copies, Start);
 
-fn main() -> ExitCode {
+pub(crate) fn trials() -> Vec<Trial> {
     let faults: [(&str, &str, Fault); 7] = [
         ("the node is killed", STUBBORN, |copies, old| copies.signal("KILL", old, false)),
         ("the node is frozen", STUBBORN, |copies, old| copies.signal("STOP", old, false)),
@@ -54,10 +49,10 @@ fn main() -> ExitCode {
         ("the example of --help works", help_example_works),
     ];
     let programs = ["bash", "flock", "setsid"];
-    let mut trials = Vec::from(others.map(|(name, test)| trial(name, &programs, test)));
+    let mut trials = Vec::from(others.map(|(name, test)| trial(&format!("exec: {name}"), &programs, test)));
     for (fault_name, prelude, fault) in faults {
         for flags in [&[][..], &["--no-cgroup"]] {
-            trials.push(trial(&format!("one copy runs when {fault_name} {flags:?}"), &programs, move || {
+            trials.push(trial(&format!("exec: one copy runs when {fault_name} {flags:?}"), &programs, move || {
                 let mut copies = Copies::start(flags, prelude, WORK);
                 let old = copies.wait_for(|_| true);
                 fault(&mut copies, old);
@@ -65,10 +60,7 @@ fn main() -> ExitCode {
             }));
         }
     }
-    let mut arguments = Arguments::from_args();
-    // These tests wait much and compute little.
-    arguments.test_threads.get_or_insert(10);
-    libtest_mimic::run(&arguments, trials).exit_code()
+    trials
 }
 
 fn finishes_without_a_majority() {
@@ -122,6 +114,7 @@ fn mistakes_are_reported() {
 }
 
 fn help_example_works() {
+    let _ports = crate::DEFAULT_PORTS.lock();
     let help = String::from_utf8(Command::new(PROGRAM).arg("--help").output().unwrap().stdout).unwrap();
     let example = help.lines().skip_while(|line| !line.starts_with("Start a cluster of three")).skip(1);
     let mut script = String::new();

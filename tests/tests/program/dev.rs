@@ -1,13 +1,5 @@
 //! `symphony dev`: the whole pipeline in one process, from one command, without any server.
 
-#![allow(
-    clippy::expect_used,
-    clippy::unwrap_used,
-    clippy::panic,
-    clippy::indexing_slicing,
-    reason = "a failed step fails the test"
-)]
-
 use std::{
     collections::{BTreeMap, BTreeSet},
     fmt::Display,
@@ -30,8 +22,7 @@ use symphony_tests::{
     symphony::{PATIENCE, Symphony, Visitor, problem, until},
 };
 
-/// Linked from the same sources as this test.
-const PROGRAM: &str = env!("CARGO_BIN_EXE_symphony-under-test");
+use crate::PROGRAM;
 
 /// Time limit for a graceful shutdown, in which requests finish and the leader hands over.
 const GRACE: Duration = Duration::from_secs(60);

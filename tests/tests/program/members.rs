@@ -1,8 +1,5 @@
 //! Adds and removes members of a running cluster of processes.
 
-#![allow(clippy::expect_used, clippy::unwrap_used, reason = "a failed step fails the test")]
-
-#[path = "members/web.rs"]
 mod web;
 
 use std::{fs, time::Duration};
@@ -12,8 +9,7 @@ use symphony_tests::{
     symphony::until,
 };
 
-/// Linked from the same sources as this test.
-const PROGRAM: &str = env!("CARGO_BIN_EXE_symphony-under-test");
+use crate::PROGRAM;
 
 /// Time limit for a graceful shutdown.
 const GRACE: Duration = Duration::from_secs(60);

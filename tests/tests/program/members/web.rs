@@ -21,7 +21,8 @@ use symphony_tests::{
     symphony::{Symphony, Visitor, until},
 };
 
-use crate::{GRACE, PROGRAM};
+use super::GRACE;
+use crate::PROGRAM;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_voter_is_added_under_load_and_no_write_fails() {

@@ -1,7 +1,5 @@
 //! The dissector of `contrib/symphony.lua`, on a capture of a running cluster.
 
-#![allow(clippy::expect_used, clippy::unwrap_used, clippy::panic, reason = "a failed step fails the test")]
-
 use std::{
     net::UdpSocket,
     path::Path,
@@ -9,7 +7,7 @@ use std::{
     time::Duration,
 };
 
-use libtest_mimic::Arguments;
+use libtest_mimic::Trial;
 use symphony_raft::secure::{Envelope, HandshakeHeader, Header};
 use symphony_tests::{
     nodes::{IDS, NodeCluster},
@@ -17,8 +15,7 @@ use symphony_tests::{
     symphony::Symphony,
 };
 
-/// Linked from the same sources as this test.
-const PROGRAM: &str = env!("CARGO_BIN_EXE_symphony-under-test");
+use crate::PROGRAM;
 
 const DISSECTOR: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../contrib/symphony.lua");
 
@@ -51,10 +48,9 @@ const OF_EACH_KIND: usize = 6;
 
 const PATIENCE: Duration = Duration::from_secs(180);
 
-fn main() {
+pub(crate) fn trials() -> Vec<Trial> {
     let needed: &[&str] = if may_capture() { &["tshark", "dumpcap"] } else { &["dumpcap with the right to capture"] };
-    let trials = vec![trial("every_field_of_a_running_cluster_is_told_as_it_was_sent", needed, every_field)];
-    libtest_mimic::run(&Arguments::from_args(), trials).exit();
+    vec![trial("wireshark::every_field_of_a_running_cluster_is_told_as_it_was_sent", needed, every_field)]
 }
 
 fn may_capture() -> bool {

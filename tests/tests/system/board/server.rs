@@ -8,7 +8,8 @@ use symphony_tests::{
     symphony::Symphony,
 };
 
-const PROGRAM: &str = env!("CARGO_BIN_EXE_symphony-under-test");
+use crate::PROGRAM;
+
 const TOKEN: &str = "api.token=token-of-the-tests";
 
 pub(crate) struct Server {

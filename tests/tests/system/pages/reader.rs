@@ -61,6 +61,7 @@ impl Place {
 
     /// Starts `symphony dev`, and returns the addresses that it prints.
     fn dev(&self) -> RunningPipeline {
+        let _ports = crate::DEFAULT_PORTS.lock();
         let mut process = self.start("dev", "exec symphony dev", &[]);
         let is_up = wait_until(PATIENCE, || !process.is_running() || process.table().is_some());
         assert!(is_up && process.is_running(), "{}{}", process.output(), process.log());

@@ -1,0 +1,10 @@
+//! Tests that start the program `symphony` and need nothing else.
+
+mod dev;
+mod keys;
+mod members;
+mod operate;
+mod roles;
+
+/// Built from the same sources as these tests.
+const PROGRAM: &str = env!("CARGO_BIN_EXE_symphony-under-test");

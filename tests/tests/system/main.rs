@@ -1,0 +1,78 @@
+//! Tests with other programs: servers, an emulator, a shell. A test is ignored where its programs are not installed.
+
+mod board;
+mod chaos;
+mod dead_disk;
+mod dead_letters;
+mod embedded_queue;
+mod exec;
+mod files;
+mod frozen;
+mod ftp_clients;
+mod journal;
+mod lost_states;
+mod mail;
+mod manual;
+mod outbox;
+mod pages;
+mod pipeline;
+mod postgres;
+mod rabbitmq;
+mod readiness;
+mod retention;
+mod secrets;
+mod sqlite;
+mod tls;
+mod transfers;
+mod wireshark;
+
+use std::{env, process::ExitCode, sync::Mutex};
+
+use libtest_mimic::Arguments;
+use symphony_adapters::descriptors;
+use symphony_tests::symphony::Stand;
+
+/// Built from the same sources as these tests.
+const PROGRAM: &str = env!("CARGO_BIN_EXE_symphony-under-test");
+
+/// Keeps `symphony dev` from taking the ports that `symphony init --nodes` has just found free.
+static DEFAULT_PORTS: Mutex<()> = Mutex::new(());
+
+fn main() -> ExitCode {
+    // When started through a link named `symphony`, this test program acts as that program.
+    if Stand::is_for_program() {
+        return symphony::main();
+    }
+    // Each reserved port takes a file descriptor.
+    descriptors::raise_limit();
+    let trials = [
+        board::trials(),
+        chaos::trials(),
+        dead_disk::trials(),
+        dead_letters::trials(),
+        embedded_queue::trials(),
+        exec::trials(),
+        files::trials(),
+        frozen::trials(),
+        ftp_clients::trials(),
+        journal::trials(),
+        lost_states::trials(),
+        mail::trials(),
+        manual::trials(),
+        outbox::trials(),
+        pages::trials(),
+        pipeline::trials(),
+        postgres::trials(),
+        rabbitmq::trials(),
+        readiness::trials(),
+        retention::trials(),
+        secrets::trials(),
+        sqlite::trials(),
+        tls::trials(),
+        transfers::trials(),
+        wireshark::trials(),
+    ];
+    let mut arguments = Arguments::from_args();
+    arguments.test_threads = arguments.test_threads.or_else(|| env::var("RUST_TEST_THREADS").ok()?.parse().ok());
+    libtest_mimic::run(&arguments, trials.into_iter().flatten().collect()).exit_code()
+}
