@@ -2,8 +2,8 @@
 
 FROM rust:1.95-slim-trixie AS build
 WORKDIR /build
-# Dependencies first, in a step of their own; what is compiled is kept in the builder's cache, so that neither another
-# version of a dependency nor another source compiles everything again.
+# Build the dependencies first, with empty sources. The builder's cache keeps them, so a later build compiles only the
+# crates that changed.
 COPY .cargo .cargo
 COPY Cargo.toml Cargo.lock ./
 COPY core/Cargo.toml core/
@@ -17,7 +17,7 @@ RUN for member in core adapters node-linux tests tests/sim; do mkdir $member/src
 RUN --mount=type=cache,target=/usr/local/cargo/registry,sharing=locked \
     --mount=type=cache,target=/build/target,sharing=locked \
     cargo build --locked --profile image -p symphony
-# Then the program. A stub is newer than the sources of a checkout may be: touched, they are newer. Packing the
+# Then the program. `touch` makes its sources newer than the empty ones. Packing the
 # relocations saves almost two megabytes.
 COPY core core
 COPY adapters adapters
@@ -40,7 +40,7 @@ USER 10001:10001
 WORKDIR /var/lib/symphony
 ENV SYMPHONY_LOG__FORMAT=json
 STOPSIGNAL SIGTERM
-# Of whichever role the container plays; the role's own entry in docker-compose.yml names it.
+# The role to check. docker-compose.yml sets it for each service.
 ENV SYMPHONY_HEALTH=web
 HEALTHCHECK --interval=5s --timeout=4s --start-period=60s --retries=3 CMD ["sh", "-c", "exec symphony health \"$SYMPHONY_HEALTH\""]
 ENTRYPOINT ["symphony"]

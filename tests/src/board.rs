@@ -37,10 +37,10 @@ pub const PATIENCE: Duration = Duration::from_secs(240);
 /// Returns the programs that an emulated board needs.
 #[must_use]
 pub fn programs() -> Vec<&'static str> {
-    let installed = Command::new("rustup").args(["target", "list", "--installed"]).output();
-    let has_target =
-        installed.is_ok_and(|output| String::from_utf8_lossy(&output.stdout).lines().any(|line| line == TARGET));
-    let toolchain: &[_] = if has_target { &[] } else { &["/usr/bin/rustc", "/usr/bin/cargo"] };
+    let sysroot = Command::new("rustc").args(["--print", "sysroot"]).output().expect("rustc").stdout;
+    let libraries = Path::new(String::from_utf8_lossy(&sysroot).trim()).join("lib/rustlib");
+    let has_core = libraries.join(TARGET).is_dir() || libraries.join("src").is_dir();
+    let toolchain: &[_] = if has_core { &[] } else { &["/usr/bin/rustc", "/usr/bin/cargo"] };
     [&["qemu-system-arm", "defmt-print"], toolchain].concat()
 }
 

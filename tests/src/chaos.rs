@@ -35,8 +35,8 @@ use world::World;
 pub struct ChaosSettings {
     /// The program that runs every role.
     pub program: String,
-    /// Time for all faults. Below [`ChaosSettings::WHOLE`], most faults strike proportionally less often, but each
-    /// server is still killed ten times, and the leader for a minute. All faults repeat until the time is over.
+    /// Time for all faults. Below [`ChaosSettings::WHOLE`], faults strike proportionally less often. All faults
+    /// repeat until the time is over.
     pub time: Duration,
     /// Seed for the timing and the kinds of faults.
     pub seed: u64,

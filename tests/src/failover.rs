@@ -160,7 +160,7 @@ mod tests {
     #[tokio::test(flavor = "multi_thread")]
     async fn a_few_trials_are_measured_with_and_without_loss() {
         let ms = Duration::from_millis;
-        for loss_percent in [0, 10] {
+        let check = async |loss_percent| {
             let settings = FailoverSettings {
                 nodes: 3,
                 timeout: (ms(1000), ms(2000)),
@@ -170,6 +170,7 @@ mod tests {
             };
             let report = measure(&settings, |_| ()).await.unwrap();
             assert!(report.max_ms >= report.p50_ms && report.p50_ms > 0.0, "{report:?}");
-        }
+        };
+        tokio::join!(check(0), check(10));
     }
 }

@@ -37,7 +37,12 @@ pub const PASSIVE_PORTS: RangeInclusive<u16> = 30_000..=32_767;
 pub fn find_program(name: &str) -> Option<PathBuf> {
     let path = env::var_os("PATH").unwrap_or_default();
     let folders = env::split_paths(&path).chain(FURTHER_FOLDERS.iter().map(PathBuf::from));
-    folders.chain(postgresql_folders()).map(|folder| folder.join(name)).find(|program| is_executable(program))
+    // Debian's PostgreSQL programs on the path are slow wrappers.
+    postgresql_folders()
+        .into_iter()
+        .chain(folders)
+        .map(|folder| folder.join(name))
+        .find(|program| is_executable(program))
 }
 
 /// Returns the programs that are not installed.

@@ -9,6 +9,7 @@
 )]
 
 mod amqp;
+mod driver;
 mod flood;
 mod ftp_client;
 mod ftp_client_hostile;

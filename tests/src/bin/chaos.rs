@@ -12,8 +12,8 @@ use symphony_tests::{
 /// Injects faults into a pipeline of real servers, and checks the data after each.
 #[derive(Parser)]
 struct Arguments {
-    /// Time for all faults. A full round takes five minutes. With less time, most faults strike less often, but each
-    /// server is still killed ten times, and the leader for a minute. With more time, the round repeats.
+    /// Time for all faults. A full round takes five minutes. With less time, faults strike less often. With more time,
+    /// the round repeats.
     #[arg(long, default_value_t = 5.0)]
     minutes: f64,
     /// Seed for the timing and the kinds of faults. It does not control how real processes are scheduled.

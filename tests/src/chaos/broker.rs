@@ -7,16 +7,16 @@ use tokio::{task::block_in_place, time::sleep};
 use super::{Share, world::World};
 use symphony_sim::rng::Rng;
 
-/// The number of strikes, also in a short run.
+/// The number of strikes in a full round.
 const STRIKES: u32 = 10;
 
-pub(super) async fn strike(world: &mut World, rng: &mut Rng, _: Share) -> u32 {
-    for _ in 0..STRIKES {
+pub(super) async fn strike(world: &mut World, rng: &mut Rng, share: Share) -> u32 {
+    for _ in 0..share.of(STRIKES) {
         world.flows().await;
         sleep(Duration::from_millis(rng.below(500))).await;
         world.rabbitmq.crash();
         sleep(Duration::from_millis(rng.below(1_000))).await;
         block_in_place(|| world.rabbitmq.start());
     }
-    STRIKES
+    share.of(STRIKES)
 }

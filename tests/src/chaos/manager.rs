@@ -13,7 +13,7 @@ use crate::symphony::until;
 const STRIKES: u32 = 10;
 
 /// If nothing is committed within this time, the manager held no messages.
-const COMMIT_TIME_MAX: Duration = Duration::from_secs(5);
+const COMMIT_TIME_MAX: Duration = Duration::from_secs(1);
 
 pub(super) async fn strike(world: &mut World, rng: &mut Rng, share: Share) -> u32 {
     for _ in 0..share.of(STRIKES) {

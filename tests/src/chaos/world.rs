@@ -58,6 +58,9 @@ const SETTLE_TIME_MAX: Duration = Duration::from_secs(180);
 /// The number of newly stored messages that shows that the pipeline works.
 const FLOW: u64 = 10;
 
+/// Pause between two counts, each of which reads all tables.
+const AUDIT_PAUSE: Duration = Duration::from_millis(100);
+
 pub(super) struct World {
     pub(super) rabbitmq: RabbitMq,
     pub(super) postgres: Postgres,
@@ -222,7 +225,11 @@ impl World {
     /// Waits until more items are stored, so that the next fault strikes under load.
     pub(super) async fn flows(&self) {
         let before = self.stored().await.messages;
-        until("more items", async || (self.stored().await.messages >= before + FLOW).then_some(())).await;
+        until("more items", async || {
+            sleep(AUDIT_PAUSE).await;
+            (self.stored().await.messages >= before + FLOW).then_some(())
+        })
+        .await;
     }
 
     /// Publishes messages that can never be stored.
@@ -272,7 +279,7 @@ impl World {
             if (all && settled) || begun.elapsed() > SETTLE_TIME_MAX {
                 break;
             }
-            sleep(Duration::from_millis(50)).await;
+            sleep(AUDIT_PAUSE).await;
         }
         let mut manager = self.manager.take().expect("a manager");
         block_in_place(|| manager.stop(GRACE));

@@ -64,7 +64,8 @@ impl Postgres {
         let (port, databases) = (free_port(), AtomicU32::new(0));
         let mut postgres = Self { folder, account, port, settings, server: None, databases };
         let mut initdb = postgres.command("initdb");
-        initdb.args(["--username=symphony", "--auth=scram-sha-256", "--encoding=UTF8", "--locale=C", "--no-sync"]);
+        // SCRAM is slow in a build without optimisation, so only servers with a certificate ask for it.
+        initdb.args(["--username=symphony", "--auth=password", "--encoding=UTF8", "--locale=C", "--no-sync"]);
         initdb.arg("--pwfile").arg(password).arg("--pgdata").arg(postgres.data());
         let output = initdb.output().expect("initdb runs");
         assert!(output.status.success(), "initdb: {}", String::from_utf8_lossy(&output.stderr));
@@ -98,6 +99,7 @@ impl Postgres {
         }
         let settings = self.data().join("postgresql.auto.conf");
         fs::write(settings, "ssl = on\n").expect("the settings are writable");
+        fs::write(self.data().join("pg_hba.conf"), "host all all 127.0.0.1/32 scram-sha-256\n").expect("a file");
         self.resume();
     }
 

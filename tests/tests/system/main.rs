@@ -45,7 +45,7 @@ fn main() -> ExitCode {
     }
     // Each reserved port takes a file descriptor.
     descriptors::raise_limit();
-    let trials = [
+    let modules = [
         board::trials(),
         chaos::trials(),
         dead_disk::trials(),
@@ -72,7 +72,10 @@ fn main() -> ExitCode {
         transfers::trials(),
         wireshark::trials(),
     ];
+    // The modules take turns, so that tests that wait run beside tests that compute.
+    let mut trials: Vec<_> = modules.into_iter().flat_map(|trials| trials.into_iter().enumerate()).collect();
+    trials.sort_by_key(|(turn, _)| *turn);
     let mut arguments = Arguments::from_args();
     arguments.test_threads = arguments.test_threads.or_else(|| env::var("RUST_TEST_THREADS").ok()?.parse().ok());
-    libtest_mimic::run(&arguments, trials.into_iter().flatten().collect()).exit_code()
+    libtest_mimic::run(&arguments, trials.into_iter().map(|(_, trial)| trial).collect()).exit_code()
 }

@@ -33,7 +33,8 @@ type SharedNode = Arc<OnceLock<RabbitMq>>;
 
 pub(super) fn trials() -> Vec<Trial> {
     let node = SharedNode::default();
-    let mut trials = Vec::new();
+    let mut trials =
+        vec![trial("rabbitmq: nothing is lost over restarts and crashes", PROGRAMS, restarts_lose_nothing)];
     for (number, (name, promise)) in PROMISES.iter().enumerate() {
         let node = node.clone();
         trials.push(trial(&format!("rabbitmq: {name}"), PROGRAMS, move || {
@@ -51,7 +52,6 @@ pub(super) fn trials() -> Vec<Trial> {
     on_shared("rabbitmq: a consumer outlives the deletion of its queue", |url| block_on(consumer_outlives_queue(url)));
     on_shared("rabbitmq: a queue declared otherwise is reported", |url| block_on(declared_otherwise(url)));
     on_shared("rabbitmq: many publications at once are each confirmed", |url| block_on(many_at_once(url)));
-    trials.push(trial("rabbitmq: nothing is lost over restarts and crashes", PROGRAMS, restarts_lose_nothing));
     trials.push(Trial::test("rabbitmq: a peer that says nothing is given up", || {
         block_on(silent_peer());
         Ok(())

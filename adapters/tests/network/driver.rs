@@ -1,7 +1,5 @@
 //! Drivers with real sockets, files and clocks.
 
-#![allow(clippy::unwrap_used, clippy::indexing_slicing, reason = "a test that goes wrong may panic")]
-
 use std::{
     collections::BTreeMap,
     net::SocketAddr,
