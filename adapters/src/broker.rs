@@ -31,8 +31,7 @@ pub struct Message {
 impl Message {
     /// Longest id and content type, in bytes: the limit of AMQP's short strings.
     pub const PROPERTY_LEN_MAX: usize = 255;
-    /// Longest body, in bytes. AMQP limits the unsettled messages of a consumer by number only, so this times the
-    /// prefetch must fit into its memory.
+    /// Longest body, in bytes. A consumer needs memory for `prefetch` bodies of this size.
     pub const BODY_LEN_MAX: usize = 256 * 1024;
 
     /// Returns the body, cut to [`Message::BODY_LEN_MAX`].

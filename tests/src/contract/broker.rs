@@ -10,6 +10,7 @@ use std::{
     time::Duration,
 };
 
+use futures_util::future::try_join_all;
 use symphony_adapters::{
     broker::{self, Broker, BrokerError, Consumer, Delivery, Depth, Message},
     unix_time::now_ms,
@@ -34,6 +35,7 @@ pub const PROMISES: &[(&str, Promise)] = &[
     ("a message is delivered as it was published", |u, q| Box::pin(delivered_as_published(u, q))),
     ("messages arrive in the order of publication", |u, q| Box::pin(in_order(u, q))),
     ("an acknowledged message is gone", |u, q| Box::pin(acknowledged_is_gone(u, q))),
+    ("acknowledging many messages at once keeps all others", |u, q| Box::pin(others_are_kept(u, q))),
     ("a requeued message comes again and is counted", |u, q| Box::pin(requeued_comes_again(u, q))),
     ("a delivery dropped unsettled comes again and is counted", |u, q| Box::pin(dropped_comes_again(u, q))),
     ("a rejected message goes to the dead letters", |u, q| Box::pin(rejected_is_dead(u, q))),
@@ -117,6 +119,32 @@ async fn delivered_as_published(url: String, queue: String) {
         assert_eq!(delivery.redeliveries, 0);
         delivery.ack().await.unwrap();
     }
+    broker.close().await;
+}
+
+async fn others_are_kept(url: String, queue: String) {
+    let broker = ready(&url, &queue).await;
+    let mut consumer = broker.consume(10).await.unwrap();
+    let mut deliveries = Vec::new();
+    for number in 0..7 {
+        broker.publish(&message(&number.to_string())).await.unwrap();
+        deliveries.push(next(&mut consumer).await);
+    }
+    let kept = [deliveries.remove(6), deliveries.remove(3)];
+    drop(deliveries.remove(0));
+    try_join_all(deliveries.into_iter().map(Delivery::ack)).await.unwrap();
+    let dropped = next(&mut consumer).await;
+    assert_eq!(dropped.message, message("0"));
+    dropped.ack().await.unwrap();
+    for delivery in kept {
+        let expected = delivery.message.clone();
+        delivery.requeue().await.unwrap();
+        let again = next(&mut consumer).await;
+        assert_eq!(again.message, expected);
+        again.ack().await.unwrap();
+    }
+    drop(consumer);
+    nothing_more(&mut broker.consume(10).await.unwrap()).await;
     broker.close().await;
 }
 

@@ -9,6 +9,7 @@ use std::{
     time::Duration,
 };
 
+use futures_util::future::join_all;
 use lapin::{
     BasicProperties, Channel, Connection, ConnectionProperties,
     options::{BasicGetOptions, BasicPublishOptions, ConfirmSelectOptions, QueueDeclareOptions, QueueDeleteOptions},
@@ -49,6 +50,7 @@ pub(super) fn trials() -> Vec<Trial> {
     on_shared("rabbitmq: a dead letter stays, wherever its message came from", |url| block_on(foreign_message(url)));
     on_shared("rabbitmq: a message without an id is a dead letter", |url| block_on(no_id_is_dead(url)));
     on_shared("rabbitmq: a deleted queue is reported and declared again", |url| block_on(deleted_queue(url)));
+    on_shared("rabbitmq: no returned message of a batch counts as published", |url| block_on(returned_in_batch(url)));
     on_shared("rabbitmq: a consumer outlives the deletion of its queue", |url| block_on(consumer_outlives_queue(url)));
     on_shared("rabbitmq: a queue declared otherwise is reported", |url| block_on(declared_otherwise(url)));
     on_shared("rabbitmq: many publications at once are each confirmed", |url| block_on(many_at_once(url)));
@@ -159,6 +161,24 @@ async fn deleted_queue(url: String) {
     delete(&channel, &format!("{queue}.dead")).await;
     delivery.reject("no").await.unwrap();
     settles_at(&broker, 0, 1).await;
+    broker.close().await;
+}
+
+async fn returned_in_batch(url: String) {
+    let queue = "returned";
+    let broker = ready(&url, queue).await;
+    let (_connection, channel) = channel(&url).await;
+    delete(&channel, queue).await;
+    // The dead-letter queue still exists, and must get each letter once.
+    let is_published = join_all((0..50).map(async |number| {
+        let message = message(&number.to_string());
+        tokio::join!(broker.bury(&message, "no"), broker.publish(&message)).1.is_ok()
+    }));
+    let published = is_published.await.into_iter().filter(|is_published| *is_published).count();
+    assert!(published < 50);
+    let is_queued =
+        async || broker.depth().await.is_ok_and(|depth| depth.ready >= published as u64 && depth.dead == 50);
+    eventually("every published message is in the queue", is_queued).await;
     broker.close().await;
 }
 

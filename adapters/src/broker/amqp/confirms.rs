@@ -42,7 +42,7 @@ pub(super) struct Publication {
     pub(super) properties: BasicProperties,
 }
 
-/// The publishing tasks of one connection. They end when this is dropped.
+/// The tasks that publish to one queue. They end when this is dropped.
 pub(super) struct Confirms(mpsc::Sender<Unconfirmed>);
 
 impl Confirms {
@@ -82,6 +82,9 @@ async fn publish_batches(connection: Weak<Connection>, waiting: Arc<Mutex<mpsc::
             return;
         }
         batch.retain(|unconfirmed| !unconfirmed.result.is_closed());
+        if batch.is_empty() {
+            continue;
+        }
         let Some(connection) = connection.upgrade() else { return };
         // After a timeout, all callers have already given up.
         if let Ok(confirms) = timeout(CONFIRM_TIMEOUT, publish_batch(&connection, &mut idle, &batch)).await {

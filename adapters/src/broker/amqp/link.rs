@@ -31,8 +31,9 @@ pub(super) struct Link {
 /// One connection, from handshake to loss.
 pub(super) struct OpenConnection {
     connection: Arc<Connection>,
-    pub(super) confirms: Confirms,
-    /// Dropped after the connection, so that lapin can still send `connection.close`.
+    pub(super) messages: Confirms,
+    /// Separate, so that a missing or stalled queue does not affect the other.
+    pub(super) dead_letters: Confirms,
     _socket: SocketGuard,
 }
 
@@ -172,7 +173,12 @@ impl Supervisor {
         let reason = match declared.await {
             Ok(Ok(_)) => {
                 let connection = Arc::new(connection);
-                return Ok(OpenConnection { confirms: Confirms::spawn(&connection), connection, _socket: socket });
+                return Ok(OpenConnection {
+                    messages: Confirms::spawn(&connection),
+                    dead_letters: Confirms::spawn(&connection),
+                    connection,
+                    _socket: socket,
+                });
             }
             Ok(Err(error)) => explain(&error),
             Err(_) => "the broker did not declare the queues in time".into(),

@@ -82,7 +82,9 @@ impl Publisher {
 
     async fn send(&self, connection: &OpenConnection, publication: Publication) -> Result<(), BrokerError> {
         connection.check_blocked()?;
-        let sent = connection.confirms.publish(publication).await;
+        let is_dead = publication.queue == *self.topology.dead();
+        let confirms = if is_dead { &connection.dead_letters } else { &connection.messages };
+        let sent = confirms.publish(publication).await;
         if let Err(BrokerError::Unroutable(_)) = sent {
             self.declare_again(connection).await;
         }

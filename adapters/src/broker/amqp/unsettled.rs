@@ -45,7 +45,11 @@ impl Unsettled {
         if let Some(is_processed) = self.deliveries().get_mut(&tag) {
             *is_processed = true;
         }
+        // Let the other acknowledgements of a batch mark their deliveries.
         yield_now().await;
+        if !self.is_open() {
+            return Err(BrokerError::Disconnected("the connection of this delivery was lost".into()));
+        }
         let mut deliveries = self.deliveries();
         let Some((tag, multiple)) = take_processed(&mut deliveries, tag) else { return Ok(()) };
         sent(self.channel.basic_ack(tag, BasicAckOptions { multiple }))
@@ -91,6 +95,7 @@ fn take_processed(deliveries: &mut BTreeMap<DeliveryTag, bool>, tag: DeliveryTag
 }
 
 /// Sends a frame that RabbitMQ does not answer. The first poll passes it to lapin, which keeps the order.
+/// lapin's `Acker` does not, so an acknowledgement could overtake a requeue and delete that message.
 fn sent(frame: impl Future<Output = lapin::Result<()>>) -> Result<(), BrokerError> {
     match frame.now_or_never() {
         Some(Err(error)) => Err(BrokerError::Disconnected(explain(&error))),
