@@ -1,9 +1,9 @@
 # An emulated board: docker build -t symphony-board -f node-mcu/Dockerfile .
 
 FROM rust:1.95-slim-trixie AS build
-# The compiler of the base image has no target for boards. Debian's builds Rust's `core` from source.
-RUN apt-get update -qq && apt-get install -y -qq --no-install-recommends cargo-web rust-web-src rustc-web \
-    && rm -rf /var/lib/apt/lists/*
+# Rust's `core` is built from source for the board. Debian's compiler is the fallback where rustup cannot download it.
+RUN [ -d "$(rustc --print sysroot)/lib/rustlib/src" ] || rustup component add rust-src \
+    || { apt-get update -qq && apt-get install -y -qq --no-install-recommends cargo-web rust-web-src rustc-web; }
 RUN --mount=type=cache,target=/usr/local/cargo/registry,sharing=locked \
     cargo install defmt-print --version 1.2.0 --locked --debug --config profile.dev.debug=false --root /out
 WORKDIR /build
