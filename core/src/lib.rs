@@ -78,7 +78,7 @@
 //! If members will change, give all nodes room for the largest cluster, and one spare place in `PEERS_MAX`. A node that
 //! has missed changes needs that place to hear from a member that it does not know yet. Send datagrams for such a
 //! member to the address that its own came from. [`PersistentState::recover`] rescues a cluster that has lost its
-//! majority for good.
+//! majority permanently.
 //!
 //! # Features
 //!

@@ -26,7 +26,7 @@ pub struct PersistentState<const PEERS_MAX: usize, const VALUE_MAX: usize = 0> {
     pub(crate) term: Term,
     /// The candidate that got this node's vote in that term. It never changes within a term.
     pub(crate) vote: Option<NodeId>,
-    /// Whether this node has shut itself out for good: see [`crate::Alarm::Retired`].
+    /// Whether this node has shut itself out permanently: see [`crate::Alarm::Retired`].
     pub(crate) retired: bool,
     /// The latest run of each peer. A node that was removed keeps its place until another one needs it.
     pub(crate) peers: Vec<KnownPeer, PEERS_MAX>,
@@ -132,7 +132,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> PersistentState<PEERS_MAX, 
         self.salt
     }
 
-    /// Returns whether the node has shut itself out for good.
+    /// Returns whether the node has shut itself out permanently.
     #[must_use]
     pub const fn is_retired(&self) -> bool {
         self.retired
@@ -150,7 +150,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> PersistentState<PEERS_MAX, 
         &self.document
     }
 
-    /// Makes this node the only member of a new cluster, after the old one has lost its majority for good.
+    /// Makes this node the only member of a new cluster, after the old one has lost its majority permanently.
     ///
     /// Stop all survivors, and choose the one with the newest [`Document::version`]. Call this function on its state,
     /// with the value to keep. Then save the state and start the node. All other nodes join it with a new state, and

@@ -88,7 +88,7 @@ pub enum Reason {
     },
     /// Its clock went back, so it started over.
     ClockWentBack,
-    /// Its state is not the latest, so it shut itself out for good.
+    /// Its state is not the latest, so it shut itself out permanently.
     Retired,
 }
 

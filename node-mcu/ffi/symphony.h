@@ -635,7 +635,7 @@ int32_t sy_set_keys(sy_node *node, const sy_keys *keys);
 // Errors: SY_ERROR_CHANGE_*.
 int32_t sy_change(sy_node *node, uint64_t now_us, const sy_member *member, const uint8_t *value, size_t value_size, sy_version *version);
 
-// Rescues a cluster that has lost its majority for good, by making one survivor its only member.
+// Rescues a cluster that has lost its majority permanently, by making one survivor its only member.
 //
 // Stop all survivors, and choose the one with the newest sy_document. Pass its state, of `*size` bytes, in a buffer with a
 // `capacity` of SY_STATE_MAX. Both are updated. `value` replaces the shared value unless it is NULL. Then start the node

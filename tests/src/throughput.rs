@@ -1,7 +1,9 @@
-//! How many items a second go from the queue to committed rows, beside what the queue and the database could do alone;
-//! how long one takes; what a long queue costs the manager, and a long table its readers.
+//! Benchmarks the pipeline from publication to committed row.
 //!
-//! RabbitMQ and PostgreSQL are real, manager and web node are processes of their own, and everything shares this machine.
+//! It measures the rate, compared with the queue alone and the database alone; the latency; the manager's memory with a
+//! long queue; and response times with a long table.
+//!
+//! RabbitMQ, PostgreSQL, the manager and the web node run as separate processes on this machine.
 
 mod bare;
 mod memory;
@@ -15,22 +17,22 @@ pub use report::Report;
 
 use stage::Stage;
 
-/// What to measure.
+/// Settings of the benchmark.
 #[derive(Clone, Debug)]
 pub struct Settings {
-    /// A program that plays every role.
+    /// Path of the program that runs the roles.
     pub program: String,
-    /// Items of one measurement of a rate.
+    /// Number of items in each measurement of a rate.
     pub items: usize,
-    /// Times that the three rates are measured, in turns; the medians count.
+    /// Number of rounds. Each round measures all three rates, and the report has the medians.
     pub rounds: usize,
-    /// Time of the measurement of latencies.
+    /// Duration of the latency measurement.
     pub latency_time: Duration,
     /// Messages in the long queue, and rows of the long table.
     pub large: usize,
 }
 
-/// Items of the short queue, and rows of the short table.
+/// Messages in the short queue, and rows of the short table.
 const SMALL: (usize, usize) = (10_000, 1_000);
 
 /// Measures everything.
@@ -77,13 +79,13 @@ pub(crate) fn median(mut values: Vec<f64>) -> f64 {
     values.get(values.len() / 2).copied().unwrap_or(f64::NAN)
 }
 
-/// From the first publication to the last committed row.
+/// Publishes items, and waits until the last one is committed.
 async fn through_the_pipeline(stage: &Stage, items: usize) {
     stage.publish(items).await;
     stage.stored(items).await;
 }
 
-/// Milliseconds from publication to commit of items that come at a steady rate, in ascending order.
+/// Publishes items at a steady rate. Returns the milliseconds from publication to commit, in ascending order.
 async fn latencies(stage: &Stage, interval: Duration, time: Duration) -> Vec<f64> {
     let begun = Instant::now();
     let mut count = 0;

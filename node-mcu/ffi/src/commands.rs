@@ -100,7 +100,7 @@ pub unsafe extern "C" fn sy_change(
     })
 }
 
-/// Rescues a cluster that has lost its majority for good, by making one survivor its only member.
+/// Rescues a cluster that has lost its majority permanently, by making one survivor its only member.
 ///
 /// Stop all survivors, and choose the one with the newest sy_document. Pass its state, of `*size` bytes, in a buffer with a
 /// `capacity` of SY_STATE_MAX. Both are updated. `value` replaces the shared value unless it is NULL. Then start the node

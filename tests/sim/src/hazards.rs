@@ -1,4 +1,4 @@
-//! The faults and the tricks of an attacker that a plan chooses from.
+//! The faults and attacks that a plan chooses from.
 
 /// A kind of fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -11,9 +11,9 @@ pub enum Fault {
     PairCut,
     /// The leader hears nobody, or nobody hears it, or both.
     LeaderCut,
-    /// Everybody hears one node only.
+    /// Only the links to and from one node work.
     Hub,
-    /// Everybody hears two neighbours only.
+    /// The nodes form a line, and each hears only its neighbours.
     Chain,
     /// Some links hold back all datagrams, and deliver them later.
     Hold,
@@ -31,7 +31,8 @@ pub enum Fault {
     DiskLoss,
     /// Every save on a disk fails until it is repaired. The node keeps running.
     DiskDeath,
-    /// A program restarts with the timing of a slower node. With a faster one, it would forget a promise too early.
+    /// A program restarts with the timing of a slower node. With a shorter election timeout, it would stop refusing
+    /// votes too early.
     OtherSettings,
     /// A clock jumps, falls back or stops for up to 10 election timeouts.
     ClockJump,
@@ -44,7 +45,7 @@ pub enum Fault {
 }
 
 impl Fault {
-    /// All of them.
+    /// All faults.
     pub const ALL: [Self; 19] = [
         Self::Partition,
         Self::OneWayCuts,
@@ -68,7 +69,7 @@ impl Fault {
     ];
 }
 
-/// What an attacker does with a datagram that it sees, or that it has recorded.
+/// An attack with a datagram that the attacker has intercepted or recorded.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Trick {
     /// Replaces everything behind the header.
@@ -93,9 +94,9 @@ pub enum Trick {
     FloodWithRequests,
     /// Replaces it by one from a member of another cluster with the same key.
     OtherCluster,
-    /// Holds it back while faults strike, and releases what it holds one by one.
+    /// Holds datagrams back while faults are injected, and releases them one by one.
     HoldAndRelease,
-    /// Drops all datagrams of one kind while faults strike.
+    /// Drops all datagrams of one kind while faults are injected.
     DropKind,
     /// Sends the first handshake requests of one node again in every heartbeat interval. After a restart of that node,
     /// they make its peers look for yet another incarnation.

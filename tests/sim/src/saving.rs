@@ -1,4 +1,4 @@
-//! Saves: they take time, fail, or end in a crash.
+//! Simulates saving the persistent state. A save takes time, and can fail or end in a crash.
 
 use crate::{
     disk::SaveOutcome,
@@ -8,8 +8,8 @@ use crate::{
 };
 
 impl World {
-    /// Saves a state as soon as the disk is free. The node repeats a state until it is told that it is saved;
-    /// repetitions of what is being written are ignored.
+    /// Saves a state as soon as the disk is free. Ignores a state that is already being written, because the node
+    /// repeats its request until the save is acknowledged.
     pub(super) fn save(&mut self, machine: usize, state: State) {
         match &self.machines[machine].saving {
             Some(save) if save.state == state => {}
@@ -54,7 +54,7 @@ impl World {
             SaveOutcome::CrashBefore | SaveOutcome::CrashTorn | SaveOutcome::CrashUnacknowledged => {
                 return self.crash_in_save(machine);
             }
-            // The node is told nothing, and will return the state again.
+            // The save is not acknowledged, so the node will request it again.
             SaveOutcome::SyncFailed { .. } => {}
             SaveOutcome::Done | SaveOutcome::CrashAcknowledged | SaveOutcome::CrashPolled => {
                 let now = self.read_clock(machine);

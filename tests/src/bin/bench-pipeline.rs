@@ -1,4 +1,4 @@
-//! Measures the pipeline beside the queue and the database alone, and says which targets are missed.
+//! Compares the pipeline with the queue alone and the database alone, and reports missed targets.
 
 use std::{process::ExitCode, time::Duration};
 
@@ -9,28 +9,28 @@ use symphony_tests::{
     throughput::{Settings, measure},
 };
 
-/// Measures the pipeline beside the queue and the database alone, and says which targets are missed.
+/// Compares the pipeline with the queue alone and the database alone, and reports missed targets.
 #[derive(Parser)]
 struct Arguments {
-    /// Items of one measurement of a rate.
+    /// Number of items in each measurement of a rate.
     #[arg(long, default_value_t = 20_000)]
     items: usize,
-    /// Times that the rates are measured, in turns; the medians count.
+    /// Number of rounds. Each round measures all three rates, and the report has the medians.
     #[arg(long, default_value_t = 3)]
     rounds: usize,
-    /// A tenth of a million messages in the long queue and rows in the long table, and half the time for latencies.
+    /// Use 100,000 messages and rows instead of a million, and measure latency for 5 s instead of 10 s.
     #[arg(long)]
     quick: bool,
-    /// Fail if a target is missed: for a machine that has nothing else to do.
+    /// Fail if a target is missed. Use this only on an idle machine.
     #[arg(long)]
     check: bool,
-    /// One JSON object instead of a table.
+    /// Print one JSON object instead of a table.
     #[arg(long)]
     json: bool,
 }
 
 fn main() -> ExitCode {
-    // This program plays the roles, too.
+    // The benchmark starts this same executable to run the roles.
     if Stand::is_for_program() {
         return symphony::main();
     }
@@ -49,7 +49,7 @@ fn main() -> ExitCode {
         large: if arguments.quick { 100_000 } else { 1_000_000 },
     };
     let Ok(runtime) = tokio::runtime::Builder::new_multi_thread().enable_all().build() else {
-        eprintln!("no runtime");
+        eprintln!("cannot start the tokio runtime");
         return ExitCode::FAILURE;
     };
     let report = runtime.block_on(measure(&settings));

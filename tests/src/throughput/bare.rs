@@ -1,4 +1,7 @@
-//! What the queue and the database do alone, with the same messages and the same rows.
+//! Baselines: the queue alone and the database alone, with the same messages and rows as the pipeline.
+//!
+//! The queue alone acknowledges each message by itself. The pipeline acknowledges many with one frame, which is less
+//! work for RabbitMQ. So this baseline is not an upper limit for the pipeline's rate.
 
 use std::collections::VecDeque;
 
@@ -13,15 +16,15 @@ use sqlx::Connection as _;
 use super::stage::{Stage, TAKE_TOKEN, message};
 use crate::database::item;
 
-/// Publications not yet confirmed, and deliveries not yet acknowledged: as the manager's prefetch.
+/// Limit of unconfirmed publications, and of unacknowledged deliveries. Equals the manager's default prefetch.
 const WINDOW: u16 = 200;
 
-/// Rows in one transaction: as the manager's batch.
+/// Rows in one transaction. Equals the manager's default batch.
 const BATCH: usize = 100;
 
 const PERSISTENT: u8 = 2;
 
-/// Publishes, confirmed, without waiting for each; consumes and acknowledges at the same time.
+/// Publishes messages and consumes them at the same time. Sends one `basic.ack` for each message.
 pub(super) async fn through_the_queue(stage: &Stage, items: usize) {
     let consume = async {
         let (connection, channel) = stage.channel().await;
@@ -34,12 +37,12 @@ pub(super) async fn through_the_queue(stage: &Stage, items: usize) {
             let delivery = consumer.next().await.expect("a delivery").expect("a delivery");
             delivery.ack(BasicAckOptions::default()).await.expect("an acknowledgement");
         }
-        connection.close(200, "done".into()).await.expect("a goodbye");
+        connection.close(200, "done".into()).await.expect("the connection should close");
     };
     tokio::join!(publish(stage, items), consume);
 }
 
-/// Publishes, confirmed, without waiting for each.
+/// Publishes messages with up to [`WINDOW`] confirms outstanding, and waits for all confirms.
 pub(super) async fn publish(stage: &Stage, items: usize) {
     let (connection, channel) = stage.channel().await;
     let mut confirms = VecDeque::new();
@@ -61,10 +64,10 @@ pub(super) async fn publish(stage: &Stage, items: usize) {
     for confirm in confirms {
         confirm.await.expect("a confirm");
     }
-    connection.close(200, "done".into()).await.expect("a goodbye");
+    connection.close(200, "done".into()).await.expect("the connection should close");
 }
 
-/// Inserts rows into the table of items, a batch in each transaction, and nothing else.
+/// Inserts rows into `items`, one batch per transaction. Unlike the pipeline, it stores no message ids.
 pub(super) async fn into_the_table(stage: &Stage, items: usize) {
     let mut session = stage.session().await;
     for first in (0..items).step_by(BATCH) {

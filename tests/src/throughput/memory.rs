@@ -1,13 +1,13 @@
-//! What a long queue costs the manager.
+//! Measures how the manager's memory depends on the length of the queue.
 
 use std::time::{Duration, Instant};
 
 use super::{bare, stage::Stage};
 
-/// Time for the manager to work on the queue while its memory is watched.
+/// How long the manager's memory is sampled.
 const WATCH: Duration = Duration::from_secs(8);
 
-/// Most memory of a new manager, bytes, that works with this many messages waiting.
+/// Fills the queue, starts a manager, and returns its peak memory in bytes.
 pub(super) async fn with_messages_waiting(stage: &mut Stage, messages: usize) -> u64 {
     bare::publish(stage, messages).await;
     stage.start_manager().await;

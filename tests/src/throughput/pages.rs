@@ -1,4 +1,4 @@
-//! What a long table costs its readers.
+//! Measures how the web node's response times depend on the length of the table.
 
 use std::{collections::BTreeMap, time::Instant};
 
@@ -9,13 +9,13 @@ use super::{
     stage::{Stage, TAKE_TOKEN},
 };
 
-/// Times that each page is asked for.
+/// Number of requests for each page.
 const LOOKS: usize = 41;
 
-/// Milliseconds for a page of the web node, the medians, by what is asked for.
+/// Median response times in milliseconds, by the name of the query.
 pub(super) type Pages = BTreeMap<&'static str, f64>;
 
-/// Fills the table with this many rows, and asks for pages.
+/// Fills the table with this many rows, and times each query.
 pub(super) async fn with_rows(stage: &Stage, rows: usize) -> Pages {
     let one = rows / 2 + 1;
     let fill = format!(
@@ -31,7 +31,7 @@ pub(super) async fn with_rows(stage: &Stage, rows: usize) -> Pages {
     for script in [fill, "VACUUM ANALYZE items".to_owned()] {
         sqlx::raw_sql(AssertSqlSafe(script)).execute(&mut session).await.expect("rows");
     }
-    // Where the page before one in the middle ended, as the list says it.
+    // A cursor that points to the middle of the table, in the format of the API.
     let deep = format!("cursor={}", hex::encode(format!("items.{one}.{one:08x}")));
     let mut pages = Pages::new();
     for (what, query) in [

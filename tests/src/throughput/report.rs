@@ -1,4 +1,4 @@
-//! The figures, and what they should be.
+//! The results of the benchmark, and their targets.
 
 use std::{collections::BTreeMap, ops::RangeInclusive};
 
@@ -6,48 +6,48 @@ use serde::Serialize;
 
 use super::pages::Pages;
 
-/// Lowest rate of the pipeline, as a share of what the slower of queue and table does alone.
+/// Lowest rate of the pipeline, as a share of the slower baseline (queue alone or table alone).
 const SHARE_MIN: f64 = 0.9;
 
 /// Longest median time from publication to commit at a tenth of the full rate, in milliseconds.
 const LATENCY_P50_MAX_MS: f64 = 8.0;
 
-/// The manager's memory with the long queue over that with the short one.
+/// Allowed range of [`Report::memory_ratio`].
 const MEMORY_RATIO: RangeInclusive<f64> = 0.9..=1.1;
 
-/// A page of the long table takes at most so many times as long as one of the short table …
+/// A page of the long table may take this many times as long as one of the short table, plus [`PAGE_MORE_MS_MAX`].
 const PAGE_RATIO_MAX: f64 = 3.0;
 
-/// … and so many milliseconds more: a page that takes two of them must not become four by the noise of a machine. A search
-/// that no index serves looks at ten thousand items for a page, whereas the short table has a thousand.
+/// Extra milliseconds allowed for a page of the long table. Noise alone can double a time of 2 ms. Also, a search
+/// without an index scans 10,000 items for a page, but the short table has only 1,000.
 const PAGE_MORE_MS_MAX: f64 = 25.0;
 
-/// Rates in items a second, times in milliseconds, memory in bytes.
+/// The results. Rates are in items per second, times in milliseconds, and memory in bytes.
 #[derive(Clone, Debug, Serialize)]
 pub struct Report {
-    /// Publish, confirm, consume, acknowledge: the queue alone.
+    /// Rate of the queue alone: publish, confirm, consume, and acknowledge each message by itself.
     pub broker_rate: f64,
-    /// Batched inserts: the table alone.
+    /// Rate of the table alone, with batched inserts.
     pub database_rate: f64,
-    /// From publication to committed row, through manager and web node.
+    /// Rate from publication to committed row, through the manager and the web node.
     pub pipeline_rate: f64,
-    /// Pipeline over the slower of the two.
+    /// The pipeline's rate divided by the lower of the other two rates.
     pub share: f64,
-    /// Publication to commit, at a tenth of the rate: the median.
+    /// Median time from publication to commit, at a tenth of the pipeline's rate.
     pub latency_p50_ms: f64,
-    /// The 99th percentile.
+    /// The 99th percentile of that time.
     pub latency_p99_ms: f64,
     /// Messages in the short and in the long queue.
     pub messages: [usize; 2],
-    /// Most memory of the manager with each.
+    /// Peak memory of the manager with the short and with the long queue.
     pub memory: [u64; 2],
-    /// With the long queue over with the short one.
+    /// Memory with the long queue divided by memory with the short one.
     pub memory_ratio: f64,
     /// Rows of the short and of the long table.
     pub rows: [usize; 2],
-    /// Pages of each, by what was asked for.
+    /// Response times with the short and with the long table, by the name of the query.
     pub pages_ms: BTreeMap<&'static str, [f64; 2]>,
-    /// Targets that were missed, in words.
+    /// A description of each missed target.
     pub missed: Vec<String>,
 }
 
@@ -82,10 +82,11 @@ impl Report {
         report
     }
 
-    /// Except for the latency, every target is a ratio of two figures of one run: a slow machine is slow in both.
+    /// Returns the missed targets. All but the latency compare two results of one run, so they also suit a slow
+    /// machine.
     fn missed(&self) -> Vec<String> {
         let mut missed = Vec::new();
-        // A range contains no figure that is none.
+        // No range contains NaN, so a missing result misses its target.
         if !(SHARE_MIN..).contains(&self.share) {
             missed.push(format!("the pipeline has {:.2} of the slower part's rate, less than {SHARE_MIN}", self.share));
         }
@@ -105,7 +106,7 @@ impl Report {
         missed
     }
 
-    /// A table.
+    /// Formats the results as a table.
     #[must_use]
     pub fn text(&self) -> String {
         let mut lines = vec![

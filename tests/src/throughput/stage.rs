@@ -1,4 +1,4 @@
-//! Servers and roles, and what is done to them again and again.
+//! The servers and roles of the benchmark, and the operations that its measurements share.
 
 use std::{sync::Arc, time::Duration};
 
@@ -22,13 +22,13 @@ use crate::{
     symphony::{Symphony, Visitor},
 };
 
-/// Publications under way at once: as many as the scraper's.
+/// Number of concurrent publications, the same as in the scraper.
 const PUBLISHERS: usize = 64;
 
-/// Time for items to arrive.
+/// Longest wait for items to be stored, or for a role to stop.
 const PATIENCE: Duration = Duration::from_secs(600);
 
-/// Takes the current token, as whoever changes data by hand.
+/// Sets the current fencing token for this transaction. Without it, triggers refuse changes.
 pub(super) const TAKE_TOKEN: &str =
     "SELECT set_config('symphony.token', term || ':' || holder, true) FROM fence WHERE resource = 'leader'";
 
@@ -72,12 +72,12 @@ impl Stage {
         config::Broker::default().queue
     }
 
-    /// Base URL of the web node.
+    /// Returns the base URL of the web node.
     pub(super) fn node(&self) -> String {
         self.cluster.urls()[&1].clone()
     }
 
-    /// Starts the manager, and waits until it is ready. It looks at no file server.
+    /// Starts the manager, and waits until it knows the leader. It polls the FTP server only once an hour.
     pub(super) async fn start_manager(&mut self) {
         let never = ("SYMPHONY_MANAGER__FTP_EVERY", "1h".to_owned());
         self.manager = Some(self.cluster.start_as("manager", "manager", &[], &[never]));
@@ -89,27 +89,27 @@ impl Stage {
         }
     }
 
-    /// Ends the manager in good order.
+    /// Stops the manager gracefully.
     pub(super) fn stop_manager(&mut self) {
         if let Some(mut manager) = self.manager.take() {
             block_in_place(|| manager.stop(PATIENCE));
         }
     }
 
-    /// Memory of the manager that is not shared with the disk, bytes.
+    /// Returns the manager's resident anonymous memory in bytes. Mapped files do not count.
     pub(super) fn memory_of_manager(&self) -> u64 {
         let id = self.manager.as_ref().expect("a manager").id();
-        let status = std::fs::read_to_string(format!("/proc/{id}/status")).expect("the state of our own child");
-        let line = status.lines().find_map(|line| line.strip_prefix("RssAnon:")).expect("Linux tells");
+        let status = std::fs::read_to_string(format!("/proc/{id}/status")).expect("the manager's process status");
+        let line = status.lines().find_map(|line| line.strip_prefix("RssAnon:")).expect("a line with RssAnon");
         line.trim().trim_end_matches(" kB").parse::<u64>().expect("a number") * 1024
     }
 
-    /// A session of the database.
+    /// Opens a connection to the database.
     pub(super) async fn session(&self) -> PgConnection {
         PgConnection::connect(&self.database).await.expect("the database")
     }
 
-    /// A channel in confirm mode, with its connection.
+    /// Opens a connection to RabbitMQ, and a channel in confirm mode.
     pub(super) async fn channel(&self) -> (Connection, Channel) {
         let connection =
             Connection::connect(&self.broker_url, ConnectionProperties::default()).await.expect("RabbitMQ");
@@ -155,18 +155,18 @@ impl Stage {
         }
     }
 
-    /// Milliseconds from publication to commit of every stored item, in ascending order.
+    /// Returns the milliseconds from publication to commit of every stored item, in ascending order.
     pub(super) async fn latencies(&self) -> Vec<f64> {
         let query = "SELECT (EXTRACT(EPOCH FROM pg_xact_commit_timestamp(xmin)) * 1000 - queued_at_ms)::FLOAT8 AS ms \
                      FROM inbox ORDER BY ms";
         sqlx::query_scalar(query).fetch_all(&mut self.session().await).await.expect("latencies")
     }
 
-    /// Empties queue and tables.
+    /// Empties the queue and the tables.
     pub(super) async fn empty(&self) {
         let (connection, channel) = self.channel().await;
         channel.queue_purge(Self::queue().into(), QueuePurgeOptions::default()).await.expect("an empty queue");
-        connection.close(200, "done".into()).await.expect("a goodbye");
+        connection.close(200, "done".into()).await.expect("the connection should close");
         let mut session = self.session().await;
         for script in [format!("BEGIN; {TAKE_TOKEN}; TRUNCATE items, inbox; COMMIT"), "VACUUM ANALYZE items".to_owned()]
         {
@@ -174,20 +174,20 @@ impl Stage {
         }
     }
 
-    /// Ends everything in good order.
+    /// Stops the roles gracefully, and then the servers.
     pub(super) fn stop(mut self) {
         self.stop_manager();
         block_in_place(|| self.web.stop(PATIENCE));
     }
 }
 
-/// Publishes an item until that is confirmed: the database knows it by its id, however often it comes.
+/// Publishes an item, and retries until it is confirmed. The database recognises duplicates by their message id.
 async fn confirmed(broker: &dyn Broker, number: usize) {
     let message = message(number);
     crate::symphony::until("a confirm", async || broker.publish(&message).await.ok()).await;
 }
 
-/// An item as a message.
+/// Returns the message for the item with this number.
 pub(super) fn message(number: usize) -> Message {
     let body = item(number).to_message().expect("JSON").into();
     Message { id: format!("message-{number}"), content_type: Item::CONTENT_TYPE.into(), body }

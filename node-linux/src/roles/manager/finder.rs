@@ -1,4 +1,4 @@
-//! Finds the leader without announcements: in the fence, and then at the web nodes.
+//! Finds a leader that has not announced itself: reads the fence, and then asks the web nodes.
 
 use std::time::Duration;
 

@@ -24,7 +24,7 @@ pub(super) use self::upload::{Timeouts, Uploader};
 use self::{entry::Entry, upload::Uploaded};
 use super::{dead_letters::DeadLetters, pipeline_api::Backlog};
 
-/// Size of the message bodies at which a batch is full, in bytes. One more message still fits into a request.
+/// Size of the message bodies at which a batch is full, in bytes. The last message may exceed it.
 const BATCH_SIZE_MAX: usize = 1024 * 1024;
 /// Backoff before reading the queue again if the leader is ready but stores nothing. RabbitMQ counts deliveries and moves
 /// a message to the dead-letter queue after 1000 of them: with the longest wait, that takes more than half a day.
