@@ -8,8 +8,8 @@ use std::{
 
 use thiserror::Error;
 use tracing_subscriber::{
-    EnvFilter, Layer as _,
-    filter::{FilterExt as _, LevelFilter, ParseError, Targets},
+    Layer as _,
+    filter::{FilterExt as _, LevelFilter, Targets},
     fmt,
     layer::SubscriberExt as _,
     registry,
@@ -24,7 +24,7 @@ use crate::config::{Log, LogFormat};
 pub enum LoggingError {
     /// The filter is invalid.
     #[error("log.filter: {0}")]
-    Filter(#[from] ParseError),
+    Filter(String),
     /// The process already has a log.
     #[error(transparent)]
     Twice(#[from] TryInitError),
@@ -42,7 +42,7 @@ fn without_secrets() -> Targets {
 /// # Errors
 /// [`LoggingError`]
 pub fn init(log: &Log) -> Result<(), LoggingError> {
-    let filter = EnvFilter::builder().parse(&log.filter)?.and(without_secrets());
+    let filter = log.targets().map_err(LoggingError::Filter)?.and(without_secrets());
     let lines = fmt::layer().with_writer(io::stderr);
     match log.format {
         LogFormat::Text => {

@@ -34,7 +34,7 @@ fn logging_process() {
     if env::var_os(STARTED_BY_TEST).is_none() {
         return;
     }
-    logging::init(&Log { filter: "warn".into(), format: LogFormat::Json }).unwrap();
+    logging::init(&Log { filter: "lapin=debug, warn,".into(), format: LogFormat::Json }).unwrap();
     tracing::info!("left out");
     tracing::warn!(node = 7, "two\nlines");
     panic!("said {:?}", "no");

@@ -1,6 +1,7 @@
 //! `symphony cert`: makes certificates for TLS.
 
 mod authority;
+mod issuer;
 
 use std::{fmt::Write as _, path::PathBuf, process::ExitCode};
 
@@ -8,6 +9,7 @@ use clap::Subcommand;
 
 use crate::output;
 pub use authority::{CertError, CertName, Made, make};
+pub use issuer::{IssuerError, issuer};
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum CertCommand {

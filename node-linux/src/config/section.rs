@@ -17,6 +17,7 @@ use symphony_adapters::{
     http::{Bearer, BearerError},
     tls::{Identity, TlsError},
 };
+use tracing_subscriber::filter::Targets;
 use url::Url;
 
 use super::Secret;
@@ -357,10 +358,22 @@ impl Tls {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Log {
-    /// `tracing` filter, such as `info` or `symphony=debug,warn`.
+    /// Levels for all or some modules, such as `info` or `symphony=debug,warn`.
     pub filter: String,
     /// Text or JSON.
     pub format: LogFormat,
+}
+
+impl Log {
+    /// Parses the filter. The error is the reason in words.
+    pub(crate) fn targets(&self) -> Result<Targets, String> {
+        if self.filter.contains('[') {
+            return Err("it can select modules and levels, but not spans or fields".into());
+        }
+        // An empty part would mean the level `error`.
+        let parts: Vec<_> = self.filter.split(',').map(str::trim).filter(|part| !part.is_empty()).collect();
+        parts.join(",").parse::<Targets>().map_err(|error| error.to_string())
+    }
 }
 
 impl Default for Log {

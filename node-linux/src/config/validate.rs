@@ -6,8 +6,6 @@ pub(super) mod text;
 
 use std::collections::BTreeSet;
 
-use tracing_subscriber::EnvFilter;
-
 use super::{
     Config, FtpTls, Role,
     error::Problem,
@@ -204,7 +202,7 @@ fn tls(check: &mut Check<'_>, config: &Config) {
 }
 
 fn log(check: &mut Check<'_>, config: &Config) {
-    if let Err(error) = EnvFilter::builder().parse(&config.log.filter) {
+    if let Err(error) = config.log.targets() {
         check
             .problem(&Path::new("log", "filter"), format!("not a filter such as info or symphony=debug,warn: {error}"));
     }

@@ -6,8 +6,8 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use rcgen::{CertificateParams, Issuer, KeyPair, date_time_ymd};
-use symphony::cert::{CertName, make};
+use rcgen::{CertificateParams, KeyPair, date_time_ymd};
+use symphony::cert::{CertName, issuer, make};
 use symphony_adapters::tls::{Identity, Tls};
 use tempfile::TempDir;
 
@@ -81,8 +81,7 @@ impl Certificates {
 
     fn sign(&self, file: &str, name: &str, change: impl FnOnce(&mut CertificateParams)) -> Certificate {
         let text = |name: &str| fs::read_to_string(self.folder.path().join(name)).expect("the authority");
-        let ca = KeyPair::from_pem(&text("ca.key")).expect("the authority's key");
-        let issuer = Issuer::from_ca_cert_pem(&text("ca.pem"), ca).expect("the authority's certificate");
+        let issuer = issuer(&text("ca.pem"), &text("ca.key")).expect("the authority");
         let mut params = CertificateParams::new([name.to_owned()]).expect("a name");
         change(&mut params);
         let key = KeyPair::generate().expect("a key");

@@ -12,11 +12,11 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use rcgen::{
-    BasicConstraints, CertificateParams, DnType, ExtendedKeyUsagePurpose, IsCa, Issuer, KeyPair, KeyUsagePurpose,
-};
+use rcgen::{BasicConstraints, CertificateParams, DnType, ExtendedKeyUsagePurpose, IsCa, KeyPair, KeyUsagePurpose};
 use thiserror::Error;
 use time::{Duration, OffsetDateTime};
+
+use super::issuer::{IssuerError, issuer};
 
 /// Validity of the authority.
 const CA_VALID: Duration = Duration::days(3653);
@@ -107,12 +107,12 @@ pub enum CertError {
         missing: PathBuf,
     },
     /// The authority's files are invalid.
-    #[error("{path}: not an authority that can sign: {source}", path = .path.display())]
+    #[error("the authority in {} cannot sign: {source}", .folder.display())]
     Authority {
-        /// The file.
-        path: PathBuf,
-        /// What is wrong with it.
-        source: rcgen::Error,
+        /// The folder of the files.
+        folder: PathBuf,
+        /// What is wrong with them.
+        source: IssuerError,
     },
     /// A certificate could not be made.
     #[error("cannot make the certificate of {name}: {source}")]
@@ -190,13 +190,9 @@ fn make_leaf(folder: &Path, name: &CertName) -> Result<Made, CertError> {
         return Ok(pair.done(Vec::new(), None));
     }
     let authority = Pair::new(folder, CA);
-    let broken = |path: &Path| {
-        let path = path.to_owned();
-        |source| CertError::Authority { path, source }
-    };
     let ca_pem = read(&authority.certificate)?;
-    let ca_key = KeyPair::from_pem(&read(&authority.key)?).map_err(broken(&authority.key))?;
-    let issuer = Issuer::from_ca_cert_pem(&ca_pem, ca_key).map_err(broken(&authority.certificate))?;
+    let issuer = issuer(&ca_pem, &read(&authority.key)?)
+        .map_err(|source| CertError::Authority { folder: folder.to_owned(), source })?;
 
     let failed = |source| CertError::Make { name: name.name.clone(), source };
     let names = name.all_names();
