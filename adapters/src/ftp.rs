@@ -9,6 +9,7 @@ mod session;
 
 use std::{fmt, io, sync::Arc, time::Duration};
 
+use futures_util::future::BoxFuture;
 use rustls::ClientConfig;
 use thiserror::Error;
 
@@ -179,8 +180,8 @@ impl FtpClient {
     ///
     /// # Errors
     /// Any [`FtpError`]. [`FtpError::Login`] for a wrong account or password.
-    pub async fn connect(settings: &FtpSettings) -> Result<Self, FtpError> {
-        Ok(Self { session: Some(FtpSession::connect(settings).await?) })
+    pub fn connect(settings: &FtpSettings) -> BoxFuture<'_, Result<Self, FtpError>> {
+        Box::pin(async move { Ok(Self { session: Some(FtpSession::connect(settings).await?) }) })
     }
 
     /// Uploads a file, and returns its path. Creates the folder if it is missing.
@@ -191,10 +192,17 @@ impl FtpClient {
     ///
     /// # Errors
     /// Any [`FtpError`]. The incomplete file is deleted if the connection still works.
-    pub async fn upload(&mut self, folder: &str, name: &str, content: &[u8]) -> Result<String, FtpError> {
-        let mut session = self.session.take().ok_or(FtpError::Closed)?;
-        let result = session.upload(folder, name, content).await;
-        self.keep(session, result)
+    pub fn upload<'a>(
+        &'a mut self,
+        folder: &'a str,
+        name: &'a str,
+        content: &'a [u8],
+    ) -> BoxFuture<'a, Result<String, FtpError>> {
+        Box::pin(async move {
+            let mut session = self.session.take().ok_or(FtpError::Closed)?;
+            let result = session.upload(folder, name, content).await;
+            self.keep(session, result)
+        })
     }
 
     /// Lists the files in a folder. Leaves out folders, links, hidden files and `*.part`.
@@ -205,10 +213,12 @@ impl FtpClient {
     /// # Errors
     /// Any [`FtpError`]. [`FtpError::FolderMissing`] if there is no such folder, [`FtpError::TooLarge`] for a listing
     /// of more than 8 MiB.
-    pub async fn list(&mut self, folder: &str) -> Result<Vec<RemoteFile>, FtpError> {
-        let mut session = self.session.take().ok_or(FtpError::Closed)?;
-        let result = session.list(folder).await;
-        self.keep(session, result)
+    pub fn list<'a>(&'a mut self, folder: &'a str) -> BoxFuture<'a, Result<Vec<RemoteFile>, FtpError>> {
+        Box::pin(async move {
+            let mut session = self.session.take().ok_or(FtpError::Closed)?;
+            let result = session.list(folder).await;
+            self.keep(session, result)
+        })
     }
 
     /// Downloads a file of at most `size_max` bytes.
@@ -216,10 +226,12 @@ impl FtpClient {
     /// # Errors
     /// Any [`FtpError`]. [`FtpError::Incomplete`] and [`FtpError::Changed`] if the size or the modification time
     /// changed meanwhile.
-    pub async fn download(&mut self, path: &str, size_max: u64) -> Result<Vec<u8>, FtpError> {
-        let mut session = self.session.take().ok_or(FtpError::Closed)?;
-        let result = session.download(path, size_max).await;
-        self.keep(session, result)
+    pub fn download<'a>(&'a mut self, path: &'a str, size_max: u64) -> BoxFuture<'a, Result<Vec<u8>, FtpError>> {
+        Box::pin(async move {
+            let mut session = self.session.take().ok_or(FtpError::Closed)?;
+            let result = session.download(path, size_max).await;
+            self.keep(session, result)
+        })
     }
 
     /// Deletes a file if it has not changed since it was listed. Succeeds if the file is gone already.
@@ -229,17 +241,21 @@ impl FtpClient {
     /// # Errors
     /// Any [`FtpError`]. The file was not deleted. [`FtpError::Refused`] if the account has no permission,
     /// [`FtpError::Changed`] if the file has changed.
-    pub async fn remove(&mut self, file: &RemoteFile) -> Result<(), FtpError> {
-        let mut session = self.session.take().ok_or(FtpError::Closed)?;
-        let result = session.remove(file).await;
-        self.keep(session, result)
+    pub fn remove<'a>(&'a mut self, file: &'a RemoteFile) -> BoxFuture<'a, Result<(), FtpError>> {
+        Box::pin(async move {
+            let mut session = self.session.take().ok_or(FtpError::Closed)?;
+            let result = session.remove(file).await;
+            self.keep(session, result)
+        })
     }
 
     /// Sends `QUIT` and closes the connection. Dropping the client closes it, too.
-    pub async fn quit(mut self) {
-        if let Some(mut session) = self.session.take() {
-            session.quit().await;
-        }
+    pub fn quit(mut self) -> BoxFuture<'static, ()> {
+        Box::pin(async move {
+            if let Some(mut session) = self.session.take() {
+                session.quit().await;
+            }
+        })
     }
 
     fn keep<T>(&mut self, session: FtpSession, result: Result<T, FtpError>) -> Result<T, FtpError> {

@@ -12,6 +12,7 @@ mod session;
 
 use std::{io, net::SocketAddr, ops::RangeInclusive, path::PathBuf, sync::Arc, time::Duration};
 
+use futures_util::future::BoxFuture;
 use rustls::{ServerConfig, server::ServerSessionMemoryCache};
 use thiserror::Error;
 use tokio::{net::TcpListener, sync::Semaphore, time};
@@ -178,32 +179,36 @@ impl FtpServer {
     }
 
     /// Serves clients until `shutdown`, and then waits up to three seconds for running transfers.
-    pub async fn serve(self, shutdown: CancellationToken) {
-        info!(address = %self.local_address, "the FTP server listens");
-        let server = Arc::new(self.server);
-        let sessions = TaskTracker::new();
-        let abort = CancellationToken::new();
-        while let Some(accepted) = shutdown.run_until_cancelled(self.listener.accept()).await {
-            match accepted {
-                Ok((stream, _)) => {
-                    // This only fails if the client has disconnected.
-                    let Ok(session) = ClientSession::new(server.clone(), stream) else { continue };
-                    let (abort, shutdown) = (abort.clone(), shutdown.clone());
-                    sessions.spawn(async move { abort.run_until_cancelled(session.run(shutdown)).await });
-                }
-                Err(error) => {
-                    warn!(%error, "the FTP server cannot accept a connection");
-                    time::sleep(ACCEPT_PAUSE).await;
+    pub fn serve(self, shutdown: CancellationToken) -> BoxFuture<'static, ()> {
+        Box::pin(async move {
+            info!(address = %self.local_address, "the FTP server listens");
+            let server = Arc::new(self.server);
+            let sessions = TaskTracker::new();
+            let abort = CancellationToken::new();
+            while let Some(accepted) = shutdown.run_until_cancelled(self.listener.accept()).await {
+                match accepted {
+                    Ok((stream, _)) => {
+                        // This only fails if the client has disconnected.
+                        let Ok(session) = ClientSession::new(server.clone(), stream) else { continue };
+                        let (abort, shutdown) = (abort.clone(), shutdown.clone());
+                        task::spawn(sessions.track_future(async move {
+                            abort.run_until_cancelled(session.run(shutdown)).await;
+                        }));
+                    }
+                    Err(error) => {
+                        warn!(%error, "the FTP server cannot accept a connection");
+                        time::sleep(ACCEPT_PAUSE).await;
+                    }
                 }
             }
-        }
-        drop(self.listener);
-        sessions.close();
-        if time::timeout(SHUTDOWN_TIMEOUT, sessions.wait()).await.is_err() {
-            debug!(count = sessions.len(), "closing FTP sessions that did not finish in time");
-            abort.cancel();
-            sessions.wait().await;
-        }
+            drop(self.listener);
+            sessions.close();
+            if time::timeout(SHUTDOWN_TIMEOUT, sessions.wait()).await.is_err() {
+                debug!(count = sessions.len(), "closing FTP sessions that did not finish in time");
+                abort.cancel();
+                sessions.wait().await;
+            }
+        })
     }
 }
 

@@ -16,6 +16,7 @@ use std::{
     time::{Duration, SystemTime},
 };
 
+use futures_util::future::BoxFuture;
 use lettre::{AsyncFileTransport, AsyncTransport as _, Tokio1Executor, message::Mailbox};
 use thiserror::Error;
 use tokio::time;
@@ -183,18 +184,20 @@ impl Mailer {
     ///
     /// # Errors
     /// [`MailError`].
-    pub async fn send(&self, mail: &OutgoingMail) -> Result<(), MailError> {
-        let message = compose::message(&self.from, &self.to, mail)?;
-        match &self.transport {
-            Transport::Smtp { server, timeout } => match time::timeout(*timeout, server.deliver(&message)).await {
-                Ok(result) => result,
-                Err(_) => Err(MailError::Transient(format!("no answer within {timeout:?}"))),
-            },
-            Transport::Files(files, _) => match files.send(message).await {
-                Ok(_) => Ok(()),
-                Err(error) => Err(MailError::Transient(explain(&error))),
-            },
-        }
+    pub fn send<'a>(&'a self, mail: &'a OutgoingMail) -> BoxFuture<'a, Result<(), MailError>> {
+        Box::pin(async move {
+            let message = compose::message(&self.from, &self.to, mail)?;
+            match &self.transport {
+                Transport::Smtp { server, timeout } => match time::timeout(*timeout, server.deliver(&message)).await {
+                    Ok(result) => result,
+                    Err(_) => Err(MailError::Transient(format!("no answer within {timeout:?}"))),
+                },
+                Transport::Files(files, _) => match files.send(message).await {
+                    Ok(_) => Ok(()),
+                    Err(error) => Err(MailError::Transient(explain(&error))),
+                },
+            }
+        })
     }
 
     /// Deletes mails that were written to files before `before`, and the oldest while there are more than `files_max`.

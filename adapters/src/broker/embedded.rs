@@ -34,10 +34,12 @@ impl EmbeddedBroker {
     ///
     /// # Errors
     /// [`BrokerError::Configuration`] if the file cannot be opened or is in use by another process.
-    pub async fn open(url: &str, queue: &str) -> Result<Self, BrokerError> {
-        let file = QueueFile::open(url).await?;
-        let holder = file.new_holder();
-        Ok(Self { file, queue: queue.into(), holder, closed: CancellationToken::new() })
+    pub fn open<'a>(url: &'a str, queue: &'a str) -> BoxFuture<'a, Result<Self, BrokerError>> {
+        Box::pin(async move {
+            let file = QueueFile::open(url).await?;
+            let holder = file.new_holder();
+            Ok(Self { file, queue: queue.into(), holder, closed: CancellationToken::new() })
+        })
     }
 
     fn check_open(&self) -> Result<(), BrokerError> {

@@ -42,7 +42,7 @@ pub(super) async fn forget(write: &mut Write, path: &str) -> Result<(), Database
 }
 
 pub(super) async fn list(database: &Database, limit: u32) -> Result<(Vec<DeadFile>, u64), DatabaseError> {
-    let query = sqlx::query_as(
+    let query = sqlx::query(
         "SELECT path, size, modified_at_ms, reason, given_up_at_ms, COUNT(*) OVER () FROM dead_files \
          ORDER BY given_up_at_ms, path LIMIT $1",
     )
@@ -56,7 +56,7 @@ pub(super) async fn list(database: &Database, limit: u32) -> Result<(Vec<DeadFil
 }
 
 pub(super) async fn states(database: &Database) -> Result<Vec<FileState>, DatabaseError> {
-    let query = sqlx::query_as("SELECT path, size, modified_at_ms FROM dead_files");
+    let query = sqlx::query("SELECT path, size, modified_at_ms FROM dead_files");
     let rows: Vec<(String, i64, i64)> = database.session().await?.fetch_all(query).await?;
     rows.into_iter().map(state).collect()
 }

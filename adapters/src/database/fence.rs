@@ -66,9 +66,8 @@ impl Owner {
 
 /// Returns the cluster that owns the database, if it is another one.
 async fn other_cluster(session: &mut Session, own: &str) -> Result<Option<Owner>, DatabaseError> {
-    let query = sqlx::query_as("SELECT cluster, term FROM fence WHERE resource = $1 AND cluster <> $2")
-        .bind(RESOURCE)
-        .bind(own);
+    let query =
+        sqlx::query("SELECT cluster, term FROM fence WHERE resource = $1 AND cluster <> $2").bind(RESOURCE).bind(own);
     let row: Option<(String, i64)> = session.fetch_optional(query).await?;
     Ok(row.map(|(cluster, term)| Owner { cluster, term: Term(term.unsigned_abs()) }))
 }

@@ -90,10 +90,10 @@ pub(super) async fn list(
     let limit = cursor::limit(limit)?;
     let end = format!("ORDER BY stored_at_ms DESC, sha256 DESC LIMIT {}", limit + 1);
     let query = match cursor {
-        None => sqlx::query_as(AssertSqlSafe(format!("SELECT {COLUMNS} FROM files {end}"))),
+        None => sqlx::query(AssertSqlSafe(format!("SELECT {COLUMNS} FROM files {end}"))),
         Some(cursor) => {
             let cursor = Cursor::decode(LIST, cursor)?;
-            sqlx::query_as(AssertSqlSafe(format!(
+            sqlx::query(AssertSqlSafe(format!(
                 "SELECT {COLUMNS} FROM files WHERE (stored_at_ms, sha256) < ($1, $2) {end}"
             )))
             .bind(cursor.stored_at_ms)
@@ -107,7 +107,7 @@ pub(super) async fn list(
 
 pub(super) async fn get(database: &Database, sha256: &str) -> Result<Option<StoredFile>, DatabaseError> {
     let select = format!("SELECT {COLUMNS} FROM files WHERE sha256 = $1");
-    let query = sqlx::query_as(AssertSqlSafe(select)).bind(value::text(sha256));
+    let query = sqlx::query(AssertSqlSafe(select)).bind(value::text(sha256));
     let row: Option<StoredFileRow> = database.session().await?.fetch_optional(query).await?;
     row.map(stored).transpose()
 }
@@ -121,7 +121,7 @@ pub(super) async fn content(
     // `substr` counts from 1, and PostgreSQL counts in 32 bits.
     let Ok(from) = i32::try_from(offset.saturating_add(1)) else { return Ok(Vec::new()) };
     let len = i32::try_from(len).unwrap_or(i32::MAX);
-    let query = sqlx::query_as("SELECT substr(content, $2, $3) FROM files WHERE sha256 = $1")
+    let query = sqlx::query("SELECT substr(content, $2, $3) FROM files WHERE sha256 = $1")
         .bind(value::text(sha256))
         .bind(from)
         .bind(len);

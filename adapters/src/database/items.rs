@@ -115,7 +115,7 @@ impl Inbox {
              ON CONFLICT (message_id) DO NOTHING RETURNING message_id",
             database.dialect.rows
         );
-        let query = sqlx::query_as(AssertSqlSafe(insert)).bind(json.as_str()).bind(write.term).bind(write.now_ms);
+        let query = sqlx::query(AssertSqlSafe(insert)).bind(json.as_str()).bind(write.term).bind(write.now_ms);
         let new: Vec<(String,)> = write.session.fetch_all(query).await?;
         let mut inbox = Self {
             new: new.into_iter().map(|row| row.0).collect(),
@@ -127,8 +127,8 @@ impl Inbox {
                  WHERE message_id IN (SELECT value ->> 'message_id' FROM {})",
                 database.dialect.rows
             );
-            let query = sqlx::query_as::<_, (String, String)>(AssertSqlSafe(select)).bind(json);
-            inbox.hashes.extend(write.session.fetch_all(query).await?);
+            let query = sqlx::query(AssertSqlSafe(select)).bind(json);
+            inbox.hashes.extend(write.session.fetch_all::<(String, String)>(query).await?);
         }
         Ok(inbox)
     }

@@ -17,7 +17,7 @@ pub(super) async fn is_known(
     const ENTRY: &str = "path = $1 AND size = $2 AND modified_at_ms = $3";
     let (path, size) = (value::text(path), value::integer(size)?);
     let select = format!("SELECT COUNT(*), COUNT(gone_at_ms) FROM file_ledger WHERE {ENTRY}");
-    let query = sqlx::query_as(AssertSqlSafe(select)).bind(path.as_str()).bind(size).bind(modified_at_ms);
+    let query = sqlx::query(AssertSqlSafe(select)).bind(path.as_str()).bind(size).bind(modified_at_ms);
     let row: Option<(i64, i64)> = database.session().await?.fetch_optional(query).await?;
     let (entries, gone) = row.unwrap_or_default();
     if gone > 0 {
@@ -37,7 +37,7 @@ pub(super) async fn page(
     limit: u32,
 ) -> Result<Vec<LedgerEntry>, DatabaseError> {
     let (stored_at_ms, path) = after.map_or((i64::MIN, ""), |entry| (entry.stored_at_ms, entry.file.path.as_str()));
-    let query = sqlx::query_as(
+    let query = sqlx::query(
         "SELECT path, size, modified_at_ms, stored_at_ms FROM file_ledger \
          WHERE gone_at_ms IS NULL AND (stored_at_ms, path) > ($1, $2) ORDER BY stored_at_ms, path LIMIT $3",
     )

@@ -19,6 +19,6 @@ impl fmt::Debug for Lock {
 pub(super) async fn take(database: &Database, name: &'static str) -> Result<Option<Lock>, DatabaseError> {
     // The lock belongs to the connection, so the connection must not return to the pool.
     let mut session = database.session().await?.closing_on_drop();
-    let taken: Option<(i64,)> = session.fetch_optional(sqlx::query_as(database.dialect.take_lock).bind(name)).await?;
+    let taken: Option<(i64,)> = session.fetch_optional(sqlx::query(database.dialect.take_lock).bind(name)).await?;
     Ok(taken.map(|_| Lock { _session: session }))
 }

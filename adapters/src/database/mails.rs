@@ -47,7 +47,7 @@ pub(super) async fn claim(
          UPDATE mails SET claimed_until_ms = $3 WHERE id IN (SELECT id FROM due) RETURNING {COLUMNS}",
         database.dialect.for_update_skip_locked
     );
-    let query = sqlx::query_as(AssertSqlSafe(claim))
+    let query = sqlx::query(AssertSqlSafe(claim))
         .bind(write.now_ms)
         .bind(i64::from(limit))
         .bind(write.now_ms.saturating_add(millis(claim_for)));
@@ -73,7 +73,7 @@ pub(super) async fn claim_digest(
          WHERE state = 'waiting' AND claimed_until_ms <= $1 AND due_at_ms <= $1 AND digest IS NOT NULL \
          ORDER BY due_at_ms, id LIMIT 1) RETURNING {COLUMNS}"
     );
-    let query = sqlx::query_as(AssertSqlSafe(claim)).bind(write.now_ms).bind(claim_until_ms);
+    let query = sqlx::query(AssertSqlSafe(claim)).bind(write.now_ms).bind(claim_until_ms);
     let mut rows: Vec<ClaimedMailRow> = write.session.fetch_all(query).await?;
     if rows.is_empty() {
         let claim = format!(
@@ -82,7 +82,7 @@ pub(super) async fn claim_digest(
              WHERE id IN (SELECT id FROM due) AND (SELECT COUNT(*) FROM due) >= $4 RETURNING {COLUMNS}",
             database.dialect.for_update_skip_locked
         );
-        let query = sqlx::query_as(AssertSqlSafe(claim))
+        let query = sqlx::query(AssertSqlSafe(claim))
             .bind(write.now_ms)
             .bind(i64::from(mails_max))
             .bind(claim_until_ms)
@@ -156,7 +156,7 @@ pub(super) async fn settle(
 
 pub(super) async fn dead(database: &Database, limit: u32) -> Result<(Vec<DeadMail>, u64), DatabaseError> {
     type DeadMailRow = (i64, String, String, String, i64, Option<String>, i64, Option<i64>, i64);
-    let query = sqlx::query_as(
+    let query = sqlx::query(
         "SELECT id, key, subject, body, attempts, last_error, created_at_ms, settled_at_ms, COUNT(*) OVER () \
          FROM mails WHERE state = 'dead' ORDER BY settled_at_ms, id LIMIT $1",
     )

@@ -76,7 +76,7 @@ async fn beyond_rows(database: &Database, table: &str, time: &str) -> Result<i64
 }
 
 async fn number(database: &Database, select: String, parameters: &[i64]) -> Result<i64, DatabaseError> {
-    let query = parameters.iter().fold(sqlx::query_as(AssertSqlSafe(select)), |query, value| query.bind(*value));
+    let query = parameters.iter().fold(sqlx::query(AssertSqlSafe(select)), |query, value| query.bind(*value));
     let row: Option<(i64,)> = database.session().await?.fetch_optional(query).await?;
     Ok(row.unwrap_or_default().0)
 }

@@ -47,7 +47,7 @@ pub(super) fn text_of(item: &Item) -> String {
 }
 
 pub(super) async fn get(database: &Database, id: &str) -> Result<Option<StoredItem>, DatabaseError> {
-    let query = sqlx::query_as(AssertSqlSafe(format!("{SELECT} FROM items WHERE id = $1"))).bind(value::text(id));
+    let query = sqlx::query(AssertSqlSafe(format!("{SELECT} FROM items WHERE id = $1"))).bind(value::text(id));
     let row: Option<StoredItemRow> = database.session().await?.fetch_optional(query).await?;
     row.map(stored).transpose()
 }
@@ -148,7 +148,7 @@ fn all_of(conditions: &[String]) -> String {
 
 /// Returns the names of all sites. The recursive query jumps along the index instead of reading all items.
 pub(super) async fn sites(database: &Database) -> Result<Vec<String>, DatabaseError> {
-    let query = sqlx::query_as(
+    let query = sqlx::query(
         "WITH RECURSIVE sites (site) AS (SELECT MIN(site) FROM items UNION ALL \
          SELECT (SELECT MIN(items.site) FROM items WHERE items.site > sites.site) FROM sites \
          WHERE sites.site IS NOT NULL) SELECT site FROM sites WHERE site IS NOT NULL ORDER BY site",

@@ -20,7 +20,7 @@ type CountsRow = (i64, i64, i64, i64, i64, i64, i64, i64);
 pub(super) async fn ping(database: &Database) -> Result<(), DatabaseError> {
     let ping = async {
         let mut session = database.session().await?;
-        session.fetch_all::<(i64,)>(sqlx::query_as("SELECT CAST(1 AS BIGINT)")).await
+        session.fetch_all::<(i64,)>(sqlx::query("SELECT CAST(1 AS BIGINT)")).await
     };
     match tokio::time::timeout(PING_TIMEOUT, ping).await {
         Ok(result) => result.map(|_| ()),
@@ -30,7 +30,7 @@ pub(super) async fn ping(database: &Database) -> Result<(), DatabaseError> {
 
 /// Counts rows in constant time.
 pub(super) async fn counts(database: &Database) -> Result<Counts, DatabaseError> {
-    let query = sqlx::query_as(AssertSqlSafe(select(database.dialect)));
+    let query = sqlx::query(AssertSqlSafe(select(database.dialect)));
     let row: Option<CountsRow> = database.session().await?.fetch_optional(query).await?;
     let (items, items_estimated, files, files_estimated, sent, mails_estimated, waiting, dead) =
         row.unwrap_or_default();
@@ -45,7 +45,7 @@ pub(super) async fn counts(database: &Database) -> Result<Counts, DatabaseError>
 
 /// Counts the rows of the last minute in constant time.
 pub(super) async fn rates(database: &Database) -> Result<Rates, DatabaseError> {
-    let query = sqlx::query_as(AssertSqlSafe(format!("SELECT {}", database.dialect.now_ms)));
+    let query = sqlx::query(AssertSqlSafe(format!("SELECT {}", database.dialect.now_ms)));
     let (now_ms,): (i64,) = database.session().await?.fetch_optional(query).await?.unwrap_or_default();
     Ok(Rates {
         messages: rate(database, now_ms, "SELECT stored_at_ms AS at_ms FROM inbox").await?,
@@ -61,7 +61,7 @@ async fn rate(database: &Database, now_ms: i64, times: &str) -> Result<u64, Data
         "SELECT COUNT(*), COALESCE(MIN(at_ms), 0) FROM \
          (SELECT at_ms FROM ({times}) AS times WHERE at_ms > $1 ORDER BY at_ms DESC LIMIT {COUNTED_MAX}) AS latest"
     );
-    let query = sqlx::query_as(AssertSqlSafe(select)).bind(now_ms - MINUTE_MS);
+    let query = sqlx::query(AssertSqlSafe(select)).bind(now_ms - MINUTE_MS);
     let (rows, oldest_ms): (i64, i64) = database.session().await?.fetch_optional(query).await?.unwrap_or_default();
     value::unsigned(if rows < COUNTED_MAX { rows } else { rows * MINUTE_MS / (now_ms - oldest_ms).max(1) })
 }
@@ -105,8 +105,8 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let database = Database::open(&format!("sqlite:{}", folder.path().join("s.db").display())).await.unwrap();
         let explain = format!("EXPLAIN QUERY PLAN {}", select(database.dialect));
-        let query = sqlx::query_as::<_, (i64, i64, i64, String)>(AssertSqlSafe(explain));
-        let steps = database.session().await.unwrap().fetch_all(query).await.unwrap();
+        let query = sqlx::query(AssertSqlSafe(explain));
+        let steps = database.session().await.unwrap().fetch_all::<(i64, i64, i64, String)>(query).await.unwrap();
         let scans: Vec<_> = steps.into_iter().map(|step| step.3).filter(|step| step.starts_with("SCAN ")).collect();
         for table in ["items", "files", "mails"] {
             let mut of_table = scans.iter().filter(|scan| scan.starts_with(&format!("SCAN {table}"))).peekable();

@@ -24,11 +24,11 @@ pub(super) async fn trace(database: &Database, item_id: &str) -> Result<Option<T
         "SELECT message_id, scraped_at_ms, queued_at_ms, delivered_at_ms, stored_at_ms, term, price FROM inbox \
          WHERE item_id = $1 ORDER BY stored_at_ms DESC, message_id LIMIT {MESSAGES_MAX}"
     );
-    let query = sqlx::query_as(AssertSqlSafe(select)).bind(item_id.as_str());
+    let query = sqlx::query(AssertSqlSafe(select)).bind(item_id.as_str());
     let mut rows: Vec<MessageRow> = session.fetch_all(query).await?;
     if rows.is_empty() {
         // Retention has deleted the messages. The item holds the times of the last one.
-        let query = sqlx::query_as(
+        let query = sqlx::query(
             "SELECT '', scraped_at_ms, CAST(NULL AS BIGINT), CAST(NULL AS BIGINT), stored_at_ms, term, \
              CAST(NULL AS TEXT) FROM items WHERE id = $1",
         );
@@ -45,7 +45,7 @@ pub(super) async fn trace(database: &Database, item_id: &str) -> Result<Option<T
          WHERE {} ORDER BY recent.stored_at_ms, recent.path LIMIT {FILES_MAX}",
         database.dialect.content_has_text
     );
-    let query = sqlx::query_as(AssertSqlSafe(select)).bind(item_id.as_str()).bind(latest);
+    let query = sqlx::query(AssertSqlSafe(select)).bind(item_id.as_str()).bind(latest);
     let files: Vec<FileRow> = session.fetch_all(query).await?;
     Ok(Some(Trace {
         messages: rows.into_iter().map(message).collect::<Result<_, _>>()?,

@@ -28,7 +28,7 @@ impl Write {
         token: &Token,
     ) -> Result<Self, DatabaseError> {
         let term = value::integer(token.term)?;
-        let take = sqlx::query_as(dialect.take_token).bind(RESOURCE).bind(term).bind(i64::from(token.holder));
+        let take = sqlx::query(dialect.take_token).bind(RESOURCE).bind(term).bind(i64::from(token.holder));
         let row: Option<(i64,)> = session.fetch_optional(take).await?;
         match row {
             Some((now_ms,)) => Ok(Self { session, now_ms, term, dialect }),
@@ -59,7 +59,7 @@ impl Database {
 /// Reads the leader from the fence.
 pub(super) async fn leader(session: &mut Session) -> Result<Option<Leader>, DatabaseError> {
     let row: Option<(i64, i64, String)> = session
-        .fetch_optional(sqlx::query_as("SELECT term, holder, url FROM fence WHERE resource = $1").bind(RESOURCE))
+        .fetch_optional(sqlx::query("SELECT term, holder, url FROM fence WHERE resource = $1").bind(RESOURCE))
         .await?;
     row.map(|(term, holder, url)| {
         Ok(Leader { token: Token { term: value::unsigned(term)?, holder: value::unsigned(holder)? }, url })

@@ -6,6 +6,7 @@ mod members;
 
 use std::{error::Error, time::Duration};
 
+use futures_util::future::BoxFuture;
 use reqwest::{
     Client, ClientBuilder, RequestBuilder, Response, StatusCode,
     header::{AUTHORIZATION, CONTENT_TYPE},
@@ -255,8 +256,8 @@ fn join(base_url: &str, path: &str) -> String {
     format!("{}{path}", base_url.trim_end_matches('/'))
 }
 
-async fn send(request: RequestBuilder) -> Result<Response, ClientError> {
-    request.send().await.map_err(|error| unavailable(&error))
+fn send(request: RequestBuilder) -> BoxFuture<'static, Result<Response, ClientError>> {
+    Box::pin(async move { request.send().await.map_err(|error| unavailable(&error)) })
 }
 
 /// Returns a successful response, and converts others to the error that tells what to do next.
@@ -301,15 +302,17 @@ async fn read_problem(status: StatusCode, response: Response) -> Problem {
     serde_json::from_slice(&body).unwrap_or_else(|_| Problem::new(status))
 }
 
-async fn read_body(mut response: Response, size_max: usize) -> Result<Vec<u8>, ClientError> {
-    let mut body = Vec::new();
-    while let Some(chunk) = response.chunk().await.map_err(|error| unavailable(&error))? {
-        if body.len().saturating_add(chunk.len()) > size_max {
-            return Err(ClientError::Unavailable(format!("the response has more than {size_max} bytes")));
+fn read_body(mut response: Response, size_max: usize) -> BoxFuture<'static, Result<Vec<u8>, ClientError>> {
+    Box::pin(async move {
+        let mut body = Vec::new();
+        while let Some(chunk) = response.chunk().await.map_err(|error| unavailable(&error))? {
+            if body.len().saturating_add(chunk.len()) > size_max {
+                return Err(ClientError::Unavailable(format!("the response has more than {size_max} bytes")));
+            }
+            body.extend_from_slice(&chunk);
         }
-        body.extend_from_slice(&chunk);
-    }
-    Ok(body)
+        Ok(body)
+    })
 }
 
 fn describe(status: StatusCode, problem: &Problem) -> String {

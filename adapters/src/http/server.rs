@@ -17,6 +17,7 @@ use axum::{
     response::Response,
     routing::get,
 };
+use futures_util::{FutureExt as _, future::BoxFuture};
 use hyper::{
     body::Incoming,
     server::conn::http1,
@@ -99,7 +100,16 @@ pub fn operations(health: &Health) -> Router {
 /// # Errors
 /// An error of the listening socket. Errors of single connections are logged.
 pub async fn serve(listener: impl Into<Listener>, router: Router, shutdown: CancellationToken) -> io::Result<()> {
-    let Listener { socket: listener, tls, hosts } = listener.into();
+    boxed(listener.into(), router, shutdown).await
+}
+
+/// See "Boxed futures" in [`crate::task`].
+fn boxed(listener: Listener, router: Router, shutdown: CancellationToken) -> BoxFuture<'static, io::Result<()>> {
+    Box::pin(accept(listener, router, shutdown))
+}
+
+async fn accept(listener: Listener, router: Router, shutdown: CancellationToken) -> io::Result<()> {
+    let Listener { socket: listener, tls, hosts } = listener;
     listener.local_addr()?;
     let tls = tls.map(TlsAcceptor::from);
     let service = TowerToHyperService::new(layered(router, hosts));
@@ -117,7 +127,7 @@ pub async fn serve(listener: impl Into<Listener>, router: Router, shutdown: Canc
                     }
                     let activity = Activity::new(remote);
                     let serving = serve_client(stream, remote, activity.clone(), tls.clone(), service.clone(), shutdown.clone());
-                    connections.insert(tasks.spawn(serving).id(), activity);
+                    connections.insert(tasks.spawn(serving.boxed()).id(), activity);
                 }
                 Err(error) if is_of_one_connection(&error) => debug!(%error, "a connection was closed before it was accepted"),
                 Err(error) => {

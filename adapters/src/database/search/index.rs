@@ -41,7 +41,7 @@ impl Estimate {
             TextIndex::Trigram => sampled(dialect, session, filter).await,
             TextIndex::Fts5 => {
                 let count = "SELECT COUNT(*) FROM (SELECT 1 FROM items_text WHERE items_text MATCH $1 LIMIT $2)";
-                let count = sqlx::query_as(count).bind(expression(filter)).bind(limit);
+                let count = sqlx::query(count).bind(expression(filter)).bind(limit);
                 let (matches,) = session.fetch_optional(count).await?.unwrap_or_default();
                 Ok(Self { matches, common: Vec::new() })
             }

@@ -1,6 +1,6 @@
 //! The parameters of a statement whose text is built step by step.
 
-use sqlx::{Any, AssertSqlSafe, Encode, FromRow, Type, any::AnyArguments, any::AnyRow, query::QueryAs};
+use sqlx::{Any, AssertSqlSafe, Encode, Type, any::AnyArguments, query::Query};
 
 use super::super::DatabaseError;
 
@@ -16,10 +16,7 @@ impl Values {
     }
 
     /// Returns the statement with its values.
-    pub(super) fn into_query<T: for<'r> FromRow<'r, AnyRow>>(
-        self,
-        sql: String,
-    ) -> QueryAs<'static, Any, T, AnyArguments> {
-        sqlx::query_as_with(AssertSqlSafe(sql), self.0)
+    pub(super) fn into_query(self, sql: String) -> Query<'static, Any, AnyArguments> {
+        sqlx::query_with(AssertSqlSafe(sql), self.0)
     }
 }

@@ -3,7 +3,7 @@
 use std::{io, sync::Arc};
 
 use axum::{Json, Router, routing::get};
-use futures_util::future::BoxFuture;
+use futures_util::{FutureExt as _, future::BoxFuture};
 use symphony_adapters::{
     broker::Broker,
     database::Database,
@@ -109,12 +109,7 @@ impl ManagerRole {
         let route = Route::new();
         let (dead_letters, dead_letter_mails) = dead_letters::channel();
         let mut parts = JoinSet::new();
-        let mut spawn = |part: BoxFuture<'static, ()>| {
-            parts.spawn(async move {
-                part.await;
-                Ok(())
-            })
-        };
+        let mut spawn = |part: BoxFuture<'static, ()>| parts.spawn(part.map(Ok).boxed());
 
         let finder = Finder {
             route: route.clone(),
@@ -186,7 +181,7 @@ impl ManagerRole {
             .merge(traffic.routes())
             .merge(live.routes(stop));
         let stop = stop.clone();
-        parts.spawn(async move { Ok(serve(listener, router, stop).await?) });
+        parts.spawn(async move { Ok(serve(listener, router, stop).await?) }.boxed());
         Ok(parts)
     }
 }

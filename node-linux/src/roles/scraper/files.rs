@@ -3,10 +3,15 @@
 //! Uses the standard library on a thread for blocking work. tokio writes in the background, and its sync does not
 //! report a failed write.
 
-use std::{fs::File, io::Write as _, path::Path, sync::Arc, time::SystemTime};
+use std::{
+    fs::{self, File},
+    io::{self, Write as _},
+    path::Path,
+    sync::Arc,
+    time::SystemTime,
+};
 
 use symphony_adapters::task;
-use tokio::{fs, io};
 
 /// Suffix of files that are being written.
 const PART: &str = ".part";
@@ -17,16 +22,16 @@ const PART: &str = ".part";
 /// Errors of the file system. The old content stays.
 pub(super) async fn replace(path: &Path, content: Vec<u8>) -> io::Result<()> {
     let path = path.to_owned();
-    blocking(move || {
+    task::blocking(move || {
         let temporary = path.with_added_extension("part");
-        if let Err(error) = write_whole(&temporary, &content).and_then(|()| std::fs::rename(&temporary, &path)) {
+        if let Err(error) = write_whole(&temporary, &content).and_then(|()| fs::rename(&temporary, &path)) {
             // Free the space on a full disk. Only the first error matters.
-            let _ = std::fs::remove_file(&temporary);
+            let _ = fs::remove_file(&temporary);
             return Err(error);
         }
         path.parent().map_or(Ok(()), |folder| File::open(folder)?.sync_all())
     })
-    .await
+    .await?
 }
 
 /// Appends to a file. With `synced`, the data are on the disk when this returns.
@@ -35,11 +40,11 @@ pub(super) async fn replace(path: &Path, content: Vec<u8>) -> io::Result<()> {
 /// Errors of the file system. A part may have been written.
 pub(super) async fn append(file: &Arc<File>, content: Vec<u8>, synced: bool) -> io::Result<()> {
     let file = Arc::clone(file);
-    blocking(move || {
+    task::blocking(move || {
         (&*file).write_all(&content)?;
         if synced { file.sync_data() } else { Ok(()) }
     })
-    .await
+    .await?
 }
 
 fn write_whole(path: &Path, content: &[u8]) -> io::Result<()> {
@@ -48,16 +53,13 @@ fn write_whole(path: &Path, content: &[u8]) -> io::Result<()> {
     file.sync_all()
 }
 
-async fn blocking(work: impl FnOnce() -> io::Result<()> + Send + 'static) -> io::Result<()> {
-    task::blocking(work).await?
-}
-
 /// Returns the content of a file; none if there is no such file.
 ///
 /// # Errors
 /// Errors of the file system.
 pub(super) async fn read(path: &Path) -> io::Result<Option<Vec<u8>>> {
-    match fs::read(path).await {
+    let path = path.to_owned();
+    match task::blocking(move || fs::read(path)).await? {
         Ok(content) => Ok(Some(content)),
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
         Err(error) => Err(error),
@@ -77,17 +79,23 @@ pub(super) struct FinishedFile {
 /// # Errors
 /// Errors of the file system.
 pub(super) async fn list(folder: &Path) -> io::Result<Vec<FinishedFile>> {
+    let folder = folder.to_owned();
+    task::blocking(move || finished_files(&folder)).await?
+}
+
+fn finished_files(folder: &Path) -> io::Result<Vec<FinishedFile>> {
     let mut files = Vec::new();
-    let mut entries = match fs::read_dir(folder).await {
+    let entries = match fs::read_dir(folder) {
         Ok(entries) => entries,
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(files),
         Err(error) => return Err(error),
     };
-    while let Some(entry) = entries.next_entry().await? {
+    for entry in entries {
+        let entry = entry?;
         if let Ok(name) = entry.file_name().into_string()
             && !name.ends_with(PART)
         {
-            let metadata = match entry.metadata().await {
+            let metadata = match entry.metadata() {
                 Ok(metadata) => metadata,
                 Err(error) if error.kind() == io::ErrorKind::NotFound => continue,
                 Err(error) => return Err(error),
@@ -104,11 +112,15 @@ pub(super) async fn list(folder: &Path) -> io::Result<Vec<FinishedFile>> {
 /// # Errors
 /// Errors of the file system.
 pub(super) async fn remove_parts(folder: &Path) -> io::Result<()> {
-    let mut entries = fs::read_dir(folder).await?;
-    while let Some(entry) = entries.next_entry().await? {
-        if entry.file_name().to_string_lossy().ends_with(PART) {
-            fs::remove_file(entry.path()).await?;
+    let folder = folder.to_owned();
+    task::blocking(move || {
+        for entry in fs::read_dir(folder)? {
+            let entry = entry?;
+            if entry.file_name().to_string_lossy().ends_with(PART) {
+                fs::remove_file(entry.path())?;
+            }
         }
-    }
-    Ok(())
+        Ok(())
+    })
+    .await?
 }
