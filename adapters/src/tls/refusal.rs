@@ -1,9 +1,12 @@
 //! Refused certificates of servers, explained with advice for the operator.
 
-use std::{error::Error, fmt, io, time::Duration};
+use std::{
+    error::Error,
+    fmt, io,
+    time::{Duration, UNIX_EPOCH},
+};
 
 use rustls::{CertificateError, Error as RustlsError};
-use time::{OffsetDateTime, macros::format_description};
 
 /// Why a connection to a server was refused.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -135,11 +138,12 @@ fn bare(presented: &str) -> &str {
     presented.split_once('(').and_then(|(_, name)| name.strip_suffix(')')).unwrap_or(presented).trim_matches('"')
 }
 
+/// The last second that RFC 3339 can express.
+const END_OF_YEAR_9999: u64 = 253_402_300_799;
+
 /// Formats seconds since the Unix epoch as a time in UTC.
 fn moment(seconds: u64) -> String {
-    let format = format_description!("[year]-[month]-[day] [hour]:[minute] UTC");
-    let at = OffsetDateTime::UNIX_EPOCH.checked_add(Duration::from_secs(seconds).try_into().unwrap_or_default());
-    at.and_then(|at| at.format(&format).ok()).unwrap_or_default()
+    humantime::format_rfc3339_seconds(UNIX_EPOCH + Duration::from_secs(seconds.min(END_OF_YEAR_9999))).to_string()
 }
 
 #[cfg(test)]
@@ -169,7 +173,7 @@ mod tests {
         let at = |seconds| UnixTime::since_unix_epoch(Duration::from_secs(seconds));
         let error = refused(CertificateError::ExpiredContext { time: at(1_800_000_000), not_after: at(1_795_472_163) });
         assert!(
-            error.starts_with("expired: the server's certificate expired at 2026-11-23 22:16 UTC; renew"),
+            error.starts_with("expired: the server's certificate expired at 2026-11-23T22:16:03Z; renew"),
             "{error}"
         );
     }

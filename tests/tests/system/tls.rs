@@ -77,7 +77,7 @@ fn assert_wrong_authority(error: &impl Display) {
 
 fn assert_expired(error: &impl Display) {
     let error = error.to_string();
-    assert!(error.contains("expired: the server's certificate expired at 2021-01-01 00:00 UTC; renew it"), "{error}");
+    assert!(error.contains("expired: the server's certificate expired at 2021-01-01T00:00:00Z; renew it"), "{error}");
 }
 
 async fn amqps() {
