@@ -8,7 +8,10 @@
 //! member at the address from which the member's latest authentic datagram came. Servers know the addresses of all
 //! members, and so they speak first. Of two boards, the newer one must have the older one in its settings.
 
-use core::task::{Context, Poll, Waker};
+use core::{
+    future::poll_fn,
+    task::{Context, Poll, Waker},
+};
 
 use embassy_net::{
     IpEndpoint, Stack,
@@ -94,12 +97,29 @@ impl<'a> Sockets<'a> {
     /// Waits for a datagram, and returns the part of `buffer` that it takes up, and its source.
     pub(crate) async fn receive<'b>(&self, buffer: &'b mut [u8; DATAGRAM_SIZE]) -> (&'b mut [u8], IpEndpoint) {
         loop {
+            self.arrival().await;
             match self.receiver.recv_from(buffer).await {
                 Ok((length, source)) => return (buffer.get_mut(..length).unwrap_or_default(), source.endpoint),
                 // It is longer than any datagram of a node.
                 Err(RecvError::Truncated) => {}
             }
         }
+    }
+
+    /// Waits until a datagram can be read.
+    ///
+    /// Each poll of a socket wakes the network stack, which runs in this task. So the socket is polled only once, to
+    /// register the waker. Otherwise the task would wake itself for ever, and the processor would never sleep.
+    async fn arrival(&self) {
+        let mut is_registered = false;
+        poll_fn(|context| {
+            if is_registered && !self.receiver.may_recv() {
+                return Poll::Pending;
+            }
+            is_registered = true;
+            self.receiver.poll_recv_ready(context)
+        })
+        .await;
     }
 
     /// Records the source of an authentic datagram from node `id`. A new node gets a socket that none of `peers` uses.

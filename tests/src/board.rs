@@ -8,6 +8,7 @@ use std::{
     os::unix::{fs::OpenOptionsExt as _, net::UnixStream},
     path::{Path, PathBuf},
     process::Command,
+    thread,
     time::Duration,
 };
 
@@ -269,8 +270,25 @@ impl Board {
         }
     }
 
-    /// Runs a command on the emulator's console, and waits until it is done.
-    fn tell_emulator(&self, line: &str) {
+    /// Samples the emulator 100 times, and returns how often all its threads slept. A thread that waits for a busy
+    /// processor does not sleep.
+    ///
+    /// # Panics
+    /// If the emulator does not listen.
+    #[must_use]
+    pub fn percent_asleep(&self) -> usize {
+        let answer = self.tell_emulator("info cpus");
+        let id = answer.split_once("thread_id=").and_then(|(_, rest)| rest.split_whitespace().next()).expect(&answer);
+        let is_asleep = || {
+            thread::sleep(Duration::from_millis(7));
+            let mut threads = fs::read_dir(format!("/proc/{id}/task")).expect("the emulator runs").flatten();
+            threads.all(|thread| fs::read_to_string(thread.path().join("stat")).is_ok_and(|stat| stat.contains(") S ")))
+        };
+        (0..100).filter(|_| is_asleep()).count()
+    }
+
+    /// Runs a command on the emulator's console, and returns its output.
+    fn tell_emulator(&self, line: &str) -> String {
         let mut monitor = UnixStream::connect(self.folder.join("monitor")).expect("the emulator's console");
         monitor.set_read_timeout(Some(PATIENCE)).unwrap();
         writeln!(monitor, "{line}").unwrap();
@@ -281,6 +299,7 @@ impl Board {
             assert!(length > 0, "the emulator closed its console after `{line}`: {answer}");
             answer.push_str(&String::from_utf8_lossy(&part[..length]));
         }
+        answer
     }
 
     fn wait_for_start_after(&mut self, starts: usize) {

@@ -9,6 +9,7 @@
 
 mod button;
 mod ethernet;
+mod executor;
 mod fault;
 mod flash;
 mod handlers;
@@ -33,7 +34,7 @@ use crate::{ethernet::Ethernet, flash::Flash, uart::Uart};
 /// The size of the buffer for the settings, in bytes.
 const SETTINGS_SIZE_MAX: usize = 2048;
 
-#[embassy_executor::main]
+#[embassy_executor::main(executor = "executor::Executor", entry = "cortex_m_rt::entry")]
 async fn main(_spawner: Spawner) {
     static UART: StaticCell<Uart> = StaticCell::new();
     system::start();

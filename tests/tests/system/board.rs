@@ -20,7 +20,7 @@ type BoardTest = fn(&Path);
 
 pub(crate) fn trials() -> Vec<Trial> {
     let programs = programs();
-    let tests: [(&str, BoardTest); 10] = [
+    let tests: [(&str, BoardTest); 11] = [
         ("a board joins, elects a server that it never knew, and leaves", joins_elects_and_leaves),
         ("a witness elects the remaining server", a_witness_elects_the_remaining_server),
         ("a voter elects the remaining server", a_voter_elects_the_remaining_server),
@@ -31,6 +31,7 @@ pub(crate) fn trials() -> Vec<Trial> {
         ("the state survives a power failure and a fault", the_state_survives_a_power_failure_and_a_fault),
         ("a flood of datagrams from strangers does no harm", a_flood_from_strangers_does_no_harm),
         ("a member that is switched off does not delay others", a_member_that_is_off_does_not_delay_others),
+        ("an idle board sleeps", an_idle_board_sleeps),
     ];
     let trials = tests.map(|(name, test)| {
         trial(&format!("board: {name}"), &programs, move || test(tempfile::tempdir().unwrap().path()))
@@ -322,4 +323,14 @@ fn a_member_that_is_off_does_not_delay_others(folder: &Path) {
     };
     // A busy machine can cost the emulated board its lease too, so try several times.
     assert!((0..5).any(|_| holds_its_lease()), "{}", board.log());
+}
+
+fn an_idle_board_sleeps(folder: &Path) {
+    let cluster = BoardCluster::new("idle board", &[Member::voter(1), Member::witness(BOARD)]);
+    let board = Board::start(folder, &cluster);
+    assert!(
+        wait_until(PATIENCE, || board.percent_asleep() >= 50),
+        "it sleeps {} % of the time",
+        board.percent_asleep()
+    );
 }
