@@ -2,7 +2,10 @@
 
 use std::{
     fs,
-    os::unix::fs::{MetadataExt, chown},
+    os::unix::{
+        fs::{MetadataExt, chown},
+        process::CommandExt as _,
+    },
     path::PathBuf,
     process::{Child, Command, Stdio},
     sync::atomic::{AtomicU32, Ordering},
@@ -11,7 +14,7 @@ use std::{
 
 use tempfile::TempDir;
 
-use super::{certificates::Certificate, find_program, free_port, wait_until};
+use super::{certificates::Certificate, find_program, free_port, process::Guard, wait_until};
 
 /// Programs that [`Postgres`] needs.
 pub const PROGRAMS: &[&str] = &["initdb", "postgres", "pg_isready", "createdb"];
@@ -29,7 +32,7 @@ pub struct Postgres {
     account: Option<SystemUser>,
     port: u16,
     settings: Vec<String>,
-    server: Option<Child>,
+    server: Option<(Child, Guard)>,
     databases: AtomicU32,
 }
 
@@ -111,7 +114,7 @@ impl Postgres {
 
     /// Stops the server at once, as a crash would; the data stay.
     pub fn crash(&mut self) {
-        if let Some(mut server) = self.server.take() {
+        if let Some((mut server, _guard)) = self.server.take() {
             // SIGQUIT is PostgreSQL's immediate shutdown: its children go, too.
             let signalled = Command::new("kill").args(["-QUIT", &server.id().to_string()]).status();
             let gone = signalled.is_ok_and(|status| status.success())
@@ -130,8 +133,10 @@ impl Postgres {
         server.arg("-D").arg(self.data()).args(["-h", "127.0.0.1", "-p", &self.port.to_string(), "-k"]);
         server.arg(self.folder.path()).args(["-c", "fsync=off", "-c", "max_connections=100"]);
         server.args(self.settings.iter().flat_map(|setting| ["-c", setting]));
-        self.server =
-            Some(server.stdin(Stdio::null()).stdout(Stdio::null()).stderr(log).spawn().expect("postgres runs"));
+        server.process_group(0).stdin(Stdio::null()).stdout(Stdio::null()).stderr(log);
+        let server = server.spawn().expect("postgres runs");
+        let guard = Guard::over(&server);
+        self.server = Some((server, guard));
         let ready = wait_until(START_TIME_MAX, || {
             let mut is_ready = self.command("pg_isready");
             is_ready.args(["--quiet", "--host=127.0.0.1", &format!("--port={}", self.port)]);

@@ -18,6 +18,7 @@ const START_DEADLINE: Duration = Duration::from_secs(120);
 #[derive(Debug)]
 pub struct Process {
     child: Child,
+    guard: Guard,
     log: PathBuf,
 }
 
@@ -41,7 +42,8 @@ impl Process {
     pub fn start_with_errors_in(command: &mut Command, log: PathBuf) -> Self {
         let errors = File::options().create(true).append(true).open(&log).expect("a log file");
         let child = command.process_group(0).stdin(Stdio::null()).stderr(errors).spawn();
-        Self { child: child.unwrap_or_else(|error| panic!("{command:?}: {error}")), log }
+        let child = child.unwrap_or_else(|error| panic!("{command:?}: {error}"));
+        Self { guard: Guard::over(&child), child, log }
     }
 
     /// Waits until something listens on `address`.
@@ -91,10 +93,38 @@ impl Process {
 
 impl Drop for Process {
     fn drop(&mut self) {
-        let group = format!("kill -s KILL -- -{}", self.child.id());
-        let _ = Command::new("/bin/sh").args(["-c", &group]).stderr(Stdio::null()).status();
+        self.guard.end();
         // Kill the child directly too, so that the wait ends even if the shell has failed.
         let _ = self.child.kill();
         let _ = self.child.wait();
+    }
+}
+
+/// A shell that kills a process group when the pipe from this process closes: on drop, and also if this process is
+/// itself killed.
+#[derive(Debug)]
+pub(super) struct Guard(Child);
+
+impl Guard {
+    pub(super) fn over(leader: &Child) -> Self {
+        let shell = Command::new("/bin/sh")
+            .args(["-c", &format!("read -r _; kill -s KILL -- -{}", leader.id())])
+            .process_group(0)
+            .stdin(Stdio::piped())
+            .stdout(Stdio::null())
+            .stderr(Stdio::null())
+            .spawn();
+        Self(shell.expect("a shell"))
+    }
+
+    pub(super) fn end(&mut self) {
+        drop(self.0.stdin.take());
+        let _ = self.0.wait();
+    }
+}
+
+impl Drop for Guard {
+    fn drop(&mut self) {
+        self.end();
     }
 }

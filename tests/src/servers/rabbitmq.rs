@@ -11,7 +11,7 @@ use std::{
 
 use tempfile::TempDir;
 
-use super::{certificates::Certificate, find_program, free_port, wait_until};
+use super::{certificates::Certificate, find_program, free_port, process::Guard, wait_until};
 
 /// The programs without which a node cannot run.
 pub const PROGRAMS: &[&str] = &["rabbitmq-server", "epmd"];
@@ -196,33 +196,4 @@ impl Drop for RabbitMq {
 
 fn settings(more: &str) -> String {
     format!("default_pass = {PASSWORD}\n{more}")
-}
-
-/// A shell that kills a process group when the pipe from this process closes: on drop, and also if this process is
-/// itself killed.
-#[derive(Debug)]
-struct Guard(Child);
-
-impl Guard {
-    fn over(leader: &Child) -> Self {
-        let shell = Command::new("/bin/sh")
-            .args(["-c", &format!("read -r _; kill -s KILL -- -{}", leader.id())])
-            .process_group(0)
-            .stdin(Stdio::piped())
-            .stdout(Stdio::null())
-            .stderr(Stdio::null())
-            .spawn();
-        Self(shell.expect("a shell"))
-    }
-
-    fn end(&mut self) {
-        drop(self.0.stdin.take());
-        let _ = self.0.wait();
-    }
-}
-
-impl Drop for Guard {
-    fn drop(&mut self) {
-        self.end();
-    }
 }
