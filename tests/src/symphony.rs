@@ -336,11 +336,7 @@ impl Visitor {
 fn builder(ca: Option<Certificate>) -> ClientBuilder {
     // This fails only if another test has installed the provider already.
     let _ = rustls::crypto::ring::default_provider().install_default();
-    let builder = Client::builder().no_proxy().redirect(Policy::none()).timeout(ANSWER_TIMEOUT);
-    match ca {
-        Some(ca) => builder.tls_certs_only([ca]),
-        None => builder,
-    }
+    Client::builder().no_proxy().redirect(Policy::none()).timeout(ANSWER_TIMEOUT).tls_certs_only(ca)
 }
 
 impl Default for Visitor {

@@ -224,7 +224,7 @@ async fn a_second_signal_does_not_wait_for_what_is_in_flight() {
 #[test]
 fn the_most_talkative_log_shows_no_secret() {
     let folder = tempfile::tempdir().unwrap();
-    let mut pass = start(folder.path(), "once", &["--once", "--set", "log.filter=trace"]);
+    let mut pass = start(folder.path(), "once", &["--once", "--set", "log.filter=trace", "--set", "shop.products=20"]);
     pass.succeed_within(PASS_TIME_MAX);
     let data = folder.path().join("data");
     let token = fs::read_to_string(data.join("api.token")).unwrap();
@@ -249,7 +249,7 @@ fn nobody_else_can_read_what_dev_keeps() {
     for path in [&data, &data.join("mail")] {
         fs::set_permissions(path, Permissions::from_mode(0o755)).unwrap();
     }
-    start(folder.path(), "once", &["--once"]).succeed_within(PASS_TIME_MAX);
+    start(folder.path(), "once", &["--once", "--set", "shop.products=20"]).succeed_within(PASS_TIME_MAX);
     let mode = |path: &Path| fs::metadata(path).unwrap().permissions().mode() & 0o777;
     assert_eq!(mode(&data), 0o700);
     for entry in data.read_dir().unwrap() {

@@ -1,57 +1,36 @@
-//! Scrapes a third-party site by configuration alone: the PostgreSQL manual, served unchanged by Python. The published
-//! and the stored items are compared with the results of Python's HTML parser.
+//! Scrapes a third-party site by configuration alone: the PostgreSQL manual, served unchanged by Python. The stored
+//! items are compared with the results of Python's HTML parser.
 
 use std::{
     collections::BTreeMap,
     io::{BufRead as _, BufReader},
     path::{Path, PathBuf},
     process::{Child, Command, Stdio},
-    sync::{Arc, Mutex},
     time::{Duration, Instant},
 };
 
-use async_trait::async_trait;
-use futures_util::future::BoxFuture;
 use libtest_mimic::Trial;
 use reqwest::StatusCode;
 use serde_json::Value;
-use symphony::{
-    config,
-    scraper::{Progress, Upload, UploadError, run},
-};
+use symphony::config;
 use symphony_adapters::{
-    broker::{Broker, BrokerError, BrokerFuture, Consumer, DeadLetter, Depth, Message},
     database::{Page, StoredFile},
     item::Item,
 };
 use symphony_tests::{
     cluster::{Cluster, GRACE, programs},
     servers::{find_program, free_port, impossible, postgres::Postgres, rabbitmq::RabbitMq, trial},
-    symphony::{Visitor, until},
+    symphony::{Symphony, Visitor, until},
 };
-use tokio::sync::watch;
-use tokio_util::sync::CancellationToken;
 
 use crate::PROGRAM;
 
 pub(crate) fn trials() -> Vec<Trial> {
-    type ManualTest = fn(&Path);
-    let tests: [(_, _, ManualTest); 2] = [
-        ("manual::every_page_is_published_as_an_independent_parser_reads_it", vec!["python3"], scrape_the_manual),
-        (
-            "manual::every_page_is_stored_as_an_independent_parser_reads_it",
-            programs(&["python3"]),
-            take_the_manual_to_the_database,
-        ),
-    ];
-    let Some(folder) = manual() else {
-        return tests.into_iter().map(|(name, _, _)| impossible(name, "postgresql-doc")).collect();
-    };
-    let on_the_manual = |(name, programs, test): (&str, Vec<&str>, ManualTest)| {
-        let folder = folder.clone();
-        trial(name, &programs, move || test(&folder))
-    };
-    tests.into_iter().map(on_the_manual).collect()
+    let name = "manual::every_page_is_stored_as_an_independent_parser_reads_it";
+    vec![match manual() {
+        Some(folder) => trial(name, &programs(&["python3"]), move || take_the_manual_to_the_database(&folder)),
+        None => impossible(name, "postgresql-doc"),
+    }]
 }
 
 /// Returns the folder of the manual from Debian's package, of any version.
@@ -84,37 +63,12 @@ const SITE: &str = r#"
     previous = { selector = "a[accesskey=p]", type = "url" }
 "#;
 
-fn scrape_the_manual(folder: &Path) {
+/// Runs scraper, queue, manager, three web nodes and the database, with our own FTP server for the processed data.
+fn take_the_manual_to_the_database(folder: &Path) {
     let expected = read_independently(folder);
     let files = folder.read_dir().unwrap().flatten();
     let pages = files.filter(|file| file.path().extension().is_some_and(|extension| extension == "html")).count();
     assert!(pages > 1000 && expected.len() == pages, "{pages} files, {} reachable", expected.len());
-
-    let server = ManualServer::start(folder);
-    let site: config::Site = toml::from_str(&SITE.replace("URL", &server.url)).unwrap();
-    let state = tempfile::tempdir().unwrap();
-    let recorder = Arc::new(Recorder::default());
-
-    let start = Instant::now();
-    let first = scrape(&site, state.path(), &recorder);
-    println!("{pages} pages in {:?}", start.elapsed());
-    let found = recorder.take(&server.url);
-    for (name, page) in &expected {
-        assert_eq!(found.get(name), Some(page), "{name}");
-    }
-    assert_eq!(found.len(), expected.len());
-    let count = u64::try_from(pages).unwrap();
-    assert_eq!((first.totals.pages_fetched, first.totals.items_published, first.totals.errors), (count, count, 0));
-    assert_eq!(first.totals.files_uploaded, 2);
-
-    let second = scrape(&site, state.path(), &recorder);
-    assert!(recorder.take(&server.url).is_empty(), "nothing is published twice");
-    assert_eq!((second.totals.pages_unchanged, second.totals.items_seen), (count, count));
-}
-
-/// Runs scraper, queue, manager, three web nodes and the database, with our own FTP server for the processed data.
-fn take_the_manual_to_the_database(folder: &Path) {
-    let expected = read_independently(folder);
     let server = ManualServer::start(folder);
     let (broker, postgres) = (RabbitMq::started(), Postgres::start());
     let site: config::Site = toml::from_str(&SITE.replace("URL", &server.url)).unwrap();
@@ -137,7 +91,7 @@ fn take_the_manual_to_the_database(folder: &Path) {
             let url = format!("{url}/readyz");
             until(&url, || async { (visitor.try_get(&url).await?.status() == StatusCode::OK).then_some(()) }).await;
         }
-        scraper.succeed_within(SCRAPE_TIME_MAX);
+        finish(&mut scraper, &[("pages_fetched", pages), ("items_new", pages), ("errors", 0)]);
         println!("{} pages scraped and published in {:?}", expected.len(), start.elapsed());
         let status = format!("{}/v1/status", urls[&1]);
         until("all pages", || async {
@@ -167,8 +121,20 @@ fn take_the_manual_to_the_database(folder: &Path) {
         let delivered: BTreeMap<_, _> = items.iter().map(|item| read_item(&server.url, item)).collect();
         assert!(delivered == expected, "{}", difference(&delivered, &expected));
     });
+    let mut again = cluster.start("scraper", &["--once"]);
+    finish(&mut again, &[("pages_unchanged", pages), ("items_seen", pages), ("items_new", 0), ("items_changed", 0)]);
     for role in &mut roles {
         role.stop(GRACE);
+    }
+}
+
+/// Waits for the scraper to end, and checks the figures that it logged about its run.
+fn finish(scraper: &mut Symphony, figures: &[(&str, usize)]) {
+    scraper.succeed_within(SCRAPE_TIME_MAX);
+    let log = scraper.log();
+    let summary = log.lines().rfind(|line| line.contains("run over")).expect(&log);
+    for (name, value) in figures {
+        assert!(summary.contains(&format!(" {name}={value} ")), "{name} is not {value}: {summary}");
     }
 }
 
@@ -176,19 +142,6 @@ fn take_the_manual_to_the_database(folder: &Path) {
 fn difference(found: &BTreeMap<String, ManualPage>, expected: &BTreeMap<String, ManualPage>) -> String {
     let first = expected.iter().find(|(name, page)| found.get(*name) != Some(page));
     format!("{} pages, not {}; {first:?} is {:?}", found.len(), expected.len(), first.map(|(name, _)| found.get(name)))
-}
-
-fn scrape(site: &config::Site, state: &Path, recorder: &Arc<Recorder>) -> Progress {
-    // This fails only if a provider is already installed.
-    let _ = rustls::crypto::ring::default_provider().install_default();
-    let (sender, progress) = watch::channel(Progress::default());
-    let settings = config::Scraper { state: state.to_owned(), sites: vec![site.clone()], ..config::Scraper::default() };
-    let (broker, upload) = (Arc::clone(recorder) as _, Arc::clone(recorder) as _);
-    let tls = symphony_adapters::tls::Tls::new(None).unwrap();
-    let running = run(settings, &tls, broker, upload, sender, CancellationToken::new());
-    let runtime = tokio::runtime::Runtime::new().unwrap();
-    runtime.block_on(async { tokio::time::timeout(SCRAPE_TIME_MAX, running).await }).unwrap().unwrap();
-    progress.borrow().clone()
 }
 
 /// The fields extracted from a page.
@@ -248,78 +201,5 @@ impl Drop for ManualServer {
     fn drop(&mut self) {
         let _ = self.child.kill();
         let _ = self.child.wait();
-    }
-}
-
-/// A fake broker and file server that accept everything.
-#[derive(Default)]
-struct Recorder {
-    messages: Mutex<Vec<Message>>,
-}
-
-impl Recorder {
-    /// Returns the pages published since the last call, by file name.
-    fn take(&self, base: &str) -> BTreeMap<String, ManualPage> {
-        let messages = std::mem::take(&mut *self.messages.lock().unwrap());
-        let count = messages.len();
-        let read = |message: Message| {
-            let item = Item::from_message(&message.content_type, &message.body).unwrap();
-            read_item(base, &item)
-        };
-        let pages: BTreeMap<_, _> = messages.into_iter().map(read).collect();
-        assert_eq!(pages.len(), count, "each page once");
-        pages
-    }
-}
-
-impl Broker for Recorder {
-    fn publish<'a>(&'a self, message: &'a Message) -> BrokerFuture<'a, ()> {
-        Box::pin(async move {
-            self.messages.lock().unwrap().push(message.clone());
-            Ok(())
-        })
-    }
-
-    fn consume(&self, _: u16) -> BrokerFuture<'_, Box<dyn Consumer>> {
-        Box::pin(async move { Err(BrokerError::Configuration("nobody consumes here".to_owned())) })
-    }
-
-    fn depth(&self) -> BrokerFuture<'_, Depth> {
-        Box::pin(async move { Ok(Depth::default()) })
-    }
-
-    fn dead_letters<'a>(&'a self, _: Option<&'a str>, _: usize) -> BrokerFuture<'a, Vec<DeadLetter>> {
-        Box::pin(async move { Ok(Vec::new()) })
-    }
-
-    fn bury<'a>(&'a self, message: &'a Message, reason: &'a str) -> BrokerFuture<'a, ()> {
-        Box::pin(async move { panic!("{}: {reason}", message.id) })
-    }
-
-    fn replay<'a>(&'a self, _: Option<&'a str>) -> BrokerFuture<'a, u64> {
-        Box::pin(async move { Ok(0) })
-    }
-
-    fn discard<'a>(&'a self, _: Option<&'a str>) -> BrokerFuture<'a, u64> {
-        Box::pin(async move { Ok(0) })
-    }
-
-    fn expire(&self, _: i64, _: u64) -> BrokerFuture<'_, u64> {
-        Box::pin(async move { Ok(0) })
-    }
-
-    fn health(&self) -> Result<(), BrokerError> {
-        Ok(())
-    }
-
-    fn close(&self) -> BoxFuture<'_, ()> {
-        Box::pin(async move {})
-    }
-}
-
-#[async_trait]
-impl Upload for Recorder {
-    async fn upload(&self, _: &str, _: Vec<u8>) -> Result<(), UploadError> {
-        Ok(())
     }
 }

@@ -65,8 +65,12 @@ async fn in_mid_flight<T: Debug>(transfer: &mut (impl Future<Output = T> + Unpin
     }
 }
 
+/// Returns a large content. It repeats after a prime number of words, so that a misplaced block shows.
 fn content(server: &FileServer) -> Vec<u8> {
-    (0..u32::try_from(server.large() / 4).unwrap()).flat_map(u32::to_le_bytes).collect()
+    let pattern: Vec<u8> = (0..65_537_u32).flat_map(u32::to_le_bytes).collect();
+    let mut content = pattern.repeat(server.large().div_ceil(pattern.len()));
+    content.truncate(server.large());
+    content
 }
 
 /// Creates a large file, modified an hour ago. Returns its local and remote paths.
