@@ -6,9 +6,6 @@ use symphony_adapters::{
     unix_time::now_ms,
 };
 
-/// Longest message id, in bytes.
-const MESSAGE_ID_SIZE_MAX: usize = 256;
-
 /// An unacknowledged message and its item.
 pub(super) struct Entry {
     pub(super) delivery: Delivery,
@@ -39,8 +36,8 @@ fn parse(message: &Message) -> Result<Item, String> {
     if message.id.is_empty() {
         return Err("the message has no id".into());
     }
-    if message.id.len() > MESSAGE_ID_SIZE_MAX {
-        return Err(format!("the id has {} bytes, more than {MESSAGE_ID_SIZE_MAX}", message.id.len()));
+    if message.id.len() > Message::PROPERTY_LEN_MAX {
+        return Err(format!("the id has {} bytes, more than {}", message.id.len(), Message::PROPERTY_LEN_MAX));
     }
     // Other programs can publish messages that ours would refuse.
     if message.body.len() > Message::BODY_LEN_MAX {
