@@ -1,5 +1,6 @@
 //! Tests with other programs: servers, an emulator, a shell. A test is ignored where its programs are not installed.
 
+mod authority;
 mod board;
 mod chaos;
 mod dead_disk;
@@ -46,6 +47,7 @@ fn main() -> ExitCode {
     // Each reserved port takes a file descriptor.
     descriptors::raise_limit();
     let modules = [
+        authority::trials(),
         board::trials(),
         chaos::trials(),
         dead_disk::trials(),
