@@ -22,6 +22,8 @@ struct State {
     mode: Forwarding,
     /// The number of cuts so far. It ends a connection even if its task did not run during the cut.
     cuts: u64,
+    /// Data with these bytes are held, and so is everything behind them.
+    hold_at: Option<&'static [u8]>,
 }
 
 /// The forwarding mode.
@@ -42,7 +44,7 @@ impl Proxy {
         let server = SocketAddr::from(([127, 0, 0, 1], port.expect("a URL with a loopback port")));
         let listener = TcpListener::bind(("127.0.0.1", 0)).await.expect("loopback has a free port");
         let own = listener.local_addr().expect("a bound socket has an address");
-        let state = watch::Sender::new(State { mode: Forwarding::Open, cuts: 0 });
+        let state = watch::Sender::new(State { mode: Forwarding::Open, cuts: 0, hold_at: None });
         tokio::spawn(accept(listener, server, state.subscribe()));
         Self { url: url.replace(&server.to_string(), &own.to_string()), state }
     }
@@ -58,14 +60,19 @@ impl Proxy {
         self.state.send_modify(|state| state.mode = Forwarding::Paused);
     }
 
+    /// Stops forwarding in one direction of a connection when these bytes arrive there.
+    pub fn pause_at(&self, bytes: &'static [u8]) {
+        self.state.send_modify(|state| state.hold_at = Some(bytes));
+    }
+
     /// Closes all connections and discards held data. New connections are closed at once.
     pub fn cut(&self) {
-        self.state.send_modify(|state| *state = State { mode: Forwarding::Cut, cuts: state.cuts + 1 });
+        self.state.send_modify(|state| *state = State { mode: Forwarding::Cut, cuts: state.cuts + 1, ..*state });
     }
 
     /// Resumes forwarding, starting with the held data.
     pub fn resume(&self) {
-        self.state.send_modify(|state| state.mode = Forwarding::Open);
+        self.state.send_modify(|state| (state.mode, state.hold_at) = (Forwarding::Open, None));
     }
 }
 
@@ -75,7 +82,7 @@ async fn accept(listener: TcpListener, server: SocketAddr, mut state: watch::Rec
             // The proxy was dropped.
             () = dropped(&mut state) => return,
             Ok((client, _)) = listener.accept() => {
-                let State { mode, cuts } = *state.borrow();
+                let State { mode, cuts, .. } = *state.borrow();
                 if mode != Forwarding::Cut && let Ok(server) = TcpStream::connect(server).await {
                     let (client_read, client_write) = client.into_split();
                     let (server_read, server_write) = server.into_split();
@@ -104,10 +111,10 @@ async fn forward(from: OwnedReadHalf, to: OwnedWriteHalf, mut state: watch::Rece
 async fn pass_on(mut from: OwnedReadHalf, mut to: OwnedWriteHalf, mut state: watch::Receiver<State>, cuts: u64) {
     let mut buffer = [0; 16 * 1024];
     while let Ok(len @ 1..) = from.read(&mut buffer).await {
-        let forwarding =
-            state.wait_for(|state| state.mode == Forwarding::Open).await.is_ok_and(|state| state.cuts == cuts);
-        let Some(bytes) = buffer.get(..len).filter(|_| forwarding) else { return };
-        if to.write_all(bytes).await.is_err() {
+        let bytes = &buffer[..len];
+        let has = |wanted: &[u8]| bytes.windows(wanted.len()).any(|window| window == wanted);
+        let open = state.wait_for(|state| state.mode == Forwarding::Open && !state.hold_at.is_some_and(has));
+        if !open.await.is_ok_and(|state| state.cuts == cuts) || to.write_all(bytes).await.is_err() {
             return;
         }
     }

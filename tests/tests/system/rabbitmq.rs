@@ -22,6 +22,7 @@ use symphony_tests::{
         block_on,
         broker::{PROMISES, SOON, eventually, message, next, ready, settles_at},
     },
+    proxy::Proxy,
     servers::{
         rabbitmq::{PROGRAMS, RabbitMq},
         trial,
@@ -46,6 +47,7 @@ pub(super) fn trials() -> Vec<Trial> {
         let node = node.clone();
         trials.push(trial(name, PROGRAMS, move || test(node.get_or_init(RabbitMq::started).url())));
     };
+    on_shared("rabbitmq: a subscription that is confirmed too late holds no message", |url| block_on(late_reply(url)));
     on_shared("rabbitmq: a dead letter carries its reason", |url| block_on(dead_letter_carries_reason(url)));
     on_shared("rabbitmq: a dead letter stays, wherever its message came from", |url| block_on(foreign_message(url)));
     on_shared("rabbitmq: a message without an id is a dead letter", |url| block_on(no_id_is_dead(url)));
@@ -90,6 +92,25 @@ async fn dead_letter_carries_reason(url: String) {
     let (_connection, channel) = channel(&url).await;
     let letter = dead_letter(&channel, queue).await;
     assert_eq!(letter, ("the price is no number".into(), Some("1".into()), message("1").body.to_vec()));
+    broker.close().await;
+}
+
+async fn late_reply(url: String) {
+    /// Class and method of `basic.consume-ok`.
+    const CONSUME_OK: &[u8] = &[0, 60, 0, 21];
+    let queue = "late";
+    let proxy = Proxy::start(&url).await;
+    // A lost connection would return the message, so the connection must outlast the pause.
+    let broker = ready(&format!("{}?heartbeat=600", proxy.url()), queue).await;
+    broker.publish(&message("1")).await.unwrap();
+    proxy.pause_at(CONSUME_OK);
+    let mut consumer = broker.consume(1).await.unwrap();
+    // The adapter waits ten seconds for a reply.
+    sleep(Duration::from_secs(13)).await;
+    proxy.resume();
+    let delivery = next(&mut consumer).await;
+    assert_eq!(delivery.message.id, "1");
+    delivery.ack().await.unwrap();
     broker.close().await;
 }
 

@@ -154,8 +154,8 @@ impl Subscriber {
             };
             let since = Instant::now();
             let mut wait_min = Duration::ZERO;
-            let reason = match timeout(REPLY_TIMEOUT, self.subscribe(&connection)).await {
-                Ok(Ok(mut subscription)) => match self.forward(&mut subscription).await {
+            let reason = match self.subscribe(&connection).await {
+                Ok(mut subscription) => match self.forward(&mut subscription).await {
                     End::Dropped => return subscription.cancel().await,
                     End::Cancelled if !connection.is_open() => "the connection was closed".into(),
                     End::Cancelled => {
@@ -164,8 +164,7 @@ impl Subscriber {
                     }
                     End::Failed(error) => explain(&error),
                 },
-                Ok(Err(error)) => explain(&error),
-                Err(_) => "the broker did not answer in time".into(),
+                Err(reason) => reason,
             };
             if since.elapsed() > BACKOFF_MAX {
                 backoff.reset();
@@ -179,15 +178,28 @@ impl Subscriber {
         }
     }
 
-    /// Subscribes to the queue, and declares it, because it may have been deleted.
-    async fn subscribe(&self, connection: &OpenConnection) -> Result<Subscription, lapin::Error> {
-        let channel = connection.open_channel().await?;
+    /// Subscribes to the queue on a new channel. The error is the reason in words.
+    async fn subscribe(&self, connection: &OpenConnection) -> Result<Subscription, String> {
+        let channel = reply(connection.open_channel()).await?;
+        match reply(self.consume(&channel)).await {
+            Ok(consumer) => {
+                Ok(Subscription { unsettled: Arc::new(Unsettled::new(channel.clone())), channel, consumer })
+            }
+            Err(reason) => {
+                // After a timeout the broker may still accept the subscription, and send messages that nobody reads.
+                // Closing the channel returns them to the queue. Dropping it would not.
+                let _ = reply(channel.close(200, "not subscribed".into())).await;
+                Err(reason)
+            }
+        }
+    }
+
+    /// Declares the queue, because it may have been deleted, and starts to consume.
+    async fn consume(&self, channel: &Channel) -> Result<lapin::Consumer, lapin::Error> {
         channel.basic_qos(self.prefetch, BasicQosOptions { global: false }).await?;
-        self.topology.declare(&channel).await?;
+        self.topology.declare(channel).await?;
         let queue = self.topology.queue().clone();
-        let consumer =
-            channel.basic_consume(queue, "".into(), BasicConsumeOptions::default(), FieldTable::default()).await?;
-        Ok(Subscription { unsettled: Arc::new(Unsettled::new(channel.clone())), channel, consumer })
+        channel.basic_consume(queue, "".into(), BasicConsumeOptions::default(), FieldTable::default()).await
     }
 
     /// Passes deliveries to the consumer until the subscription ends.
@@ -244,6 +256,14 @@ impl Subscription {
         while let Some(Some(Ok(received))) = self.consumer.next().now_or_never() {
             self.unsettled.return_unseen(received.delivery_tag);
         }
+    }
+}
+
+/// Waits up to [`REPLY_TIMEOUT`] for the broker. The error is the reason in words.
+async fn reply<T>(request: impl Future<Output = Result<T, lapin::Error>>) -> Result<T, String> {
+    match timeout(REPLY_TIMEOUT, request).await {
+        Ok(reply) => reply.map_err(|error| explain(&error)),
+        Err(_) => Err("the broker did not answer in time".into()),
     }
 }
 
