@@ -5,7 +5,7 @@
 //!
 //! # Boxed futures
 //! An `async fn` is compiled again in every crate that awaits it. The largest futures of this crate are therefore
-//! returned in a box: it leaves the program a tenth fewer functions to compile, and the tests as well.
+//! returned in a box. The program then has about a tenth fewer functions to compile.
 
 use std::{io, pin::Pin};
 

@@ -1,6 +1,6 @@
 //! Reads what a new certificate must repeat from the certificate of its authority (RFC 5280, section 4.1).
 //!
-//! rcgen can do this with its feature `x509-parser`, but that adds 16 crates to the build.
+//! rcgen can do this with its feature `x509-parser`, but that adds 4 s to the first build on two cores.
 
 use rcgen::{
     CertificateParams, DistinguishedName, DnType, DnValue, Issuer, KeyIdMethod, KeyPair, PublicKeyData as _,
