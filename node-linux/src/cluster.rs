@@ -26,7 +26,7 @@ use tokio::{
 use crate::{
     config,
     election::{directory::AddressBook, members},
-    web::leadership::LeadershipHandle,
+    roles::web::leadership::LeadershipHandle,
 };
 pub(crate) use actions::{ACTION_TIMEOUT, NodeRecording, Pause, Switchover};
 pub(crate) use api::describe;

@@ -10,6 +10,9 @@ use super::{
 };
 use crate::config::{Role, Setting};
 
+/// The default data folder of `dev`.
+pub(crate) const DATA_FOLDER: &str = "symphony-data";
+
 const NODE_HELP: &str = "\
 Start a cluster of three on this machine:
   symphony init --nodes 3 --out demo && cd demo
@@ -161,7 +164,7 @@ pub(crate) struct DevOptions {
     #[command(flatten)]
     options: Options,
     /// Folder of all data
-    #[arg(long, value_name = "DIR", default_value = crate::roles::dev::plan::DATA_FOLDER)]
+    #[arg(long, value_name = "DIR", default_value = DATA_FOLDER)]
     pub(crate) data: PathBuf,
     /// Stop after one full pass; exit code 0, or 1 if something did not arrive
     #[arg(long)]

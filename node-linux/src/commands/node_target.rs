@@ -12,10 +12,11 @@ use url::Url;
 use super::manager::{RequestError, base_url, print_answer, with_config};
 use crate::{
     cli::options::Options,
+    cli::roles::DATA_FOLDER,
     config::{Config, Sources},
     election::leader_search::LeaderSearch,
     output::complain,
-    roles::dev::plan::{DATA_FOLDER, TOKEN_FILE, URLS_FILE},
+    roles::dev::plan::{TOKEN_FILE, URLS_FILE},
 };
 
 /// Time after which a command shows what it is waiting for.

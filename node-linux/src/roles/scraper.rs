@@ -5,6 +5,7 @@ mod crawl;
 mod decimal;
 mod deliver;
 mod destinations;
+mod error;
 mod extract;
 mod fetch;
 mod files;
@@ -44,8 +45,10 @@ use crate::{
     config::{self, Config},
     roles::ftp,
 };
+pub use deliver::{Upload, UploadError};
+pub use error::ScrapeError;
 pub use progress::{Progress, SiteProgress, Totals};
-pub use scrape::{ScrapeError, Upload, UploadError, run};
+pub use scrape::run;
 
 /// Time between checks of the broker.
 const PROBE_INTERVAL: time::Duration = time::Duration::from_secs(1);

@@ -139,8 +139,12 @@ impl WebNode {
             dev,
             scheme: listener.scheme(),
         };
-        let server =
-            serve(listener, state, election.merge(managers.routes()).merge(console.routes(&stop)), stop.clone());
+        let server = serve(
+            listener,
+            state,
+            election.merge(managers.routes()).merge(pages::console_routes(console, &stop)),
+            stop.clone(),
+        );
         let resign = async {
             reload_until(&shutdown, hangups, &driver, keys).await;
             health.set_draining();

@@ -28,8 +28,6 @@ const NODES: [u16; 3] = [1, 2, 3];
 const FTP_EVERY: Duration = Duration::from_secs(1);
 const SCRAPE_EVERY: Duration = Duration::from_secs(30);
 
-/// The default data folder.
-pub(crate) const DATA_FOLDER: &str = "symphony-data";
 /// File in the data folder with the API token of this run.
 pub(crate) const TOKEN_FILE: &str = "api.token";
 /// File in the data folder with the URLs of the web nodes, one on each line, for commands such as `symphony status`.

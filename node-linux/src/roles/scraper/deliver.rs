@@ -6,8 +6,10 @@ use std::{
     time::Duration,
 };
 
+use async_trait::async_trait;
 use serde::{Deserialize, Serialize};
 use symphony_adapters::backoff::Backoff;
+use thiserror::Error;
 use time::{OffsetDateTime, macros::format_description};
 use tokio::{
     fs, io,
@@ -15,7 +17,7 @@ use tokio::{
     time::timeout,
 };
 
-use super::{Upload, files, progress::Progress, report::Report};
+use super::{files, progress::Progress, report::Report};
 
 /// Most waiting files of a site. If the file server is unavailable for longer, no further files are written. The first
 /// run after that writes the current data.
@@ -27,6 +29,21 @@ const WAITING_SIZE_MAX: u64 = 1024 * 1024 * 1024;
 const UPLOAD_TIMEOUT: Duration = Duration::from_secs(300);
 const BACKOFF_FIRST: Duration = Duration::from_millis(500);
 const BACKOFF_LONGEST: Duration = Duration::from_secs(60);
+
+/// Uploads files.
+#[async_trait]
+pub trait Upload: Send + Sync + 'static {
+    /// Uploads a file completely or not at all. The same file may be uploaded again.
+    ///
+    /// # Errors
+    /// [`UploadError`]. The scraper keeps the file and tries again.
+    async fn upload(&self, name: &str, content: Vec<u8>) -> Result<(), UploadError>;
+}
+
+/// An upload failed.
+#[derive(Debug, Error)]
+#[error("{0}")]
+pub struct UploadError(pub String);
 
 /// The last files that were written.
 #[derive(Debug, Default, Serialize, Deserialize)]

@@ -16,24 +16,16 @@
 //!   same items, nothing is uploaded;
 //! - `mark`: a part of the file names that distinguishes this scraper from others.
 
-use std::{
-    collections::HashSet,
-    fs::File,
-    io,
-    path::{Path, PathBuf},
-    sync::Arc,
-    time::Duration,
-};
+use std::{collections::HashSet, fs::File, io, path::Path, sync::Arc, time::Duration};
 
-use async_trait::async_trait;
 use futures_util::{StreamExt as _, stream};
 use symphony_adapters::{broker::Broker, tls::Tls};
-use thiserror::Error;
 use tokio::sync::{Notify, watch};
 use tokio_util::sync::CancellationToken;
 
 use super::{
-    deliver::{Delivery, Outgoing},
+    deliver::{Delivery, Outgoing, Upload},
+    error::ScrapeError,
     plan::SitePlan,
     progress::Progress,
     run::{SiteRunner, Surroundings},
@@ -48,71 +40,6 @@ const UPLOAD_ATTEMPTS: u32 = 6;
 
 /// Time for uploads in progress after a shutdown.
 const SHUTDOWN_GRACE: Duration = Duration::from_secs(3);
-
-/// Uploads files.
-#[async_trait]
-pub trait Upload: Send + Sync + 'static {
-    /// Uploads a file completely or not at all. The same file may be uploaded again.
-    ///
-    /// # Errors
-    /// [`UploadError`]. The scraper keeps the file and tries again.
-    async fn upload(&self, name: &str, content: Vec<u8>) -> Result<(), UploadError>;
-}
-
-/// An upload failed.
-#[derive(Debug, Error)]
-#[error("{0}")]
-pub struct UploadError(pub String);
-
-/// An error that ended the scraper.
-#[derive(Debug, Error)]
-#[non_exhaustive]
-pub enum ScrapeError {
-    /// A site's configuration cannot be used.
-    #[error("site {site:?}: {reason}")]
-    Configuration {
-        /// [`config::Site::name`].
-        site: String,
-        /// The key and what is wrong with it.
-        reason: String,
-    },
-    /// The state folder cannot be used.
-    #[error("{}: {error}", folder.display())]
-    State {
-        /// The folder.
-        folder: PathBuf,
-        /// Error of the system.
-        error: io::Error,
-    },
-    /// Another scraper uses the state folder.
-    #[error("{}: another scraper is using this folder", .0.display())]
-    StateInUse(PathBuf),
-    /// No page of a site could be fetched in a single run.
-    #[error("site {site:?}: nothing could be fetched: {reason}")]
-    Unreachable {
-        /// [`config::Site::name`].
-        site: String,
-        /// Error of the first start page.
-        reason: String,
-    },
-    /// A site with known items showed none in a single run. It probably has a problem, so no item counts as gone.
-    #[error(
-        "site {site:?}: no item was found, but {known} are known: does it show an error or a login page, or has its \
-         structure changed? If it has no items any more, remove {}",
-        folder.display()
-    )]
-    NoItems {
-        /// [`config::Site::name`].
-        site: String,
-        /// Number of known items.
-        known: usize,
-        /// The site's folder below [`config::Scraper::state`].
-        folder: PathBuf,
-    },
-    /// Files were not uploaded after a single run. They stay in the state folder for the next run.
-    #[error("not uploaded: {0}")]
-    NotUploaded(String),
-}
 
 /// Scrapes all sites, once or every [`config::Scraper::every`], until `shutdown` is cancelled.
 ///

@@ -26,16 +26,18 @@ use axum::{
     extract::State,
     http::{HeaderMap, HeaderValue, StatusCode, Uri, header},
     response::{IntoResponse, Redirect, Response},
-    routing::get,
+    routing::{get, post},
 };
 use maud::{Markup, html};
 use sha2::{Digest, Sha256};
 use symphony_adapters::database::DatabaseError;
+use tokio_util::sync::CancellationToken;
 
-pub(crate) use self::cluster::DevControl;
 pub(super) use self::console::Console;
+pub(crate) use self::console::DevControl;
 use self::{
     layout::{Frame, Section},
+    live::LivePage,
     overview::Overviews,
 };
 use super::WebState;
@@ -64,6 +66,18 @@ pub(super) fn routes() -> Router<WebState> {
         .route("/app/live.js", get(|| async { asset("text/javascript; charset=utf-8", SCRIPT) }))
         .route("/app/icon.svg", get(|| async { asset("image/svg+xml", ICON) }))
         .route("/app/{*other}", get(not_found))
+}
+
+/// Returns the routes of the pages for operators. Their event streams end with `stop`.
+pub(super) fn console_routes(console: Console, stop: &CancellationToken) -> Router {
+    Router::new()
+        .merge(LivePage::Cluster.routes(&console, stop))
+        .merge(LivePage::Pipeline.routes(&console, stop))
+        .route("/app/problems", get(problems::page))
+        .route("/app/problems/retry", post(problems::retry))
+        .route("/app/login", post(login::log_in))
+        .route("/app/logout", post(login::log_out))
+        .with_state(console)
 }
 
 /// An HTML response.

@@ -1,56 +1,9 @@
 //! The page `/app/cluster`: leader, members and timeline.
 
-use std::collections::BTreeMap;
-
 use maud::{Markup, html};
-use symphony_adapters::driver::Status;
-use tokio::sync::watch;
 
-use super::{Console, time, timeline, value};
+use super::{Console, DevControl, time, timeline, value};
 use crate::cluster::{ClusterReport, MemberReport, MemberState, format_span};
-
-/// The target of the buttons that stop and start the nodes of `dev`.
-#[derive(Clone)]
-pub(crate) struct DevControl {
-    /// Base URL of the control server.
-    pub(crate) url: String,
-    /// Proves that a request comes from one of our pages.
-    pub(crate) csrf: String,
-    /// Status of each node; none while it is stopped.
-    pub(crate) nodes: watch::Receiver<BTreeMap<u16, Option<watch::Receiver<Status>>>>,
-}
-
-impl DevControl {
-    /// Returns whether each node runs.
-    pub(super) fn running(&self) -> BTreeMap<u16, bool> {
-        self.nodes.borrow().iter().map(|(id, status)| (*id, status.is_some())).collect()
-    }
-
-    fn is_stopped(&self, id: u16) -> bool {
-        self.running().get(&id) == Some(&false)
-    }
-
-    /// Returns the button of a member. The last node cannot be stopped, because none would serve the page.
-    fn member_button(&self, id: u16) -> Markup {
-        let running = self.running();
-        let is_last = running.values().filter(|runs| **runs).count() == 1;
-        match running.get(&id) {
-            Some(true) => self.button(&format!("{id}/stop"), &format!("Stop node {id}"), !is_last),
-            Some(false) => self.button(&format!("{id}/start"), &format!("Start node {id}"), true),
-            None => html! {},
-        }
-    }
-
-    fn button(&self, path: &str, label: &str, is_enabled: bool) -> Markup {
-        html! {
-            form method="post" action={ (self.url) "/app/nodes/" (path) } {
-                input type="hidden" name="csrf" value=(self.csrf);
-                // The attribute `disabled` would take the keyboard focus away.
-                button type=(if is_enabled { "submit" } else { "button" }) aria-disabled=(!is_enabled) { (label) }
-            }
-        }
-    }
-}
 
 /// Returns the part of the page that changes.
 pub(super) async fn content(console: &Console) -> Markup {

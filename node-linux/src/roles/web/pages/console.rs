@@ -1,17 +1,12 @@
-//! The pages for operators: cluster, pipeline and problems.
+//! The state that the pages for operators share.
 
-use axum::{
-    Router,
-    routing::{get, post},
-};
-use tokio_util::sync::CancellationToken;
+use std::collections::BTreeMap;
 
-use super::{
-    DevControl,
-    layout::{Frame, Section},
-    live::LivePage,
-    login, problems,
-};
+use maud::{Markup, html};
+use symphony_adapters::driver::Status;
+use tokio::sync::watch;
+
+use super::layout::{Frame, Section};
 use crate::{
     cluster::Cluster,
     roles::web::{WebState, managers::Managers},
@@ -30,19 +25,50 @@ pub(in crate::roles::web) struct Console {
 }
 
 impl Console {
-    /// Returns the routes. Their event streams end with `stop`.
-    pub(crate) fn routes(self, stop: &CancellationToken) -> Router {
-        Router::new()
-            .merge(LivePage::Cluster.routes(&self, stop))
-            .merge(LivePage::Pipeline.routes(&self, stop))
-            .route("/app/problems", get(problems::page))
-            .route("/app/problems/retry", post(problems::retry))
-            .route("/app/login", post(login::log_in))
-            .route("/app/logout", post(login::log_out))
-            .with_state(self)
-    }
-
     pub(super) fn frame(&self, section: Section) -> Frame {
         Frame::new(&self.web.leadership.current(), section)
+    }
+}
+
+/// The target of the buttons that stop and start the nodes of `dev`.
+#[derive(Clone)]
+pub(crate) struct DevControl {
+    /// Base URL of the control server.
+    pub(crate) url: String,
+    /// Proves that a request comes from one of our pages.
+    pub(crate) csrf: String,
+    /// Status of each node; none while it is stopped.
+    pub(crate) nodes: watch::Receiver<BTreeMap<u16, Option<watch::Receiver<Status>>>>,
+}
+
+impl DevControl {
+    /// Returns whether each node runs.
+    pub(super) fn running(&self) -> BTreeMap<u16, bool> {
+        self.nodes.borrow().iter().map(|(id, status)| (*id, status.is_some())).collect()
+    }
+
+    pub(super) fn is_stopped(&self, id: u16) -> bool {
+        self.running().get(&id) == Some(&false)
+    }
+
+    /// Returns the button of a member. The last node cannot be stopped, because none would serve the page.
+    pub(super) fn member_button(&self, id: u16) -> Markup {
+        let running = self.running();
+        let is_last = running.values().filter(|runs| **runs).count() == 1;
+        match running.get(&id) {
+            Some(true) => self.button(&format!("{id}/stop"), &format!("Stop node {id}"), !is_last),
+            Some(false) => self.button(&format!("{id}/start"), &format!("Start node {id}"), true),
+            None => html! {},
+        }
+    }
+
+    pub(super) fn button(&self, path: &str, label: &str, is_enabled: bool) -> Markup {
+        html! {
+            form method="post" action={ (self.url) "/app/nodes/" (path) } {
+                input type="hidden" name="csrf" value=(self.csrf);
+                // The attribute `disabled` would take the keyboard focus away.
+                button type=(if is_enabled { "submit" } else { "button" }) aria-disabled=(!is_enabled) { (label) }
+            }
+        }
     }
 }
