@@ -18,6 +18,7 @@ const RATE: usize = 1 << 20;
 
 /// A running file server.
 #[derive(Debug)]
+#[expect(clippy::large_enum_variant, reason = "a test has one")]
 pub enum FileServer {
     /// vsftpd, which does not support MLSD.
     Vsftpd(Vsftpd),

@@ -3,9 +3,8 @@
 
 use std::{
     collections::BTreeMap,
-    io::{BufRead as _, BufReader},
     path::{Path, PathBuf},
-    process::{Child, Command, Stdio},
+    process::Command,
     time::{Duration, Instant},
 };
 
@@ -19,9 +18,10 @@ use symphony_adapters::{
 };
 use symphony_tests::{
     cluster::{Cluster, GRACE, programs},
-    servers::{find_program, free_port, impossible, postgres::Postgres, rabbitmq::RabbitMq, trial},
+    servers::{find_program, free_port, impossible, postgres::Postgres, process::Process, rabbitmq::RabbitMq, trial},
     symphony::{Symphony, Visitor, until},
 };
+use tempfile::NamedTempFile;
 
 use crate::PROGRAM;
 
@@ -176,30 +176,18 @@ fn read_independently(folder: &Path) -> BTreeMap<String, ManualPage> {
 
 /// Python's file server on a port of its choice, stopped when dropped.
 struct ManualServer {
-    child: Child,
+    _process: Process,
+    _log: NamedTempFile,
     url: String,
 }
 
 impl ManualServer {
     fn start(folder: &Path) -> Self {
-        let mut child = Command::new(find_program("python3").unwrap())
-            .args(["-u", "-m", "http.server", "0", "--bind", "127.0.0.1", "--directory"])
-            .arg(folder)
-            .stdout(Stdio::piped())
-            .stderr(Stdio::null())
-            .spawn()
-            .unwrap();
-        let mut line = String::new();
-        BufReader::new(child.stdout.take().unwrap()).read_line(&mut line).unwrap();
-        let port =
-            line.split_whitespace().skip_while(|word| *word != "port").nth(1).unwrap_or_else(|| panic!("{line}"));
-        Self { url: format!("http://127.0.0.1:{port}"), child }
-    }
-}
-
-impl Drop for ManualServer {
-    fn drop(&mut self) {
-        let _ = self.child.kill();
-        let _ = self.child.wait();
+        let (port, log) = (free_port(), NamedTempFile::new().unwrap());
+        let mut command = Command::new(find_program("python3").unwrap());
+        command.args(["-m", "http.server", &port.to_string(), "--bind", "127.0.0.1", "--directory"]).arg(folder);
+        let mut process = Process::start(&mut command, log.path().to_owned());
+        process.wait_for(([127, 0, 0, 1], port).into());
+        Self { _process: process, _log: log, url: format!("http://127.0.0.1:{port}") }
     }
 }

@@ -1,17 +1,12 @@
 //! The dissector of `contrib/symphony.lua`, on a capture of a running cluster.
 
-use std::{
-    net::UdpSocket,
-    path::Path,
-    process::{Child, Command, Stdio},
-    time::Duration,
-};
+use std::{net::UdpSocket, path::Path, process::Command, time::Duration};
 
 use libtest_mimic::Trial;
 use symphony_raft::secure::{Envelope, HandshakeHeader, Header};
 use symphony_tests::{
     nodes::{IDS, NodeCluster},
-    servers::{find_program, trial, wait_until},
+    servers::{find_program, process::Process, trial, wait_until},
     symphony::Symphony,
 };
 
@@ -59,24 +54,11 @@ fn may_capture() -> bool {
     interfaces.is_ok_and(|output| String::from_utf8_lossy(&output.stdout).lines().any(|line| line.contains(". lo")))
 }
 
-/// A running capture, stopped when dropped.
-struct Capture(Child);
-
-impl Capture {
-    fn start(file: &Path, ports: &[u16]) -> Self {
-        let filter: Vec<_> = ports.iter().map(|port| format!("udp dst port {port}")).collect();
-        let mut command = Command::new(find_program("dumpcap").unwrap());
-        command.args(["-q", "-P", "-i", "lo", "-f", &filter.join(" or "), "-w"]).arg(file);
-        Self(command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap())
-    }
-}
-
-impl Drop for Capture {
-    fn drop(&mut self) {
-        // The process may have ended already.
-        let _ = self.0.kill();
-        let _ = self.0.wait();
-    }
+fn start_capture(file: &Path, ports: &[u16]) -> Process {
+    let filter: Vec<_> = ports.iter().map(|port| format!("udp dst port {port}")).collect();
+    let mut command = Command::new(find_program("dumpcap").unwrap());
+    command.args(["-q", "-P", "-i", "lo", "-f", &filter.join(" or "), "-w"]).arg(file);
+    Process::start(&mut command, file.with_extension("log"))
 }
 
 /// Returns the fields that tshark shows for each datagram in the file.
@@ -96,7 +78,7 @@ fn every_field() {
     let mut cluster = NodeCluster::new(PROGRAM);
     let ports = IDS.map(|id| cluster.port(id));
     let file = cluster.path("capture.pcap");
-    let capture = Capture::start(&file, &ports);
+    let capture = start_capture(&file, &ports);
     let socket = UdpSocket::bind("127.0.0.1:0").unwrap();
     let strangers = || {
         for stranger in [STRANGE, SHORT] {
