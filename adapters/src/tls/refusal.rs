@@ -8,6 +8,9 @@ use std::{
 
 use rustls::{CertificateError, Error as RustlsError};
 
+/// The last second that RFC 3339 can express.
+const END_OF_YEAR_9999: u64 = 253_402_300_799;
+
 /// Why a connection to a server was refused.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
@@ -137,9 +140,6 @@ pub fn describe(error: &(dyn Error + 'static)) -> String {
 fn bare(presented: &str) -> &str {
     presented.split_once('(').and_then(|(_, name)| name.strip_suffix(')')).unwrap_or(presented).trim_matches('"')
 }
-
-/// The last second that RFC 3339 can express.
-const END_OF_YEAR_9999: u64 = 253_402_300_799;
 
 /// Formats seconds since the Unix epoch as a time in UTC.
 fn moment(seconds: u64) -> String {

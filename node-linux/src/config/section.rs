@@ -368,7 +368,7 @@ impl Log {
     /// Parses the filter. The error is the reason in words.
     pub(crate) fn targets(&self) -> Result<Targets, String> {
         if self.filter.contains('[') {
-            return Err("it can select modules and levels, but not spans or fields".into());
+            return Err("spans and fields are not supported".into());
         }
         // An empty part would mean the level `error`.
         let parts: Vec<_> = self.filter.split(',').map(str::trim).filter(|part| !part.is_empty()).collect();

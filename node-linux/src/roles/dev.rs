@@ -42,7 +42,7 @@ pub(crate) async fn run(options: &DevOptions, config: Config, shutdown: Cancella
     if options.once {
         // A second run would count the same items again.
         plan.config.scraper.every = None;
-        plan.config.manager.ftp_every = once::FTP_EVERY;
+        plan.config.manager.ftp_every = plan.config.manager.ftp_every.min(once::LISTING_INTERVAL);
     }
     if !options.json {
         report::print_table(&plan);

@@ -1,6 +1,8 @@
-//! Reads what a new certificate must repeat from the certificate of its authority (RFC 5280, section 4.1).
+//! Reads the name and the key identifier of a certificate authority (RFC 5280, section 4.1).
 //!
 //! rcgen can do this with its feature `x509-parser`, but that adds 4 s to the first build on two cores.
+
+#![expect(clippy::redundant_closure_for_method_calls, reason = "yasna's methods lack the lifetimes to be callbacks")]
 
 use rcgen::{
     CertificateParams, DistinguishedName, DnType, DnValue, Issuer, KeyIdMethod, KeyPair, PublicKeyData as _,
@@ -17,16 +19,16 @@ const KEY_IDENTIFIER: [u64; 4] = [2, 5, 29, 14];
 #[derive(Debug, Error, PartialEq, Eq)]
 pub enum IssuerError {
     /// The key cannot be read.
-    #[error("ca.key is not a private key in the format PKCS #8; `openssl pkey` converts other formats")]
+    #[error("ca.key is not a private key in PKCS #8 format; `openssl pkey` converts other formats")]
     Key,
     /// The certificate cannot be read.
-    #[error("ca.pem is not a certificate in the format PEM")]
+    #[error("ca.pem is not a certificate in PEM format")]
     Certificate,
     /// The certificate is for another key.
     #[error("ca.key is not the key of the first certificate in ca.pem; restore the pair from a backup")]
     OtherKey,
     /// rcgen cannot write the name of the authority.
-    #[error("the name in ca.pem repeats or combines attributes; make certificates with the authority's own tools")]
+    #[error("the name in ca.pem has an unsupported form, such as a repeated attribute; use the authority's own tools")]
     Name,
 }
 

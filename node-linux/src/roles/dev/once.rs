@@ -21,7 +21,7 @@ const PASS_MAX: Duration = Duration::from_secs(300);
 const LOOK_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Time between listings of the FTP server. A file is fetched when two listings show it unchanged.
-pub(super) const FTP_EVERY: Duration = Duration::from_millis(200);
+pub(super) const LISTING_INTERVAL: Duration = Duration::from_millis(200);
 
 /// Figures of a full pass.
 #[derive(Debug, Serialize)]
