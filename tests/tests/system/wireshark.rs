@@ -38,8 +38,8 @@ const FIELDS: [&str; 16] = [
 const STRANGE: &[u8] = &[0x95, 0x01];
 const SHORT: &[u8] = &[0x10, 0x01];
 
-/// Number of datagrams of each kind to capture and decrypt.
-const OF_EACH_KIND: usize = 6;
+/// Number of datagrams of each kind to capture and decrypt. One handshake can be enough for each of the three pairs.
+const OF_EACH_KIND: usize = 3;
 
 const PATIENCE: Duration = Duration::from_secs(180);
 
