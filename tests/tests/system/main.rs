@@ -48,7 +48,6 @@ fn main() -> ExitCode {
     descriptors::raise_limit();
     let modules = [
         authority::trials(),
-        board::trials(),
         chaos::trials(),
         dead_disk::trials(),
         dead_letters::trials(),
@@ -77,7 +76,9 @@ fn main() -> ExitCode {
     // The modules take turns, so that tests that wait run beside tests that compute.
     let mut trials: Vec<_> = modules.into_iter().flat_map(|trials| trials.into_iter().enumerate()).collect();
     trials.sort_by_key(|(turn, _)| *turn);
+    // The board's tests come first. They wait for the firmware, which compiles slowly beside other tests.
+    let trials = board::trials().into_iter().chain(trials.into_iter().map(|(_, trial)| trial));
     let mut arguments = Arguments::from_args();
     arguments.test_threads = arguments.test_threads.or_else(|| env::var("RUST_TEST_THREADS").ok()?.parse().ok());
-    libtest_mimic::run(&arguments, trials.into_iter().map(|(_, trial)| trial).collect()).exit_code()
+    libtest_mimic::run(&arguments, trials.collect()).exit_code()
 }
