@@ -111,7 +111,7 @@ pub enum CertError {
     Authority {
         /// The folder of the files.
         folder: PathBuf,
-        /// What is wrong with them.
+        /// The defect in the files.
         source: IssuerError,
     },
     /// A certificate could not be made.

@@ -13,7 +13,7 @@ pub enum ScrapeError {
     Configuration {
         /// [`crate::config::Site::name`].
         site: String,
-        /// The key and what is wrong with it.
+        /// The name of the setting, and its error.
         reason: String,
     },
     /// The state folder cannot be used.
