@@ -2,7 +2,6 @@
 
 mod address;
 mod crawl;
-mod decimal;
 mod deliver;
 mod destinations;
 mod error;
@@ -10,10 +9,8 @@ mod extract;
 mod fetch;
 mod files;
 mod journal;
-mod money;
 mod pace;
 mod pages;
-mod parse;
 mod plan;
 mod progress;
 mod publish;

@@ -2,23 +2,23 @@
 
 use std::collections::{BTreeMap, HashSet};
 
-use scraper::{ElementRef, Html, Node, Selector};
+use scraper::{ElementRef, Html, Selector};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use sha2::{Digest, Sha256};
 use symphony_adapters::item::Item;
+use symphony_extract::{
+    html::{Deadline, Unreadable, parse},
+    money, number,
+    text::{fold, text_of},
+};
 use url::Url;
 
 use super::{
     address::normalize,
-    decimal, money,
-    parse::{Deadline, NodeRef, Unreadable, parse},
     plan::{FieldPlan, SitePlan},
 };
 use crate::config::FieldKind;
-
-/// Longest text of a field, in bytes. The rest is cut off.
-const TEXT_MAX: usize = 32 * 1024;
 
 /// Longest title, in bytes. It is short because every item of a page may have the title of the page.
 const TITLE_MAX: usize = 1024;
@@ -200,7 +200,7 @@ fn read_value(field: &FieldPlan, element: ElementRef<'_>, base: &Url) -> Option<
     }
     match field.kind {
         FieldKind::Text => Some(Value::String(raw)),
-        FieldKind::Number => decimal::number(&raw),
+        FieldKind::Number => number::number(&raw),
         FieldKind::Money => money::money(&raw),
         FieldKind::Url => base.join(&raw).ok().map(|url| Value::String(url.into())),
     }
@@ -238,95 +238,6 @@ fn take_links<'a>(
         urls.push(url);
     }
     urls
-}
-
-/// Returns the visible text with folded white space. Blocks and line breaks separate words. Scripts and styles are left
-/// out.
-fn text_of(element: ElementRef<'_>) -> String {
-    let mut text = String::new();
-    for node in element.descendants() {
-        if is_block(node) || node.prev_sibling().is_some_and(is_block) {
-            text.push(' ');
-        }
-        if let Node::Text(part) = node.value()
-            && !node.parent().is_some_and(|parent| parent.id() != element.id() && is_hidden(parent))
-        {
-            text.push_str(part);
-        }
-        // White space that is not folded yet may need as much again.
-        if text.len() > 4 * TEXT_MAX {
-            break;
-        }
-    }
-    fold(&text)
-}
-
-fn is_hidden(node: NodeRef<'_>) -> bool {
-    node.value().as_element().is_some_and(|it| matches!(it.name(), "script" | "style" | "template" | "noscript"))
-}
-
-fn is_block(node: NodeRef<'_>) -> bool {
-    node.value().as_element().is_some_and(|it| BLOCKS.contains(&it.name()))
-}
-
-const BLOCKS: &[&str] = &[
-    "address",
-    "article",
-    "aside",
-    "blockquote",
-    "br",
-    "caption",
-    "dd",
-    "div",
-    "dl",
-    "dt",
-    "fieldset",
-    "figcaption",
-    "figure",
-    "footer",
-    "form",
-    "h1",
-    "h2",
-    "h3",
-    "h4",
-    "h5",
-    "h6",
-    "header",
-    "hr",
-    "legend",
-    "li",
-    "main",
-    "nav",
-    "ol",
-    "option",
-    "p",
-    "pre",
-    "section",
-    "summary",
-    "table",
-    "tbody",
-    "td",
-    "tfoot",
-    "th",
-    "thead",
-    "tr",
-    "ul",
-];
-
-/// Folds white space, and cuts the text at [`TEXT_MAX`].
-fn fold(text: &str) -> String {
-    let mut folded = String::new();
-    for word in text.split_whitespace() {
-        if !folded.is_empty() {
-            folded.push(' ');
-        }
-        folded.push_str(word);
-        if folded.len() > TEXT_MAX {
-            folded.truncate(folded.floor_char_boundary(TEXT_MAX));
-            break;
-        }
-    }
-    folded
 }
 
 #[cfg(test)]

@@ -3,6 +3,7 @@
 use std::{sync::Arc, time::Duration};
 
 use symphony_adapters::{task, unix_time::now_ms};
+use symphony_extract::html::Deadline;
 use tokio::sync::Mutex;
 use url::Url;
 
@@ -10,7 +11,6 @@ use super::{
     extract::{PageContent, extract},
     fetch::{FetchOutcome, FetchedPage, Fetcher, PAGE_SIZE_MAX, Validators},
     pages::Pages,
-    parse::Deadline,
     plan::SitePlan,
 };
 

@@ -16,29 +16,34 @@ const DEPTH_MAX: usize = 512;
 const CHUNK_SIZE: usize = 4096;
 
 /// A node of the tree.
-pub(super) type NodeRef<'a> = <ElementRef<'a> as std::ops::Deref>::Target;
+pub type NodeRef<'a> = <ElementRef<'a> as std::ops::Deref>::Target;
 
 /// A limit that a page exceeds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
-pub(super) enum Unreadable {
+pub enum Unreadable {
+    /// Too many nodes.
     #[error("the page has more than {NODES_MAX} elements, attributes and texts")]
     Size,
+    /// Too deep a tree.
     #[error("the elements of the page are nested more than {DEPTH_MAX} deep")]
     Depth,
+    /// The deadline has passed.
     #[error("reading the page took too long")]
     Time,
 }
 
 /// The latest time at which a page may still be parsed.
 #[derive(Clone, Copy)]
-pub(super) struct Deadline(Instant);
+pub struct Deadline(Instant);
 
 impl Deadline {
-    pub(super) fn after(time: Duration) -> Self {
+    /// Returns the deadline that is `time` from now.
+    pub fn after(time: Duration) -> Self {
         Self(Instant::now() + time)
     }
 
-    pub(super) fn check(self) -> Result<(), Unreadable> {
+    /// Fails if the deadline has passed.
+    pub fn check(self) -> Result<(), Unreadable> {
         if Instant::now() > self.0 { Err(Unreadable::Time) } else { Ok(()) }
     }
 }
@@ -47,7 +52,7 @@ impl Deadline {
 ///
 /// # Errors
 /// [`Unreadable`] if the page exceeds a limit.
-pub(super) fn parse(text: &str, deadline: Deadline) -> Result<Html, Unreadable> {
+pub fn parse(text: &str, deadline: Deadline) -> Result<Html, Unreadable> {
     let mut parser = driver::parse_document(HtmlTreeSink::new(Html::new_document()), ParseOpts::default());
     let (mut nodes, mut size) = (0, 0);
     let mut rest = text;

@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::decimal::{Decimal, ThreeDigits, find, is_negative};
+use crate::number::{Decimal, ThreeDigits, find, is_negative};
 
 /// Code of ISO 4217 for "no currency". It is used if there is no currency, or a sign that several currencies share.
 const UNKNOWN: &str = "XXX";
@@ -12,7 +12,7 @@ const UNKNOWN: &str = "XXX";
 /// `¥` yen.
 ///
 /// A single separator before exactly three digits separates thousands, unless the currency has three decimal digits.
-pub(super) fn money(text: &str) -> Option<Value> {
+pub fn money(text: &str) -> Option<Value> {
     let numbers = find(text);
     let (number, currency) = numbers
         .iter()

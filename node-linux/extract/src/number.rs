@@ -5,26 +5,26 @@ use serde_json::{Number, Value};
 
 /// A decimal number.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Decimal {
-    pub(super) negative: bool,
+pub(crate) struct Decimal {
+    pub(crate) negative: bool,
     /// Digits, at least one, without leading zeros.
-    pub(super) whole: String,
+    pub(crate) whole: String,
     /// Digits after the decimal point; may be empty.
-    pub(super) fraction: String,
+    pub(crate) fraction: String,
 }
 
 /// A number in a text, and the text around it.
 #[derive(Debug)]
-pub(super) struct FoundNumber<'a> {
-    pub(super) before: &'a str,
-    pub(super) after: &'a str,
+pub(crate) struct FoundNumber<'a> {
+    pub(crate) before: &'a str,
+    pub(crate) after: &'a str,
     /// Digits and separators. White space and apostrophes are replaced by spaces.
     digits: String,
 }
 
 /// How to read a single separator before three digits, as in `1.234`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum ThreeDigits {
+pub(crate) enum ThreeDigits {
     /// A comma separates thousands, a point is decimal.
     CommaGroups,
     /// Both separate thousands, as in amounts of money.
@@ -37,7 +37,7 @@ pub(super) enum ThreeDigits {
 ///
 /// A single comma before exactly three digits separates thousands; a single point is decimal. `1,234` is 1234, and
 /// `1.234` is 1.234.
-pub(super) fn number(text: &str) -> Option<Value> {
+pub fn number(text: &str) -> Option<Value> {
     let (found, decimal) =
         find(text).into_iter().find_map(|found| Some((found.before, found.read(ThreeDigits::CommaGroups)?)))?;
     let decimal = Decimal { negative: is_negative(found), ..decimal };
@@ -51,13 +51,13 @@ pub(super) fn number(text: &str) -> Option<Value> {
 }
 
 /// Returns whether the text before a number ends in a minus sign. The hyphens in `A-5` and `3-5` are none.
-pub(super) fn is_negative(before: &str) -> bool {
+pub(crate) fn is_negative(before: &str) -> bool {
     let mut backwards = before.chars().rev().skip_while(|c| c.is_whitespace());
     matches!(backwards.next(), Some('-' | '−')) && !backwards.next().is_some_and(char::is_alphanumeric)
 }
 
 /// Returns all numbers in a text, from left to right.
-pub(super) fn find(text: &str) -> Vec<FoundNumber<'_>> {
+pub(crate) fn find(text: &str) -> Vec<FoundNumber<'_>> {
     let chars: Vec<(usize, char)> = text.char_indices().collect();
     let at = |index: usize| chars.get(index).map(|&(_, c)| c);
     let offset = |index: usize| chars.get(index).map_or(text.len(), |&(offset, _)| offset);
@@ -94,7 +94,7 @@ pub(super) fn find(text: &str) -> Vec<FoundNumber<'_>> {
 
 impl FoundNumber<'_> {
     /// Returns the number without its sign; none if the separators do not fit a number, as in dates and versions.
-    pub(super) fn read(&self, three_digits: ThreeDigits) -> Option<Decimal> {
+    pub(crate) fn read(&self, three_digits: ThreeDigits) -> Option<Decimal> {
         let digits = self.digits.as_str();
         let last = digits.rfind(['.', ',']);
         let decimal_at = last.filter(|&at| {

@@ -1,0 +1,8 @@
+//! Reads text, money and products from the bytes of a web page. It does no I/O, and accepts any input.
+//!
+//! This crate is a part of the program `symphony`. Only that is an interface: names here may change in any release.
+
+pub mod html;
+pub mod money;
+pub mod number;
+pub mod text;
