@@ -1,10 +1,12 @@
 //! The queue in a SQLite file, for a single process.
 //!
-//! A message is on disk (`synchronous=FULL`) when [`Broker::publish`] returns. A lock file keeps other processes from
-//! opening the file. Brokers of one process share it. Messages that the previous process did not settle are delivered
-//! again.
+//! A message is on disk (`synchronous=FULL`) when [`Broker::publish`] returns. Concurrent publishes and
+//! acknowledgements share one commit. A lock file keeps other processes from opening the file. Brokers of one process
+//! share it. Messages that the previous process did not settle are delivered again.
 
 mod consumer;
+#[cfg(test)]
+mod group_tests;
 mod queue_file;
 
 use std::sync::Arc;

@@ -26,7 +26,7 @@ use crate::{
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Messages claimed by one statement at most. Each statement waits for the disk once.
-const CLAIM_MAX: usize = 64;
+const CLAIM_MAX: usize = 256;
 
 /// See [`crate::broker::Broker::consume`]. A task claims messages. This end only receives from it, so a cancelled
 /// [`Consumer::next`] loses no message.
@@ -99,14 +99,7 @@ impl Claimer {
                     Vec::new()
                 }
             };
-            if claimed.is_empty() {
-                drop(permits);
-                tokio::select! {
-                    () = self.ended() => return,
-                    _ = timeout(POLL_INTERVAL, ready) => {}
-                }
-                continue;
-            }
+            let is_drained = claimed.len() < permits.num_permits();
             let deliveries: Vec<Delivery> = claimed
                 .into_iter()
                 .map(|claimed| {
@@ -121,6 +114,12 @@ impl Claimer {
                 if self.closed.is_cancelled() || self.deliveries.send(delivery).await.is_err() {
                     // Dropping the other deliveries returns them to the queue.
                     return;
+                }
+            }
+            if is_drained {
+                tokio::select! {
+                    () = self.ended() => return,
+                    _ = timeout(POLL_INTERVAL, ready) => {}
                 }
             }
         }

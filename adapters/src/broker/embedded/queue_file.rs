@@ -1,5 +1,7 @@
 //! The SQLite file of the queues, and which broker has claimed which message.
 
+mod group;
+
 use std::{
     collections::BTreeMap,
     fs::{self, File, TryLockError},
@@ -19,6 +21,7 @@ use tokio::{
     time::{Instant, sleep},
 };
 
+use self::group::{Change, Group};
 use crate::{
     broker::{BrokerError, DeadLetter, Depth, Message, clip},
     unix_time::now_ms,
@@ -66,6 +69,8 @@ pub(super) struct QueueFile {
     pool: SqlitePool,
     /// Wakes consumers when a message is ready.
     pub(super) ready: Notify,
+    /// The publishes and acknowledgements that are committed last.
+    latest_group: Mutex<Option<Group>>,
     next_holder: AtomicI64,
     /// Why the latest statement failed, if it did.
     fault: Mutex<Option<String>>,
@@ -77,7 +82,7 @@ pub(super) struct QueueFile {
 pub(super) struct Holder(i64);
 
 /// A claim on one row. Each release raises `redeliveries`, so no two claims are equal.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Claim {
     seq: i64,
     holder: i64,
@@ -135,6 +140,7 @@ impl QueueFile {
         let store = Arc::new(Self {
             pool,
             ready: Notify::new(),
+            latest_group: Mutex::new(None),
             next_holder: AtomicI64::new(0),
             fault: Mutex::new(None),
             _lock: lock,
@@ -149,20 +155,8 @@ impl QueueFile {
     }
 
     /// Appends a message.
-    pub(super) async fn insert(&self, queue: &str, message: &Message) -> Result<(), BrokerError> {
-        let inserted = sqlx::query(
-            "INSERT INTO broker_message (queue, id, content_type, body, published_at_ms) VALUES (?, ?, ?, ?, ?)",
-        )
-        .bind(queue)
-        .bind(&message.id)
-        .bind(&message.content_type)
-        .bind(message.body.as_ref())
-        .bind(now_ms())
-        .execute(&self.pool)
-        .await;
-        self.recorded(inserted)?;
-        self.ready.notify_waiters();
-        Ok(())
+    pub(super) async fn insert(self: &Arc<Self>, queue: &Arc<str>, message: &Message) -> Result<(), BrokerError> {
+        self.commit(Change::Insert { queue: queue.clone(), message: message.clone(), published_at_ms: now_ms() }).await
     }
 
     /// Claims up to `limit` messages, the oldest first.
@@ -195,14 +189,8 @@ impl QueueFile {
     }
 
     /// Deletes a claimed message.
-    pub(super) async fn remove(&self, claim: Claim) -> Result<(), BrokerError> {
-        let removed = sqlx::query("DELETE FROM broker_message WHERE seq = ? AND holder = ? AND redeliveries = ?")
-            .bind(claim.seq)
-            .bind(claim.holder)
-            .bind(claim.redeliveries)
-            .execute(&self.pool)
-            .await;
-        check_held(self.recorded(removed)?.rows_affected())
+    pub(super) async fn remove(self: &Arc<Self>, claim: Claim) -> Result<(), BrokerError> {
+        self.commit(Change::Remove(claim)).await
     }
 
     /// Returns a claimed message to the queue, as a redelivery.
@@ -390,9 +378,13 @@ impl QueueFile {
 
     /// Records whether a statement failed, for [`QueueFile::health`].
     fn recorded<T>(&self, outcome: sqlx::Result<T>) -> Result<T, BrokerError> {
+        self.recorded_as_text(outcome).map_err(BrokerError::Disconnected)
+    }
+
+    fn recorded_as_text<T>(&self, outcome: sqlx::Result<T>) -> Result<T, String> {
         let outcome = outcome.map_err(|error| error.to_string());
         *self.fault.lock().unwrap_or_else(PoisonError::into_inner) = outcome.as_ref().err().cloned();
-        outcome.map_err(BrokerError::Disconnected)
+        outcome
     }
 }
 
