@@ -2,11 +2,16 @@
 
 mod catalogue;
 mod conditional;
+mod image;
+mod json_ld;
 mod listing;
 mod page;
 mod price;
 mod product;
 mod server;
+mod sitemap;
+#[cfg(test)]
+mod tests;
 mod words;
 
 use tokio_util::sync::CancellationToken;

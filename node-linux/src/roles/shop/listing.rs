@@ -1,18 +1,17 @@
-//! Pages that list products: the front page, departments page by page, the sitemap.
+//! Pages that list products: the front page, and departments page by page.
 
-use std::fmt::Write as _;
-
-use time::{OffsetDateTime, format_description::well_known::Rfc3339};
+use std::{collections::BTreeSet, fmt::Write as _};
 
 use super::{
     catalogue::{Catalogue, Product},
-    page::{SHOP_NAME, escape, frame, grid},
+    page::{escape, frame, grid},
     price::{Period, Price},
-    words::DEPARTMENTS,
 };
 
 /// Products on one page of a department.
 const PAGE_SIZE: usize = 24;
+/// Pages before and after the current one that have a link, besides the first and the last.
+const PAGES_NEARBY: usize = 2;
 
 pub(super) fn home(catalogue: &Catalogue, now: Period) -> String {
     let mut main = String::from(
@@ -21,10 +20,7 @@ pub(super) fn home(catalogue: &Catalogue, now: Period) -> String {
          <p><a class=\"button\" href=\"/category/kitchen\">Start in the kitchen</a></p></div>",
     );
     main.push_str("</section>\n<section class=\"departments\">");
-    for department in DEPARTMENTS {
-        if catalogue.of_department(department).is_empty() {
-            continue;
-        }
+    for department in catalogue.shelves().iter().filter(|shelf| shelf.len > 0).map(|shelf| shelf.department) {
         let _ = write!(
             main,
             "<a href=\"/category/{}\"><strong>{}</strong><span>{}</span></a>",
@@ -34,10 +30,9 @@ pub(super) fn home(catalogue: &Catalogue, now: Period) -> String {
         );
     }
     main.push_str("</section>\n");
-    let on_sale = |product: &&Product| product.stock > 0 && Price::of(product, now).old_cents.is_some();
-    let mut sales: Vec<&Product> = catalogue.products().iter().filter(on_sale).collect();
-    sales.sort_by_key(|product| product.seed);
-    sales.truncate(8);
+    let on_sale = |product: &Product<'_>| product.stock() > 0 && Price::of(*product, now).old_cents.is_some();
+    let sales: Vec<_> =
+        catalogue.shelves().iter().filter_map(|shelf| shelf.range(0..shelf.len).find(on_sale)).collect();
     if !sales.is_empty() {
         let _ = write!(main, "<section><h2>For a little less this week</h2>{}</section>", grid(&sales, now));
     }
@@ -50,12 +45,12 @@ pub(super) fn category<'a>(
     slug: &str,
     number: usize,
     now: Period,
-) -> Option<(String, Vec<&'a Product>)> {
-    let department = DEPARTMENTS.iter().find(|department| department.slug == slug)?;
-    let all = catalogue.of_department(department);
-    let pages = all.len().div_ceil(PAGE_SIZE).max(1);
+) -> Option<(String, Vec<Product<'a>>)> {
+    let shelf = catalogue.shelves().iter().find(|shelf| shelf.department.slug == slug)?;
+    let department = shelf.department;
+    let pages = shelf.len.div_ceil(PAGE_SIZE).max(1);
     let skipped = number.checked_sub(1).filter(|_| number <= pages)? * PAGE_SIZE;
-    let products: Vec<&Product> = all.iter().copied().skip(skipped).take(PAGE_SIZE).collect();
+    let products: Vec<_> = shelf.range(skipped..skipped + PAGE_SIZE).collect();
     let link = |number: usize| match number {
         1 => format!("/category/{slug}"),
         _ => format!("/category/{slug}?page={number}"),
@@ -68,14 +63,20 @@ pub(super) fn category<'a>(
         blurb = escape(department.blurb),
         first = skipped + usize::from(!products.is_empty()),
         last = skipped + products.len(),
-        all = all.len(),
+        all = shelf.len,
         grid = grid(&products, now),
     );
     main.push_str("<nav class=\"pages\" aria-label=\"Pages\">");
     if number > 1 {
         let _ = write!(main, "<a rel=\"prev\" href=\"{}\">← Previous</a>", link(number - 1));
     }
-    for page in 1..=pages {
+    let nearby = number.saturating_sub(PAGES_NEARBY).max(1)..=(number + PAGES_NEARBY).min(pages);
+    let mut previous = 0;
+    for page in nearby.chain([1, pages]).collect::<BTreeSet<_>>() {
+        if page > previous + 1 {
+            main.push('…');
+        }
+        previous = page;
         if page == number {
             let _ = write!(main, "<span aria-current=\"page\">{page}</span>");
         } else {
@@ -88,25 +89,4 @@ pub(super) fn category<'a>(
     main.push_str("</nav>");
     let title = if number == 1 { department.name.to_owned() } else { format!("{}, page {number}", department.name) };
     Some((frame(&title, "", Some(slug), &main), products))
-}
-
-pub(super) fn sitemap(catalogue: &Catalogue, base: &str, changed_at: impl Fn(&Product) -> OffsetDateTime) -> String {
-    let mut xml = String::from(
-        "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<urlset xmlns=\"http://www.sitemaps.org/schemas/sitemap/0.9\">\n",
-    );
-    let _ = writeln!(xml, "<!-- {} --><url><loc>{base}/</loc></url>", escape(SHOP_NAME));
-    for department in DEPARTMENTS {
-        let _ = writeln!(xml, "<url><loc>{base}/category/{}</loc></url>", department.slug);
-    }
-    for product in catalogue.products() {
-        let date = changed_at(product).replace_nanosecond(0).ok().and_then(|date| date.format(&Rfc3339).ok());
-        let _ = writeln!(
-            xml,
-            "<url><loc>{base}/product/{}</loc><lastmod>{}</lastmod></url>",
-            product.slug,
-            date.unwrap_or_default()
-        );
-    }
-    xml.push_str("</urlset>\n");
-    xml
 }

@@ -37,11 +37,11 @@ pub(super) fn frame(title: &str, head: &str, current: Option<&str>, main: &str) 
 }
 
 /// Returns a grid of products.
-pub(super) fn grid(products: &[&Product], now: Period) -> String {
+pub(super) fn grid(products: &[Product<'_>], now: Period) -> String {
     let mut html = String::from("<ul class=\"grid\">\n");
-    for product in products {
+    for &product in products {
         let price = Price::of(product, now);
-        let badge = match (price.percent_off(), product.stock) {
+        let badge = match (price.percent_off(), product.stock()) {
             (_, 0) => "<span class=\"badge sold\">Sold out</span>".to_owned(),
             (Some(percent), _) => format!("<span class=\"badge\">−{percent}%</span>"),
             (None, _) => String::new(),
@@ -50,12 +50,12 @@ pub(super) fn grid(products: &[&Product], now: Period) -> String {
             html,
             "<li class=\"card\"><a href=\"/product/{slug}\"><span class=\"name\">{name}</span></a>{badge}\
              <p class=\"line\">{price}</p><p class=\"meta\">{stars}<span>{rating} ({reviews})</span></p></li>",
-            slug = product.slug,
-            name = escape(&product.name),
+            slug = product.slug(),
+            name = escape(&product.name()),
             price = price_tags(price),
             stars = stars(product),
             rating = product.rating(),
-            reviews = product.reviews,
+            reviews = product.reviews(),
         );
     }
     html.push_str("</ul>\n");
@@ -72,8 +72,8 @@ pub(super) fn price_tags(price: Price) -> String {
     }
 }
 
-pub(super) fn stars(product: &Product) -> String {
-    format!("<span class=\"stars\" style=\"--part:{}%\" aria-hidden=\"true\"></span>", product.rating_tenths * 2)
+pub(super) fn stars(product: Product<'_>) -> String {
+    format!("<span class=\"stars\" style=\"--part:{}%\" aria-hidden=\"true\"></span>", product.rating_tenths() * 2)
 }
 
 pub(super) fn cart(catalogue: &Catalogue) -> String {
@@ -96,23 +96,13 @@ pub(super) fn not_found(catalogue: &Catalogue) -> String {
 }
 
 pub(super) fn escape(text: &str) -> String {
-    let mut escaped = String::with_capacity(text.len());
-    for c in text.chars() {
-        match c {
-            '&' => escaped.push_str("&amp;"),
-            '<' => escaped.push_str("&lt;"),
-            '>' => escaped.push_str("&gt;"),
-            '"' => escaped.push_str("&quot;"),
-            c => escaped.push(c),
-        }
-    }
-    escaped
+    text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;").replace('"', "&quot;")
 }
 
 /// Returns links to the departments. They have no prices, which would go stale on a page that is not listed.
 fn suggestions(catalogue: &Catalogue) -> String {
     let mut html = String::from("<ul class=\"chips\">");
-    for department in DEPARTMENTS.iter().filter(|department| !catalogue.of_department(department).is_empty()) {
+    for department in catalogue.shelves().iter().filter(|shelf| shelf.len > 0).map(|shelf| shelf.department) {
         let _ = write!(html, "<li><a href=\"/category/{}\">{}</a></li>", department.slug, escape(department.name));
     }
     html.push_str("</ul>");

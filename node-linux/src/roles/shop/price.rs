@@ -16,7 +16,9 @@ pub(super) struct Clock {
 }
 
 impl Clock {
-    pub(super) fn start(opened_at: OffsetDateTime, every: Duration) -> Self {
+    /// Counts from the full second, so that dates in headers and in the sitemap are exact without a fraction.
+    pub(super) fn start(now: OffsetDateTime, every: Duration) -> Self {
+        let opened_at = now.replace_nanosecond(0).unwrap_or(now);
         Self { opened_at, every: every.max(Duration::from_millis(1)) }
     }
 
@@ -32,10 +34,17 @@ impl Clock {
     /// Returns when a price of these products last changed.
     pub(super) fn changed_at<'a>(
         &self,
-        products: impl IntoIterator<Item = &'a Product>,
+        products: impl IntoIterator<Item = Product<'a>>,
         now: Period,
     ) -> OffsetDateTime {
-        let period = products.into_iter().map(|product| last_change(product, now)).max().unwrap_or(0);
+        let mut period = 0;
+        for product in products {
+            period = period.max(last_change(product, now));
+            // No change is later. One of about thirty products has changed just now, so a long list ends early.
+            if period == now {
+                break;
+            }
+        }
         let age = u32::try_from(period).ok().and_then(|period| self.every.checked_mul(period)).unwrap_or_default();
         self.opened_at.checked_add(age.try_into().unwrap_or_default()).unwrap_or(self.opened_at)
     }
@@ -50,7 +59,7 @@ pub(super) struct Price {
 }
 
 impl Price {
-    pub(super) fn of(product: &Product, now: Period) -> Self {
+    pub(super) fn of(product: Product<'_>, now: Period) -> Self {
         // Regular prices and sales alternate, so that every revision changes the price.
         let revision = revision(product, now) + u64::from(product.seed.is_multiple_of(5));
         let regular = regular_cents(product, revision / 2);
@@ -80,25 +89,25 @@ pub(super) fn format_cents(cents: u64) -> String {
 }
 
 /// Returns the periods between price changes. A few percent of the products change in each period.
-fn interval(product: &Product) -> u64 {
+fn interval(product: Product<'_>) -> u64 {
     20 + mix(product.seed, 1) % 21
 }
 
-fn offset(product: &Product) -> u64 {
+fn offset(product: Product<'_>) -> u64 {
     mix(product.seed, 2) % interval(product)
 }
 
-fn revision(product: &Product, now: Period) -> u64 {
+fn revision(product: Product<'_>, now: Period) -> u64 {
     now.saturating_add(offset(product)) / interval(product)
 }
 
-fn last_change(product: &Product, now: Period) -> Period {
+fn last_change(product: Product<'_>, now: Period) -> Period {
     (revision(product, now) * interval(product)).saturating_sub(offset(product))
 }
 
-fn regular_cents(product: &Product, step: u64) -> u64 {
+fn regular_cents(product: Product<'_>, step: u64) -> u64 {
     let percent = if step == 0 { 100 } else { 98 + mix(product.seed, step.wrapping_add(1000)) % 9 };
-    neat(product.base_cents * percent / 100)
+    neat(product.base_cents() * percent / 100)
 }
 
 /// Rounds down to 5 cents.
@@ -118,10 +127,9 @@ mod tests {
         for now in 1..200 {
             let changed = catalogue
                 .products()
-                .iter()
-                .filter(|product| {
+                .filter(|&product| {
                     let changed = Price::of(product, now) != Price::of(product, now - 1);
-                    assert_eq!(changed, last_change(product, now) == now, "{} at {now}", product.sku);
+                    assert_eq!(changed, last_change(product, now) == now, "{} at {now}", product.sku());
                     changed
                 })
                 .count();
@@ -135,8 +143,8 @@ mod tests {
         for product in Catalogue::new(500).products() {
             for now in 0..100 {
                 let price = Price::of(product, now);
-                assert!(price.cents >= 100, "{} {price:?}", product.sku);
-                assert!(price.old_cents.is_none_or(|old| old > price.cents), "{} {price:?}", product.sku);
+                assert!(price.cents >= 100, "{} {price:?}", product.sku());
+                assert!(price.old_cents.is_none_or(|old| old > price.cents), "{} {price:?}", product.sku());
             }
         }
     }

@@ -16,7 +16,9 @@ use symphony_adapters::http::{self, Health, Listener, operations};
 use time::OffsetDateTime;
 use tokio_util::sync::CancellationToken;
 
-use super::{catalogue::Catalogue, conditional::Document, listing, page, price::Clock, product};
+use super::{
+    catalogue::Catalogue, conditional::Document, image, listing, page, price::Clock, product, sitemap::Sitemap,
+};
 use crate::config;
 
 /// Serves the shop, its health and its metrics until `shutdown`.
@@ -31,7 +33,7 @@ pub async fn serve(
     let listener = listener.into();
     let address = listener.local_addr()?;
     tracing::info!(%address, products = settings.products, "shop open");
-    let router = router(&settings).merge(operations(&Health::new()));
+    let router = router(&settings, listener.scheme()).merge(operations(&Health::new()));
     http::serve(listener, router, shutdown).await
 }
 
@@ -80,17 +82,29 @@ pub fn site(url: &str) -> config::Site {
 struct ShopState {
     catalogue: Catalogue,
     clock: Clock,
+    scheme: &'static str,
 }
 
-fn router(settings: &config::Shop) -> Router {
+impl ShopState {
+    /// Returns the base URL of the shop, from the request.
+    fn base(&self, headers: &HeaderMap) -> String {
+        let plain = |host: &&str| host.chars().all(|c| c.is_ascii_alphanumeric() || ".-:[]".contains(c));
+        let host = headers.get(header::HOST).and_then(|host| host.to_str().ok()).filter(plain).unwrap_or("localhost");
+        format!("{}://{host}", self.scheme)
+    }
+}
+
+fn router(settings: &config::Shop, scheme: &'static str) -> Router {
     let shop = Arc::new(ShopState {
         catalogue: Catalogue::new(settings.products),
         clock: Clock::start(OffsetDateTime::now_utc(), settings.price_change_every),
+        scheme,
     });
     Router::new()
         .route("/", get(home))
         .route("/category/{slug}", get(category))
         .route("/product/{slug}", get(product_page))
+        .route("/image/{name}", get(product_image))
         .route("/cart", get(cart))
         .route("/style.css", get(style))
         .route("/robots.txt", get(robots))
@@ -102,6 +116,11 @@ fn router(settings: &config::Shop) -> Router {
 #[derive(Deserialize)]
 struct Position {
     page: Option<usize>,
+}
+
+#[derive(Deserialize)]
+struct SitemapQuery {
+    part: Option<usize>,
 }
 
 async fn home(State(shop): State<Arc<ShopState>>, headers: HeaderMap) -> Response {
@@ -128,9 +147,16 @@ async fn product_page(State(shop): State<Arc<ShopState>>, Path(slug): Path<Strin
     let now = shop.clock.now();
     match shop.catalogue.by_slug(&slug) {
         Some(product) => {
-            let html = product::page(&shop.catalogue, product, now);
+            let html = product::page(product, now, &shop.base(&headers));
             Document::html(html, shop.clock.changed_at([product], now)).answer(&headers)
         }
+        None => not_found(&shop.catalogue),
+    }
+}
+
+async fn product_image(State(shop): State<Arc<ShopState>>, Path(name): Path<String>, headers: HeaderMap) -> Response {
+    match name.strip_suffix(".svg").and_then(|slug| shop.catalogue.by_slug(slug)) {
+        Some(product) => Document::new("image/svg+xml", image::svg(product), shop.clock.opened_at()).answer(&headers),
         None => not_found(&shop.catalogue),
     }
 }
@@ -145,16 +171,19 @@ async fn style(State(shop): State<Arc<ShopState>>, headers: HeaderMap) -> Respon
 }
 
 async fn robots(State(shop): State<Arc<ShopState>>, request: Request) -> Response {
-    let text = format!("User-agent: *\nDisallow: /cart\n\nSitemap: {}/sitemap.xml\n", base(request.headers()));
+    let text = format!("User-agent: *\nDisallow: /cart\n\nSitemap: {}/sitemap.xml\n", shop.base(request.headers()));
     Document::new("text/plain; charset=utf-8", text, shop.clock.opened_at()).answer(request.headers())
 }
 
-async fn sitemap(State(shop): State<Arc<ShopState>>, request: Request) -> Response {
-    let now = shop.clock.now();
-    let xml =
-        listing::sitemap(&shop.catalogue, &base(request.headers()), |product| shop.clock.changed_at([product], now));
-    Document::new("application/xml; charset=utf-8", xml, shop.clock.changed_at(shop.catalogue.products(), now))
-        .answer(request.headers())
+async fn sitemap(
+    State(shop): State<Arc<ShopState>>,
+    Query(query): Query<SitemapQuery>,
+    headers: HeaderMap,
+) -> Response {
+    let ShopState { catalogue, clock, .. } = &*shop;
+    let (now, base) = (clock.now(), &shop.base(&headers));
+    let Some(xml) = (Sitemap { catalogue, clock, now, base }).file(query.part) else { return not_found(catalogue) };
+    Document::new("application/xml; charset=utf-8", xml, clock.changed_at(catalogue.products(), now)).answer(&headers)
 }
 
 async fn missing(State(shop): State<Arc<ShopState>>) -> Response {
@@ -163,11 +192,4 @@ async fn missing(State(shop): State<Arc<ShopState>>) -> Response {
 
 fn not_found(catalogue: &Catalogue) -> Response {
     (StatusCode::NOT_FOUND, axum::response::Html(page::not_found(catalogue))).into_response()
-}
-
-/// Returns the base URL of the shop, from the request.
-fn base(headers: &HeaderMap) -> String {
-    let plain = |host: &&str| host.chars().all(|c| c.is_ascii_alphanumeric() || ".-:[]".contains(c));
-    let host = headers.get(header::HOST).and_then(|host| host.to_str().ok()).filter(plain).unwrap_or("localhost");
-    format!("http://{host}")
 }
