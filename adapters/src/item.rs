@@ -17,7 +17,8 @@ pub struct Item {
     /// Title for people.
     pub title: String,
     /// Configured fields. Text and absolute URLs are JSON strings, numbers are JSON numbers, and money is
-    /// `{"amount":"12.30","currency":"EUR"}`.
+    /// `{"amount":"12.30","currency":"EUR"}`. A list of such values is a JSON array. The reserved field `_sources`
+    /// tells where the values come from, such as `{"price":"json-ld"}`.
     pub fields: BTreeMap<String, Value>,
     /// When the item was found, in milliseconds since the Unix epoch.
     pub scraped_at_ms: i64,
@@ -29,6 +30,12 @@ impl Item {
     /// This is version 1. Readers ignore unknown members. An incompatible version gets another media type:
     /// `application/vnd.symphony.item.v2+json`.
     pub const CONTENT_TYPE: &str = "application/vnd.symphony.item+json";
+
+    /// Name of the reserved field that tells where the values of the other fields come from.
+    ///
+    /// It is an object with a [`Source`] for each name, such as `{"price":"json-ld","sku":"url"}`. Items that were read
+    /// automatically have it. It is neither shown as a field nor searched.
+    pub const SOURCES: &str = "_sources";
 
     /// Reads an item from the body of a message.
     ///
@@ -44,11 +51,24 @@ impl Item {
         serde_json::from_slice(body).map_err(|error| format!("not an item: {error}"))
     }
 
+    /// Returns names and values of the fields, without [`Item::SOURCES`].
+    pub fn values(&self) -> impl Iterator<Item = (&str, &Value)> {
+        let fields = self.fields.iter().map(|(name, value)| (name.as_str(), value));
+        // A site may have a text of that name among its configured fields.
+        fields.filter(|(name, value)| *name != Self::SOURCES || !value.is_object())
+    }
+
+    /// Returns where the value of a field comes from; none if the item does not say, or names an unknown source.
+    #[must_use]
+    pub fn source(&self, name: &str) -> Option<Source> {
+        Source::deserialize(self.fields.get(Self::SOURCES)?.get(name)?).ok()
+    }
+
     /// Returns name and value of the field `price`, or else of the first field that is money.
     #[must_use]
     pub fn price(&self) -> Option<(&str, Money)> {
-        let mut fields = self.fields.get_key_value("price").into_iter().chain(&self.fields);
-        fields.find_map(|(name, field)| Some((name.as_str(), Money::of(field)?)))
+        let price = self.fields.get("price").map(|price| ("price", price));
+        price.into_iter().chain(self.values()).find_map(|(name, field)| Some((name, Money::of(field)?)))
     }
 
     /// Returns the body of a message with this item.
@@ -60,13 +80,41 @@ impl Item {
     }
 }
 
+/// Where the value of a field comes from. See [`Item::SOURCES`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+#[non_exhaustive]
+pub enum Source {
+    /// `json-ld`: a script with JSON-LD.
+    #[serde(rename = "json-ld")]
+    JsonLd,
+    /// `microdata`: an element with `itemprop`.
+    Microdata,
+    /// `opengraph`: a `meta` element of OpenGraph.
+    OpenGraph,
+    /// `selector`: a configured field of the site.
+    Selector,
+    /// `page`: guessed from the visible page.
+    Page,
+    /// `url`: guessed from the address of the page.
+    Url,
+}
+
+impl Source {
+    /// Returns whether general rules picked the value, which neither the site nor the configuration states.
+    #[must_use]
+    pub fn is_guess(self) -> bool {
+        matches!(self, Self::Page | Self::Url)
+    }
+}
+
 /// The value of a field of type money.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Money {
     /// Decimal number, such as `12.30`.
     pub amount: String,
-    /// Code of the currency, such as `EUR`.
+    /// Code of the currency, such as `EUR`. As in ISO 4217, `XXX` stands for an unknown one.
     pub currency: String,
 }
 
@@ -85,7 +133,27 @@ fn later_version(content_type: &str) -> Option<u32> {
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
     use super::*;
+
+    fn item(fields: Value) -> Item {
+        let item = json!({"id": "a", "site": "s", "url": "u", "title": "t", "fields": fields, "scraped_at_ms": 1});
+        serde_json::from_value(item).unwrap()
+    }
+
+    #[test]
+    fn only_the_page_and_the_url_are_guesses() {
+        let is_guess = |source| item(json!({"_sources": {"a": source}})).source("a").map(Source::is_guess);
+        assert_eq!(["json-ld", "microdata", "opengraph", "selector"].map(is_guess), [Some(false); 4]);
+        assert_eq!(["page", "url", "unknown"].map(is_guess), [Some(true), Some(true), None]);
+    }
+
+    #[test]
+    fn the_sources_are_no_price_but_a_text_of_their_name_is_a_value() {
+        assert_eq!(item(json!({"_sources": {"amount": "selector", "currency": "selector"}})).price(), None);
+        assert_eq!(item(json!({"_sources": "Wikipedia"})).values().count(), 1);
+    }
 
     #[test]
     fn an_item_of_another_version_is_refused() {

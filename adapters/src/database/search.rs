@@ -40,7 +40,7 @@ type StoredItemRow = (String, String, String, String, String, i64, i64, i64, i64
 /// Returns the text that is searched: title and fields in lower case, one line each.
 pub(super) fn text_of(item: &Item) -> String {
     let mut text = item.title.to_lowercase();
-    for value in item.fields.values() {
+    for (_, value) in item.values() {
         push_text(&mut text, value);
     }
     text
