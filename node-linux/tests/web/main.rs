@@ -1,6 +1,8 @@
 //! The web role over real HTTP and a real SQLite database.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, clippy::indexing_slicing, reason = "a test may fail")]
 
+mod fields;
+
 use std::{collections::BTreeMap, time::Duration};
 
 use axum::{Json, Router, http::StatusCode, routing::put};

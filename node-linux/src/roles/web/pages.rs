@@ -4,6 +4,7 @@ mod api;
 mod chart;
 mod cluster;
 mod console;
+mod fields;
 mod files;
 mod history;
 mod item;

@@ -12,7 +12,7 @@ use symphony_adapters::database::{ItemQuery, StoredItem, Trace};
 use tokio::{sync::Semaphore, time::timeout};
 
 use super::{
-    Page, chart, history, items,
+    Page, chart, fields, history, items,
     layout::{self, Frame, Section},
     time, value,
 };
@@ -47,27 +47,29 @@ pub(super) async fn page(State(web): State<WebState>, Path(id): Path<String>) ->
 
 fn render(row: &StoredItem, trace: Option<&Trace>, now_ms: i64) -> Markup {
     let item = &row.item;
-    // The heading shows the title.
-    let fields: Vec<_> = item.fields.iter().filter(|(_, field)| field.as_str() != Some(&item.title)).collect();
+    let mut shown = fields::in_order(item);
+    // The heading shows the title, but not its source.
+    shown.retain(|(name, field)| field.as_str() != Some(&item.title) || item.source(name).is_some());
     html! {
         nav.path aria-label="Breadcrumb" { a href="/app/" { "Items" } " / " (site_link(&item.site)) }
         article.item {
             div.heading {
                 h1 { (items::title(row)) }
-                @if let Some((_, price)) = items::price(row) { p.price { (price) } }
+                @if item.price().is_some() { p.price { (items::marked_price(row)) } }
             }
             p { (value::source(&item.url)) }
-            section aria-labelledby="fields" {
+            section.fields aria-labelledby="fields" {
                 h2 #fields { "Fields" }
-                @if fields.is_empty() {
+                @if shown.is_empty() {
                     p.muted { "The title is the only field." }
                 } @else {
                     dl {
-                        @for (name, field) in fields {
-                            dt { (items::humanize(name)) }
-                            dd { (value::full(field)) (similar(name, field)) }
+                        @for (name, field) in &shown {
+                            dt { (fields::label(name)) }
+                            dd { (field_value(name, field)) (similar(name, field)) (fields::source(item, name)) }
                         }
                     }
+                    @if shown.iter().any(|(name, _)| fields::is_guessed(item, name)) { (fields::legend()) }
                 }
             }
             @if let Some(trace) = trace { (chart::prices(&trace.messages, now_ms)) }
@@ -95,6 +97,12 @@ fn render(row: &StoredItem, trace: Option<&Trace>, now_ms: i64) -> Markup {
     }
 }
 
+fn field_value(name: &str, field: &Value) -> Markup {
+    html! {
+        div.value { @if let Some(words) = fields::words(name, field.as_str()) { (words) } @else { (value::full(field)) } }
+    }
+}
+
 fn site_link(site: &str) -> Markup {
     let query = ItemQuery { site: Some(site.to_owned()), ..ItemQuery::default() };
     html! { a href=(items::url(&query, None)) { (site) } }
@@ -107,5 +115,5 @@ fn similar(name: &str, field: &Value) -> Markup {
         return html! {};
     };
     let query = ItemQuery { field: Some(name.to_owned()), value: Some(text.to_owned()), ..ItemQuery::default() };
-    html! { " " a.similar href=(items::url(&query, None)) aria-label={ "Items with the same " (items::humanize(name)) } { "see all" } }
+    html! { " " a.similar href=(items::url(&query, None)) aria-label={ "Items with the same " (fields::label(name)) } { "see all" } }
 }

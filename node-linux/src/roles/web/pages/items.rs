@@ -6,11 +6,12 @@ use axum::{
 };
 use maud::{Markup, html};
 use serde::Deserialize;
+use serde_json::Value;
 use symphony_adapters::database::{ItemQuery, Page as Rows, StoredItem};
 use url::form_urlencoded::Serializer;
 
 use super::{
-    Page,
+    Page, fields,
     layout::{self, Frame, Section},
     overview::{Overview, Overviews},
     time, value,
@@ -124,7 +125,8 @@ fn chips(query: &ItemQuery) -> Markup {
     }
     if let (Some(field), Some(value)) = (&query.field, &query.value) {
         let remove = without(|query| (query.field, query.value) = (None, None));
-        chips.push((format!("{}: {value}", humanize(field)), remove));
+        let value = fields::words(field, Some(value)).unwrap_or(value);
+        chips.push((format!("{}: {value}", fields::label(field)), remove));
     }
     html! {
         @if !chips.is_empty() {
@@ -174,25 +176,26 @@ fn table(rows: &[StoredItem], shows_site: bool, now_ms: i64) -> Markup {
                             a href={ "/app/items/" (path_segment(&row.item.id)) } { (title(row)) }
                             (facts(row))
                         }
-                        @if shows_price { td.number { @if let Some((_, price)) = price(row) { (price) } } }
+                        @if shows_price { td.number { (marked_price(row)) } }
                         @if shows_site { td.site { (row.item.site) } }
                         td.moment { (time::ago(row.stored_at_ms, now_ms)) }
                     }
                 }
             }
         }
+        @if rows.iter().any(has_guessed_price) { (fields::legend()) }
     }
 }
 
 /// Returns a few short fields, which distinguish items with the same title.
 fn facts(row: &StoredItem) -> Markup {
     let price_name = price(row).map(|(name, _)| name);
-    let facts: Vec<_> = row
-        .item
-        .fields
-        .iter()
-        .filter(|(name, field)| Some(name.as_str()) != price_name && field.as_str() != Some(&row.item.title))
-        .filter_map(|(name, field)| value::short(field).map(|text| (humanize(name), text)))
+    let short =
+        |name, field: &Value| fields::words(name, field.as_str()).map(str::to_owned).or_else(|| value::short(field));
+    let facts: Vec<_> = fields::in_order(&row.item)
+        .into_iter()
+        .filter(|(name, field)| Some(*name) != price_name && field.as_str() != Some(&row.item.title))
+        .filter_map(|(name, field)| Some((fields::label(name), short(name, field)?)))
         .take(FACTS_MAX)
         .collect();
     html! {
@@ -209,15 +212,22 @@ pub(super) fn price(row: &StoredItem) -> Option<(&str, String)> {
     row.item.price().map(|(name, price)| (name, value::price(&price)))
 }
 
+/// Returns the price, with a mark if it is guessed; nothing for an item without one.
+pub(super) fn marked_price(row: &StoredItem) -> Markup {
+    html! {
+        @if let Some((_, price)) = price(row) { (value::prominent(&price)) }
+        @if has_guessed_price(row) { " " (fields::guessed()) }
+    }
+}
+
+fn has_guessed_price(row: &StoredItem) -> bool {
+    row.item.price().is_some_and(|(name, _)| fields::is_guessed(&row.item, name))
+}
+
 /// Returns the title, or the URL of an item without one.
 pub(super) fn title(row: &StoredItem) -> &str {
     let title = row.item.title.trim();
     if title.is_empty() { &row.item.url } else { title }
-}
-
-/// Turns the name of a field into a label: `unit_price` becomes "Unit price".
-pub(super) fn humanize(name: &str) -> String {
-    value::capitalized(name.replace(['_', '-'], " ").trim())
 }
 
 /// Returns the URL of the page of `query` that starts at `cursor`.
@@ -252,7 +262,7 @@ mod tests {
 
     #[test]
     fn the_price_is_the_field_of_that_name_or_the_first_that_is_money() {
-        let row = |fields: serde_json::Value| -> StoredItem {
+        let row = |fields: Value| -> StoredItem {
             serde_json::from_value(json!({
                 "id": "1", "site": "shop", "url": "http://shop/1", "title": "Lamp", "fields": fields, "scraped_at_ms": 0,
                 "first_stored_at_ms": 0, "stored_at_ms": 0, "term": 1, "revision": 1,

@@ -7,6 +7,8 @@ use url::Url;
 
 /// Longest text in a list, in characters.
 const SHORT_CHARS_MAX: usize = 80;
+/// What follows an amount in the currency `XXX`.
+const UNKNOWN_CURRENCY: &str = " (currency unknown)";
 
 /// Returns a whole value.
 pub(super) fn full(value: &Value) -> Markup {
@@ -15,15 +17,20 @@ pub(super) fn full(value: &Value) -> Markup {
             Some(url) => link(&url, text),
             None => html! { (text) },
         },
+        Value::Array(values) if values.is_empty() => html! { span.muted { "none" } },
+        Value::Array(values) => html! { ul { @for value in values { li { (full(value)) } } } },
         value => html! { (plain(value)) },
     }
 }
 
-/// Returns a value in at most [`SHORT_CHARS_MAX`] characters; `None` for links, lists and empty values.
+/// Returns a value in at most [`SHORT_CHARS_MAX`] characters; `None` for links and empty values.
 pub(super) fn short(value: &Value) -> Option<String> {
     match value {
         Value::String(text) if http_url(text).is_some() => None,
-        Value::Null | Value::Array(_) => None,
+        Value::Array(values) => {
+            let texts: Vec<_> = values.iter().filter_map(short).take(SHORT_CHARS_MAX).collect();
+            (!texts.is_empty()).then(|| shorten(&texts.join(", ")))
+        }
         value => Some(shorten(&plain(value))).filter(|text| !text.is_empty()),
     }
 }
@@ -41,11 +48,20 @@ pub(super) fn price(Money { amount, currency }: &Money) -> String {
         "GBP" => "£",
         "USD" => "$",
         "JPY" => "¥",
+        "XXX" => return format!("{amount}{UNKNOWN_CURRENCY}"),
         other => return format!("{amount}\u{a0}{other}").trim().to_owned(),
     };
     match amount.strip_prefix('-') {
         Some(amount) => format!("−{sign}{amount}"),
         None => format!("{sign}{amount}"),
+    }
+}
+
+/// Returns a price for large or bold type, in which a note on its currency stays small.
+pub(super) fn prominent(price: &str) -> Markup {
+    match price.strip_suffix(UNKNOWN_CURRENCY) {
+        Some(amount) => html! { (amount) small { (UNKNOWN_CURRENCY) } },
+        None => html! { (price) },
     }
 }
 
