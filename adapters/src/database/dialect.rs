@@ -24,6 +24,8 @@ pub(super) struct Dialect {
     pub(super) content_has_text: &'static str,
     /// The column `content` with the bytes `$2` appended.
     pub(super) content_appended: &'static str,
+    /// Most bytes of a content in one statement.
+    pub(super) content_part_len: usize,
     /// An estimate of the rows of `$TABLE`, in constant time; -1 if there is none.
     pub(super) rows_estimated: &'static str,
     /// The elements of the JSON array `$1` as rows, in the column `value`.
@@ -75,6 +77,9 @@ pub(super) static SQLITE: Dialect = Dialect {
     now_ms: "CAST(unixepoch('subsec') * 1000 AS INTEGER)",
     content_has_text: "instr(content, CAST($1 AS BLOB)) > 0",
     content_appended: "CAST(content || $2 AS BLOB)",
+    // Appending rewrites all that is there. In parts of 8 MiB, a file of 56 MiB took 427 MiB of writes instead of 115,
+    // and 66 MiB more memory.
+    content_part_len: 64 * 1024 * 1024,
     // Rows are deleted from the oldest on, so there are few gaps between the first and the last.
     rows_estimated: "((SELECT COALESCE(MAX(rowid), 0) FROM $TABLE) - (SELECT COALESCE(MIN(rowid), 1) - 1 FROM $TABLE))",
     rows: "json_each($1)",
@@ -113,6 +118,8 @@ pub(super) static POSTGRES: Dialect = Dialect {
     now_ms: "CAST(EXTRACT(EPOCH FROM clock_timestamp()) * 1000 AS BIGINT)",
     content_has_text: "position(convert_to($1, 'UTF8') in content) > 0",
     content_appended: "content || $2",
+    // The driver copies each statement several times.
+    content_part_len: 8 * 1024 * 1024,
     rows_estimated: "(SELECT CAST(reltuples AS BIGINT) FROM pg_class WHERE oid = '$TABLE'::regclass)",
     rows: "jsonb_array_elements($1::jsonb)",
     text_index: TextIndex::Trigram,

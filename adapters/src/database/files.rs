@@ -14,9 +14,6 @@ const LIST: &str = "files";
 
 const COLUMNS: &str = "sha256, path, size, content_type, modified_at_ms, stored_at_ms, term";
 
-/// Most bytes of a content in one statement. The driver copies each statement several times.
-const PART_LEN: usize = 8 * 1024 * 1024;
-
 /// Bytes that are hashed before other tasks of the runtime may run.
 const HASH_CHUNK_LEN: usize = 256 * 1024;
 
@@ -58,7 +55,8 @@ async fn insert(database: &Database, write: &mut Write, file: &NewFile, size: i6
     if write.session.execute(known.bind(write.now_ms).bind(write.term)).await? > 0 {
         return Ok(Outcome::Duplicate);
     }
-    let (first, rest) = file.content.split_at(file.content.len().min(PART_LEN));
+    let part_len = database.dialect.content_part_len;
+    let (first, rest) = file.content.split_at(file.content.len().min(part_len));
     let query = sqlx::query(
         "INSERT INTO files (sha256, path, size, content_type, modified_at_ms, stored_at_ms, term, content) \
          VALUES ($1, $2, $3, $4, $5, $6, $7, $8) ON CONFLICT (sha256) DO NOTHING",
@@ -75,7 +73,7 @@ async fn insert(database: &Database, write: &mut Write, file: &NewFile, size: i6
         return Ok(Outcome::Duplicate);
     }
     let append = format!("UPDATE files SET content = {} WHERE sha256 = $1", database.dialect.content_appended);
-    for part in rest.chunks(PART_LEN) {
+    for part in rest.chunks(part_len) {
         let query = sqlx::query(AssertSqlSafe(append.clone())).bind(file.sha256.as_str()).bind(part);
         write.session.execute(query).await?;
     }

@@ -1,5 +1,6 @@
 //! `/v1/files`: stored files, for programs.
 
+mod download;
 mod upload;
 
 use axum::{
@@ -9,10 +10,9 @@ use axum::{
     http::{HeaderMap, HeaderValue, StatusCode, header},
     response::{IntoResponse, Response},
 };
-use futures_util::{Stream, stream};
 use serde::Deserialize;
 use symphony_adapters::{
-    database::{Database, DatabaseError, Outcome, Page, StoredFile},
+    database::{DatabaseError, Outcome, Page, StoredFile},
     http::{Problem, api::FileResponse},
 };
 use tokio::sync::Semaphore;
@@ -26,8 +26,6 @@ const CONTENT_SIZE_MAX: usize = 64 * 1024 * 1024;
 pub(super) const BODY_SIZE_MAX: usize = CONTENT_SIZE_MAX + 64 * 1024;
 /// Files held in memory at once while they are received: a container of the compose cluster has 192 MiB.
 static UPLOADS: Semaphore = Semaphore::const_new(1);
-/// Bytes of a download that are held in memory.
-const PART_LEN: u32 = 64 * 1024;
 
 /// `POST /v1/files`: stores a file under the term of the request; 201 if it is new, 200 if not.
 pub(super) async fn store(
@@ -37,6 +35,9 @@ pub(super) async fn store(
     let _permit = UPLOADS.acquire().await;
     let file = upload::read(form).await?;
     let outcome = web.database.store_file(&token, &file).await;
+    if let Err(error @ DatabaseError::Invalid(_)) = &outcome {
+        return Err(upload::wrong_hash(file).await.unwrap_or_else(|| failure::of_write(&web, &token, error)));
+    }
     let outcome = outcome.map_err(|error| failure::of_write(&web, &token, &error))?;
     metrics::counter!("symphony_files_received_total", "outcome" => items::label(outcome)).increment(1);
     let location = format!("/v1/files/{}", file.sha256);
@@ -106,26 +107,7 @@ pub(super) async fn content(
         answer.insert(header::CONTENT_DISPOSITION, disposition);
     }
     answer.insert(header::CONTENT_LENGTH, file.size.into());
-    Ok((answer, Body::from_stream(parts(web.database, file))).into_response())
-}
-
-/// Streams the content as fast as the client reads it. After an error, the response is shorter than its
-/// `Content-Length`.
-fn parts(database: Database, file: StoredFile) -> impl Stream<Item = Result<Vec<u8>, DatabaseError>> {
-    stream::try_unfold(0, move |offset| {
-        let (database, sha256, size) = (database.clone(), file.sha256.clone(), file.size);
-        async move {
-            if offset >= size {
-                return Ok(None);
-            }
-            let part = database.file_content(&sha256, offset, PART_LEN).await?;
-            let end = offset + part.len() as u64;
-            match part.is_empty() {
-                true => Err(DatabaseError::Unavailable(format!("{offset} of {size} bytes"))),
-                false => Ok(Some((part, end))),
-            }
-        }
-    })
+    Ok((answer, Body::from_stream(download::parts(web.database, file))).into_response())
 }
 
 async fn find(web: &WebState, sha256: &str) -> Result<StoredFile, Problem> {

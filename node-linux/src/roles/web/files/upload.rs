@@ -8,14 +8,14 @@ use axum::{
     http::StatusCode,
 };
 use sha2::{Digest, Sha256};
-use symphony_adapters::{database::NewFile, http::Problem};
+use symphony_adapters::{database::NewFile, http::Problem, task};
 
 use super::CONTENT_SIZE_MAX;
 
 /// Longest text in the form, in bytes.
 const TEXT_SIZE_MAX: usize = 4 * 1024;
 
-/// Reads the form to its end and verifies the hash.
+/// Reads the form to its end. The database verifies the hash.
 pub(super) async fn read(mut form: Multipart) -> Result<NewFile, Problem> {
     let (mut path, mut modified_at_ms, mut sha256, mut file) = (None, None, None, None);
     while let Some(part) = form.next_field().await.map_err(|error| of_form(&error))? {
@@ -35,10 +35,6 @@ pub(super) async fn read(mut form: Multipart) -> Result<NewFile, Problem> {
     let file = file.ok_or_else(|| missing("file"))?;
     let modified_at_ms = modified_at_ms.ok_or_else(|| missing("modified_at_ms"))?;
     let sha256 = sha256.ok_or_else(|| missing("sha256"))?;
-    if sha256 != file.sha256 {
-        let problem = Problem::unprocessable("the content does not have the SHA-256 that the form says");
-        return Err(problem.with("sha256", file.sha256));
-    }
     Ok(NewFile {
         path: valid_path(path.ok_or_else(|| missing("path"))?)?,
         modified_at_ms: modified_at_ms
@@ -50,25 +46,29 @@ pub(super) async fn read(mut form: Multipart) -> Result<NewFile, Problem> {
     })
 }
 
+/// Returns the refusal of a file whose content has another hash than its form says; none if the two agree.
+pub(super) async fn wrong_hash(file: NewFile) -> Option<Problem> {
+    let actual = task::blocking(move || hex::encode(Sha256::digest(&file.content))).await.ok()?;
+    let problem = Problem::unprocessable("the content does not have the SHA-256 that the form says");
+    (actual != file.sha256).then(|| problem.with("sha256", actual))
+}
+
 struct Content {
     content_type: String,
-    sha256: String,
     content: Vec<u8>,
 }
 
 async fn content(mut part: Field<'_>) -> Result<Content, Problem> {
     let content_type = part.content_type().unwrap_or("application/octet-stream").to_owned();
-    let mut hash = Sha256::new();
     let mut content = Vec::new();
     while let Some(chunk) = part.chunk().await.map_err(|error| of_form(&error))? {
         if content.len().saturating_add(chunk.len()) > CONTENT_SIZE_MAX {
             let detail = format!("a file has at most {CONTENT_SIZE_MAX} bytes");
             return Err(Problem::content(StatusCode::PAYLOAD_TOO_LARGE, detail));
         }
-        hash.update(&chunk);
         content.extend_from_slice(&chunk);
     }
-    Ok(Content { content_type, sha256: hex::encode(hash.finalize()), content })
+    Ok(Content { content_type, content })
 }
 
 async fn text(mut part: Field<'_>, name: &str) -> Result<String, Problem> {
