@@ -2,7 +2,9 @@
 //!
 //! This crate is a part of the program `symphony`. Only that is an interface: names here may change in any release.
 
+pub mod encoding;
 pub mod html;
+pub mod locale;
 pub mod money;
 pub mod number;
 pub mod text;

@@ -1,8 +1,109 @@
 //! Reads amounts of money: `€ 1.234,50`, `1,234.50 USD`, `12.30 €`, `£5`, `CHF 12.–`.
 
+use std::{cmp::Ordering, fmt};
+
+use scraper::ElementRef;
 use serde_json::{Value, json};
 
+use crate::{
+    locale::{Currency, Locale},
+    text::text_of,
+};
+
 use crate::number::{Decimal, ThreeDigits, find, is_negative};
+
+/// An amount of money.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub struct Money {
+    /// A decimal number with a point and the currency's usual number of decimal digits: `12.30`.
+    pub amount: String,
+    /// [`Currency::UNKNOWN`] if nothing names it.
+    pub currency: Currency,
+}
+
+impl Money {
+    /// Returns `{"amount":"12.30","currency":"EUR"}`.
+    pub fn to_json(&self) -> Value {
+        json!({ "amount": self.amount, "currency": self.currency.code() })
+    }
+
+    /// Returns the amount as a number, for comparisons.
+    pub fn value(&self) -> f64 {
+        self.amount.parse().unwrap_or_default()
+    }
+
+    /// Compares the amounts, whatever their currencies.
+    pub fn cmp_amount(&self, other: &Self) -> Ordering {
+        self.value().total_cmp(&other.value())
+    }
+}
+
+/// The prices that an element or a text shows.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Reading {
+    /// The price to pay.
+    pub price: Option<Money>,
+    /// A crossed-out or former price beside it.
+    pub old_price: Option<Money>,
+    /// Why `price` may be wrong.
+    pub doubt: Option<Doubt>,
+}
+
+/// Why a price may be wrong. It is displayed as a sentence that names the remedy.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
+pub enum Doubt {
+    /// Nothing names the currency.
+    Currency,
+    /// A separator may be decimal or separate thousands.
+    Separator,
+    /// Several amounts could be the price.
+    SeveralPrices,
+}
+
+impl fmt::Display for Doubt {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::Currency => "the currency is unknown; set `currency` for the site",
+            Self::Separator => "the separator may be decimal or separate thousands; set `decimal` for the site",
+            Self::SeveralPrices => "several amounts could be the price; use a narrower selector",
+        })
+    }
+}
+
+/// Reads the price that an element shows.
+pub fn of_element(element: ElementRef<'_>, locale: &Locale<'_>) -> Reading {
+    of_text(&text_of(element), locale)
+}
+
+/// Reads the first price among the matches of a selector.
+pub fn of_matches<'a>(matches: impl Iterator<Item = ElementRef<'a>>, locale: &Locale<'_>) -> Reading {
+    matches.map(|it| of_element(it, locale)).find(|it| it.price.is_some()).unwrap_or_default()
+}
+
+/// Reads the price in a text for people.
+pub fn of_text(text: &str, _locale: &Locale<'_>) -> Reading {
+    let price = money(text).and_then(|it| {
+        let currency = it.get("currency")?.as_str()?.parse().unwrap_or(Currency::UNKNOWN);
+        Some(Money { amount: it.get("amount")?.as_str()?.to_owned(), currency })
+    });
+    Reading { price, ..Reading::default() }
+}
+
+/// Reads a value for machines, in which a point is decimal.
+pub fn of_data(amount: &str, currency: Option<&str>, locale: &Locale<'_>) -> Reading {
+    let plain = amount.contains('.') && amount.parse::<f64>().is_ok();
+    of_text(&format!("{amount}{} {}", if plain { "0000" } else { "" }, currency.unwrap_or_default()), locale)
+}
+
+/// Returns whether the element itself is crossed out.
+pub fn is_crossed_out(element: ElementRef<'_>) -> bool {
+    matches!(element.value().name(), "del" | "s" | "strike")
+}
+
+/// Returns whether a text has the sign, word or code of a currency.
+pub fn has_currency(text: &str) -> bool {
+    MARKS.iter().any(|(mark, _)| text.contains(mark)) || CODES.iter().any(|code| text.contains(code))
+}
 
 /// Code of ISO 4217 for "no currency". It is used if there is no currency, or a sign that several currencies share.
 const UNKNOWN: &str = "XXX";
@@ -12,7 +113,7 @@ const UNKNOWN: &str = "XXX";
 /// `¥` yen.
 ///
 /// A single separator before exactly three digits separates thousands, unless the currency has three decimal digits.
-pub fn money(text: &str) -> Option<Value> {
+fn money(text: &str) -> Option<Value> {
     let numbers = find(text);
     let (number, currency) = numbers
         .iter()
@@ -144,7 +245,7 @@ const MARKS: &[(&str, &str)] = &[
 ];
 
 /// Current codes of ISO 4217.
-const CODES: &[&str] = &[
+pub(crate) const CODES: &[&str] = &[
     "AED", "AFN", "ALL", "AMD", "AOA", "ARS", "AUD", "AWG", "AZN", "BAM", "BBD", "BDT", "BGN", "BHD", "BIF", "BMD",
     "BND", "BOB", "BRL", "BSD", "BTN", "BWP", "BYN", "BZD", "CAD", "CDF", "CHF", "CLP", "CNY", "COP", "CRC", "CUP",
     "CVE", "CZK", "DJF", "DKK", "DOP", "DZD", "EGP", "ERN", "ETB", "EUR", "FJD", "FKP", "GBP", "GEL", "GHS", "GIP",

@@ -1,7 +1,20 @@
 //! Reads decimal numbers in the notations of different countries: `1,234.50`, `1.234,50`, `1 234,50`, `1'234.50`,
 //! `12,34,567.00`.
 
+use scraper::ElementRef;
 use serde_json::{Number, Value};
+
+use crate::{locale::Locale, text::text_of};
+
+/// Returns the first number that an element shows.
+pub fn of_element(element: ElementRef<'_>, locale: &Locale<'_>) -> Option<Value> {
+    of_text(&text_of(element), locale)
+}
+
+/// Returns the first number in a text.
+pub fn of_text(text: &str, _locale: &Locale<'_>) -> Option<Value> {
+    number(text)
+}
 
 /// A decimal number.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -37,7 +50,7 @@ pub(crate) enum ThreeDigits {
 ///
 /// A single comma before exactly three digits separates thousands; a single point is decimal. `1,234` is 1234, and
 /// `1.234` is 1.234.
-pub fn number(text: &str) -> Option<Value> {
+fn number(text: &str) -> Option<Value> {
     let (found, decimal) =
         find(text).into_iter().find_map(|found| Some((found.before, found.read(ThreeDigits::CommaGroups)?)))?;
     let decimal = Decimal { negative: is_negative(found), ..decimal };

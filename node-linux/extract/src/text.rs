@@ -16,7 +16,7 @@ pub fn text_of(element: ElementRef<'_>) -> String {
             text.push(' ');
         }
         if let Node::Text(part) = node.value()
-            && !node.parent().is_some_and(|parent| parent.id() != element.id() && is_hidden(parent))
+            && !node.parent().is_some_and(|parent| parent.id() != element.id() && is_code(parent))
         {
             text.push_str(part);
         }
@@ -28,7 +28,17 @@ pub fn text_of(element: ElementRef<'_>) -> String {
     fold(&text)
 }
 
-fn is_hidden(node: NodeRef<'_>) -> bool {
+/// Returns the text as version 0.1.0 read it. The ids of stored items are made from it.
+pub fn released_text_of(element: ElementRef<'_>) -> String {
+    text_of(element)
+}
+
+/// Returns whether the element itself is hidden.
+pub fn is_hidden(element: ElementRef<'_>) -> bool {
+    element.attr("hidden").is_some()
+}
+
+fn is_code(node: NodeRef<'_>) -> bool {
     node.value().as_element().is_some_and(|it| matches!(it.name(), "script" | "style" | "template" | "noscript"))
 }
 
