@@ -4,7 +4,10 @@
 
 pub mod encoding;
 pub mod html;
+mod line;
 pub mod locale;
+mod look;
 pub mod money;
 pub mod number;
 pub mod text;
+mod words;

@@ -1,44 +1,46 @@
 //! What a site's settings, a page and its address say about currency and decimal separator.
 
-use std::{cell::OnceCell, fmt, str::FromStr};
+mod currency;
+pub(crate) mod sign;
 
-use scraper::Html;
-use thiserror::Error;
+use std::cell::OnceCell;
+
+use scraper::{ElementRef, Html};
 use url::Url;
 
-/// A currency of ISO 4217.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub struct Currency(pub(crate) &'static str);
+pub use self::currency::{Currency, UnknownCurrency};
+use self::sign::Sign;
 
-/// A text that is no code of ISO 4217.
-#[derive(Clone, Debug, PartialEq, Eq, Error)]
-#[error("`{0}` is not a currency; use a code of ISO 4217, such as EUR or USD")]
-pub struct UnknownCurrency(String);
+/// Domains of countries that are mostly used as words.
+const GENERIC_DOMAINS: &[&str] =
+    &["ac", "ai", "cc", "cd", "co", "dj", "fm", "gg", "im", "io", "la", "ly", "me", "sc", "sh", "so", "st", "to", "ws"];
 
-impl Currency {
-    /// `XXX`, the code for "no currency".
-    pub const UNKNOWN: Self = Self("XXX");
+/// Languages, and the country whose currency a shared sign means in them.
+const HOME_COUNTRIES: &[(&str, &str)] = &[
+    ("be", "BY"),
+    ("da", "DK"),
+    ("fa", "IR"),
+    ("hi", "IN"),
+    ("is", "IS"),
+    ("ja", "JP"),
+    ("nb", "NO"),
+    ("ne", "NP"),
+    ("nn", "NO"),
+    ("no", "NO"),
+    ("si", "LK"),
+    ("sq", "AL"),
+    ("sv", "SE"),
+    ("ur", "PK"),
+    ("zh", "CN"),
+];
 
-    /// Returns the code, such as `EUR`.
-    pub fn code(self) -> &'static str {
-        self.0
-    }
-}
+const COMMA_LANGUAGES: &[&str] = &[
+    "az", "be", "bg", "bs", "ca", "cs", "da", "de", "el", "es", "et", "fi", "fr", "hr", "hu", "id", "is", "it", "kk",
+    "lt", "lv", "mk", "nb", "nl", "nn", "no", "pl", "pt", "ro", "ru", "sk", "sl", "sq", "sr", "sv", "tr", "uk", "vi",
+];
 
-impl FromStr for Currency {
-    type Err = UnknownCurrency;
-
-    fn from_str(text: &str) -> Result<Self, Self::Err> {
-        let code = crate::money::CODES.iter().find(|code| code.eq_ignore_ascii_case(text.trim()));
-        code.map(|code| Self(code)).ok_or_else(|| UnknownCurrency(text.to_owned()))
-    }
-}
-
-impl fmt::Display for Currency {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(self.0)
-    }
-}
+/// Countries that write a decimal point in one of the [`COMMA_LANGUAGES`].
+const POINT_COUNTRIES: &[&str] = &["ch", "do", "gt", "hn", "li", "mx", "ni", "pa", "pe", "pr", "sv", "us"];
 
 /// A decimal separator.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -54,17 +56,18 @@ pub enum Separator {
 pub struct Settings {
     /// The currency of amounts that do not name one.
     pub currency: Option<Currency>,
-    /// The decimal separator.
+    /// The decimal separator of amounts like `1.234`.
     pub decimal: Option<Separator>,
 }
 
 /// The hints for reading the amounts of one page. The page is searched when a hint is first needed.
 #[derive(Debug)]
-#[allow(dead_code)]
 pub struct Locale<'a> {
     settings: Settings,
+    /// The currency of the top-level domain.
+    domain: Option<Currency>,
     page: Option<&'a Html>,
-    hints: OnceCell<()>,
+    hints: OnceCell<PageHints>,
 }
 
 impl<'a> Locale<'a> {
@@ -74,7 +77,110 @@ impl<'a> Locale<'a> {
     }
 
     /// Returns the locale of an answer that is not HTML.
-    pub fn of_url(_url: &Url, settings: Settings) -> Self {
-        Self { settings, page: None, hints: OnceCell::new() }
+    pub fn of_url(url: &Url, settings: Settings) -> Self {
+        let mut labels = url.domain().unwrap_or_default().trim_end_matches('.').rsplit('.');
+        let country = labels.next().filter(|top| !GENERIC_DOMAINS.contains(top) || labels.next() == Some("com"));
+        Self { settings, domain: country.and_then(Currency::of_country), page: None, hints: OnceCell::new() }
+    }
+
+    pub(crate) fn settings(&self) -> Settings {
+        self.settings
+    }
+
+    /// Returns the currency of an amount with this sign, and whether it is certain.
+    pub(crate) fn currency(&self, sign: Option<Sign>) -> (Currency, bool) {
+        let fits = |currency: &Currency| sign.is_none_or(|sign| sign.stands_for(*currency));
+        if let Some(currency) = sign.and_then(Sign::only_currency).or(self.settings.currency.filter(fits)) {
+            return (currency, currency != Currency::UNKNOWN);
+        }
+        let hints = self.hints();
+        let declared: Vec<Currency> = hints.declared.iter().copied().filter(fits).collect();
+        let region = hints.region.as_deref().and_then(Currency::of_country).filter(fits);
+        let domain = self.domain.filter(fits);
+        let local = region.or(domain);
+        match (declared.as_slice(), local) {
+            (&[only], _) => (only, true),
+            (_, Some(local)) if declared.contains(&local) => (local, true),
+            (&[first, ..], _) => (first, false),
+            // Many shops keep the `en-US` of their template.
+            ([], Some(local)) => (local, domain.is_none_or(|domain| domain == local)),
+            ([], None) => {
+                let home = HOME_COUNTRIES.iter().find(|(language, _)| Some(*language) == hints.language.as_deref());
+                let home = home.and_then(|(_, country)| Currency::of_country(country)).filter(fits);
+                let currency = sign.map_or(Currency::UNKNOWN, |sign| home.unwrap_or(sign.usual_currency()));
+                (currency, currency != Currency::UNKNOWN)
+            }
+        }
+    }
+
+    /// Returns the decimal separator of the page's language.
+    pub(crate) fn language_separator(&self) -> Option<Separator> {
+        let hints = self.hints();
+        let comma = COMMA_LANGUAGES.contains(&hints.language.as_deref()?)
+            && !hints.region.as_deref().is_some_and(|region| POINT_COUNTRIES.contains(&region));
+        Some(if comma { Separator::Comma } else { Separator::Point })
+    }
+
+    fn hints(&self) -> &PageHints {
+        self.hints.get_or_init(|| self.page.map(PageHints::of).unwrap_or_default())
+    }
+}
+
+#[derive(Debug, Default)]
+struct PageHints {
+    /// The different currencies in the structured data.
+    declared: Vec<Currency>,
+    /// In lower case.
+    language: Option<String>,
+    /// In lower case.
+    region: Option<String>,
+}
+
+impl PageHints {
+    fn of(page: &Html) -> Self {
+        let mut hints = Self::default();
+        for element in page.tree.root().descendants().filter_map(ElementRef::wrap) {
+            let is_json_ld = element.value().name() == "script"
+                && element.attr("type").is_some_and(|it| it.to_ascii_lowercase().contains("ld+json"));
+            if is_json_ld {
+                // A search also works in broken JSON.
+                for rest in element.text().flat_map(|json| json.split("priceCurrency").skip(1)) {
+                    let value = rest.trim_start_matches(|c: char| c.is_whitespace() || "\"'\\:[".contains(c));
+                    hints.declare(value.split(|c: char| !c.is_ascii_alphabetic()).next());
+                }
+            }
+            let is_root = element.value().name() == "html";
+            for attribute in element.value().attrs() {
+                match attribute {
+                    ("lang" | "xml:lang", tag) if is_root => hints.add_language(tag),
+                    ("property" | "name", "og:locale") => {
+                        hints.add_language(element.attr("content").unwrap_or_default());
+                    }
+                    ("http-equiv", name) if name.eq_ignore_ascii_case("content-language") => {
+                        hints.add_language(element.attr("content").unwrap_or_default());
+                    }
+                    ("itemprop" | "property", "priceCurrency" | "schema:priceCurrency")
+                    | ("property" | "name", "og:price:currency" | "product:price:currency") => {
+                        let text = || element.first_child()?.value().as_text().map(|text| &**text);
+                        hints.declare(element.attr("content").or_else(text));
+                    }
+                    _ => {}
+                }
+            }
+        }
+        hints
+    }
+
+    fn declare(&mut self, code: Option<&str>) {
+        let currency = code.and_then(|code| code.trim().parse().ok());
+        self.declared.extend(currency.filter(|it| !self.declared.contains(it)));
+    }
+
+    /// Adds a tag such as `en-CA`, `en_CA` or `zh-Hant-TW`. Earlier tags win.
+    fn add_language(&mut self, tag: &str) {
+        let mut parts = tag.trim().split(['-', '_']).map(str::to_ascii_lowercase);
+        let language = parts.next().filter(|it| !it.is_empty());
+        self.language = self.language.take().or(language);
+        self.region = self.region.take().or_else(|| parts.find(|part| part.len() == 2));
     }
 }

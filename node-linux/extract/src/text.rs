@@ -2,47 +2,56 @@
 
 use scraper::{ElementRef, Node};
 
-use crate::html::NodeRef;
+pub use crate::look::is_hidden;
+use crate::{
+    html::NodeRef,
+    look::{has_no_text, is_code, is_hidden_inline},
+};
 
 /// Longest text, in bytes. The rest is cut off.
-const TEXT_MAX: usize = 32 * 1024;
+pub(crate) const TEXT_MAX: usize = 32 * 1024;
 
-/// Returns the visible text with folded white space. Blocks and line breaks separate words. Scripts and styles are left
-/// out.
+/// Returns the visible text with folded white space. Blocks and line breaks separate words.
+///
+/// Scripts, styles and the names of icons are left out. So are parts that the `hidden` or `style` attribute hides,
+/// unless there is no other text.
 pub fn text_of(element: ElementRef<'_>) -> String {
+    let is_absent = |node| ElementRef::wrap(node).is_some_and(|it| has_no_text(it) || is_hidden_inline(it));
+    let text = collect(element, is_absent);
+    if text.is_empty() { collect(element, |node| ElementRef::wrap(node).is_some_and(has_no_text)) } else { text }
+}
+
+/// Returns the text as version 0.1.0 read it, with hidden parts and the names of icons. The ids of stored items are
+/// made from it.
+pub fn released_text_of(element: ElementRef<'_>) -> String {
+    collect(element, |node| {
+        let parent = node.parent().filter(|parent| node.value().is_text() && parent.id() != element.id());
+        parent.and_then(ElementRef::wrap).is_some_and(is_code)
+    })
+}
+
+/// Returns the text below `element`, without the nodes that are absent and their descendants.
+fn collect<'a>(element: ElementRef<'a>, is_absent: impl Fn(NodeRef<'a>) -> bool) -> String {
     let mut text = String::new();
-    for node in element.descendants() {
+    let mut next = element.first_child();
+    // White space that is not folded yet may need as much again.
+    while let Some(node) = next.filter(|_| text.len() <= 4 * TEXT_MAX) {
         if is_block(node) || node.prev_sibling().is_some_and(is_block) {
             text.push(' ');
         }
-        if let Node::Text(part) = node.value()
-            && !node.parent().is_some_and(|parent| parent.id() != element.id() && is_code(parent))
-        {
+        let present = !is_absent(node);
+        if present && let Node::Text(part) = node.value() {
             text.push_str(part);
         }
-        // White space that is not folded yet may need as much again.
-        if text.len() > 4 * TEXT_MAX {
-            break;
-        }
+        next = node.first_child().filter(|_| present).or_else(|| {
+            let upwards = std::iter::once(node).chain(node.ancestors());
+            upwards.take_while(|it| it.id() != element.id()).find_map(|it| it.next_sibling())
+        });
     }
     fold(&text)
 }
 
-/// Returns the text as version 0.1.0 read it. The ids of stored items are made from it.
-pub fn released_text_of(element: ElementRef<'_>) -> String {
-    text_of(element)
-}
-
-/// Returns whether the element itself is hidden.
-pub fn is_hidden(element: ElementRef<'_>) -> bool {
-    element.attr("hidden").is_some()
-}
-
-fn is_code(node: NodeRef<'_>) -> bool {
-    node.value().as_element().is_some_and(|it| matches!(it.name(), "script" | "style" | "template" | "noscript"))
-}
-
-fn is_block(node: NodeRef<'_>) -> bool {
+pub(crate) fn is_block(node: NodeRef<'_>) -> bool {
     node.value().as_element().is_some_and(|it| BLOCKS.contains(&it.name()))
 }
 

@@ -1,0 +1,298 @@
+//! Finds the numbers in a line, and joins the parts that markup or spaces have set apart.
+
+use super::decimal::{Decimal, ungroup};
+use crate::{
+    line::{EDGE, FIXED_SPACE, Line, is_edge, is_gap},
+    locale::sign::Sign,
+    look::{Look, Role},
+    words::{EACH, first_word, is_label, is_quantity, words},
+};
+
+/// Nothing is joined to a longer number. This keeps the time linear.
+const JOINED_MAX: usize = 64;
+
+/// A number as it is written.
+#[derive(Debug)]
+pub(crate) struct Numeral {
+    /// Offsets in the line.
+    pub(crate) start: usize,
+    pub(crate) end: usize,
+    /// Digits, points and commas. Spaces stand for the other separators of thousands.
+    pub(crate) digits: String,
+    pub(crate) look: Look,
+    /// The sign between its whole part and its cents, as in `24€90`.
+    pub(crate) sign: Option<Sign>,
+    /// Whether it is a guess which digits belong to it.
+    pub(crate) guessed: bool,
+}
+
+/// What is being read. Digits side by side are more likely one number in a price than elsewhere.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Purpose {
+    Number,
+    Money,
+}
+
+/// Returns all numbers in a line, from left to right.
+pub(crate) fn find(line: &Line, purpose: Purpose) -> Vec<Numeral> {
+    let mut found: Vec<Numeral> = Vec::new();
+    let mut offset = 0;
+    while let Some(mut next) = next_numeral(line, offset) {
+        offset = next.end;
+        if let Some(last) = found.last_mut().filter(|last| last.digits.len() <= JOINED_MAX) {
+            let between = line.between(last.end, next.start);
+            let (before, after) = (line.before(last.start), line.after(next.end));
+            match (Pair { left: last, right: &next, before, between, after, purpose }).join() {
+                Join::No => {}
+                Join::Unlikely => (last.guessed, next.guessed) = (true, true),
+                Join::Yes { digits, guessed } => {
+                    (last.digits, last.end) = (digits, next.end);
+                    last.guessed |= guessed;
+                    last.sign = last.sign.or_else(|| Some(Sign::starting(between.trim_start_matches(is_gap))?.0));
+                    continue;
+                }
+            }
+        }
+        // The point in `$.80` is decimal; those in `No.12` and `S/.25` are not.
+        if let Some(rest) = line.before(next.start).trim_end_matches(EDGE).strip_suffix(['.', ','])
+            && !rest.trim_end_matches(EDGE).ends_with(|c: char| c.is_alphanumeric() || "./)₹₨৳".contains(c))
+            && !next.digits.contains(['.', ','])
+        {
+            next.start -= line.before(next.start).len() - rest.len();
+            next.digits.insert(0, '.');
+        }
+        found.push(next);
+    }
+    found
+}
+
+/// Returns whether the text before a number ends in a minus sign. The dashes in `A-5`, `3-5` and `Size - 5` are none.
+pub(crate) fn ends_in_minus(before: &str) -> bool {
+    let trimmed = before.trim_end_matches(is_gap);
+    let Some(rest) = trimmed.strip_suffix(['-', '−', '–']) else { return false };
+    let gap = before.get(trimmed.len()..).unwrap_or_default();
+    if gap.contains(char::is_whitespace) {
+        let rest = rest.trim_end_matches(is_gap);
+        return !trimmed.ends_with('–') && (rest.is_empty() || rest.ends_with([':', '(', '=']));
+    }
+    let rest = if gap.is_empty() { rest } else { rest.trim_end_matches(EDGE) };
+    !rest.ends_with(|c: char| c.is_alphanumeric() || matches!(c, '-' | ')' | '%'))
+}
+
+/// Returns the next digits, with the points and commas between them.
+fn next_numeral(line: &Line, offset: usize) -> Option<Numeral> {
+    let is_digit = |c: char| c.is_ascii_digit();
+    let start = offset + line.text.get(offset..)?.find(is_digit)?;
+    let mut rest = line.text.get(start..)?.trim_start_matches(is_digit);
+    while let Some(more) = rest.strip_prefix(['.', ',']).filter(|it| it.starts_with(is_digit)) {
+        rest = more.trim_start_matches(is_digit);
+    }
+    let end = line.text.len() - rest.len();
+    Some(Numeral {
+        start,
+        end,
+        digits: line.between(start, end).to_owned(),
+        look: line.look_at(start),
+        sign: None,
+        guessed: false,
+    })
+}
+
+enum Join {
+    No,
+    /// They are read apart, but may be one number.
+    Unlikely,
+    Yes {
+        digits: String,
+        guessed: bool,
+    },
+}
+
+/// Two neighboring numbers, and the text around them.
+struct Pair<'a> {
+    before: &'a str,
+    left: &'a Numeral,
+    between: &'a str,
+    right: &'a Numeral,
+    after: &'a str,
+    purpose: Purpose,
+}
+
+impl Pair<'_> {
+    fn join(&self) -> Join {
+        let sure = |digits| Join::Yes { digits, guessed: false };
+        let (left, right) = (self.left.look, self.right.look);
+        let differs = |role| (left.role == role) != (right.role == role);
+        let apart = differs(Role::CrossedOut) || differs(Role::Secondary) || left.spoken != right.spoken;
+        if apart && (!self.is_raised() || self.is_spaced() || right.role == Role::Secondary) {
+            return Join::No;
+        }
+        let certain = self.at_separator().or_else(|| self.digit_by_digit()).or_else(|| self.in_words());
+        let likely = || self.cents().or_else(|| self.thousands());
+        certain.map(sure).or_else(likely).or_else(|| self.footnote().map(sure)).unwrap_or(Join::No)
+    }
+
+    /// `<b>64,</b> <b>20</b>` and `1<b>,</b>299`
+    fn at_separator(&self) -> Option<String> {
+        let separators = self.between.trim_matches(is_gap);
+        let separator =
+            separators.chars().next().filter(|_| separators.chars().all(|c| is_gap(c) || ".,".contains(c)))?;
+        let right = &self.right.digits;
+        if self.is_spaced() {
+            // Without markup, `10, 20` is a list unless it is all that a price says.
+            let is_price = self.purpose == Purpose::Money && self.starts_element();
+            let is_split = self.between.contains(is_edge);
+            let fits = right.len() == 2 || (right.len() <= 3 && is_split);
+            if !(is_price || is_split) || !fits || !self.ends_element() || is_quantity(self.after) {
+                return None;
+            }
+        } else if self.purpose == Purpose::Money && self.after.starts_with('%') {
+            return None;
+        }
+        if right.len() <= 2 {
+            return self.with_cents();
+        }
+        Some(format!("{}{separator}{right}", self.left.digits)).filter(|it| Decimal::read(it, true).is_some())
+    }
+
+    /// `<i>1</i><i>2</i><i>9</i>`
+    fn digit_by_digit(&self) -> Option<String> {
+        let is_single = self.left.digits.len() == 1 || self.left.end - self.left.start > self.left.digits.len();
+        let alone = |text: &str, edge: bool| text.is_empty() || edge;
+        let fits = self.between.chars().eq([EDGE])
+            && is_single
+            && self.right.digits.len() == 1
+            && !self.right.look.raised
+            && alone(self.before, self.before.ends_with(is_edge))
+            && alone(self.after, self.after.starts_with(is_edge))
+            && !is_quantity(self.after)
+            && self.left.digits.rsplit_once(['.', ',']).is_none_or(|(_, fraction)| fraction.len() < 2);
+        fits.then(|| format!("{}{}", self.left.digits, self.right.digits))
+    }
+
+    /// `27 dollars and 30 cents`, `49:90 kr` and `1万2000円`
+    fn in_words(&self) -> Option<String> {
+        if self.purpose != Purpose::Money {
+            return None;
+        }
+        let between = self.between.trim_matches(is_gap);
+        if matches!(between, "万" | "萬" | "만") {
+            let ones = ungroup(&self.right.digits).filter(|it| it.len() <= 4 && self.sign_after().is_some())?;
+            return Some(format!("{}{ones:0>4}", ungroup(&self.left.digits)?));
+        }
+        let in_crowns = between == ":" && first_word(self.after).is_some_and(|(word, _)| word == "kr" || word == "sek");
+        let in_cents = first_word(self.after).is_some_and(|(word, _)| word == "cents")
+            && words(between).all(|word| matches!(word.as_str(), "dollar" | "dollars" | "and"))
+            && (self.sign_before().is_some() || between.contains("dollar"));
+        let cents = Some(&self.right.digits).filter(|it| it.len() <= 2 && (in_crowns || in_cents))?;
+        Some(format!("{}.{cents:0>2}", ungroup(&self.left.digits)?))
+    }
+
+    /// `49<sup>95</sup>`, `<b>7</b><b>49</b>` and `24€90`
+    fn cents(&self) -> Option<Join> {
+        let digits = self.with_cents().filter(|_| self.right.digits.len() == 2 && !is_quantity(self.after))?;
+        let between = self.between.trim_matches(|c| is_gap(c) || c == '.' || c == ',');
+        let inner_sign = Sign::starting(between).filter(|(_, rest)| rest.is_empty()).map(|(sign, _)| sign);
+        if inner_sign.is_some() {
+            // In `$20 $15` and `20€ 15€`, each amount has its sign.
+            let is_shared = self.sign_before().is_none() && self.sign_after().is_none();
+            let is_apart = self.between.starts_with(is_edge) && self.between.trim_end_matches(' ').ends_with(is_edge);
+            if !is_shared || (self.is_spaced() && !self.is_raised() && !is_apart) {
+                return None;
+            }
+        } else if !self.between.chars().all(is_gap) || !self.between.contains(is_edge) {
+            return None;
+        }
+        let sign = inner_sign.or_else(|| self.sign_before()).or_else(|| self.sign_after());
+        let is_plain = !self.between.contains(is_edge);
+        if sign.is_some_and(|sign| sign.only_currency().is_some_and(|it| it.minor_digits() == 0))
+            || (is_plain && sign.is_some_and(|sign| sign.weak))
+            || !(is_plain || self.ends_element())
+        {
+            return None;
+        }
+        if self.is_raised() || (is_plain && self.purpose == Purpose::Money) {
+            return Some(Join::Yes { digits, guessed: false });
+        }
+        if self.purpose == Purpose::Number && sign.is_none() {
+            return None;
+        }
+        // The left number may be a size or a count: `<b>Size 42</b><b>90 €</b>`.
+        if self.between.starts_with(is_edge) && !self.starts_element() {
+            return Some(Join::Unlikely);
+        }
+        let is_bare = self.after.is_empty() || self.after.starts_with(is_edge);
+
+        Some(Join::Yes { digits, guessed: self.is_spaced() && !is_bare })
+    }
+
+    /// `1 299`, `1'299` and `<b>1</b> <b>299</b>`
+    fn thousands(&self) -> Option<Join> {
+        let (left, right) = (&self.left.digits, &self.right.digits);
+        let fits = !left.contains(['.', ','])
+            && left.rsplit(' ').next()?.len() <= 3
+            && right.split(['.', ',']).next()?.len() == 3;
+        // `€5 500 g` is a price and a weight.
+        if !fits || (self.sign_before().is_some() && is_quantity(self.after)) {
+            return None;
+        }
+        let join = |separator: char, guessed| Some(Join::Yes { digits: format!("{left}{separator}{right}"), guessed });
+        let is_money = self.purpose == Purpose::Money && self.ends_element() && !is_quantity(self.after);
+        let gap = self.between.trim_matches(EDGE);
+        match gap {
+            " " if gap == self.between => join(' ', false),
+            _ if gap == "'" || gap.chars().eq([FIXED_SPACE]) => join(' ', false),
+            // The currency decides whether these are thousandths.
+            "" | " " if is_money && self.is_raised() && right.len() == 3 && !left.contains(' ') => join('.', false),
+            "" | " " if is_money && self.starts_element() => join(' ', false),
+            _ => None,
+        }
+    }
+
+    /// `29,95<sup>1</sup>`
+    fn footnote(&self) -> Option<String> {
+        let is_mark = self.is_raised()
+            && self.between.chars().all(|c| is_gap(c) || "([*".contains(c))
+            && self.right.digits.split(',').all(|mark| mark.len() <= 2)
+            && self.right.digits.len() <= 3
+            && (self.after.is_empty() || self.after.starts_with(|c| is_edge(c) || ")]".contains(c)));
+        is_mark.then(|| self.left.digits.clone())
+    }
+
+    fn with_cents(&self) -> Option<String> {
+        let whole = ungroup(&self.left.digits).filter(|_| !self.right.digits.contains(['.', ',']))?;
+        Some(format!("{whole}.{}", self.right.digits))
+    }
+
+    fn is_raised(&self) -> bool {
+        self.right.look.raised && !self.left.look.raised
+    }
+
+    fn is_spaced(&self) -> bool {
+        self.between.contains(char::is_whitespace)
+    }
+
+    fn sign_before(&self) -> Option<Sign> {
+        let (sign, rest) = Sign::ending(self.before.trim_end_matches(is_gap))?;
+        // In `30€ 24€90`, the first sign belongs to the first amount.
+        let is_taken =
+            rest.trim_end_matches(' ').ends_with(|c: char| c.is_ascii_digit()) && self.before.ends_with(is_gap);
+        (!is_taken).then_some(sign)
+    }
+
+    fn sign_after(&self) -> Option<Sign> {
+        Sign::starting(self.after.trim_start_matches(is_gap)).map(|(sign, _)| sign)
+    }
+
+    /// Returns whether only a sign or a label precedes the left number in its element.
+    fn starts_element(&self) -> bool {
+        let own = self.before.rsplit(is_edge).next().unwrap_or_default();
+        self.sign_before().is_some() || words(own).next_back().is_none_or(|word| is_label(&word))
+    }
+
+    /// Returns whether only a sign, a unit or a mark follows the right number in its element.
+    fn ends_element(&self) -> bool {
+        let own = self.after.split(is_edge).next().unwrap_or_default().trim();
+        own.is_empty() || own.starts_with(['*', '/']) || EACH.start(own) || self.sign_after().is_some()
+    }
+}
