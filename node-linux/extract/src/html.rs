@@ -1,8 +1,13 @@
 //! Parses HTML with limits, because a short page can describe a tree that fills the memory.
 
+mod tokens;
+
 use std::time::{Duration, Instant};
 
-use html5ever::{ParseOpts, driver, tendril::TendrilSink as _};
+use html5ever::{
+    tokenizer::{Token, TokenSink as _, TokenSinkResult},
+    tree_builder::{TreeBuilder, TreeBuilderOpts, TreeSink},
+};
 use scraper::{ElementRef, Html, HtmlTreeSink};
 use thiserror::Error;
 
@@ -12,8 +17,8 @@ const NODES_MAX: usize = 250_000;
 /// Deepest nesting of elements, as in browsers. With deeper trees, `:has()` overflows the stack.
 const DEPTH_MAX: usize = 512;
 
-/// Longest text parsed between two checks of the limits.
-const CHUNK_SIZE: usize = 4096;
+/// Steps between two looks at the clock, and elements between two checks of the depth.
+const CHECK_INTERVAL: usize = 8;
 
 /// A node of the tree.
 pub type NodeRef<'a> = <ElementRef<'a> as std::ops::Deref>::Target;
@@ -53,39 +58,64 @@ impl Deadline {
 /// # Errors
 /// [`Unreadable`] if the page exceeds a limit.
 pub fn parse(text: &str, deadline: Deadline) -> Result<Html, Unreadable> {
-    let mut parser = driver::parse_document(HtmlTreeSink::new(Html::new_document()), ParseOpts::default());
-    let (mut nodes, mut size) = (0, 0);
-    let mut rest = text;
-    while !rest.is_empty() {
-        // Parse one tag at a time, because each can repeat all open formatting elements.
-        let tag_end = rest.bytes().take(CHUNK_SIZE).position(|byte| byte == b'>');
-        let end = tag_end.map_or_else(|| rest.floor_char_boundary(CHUNK_SIZE), |at| at + 1);
-        let (chunk, after) = rest.split_at(end);
-        parser.process(chunk.into());
-        rest = after;
+    let mut builder = Builder::new(deadline);
+    tokens::feed(text, &mut builder)?;
+    builder.finish()
+}
 
-        let html = parser.tokenizer.sink.sink.0.borrow();
+/// Builds a tree from tokens, and checks the limits after each, because each can repeat all open formatting elements.
+struct Builder {
+    tree: TreeBuilder<<HtmlTreeSink as TreeSink>::Handle, HtmlTreeSink>,
+    deadline: Deadline,
+    /// The nodes that have been counted, the elements among them, and the nodes with their attributes.
+    nodes: usize,
+    elements: usize,
+    size: usize,
+    steps: usize,
+}
+
+impl Builder {
+    fn new(deadline: Deadline) -> Self {
+        let tree = TreeBuilder::new(HtmlTreeSink::new(Html::new_document()), TreeBuilderOpts::default());
+        Self { tree, deadline, nodes: 0, elements: 0, size: 0, steps: 0 }
+    }
+
+    fn push(&mut self, token: Token) -> Result<TokenSinkResult<<HtmlTreeSink as TreeSink>::Handle>, Unreadable> {
+        self.step()?;
+        let result = self.tree.process_token(token, 1);
+        let html = self.tree.sink.0.borrow();
         let all = html.tree.nodes();
-        let added = all.len() - nodes;
-        nodes += added;
-        for node in all.rev().take(added) {
-            size += 1 + node.value().as_element().map_or(0, |element| element.attrs.len());
-            if is_too_deep(node) {
+        let added = all.len() - std::mem::replace(&mut self.nodes, all.len());
+        self.size += added;
+        for element in all.rev().take(added).filter_map(ElementRef::wrap) {
+            self.size += element.value().attrs.len();
+            self.elements += 1;
+            if self.elements.is_multiple_of(CHECK_INTERVAL) && element.ancestors().nth(DEPTH_MAX).is_some() {
                 return Err(Unreadable::Depth);
             }
         }
-        if size > NODES_MAX {
-            return Err(Unreadable::Size);
-        }
-        deadline.check()?;
+        if self.size > NODES_MAX { Err(Unreadable::Size) } else { Ok(result) }
     }
-    let html = parser.finish();
-    // Wrongly nested tags move existing nodes.
-    if html.tree.nodes().any(is_too_deep) { Err(Unreadable::Depth) } else { Ok(html) }
+
+    /// Counts a token or an attribute, and fails if the deadline has passed.
+    fn step(&mut self) -> Result<(), Unreadable> {
+        self.steps += 1;
+        if self.steps.is_multiple_of(CHECK_INTERVAL) { self.deadline.check() } else { Ok(()) }
+    }
+
+    fn finish(self) -> Result<Html, Unreadable> {
+        self.deadline.check()?;
+        self.tree.end();
+        let html = self.tree.sink.finish();
+        // Only some elements have been checked, and wrongly nested tags move existing nodes.
+        let fits =
+            html.tree.nodes().filter(|node| node.parent().is_none()).all(|root| has_depth_within(root, DEPTH_MAX));
+        if fits { Ok(html) } else { Err(Unreadable::Depth) }
+    }
 }
 
-fn is_too_deep(node: NodeRef<'_>) -> bool {
-    node.ancestors().nth(DEPTH_MAX).is_some()
+fn has_depth_within(node: NodeRef<'_>, limit: usize) -> bool {
+    node.children().all(|child| limit > 0 && has_depth_within(child, limit - 1))
 }
 
 #[cfg(test)]
@@ -108,9 +138,26 @@ mod tests {
             ("<p>".repeat(300_000), Err(Unreadable::Size)),
             ("<div>".repeat(3_000), Err(Unreadable::Depth)),
             ("<p>é".repeat(50_000), Ok(())),
-            ("<div>".repeat(400), Ok(())),
+            ("<div>".repeat(510), Ok(())),
+            ("<div>".repeat(511), Err(Unreadable::Depth)),
+            ("<p".to_owned() + &" a".repeat(300_000), Err(Unreadable::Size)),
         ] {
             assert_eq!(parse_in(&page, long), expected, "{}", &page[..40]);
+        }
+    }
+
+    #[test]
+    fn the_tree_is_that_of_html5ever() {
+        for page in [
+            "\u{feff}<!DOCTYPE html PUBLIC '-//W3C//DTD HTML 4.01//EN' 'a'><P B=1 a='é&amp;&copy=' b=2 c>x\r\ny\0&notin",
+            "<!doctype><title>a<b>&lt;</title><style>a</b></STYLE ><textarea>\n</p></textarea><pre>\n\nx",
+            "<script>a<b<!--<script></script>--></script x=1>b<noscript><p></noscript><plaintext></plaintext>",
+            "<!--a--b--><!x><?xml a?></ b><svg viewbox=1><![CDATA[<a>]]><a/><title><p></title></svg><![CDATA[a]]>",
+            "<table>a<b>b<tr><td>c</table>d</b><template><td>e</template><a href=",
+        ] {
+            let (found, expected) =
+                (parse(page, Deadline::after(Duration::from_secs(3600))).unwrap(), Html::parse_document(page));
+            assert_eq!((found.html(), found.quirks_mode), (expected.html(), expected.quirks_mode));
         }
     }
 
