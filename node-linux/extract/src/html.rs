@@ -1,5 +1,6 @@
 //! Parses HTML with limits, because a short page can describe a tree that fills the memory.
 
+mod strings;
 mod tokens;
 
 use std::time::{Duration, Instant};

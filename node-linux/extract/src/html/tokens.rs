@@ -3,25 +3,33 @@
 //! On real shop pages, this takes less than half the time of html5ever's own tokenizer. The adapter that comes with
 //! html5gum needs an older html5ever, and cannot stop at a limit.
 
-use std::{borrow::Cow, mem};
+use std::mem;
 
 use html5ever::{
-    Attribute, LocalName, QualName, ns,
+    Attribute, QualName, ns,
     tendril::StrTendril,
     tokenizer::{Doctype, Tag, TagKind, Token, TokenSink as _, TokenSinkResult, states::RawKind},
 };
 use html5gum::{Emitter, State, Tokenizer};
 
-use super::{Builder, NODES_MAX, Unreadable};
+use super::{
+    Builder, NODES_MAX, Unreadable,
+    strings::{Names, Piece, tendril},
+};
 
 /// Passes all tokens of a page to the builder, until it refuses one.
 pub(super) fn feed(text: &str, builder: &mut Builder) -> Result<(), Unreadable> {
-    let tokens = Tokens { builder, refusal: None, parts: Parts::default() };
-    let text = text.strip_prefix('\u{feff}').unwrap_or(text);
-    Tokenizer::new_with_emitter(text, tokens).flatten().next().map_or(Ok(()), Err)
+    let page = text.strip_prefix('\u{feff}').unwrap_or(text);
+    let tokens =
+        Tokens { page, shared: page.into(), names: Names::new(), builder, refusal: None, parts: Parts::default() };
+    Tokenizer::new_with_emitter(page, tokens).flatten().next().map_or(Ok(()), Err)
 }
 
 struct Tokens<'a> {
+    page: &'a str,
+    /// A copy of the page, which the texts and attributes of the tree share.
+    shared: StrTendril,
+    names: Names,
     builder: &'a mut Builder,
     refusal: Option<Unreadable>,
     parts: Parts,
@@ -30,7 +38,7 @@ struct Tokens<'a> {
 /// The parts of the next tokens. The tokenizer delivers bytes, and may split a character.
 #[derive(Default)]
 struct Parts {
-    text: Vec<u8>,
+    text: Piece,
     /// The name of a tag or doctype, or the text of a comment.
     name: Vec<u8>,
     last_start_tag: Vec<u8>,
@@ -38,7 +46,7 @@ struct Parts {
     self_closing: bool,
     attributes: Vec<Attribute>,
     attribute_name: Vec<u8>,
-    attribute_value: Vec<u8>,
+    attribute_value: Piece,
     public_id: Option<Vec<u8>>,
     system_id: Option<Vec<u8>>,
     force_quirks: bool,
@@ -63,17 +71,17 @@ impl Tokens<'_> {
         if self.parts.text.is_empty() {
             return;
         }
-        let mut text = mem::take(&mut self.parts.text);
-        let mut start = 0;
-        for end in memchr::memchr_iter(0, &text).chain([text.len()]) {
-            self.send(Token::CharacterTokens(tendril(text.get(start..end).unwrap_or_default())));
-            if end < text.len() {
+        let text = self.parts.text.take(&self.shared);
+        if memchr::memchr(0, text.as_bytes()).is_none() {
+            self.send(Token::CharacterTokens(text));
+            return;
+        }
+        for (index, part) in text.split('\0').enumerate() {
+            if index > 0 {
                 self.send(Token::NullCharacterToken);
             }
-            start = end + 1;
+            self.send(Token::CharacterTokens(part.into()));
         }
-        text.clear();
-        self.parts.text = text;
     }
 
     fn init_tag(&mut self, is_end_tag: bool) {
@@ -86,10 +94,10 @@ impl Tokens<'_> {
         if parts.attribute_name.is_empty() {
             return;
         }
-        let name = QualName::new(None, ns!(), LocalName::from(string(&parts.attribute_name)));
-        parts.attributes.push(Attribute { name, value: tendril(&parts.attribute_value) });
+        let name = QualName::new(None, ns!(), self.names.get(&parts.attribute_name));
+        parts.attributes.push(Attribute { name, value: parts.attribute_value.take(&self.shared) });
         parts.attribute_name.clear();
-        parts.attribute_value.clear();
+
         let too_many = (parts.attributes.len() > NODES_MAX).then_some(Unreadable::Size);
         self.refusal = self.refusal.or(too_many).or(self.builder.step().err());
     }
@@ -115,7 +123,7 @@ impl Emitter for Tokens<'_> {
     }
 
     fn emit_string(&mut self, text: &[u8]) {
-        self.parts.text.extend_from_slice(text);
+        self.parts.text.push(self.page, text);
     }
 
     fn init_start_tag(&mut self) {
@@ -143,7 +151,7 @@ impl Emitter for Tokens<'_> {
     }
 
     fn push_attribute_value(&mut self, value: &[u8]) {
-        self.parts.attribute_value.extend_from_slice(value);
+        self.parts.attribute_value.push(self.page, value);
     }
 
     fn emit_current_tag(&mut self) -> Option<State> {
@@ -160,7 +168,7 @@ impl Emitter for Tokens<'_> {
         }
         let tag = Tag {
             kind: if parts.is_end_tag { TagKind::EndTag } else { TagKind::StartTag },
-            name: LocalName::from(string(&parts.name)),
+            name: self.names.get(&parts.name),
             self_closing: parts.self_closing,
             had_duplicate_attributes: attrs.len() < count,
             attrs,
@@ -250,13 +258,4 @@ impl Emitter for Tokens<'_> {
         };
         self.send(Token::DoctypeToken(doctype));
     }
-}
-
-fn tendril(bytes: &[u8]) -> StrTendril {
-    StrTendril::from_slice(&string(bytes))
-}
-
-/// The bytes come from a string, so nothing is ever replaced.
-fn string(bytes: &[u8]) -> Cow<'_, str> {
-    encoding_rs::UTF_8.decode_without_bom_handling(bytes).0
 }
