@@ -106,28 +106,40 @@ fn role_of(element: ElementRef<'_>, classes: &Classes) -> Option<Role> {
         || has_style(element, "text-decoration", &["line-through"])
         || has_style(element, "text-decoration-line", &["line-through"])
         || element.value().attrs().any(|attribute| attribute == ("data-a-strike", "true"));
-    let roles = || classes.iter().filter_map(|class| role_of_class(class, classes));
-    if struck || roles().any(|role| role == Role::CrossedOut) {
+    let has_price = classes.iter().any(names_price);
+    let roles: Vec<Role> = classes.iter().filter_map(|class| role_of_class(class, has_price)).collect();
+    if struck || roles.contains(&Role::CrossedOut) {
         return Some(Role::CrossedOut);
     }
-    roles().min().or((element.value().name() == "ins").then_some(Role::Current))
+    let named = [Role::Regular, Role::Current, Role::Secondary].into_iter().find(|role| roles.contains(role));
+    named.or((element.value().name() == "ins").then_some(Role::Current))
 }
 
-fn role_of_class(class: &str, all: &Classes) -> Option<Role> {
+fn names_price(class: &str) -> bool {
+    ["pric", "preis", "prix", "prezz", "precio", "preco", "amount", "money"].iter().any(|it| class.contains(it))
+}
+
+/// `has_price` says whether any class of the element names a price, as in `price old`.
+fn role_of_class(class: &str, has_price: bool) -> Option<Role> {
     // `has-old-price` describes a container.
     if has(class, &["has", "with", "without", "no", "not", "show"]) {
         return None;
     }
-    let is_price = |class: &str| ["pric", "preis", "prix", "prec", "amount"].iter().any(|it| class.contains(it));
-    let names = |words: &[&str]| has(class, words) && (is_price(class) || !class.contains('-'));
-    if has(class, STRUCK) || class.contains("line-through") || class.contains("compare-at") || names(FORMER) {
+    let is_price = names_price(class) || (has_price && !class.trim_start_matches("is-").contains('-'));
+    let names = |words: &[&str]| is_price && has(class, words);
+    if has(class, STRUCK)
+        || class.contains("line-through")
+        || class.contains("compare-at")
+        || matches!(class, "old" | "was")
+        || names(FORMER)
+    {
         Some(Role::CrossedOut)
-    } else if has(class, SECONDARY) || (has(class, &["unit", "per"]) && is_price(class)) {
+    } else if has(class, SECONDARY) || names(&["unit", "per"]) {
         Some(Role::Secondary)
     } else if names(&["regular", "reg", "original", "orig", "list", "retail", "normal", "standard", "compare"]) {
         Some(Role::Regular)
-    } else if names(&["now", "sale", "special", "current", "final", "new", "discounted", "reduced"]) {
-        Some(Role::Current).filter(|_| class != "new" || all.iter().any(is_price))
+    } else if names(&["now", "sale", "special", "current", "final", "new", "discounted"]) {
+        Some(Role::Current)
     } else {
         None
     }
@@ -178,7 +190,7 @@ const STRUCK: &[&str] = &[
     "uvp",
 ];
 
-/// Words that mean a former price if they are a whole class, or part of a class that names a price.
+/// Words that mean a former price if the element's classes name a price.
 const FORMER: &[&str] = &["old", "was", "before", "previous", "prev", "former", "barre", "ancien", "anterior", "alter"];
 
 const SECONDARY: &[&str] = &[

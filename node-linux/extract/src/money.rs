@@ -68,7 +68,7 @@ pub enum Doubt {
     Separator,
     /// Several amounts could be the price.
     SeveralPrices,
-    /// Digits in neighboring elements may be one amount or two.
+    /// Digits side by side may be one amount or two.
     Digits,
     /// The only amount is crossed out or hidden.
     NotShown,
@@ -82,7 +82,7 @@ impl fmt::Display for Doubt {
             Self::Currency => "the page does not make the currency clear; set `currency` for the site",
             Self::Separator => "an amount like 1.234 may have thousands or decimal digits; set `decimal` for the site",
             Self::SeveralPrices => "several amounts could be the price; use a narrower selector",
-            Self::Digits => "digits in neighboring elements may be one amount or two; use a narrower selector",
+            Self::Digits => "digits side by side may be one amount or two; use a narrower selector",
             Self::NotShown => "the only amount is crossed out or hidden; if it is meant, select its own element",
             Self::NoPrice => {
                 "the amount may be a discount, a fee or a count; if it is meant, select it without its label"

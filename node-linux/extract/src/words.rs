@@ -106,7 +106,8 @@ const NEUTRAL: Words = Words(
 );
 
 /// Words that cancel a fee: "free shipping".
-pub(crate) const FREE: Words = Words("free incl including includes gratis grátis gratuite kostenloser kostenlose inkl");
+pub(crate) const FREE: Words =
+    Words("free incl included including includes gratis grátis gratuite kostenloser kostenlose inkl");
 
 /// Words between a count and its price: "3 for".
 pub(crate) const FOR: Words = Words("for für pour por per voor för za за");

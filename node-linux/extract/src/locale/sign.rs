@@ -20,10 +20,9 @@ impl Sign {
         let (sign, rest) = spelling_starting(text)?;
         // `$ CA`, `$ (CAD)` and `CAD $`
         let next = rest.trim_start_matches(|c| is_gap(c) || c == '(');
-        let longer = spelling_starting(next).and_then(|(other, rest)| Some((sign.with(other)?, rest))).or_else(|| {
-            let (country, rest) = next.split_at_checked(2).filter(|(_, rest)| !rest.starts_with(is_letter))?;
-            Some((sign.in_country(country)?, rest))
-        });
+        let longer = spelling_starting(next)
+            .and_then(|(other, rest)| Some((sign.with(other)?, rest)))
+            .or_else(|| sign.before_country(next));
         let starts_amount = |rest: &str| rest.trim_start_matches(is_gap).starts_with(|c: char| c.is_ascii_digit());
         longer.filter(|(_, rest)| !starts_amount(rest)).or(Some((sign, rest)))
     }
@@ -38,7 +37,20 @@ impl Sign {
                 let (rest, country) = previous.split_at_checked(previous.len().checked_sub(2)?)?;
                 Some((sign.in_country(country).filter(|_| !rest.ends_with(is_letter))?, rest))
             });
-        longer.or(Some((sign, rest)))
+        // `C $5` is Canadian, but not in `Vitamin C $5`.
+        let letter = || {
+            let rest =
+                previous.strip_suffix(['C', 'R']).filter(|rest| !rest.trim_end().ends_with(char::is_alphanumeric))?;
+            let spelling = if previous.ends_with('C') { "c$" } else { "r$" };
+            Some((spelling_ending(spelling).filter(|_| text.ends_with('$'))?.0, rest))
+        };
+        longer.or_else(letter).or(Some((sign, rest)))
+    }
+
+    /// Returns what this sign means before a country, as in `$5 US`, and the text after the country.
+    pub(crate) fn before_country(self, text: &str) -> Option<(Self, &str)> {
+        let (country, rest) = text.split_at_checked(2).filter(|(_, rest)| !rest.starts_with(is_letter))?;
+        Some((self.in_country(country)?, rest))
     }
 
     pub(crate) fn of_currency(currency: Currency) -> Self {
@@ -64,9 +76,8 @@ impl Sign {
         self.codes.get(..3).map_or(Currency::UNKNOWN, Currency)
     }
 
-    /// Returns the sign of the currency that this sign means in a country, such as `AU`.
-    pub(crate) fn in_country(self, country: &str) -> Option<Self> {
-        let code = self.codes.split(' ').find(|code| code.starts_with(country) && !code.starts_with('X'))?;
+    fn in_country(self, country: &str) -> Option<Self> {
+        let code = self.codes.split(' ').find(|code| code.starts_with(country) && COUNTRIES.contains(&country))?;
         Some(Self::of_currency(Currency(code)))
     }
 }
@@ -81,11 +92,13 @@ pub fn has_currency(text: &str) -> bool {
             return false;
         }
         let (before, rest) = text.split_at(at);
-        spelling_starting(rest).is_some_and(|(sign, after)| {
-            !sign.weak
-                || before.trim_end().ends_with(char::is_numeric)
-                || after.trim_start().starts_with(char::is_numeric)
-        })
+        // Lines have the narrow forms of these signs.
+        matches!(c, '￥' | '＄' | '￡' | '￦')
+            || spelling_starting(rest).is_some_and(|(sign, after)| {
+                !sign.weak
+                    || before.trim_end().ends_with(char::is_numeric)
+                    || after.trim_start().starts_with(char::is_numeric)
+            })
     })
 }
 
@@ -148,6 +161,9 @@ static INDEX: LazyLock<Index> = LazyLock::new(|| {
     index
 });
 
+/// Countries that shops write beside a shared sign.
+const COUNTRIES: &[&str] = &["AR", "AU", "CA", "CL", "CN", "CO", "HK", "JP", "MX", "NZ", "SG", "TW", "US"];
+
 /// Codes that are also words or names.
 const WORD_CODES: &[&str] =
     &["ALL", "AMD", "BAM", "BOB", "CUP", "GEL", "MAD", "MOP", "PEN", "PHP", "SOS", "TOP", "TRY"];
@@ -163,14 +179,14 @@ const SIGNS: &[(&str, &str)] = &[
         "USD CAD AUD NZD MXN SGD HKD TWD ARS CLP COP UYU DOP BBD BMD BND BSD BZD FJD GYD JMD KYD LRD NAD SBD SRD TTD XCD",
     ),
     ("us$|u$s|u$d|u$|$us|美元|달러|долл", "USD"),
-    ("ca$|can$|cdn$|$ca|$can|cdn", "CAD"),
+    ("ca$|can$|CAN $|cdn$|$ca|$can|cdn", "CAD"),
     ("c$", "CAD NIO"),
-    ("a$|au$|aus$|$au", "AUD"),
+    ("a$|au$|aus$|AUS $|$au", "AUD"),
     ("nz$|$nz", "NZD"),
     ("hk$|港元|港幣|港币", "HKD"),
     ("s$|sg$", "SGD"),
-    ("nt$|ntd|新台幣", "TWD"),
-    ("mx$|mex$", "MXN"),
+    ("nt$|NT $|ntd|新台幣", "TWD"),
+    ("mx$|mex$|mex $", "MXN"),
     ("col$", "COP"),
     ("rd$", "DOP"),
     ("$U", "UYU"),
@@ -184,11 +200,11 @@ const SIGNS: &[(&str, &str)] = &[
     ("€|euro|euros|eura|евро|ευρώ|欧元|ユーロ", "EUR"),
     ("£|₤", "GBP EGP GIP FKP SHP LBP SYP SSP"),
     ("e£|ج.م|جنيه|L.E", "EGP"),
-    ("¥|￥", "JPY CNY"),
+    ("¥", "JPY CNY"),
     ("円|yen", "JPY"),
     ("元|块|圓", "CNY TWD HKD MOP"),
     ("rmb|yuan|人民币", "CNY"),
-    ("₩|￦|원", "KRW"),
+    ("₩|원", "KRW"),
     ("₹", "INR"),
     ("rs|₨|rupee|rupees|रु|रू|रुपये", "XXX INR PKR LKR NPR MUR SCR"),
     ("රු", "LKR"),
@@ -203,7 +219,7 @@ const SIGNS: &[(&str, &str)] = &[
     ("₮|төг", "MNT"),
     ("₽", "RUB"),
     ("руб|рублей|рубля|рубль|rub", "RUB BYN"),
-    ("бел. руб|бел.руб", "BYN"),
+    ("б.р|бел. руб|бел.руб", "BYN"),
     ("₴|грн|гривень|гривен", "UAH"),
     ("₸|тг|тенге|теңге", "KZT"),
     ("сум|сўм|so'm|soʻm", "UZS"),

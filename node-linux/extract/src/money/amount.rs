@@ -1,10 +1,13 @@
 //! Finds the amounts in a line: each number with its sign and its role.
 
 use crate::{
-    line::{EDGE, Line, is_edge, is_gap, is_letter},
+    line::{EDGE, FIXED_SPACE, Line, is_edge, is_gap, is_letter},
     locale::sign::Sign,
     look::Role,
-    number::numeral::{self, Numeral, Purpose, ends_in_minus},
+    number::{
+        decimal::Decimal,
+        numeral::{self, Numeral, Purpose, ends_in_minus},
+    },
     words::{self, EACH, FOR, FREE, NO_PRICE, PER, PRICE, TO, first_word, is_label, is_quantity, words},
 };
 
@@ -86,33 +89,13 @@ impl Amount {
         let (mut exponent, mut after) = strip_scale(after, prefix.is_some()).unwrap_or((0, after));
         let mut sign = numeral.sign.or(prefix.map(|(sign, _)| sign));
 
-        let marks = after.trim_start_matches(|c| is_gap(c) || "*†‡)]".contains(c));
-        let suffix = Sign::starting(if sign.is_some() { marks.trim_start_matches('(') } else { marks });
-        if let Some((suffix, rest)) = suffix {
-            let next = next.filter(|_| rest.chars().all(is_gap)).filter(|next| !is_quantity(line.after(next.end)));
-            let is_detached = marks.len() < after.len();
-            let is_next_ones = next.is_some_and(|next| match sign {
-                Some(own) => own.with(suffix).is_none_or(|both| both == own) || rest.is_empty(),
-                None if rest.is_empty() || !is_detached => is_detached,
-                None => has_cents(next) && !has_cents(&numeral) && !rest.contains('\n'),
-            });
-            let both = match sign {
-                Some(own) if !own.weak => own.with(suffix),
-                _ => Some(suffix),
-            };
-            if both.is_some() && !is_next_ones {
-                (sign, after) = (both, rest);
-            }
+        if let Some((own, rest)) =
+            strip_suffix(after, sign, &numeral, next.filter(|it| !is_quantity(line.after(it.end))))
+        {
+            (sign, after) = (Some(own), rest);
         } else if let Some((whole, rest)) = strip_subunit(after).filter(|_| sign.is_none() && numeral.digits.len() <= 2)
         {
             (sign, exponent, after) = (Some(whole), -2, rest);
-        } else if let Some((country, rest)) = first_word(after).filter(|(word, _)| word.len() == 2 && next.is_none()) {
-            // `$5 US`
-            let is_code =
-                after.contains(&country.to_ascii_uppercase()) && matches!(country.as_str(), "us" | "ca" | "au" | "nz");
-            if let Some(exact) = sign.filter(|_| is_code).and_then(|it| it.in_country(&country.to_ascii_uppercase())) {
-                (sign, after) = (Some(exact), rest);
-            }
         }
         let inside = line.between(start, numeral.start);
         Self {
@@ -135,15 +118,7 @@ impl Amount {
         let (before, after) = (line.between(from, self.start), line.after(self.end));
         // The dash of `12,-` is no minus.
         self.negative &= line.between(from, self.numeral.start).contains(DASHES);
-        let unit = after.trim_start_matches(|c| is_gap(c) || c == '*');
-        let unit = unit.strip_prefix('/').or_else(|| first_word(unit).filter(|(word, _)| PER.has(word)).map(|it| it.1));
-        self.per_unit = unit.is_some_and(|unit| {
-            let unit = unit.trim_start_matches(is_gap);
-            let measure = unit.trim_start_matches(|c: char| c.is_ascii_digit() || c == '.' || c == ',');
-            Sign::starting(measure.trim_start_matches(is_gap)).is_none()
-                && first_word(measure).is_some()
-                && !EACH.start(unit)
-        });
+        self.per_unit = starts_with_unit(after);
         let label = words(before).next_back();
         self.strange = self.sign.is_none()
             && (label.as_deref().is_some_and(|word| !is_label(word))
@@ -176,8 +151,11 @@ impl Amount {
         if !(is_dash || TO.has(&link.to_lowercase())) || is_crossed(self) != is_crossed(previous) {
             return;
         }
-        let rises = (previous.numeral.digits.len(), &previous.numeral.digits)
-            <= (self.numeral.digits.len(), &self.numeral.digits);
+        let size = |amount: &Self| {
+            let decimal = Decimal::read(&amount.numeral.digits, false)?.scaled(amount.exponent);
+            Some((decimal.whole.len(), decimal.whole, decimal.fraction))
+        };
+        let rises = size(previous) <= size(self);
         // `$20 -$5` is a price and a discount.
         self.negative &= !rises && between.starts_with(is_gap) && previous.sign.is_some();
         let shares_sign = match previous.sign {
@@ -185,8 +163,8 @@ impl Amount {
             // `Pack of 6 - 20 €` is no range.
             None => {
                 let label = words(line.before(previous.start).rsplit(is_edge).next().unwrap_or_default()).next_back();
-                (self.sign_follows || self.sign.is_none())
-                    && has_cents(&previous.numeral) == has_cents(&self.numeral)
+                let is_alike = self.sign_follows && has_cents(&previous.numeral) == has_cents(&self.numeral);
+                (is_alike || self.sign.is_none())
                     && label.is_none_or(|word| is_label(&word) || matches!(word.as_str(), "von" | "between" | "entre"))
             }
         };
@@ -200,39 +178,26 @@ impl Amount {
     }
 
     fn is_no_price(&self, line: &Line) -> bool {
+        let is_percentage = line.after(self.numeral.end).trim_start_matches(is_gap).starts_with('%');
+        if is_percentage || self.sign.is_some() {
+            return is_percentage;
+        }
         let (before, after) = (line.before(self.start), line.after(self.end));
-        if line.after(self.numeral.end).trim_start_matches(is_gap).starts_with('%') {
+        let is_digit = |c: char| c.is_ascii_digit();
+        // `4.5/5`, `12:30` and `25/03/27`, but not `2.50/100 g`
+        let is_linked = before.strip_suffix(['/', ':']).is_some_and(|it| it.ends_with(is_digit))
+            || after.strip_prefix(['/', ':']).is_some_and(|it| it.starts_with(is_digit) && !starts_with_unit(after));
+        if is_linked || is_quantity(after) || before.ends_with(['%', '#']) {
             return true;
         }
-        if self.sign.is_some_and(|sign| !sign.weak) {
-            return false;
-        }
-        let is_digit = |c: char| c.is_ascii_digit();
-        let next =
-            after.trim_start_matches(is_gap).trim_start_matches(|c| DASHES.contains(&c) || is_gap(c) || is_digit(c));
-        let in_date = |link: char| {
-            before.strip_suffix(link).is_some_and(|it| it.ends_with(is_digit))
-                || after
-                    .strip_prefix(link)
-                    .is_some_and(|it| it.starts_with(is_digit) && !is_quantity(it.trim_start_matches(is_digit)))
-        };
-        let is_code = before.ends_with(|c| is_letter(c) || c == '#') || after.starts_with(is_letter);
-        let has_cents = has_cents(&self.numeral);
-        self.sign.is_none()
-            && (is_quantity(after)
-                || before.trim_end_matches(EDGE).ends_with('%')
-                || in_date('/')
-                || in_date(':')
-                || (!has_cents && (is_quantity(next) || (is_code && self.strange && before.ends_with(['#', '-']))))
-                || (!has_cents
-                    && self.numeral.digits.len() > 2
-                    && self.numeral.digits.starts_with('0')
-                    && !self.numeral.digits.contains(['.', ',']))
-                || (!has_cents
-                    && words(before).any(|word| NO_PRICE.has(&word))
-                    && !words(before)
-                        .next_back()
-                        .is_some_and(|word| PRICE.has(&word) && before.trim_end_matches(is_gap).ends_with(':'))))
+        let digits = &self.numeral.digits;
+        let is_code = digits.len() > 2 && digits.starts_with('0') && !digits.contains(['.', ',']);
+        // `3-5 days`
+        let counts = is_quantity(after.trim_start_matches(|c| DASHES.contains(&c) || is_gap(c) || is_digit(c)));
+        let is_labeled = words(before).next_back().is_some_and(|word| PRICE.has(&word))
+            && before.trim_end_matches(is_gap).ends_with(':');
+        let is_other = !is_labeled && words(before).any(|word| NO_PRICE.has(&word));
+        !has_cents(&self.numeral) && (is_code || counts || is_other)
     }
 }
 
@@ -270,6 +235,38 @@ fn role_after(after: &str) -> Option<Role> {
     }
 }
 
+/// Returns whether the text after an amount makes it a unit price: `/kg` or `per 100 g`.
+fn starts_with_unit(after: &str) -> bool {
+    let after = after.trim_start_matches(|c| is_gap(c) || c == '*');
+    let per = || first_word(after).filter(|(word, _)| PER.has(word)).map(|(_, rest)| rest);
+    after.strip_prefix('/').or_else(per).is_some_and(|unit| {
+        let name = unit.trim_start_matches(|c: char| is_gap(c) || c.is_ascii_digit() || c == '.' || c == ',');
+        first_word(name).is_some() && Sign::starting(name).is_none() && !EACH.start(unit)
+    })
+}
+
+/// Removes the sign after a number, unless it contradicts the `prefix` or belongs to the `next` number.
+fn strip_suffix<'a>(
+    after: &'a str,
+    prefix: Option<Sign>,
+    numeral: &Numeral,
+    next: Option<&Numeral>,
+) -> Option<(Sign, &'a str)> {
+    let text = after.trim_start_matches(|c| is_gap(c) || "*†‡)]".contains(c) || (c == '(' && prefix.is_some()));
+    let prefix = prefix.filter(|it| !it.weak);
+    let (suffix, rest) = Sign::starting(text).or_else(|| prefix?.before_country(text))?;
+    let sign = prefix.map_or(Some(suffix), |prefix| prefix.with(suffix))?;
+    let Some(next) = next.filter(|_| rest.chars().all(is_gap)) else { return Some((sign, rest)) };
+    // A sign between two numbers belongs to the one that it touches, or else to the one with cents.
+    let touches_own = text.len() == after.len();
+    let is_own = match prefix {
+        Some(prefix) => sign != prefix && !rest.is_empty(),
+        None if touches_own || rest.is_empty() => touches_own,
+        None => has_cents(numeral) || !has_cents(next) || rest.contains('\n'),
+    };
+    is_own.then_some((sign, rest))
+}
+
 /// Removes the dash of prices without cents: `12,-`, `12.–`, `12:-` or `12/-`.
 fn strip_no_cents(after: &str) -> &str {
     let dash =
@@ -282,7 +279,7 @@ fn strip_no_cents(after: &str) -> &str {
 
 /// Removes a word such as "million" from the text after an amount of money, and returns its power of ten.
 fn strip_scale(after: &str, has_sign: bool) -> Option<(isize, &str)> {
-    let text = after.trim_start_matches([' ', '\u{a0}']);
+    let text = Some(after.trim_start_matches([' ', FIXED_SPACE])).filter(|it| it.starts_with(char::is_alphabetic))?;
     let scales = SCALES.iter().flat_map(|&(words, exponent)| words.split(' ').map(move |word| (word, exponent)));
     scales.into_iter().find_map(|(word, exponent)| {
         let (start, rest) = text.split_at_checked(word.len())?;

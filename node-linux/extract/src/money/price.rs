@@ -1,5 +1,7 @@
 //! Gives each amount its value and currency, and chooses the price among them.
 
+use std::collections::HashSet;
+
 use super::{
     Doubt, Money, Reading,
     amount::{self, Amount, has_cents},
@@ -24,6 +26,7 @@ pub(super) fn read(line: &Line, locale: &Locale<'_>, stated: Option<Sign>, any_r
     let contested = rivals.any(|rival| match rival.amount.role {
         other if other == role => true,
         Role::Secondary => false,
+        Role::Former if role == Role::Secondary => rival.amount.per_unit != first.amount.per_unit,
         // Other roles are only believed if they are above the price.
         _ => rival.money.value() > 0.0 && rival.money.value() < value && role != Role::Secondary,
     });
@@ -102,7 +105,8 @@ fn candidates(line: &Line, locale: &Locale<'_>, stated: Option<Sign>) -> Vec<Pri
         let digits = shown.amount.numeral.digits.replace(['.', ',', ' '], "");
         let copy = prices.iter().find(|it| is_spoken(it) && it.money.amount.replace('.', "") == digits);
         let (wrong, right) = (shown.money.clone(), copy.map(|it| (it.money.clone(), it.doubt)));
-        prices.retain(|it| !is_spoken(it) || it.amount.role != Role::Plain);
+        let shown: HashSet<Money> = prices.iter().filter(|it| !is_spoken(it)).map(|it| it.money.clone()).collect();
+        prices.retain(|it| !is_spoken(it) || it.amount.role > Role::Plain || shown.contains(&it.money));
         if let Some(right) = right {
             prices.iter_mut().filter(|it| it.money == wrong).for_each(|it| (it.money, it.doubt) = right.clone());
         }

@@ -11,6 +11,9 @@ use crate::{
 /// Nothing is joined to a longer number. This keeps the time linear.
 const JOINED_MAX: usize = 64;
 
+/// Most numbers of a line that are read.
+const NUMERALS_MAX: usize = 512;
+
 /// A number as it is written.
 #[derive(Debug)]
 pub(crate) struct Numeral {
@@ -33,11 +36,11 @@ pub(crate) enum Purpose {
     Money,
 }
 
-/// Returns all numbers in a line, from left to right.
+/// Returns the numbers in a line, from left to right.
 pub(crate) fn find(line: &Line, purpose: Purpose) -> Vec<Numeral> {
     let mut found: Vec<Numeral> = Vec::new();
     let mut offset = 0;
-    while let Some(mut next) = next_numeral(line, offset) {
+    while let Some(mut next) = next_numeral(line, offset).filter(|_| found.len() < NUMERALS_MAX) {
         offset = next.end;
         if let Some(last) = found.last_mut().filter(|last| last.digits.len() <= JOINED_MAX) {
             let between = line.between(last.end, next.start);
@@ -188,42 +191,56 @@ impl Pair<'_> {
         Some(format!("{}.{cents:0>2}", ungroup(&self.left.digits)?))
     }
 
-    /// `49<sup>95</sup>`, `<b>7</b><b>49</b>` and `24€90`
+    /// `49<sup>95</sup>` and `<b>7</b><b>49</b>`
     fn cents(&self) -> Option<Join> {
         let digits = self.with_cents().filter(|_| self.right.digits.len() == 2 && !is_quantity(self.after))?;
-        let between = self.between.trim_matches(|c| is_gap(c) || c == '.' || c == ',');
-        let inner_sign = Sign::starting(between).filter(|(_, rest)| rest.is_empty()).map(|(sign, _)| sign);
-        if inner_sign.is_some() {
-            // In `$20 $15` and `20€ 15€`, each amount has its sign.
-            let is_shared = self.sign_before().is_none() && self.sign_after().is_none();
-            let is_apart = self.between.starts_with(is_edge) && self.between.trim_end_matches(' ').ends_with(is_edge);
-            if !is_shared || (self.is_spaced() && !self.is_raised() && !is_apart) {
-                return None;
-            }
-        } else if !self.between.chars().all(is_gap) || !self.between.contains(is_edge) {
+        if !self.between.chars().all(is_gap) {
+            return self.cents_after_sign(digits);
+        }
+        if !self.between.contains(is_edge) {
+            // `$49 95` and `49 95 €`
+            let is_all = (self.after.is_empty() && self.sign_before().is_some())
+                || (self.before.is_empty() && self.sign_after().is_some());
+            return (is_all && self.purpose == Purpose::Money).then_some(Join::Unlikely);
+        }
+        let sign = self.sign_before().or_else(|| self.sign_after());
+        if sign.is_some_and(has_no_cents) || !self.ends_element() {
             return None;
         }
-        let sign = inner_sign.or_else(|| self.sign_before()).or_else(|| self.sign_after());
-        let is_plain = !self.between.contains(is_edge);
-        if sign.is_some_and(|sign| sign.only_currency().is_some_and(|it| it.minor_digits() == 0))
-            || (is_plain && sign.is_some_and(|sign| sign.weak))
-            || !(is_plain || self.ends_element())
-        {
-            return None;
-        }
-        if self.is_raised() || (is_plain && self.purpose == Purpose::Money) {
+        if self.is_raised() {
             return Some(Join::Yes { digits, guessed: false });
         }
         if self.purpose == Purpose::Number && sign.is_none() {
             return None;
         }
         // The left number may be a size or a count: `<b>Size 42</b><b>90 €</b>`.
-        if self.between.starts_with(is_edge) && !self.starts_element() {
+        if !self.starts_element() {
             return Some(Join::Unlikely);
         }
-        let is_bare = self.after.is_empty() || self.after.starts_with(is_edge);
+        let is_alone = self.after.is_empty() || self.after.starts_with(is_edge);
+        Some(Join::Yes { digits, guessed: self.is_spaced() && !is_alone })
+    }
 
-        Some(Join::Yes { digits, guessed: self.is_spaced() && !is_bare })
+    /// `24€90` and `24<sup>€90</sup>`
+    fn cents_after_sign(&self, digits: String) -> Option<Join> {
+        let (sign, rest) = Sign::starting(self.between.trim_matches(|c| is_gap(c) || c == '.' || c == ','))?;
+        // In `$20 $15` and `20€ 15€`, each amount has its sign.
+        if !rest.is_empty() || has_no_cents(sign) || self.sign_before().or_else(|| self.sign_after()).is_some() {
+            return None;
+        }
+        if self.is_raised() {
+            return self.ends_element().then_some(Join::Yes { digits, guessed: false });
+        }
+        // Other signs start an amount: `<b>12</b><b>$49</b>`.
+        if sign.usual_currency().code() != "EUR" || self.purpose == Purpose::Number {
+            return None;
+        }
+        if !self.between.contains(is_edge) {
+            return (!self.is_spaced()).then_some(Join::Yes { digits, guessed: false });
+        }
+        let touches_cents = !self.between.ends_with(is_gap);
+        let fits = self.starts_element() && self.ends_element() && !(touches_cents && self.is_spaced());
+        fits.then_some(Join::Yes { digits, guessed: touches_cents })
     }
 
     /// `1 299`, `1'299` and `<b>1</b> <b>299</b>`
@@ -293,6 +310,10 @@ impl Pair<'_> {
     /// Returns whether only a sign, a unit or a mark follows the right number in its element.
     fn ends_element(&self) -> bool {
         let own = self.after.split(is_edge).next().unwrap_or_default().trim();
-        own.is_empty() || own.starts_with(['*', '/']) || EACH.start(own) || self.sign_after().is_some()
+        matches!(own, "" | "p" | "¢") || own.starts_with(['*', '/']) || EACH.start(own) || self.sign_after().is_some()
     }
+}
+
+fn has_no_cents(sign: Sign) -> bool {
+    sign.only_currency().is_some_and(|currency| currency.minor_digits() == 0)
 }

@@ -88,6 +88,21 @@ fn cents_that_are_set_apart_belong_to_the_price() {
         ("19,85* €", "19.85 EUR"),
         ("980<sup>12</sup>円", "980 JPY"),
         ("<b>Size 42</b><b>90 €</b>", "90.00 EUR Digits"),
+        ("$39 85", "39.00 USD Digits"),
+        ("<i>$</i><i>39</i><i>85</i>", "39.85 USD"),
+        ("<b>1 039</b><sup>85</sup> <b>zł</b>", "1039.85 PLN"),
+        ("<b>1,039</b><b>.</b><b>85</b> USD", "1039.85 USD"),
+        ("R$ <b>1.039</b><b>,85</b>", "1039.85 BRL"),
+        ("£39.<sup>85</sup>", "39.85 GBP"),
+        ("£39<sup>85p</sup>", "39.85 GBP"),
+        ("$0<sup>85</sup>", "0.85 USD"),
+        ("$39<sup>85*</sup>", "39.85 USD"),
+        ("$39<sup>85</sup><sup>1</sup>", "39.85 USD"),
+        ("<b>39,</b><b>85 €</b> inkl. MwSt.", "39.85 EUR"),
+        ("<b>39,</b> <b>85</b>", "39.85 XXX Currency"),
+        ("<s>49€<sup>90</sup></s> 39€<sup>85</sup>", "39.85 EUR was 49.90"),
+        ("<b class=price>$39</b><b class=price-unit>85</b>", "39.00 USD"),
+        ("¥39<sup>85</sup> CNY", "39.85 CNY"),
     ]);
 }
 
@@ -120,6 +135,17 @@ fn neighboring_text_is_not_part_of_the_price() {
         ("<b class=sr-only>17 dollars and 30 cents</b><b aria-hidden=true>$17.30</b>", "17.30 USD"),
         ("<b class=sr-only>$17.30</b>", "17.30 USD"),
         ("<b>$17.30</b><b>$17.30</b>", "17.30 USD"),
+        ("<b class=sr-only>Now 17 dollars 30</b><b aria-hidden=true>$17.30</b>", "17.30 USD"),
+        ("<b>$9</b><b>2 left</b>", "9.00 USD"),
+        ("<b>$9.99</b><b>2</b>", "9.99 USD"),
+        ("<b>9,99</b><b>€</b><b>12 Stück</b>", "9.99 EUR"),
+        ("<b>9</b><b>€</b><b>12 Stück</b>", "9.00 EUR"),
+        ("<b>3</b><b>$9.99</b>", "9.99 USD"),
+        ("<b>3</b><b>9,99 €</b>", "9.99 EUR"),
+        ("<b>SKU 12</b><b>$49</b>", "49.00 USD"),
+        ("<b>12</b><b>$49</b>", "49.00 USD"),
+        ("<b>12</b><b>€49</b>", "12.49 EUR Digits"),
+        ("$9<br>12 colors", "9.00 USD"),
     ]);
 }
 
@@ -153,6 +179,15 @@ fn an_old_price_is_not_the_price() {
         ("<del>€70</del><b class=screen-reader-text>Original price was: €70.</b><ins>€55</ins>", "55.00 EUR was 70.00"),
         ("<del>€70</del>", "70.00 EUR NotShown"),
         ("<del>€70</del> 3 left", "was 70.00 NotShown"),
+        ("<b class='price is-old'>€70</b><b class=price>€55</b>", "55.00 EUR was 70.00"),
+        ("<b class='original-price current-price'>€70</b><b class=current-price>€55</b>", "55.00 EUR was 70.00"),
+        ("<b class=prev>€55</b>", "55.00 EUR"),
+        ("<del>70</del> <ins>55</ins>", "55.00 XXX was 70.00 Currency"),
+        ("<del>$70</del> - $55", "55.00 USD was 70.00"),
+        ("<del>$90</del><del>$70</del>$55", "55.00 USD was 90.00"),
+        ("$55 (was $70)", "55.00 USD was 70.00"),
+        ("Was: <s>$70</s> Save: $15 $55", "55.00 USD was 70.00"),
+        ("<del>70 €</del><b>-21%</b><b>55 €</b>", "55.00 EUR was 70.00"),
     ]);
 }
 
@@ -234,6 +269,12 @@ fn only_a_minus_makes_a_price_negative() {
         ("−4 €", "-4.00 EUR"),
         ("$-4", "-4.00 USD"),
         ("Balance: -$4", "-4.00 USD"),
+        ("$9.99 - $15", "9.99 USD"),
+        ("Small — $11", "11.00 USD"),
+        ("Size 2-$11", "11.00 USD"),
+        ("Blue (S) - 11 €", "11.00 EUR"),
+        ("$11 - in stock", "11.00 USD"),
+        ("USD - 11", "11.00 USD"),
     ]);
 }
 
@@ -270,6 +311,17 @@ fn the_text_names_the_currency() {
         ("₹१,४००", "1400.00 INR"),
         ("๑๔๐ บาท", "140.00 THB"),
         ("＄１４．５０", "14.50 USD"),
+        ("C $14", "14.00 CAD"),
+        ("Vitamin C $14", "14.00 USD"),
+        ("R<b>$</b> 14,00", "14.00 BRL"),
+        ("5 LB £14", "14.00 GBP"),
+        ("<b>HK</b><b>$</b><b>14</b>", "14.00 HKD"),
+        ("<b>$14</b> <b>CAD</b>", "14.00 CAD"),
+        ("14 $ US", "14.00 USD"),
+        ("EUR14", "14.00 EUR"),
+        ("14 ZŁ", "14.00 PLN"),
+        ("1 400 Ft", "1400.00 HUF"),
+        ("14 د.إ", "14.00 AED"),
     ]);
 }
 
@@ -294,6 +346,10 @@ fn a_number_that_is_no_price_yields_none() {
         ("<b hidden>€0.00</b>Sold out", ""),
         ("Save €5", "NoPrice"),
         ("Free shipping over $50", "NoPrice"),
+        ("%25 indirim", ""),
+        ("(12 reviews)", ""),
+        ("Save 1/3", ""),
+        ("Tel. 030 1234", ""),
     ]);
 }
 
