@@ -9,5 +9,6 @@ pub mod locale;
 mod look;
 pub mod money;
 pub mod number;
+pub mod product;
 pub mod text;
 mod words;

@@ -1,0 +1,140 @@
+//! Reads the product of a page without any settings.
+//!
+//! Structured data comes first: JSON-LD, microdata, OpenGraph. The visible page decides which described product is the
+//! page's own, corrects a price that it contradicts, and supplies what is missing. No rule names a shop.
+
+mod address;
+mod amounts;
+mod entry;
+mod json_ld;
+mod layout;
+mod merge;
+mod metadata;
+mod microdata;
+mod outline;
+mod page;
+mod schema;
+mod shown;
+mod subject;
+mod vocabulary;
+mod words;
+
+use std::collections::BTreeMap;
+
+use scraper::Html;
+use serde_json::Value;
+use url::Url;
+
+use self::{
+    address::Addresses, entry::Entry, metadata::Metadata, page::Page, schema::Structured, shown::Shown,
+    subject::Evidence,
+};
+use crate::{
+    html::{Deadline, Unreadable},
+    locale::Locale,
+    money::Doubt,
+};
+
+/// The fields that a product may have.
+pub const FIELDS: [&str; 8] = ["name", "price", "old_price", "availability", "sku", "gtin", "brand", "image"];
+
+/// Most variants of one product.
+pub const VARIANTS_MAX: usize = 200;
+
+/// The products of a page. At most one of the lists has entries.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Products {
+    /// The product that the page is about, with one entry for each variant. The variant that the address selects or
+    /// the page shows is the first.
+    pub own: Vec<Product>,
+    /// The products that the structured data of a list describes, each with a name, a price and an address.
+    pub listed: Vec<Product>,
+}
+
+/// A product, or one of its variants.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Product {
+    /// The values of those [`FIELDS`] that the page states.
+    pub fields: BTreeMap<&'static str, (Value, Source)>,
+    /// The address that the structured data gives. It may be on any host.
+    pub url: Option<Url>,
+    /// What distinguishes a variant from the others, in every run.
+    pub variant: Option<String>,
+    /// Why the price may be wrong.
+    pub doubt: Option<Doubt>,
+}
+
+/// Where a value comes from.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub enum Source {
+    /// A script element with JSON-LD.
+    JsonLd,
+    /// Attributes of microdata or RDFa.
+    Microdata,
+    /// Meta elements.
+    OpenGraph,
+    /// A guess from the visible page.
+    Page,
+    /// A guess from the address.
+    Url,
+}
+
+impl Source {
+    /// Returns the name that users see.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::JsonLd => "json-ld",
+            Self::Microdata => "microdata",
+            Self::OpenGraph => "opengraph",
+            Self::Page => "page",
+            Self::Url => "url",
+        }
+    }
+}
+
+/// Reads the products of the page at `url`.
+///
+/// # Errors
+/// [`Unreadable::Time`] if the deadline passes.
+pub fn read(html: &Html, url: &Url, locale: &Locale<'_>, deadline: Deadline) -> Result<Products, Unreadable> {
+    let metadata = Metadata::of(html);
+    let addresses = Addresses::of(url, &metadata);
+    let base = &addresses.base;
+    let mut structured = Structured::default();
+    structured.add(&json_ld::read(&metadata.scripts, deadline)?, Source::JsonLd, base, locale, deadline)?;
+    if metadata.has_items {
+        structured.add(&microdata::read(html, locale, deadline)?, Source::Microdata, base, locale, deadline)?;
+    }
+    let page = Page::of(html, &metadata, &addresses, locale, deadline)?;
+    let shown = Shown::of(&page);
+    let evidence =
+        Evidence { page: &page, shown: &shown, metadata: &metadata, addresses: &addresses, structured: &structured };
+    deadline.check()?;
+
+    let open_graph = metadata.entry(base, locale);
+    let mut guessed = guess(&page, &shown, &addresses);
+    let identifier = page.identifier(html, &addresses);
+    let mut own = merge::variants(&evidence.own(), &evidence);
+    if own.is_empty() && evidence.shows_product(&open_graph, &guessed, identifier.as_ref().is_some_and(|it| it.2)) {
+        own.push(Entry::default());
+    }
+    guessed.add("sku", identifier.map(|it| it.0), Source::Url);
+    merge::complete(&mut own, &open_graph, &guessed, &evidence);
+    let listed = if own.is_empty() { merge::listed(&evidence) } else { Vec::new() };
+    deadline.check()?;
+    let finish = |entries: Vec<Entry>| entries.into_iter().map(Entry::into_product).collect();
+    Ok(Products { own: finish(own), listed: finish(listed) })
+}
+
+/// Returns what the visible page says about its subject.
+fn guess(page: &Page<'_>, shown: &Shown<'_>, addresses: &Addresses) -> Entry {
+    let mut entry = Entry::default();
+    entry.set_price(shown.best().map(|best| shown.price(best)), Source::Page);
+    entry.add("name", page.name(), Source::Page);
+    entry.add("availability", page.availability(), Source::Page);
+    entry.add("sku", page.sku(), Source::Page);
+    entry.add("gtin", page.gtin(), Source::Page);
+    entry.add("brand", page.brand(), Source::Page);
+    entry.add("image", page.image(addresses), Source::Page);
+    entry
+}

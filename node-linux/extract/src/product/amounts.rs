@@ -1,0 +1,107 @@
+//! Finds the amounts of money in the visible text.
+
+use std::ops::Range;
+
+use super::{
+    entry::{Price, positive},
+    outline::{Outline, only},
+    vocabulary::PRICE_NAME,
+};
+use crate::{
+    html::{Deadline, Unreadable},
+    locale::Locale,
+    money::{Money, has_currency, of_element, of_text},
+};
+
+/// Longest text around a price, in characters. An amount in a longer one is a part of a sentence.
+const CHARS_MAX: usize = 64;
+
+/// Most amounts that are read from a page.
+const AMOUNTS_MAX: usize = 3000;
+
+/// An amount that the page shows.
+pub(super) struct Amount {
+    /// The piece with its first digit.
+    pub(super) piece: usize,
+    /// All pieces that it is written in.
+    pub(super) pieces: Range<usize>,
+    pub(super) price: Price,
+    /// A former price in the same text.
+    pub(super) old_price: Option<Money>,
+    pub(super) has_currency: bool,
+}
+
+/// Returns the amounts in the order of the page.
+pub(super) fn find(outline: &Outline<'_>, locale: &Locale<'_>, deadline: Deadline) -> Result<Vec<Amount>, Unreadable> {
+    let mut amounts: Vec<Amount> = Vec::new();
+    for piece in 0..outline.pieces.len() {
+        let text = outline.text(&only(piece));
+        if is_short(text) && digits(text) > 0 && amounts.last().is_none_or(|last| last.pieces.end <= piece) {
+            deadline.check()?;
+            amounts.extend(read(outline, piece, locale));
+            if amounts.len() == AMOUNTS_MAX {
+                break;
+            }
+        }
+    }
+    Ok(amounts)
+}
+
+/// Reads the amount that starts in a piece. Its currency and its cents may be in other elements.
+fn read(outline: &Outline<'_>, piece: usize, locale: &Locale<'_>) -> Option<Amount> {
+    let text = outline.text(&only(piece));
+    let letters = |text: &str| text.chars().filter(|char| char.is_alphabetic() || matches!(char, '%' | '(')).count();
+    let is_bare = letters(text) == 0;
+    if letters(text) > 4 && !has_currency(text) {
+        return None;
+    }
+    let mut whole: Option<(_, &str)> = None;
+    for part in outline.around(piece).take(4) {
+        let outer = outline.text(&part.pieces);
+        let is_first = digits_before(outline, part.pieces.start..piece) == 0;
+        if !is_short(outer) || !is_first || ![0, 2].contains(&(digits(outer) - digits(text))) {
+            break;
+        }
+        let adds_cents =
+            whole.is_some_and(|(_, inner)| digits(outer) > digits(inner) && letters(outer) == letters(inner));
+        if adds_cents || (whole.is_none() && has_currency(outer)) {
+            whole = Some((part, outer));
+        }
+    }
+    let is_sign = |piece: usize| {
+        let text = outline.text(&only(piece));
+        text.chars().count() <= 8 && digits(text) == 0 && has_currency(text)
+    };
+    let (pieces, reading) = match whole {
+        // The price of a crossed-out element is reported as the old price.
+        Some((part, _)) => (part.pieces.clone(), of_element(part.element, locale)),
+        None if has_currency(text) => (only(piece), of_text(text, locale)),
+        None if is_bare && piece > 0 && is_sign(piece - 1) => {
+            (piece - 1..piece + 1, of_text(outline.text(&(piece - 1..piece + 1)), locale))
+        }
+        None if is_bare && is_sign(piece + 1) => (piece..piece + 2, of_text(outline.text(&(piece..piece + 2)), locale)),
+        None => {
+            let is_number = |pieces| is_short(outline.text(pieces)) && letters(outline.text(pieces)) == 0;
+            let part = outline
+                .around(piece)
+                .take(2)
+                .find(|part| is_number(&part.pieces) && PRICE_NAME.occur_in(&part.names))?;
+            (part.pieces.clone(), of_element(part.element, locale))
+        }
+    };
+    let reading = if reading.price.is_none() { of_text(outline.text(&pieces), locale) } else { reading };
+    let (old_price, has_currency) = (reading.old_price.clone(), has_currency(outline.text(&pieces)));
+    Some(Amount { piece, pieces, price: positive(reading)?, old_price, has_currency })
+}
+
+fn is_short(text: &str) -> bool {
+    text.chars().nth(CHARS_MAX).is_none()
+}
+
+fn digits_before(outline: &Outline<'_>, pieces: Range<usize>) -> usize {
+    outline.text(&pieces).chars().take(CHARS_MAX).filter(|char| char.is_numeric()).count()
+}
+
+fn digits(text: &str) -> usize {
+    text.chars().filter(|char| char.is_numeric()).count()
+}

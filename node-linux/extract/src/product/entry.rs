@@ -1,0 +1,166 @@
+//! What one source says about one product, and the checks that each value passes.
+
+use std::collections::BTreeMap;
+
+use scraper::Html;
+use serde_json::Value;
+use url::Url;
+
+use super::{Product, Source, outline::prefix};
+use crate::{
+    locale::Currency,
+    money::{Doubt, Money, Reading},
+    text::fold,
+};
+
+/// Longest text of a field, in bytes.
+const TEXT_MAX: usize = 500;
+
+/// Longest address, in bytes.
+const ADDRESS_MAX: usize = 2048;
+
+pub(super) const IN_STOCK: &str = "in_stock";
+pub(super) const OUT_OF_STOCK: &str = "out_of_stock";
+pub(super) const PREORDER: &str = "preorder";
+
+/// A price above zero.
+#[derive(Clone, Debug)]
+pub(super) struct Price {
+    pub(super) money: Money,
+    pub(super) doubt: Option<Doubt>,
+}
+
+/// A product under construction.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Entry {
+    pub(super) texts: BTreeMap<&'static str, (String, Source)>,
+    pub(super) price: Option<(Price, Source)>,
+    pub(super) old_price: Option<(Money, Source)>,
+    pub(super) url: Option<Url>,
+    pub(super) variant: Option<String>,
+}
+
+impl Entry {
+    pub(super) fn get(&self, field: &str) -> Option<&str> {
+        self.texts.get(field).map(|(text, _)| text.as_str())
+    }
+
+    pub(super) fn money(&self) -> Option<&Money> {
+        self.price.as_ref().map(|(price, _)| &price.money)
+    }
+
+    /// Sets a field unless it has a value.
+    pub(super) fn add(&mut self, field: &'static str, text: Option<impl Into<String>>, source: Source) {
+        if let Some(text) = text {
+            self.texts.entry(field).or_insert((text.into(), source));
+        }
+    }
+
+    pub(super) fn set_price(&mut self, price: Option<Price>, source: Source) {
+        self.price = price.map(|price| (price, source));
+    }
+
+    /// Takes the missing ones of some text fields from another entry.
+    pub(super) fn inherit(&mut self, other: &Self, fields: &[&'static str]) {
+        for field in fields {
+            if let Some((text, source)) = other.texts.get(field) {
+                self.add(field, Some(text), *source);
+            }
+        }
+    }
+
+    /// Takes all missing values from another entry. An old price is only taken from an entry with the same price.
+    pub(super) fn complete(&mut self, other: &Self) {
+        self.inherit(other, &super::FIELDS);
+        if self.price.is_none() {
+            self.price.clone_from(&other.price);
+        }
+        if self.valid_old_price().is_none() && self.money().zip(other.money()).is_some_and(|(a, b)| is_same(a, b)) {
+            self.old_price.clone_from(&other.old_price);
+        }
+    }
+
+    pub(super) fn into_product(self) -> Product {
+        let old_price = self.valid_old_price().map(|(money, source)| ("old_price", (money.to_json(), source)));
+        let price = self.price.as_ref().map(|(price, source)| ("price", (price.money.to_json(), *source)));
+        let texts = self.texts.into_iter().map(|(field, (text, source))| (field, (Value::String(text), source)));
+        let fields = texts.chain(price).chain(old_price).collect();
+        Product { fields, url: self.url, variant: self.variant, doubt: self.price.and_then(|(price, _)| price.doubt) }
+    }
+
+    /// Returns the old price if it is above the price, and in its currency.
+    fn valid_old_price(&self) -> Option<(Money, Source)> {
+        let ((old, source), price) = self.old_price.as_ref().zip(self.money())?;
+        let is_valid = old.value() > price.value() && may_share_currency(old, price);
+        is_valid.then(|| (Money { currency: price.currency, ..old.clone() }, *source))
+    }
+}
+
+/// Returns whether two amounts are equal, and their currencies do not differ.
+pub(super) fn is_same(a: &Money, b: &Money) -> bool {
+    a.cmp_amount(b).is_eq() && may_share_currency(a, b)
+}
+
+pub(super) fn may_share_currency(a: &Money, b: &Money) -> bool {
+    a.currency == b.currency || a.currency == Currency::UNKNOWN || b.currency == Currency::UNKNOWN
+}
+
+/// Returns the price of a reading, unless it is a placeholder: zero, or seven and more nines.
+pub(super) fn positive(reading: Reading) -> Option<Price> {
+    let is_nines = |money: &Money| {
+        money.amount.split('.').next().is_some_and(|it| it.len() > 6 && it.bytes().all(|it| it == b'9'))
+    };
+    let money = reading.price.filter(|money| money.value() > 0.0 && !is_nines(money))?;
+    Some(Price { money, doubt: reading.doubt })
+}
+
+/// Returns a text with entities decoded, white space folded and a bounded length, unless it is blank or a placeholder.
+pub(super) fn clean(text: &str) -> Option<String> {
+    let mut text = prefix(text.trim_start(), 4 * TEXT_MAX).to_owned();
+    // Templates often escape a value twice.
+    for _ in 0..2 {
+        if text.contains('&') && text.contains(';') {
+            // An ampersand that starts no complete entity stays, as in `Print&copy`.
+            let mut parts = text.split('&');
+            let mut escaped = parts.next().unwrap_or_default().to_owned();
+            for part in parts {
+                let is_entity =
+                    part.trim_start_matches(|it: char| it.is_ascii_alphanumeric() || it == '#').starts_with(';');
+                escaped.extend([if is_entity { "&" } else { "&amp;" }, part]);
+            }
+            text = Html::parse_fragment(&escaped.replace('<', "&lt;")).root_element().text().collect();
+        }
+    }
+    let text = fold(&text.replace(char::is_control, " "));
+    let text = prefix(&text, TEXT_MAX).trim_end();
+    let is_placeholder = ["null", "undefined", "none", "n/a", "0"].iter().any(|it| text.eq_ignore_ascii_case(it));
+    (text.contains(char::is_alphanumeric) && !is_placeholder && !text.contains("{{")).then(|| text.to_owned())
+}
+
+/// Returns the digits of a GTIN whose check digit is right (GS1 General Specifications, 7.9.1).
+pub(super) fn gtin(text: &str) -> Option<String> {
+    let digits: String = prefix(text, 40).chars().filter(|char| !matches!(char, ' ' | '-')).collect();
+    let weighted = digits.chars().rev().zip([1, 3].into_iter().cycle());
+    let sum = weighted.map(|(digit, weight)| Some(digit.to_digit(10)? * weight)).sum::<Option<u32>>()?;
+    (matches!(digits.len(), 8 | 12..=14) && sum > 0 && sum.is_multiple_of(10)).then_some(digits)
+}
+
+/// Reads an availability of schema.org or OpenGraph.
+pub(super) fn availability(text: &str) -> Option<&'static str> {
+    let name = text.trim_end_matches('/').rsplit(['/', ':']).next()?;
+    let letters: String = prefix(name, 40).chars().filter(char::is_ascii_alphabetic).collect();
+    match letters.to_ascii_lowercase().as_str() {
+        "instock" | "limitedavailability" | "onlineonly" | "instoreonly" | "madetoorder" | "available" => {
+            Some(IN_STOCK)
+        }
+        "outofstock" | "soldout" | "discontinued" | "oos" | "unavailable" => Some(OUT_OF_STOCK),
+        "preorder" | "presale" | "backorder" | "availablefororder" => Some(PREORDER),
+        _ => None,
+    }
+}
+
+/// Resolves a link to an HTTP or HTTPS address.
+pub(super) fn web_address(link: &str, base: &Url) -> Option<Url> {
+    let link = Some(link.trim()).filter(|link| (1..=ADDRESS_MAX).contains(&link.len()))?;
+    base.join(&link.replace("&amp;", "&")).ok().filter(|url| matches!(url.scheme(), "http" | "https"))
+}

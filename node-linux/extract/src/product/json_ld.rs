@@ -1,0 +1,109 @@
+//! Parses JSON-LD, also with the faults that templates commonly put into it.
+
+use std::{iter::Peekable, str::Chars};
+
+use scraper::ElementRef;
+use serde_json::{Deserializer, Map, Value};
+
+use crate::html::{Deadline, Unreadable};
+
+/// Most bytes of JSON-LD that are read from a page. Their values take up to 100 MB.
+const BYTES_MAX: usize = 1024 * 1024;
+
+/// Returns the values of all scripts, with keys as [`term`] returns them.
+pub(super) fn read(scripts: &[ElementRef<'_>], deadline: Deadline) -> Result<Vec<Value>, Unreadable> {
+    let (mut values, mut room) = (Vec::new(), BYTES_MAX);
+    for text in scripts.iter().filter_map(|script| script.text().next()) {
+        deadline.check()?;
+        let Some(left) = room.checked_sub(text.len()) else { continue };
+        room = left;
+        let parsed = serde_json::from_str(text).map(|value| vec![value]).unwrap_or_else(|_| {
+            let is_escaped = !text.contains('"');
+            let text =
+                repair(&if is_escaped { text.replace("&quot;", "\"").replace("&#34;", "\"") } else { text.into() });
+            Deserializer::from_str(&text).into_iter().map_while(Result::ok).collect()
+        });
+        values.extend(parsed.into_iter().map(normalize));
+    }
+    Ok(values)
+}
+
+/// Returns a type or property in lower case and without its vocabulary: `product` for `https://schema.org/Product`.
+pub(super) fn term(name: &str) -> String {
+    name.trim().trim_end_matches('/').rsplit(['/', ':', '#']).next().unwrap_or_default().to_ascii_lowercase()
+}
+
+/// The parser limits the depth, and thereby this recursion.
+fn normalize(value: Value) -> Value {
+    match value {
+        Value::Array(values) => values.into_iter().map(normalize).collect(),
+        Value::Object(map) => {
+            map.into_iter().map(|(key, it)| (term(&key), normalize(it))).collect::<Map<_, _>>().into()
+        }
+        other => other,
+    }
+}
+
+/// Removes comments, surplus commas and all text between the outermost values, and mends strings.
+fn repair(text: &str) -> String {
+    let text = text.replace("<![CDATA[", "");
+    let (mut json, mut depth) = (String::new(), 0_usize);
+    let mut chars = text.chars().peekable();
+    while let Some(char) = chars.next() {
+        match char {
+            '/' if chars.next_if_eq(&'*').is_some() => {
+                while chars.next().is_some_and(|it| it != '*' || chars.next_if_eq(&'/').is_none()) {}
+            }
+            '/' if depth > 0 && chars.next_if_eq(&'/').is_some() => while chars.next().is_some_and(|it| it != '\n') {},
+            '{' | '[' => {
+                depth += 1;
+                json.push(char);
+            }
+            _ if depth == 0 || char.is_whitespace() => {}
+            '}' | ']' | ',' => {
+                if json.ends_with(':') {
+                    json.push_str("null");
+                } else if json.ends_with(',') {
+                    json.pop();
+                }
+                depth -= usize::from(char != ',');
+                json.push(char);
+            }
+            '"' => {
+                if json.ends_with(['"', '}', ']']) {
+                    json.push(',');
+                }
+                repair_string(&mut chars, &mut json);
+            }
+            _ => json.push(char),
+        }
+    }
+    json
+}
+
+/// Copies the rest of a string. Mends raw line breaks, unknown escapes, and quotes that cannot be its end.
+fn repair_string(chars: &mut Peekable<Chars<'_>>, json: &mut String) {
+    json.push('"');
+    while let Some(char) = chars.next() {
+        match char {
+            '\\' => {
+                if let Some(escaped) = chars.next_if(|it| "\"\\/bfnrtu".contains(*it)) {
+                    json.extend(['\\', escaped]);
+                }
+            }
+            '"' if ends_string(chars.clone()) => break,
+            '"' => json.push_str("\\\""),
+            _ => json.push(if char.is_control() { ' ' } else { char }),
+        }
+    }
+    json.push('"');
+}
+
+fn ends_string(rest: impl Iterator<Item = char>) -> bool {
+    let mut rest = rest.filter(|char| *char == '\n' || !char.is_whitespace());
+    match rest.next() {
+        Some(',') => rest.next().is_none_or(|next| !next.is_alphabetic()),
+        Some('/') => matches!(rest.next(), Some('/' | '*')),
+        next => matches!(next, None | Some(':' | '}' | ']' | '\n')),
+    }
+}

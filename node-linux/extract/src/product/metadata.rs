@@ -1,0 +1,81 @@
+//! What a page says about itself outside its visible content: titles, OpenGraph, and where its structured data is.
+
+use std::collections::HashMap;
+
+use scraper::{ElementRef, Html};
+use url::Url;
+
+use super::{
+    Source,
+    entry::{Entry, availability, clean, gtin, positive, web_address},
+};
+use crate::{locale::Locale, money::of_data};
+
+/// The declarations of a page.
+#[derive(Default)]
+pub(super) struct Metadata<'a> {
+    pub(super) title: Option<String>,
+    pub(super) canonical: Option<&'a str>,
+    pub(super) base: Option<&'a str>,
+    /// The script elements with JSON-LD.
+    pub(super) scripts: Vec<ElementRef<'a>>,
+    /// Whether any element starts an item of microdata or RDFa.
+    pub(super) has_items: bool,
+    /// The first content of each meta element.
+    contents: HashMap<String, &'a str>,
+}
+
+impl<'a> Metadata<'a> {
+    pub(super) fn of(html: &'a Html) -> Self {
+        let mut it = Self::default();
+        for element in html.root_element().descendent_elements() {
+            let has = |name, value: &str| element.attr(name).is_some_and(|it| it.to_ascii_lowercase().contains(value));
+            match element.value().name() {
+                "title" if it.title.is_none() => it.title = element.text().next().and_then(clean),
+                "base" => it.base = it.base.or(element.attr("href")),
+                "link" if has("rel", "canonical") => it.canonical = it.canonical.or(element.attr("href")),
+                "script" if has("type", "ld+json") => it.scripts.push(element),
+                "meta" => {
+                    let name = element.attr("property").or(element.attr("name"));
+                    if let Some((name, content)) = name.zip(element.attr("content").filter(|it| !it.trim().is_empty()))
+                    {
+                        it.contents.entry(name.to_ascii_lowercase()).or_insert(content.trim());
+                    }
+                }
+                _ => it.has_items |= element.value().attrs().any(|(name, _)| matches!(name, "itemtype" | "typeof")),
+            }
+        }
+        it
+    }
+
+    /// Returns the content of a meta element.
+    pub(super) fn get(&self, name: &str) -> Option<&'a str> {
+        self.contents.get(name).copied()
+    }
+
+    /// Returns whether `og:type` has this word.
+    pub(super) fn has_type(&self, word: &str) -> bool {
+        self.get("og:type").is_some_and(|it| it.to_ascii_lowercase().contains(word) && !it.ends_with(".group"))
+    }
+
+    /// Returns the product that OpenGraph describes, if the page is about one.
+    pub(super) fn entry(&self, base: &Url, locale: &Locale<'_>) -> Entry {
+        let get = |name: &str| ["product", "og", "og:product"].iter().find_map(|it| self.get(&format!("{it}:{name}")));
+        let money = |name: &str| {
+            let amount = get(&format!("{name}:amount")).or_else(|| get(name))?;
+            let currency = get(&format!("{name}:currency")).or_else(|| get("price:currency"));
+            positive(of_data(amount, currency, locale))
+        };
+        let source = Source::OpenGraph;
+        let mut entry = Entry::default();
+        entry.set_price(money("sale_price").or_else(|| money("price")), source);
+        entry.old_price = money("original_price").or_else(|| money("price")).map(|it| (it.money, source));
+        entry.add("name", get("title").and_then(clean), source);
+        entry.add("availability", get("availability").and_then(availability), source);
+        entry.add("sku", get("retailer_item_id").and_then(clean), source);
+        entry.add("gtin", ["ean", "upc", "gtin", "isbn"].into_iter().find_map(|name| gtin(get(name)?)), source);
+        entry.add("brand", get("brand").and_then(clean), source);
+        entry.add("image", get("image").and_then(|it| web_address(it, base)), source);
+        entry
+    }
+}

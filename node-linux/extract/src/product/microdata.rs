@@ -1,0 +1,104 @@
+//! Converts microdata and RDFa into the form of JSON-LD.
+
+use scraper::{ElementRef, Html};
+use serde_json::{Map, Value, json};
+
+use super::{json_ld::term, outline::prefix};
+use crate::{
+    html::{Deadline, Unreadable},
+    locale::{Currency, Locale},
+    money::{Doubt, is_crossed_out, of_element},
+    text::text_of,
+};
+
+/// Most items and values that are read from a page.
+const VALUES_MAX: usize = 10_000;
+
+/// Deepest nesting of items.
+const DEPTH_MAX: usize = 16;
+
+/// The properties whose values are read, besides prices.
+const TEXTS: &str = "name sku productid mpn gtin gtin8 gtin12 gtin13 gtin14 isbn brand manufacturer image url contenturl \
+                     availability pricecurrency pricetype color size";
+
+/// Returns the outermost items of a page.
+pub(super) fn read(html: &Html, locale: &Locale<'_>, deadline: Deadline) -> Result<Vec<Value>, Unreadable> {
+    let mut reader = Reader { items: Vec::new(), room: VALUES_MAX, locale, deadline };
+    reader.visit(html.root_element(), &mut Map::new(), 0)?;
+    Ok(reader.items)
+}
+
+struct Reader<'a, 'b> {
+    items: Vec<Value>,
+    room: usize,
+    locale: &'a Locale<'b>,
+    deadline: Deadline,
+}
+
+impl Reader<'_, '_> {
+    /// Adds the properties in `root` to `item`. Only nested items recurse.
+    fn visit(&mut self, root: ElementRef<'_>, item: &mut Map<String, Value>, depth: usize) -> Result<(), Unreadable> {
+        let mut open: Vec<_> = vec![root];
+        while let Some(element) = open.pop().filter(|_| self.room > 0) {
+            let is_read = element == root && depth > 0;
+            let names = element.attr("itemprop").or(element.attr("property")).filter(|_| depth > 0 && !is_read);
+            let mut names = prefix(names.unwrap_or_default(), 100).split_whitespace().map(term);
+            if let Some(types) =
+                element.attr("itemtype").or(element.attr("typeof")).or(element.attr("itemscope")).filter(|_| !is_read)
+            {
+                self.room -= 1;
+                let mut inner = Map::new();
+                inner.insert("@type".into(), prefix(types, 200).split_whitespace().collect());
+                if depth < DEPTH_MAX {
+                    self.visit(element, &mut inner, depth + 1)?;
+                }
+                let is_offer = types.ends_with("Offer") && item.contains_key("@type");
+                match names.next().or_else(|| is_offer.then(|| "offers".to_owned())) {
+                    Some(name) => push(item, name, inner.into()),
+                    None => self.items.push(inner.into()),
+                }
+                continue;
+            }
+            for name in names {
+                self.deadline.check()?;
+                if let Some(value) = self.value(element, &name) {
+                    self.room = self.room.saturating_sub(1);
+                    push(item, name, value);
+                }
+            }
+            open.extend(element.children().rev().filter_map(ElementRef::wrap));
+        }
+        Ok(())
+    }
+
+    fn value(&self, element: ElementRef<'_>, name: &str) -> Option<Value> {
+        let is_price = matches!(name, "price" | "lowprice");
+        if (is_price && is_crossed_out(element)) || (!is_price && !TEXTS.split(' ').any(|it| it == name)) {
+            return None;
+        }
+        let is_link = matches!(name, "url" | "image" | "contenturl" | "availability" | "pricetype");
+        let links = ["href", "data-src", "src", "resource"].into_iter().filter(|_| is_link);
+        if let Some(text) = ["content", "value"].into_iter().chain(links).find_map(|it| element.attr(it)) {
+            return Some(prefix(text, 4096).into());
+        }
+        if !is_price {
+            return Some(prefix(&text_of(element), 1024).into()).filter(|_| name != "image");
+        }
+        // The text is written for people, so a point in it may separate thousands.
+        let reading = of_element(element, self.locale);
+        let money = reading.price?;
+        let currency = Some(money.currency).filter(|it| *it != Currency::UNKNOWN).map(Currency::code);
+        let is_doubted = reading.doubt.is_some_and(|doubt| doubt != Doubt::Currency);
+        Some(if is_doubted {
+            prefix(&text_of(element), 100).into()
+        } else {
+            json!({ "value": money.amount, "currency": currency })
+        })
+    }
+}
+
+fn push(item: &mut Map<String, Value>, name: String, value: Value) {
+    if let Value::Array(values) = item.entry(name).or_insert_with(|| Value::Array(Vec::new())) {
+        values.push(value);
+    }
+}

@@ -1,0 +1,187 @@
+//! The visible elements and texts of a page as flat lists, so that "contains" and "how far" cost nothing.
+
+use std::ops::Range;
+
+use scraper::{ElementRef, Html, Node};
+
+use crate::{
+    html::{Deadline, Unreadable},
+    text::is_hidden,
+};
+
+/// Most bytes kept of a text node and of a naming attribute. Longer texts are prose.
+const PIECE_MAX: usize = 400;
+
+/// A visible element.
+pub(super) struct Part<'a> {
+    pub(super) element: ElementRef<'a>,
+    /// The position in [`Outline::parts`].
+    pub(super) index: usize,
+    pub(super) parent: Option<usize>,
+    /// The position after the last descendant.
+    pub(super) end: usize,
+    /// The pieces inside.
+    pub(super) pieces: Range<usize>,
+    /// The words of `class`, `id` and similar attributes: `sale price` for `salePrice`.
+    pub(super) names: String,
+}
+
+/// A visible text node that is not blank.
+pub(super) struct Piece {
+    /// The part that is its parent.
+    pub(super) owner: usize,
+    bytes: Range<usize>,
+}
+
+/// The visible content of a page, in the order of the document.
+#[derive(Default)]
+pub(super) struct Outline<'a> {
+    pub(super) parts: Vec<Part<'a>>,
+    pub(super) pieces: Vec<Piece>,
+    /// All pieces, with a space after each.
+    text: String,
+    /// The text in lower case, with the same offsets.
+    lower: String,
+}
+
+impl Part<'_> {
+    pub(super) fn tag(&self) -> &str {
+        self.element.value().name()
+    }
+
+    pub(super) fn contains(&self, other: usize) -> bool {
+        (self.index..self.end).contains(&other)
+    }
+
+    pub(super) fn is_heading(&self) -> bool {
+        matches!(self.tag(), "h1" | "h2" | "h3" | "h4" | "h5" | "h6")
+    }
+}
+
+impl<'a> Outline<'a> {
+    pub(super) fn of(html: &'a Html, deadline: Deadline) -> Result<Self, Unreadable> {
+        let mut outline = Self::default();
+        let mut open = vec![(outline.open(html.root_element(), None), html.root_element().children())];
+        while let Some((index, children)) = open.last_mut() {
+            let index = *index;
+            let Some(node) = children.next() else {
+                outline.close(index);
+                open.pop();
+                continue;
+            };
+            if let Node::Text(text) = node.value() {
+                outline.add_piece(text, index);
+            } else if let Some(element) = ElementRef::wrap(node).filter(|it| is_shown(*it)) {
+                if outline.parts.len().is_multiple_of(1024) {
+                    deadline.check()?;
+                }
+                open.push((outline.open(element, Some(index)), element.children()));
+            }
+        }
+        Ok(outline)
+    }
+
+    /// Returns the text of some pieces, separated by spaces.
+    pub(super) fn text(&self, pieces: &Range<usize>) -> &str {
+        self.text.get(self.bytes(pieces)).unwrap_or_default()
+    }
+
+    /// Returns [`Self::text`] in lower case, with the same length.
+    pub(super) fn lower(&self, pieces: &Range<usize>) -> &str {
+        self.lower.get(self.bytes(pieces)).unwrap_or_default()
+    }
+
+    /// Returns a part and its ancestors, from the inside.
+    pub(super) fn lineage(&self, part: usize) -> impl Iterator<Item = &Part<'a>> {
+        std::iter::successors(self.parts.get(part), |part| self.parts.get(part.parent?))
+    }
+
+    /// Returns the parts around a piece, from the inside.
+    pub(super) fn around(&self, piece: usize) -> impl Iterator<Item = &Part<'a>> {
+        self.lineage(self.pieces.get(piece).map_or(usize::MAX, |piece| piece.owner))
+    }
+
+    fn bytes(&self, pieces: &Range<usize>) -> Range<usize> {
+        let pieces = self.pieces.get(pieces.start..pieces.end.min(self.pieces.len())).unwrap_or_default();
+        pieces.first().zip(pieces.last()).map_or(0..0, |(first, last)| first.bytes.start..last.bytes.end)
+    }
+
+    fn open(&mut self, element: ElementRef<'a>, parent: Option<usize>) -> usize {
+        let (index, first) = (self.parts.len(), self.pieces.len());
+        self.parts.push(Part { element, index, parent, end: index, pieces: first..first, names: names(element) });
+        index
+    }
+
+    fn close(&mut self, index: usize) {
+        let end = self.parts.len();
+        if let Some(part) = self.parts.get_mut(index) {
+            part.end = end;
+            part.pieces.end = self.pieces.len();
+        }
+    }
+
+    fn add_piece(&mut self, text: &str, owner: usize) {
+        let start = self.text.len();
+        // Marks of the writing direction surround many labels and values.
+        let is_gap = |char: char| char.is_whitespace() || matches!(char, '\u{200b}' | '\u{200e}' | '\u{200f}');
+        for word in text.split(is_gap).filter(|word| !word.is_empty()) {
+            self.text.push_str(prefix(word, PIECE_MAX));
+            self.text.push(' ');
+            if self.text.len() - start > PIECE_MAX {
+                break;
+            }
+        }
+        if let Some(added) = self.text.get(start..).filter(|added| !added.is_empty()) {
+            self.lower.extend(added.chars().map(lower));
+            self.pieces.push(Piece { owner, bytes: start..self.text.len() - 1 });
+        }
+    }
+}
+
+/// Returns the range of one piece.
+pub(super) fn only(piece: usize) -> Range<usize> {
+    piece..piece + 1
+}
+
+/// Returns at most `bytes` of the start of a text.
+pub(super) fn prefix(text: &str, bytes: usize) -> &str {
+    text.get(..text.floor_char_boundary(bytes)).unwrap_or_default()
+}
+
+fn lower(char: char) -> char {
+    if char.is_ascii() {
+        return char.to_ascii_lowercase();
+    }
+    char.to_lowercase().next().filter(|lower| lower.len_utf8() == char.len_utf8()).unwrap_or(char)
+}
+
+fn is_shown(element: ElementRef<'_>) -> bool {
+    match element.value().name() {
+        "head" | "title" | "script" | "style" | "template" | "noscript" | "svg" | "select" | "textarea" | "iframe" => {
+            false
+        }
+        // Some pages hide their body until a script has run.
+        "body" => true,
+        _ => !is_hidden(element),
+    }
+}
+
+fn names(element: ElementRef<'_>) -> String {
+    let mut names = String::new();
+    for (attribute, value) in element.value().attrs() {
+        if matches!(attribute, "class" | "id" | "itemprop" | "data-testid" | "data-test" | "data-qa") {
+            let mut previous = ' ';
+            for char in prefix(value, PIECE_MAX).chars().chain([' ']) {
+                let char = if char.is_ascii_alphabetic() { char } else { ' ' };
+                if previous.is_ascii_lowercase() && char.is_ascii_uppercase() {
+                    names.push(' ');
+                }
+                if char != ' ' || previous != ' ' {
+                    names.push(char.to_ascii_lowercase());
+                }
+                previous = char;
+            }
+        }
+    }
+    names
+}

@@ -1,0 +1,203 @@
+//! The visible page, and what it states about its subject besides the price.
+
+use scraper::Html;
+
+use super::{
+    Source,
+    address::Addresses,
+    amounts::{self, Amount},
+    entry::{self, clean, gtin, web_address},
+    layout::Layout,
+    metadata::Metadata,
+    outline::{Outline, Part, only, prefix},
+    vocabulary::{BRAND, BUY, BUY_NAME, GTIN, IN_STOCK, NOTICE, PREORDER, SKU, SOLD_OUT},
+    words::Words,
+};
+use crate::{
+    html::{Deadline, Unreadable},
+    locale::Locale,
+    text::text_of,
+};
+
+/// The greatest [`Page::distance`] of what stands beside the heading.
+pub(super) const NEAR: usize = 60;
+
+/// The visible content of a page.
+pub(super) struct Page<'a> {
+    pub(super) outline: Outline<'a>,
+    pub(super) layout: Layout,
+    pub(super) amounts: Vec<Amount>,
+    /// The pieces at which the buttons stand that buy the subject of the page.
+    pub(super) buttons: Vec<usize>,
+    /// The pieces that are not foreign, the nearest to the heading first.
+    own: Vec<usize>,
+}
+
+impl<'a> Page<'a> {
+    pub(super) fn of(
+        html: &'a Html,
+        metadata: &Metadata<'_>,
+        addresses: &Addresses,
+        locale: &Locale<'_>,
+        deadline: Deadline,
+    ) -> Result<Self, Unreadable> {
+        let outline = Outline::of(html, deadline)?;
+        let amounts = amounts::find(&outline, locale, deadline)?;
+        let layout = Layout::of(&outline, &amounts, metadata, addresses, deadline)?;
+        let buttons = outline.parts.iter().filter(|part| !layout.is_foreign(part.index) && buys(&outline, part));
+        let buttons = buttons.map(|part| part.pieces.start).take(100).collect();
+        let own = outline.pieces.iter().enumerate().filter(|(_, piece)| !layout.is_foreign(piece.owner));
+        let mut own: Vec<_> = own.map(|(index, _)| index).collect();
+        let mut page = Self { outline, layout, amounts, buttons, own: Vec::new() };
+        own.sort_by_key(|piece| page.distance(*piece));
+        own.truncate(3000);
+        page.own = own;
+        Ok(page)
+    }
+
+    pub(super) fn heading(&self) -> Option<&Part<'a>> {
+        self.outline.parts.get(self.layout.heading?)
+    }
+
+    pub(super) fn name(&self) -> Option<String> {
+        clean(&text_of(self.heading()?.element))
+    }
+
+    /// Returns how many pieces of text lie between the heading and a piece. Those above the heading count threefold.
+    pub(super) fn distance(&self, piece: usize) -> usize {
+        let heading = self.heading().map_or(0..0, |heading| heading.pieces.clone());
+        piece.saturating_sub(heading.end) + 3 * heading.start.saturating_sub(piece)
+    }
+
+    /// Returns whether the heading announces an error, a login, a search or the like, and nothing can be bought.
+    pub(super) fn is_notice(&self) -> bool {
+        let is_main = |part: &&Part<'_>| part.tag() == "h1" && !self.layout.is_foreign(part.index);
+        let mut headings = self.heading().into_iter().chain(self.outline.parts.iter().find(is_main));
+        self.buttons.is_empty() && headings.any(|it| NOTICE.occur_in(prefix(self.outline.lower(&it.pieces), 200)))
+    }
+
+    /// Returns whether a code is a word of the text about the subject.
+    pub(super) fn shows(&self, code: &str) -> bool {
+        self.own.iter().any(|piece| {
+            let text = self.outline.text(&only(*piece));
+            text.split_once(code).is_some_and(|(before, after)| {
+                !before.ends_with(char::is_alphanumeric) && !after.starts_with(char::is_alphanumeric)
+            })
+        })
+    }
+
+    /// Returns the nearest statement about the stock.
+    pub(super) fn availability(&self) -> Option<&'static str> {
+        let is_near =
+            |piece: &&usize| self.distance(**piece) <= NEAR || self.buttons.iter().any(|it| it.abs_diff(**piece) <= 10);
+        self.own.iter().filter(is_near).find_map(|piece| {
+            let text = Some(self.outline.lower(&only(*piece))).filter(|text| text.chars().count() <= 50)?;
+            // Beside a button that works, such a phrase is about another size or another store.
+            if SOLD_OUT.occur_in(text) {
+                return self.buttons.iter().all(|it| self.is_disabled(*it)).then_some(entry::OUT_OF_STOCK);
+            }
+            let is_promise = text.contains("back in") || text.contains("when") || text.contains("wieder");
+            let stock = [(&PREORDER, entry::PREORDER), (&IN_STOCK, entry::IN_STOCK)];
+            stock.into_iter().find(|(words, _)| words.occur_in(text) && !is_promise).map(|(_, it)| it)
+        })
+    }
+
+    /// Returns the nearest identifier that is labelled as the shop's, or in an element named `sku`.
+    pub(super) fn sku(&self) -> Option<String> {
+        self.own.iter().find_map(|piece| {
+            let is_named =
+                || self.outline.around(*piece).next().is_some_and(|part| part.names.split(' ').any(|it| it == "sku"));
+            let value = self
+                .value_of(&SKU, *piece)
+                .or_else(|| Some(self.outline.text(&only(*piece))).filter(|it| !it.contains(' ') && is_named()))?;
+            let mut words = value.split(' ');
+            let code = words.next()?.trim_matches(|char: char| !char.is_alphanumeric());
+            // A code may have spaces, but is no sentence.
+            let is_spaced = value.len() <= 24
+                && value.chars().all(|it| it.is_ascii_uppercase() || it.is_ascii_digit() || " -./".contains(it));
+            let code = if is_spaced { value.trim_end_matches('.') } else { code };
+            ((3..=40).contains(&code.len()) && code.contains(|char: char| char.is_ascii_digit()))
+                .then(|| clean(code))?
+        })
+    }
+
+    pub(super) fn gtin(&self) -> Option<String> {
+        self.own.iter().find_map(|piece| gtin(self.value_of(&GTIN, *piece)?.split([' ', ',']).next()?))
+    }
+
+    pub(super) fn brand(&self) -> Option<String> {
+        self.own.iter().find_map(|piece| {
+            let label = self.outline.lower(&only(*piece));
+            let rest = BRAND.strip(label)?.trim_start();
+            let is_cell = self.outline.around(*piece).take(2).any(|part| matches!(part.tag(), "td" | "th" | "dt"));
+            let is_label = rest.starts_with([':', '：']) || (rest.is_empty() && is_cell);
+            clean(self.value_of(&BRAND, *piece).filter(|it| is_label && it.len() <= 40)?)
+        })
+    }
+
+    /// Returns the first image that is described with the words of the heading.
+    pub(super) fn image(&self, addresses: &Addresses) -> Option<url::Url> {
+        let name = prefix(self.outline.text(&self.heading()?.pieces), 30);
+        let images = self.outline.parts.iter().filter(|it| it.tag() == "img" && !self.layout.is_foreign(it.index));
+        let mut images = images.filter(|it| it.element.attr("alt").is_some_and(|alt| alt.contains(name)));
+        images.find_map(|it| {
+            ["data-src", "src"].into_iter().find_map(|name| web_address(it.element.attr(name)?, &addresses.base))
+        })
+    }
+
+    /// Returns an identifier from the address, and whether an attribute or a text of the page repeats it.
+    pub(super) fn identifier(&self, html: &Html, addresses: &Addresses) -> Option<(String, Source, bool)> {
+        let identifiers = addresses.identifiers();
+        let name = self.heading().map_or("", |heading| prefix(self.outline.lower(&heading.pieces), 400));
+        // Words of the name, such as a model or a size, do not identify the product in the shop.
+        let identifiers: Vec<_> =
+            identifiers.iter().filter(|it| !name.contains(&it.to_ascii_lowercase())).take(5).collect();
+        let first = identifiers.first()?;
+        let forms: Vec<&str> =
+            identifiers.iter().flat_map(|it| [it.as_str(), it.trim_start_matches(char::is_alphabetic)]).collect();
+        let attributes = html.root_element().descendent_elements().flat_map(|element| element.value().attrs());
+        let repeated = attributes.filter_map(|(_, value)| forms.iter().position(|form| *form == value)).min();
+        let repeated = repeated.and_then(|at| forms.get(at));
+        Some((repeated.map_or(first.as_str(), |it| it).to_owned(), Source::Url, repeated.is_some()))
+    }
+
+    /// Returns the text after a label that starts a piece or follows a mark. The text may be the next piece.
+    fn value_of(&self, labels: &Words, piece: usize) -> Option<&str> {
+        let is_filler = |char: char| char.is_whitespace() || ":：.#-–№".contains(char);
+        let (before, after) = labels.find(Some(self.outline.lower(&only(piece))).filter(|it| it.len() <= 100)?)?;
+        if before.trim_end().ends_with(char::is_alphabetic) {
+            return None;
+        }
+        let text = self.outline.text(&only(piece));
+        let rest = text.get(text.len() - after.len()..)?;
+        let values = [rest, self.outline.text(&only(piece + 1)), self.outline.text(&only(piece + 2))];
+        values.into_iter().map(|it| it.trim_start_matches(is_filler)).find(|it| !it.is_empty())
+    }
+
+    fn is_disabled(&self, button: usize) -> bool {
+        self.outline.around(button).take(3).any(|part| {
+            part.element.attr("disabled").is_some()
+                || part.element.attr("aria-disabled") == Some("true")
+                || part.names.contains("disabled")
+        })
+    }
+}
+
+fn buys(outline: &Outline<'_>, part: &Part<'_>) -> bool {
+    let is_button =
+        matches!(part.tag(), "button" | "input") || part.names.contains("btn") || part.names.contains("button");
+    let text = outline.lower(&part.pieces);
+    if !(is_button || part.tag() == "a")
+        || text.len() > 60
+        || part.element.attr("type") == Some("hidden")
+        || SOLD_OUT.occur_in(text)
+    {
+        return false;
+    }
+    let is_labelled = |name| part.element.attr(name).is_some_and(|it| BUY.occur_in(&prefix(it, 60).to_lowercase()));
+    // A plain link such as "How to buy" or "Buy gift cards" leads elsewhere.
+    let is_plain_link = !is_button && BUY.find(text).is_some_and(|(before, after)| before.len() + after.len() > 5);
+    (BUY.occur_in(text) && !is_plain_link)
+        || BUY_NAME.occur_in(&part.names)
+        || (is_button && ["value", "aria-label", "alt"].into_iter().any(is_labelled))
+}

@@ -1,0 +1,133 @@
+//! The phrases that shops use, in the languages of the larger markets, and the names that they give to elements.
+
+use super::words::Words;
+
+/// The text of a button that buys.
+pub(super) static BUY: Words = Words::new(
+    "add to cart|add to basket|add to bag|add to trolley|add to shopping|add to my|add to order|buy|order now|\
+     pre-order|preorder|purchase|in den warenkorb|in den einkaufswagen|zum warenkorb hinzu*|kaufen|bestellen|\
+     vorbestellen|ajouter au panier|ajouter à mon panier|acheter|j'achète|commander|añadir a*|agregar a*|comprar|\
+     adicionar a*|adicionar à|aggiungi al carrello|acquista|compra|in winkelwagen|in winkelmand*|in mijn winkel*|\
+     toevoegen aan winkel*|do koszyka|kup|kupuję|do košíku|do košíka|koupit|kúpiť|kosárba|în coș|in cos|în coş|cumpără|\
+     köp|lägg i|kjøp|legg i|køb|læg i|ostoskoriin|osta|lisa ostukorvi|į krepšelį|pirkt|ielikt grozā|u košaricu|\
+     u korpu|v košarico|kupi|sepete ekle|satın al|в корзину|купить|купити|в кошик|до кошика|купи|στο καλάθι|αγορά|\
+     הוסף לסל|הוספה לסל|קנה|أضف إلى|اضف الى|افزودن به سبد|カートに入れ|カートに追加|かごに追加|購入|加入购物车|加入購物車|放入購物車|\
+     购买|購買|장바구니 담기|구매하기|바로구매|mua ngay|thêm vào giỏ|beli|หยิบใส่|ซื้อ",
+);
+
+/// A statement that the product cannot be bought.
+pub(super) static SOLD_OUT: Words = Words::new(
+    "out of stock|sold out|currently unavailable|temporarily unavailable|no longer available|not in stock|\
+     discontinued|ausverkauft|nicht verfügbar|nicht mehr verfügbar|nicht lieferbar|nicht auf lager|nicht vorrätig|\
+     vergriffen|épuisé*|rupture de stock|indisponible|agotado|sin stock|no disponible|esgotado|indisponível|\
+     esaurito|non disponibile|uitverkocht|niet op voorraad|niet leverbaar|niedostępny|wyprzedan*|brak w magazynie|\
+     vyprodáno|není skladem|vypredané|nedostupn*|elfogyott|nincs raktáron|stoc epuizat|slutsåld|slut i lager|utsolgt|\
+     udsolgt|loppuunmyyty|tükendi|stokta yok|нет в наличии|немає в наявності|εξαντλήθηκε|אזל|غير متوفر|在庫切れ|売り切れ|\
+     缺货|缺貨|售罄|售完|품절|hết hàng|stok habis",
+);
+
+/// A statement that the product can be ordered before its release.
+pub(super) static PREORDER: Words =
+    Words::new("pre-order|preorder|vorbestell*|précommande*|preventa|pré-venda|preordin*|przedsprzedaż|предзаказ");
+
+/// A statement that the product can be bought.
+pub(super) static IN_STOCK: Words = Words::new(
+    "in stock|auf lager|sofort lieferbar|vorrätig|en stock|disponibilità immediata|em estoque|op voorraad|\
+     w magazynie|skladem|skladom|na sklade|raktáron|în stoc|i lager|på lager|varastossa|stokta|в наличии|в наявності|\
+     במלאי|在庫あり|有货|現貨|còn hàng",
+);
+
+/// The label of the shop's identifier for a product.
+pub(super) static SKU: Words = Words::new(
+    "sku|asin|product code|product id|product number|product no|product #|item code|item id|item number|item no|\
+     item #|item#|article number|article no|article code|art. no|art.no|art no|catalogue number|cat no|stock code|\
+     stock number|style code|style number|style no|style #|web id|web code|ref|reference|code|artikelnummer|\
+     artikel-nr|artikelnr|art.-nr|art.nr|art. nr|art-nr|bestellnummer|bestell-nr|best.-nr|produktnummer|référence|réf|\
+     code article|code produit|referencia|referência|código|cód|cod|código del producto|código do produto|codice|\
+     codice articolo|codice prodotto|cod produs|artikelcode|productcode|kod produktu|nr ref|nr katalogowy|indeks|kód|\
+     kód produktu|kód zboží|kód tovaru|cikkszám|varenummer|varenr|tuotenumero|tuotekoodi|tootekood|produkta kods|\
+     preces kods|prekės kodas|šifra|ürün kodu|stok kodu|артикул|арт|код|код товара|код товару|κωδικός|\
+     κωδικός προϊόντος|מק\"ט|מק״ט|קוד מוצר|رمز المنتج|商品番号|商品コード|品番|商品编号|商品編號|货号|貨號|상품번호|상품코드|\
+     mã sản phẩm|รหัสสินค้า",
+);
+
+/// The label of a barcode number.
+pub(super) static GTIN: Words =
+    Words::new("ean|ean13|ean-13|ean code|ean kód|kod ean|gtin|gtin-13|upc|isbn|isbn-13|barcode|штрихкод|janコード");
+
+/// The label of a brand.
+pub(super) static BRAND: Words = Words::new(
+    "brand|brand name|manufacturer|marke|hersteller|marque|marca|merk|marka|producent|značka|výrobce|výrobca|márka|\
+     varumärke|бренд|производитель|виробник|מותג|ブランド|品牌|브랜드",
+);
+
+/// The label of a price.
+pub(super) static PRICE: Words = Words::new(
+    "price|now|preis|jetzt|prix|precio|preço|por|prezzo|prijs|cena|ár|preț|pret|pris|hinta|hind|kaina|fiyat*|цена|\
+     ціна|τιμή|מחיר|السعر|価格|价格|價格|售價|特價|판매가|giá|harga|ราคา",
+);
+
+/// The label of a former or recommended price.
+pub(super) static FORMER: Words = Words::new(
+    "was|list price|rrp|msrp|mrp|m.r.p|compare at|old price|original price|previous price|retail price|reg|uvp|statt|\
+     vorher|prix conseillé|ancien prix|au lieu de|antes|de:|pvp|precio recomendado|prezzo consigliato|\
+     prezzo di listino|adviesprijs|původní cena|pôvodná cena|běžná cena|старая цена|定価|原价|原價|定價|建議售價|市價|정가",
+);
+
+/// Words before an amount that is not the price: delivery, savings, instalments, thresholds and totals.
+pub(super) static BEFORE_OTHER_AMOUNT: Words = Words::new(
+    "shipping|delivery|postage|save|saving*|discount|coupon|voucher|over|above|under|spend|deposit|payments|\
+     instalment*|installment*|monthly|warranty|subtotal|total|versand*|lieferung|spar*|ersparnis|rabatt|gutschein|\
+     grundpreis|pfand|livraison|économi*|dont|envío|ahorr*|cuotas|frete|economi*|x de|spedizione|risparmi*|verzend*|\
+     bespaar|dostawa|wysyłka|oszczędz*|taniej|doprava|ušetř*|ušetr*|frakt|kargo|доставка|экономия|скидка|кредит|\
+     рассрочк*|משלוח|送料|运费|運費|每期|배송*|할인쿠폰",
+);
+
+/// Words right after an amount that is not the price.
+pub(super) static AFTER_OTHER_AMOUNT: Words = Words::new(
+    "off|shipping|delivery|cashback|or more|per month|a month|/mo|/ mo|/month|/ month|/kg|/ kg|/l|/ l|/100|/ 100|/oz|\
+     / oz|/ ounce|/ count|per kg|per 100|versand*|rabatt|gespart|mtl|/monat|pro monat|livraison|/mois|par mois|/mes|\
+     /mês|de descuento|de desconto|spedizione|di spedizione|korting|/мес|в месяц|적립*",
+);
+
+/// The heading of a page that shows a message or a form instead of a product.
+pub(super) static NOTICE: Words = Words::new(
+    "404|403|500|503|not found|error|oops|sorry|maintenance|back soon|be right back|access denied|unavailable|\
+     no longer available|log in|login|sign in|search|results|your cart|shopping cart|your basket|checkout|\
+     nicht gefunden|fehler|wartung*|anmelden|suche|suchergebnis*|warenkorb|introuvable|erreur|connexion|recherche|\
+     résultats|no encontrad*|não encontrad*|mantenimiento|resultados|non trovat*|risultati|niet gevonden|\
+     nie znaleziono|не найден*|ошибка|поиск*|見つかりません|不存在",
+);
+
+/// The name of an element with navigation or with other products.
+pub(super) static FOREIGN_NAME: Words = Words::new(
+    "related|upsell*|up sell*|crosssell*|cross sell*|xsell|recommend*|similar*|recently|also bought|also like|\
+     also viewed|sponsored|bestsellers|minicart|mini cart|minibasket|mini basket|cart drawer|filter|filters|facet*|\
+     breadcrumb*|crumbs|navbar|megamenu|cookie*|newsletter|modal|popover|tooltip",
+);
+
+/// The name of an element that presents one product of many.
+pub(super) static CARD_NAME: Words = Words::new("card|tile|teaser|item|product|result");
+
+/// The name of an element with a price.
+pub(super) static PRICE_NAME: Words =
+    Words::new("price*|ourprice|saleprice|productprice|preis*|prix|precio|preco|prezzo|prijs|cena|pris|fiyat|cost");
+
+/// The name of an element with the price to pay, where there are several.
+pub(super) static CURRENT_NAME: Words = Words::new("sale|sales|saleprice|special|final|current|now|new|actual|our*");
+
+/// The name of an element with a former price.
+pub(super) static FORMER_NAME: Words = Words::new(
+    "old|oldprice|was|wasprice|original|strike*|crossed|line through|compare at|compare price|price compare|\
+     list price|listprice|rrp|msrp|uvp|previous",
+);
+
+/// The name of an element with an amount that is not the price.
+pub(super) static OTHER_AMOUNT_NAME: Words = Words::new(
+    "shipping*|delivery|saving*|save|installment*|instalment*|monthly|financ*|klarna|afterpay|coupon|warranty|\
+     per unit|price unit|subtotal",
+);
+
+/// The name of a button that buys.
+pub(super) static BUY_NAME: Words =
+    Words::new("add to cart|addtocart|add cart|add to basket|addtobasket|add to bag|addtobag|buy|tocart");
