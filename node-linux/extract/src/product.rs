@@ -132,7 +132,7 @@ fn guess(page: &Page<'_>, shown: &Shown<'_>, addresses: &Addresses) -> Entry {
     entry.set_price(shown.best().map(|best| shown.price(best)), Source::Page);
     entry.add("name", page.name(), Source::Page);
     entry.add("availability", page.availability(), Source::Page);
-    entry.add("sku", page.sku(), Source::Page);
+    entry.add("sku", page.sku.as_ref(), Source::Page);
     entry.add("gtin", page.gtin(), Source::Page);
     entry.add("brand", page.brand(), Source::Page);
     entry.add("image", page.image(addresses), Source::Page);

@@ -98,6 +98,8 @@ impl Layout {
         let titles = [lower(metadata.title.as_deref()), lower(metadata.get("og:title"))];
         let titles = titles.each_ref().map(|title| word_set(title));
         let site = lower(metadata.get("og:site_name"));
+        // Some pages use `h1` for every entry of a menu.
+        let h1_bonus = if outline.parts.iter().filter(|part| part.tag() == "h1").count() > 5 { 0.2 } else { 0.5 };
         let mut best = (0.0, None);
         for part in &outline.parts {
             let text = outline.lower(&part.pieces);
@@ -115,7 +117,7 @@ impl Layout {
             let words = word_set(text);
             let likeness = titles.iter().map(|title| likeness(&words, title)).fold(0.0, f64::max);
             let score = match part.tag() {
-                "h1" => likeness + 0.5,
+                "h1" => likeness + h1_bonus,
                 "h2" | "h3" if likeness >= 0.3 => likeness + 0.15,
                 _ if is_titled && part.names.contains("product") && likeness >= 0.3 => likeness + 0.15,
                 _ if is_titled && likeness >= 0.4 => likeness,
@@ -144,10 +146,12 @@ impl Layout {
         let is_titled_by_link =
             |part: &Part<'_>| outline.around(part.pieces.start).next().is_some_and(|it| self.is_linked(it.index));
         let may_be_twin = |part: &Part<'_>, it: &Content| {
-            is_box(part, it) && (it.heading || (it.link && it.image) || is_titled_by_link(part))
+            is_box(part, it) && (it.heading || it.linked_image || is_titled_by_link(part))
         };
-        let kind =
-            |part: &Part<'_>| (part.parent, part.tag().to_owned(), part.names.split(' ').take(2).collect::<String>());
+        let kind = |part: &Part<'_>| {
+            let names = if is_element_of_list(part) { "" } else { &part.names };
+            (part.parent, part.tag().to_owned(), names.to_owned())
+        };
         let mut twins: HashMap<_, usize> = HashMap::new();
         for (part, _) in outline.parts.iter().zip(&contents).filter(|(part, content)| may_be_twin(part, content)) {
             *twins.entry(kind(part)).or_default() += 1;
@@ -158,11 +162,12 @@ impl Layout {
             if !is_box(part, content) {
                 continue;
             }
-            let is_card = matches!(part.tag(), "li" | "article" | "tr") || CARD_NAME.occur_in(&part.names);
+            let is_card = is_element_of_list(part) || part.names == "product " || CARD_NAME.occur_in(&part.names);
             let has_twin = may_be_twin(part, content) && twins.get(&kind(part)).is_some_and(|count| *count > 1);
             let is_titled = content.linked_title || (is_titled_by_link(part) && (is_card || content.linked_image));
             // A box around a teaser may also hold the price of the page's product.
-            *is_teaser = (has_twin || is_titled) && !part.contains(next_teaser);
+            *is_teaser =
+                (has_twin || (is_titled && part.pieces.len() <= TEASER_PIECES_MAX / 2)) && !part.contains(next_teaser);
             if *is_teaser {
                 next_teaser = part.index;
             }
@@ -198,6 +203,10 @@ impl Layout {
         }
         contents
     }
+}
+
+fn is_element_of_list(part: &Part<'_>) -> bool {
+    matches!(part.tag(), "li" | "article" | "tr")
 }
 
 fn is_set(flags: &[bool], index: Option<usize>) -> bool {

@@ -44,7 +44,7 @@ pub(super) fn variants(own: &[&Described], evidence: &Evidence<'_>) -> Vec<Entry
     };
     let mut entries: Vec<Entry> = groups.iter().filter_map(pick).collect();
 
-    let (url, sku) = (&evidence.addresses.requested, evidence.page.sku());
+    let (url, sku) = (&evidence.addresses.requested, &evidence.page.sku);
     let selection = |entry: &Entry| {
         let is_value = |id: &str| url.query_pairs().take(50).any(|(_, value)| value == id);
         let has_query = |it: &url::Url| {

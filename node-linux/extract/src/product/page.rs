@@ -29,6 +29,8 @@ pub(super) struct Page<'a> {
     pub(super) amounts: Vec<Amount>,
     /// The pieces at which the buttons stand that buy the subject of the page.
     pub(super) buttons: Vec<usize>,
+    /// The shop's identifier, as the page shows it. One that is also in the address is preferred to a nearer one.
+    pub(super) sku: Option<String>,
     /// The pieces that are not foreign, the nearest to the heading first.
     own: Vec<usize>,
 }
@@ -48,10 +50,12 @@ impl<'a> Page<'a> {
         let buttons = buttons.map(|part| part.pieces.start).take(100).collect();
         let own = outline.pieces.iter().enumerate().filter(|(_, piece)| !layout.is_foreign(piece.owner));
         let mut own: Vec<_> = own.map(|(index, _)| index).collect();
-        let mut page = Self { outline, layout, amounts, buttons, own: Vec::new() };
+        let mut page = Self { outline, layout, amounts, buttons, sku: None, own: Vec::new() };
         own.sort_by_key(|piece| page.distance(*piece));
         own.truncate(3000);
         page.own = own;
+        let (identifiers, skus) = (addresses.identifiers(), page.find_skus().take(10).collect::<Vec<_>>());
+        page.sku = skus.iter().find(|sku| identifiers.contains(sku)).or(skus.first()).cloned();
         Ok(page)
     }
 
@@ -60,7 +64,13 @@ impl<'a> Page<'a> {
     }
 
     pub(super) fn name(&self) -> Option<String> {
-        clean(&text_of(self.heading()?.element))
+        let heading = self.heading()?;
+        // A heading with many texts also holds buttons or badges.
+        if heading.pieces.len() > 4 {
+            clean(self.outline.text(&only(heading.pieces.start)))
+        } else {
+            clean(&text_of(heading.element))
+        }
     }
 
     /// Returns how many pieces of text lie between the heading and a piece. Those above the heading count threefold.
@@ -102,9 +112,9 @@ impl<'a> Page<'a> {
         })
     }
 
-    /// Returns the nearest identifier that is labelled as the shop's, or in an element named `sku`.
-    pub(super) fn sku(&self) -> Option<String> {
-        self.own.iter().find_map(|piece| {
+    /// Returns the identifiers that are labelled as the shop's, or in an element named `sku`, the nearest first.
+    fn find_skus(&self) -> impl Iterator<Item = String> {
+        self.own.iter().filter_map(|piece| {
             let is_named =
                 || self.outline.around(*piece).next().is_some_and(|part| part.names.split(' ').any(|it| it == "sku"));
             let value = self
@@ -153,8 +163,7 @@ impl<'a> Page<'a> {
         let identifiers: Vec<_> =
             identifiers.iter().filter(|it| !name.contains(&it.to_ascii_lowercase())).take(5).collect();
         let first = identifiers.first()?;
-        let forms: Vec<&str> =
-            identifiers.iter().flat_map(|it| [it.as_str(), it.trim_start_matches(char::is_alphabetic)]).collect();
+        let forms: Vec<&str> = identifiers.iter().flat_map(|it| [it.as_str(), last_number(it)]).collect();
         let attributes = html.root_element().descendent_elements().flat_map(|element| element.value().attrs());
         let repeated = attributes.filter_map(|(_, value)| forms.iter().position(|form| *form == value)).min();
         let repeated = repeated.and_then(|at| forms.get(at));
@@ -183,11 +192,19 @@ impl<'a> Page<'a> {
     }
 }
 
+/// Returns the number at the end of a word if it is long enough for an identifier, and else the word.
+fn last_number(word: &str) -> &str {
+    word.rsplit(char::is_alphabetic).next().filter(|number| number.len() >= 4).unwrap_or(word)
+}
+
 fn buys(outline: &Outline<'_>, part: &Part<'_>) -> bool {
-    let is_button =
-        matches!(part.tag(), "button" | "input") || part.names.contains("btn") || part.names.contains("button");
+    let is_button = matches!(part.tag(), "button" | "input")
+        || part.names.contains("btn")
+        || part.names.contains("button")
+        || part.element.attr("role") == Some("button");
     let text = outline.lower(&part.pieces);
-    if !(is_button || part.tag() == "a")
+    let is_named = BUY_NAME.occur_in(&part.names);
+    if !(is_button || part.tag() == "a" || (is_named && BUY.occur_in(text)))
         || text.len() > 60
         || part.element.attr("type") == Some("hidden")
         || SOLD_OUT.occur_in(text)
@@ -198,6 +215,6 @@ fn buys(outline: &Outline<'_>, part: &Part<'_>) -> bool {
     // A plain link such as "How to buy" or "Buy gift cards" leads elsewhere.
     let is_plain_link = !is_button && BUY.find(text).is_some_and(|(before, after)| before.len() + after.len() > 5);
     (BUY.occur_in(text) && !is_plain_link)
-        || BUY_NAME.occur_in(&part.names)
+        || (is_named && (is_button || text.is_empty() || BUY.occur_in(text)))
         || (is_button && ["value", "aria-label", "alt"].into_iter().any(is_labelled))
 }

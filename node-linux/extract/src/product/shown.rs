@@ -92,6 +92,9 @@ impl<'a> Shown<'a> {
 fn judge<'a>(page: &Page<'_>, amount: &'a Amount) -> Option<Candidate<'a>> {
     let (outline, layout) = (&page.outline, &page.layout);
     let owner = outline.around(amount.piece).next().filter(|part| !layout.is_foreign(part.index))?;
+    if page.heading().is_some_and(|heading| heading.pieces.start == amount.piece) {
+        return None;
+    }
     // The elements that are about this amount alone, and the small ones around them.
     let close: Vec<&Part<'_>> = outline
         .around(amount.piece)
@@ -141,6 +144,7 @@ fn judge<'a>(page: &Page<'_>, amount: &'a Amount) -> Option<Candidate<'a>> {
         (is_called(&CURRENT_NAME), 0.5),
         (page.buttons.iter().any(|button| button.abs_diff(amount.piece) <= 15), 1.0),
         (text.chars().filter(|char| char.is_alphabetic()).count() > 15, -1.0),
+        (!is_named && after.contains(char::is_numeric), -1.0),
         (!amount.has_currency, -1.0),
         (layout.is_linked(owner.index), -1.5),
         (is_other, -5.0),

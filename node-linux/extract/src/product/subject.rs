@@ -56,7 +56,7 @@ impl<'a> Evidence<'a> {
             return false;
         }
         let is_sold_out = guessed.get("availability") == Some(OUT_OF_STOCK);
-        let is_plain = page.layout.teasers.is_empty();
+        let is_plain = page.layout.teasers.iter().all(|it| page.distance(*it) > NEAR / 3);
         let count = |signs: &[bool]| signs.iter().filter(|it| **it).count();
         match best {
             Some(best) => {
@@ -130,7 +130,7 @@ impl<'a> Evidence<'a> {
         }
         match self.shown.best() {
             Some(best) => best.amount.piece > *first && !(is_bought(best.amount.piece) && best.distance <= NEAR),
-            None => page.distance(*first) <= NEAR && page.availability().is_none() && page.sku().is_none(),
+            None => page.distance(*first) <= NEAR && page.availability().is_none() && page.sku.is_none(),
         }
     }
 

@@ -107,7 +107,7 @@ pub(super) static FOREIGN_NAME: Words = Words::new(
 );
 
 /// The name of an element that presents one product of many.
-pub(super) static CARD_NAME: Words = Words::new("card|tile|teaser|item|product|result");
+pub(super) static CARD_NAME: Words = Words::new("card|tile|teaser|item|result");
 
 /// The name of an element with a price.
 pub(super) static PRICE_NAME: Words =
