@@ -16,6 +16,8 @@ mod page;
 mod schema;
 mod shown;
 mod subject;
+#[cfg(test)]
+mod tests;
 mod vocabulary;
 mod words;
 
@@ -115,7 +117,7 @@ pub fn read(html: &Html, url: &Url, locale: &Locale<'_>, deadline: Deadline) -> 
     let mut guessed = guess(&page, &shown, &addresses);
     let identifier = page.identifier(html, &addresses);
     let mut own = merge::variants(&evidence.own(), &evidence);
-    if own.is_empty() && evidence.shows_product(&open_graph, &guessed, identifier.as_ref().is_some_and(|it| it.2)) {
+    if own.is_empty() && evidence.shows_product(&open_graph, identifier.as_ref().is_some_and(|it| it.2)) {
         own.push(Entry::default());
     }
     guessed.add("sku", identifier.map(|it| it.0), Source::Url);
@@ -131,7 +133,7 @@ fn guess(page: &Page<'_>, shown: &Shown<'_>, addresses: &Addresses) -> Entry {
     let mut entry = Entry::default();
     entry.set_price(shown.best().map(|best| shown.price(best)), Source::Page);
     entry.add("name", page.name(), Source::Page);
-    entry.add("availability", page.availability(), Source::Page);
+    entry.add("availability", page.availability, Source::Page);
     entry.add("sku", page.sku.as_ref(), Source::Page);
     entry.add("gtin", page.gtin(), Source::Page);
     entry.add("brand", page.brand(), Source::Page);

@@ -62,8 +62,7 @@ fn read(outline: &Outline<'_>, piece: usize, locale: &Locale<'_>) -> Option<Amou
         if !is_short(outer) || !is_first || ![0, 2].contains(&(digits(outer) - digits(text))) {
             break;
         }
-        let adds_cents =
-            whole.is_some_and(|(_, inner)| digits(outer) > digits(inner) && letters(outer) == letters(inner));
+        let adds_cents = whole.is_some_and(|(_, inner)| digits(outer) > digits(inner) && signs(outer) == signs(inner));
         if adds_cents || (whole.is_none() && has_currency(outer)) {
             whole = Some((part, outer));
         }
@@ -100,6 +99,11 @@ fn is_short(text: &str) -> bool {
 
 fn digits_before(outline: &Outline<'_>, pieces: Range<usize>) -> usize {
     outline.text(&pieces).chars().take(CHARS_MAX).filter(|char| char.is_numeric()).count()
+}
+
+/// Counts the characters that are no part of a number.
+fn signs(text: &str) -> usize {
+    text.chars().filter(|char| !char.is_numeric() && !" .,".contains(*char)).count()
 }
 
 fn digits(text: &str) -> usize {

@@ -156,6 +156,11 @@ impl Layout {
         for (part, _) in outline.parts.iter().zip(&contents).filter(|(part, content)| may_be_twin(part, content)) {
             *twins.entry(kind(part)).or_default() += 1;
         }
+        let starts_with_image = |part: &Part<'_>| {
+            let inside = contents.iter().take(part.end).skip(part.index).take(50);
+            let link = (part.index..).zip(inside).find(|(index, _)| self.is_linked(*index));
+            link.is_some_and(|(_, content)| content.image)
+        };
         let mut is_teaser = vec![false; contents.len()];
         let mut next_teaser = usize::MAX;
         for ((part, content), is_teaser) in outline.parts.iter().zip(&contents).zip(&mut is_teaser).rev() {
@@ -164,7 +169,7 @@ impl Layout {
             }
             let is_card = is_element_of_list(part) || part.names == "product " || CARD_NAME.occur_in(&part.names);
             let has_twin = may_be_twin(part, content) && twins.get(&kind(part)).is_some_and(|count| *count > 1);
-            let is_titled = content.linked_title || (is_titled_by_link(part) && (is_card || content.linked_image));
+            let is_titled = content.linked_title || (is_titled_by_link(part) && (is_card || starts_with_image(part)));
             // A box around a teaser may also hold the price of the page's product.
             *is_teaser =
                 (has_twin || (is_titled && part.pieces.len() <= TEASER_PIECES_MAX / 2)) && !part.contains(next_teaser);

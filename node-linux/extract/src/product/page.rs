@@ -10,7 +10,7 @@ use super::{
     layout::Layout,
     metadata::Metadata,
     outline::{Outline, Part, only, prefix},
-    vocabulary::{BRAND, BUY, BUY_NAME, GTIN, IN_STOCK, NOTICE, PREORDER, SKU, SOLD_OUT},
+    vocabulary::{BRAND, BUY, BUY_NAME, CART, CONDITION, GTIN, IN_STOCK, NOTICE, PREORDER, SKU, SOLD_OUT},
     words::Words,
 };
 use crate::{
@@ -29,8 +29,14 @@ pub(super) struct Page<'a> {
     pub(super) amounts: Vec<Amount>,
     /// The pieces at which the buttons stand that buy the subject of the page.
     pub(super) buttons: Vec<usize>,
+    /// Whether one of the buttons is not a link to another page.
+    pub(super) has_own_button: bool,
+    /// Whether one of the buttons is not disabled.
+    can_buy: bool,
     /// The shop's identifier, as the page shows it. One that is also in the address is preferred to a nearer one.
     pub(super) sku: Option<String>,
+    /// The nearest statement about the stock.
+    pub(super) availability: Option<&'static str>,
     /// The pieces that are not foreign, the nearest to the heading first.
     own: Vec<usize>,
 }
@@ -47,15 +53,29 @@ impl<'a> Page<'a> {
         let amounts = amounts::find(&outline, locale, deadline)?;
         let layout = Layout::of(&outline, &amounts, metadata, addresses, deadline)?;
         let buttons = outline.parts.iter().filter(|part| !layout.is_foreign(part.index) && buys(&outline, part));
-        let buttons = buttons.map(|part| part.pieces.start).take(100).collect();
+        let buttons: Vec<_> = buttons.take(100).collect();
+        let has_own_button = buttons.iter().any(|part| !layout.is_linked(part.index));
+        let can_buy = buttons.iter().any(|part| !outline.lineage(part.index).take(3).any(is_disabled));
+        let buttons = buttons.iter().map(|part| part.pieces.start).collect();
         let own = outline.pieces.iter().enumerate().filter(|(_, piece)| !layout.is_foreign(piece.owner));
         let mut own: Vec<_> = own.map(|(index, _)| index).collect();
-        let mut page = Self { outline, layout, amounts, buttons, sku: None, own: Vec::new() };
+        let mut page = Self {
+            outline,
+            layout,
+            amounts,
+            buttons,
+            has_own_button,
+            can_buy,
+            sku: None,
+            availability: None,
+            own: Vec::new(),
+        };
         own.sort_by_key(|piece| page.distance(*piece));
         own.truncate(3000);
         page.own = own;
         let (identifiers, skus) = (addresses.identifiers(), page.find_skus().take(10).collect::<Vec<_>>());
         page.sku = skus.iter().find(|sku| identifiers.contains(sku)).or(skus.first()).cloned();
+        page.availability = page.find_availability();
         Ok(page)
     }
 
@@ -79,11 +99,15 @@ impl<'a> Page<'a> {
         piece.saturating_sub(heading.end) + 3 * heading.start.saturating_sub(piece)
     }
 
-    /// Returns whether the heading announces an error, a login, a search or the like, and nothing can be bought.
+    /// Returns whether the heading announces the cart, or an error, a login or the like where nothing can be bought.
     pub(super) fn is_notice(&self) -> bool {
         let is_main = |part: &&Part<'_>| part.tag() == "h1" && !self.layout.is_foreign(part.index);
         let mut headings = self.heading().into_iter().chain(self.outline.parts.iter().find(is_main));
-        self.buttons.is_empty() && headings.any(|it| NOTICE.occur_in(prefix(self.outline.lower(&it.pieces), 200)))
+        headings.any(|heading| {
+            let text = prefix(self.outline.lower(&heading.pieces), 200);
+            CART.strip(text).is_some_and(|rest| !rest.contains(char::is_alphabetic))
+                || (self.buttons.is_empty() && NOTICE.occur_in(text))
+        })
     }
 
     /// Returns whether a code is a word of the text about the subject.
@@ -96,19 +120,19 @@ impl<'a> Page<'a> {
         })
     }
 
-    /// Returns the nearest statement about the stock.
-    pub(super) fn availability(&self) -> Option<&'static str> {
+    fn find_availability(&self) -> Option<&'static str> {
         let is_near =
             |piece: &&usize| self.distance(**piece) <= NEAR || self.buttons.iter().any(|it| it.abs_diff(**piece) <= 10);
         self.own.iter().filter(is_near).find_map(|piece| {
-            let text = Some(self.outline.lower(&only(*piece))).filter(|text| text.chars().count() <= 50)?;
+            let text = Some(self.outline.lower(&only(*piece)))
+                .filter(|text| text.chars().count() <= 50 && !CONDITION.occur_in(text))?;
             // Beside a button that works, such a phrase is about another size or another store.
             if SOLD_OUT.occur_in(text) {
-                return self.buttons.iter().all(|it| self.is_disabled(*it)).then_some(entry::OUT_OF_STOCK);
+                return (!self.can_buy).then_some(entry::OUT_OF_STOCK);
             }
-            let is_promise = text.contains("back in") || text.contains("when") || text.contains("wieder");
+
             let stock = [(&PREORDER, entry::PREORDER), (&IN_STOCK, entry::IN_STOCK)];
-            stock.into_iter().find(|(words, _)| words.occur_in(text) && !is_promise).map(|(_, it)| it)
+            stock.into_iter().find(|(words, _)| words.occur_in(text)).map(|(_, it)| it)
         })
     }
 
@@ -182,14 +206,12 @@ impl<'a> Page<'a> {
         let values = [rest, self.outline.text(&only(piece + 1)), self.outline.text(&only(piece + 2))];
         values.into_iter().map(|it| it.trim_start_matches(is_filler)).find(|it| !it.is_empty())
     }
+}
 
-    fn is_disabled(&self, button: usize) -> bool {
-        self.outline.around(button).take(3).any(|part| {
-            part.element.attr("disabled").is_some()
-                || part.element.attr("aria-disabled") == Some("true")
-                || part.names.contains("disabled")
-        })
-    }
+fn is_disabled(part: &Part<'_>) -> bool {
+    part.element.attr("disabled").is_some()
+        || part.element.attr("aria-disabled") == Some("true")
+        || part.names.contains("disabled")
 }
 
 /// Returns the number at the end of a word if it is long enough for an identifier, and else the word.

@@ -9,6 +9,7 @@ use super::{
     shown::Shown,
     words::{likeness, shared, word_set},
 };
+use crate::money::Doubt;
 
 /// Everything that is known about a page.
 pub(super) struct Evidence<'a> {
@@ -41,96 +42,88 @@ impl<'a> Evidence<'a> {
     }
 
     /// Returns whether the page is that of a product, although no structured data says so.
-    pub(super) fn shows_product(&self, open_graph: &Entry, guessed: &Entry, has_identifier: bool) -> bool {
+    pub(super) fn shows_product(&self, open_graph: &Entry, has_identifier: bool) -> bool {
         let (page, best) = (self.page, self.shown.best());
-        let is_declared = self.metadata.has_type("product");
         if page.is_notice() || self.is_list() {
             return false;
         }
-        if open_graph.price.is_some() && (best.is_some() || page.layout.teasers.is_empty()) && !self.is_article() {
-            return true;
-        }
-        let has_button = !page.buttons.is_empty();
-        let has_sku = guessed.get("sku").is_some();
-        if page.heading().is_none() || (self.is_article() && !(has_button && best.is_some_and(|it| it.is_named))) {
+        if self.is_article() && !(page.has_own_button && best.is_some_and(|it| it.is_named)) {
             return false;
         }
-        let is_sold_out = guessed.get("availability") == Some(OUT_OF_STOCK);
-        let is_plain = page.layout.teasers.iter().all(|it| page.distance(*it) > NEAR / 3);
+        if open_graph.price.is_some() && (best.is_some() || page.layout.teasers.is_empty()) {
+            return true;
+        }
+        let Some(heading) = page.heading() else { return false };
+        let (has_button, has_sku) = (!page.buttons.is_empty(), page.sku.is_some());
+        let is_apart = page.layout.teasers.iter().all(|it| page.distance(*it) > NEAR / 3);
+        let is_declared = self.metadata.has_type("product") && is_apart;
         let count = |signs: &[bool]| signs.iter().filter(|it| **it).count();
         match best {
             Some(best) => {
-                let has_stock = guessed.get("availability").is_some();
-                let is_clear = best.is_clear();
-                has_button
-                    || has_sku
-                    || count(&[is_declared, has_stock, has_identifier, is_clear, is_clear && is_plain]) >= 2
+                let is_single =
+                    best.is_clear() && is_apart && self.shown.price(best).doubt != Some(Doubt::SeveralPrices);
+                let signs = [is_declared, page.availability.is_some(), has_identifier, best.is_clear(), is_single];
+                has_button || has_sku || count(&signs) >= 2
             }
-            None => {
-                let is_named = page.heading().is_some_and(|it| {
-                    page.outline.lineage(it.index).take(3).any(|it| it.names.starts_with("product "))
-                });
-                (is_sold_out && count(&[has_sku, is_declared, has_button, has_identifier, is_named]) >= 1)
-                    || (has_sku && count(&[is_declared, has_button, has_identifier]) >= 1)
+            None if page.availability == Some(OUT_OF_STOCK) => {
+                let is_named = page.outline.lineage(heading.index).take(3).any(|it| it.names.starts_with("product "));
+                has_sku || has_button || has_identifier || is_declared || (is_named && is_apart)
             }
+            None => has_sku && (has_button || has_identifier || is_declared),
         }
     }
 
     /// Returns how well a description fits the page, unless it is that of another product.
     fn rank(&self, product: &Described, title: &[&str], is_lone: bool) -> Option<f64> {
+        let (page, best) = (self.page, self.shown.best());
         let name = product.common.get("name").unwrap_or_default().to_lowercase();
         let words = word_set(&name);
         let likeness = likeness(&words, title);
-        let is_here = product.common.url.as_ref().map(|url| self.addresses.include(url));
-        let best = self.shown.best();
+        let is_titled = likeness >= 0.9;
+        let is_alike = likeness >= 0.5 || (!words.is_empty() && shared(&words, title) == words.len());
+        let is_here = product.common.url.as_ref().is_some_and(|url| self.addresses.include(url));
+        let is_away = product.common.url.is_some() && !is_here;
         let is_priced =
             best.is_some_and(|best| product.offers.iter().filter_map(Entry::money).any(|it| is_same(it, best.money())));
-        let is_named = likeness >= 0.5 || (!words.is_empty() && shared(&words, title) == words.len());
-        let has_teasers = !self.page.layout.teasers.is_empty();
-        let is_for_sale = best.is_some() || !self.page.buttons.is_empty();
+        let is_alone = page.layout.teasers.is_empty();
 
         let fits = if product.is_listed {
-            is_here == Some(true) && likeness >= 0.8
-        } else if is_lone {
-            let is_elsewhere =
-                is_here == Some(false) && (!self.addresses.declared.is_empty() || self.is_linked(product));
-            let is_unopposed =
-                !is_elsewhere && !self.page.is_notice() && (is_priced || !has_teasers || is_here == Some(true));
-            likeness >= 0.9
-                || (is_named && (is_priced || !self.is_linked(product)))
-                || is_unopposed
-                || (is_priced && !is_elsewhere)
+            is_here && is_titled
+        } else if is_titled || (is_here && (is_alike || is_priced || is_alone || is_lone)) || (is_alike && is_priced) {
+            true
+        } else if !is_lone || self.is_linked(product) {
+            false
+        } else if is_away {
+            // Without a canonical link, the page may be a copy at another address.
+            (is_alike || (is_alone && self.addresses.declared.is_empty())) && (is_priced || best.is_none())
         } else {
-            likeness >= 0.9
-                || (is_named && (is_priced || is_here == Some(true)))
-                || (is_here == Some(true) && (is_priced || !has_teasers))
+            is_alike || is_priced || (is_alone && best.is_none_or(|it| !it.is_clear()))
         };
         // Categories describe themselves as a product, to get stars and a range of prices in search results.
         let is_vague = product.common.get("sku").is_none() && (product.is_aggregate || !has_price(product));
-        let is_category = (is_vague || likeness < 0.9) && is_here.is_none_or(|_| true) && !is_priced && self.is_list();
-        let is_review =
-            self.structured.has_article && self.page.buttons.is_empty() && likeness < 0.9 && !title.is_empty();
-        let is_bare = is_vague
-            && !is_for_sale
-            && product.offers.iter().all(|it| it.price.is_none() && it.get("availability").is_none());
-        let is_gone = self.page.is_notice() && !is_named;
-        let rank = likeness + f64::from(u8::from(is_here == Some(true))) + f64::from(u8::from(is_priced)) / 2.0;
-        (fits && !is_category && !is_review && !is_bare && !is_gone).then_some(rank)
+        let is_category = (is_vague || !is_titled) && !is_priced && self.is_list();
+        let is_featured = is_away && self.addresses.is_front_page() && !self.addresses.declared.is_empty();
+        let is_reviewed = self.structured.has_article && !page.has_own_button && !is_titled && !title.is_empty();
+        let is_offered = best.is_some()
+            || !page.buttons.is_empty()
+            || product.offers.iter().any(|it| it.price.is_some() || it.get("availability").or(it.get("sku")).is_some());
+        let is_gone = page.is_notice() && !is_alike;
+        let rank = likeness + f64::from(u8::from(is_here)) + f64::from(u8::from(is_priced)) / 2.0;
+        (fits && is_offered && !(is_category || is_featured || is_reviewed || is_gone)).then_some(rank)
     }
 
-    /// Returns whether teasers are the content of the page: they follow the heading before any price does.
+    /// Returns whether other products are the content of the page: teasers follow the heading before any price does.
     fn is_list(&self) -> bool {
-        let page = self.page;
-        let start = page.heading().map_or(0, |heading| heading.pieces.start);
-        let teasers = &page.layout.teasers;
-        let Some(first) = teasers.iter().find(|it| **it >= start) else { return false };
-        let is_bought = |piece: usize| page.buttons.iter().any(|it| it.abs_diff(piece) <= NEAR / 2);
-        if self.addresses.is_front_page() {
+        let (page, teasers) = (self.page, &self.page.layout.teasers);
+        if self.addresses.is_front_page() && !(teasers.is_empty() && self.addresses.declared.is_empty()) {
             return true;
         }
+        let start = page.heading().map_or(0, |heading| heading.pieces.start);
+        let Some(first) = teasers.iter().find(|it| **it >= start) else { return false };
+        let is_bought = |piece: usize| page.buttons.iter().any(|it| it.abs_diff(piece) <= NEAR / 2);
         match self.shown.best() {
-            Some(best) => best.amount.piece > *first && !(is_bought(best.amount.piece) && best.distance <= NEAR),
-            None => page.distance(*first) <= NEAR && page.availability().is_none() && page.sku.is_none(),
+            Some(best) => best.amount.piece > *first && !is_bought(best.amount.piece),
+            None => page.distance(*first) <= NEAR && page.availability.is_none() && page.sku.is_none(),
         }
     }
 

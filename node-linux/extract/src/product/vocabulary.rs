@@ -93,11 +93,20 @@ pub(super) static AFTER_OTHER_AMOUNT: Words = Words::new(
 /// The heading of a page that shows a message or a form instead of a product.
 pub(super) static NOTICE: Words = Words::new(
     "404|403|500|503|not found|error|oops|sorry|maintenance|back soon|be right back|access denied|unavailable|\
-     no longer available|log in|login|sign in|search|results|your cart|shopping cart|your basket|checkout|\
-     nicht gefunden|fehler|wartung*|anmelden|suche|suchergebnis*|warenkorb|introuvable|erreur|connexion|recherche|\
+     no longer available|log in|login|sign in|search|results|delivery|shipping|\
+     nicht gefunden|fehler|wartung*|anmelden|suche|suchergebnis*|versand*|introuvable|erreur|connexion|recherche|\
      résultats|no encontrad*|não encontrad*|mantenimiento|resultados|non trovat*|risultati|niet gevonden|\
      nie znaleziono|не найден*|ошибка|поиск*|見つかりません|不存在",
 );
+
+/// The whole heading of the cart.
+pub(super) static CART: Words = Words::new(
+    "cart|your cart|my cart|shopping cart|your shopping cart|your basket|my basket|shopping basket|your bag|checkout|\
+     warenkorb|ihr warenkorb|dein warenkorb|mon panier|votre panier|carrito|carrinho|carrello|winkelwagen|koszyk|корзина",
+);
+
+/// Words that turn a statement about the stock into a condition or a promise.
+pub(super) static CONDITION: Words = Words::new("if|when|back in|wenn|sobald|wieder|dès que|cuando|quando");
 
 /// The name of an element with navigation or with other products.
 pub(super) static FOREIGN_NAME: Words = Words::new(
