@@ -117,10 +117,11 @@ pub fn read(html: &Html, url: &Url, locale: &Locale<'_>, deadline: Deadline) -> 
     let mut guessed = guess(&page, &shown, &addresses);
     let identifier = page.identifier(html, &addresses);
     let mut own = merge::variants(&evidence.own(), &evidence);
-    if own.is_empty() && evidence.shows_product(&open_graph, identifier.as_ref().is_some_and(|it| it.2)) {
+    if own.is_empty() && evidence.shows_product(&open_graph, identifier.as_ref().is_some_and(|it| it.1)) {
         own.push(Entry::default());
     }
     guessed.add("sku", identifier.map(|it| it.0), Source::Url);
+    guessed.add("sku", page.stated_sku(), Source::Page);
     merge::complete(&mut own, &open_graph, &guessed, &evidence);
     let listed = if own.is_empty() { merge::listed(&evidence) } else { Vec::new() };
     deadline.check()?;
@@ -131,7 +132,11 @@ pub fn read(html: &Html, url: &Url, locale: &Locale<'_>, deadline: Deadline) -> 
 /// Returns what the visible page says about its subject.
 fn guess(page: &Page<'_>, shown: &Shown<'_>, addresses: &Addresses) -> Entry {
     let mut entry = Entry::default();
-    entry.set_price(shown.best().map(|best| shown.price(best)), Source::Page);
+    // A sold-out product often has no price, so the best amount may be that of something else.
+    let best = shown
+        .best()
+        .filter(|best| best.is_clear() || best.distance <= 5 || page.availability != Some(entry::OUT_OF_STOCK));
+    entry.set_price(best.map(|best| shown.price(best)), Source::Page);
     entry.add("name", page.name(), Source::Page);
     entry.add("availability", page.availability, Source::Page);
     entry.add("sku", page.sku.as_ref(), Source::Page);

@@ -33,7 +33,10 @@ impl Addresses {
 
     /// Returns whether a link leads to another page.
     pub(super) fn is_left_by(&self, link: &str) -> bool {
-        !link.starts_with('#') && web_address(link, &self.base).is_some_and(|url| !self.include(&url))
+        let is_image =
+            |url: &Url| [".jpg", ".jpeg", ".png", ".webp", ".gif", ".JPG"].iter().any(|it| url.path().ends_with(it));
+        !link.starts_with('#')
+            && web_address(link, &self.base).is_some_and(|url| !self.include(&url) && !is_image(&url))
     }
 
     /// Returns whether the page is the front page of its site.

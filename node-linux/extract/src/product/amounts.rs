@@ -4,8 +4,9 @@ use std::ops::Range;
 
 use super::{
     entry::{Price, positive},
-    outline::{Outline, only},
-    vocabulary::PRICE_NAME,
+    outline::{Outline, Part, only},
+    vocabulary::{PRICE, PRICE_NAME},
+    words::Words,
 };
 use crate::{
     html::{Deadline, Unreadable},
@@ -18,6 +19,8 @@ const CHARS_MAX: usize = 64;
 
 /// Most amounts that are read from a page.
 const AMOUNTS_MAX: usize = 3000;
+
+static CENTS_NAME: Words = Words::new("cent*|decimal*|fraction");
 
 /// An amount that the page shows.
 pub(super) struct Amount {
@@ -52,9 +55,19 @@ fn read(outline: &Outline<'_>, piece: usize, locale: &Locale<'_>) -> Option<Amou
     let text = outline.text(&only(piece));
     let letters = |text: &str| text.chars().filter(|char| char.is_alphabetic() || matches!(char, '%' | '(')).count();
     let is_bare = letters(text) == 0;
-    if letters(text) > 4 && !has_currency(text) {
+    // Some currencies are single letters, which count only beside a number. Among words they name models: `Audi Q5`.
+    let is_plain = || has_currency(&text.replace(char::is_numeric, "")) || PRICE.occur_in(outline.lower(&only(piece)));
+    if letters(text) > 3 && !(has_currency(text) && is_plain()) {
         return None;
     }
+    // After `899 €`, a number is a discount or a rating unless it is raised.
+    let takes_cents = |inner: &str, outer: &Part<'_>| {
+        inner.ends_with(|char: char| char.is_numeric() || ".,".contains(char))
+            || outline
+                .around(outer.pieces.end - 1)
+                .next()
+                .is_some_and(|it| it.tag() == "sup" || CENTS_NAME.occur_in(&it.names))
+    };
     let mut whole: Option<(_, &str)> = None;
     for part in outline.around(piece).take(4) {
         let outer = outline.text(&part.pieces);
@@ -62,7 +75,9 @@ fn read(outline: &Outline<'_>, piece: usize, locale: &Locale<'_>) -> Option<Amou
         if !is_short(outer) || !is_first || ![0, 2].contains(&(digits(outer) - digits(text))) {
             break;
         }
-        let adds_cents = whole.is_some_and(|(_, inner)| digits(outer) > digits(inner) && signs(outer) == signs(inner));
+        let adds_cents = whole.is_some_and(|(_, inner)| {
+            digits(outer) > digits(inner) && signs(outer) == signs(inner) && takes_cents(inner, part)
+        });
         if adds_cents || (whole.is_none() && has_currency(outer)) {
             whole = Some((part, outer));
         }
@@ -80,7 +95,11 @@ fn read(outline: &Outline<'_>, piece: usize, locale: &Locale<'_>) -> Option<Amou
         }
         None if is_bare && is_sign(piece + 1) => (piece..piece + 2, of_text(outline.text(&(piece..piece + 2)), locale)),
         None => {
-            let is_number = |pieces| is_short(outline.text(pieces)) && letters(outline.text(pieces)) == 0;
+            let is_number = |pieces| {
+                is_short(outline.text(pieces))
+                    && letters(outline.text(pieces)) <= 3
+                    && !outline.text(pieces).contains(['%', '('])
+            };
             let part = outline
                 .around(piece)
                 .take(2)

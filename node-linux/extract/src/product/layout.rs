@@ -6,14 +6,14 @@ use super::{
     address::Addresses,
     amounts::Amount,
     metadata::Metadata,
-    outline::{Outline, Part},
+    outline::{Outline, Part, Piece},
     vocabulary::{CARD_NAME, FOREIGN_NAME},
     words::{Words, likeness, word_set},
 };
 use crate::html::{Deadline, Unreadable};
 
 /// Most pieces of text in a teaser.
-const TEASER_PIECES_MAX: usize = 30;
+const TEASER_PIECES_MAX: usize = 80;
 
 /// Longest heading, in bytes.
 const HEADING_MAX: usize = 400;
@@ -25,6 +25,8 @@ static LOGO_NAME: Words = Words::new("logo|site title|site name");
 pub(super) struct Layout {
     /// The part that names the subject of the page.
     pub(super) heading: Option<usize>,
+    /// Whether the heading has nothing in common with the titles of the page.
+    pub(super) has_stray_heading: bool,
     /// The pieces at which the teasers start.
     pub(super) teasers: Vec<usize>,
     /// For each part, whether it is navigation or belongs to another product.
@@ -62,8 +64,12 @@ impl Layout {
             linked.push(is_set(&linked, part.parent) || leaves());
             marked.push(matches!(part.tag(), "nav" | "footer" | "dialog") || FOREIGN_NAME.occur_in(&part.names));
         }
-        let mut layout = Self { heading: None, teasers: Vec::new(), foreign: Vec::new(), linked };
-        layout.heading = layout.find_heading(outline, metadata, &marked);
+        let mut layout =
+            Self { heading: None, has_stray_heading: false, teasers: Vec::new(), foreign: Vec::new(), linked };
+        if let Some((heading, likeness)) = layout.find_heading(outline, metadata, &marked) {
+            layout.heading = Some(heading);
+            layout.has_stray_heading = likeness < 0.15 && metadata.title.is_some();
+        }
         deadline.check()?;
         let is_teaser = layout.find_teasers(outline, amounts);
         for ((part, marked), is_teaser) in outline.parts.iter().zip(marked).zip(is_teaser) {
@@ -92,12 +98,11 @@ impl Layout {
         self.heading.is_some_and(|heading| part.contains(heading))
     }
 
-    /// Returns the part that is most like the title of the page, with a preference for headings.
-    fn find_heading(&self, outline: &Outline<'_>, metadata: &Metadata<'_>, marked: &[bool]) -> Option<usize> {
-        let lower = |text: Option<&str>| super::outline::prefix(text.unwrap_or_default(), 1000).to_lowercase();
-        let titles = [lower(metadata.title.as_deref()), lower(metadata.get("og:title"))];
+    /// Returns the part that is most like the title of the page, with a preference for headings, and its likeness.
+    fn find_heading(&self, outline: &Outline<'_>, metadata: &Metadata<'_>, marked: &[bool]) -> Option<(usize, f64)> {
+        let titles = metadata.titles();
         let titles = titles.each_ref().map(|title| word_set(title));
-        let site = lower(metadata.get("og:site_name"));
+        let site = metadata.get("og:site_name").unwrap_or_default().to_lowercase();
         // Some pages use `h1` for every entry of a menu.
         let h1_bonus = if outline.parts.iter().filter(|part| part.tag() == "h1").count() > 5 { 0.2 } else { 0.5 };
         let mut best = (0.0, None);
@@ -109,8 +114,7 @@ impl Layout {
             {
                 continue;
             }
-            let is_link =
-                |piece| outline.pieces.get(piece).is_some_and(|it: &super::outline::Piece| self.is_linked(it.owner));
+            let is_link = |piece| outline.pieces.get(piece).is_some_and(|it: &Piece| self.is_linked(it.owner));
             if part.pieces.clone().all(is_link) {
                 continue;
             }
@@ -130,50 +134,54 @@ impl Layout {
             };
             let score = if outline.lineage(part.index).take(4).any(is_aside) { score / 4.0 } else { score };
             if score > best.0 {
-                best = (score, Some(part.index));
+                best = (score, Some((part.index, likeness)));
             }
         }
         best.1
     }
 
-    /// Returns for each part whether it is a teaser: a small box that has an amount, and that is titled by a link or
-    /// has a twin.
+    /// Returns for each part whether it is a teaser: a box with an amount that is titled by a link or has twins.
     fn find_teasers(&self, outline: &Outline<'_>, amounts: &[Amount]) -> Vec<bool> {
         let contents = self.contents(outline, amounts);
-        let is_box = |part: &Part<'_>, content: &Content| {
-            content.amount && part.pieces.len() <= TEASER_PIECES_MAX && !self.holds_heading(part)
-        };
-        let is_titled_by_link =
+        let boxes = outline.parts.iter().zip(&contents);
+        let boxes: Vec<_> = boxes
+            .filter(|(part, it)| it.amount && part.pieces.len() <= TEASER_PIECES_MAX && !self.holds_heading(part))
+            .collect();
+        let starts_with_link =
             |part: &Part<'_>| outline.around(part.pieces.start).next().is_some_and(|it| self.is_linked(it.index));
-        let may_be_twin = |part: &Part<'_>, it: &Content| {
-            is_box(part, it) && (it.heading || it.linked_image || is_titled_by_link(part))
-        };
-        let kind = |part: &Part<'_>| {
-            let names = if is_element_of_list(part) { "" } else { &part.names };
-            (part.parent, part.tag().to_owned(), names.to_owned())
-        };
-        let mut twins: HashMap<_, usize> = HashMap::new();
-        for (part, _) in outline.parts.iter().zip(&contents).filter(|(part, content)| may_be_twin(part, content)) {
-            *twins.entry(kind(part)).or_default() += 1;
-        }
         let starts_with_image = |part: &Part<'_>| {
             let inside = contents.iter().take(part.end).skip(part.index).take(50);
             let link = (part.index..).zip(inside).find(|(index, _)| self.is_linked(*index));
             link.is_some_and(|(_, content)| content.image)
         };
+        let is_titled = |part: &Part<'_>, it: &Content| it.heading || it.linked_image || starts_with_link(part);
+        let kind = |part: &Part<'_>| {
+            let names = if is_element_of_list(part) { "" } else { &part.names };
+            (part.parent, part.tag().to_owned(), names.to_owned())
+        };
+        // For each kind of box: how many have a title, and how many a title or an image.
+        let mut twins: HashMap<_, (usize, usize)> = HashMap::new();
+        for (part, content) in &boxes {
+            let (titled, pictured) = twins.entry(kind(part)).or_default();
+            *titled += usize::from(is_titled(part, content));
+            *pictured += usize::from(is_titled(part, content) || content.image);
+        }
         let mut is_teaser = vec![false; contents.len()];
         let mut next_teaser = usize::MAX;
-        for ((part, content), is_teaser) in outline.parts.iter().zip(&contents).zip(&mut is_teaser).rev() {
-            if !is_box(part, content) {
-                continue;
-            }
+        for (part, content) in boxes.into_iter().rev() {
+            let (titled, pictured) = twins.get(&kind(part)).copied().unwrap_or_default();
             let is_card = is_element_of_list(part) || part.names == "product " || CARD_NAME.occur_in(&part.names);
-            let has_twin = may_be_twin(part, content) && twins.get(&kind(part)).is_some_and(|count| *count > 1);
-            let is_titled = content.linked_title || (is_titled_by_link(part) && (is_card || starts_with_image(part)));
+            let is_in_grid = pictured >= 3
+                && (content.image || is_titled(part, content))
+                && (is_card || !part.contains(next_teaser) || part.pieces.len() <= 15);
+            let is_in_pair = titled >= 2 && is_titled(part, content) && part.pieces.len() <= 30;
+            let is_link = content.linked_title || (starts_with_link(part) && (is_card || starts_with_image(part)));
             // A box around a teaser may also hold the price of the page's product.
-            *is_teaser =
-                (has_twin || (is_titled && part.pieces.len() <= TEASER_PIECES_MAX / 2)) && !part.contains(next_teaser);
-            if *is_teaser {
+            let is_innermost = !part.contains(next_teaser);
+            if let Some(flag) = is_teaser.get_mut(part.index)
+                && (is_in_grid || (is_innermost && (is_in_pair || (is_link && part.pieces.len() <= 15))))
+            {
+                *flag = true;
                 next_teaser = part.index;
             }
         }

@@ -7,6 +7,7 @@ use super::{
     entry::{Entry, OUT_OF_STOCK, is_same, may_share_currency},
     schema::{Described, cheapest},
     subject::Evidence,
+    words::{shared, word_set},
 };
 use crate::{locale::Currency, money::Doubt};
 
@@ -38,9 +39,18 @@ pub(super) fn variants(own: &[&Described], evidence: &Evidence<'_>) -> Vec<Entry
     }
     let best = evidence.shown.best();
     let is_shown = |entry: &Entry| entry.money().zip(best).is_some_and(|(money, best)| is_same(money, best.money()));
+    // Offers in teasers belong to the page's product by mistake if its item spans the whole page.
+    let in_microdata = source(first) == Some(Source::Microdata);
+    let foreign = evidence.page.foreign_amounts().filter(|_| in_microdata);
+    let foreign: HashSet<_> = foreign.map(|it| it.price.money.amount.as_str()).collect();
     let pick = |group: &Vec<&Entry>| {
         let shown = cheapest(group.iter().copied().filter(|it| is_shown(it)));
-        shown.or_else(|| cheapest(group.iter().copied())).cloned()
+        let own = || {
+            cheapest(
+                group.iter().copied().filter(|it| it.money().is_none_or(|it| !foreign.contains(it.amount.as_str()))),
+            )
+        };
+        shown.or_else(own).or_else(|| cheapest(group.iter().copied())).cloned()
     };
     let mut entries: Vec<Entry> = groups.iter().filter_map(pick).collect();
 
@@ -69,19 +79,23 @@ pub(super) fn variants(own: &[&Described], evidence: &Evidence<'_>) -> Vec<Entry
 /// Completes the entries of the page's product from OpenGraph and the visible page.
 pub(super) fn complete(entries: &mut [Entry], open_graph: &Entry, guessed: &Entry, evidence: &Evidence<'_>) {
     if let [entry] = entries {
+        // An item that spans the whole page may take its name from a breadcrumb.
+        if let (Some((name, Source::Microdata)), Some(heading)) = (entry.texts.get("name"), guessed.get("name"))
+            && !evidence.page.layout.has_stray_heading
+            && shared(&word_set(&name.to_lowercase()), &word_set(&heading.to_lowercase())) == 0
+        {
+            entry.texts.remove("name");
+        }
         // The title in OpenGraph often includes the name of the shop.
         entry.inherit(guessed, &["name"]);
         entry.complete(open_graph);
         settle_price(entry, guessed, evidence);
         // Customers know a product by the number that the page shows. Structured data often has an internal one.
-        if let Some(shown) = guessed.texts.get("sku").filter(|(_, source)| *source == Source::Page)
-            && entry
-                .get("sku")
-                .is_some_and(|sku| !evidence.page.shows(sku) || evidence.page.name().is_some_and(|it| it.contains(sku)))
-            && entry.get("sku") != Some(&shown.0)
-            && entry.get("gtin") != Some(&shown.0)
+        if let Some(shown) = &evidence.page.sku
+            && entry.get("sku").is_some_and(|sku| sku != shown && !evidence.page.shows(sku))
+            && entry.get("gtin") != Some(shown)
         {
-            entry.texts.insert("sku", shown.clone());
+            entry.texts.insert("sku", (shown.clone(), Source::Page));
         }
         entry.inherit(guessed, &super::FIELDS);
     }
@@ -96,9 +110,7 @@ pub(super) fn complete(entries: &mut [Entry], open_graph: &Entry, guessed: &Entr
         }
         let shown = first.money().and_then(|money| evidence.shown.find(money));
         let old_price = shown.and_then(|it| evidence.shown.old_price(it)).map(|money| (money, Source::Page));
-        let mut visible = Entry { price: first.price.clone(), old_price, ..Entry::default() };
-        visible.texts.clear();
-        first.complete(&visible);
+        first.complete(&Entry { price: first.price.clone(), old_price, ..Entry::default() });
     }
 }
 
@@ -118,7 +130,12 @@ fn settle_price(entry: &mut Entry, guessed: &Entry, evidence: &Evidence<'_>) {
         }
         return;
     }
-    if !may_share_currency(&declared.money, best.money()) {
+    // The declared price may stand in a box that is mistaken for a teaser.
+    let page = evidence.page;
+    let is_boxed = page
+        .foreign_amounts()
+        .any(|it| page.distance(it.piece) <= best.distance && is_same(&it.price.money, &declared.money));
+    if is_boxed || !may_share_currency(&declared.money, best.money()) {
         return;
     }
     let was_reduced = evidence.shown.old_price(best).is_some_and(|old| is_same(&old, &declared.money));

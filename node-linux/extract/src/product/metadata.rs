@@ -8,6 +8,7 @@ use url::Url;
 use super::{
     Source,
     entry::{Entry, availability, clean, gtin, positive, web_address},
+    outline::prefix,
 };
 use crate::{locale::Locale, money::of_data};
 
@@ -51,6 +52,11 @@ impl<'a> Metadata<'a> {
     /// Returns the content of a meta element.
     pub(super) fn get(&self, name: &str) -> Option<&'a str> {
         self.contents.get(name).copied()
+    }
+
+    /// Returns the title and `og:title` in lower case.
+    pub(super) fn titles(&self) -> [String; 2] {
+        [self.title.as_deref(), self.get("og:title")].map(|title| prefix(title.unwrap_or_default(), 500).to_lowercase())
     }
 
     /// Returns whether `og:type` has this word.

@@ -3,7 +3,6 @@
 use scraper::Html;
 
 use super::{
-    Source,
     address::Addresses,
     amounts::{self, Amount},
     entry::{self, clean, gtin, web_address},
@@ -110,6 +109,25 @@ impl<'a> Page<'a> {
         })
     }
 
+    /// Returns the amounts in teasers and navigation.
+    pub(super) fn foreign_amounts(&self) -> impl Iterator<Item = &Amount> {
+        self.amounts
+            .iter()
+            .filter(|it| self.outline.around(it.piece).next().is_some_and(|part| self.layout.is_foreign(part.index)))
+    }
+
+    /// Returns the SKU that attributes state, if they all agree.
+    pub(super) fn stated_sku(&self) -> Option<String> {
+        let parts = self.outline.parts.iter().filter(|part| !self.layout.is_foreign(part.index));
+        let mut values = parts.filter_map(|part| {
+            let get = |name| part.element.attr(name);
+            let is_named = get("name").or(get("itemprop")) == Some("sku");
+            get("data-sku").or(get("data-product-sku")).or(get("value").or(get("content")).filter(|_| is_named))
+        });
+        let first = values.next()?;
+        clean(first).filter(|_| first.len() <= 40 && values.all(|it| it == first))
+    }
+
     /// Returns whether a code is a word of the text about the subject.
     pub(super) fn shows(&self, code: &str) -> bool {
         self.own.iter().any(|piece| {
@@ -180,7 +198,7 @@ impl<'a> Page<'a> {
     }
 
     /// Returns an identifier from the address, and whether an attribute or a text of the page repeats it.
-    pub(super) fn identifier(&self, html: &Html, addresses: &Addresses) -> Option<(String, Source, bool)> {
+    pub(super) fn identifier(&self, html: &Html, addresses: &Addresses) -> Option<(String, bool)> {
         let identifiers = addresses.identifiers();
         let name = self.heading().map_or("", |heading| prefix(self.outline.lower(&heading.pieces), 400));
         // Words of the name, such as a model or a size, do not identify the product in the shop.
@@ -191,7 +209,7 @@ impl<'a> Page<'a> {
         let attributes = html.root_element().descendent_elements().flat_map(|element| element.value().attrs());
         let repeated = attributes.filter_map(|(_, value)| forms.iter().position(|form| *form == value)).min();
         let repeated = repeated.and_then(|at| forms.get(at));
-        Some((repeated.map_or(first.as_str(), |it| it).to_owned(), Source::Url, repeated.is_some()))
+        Some((repeated.map_or(first.as_str(), |it| it).to_owned(), repeated.is_some()))
     }
 
     /// Returns the text after a label that starts a piece or follows a mark. The text may be the next piece.

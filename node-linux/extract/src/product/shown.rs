@@ -47,7 +47,16 @@ impl Candidate<'_> {
 
 impl<'a> Shown<'a> {
     pub(super) fn of(page: &'a Page<'_>) -> Self {
-        Self { candidates: page.amounts.iter().filter_map(|amount| judge(page, amount)).collect() }
+        let mut candidates: Vec<_> = page.amounts.iter().filter_map(|amount| judge(page, amount)).collect();
+        // A higher former price vouches for the amount that follows it.
+        let mut former = None;
+        for it in &mut candidates {
+            if former.is_some_and(|(piece, value)| it.amount.piece - piece <= BESIDE && it.money().value() < value) {
+                it.score += 1.0;
+            }
+            former = it.is_former.then(|| (it.amount.piece, it.money().value()));
+        }
+        Self { candidates }
     }
 
     /// Returns the likeliest price. Of two prices side by side it is the lower, because a style may cross out the other.
@@ -139,10 +148,13 @@ fn judge<'a>(page: &Page<'_>, amount: &'a Amount) -> Option<Candidate<'a>> {
         || PRICE_NAME.occur_in(&owner.names)
         || close.iter().any(|it| PRICE_NAME.occur_in(&it.names));
     let distance = page.distance(amount.piece);
+    let has_button = page.buttons.iter().any(|button| button.abs_diff(amount.piece) <= 15);
     let weights = [
         (is_named, 2.0),
         (is_called(&CURRENT_NAME), 0.5),
-        (page.buttons.iter().any(|button| button.abs_diff(amount.piece) <= 15), 1.0),
+        (has_button, 1.0),
+        (distance > NEAR && !has_button, -1.5),
+        (page.heading().is_some_and(|heading| amount.piece < heading.pieces.start), -0.5),
         (text.chars().filter(|char| char.is_alphabetic()).count() > 15, -1.0),
         (!is_named && after.contains(char::is_numeric), -1.0),
         (!amount.has_currency, -1.0),

@@ -63,8 +63,11 @@ impl<'a> Evidence<'a> {
                 let is_single =
                     best.is_clear() && is_apart && self.shown.price(best).doubt != Some(Doubt::SeveralPrices);
                 let signs = [is_declared, page.availability.is_some(), has_identifier, best.is_clear(), is_single];
-                has_button || has_sku || count(&signs) >= 2
+                // Without a button or a number, the amount may be that of a filter or a banner above a list.
+                let is_placed = best.distance <= NEAR / 3 && (is_apart || (has_identifier && best.is_clear()));
+                has_button || has_sku || (is_placed && count(&signs) >= 2)
             }
+            None if page.layout.has_stray_heading => has_sku && has_button && page.availability == Some(OUT_OF_STOCK),
             None if page.availability == Some(OUT_OF_STOCK) => {
                 let is_named = page.outline.lineage(heading.index).take(3).any(|it| it.names.starts_with("product "));
                 has_sku || has_button || has_identifier || is_declared || (is_named && is_apart)
@@ -78,9 +81,11 @@ impl<'a> Evidence<'a> {
         let (page, best) = (self.page, self.shown.best());
         let name = product.common.get("name").unwrap_or_default().to_lowercase();
         let words = word_set(&name);
-        let likeness = likeness(&words, title);
-        let is_titled = likeness >= 0.9;
-        let is_alike = likeness >= 0.5 || (!words.is_empty() && shared(&words, title) == words.len());
+        let is_titled = likeness(&words, title) >= 0.9;
+        let resembles = |title: &[&str]| {
+            likeness(&words, title) >= 0.5 || (!words.is_empty() && shared(&words, title) == words.len())
+        };
+        let is_alike = resembles(title) || self.metadata.titles().iter().any(|title| resembles(&word_set(title)));
         let is_here = product.common.url.as_ref().is_some_and(|url| self.addresses.include(url));
         let is_away = product.common.url.is_some() && !is_here;
         let is_priced =
@@ -107,8 +112,8 @@ impl<'a> Evidence<'a> {
         let is_offered = best.is_some()
             || !page.buttons.is_empty()
             || product.offers.iter().any(|it| it.price.is_some() || it.get("availability").or(it.get("sku")).is_some());
-        let is_gone = page.is_notice() && !is_alike;
-        let rank = likeness + f64::from(u8::from(is_here)) + f64::from(u8::from(is_priced)) / 2.0;
+        let is_gone = page.is_notice() && !resembles(title);
+        let rank = likeness(&words, title) + f64::from(u8::from(is_here)) + f64::from(u8::from(is_priced)) / 2.0;
         (fits && is_offered && !(is_category || is_featured || is_reviewed || is_gone)).then_some(rank)
     }
 
