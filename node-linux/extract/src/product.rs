@@ -5,6 +5,7 @@
 
 mod address;
 mod amounts;
+mod details;
 mod entry;
 mod json_ld;
 mod layout;
@@ -18,6 +19,7 @@ mod shown;
 mod subject;
 #[cfg(test)]
 mod tests;
+mod variants;
 mod vocabulary;
 mod words;
 
@@ -116,7 +118,7 @@ pub fn read(html: &Html, url: &Url, locale: &Locale<'_>, deadline: Deadline) -> 
     let open_graph = metadata.entry(base, locale);
     let mut guessed = guess(&page, &shown, &addresses);
     let identifier = page.identifier(html, &addresses);
-    let mut own = merge::variants(&evidence.own(), &evidence);
+    let mut own = variants::of(&evidence.own(deadline)?, &evidence);
     if own.is_empty() && evidence.shows_product(&open_graph, identifier.as_ref().is_some_and(|it| it.1)) {
         own.push(Entry::default());
     }

@@ -33,10 +33,19 @@ impl Addresses {
 
     /// Returns whether a link leads to another page.
     pub(super) fn is_left_by(&self, link: &str) -> bool {
-        let is_image =
-            |url: &Url| [".jpg", ".jpeg", ".png", ".webp", ".gif", ".JPG"].iter().any(|it| url.path().ends_with(it));
-        !link.starts_with('#')
-            && web_address(link, &self.base).is_some_and(|url| !self.include(&url) && !is_image(&url))
+        let path = link.split(['?', '#']).next().unwrap_or_default();
+        if link.starts_with('#')
+            || [".jpg", ".jpeg", ".png", ".webp", ".gif", ".JPG"].iter().any(|it| path.ends_with(it))
+        {
+            return false;
+        }
+        // Most links differ in their last segment, which spares parsing them.
+        let last = path
+            .trim_end_matches('/')
+            .rsplit_once('/')
+            .filter(|(start, last)| !start.ends_with('/') && last.is_ascii());
+        let differs = last.is_some_and(|(_, last)| self.all().all(|url| !url.path().contains(last)));
+        differs || web_address(link, &self.base).is_some_and(|url| !self.include(&url))
     }
 
     /// Returns whether the page is the front page of its site.

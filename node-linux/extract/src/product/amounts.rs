@@ -41,7 +41,8 @@ pub(super) fn find(outline: &Outline<'_>, locale: &Locale<'_>, deadline: Deadlin
         let text = outline.text(&only(piece));
         if is_short(text) && digits(text) > 0 && amounts.last().is_none_or(|last| last.pieces.end <= piece) {
             deadline.check()?;
-            amounts.extend(read(outline, piece, locale));
+            let follows_amount = amounts.last().is_some_and(|last| last.pieces.end == piece);
+            amounts.extend(read(outline, piece, follows_amount, locale));
             if amounts.len() == AMOUNTS_MAX {
                 break;
             }
@@ -51,7 +52,7 @@ pub(super) fn find(outline: &Outline<'_>, locale: &Locale<'_>, deadline: Deadlin
 }
 
 /// Reads the amount that starts in a piece. Its currency and its cents may be in other elements.
-fn read(outline: &Outline<'_>, piece: usize, locale: &Locale<'_>) -> Option<Amount> {
+fn read(outline: &Outline<'_>, piece: usize, follows_amount: bool, locale: &Locale<'_>) -> Option<Amount> {
     let text = outline.text(&only(piece));
     let letters = |text: &str| text.chars().filter(|char| char.is_alphabetic() || matches!(char, '%' | '(')).count();
     let is_bare = letters(text) == 0;
@@ -90,7 +91,7 @@ fn read(outline: &Outline<'_>, piece: usize, locale: &Locale<'_>) -> Option<Amou
         // The price of a crossed-out element is reported as the old price.
         Some((part, _)) => (part.pieces.clone(), of_element(part.element, locale)),
         None if has_currency(text) => (only(piece), of_text(text, locale)),
-        None if is_bare && piece > 0 && is_sign(piece - 1) => {
+        None if is_bare && piece > 0 && !follows_amount && is_sign(piece - 1) => {
             (piece - 1..piece + 1, of_text(outline.text(&(piece - 1..piece + 1)), locale))
         }
         None if is_bare && is_sign(piece + 1) => (piece..piece + 2, of_text(outline.text(&(piece..piece + 2)), locale)),

@@ -45,6 +45,11 @@ impl Entry {
         self.texts.get(field).map(|(text, _)| text.as_str())
     }
 
+    /// Returns the SKU, or else the GTIN.
+    pub(super) fn id(&self) -> Option<String> {
+        self.get("sku").or(self.get("gtin")).map(str::to_owned)
+    }
+
     pub(super) fn money(&self) -> Option<&Money> {
         self.price.as_ref().map(|(price, _)| &price.money)
     }

@@ -1,80 +1,15 @@
-//! Combines structured data with the visible page: picks the variant and the offer, and settles contradictions.
+//! Combines structured data with OpenGraph and the visible page, and settles contradictions.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::HashSet;
 
 use super::{
-    Source, VARIANTS_MAX,
+    Source,
     entry::{Entry, OUT_OF_STOCK, is_same, may_share_currency},
-    schema::{Described, cheapest},
     subject::Evidence,
+    variants::cheapest,
     words::{shared, word_set},
 };
 use crate::{locale::Currency, money::Doubt};
-
-/// Returns one entry for each variant of the page's product, the selected one first.
-pub(super) fn variants(own: &[&Described], evidence: &Evidence<'_>) -> Vec<Entry> {
-    let Some(first) = own.first() else { return Vec::new() };
-    let mut offers = first.offers.clone();
-    // Some pages describe each variant as a product of the same name.
-    let id = |it: &Described| it.common.get("sku").or(it.common.get("gtin")).map(str::to_owned);
-    let source = |it: &Described| it.offers.first().and_then(|it| it.price.as_ref()).map(|(_, source)| *source);
-    let siblings: Vec<_> = own.iter().filter(|it| id(it).is_some() && source(it) == source(first)).collect();
-    if siblings.iter().map(|it| id(it)).collect::<HashSet<_>>().len() > 1 {
-        let with_id = |product: &Described, offer: &Entry| Entry {
-            variant: offer.variant.clone().or(id(product)),
-            ..offer.clone()
-        };
-        offers = siblings.iter().flat_map(|it| it.offers.iter().map(|offer| with_id(it, offer))).collect();
-    }
-
-    let mut places = HashMap::new();
-    let mut groups: Vec<Vec<&Entry>> = Vec::new();
-    let has_variants = offers.iter().any(|it| it.variant.is_some() && it.price.is_some());
-    for offer in offers.iter().filter(|it| it.variant.is_some() || !has_variants) {
-        let place = *places.entry(&offer.variant).or_insert(groups.len());
-        match groups.get_mut(place) {
-            Some(group) => group.push(offer),
-            None => groups.push(vec![offer]),
-        }
-    }
-    let best = evidence.shown.best();
-    let is_shown = |entry: &Entry| entry.money().zip(best).is_some_and(|(money, best)| is_same(money, best.money()));
-    // Offers in teasers belong to the page's product by mistake if its item spans the whole page.
-    let in_microdata = source(first) == Some(Source::Microdata);
-    let foreign = evidence.page.foreign_amounts().filter(|_| in_microdata);
-    let foreign: HashSet<_> = foreign.map(|it| it.price.money.amount.as_str()).collect();
-    let pick = |group: &Vec<&Entry>| {
-        let shown = cheapest(group.iter().copied().filter(|it| is_shown(it)));
-        let own = || {
-            cheapest(
-                group.iter().copied().filter(|it| it.money().is_none_or(|it| !foreign.contains(it.amount.as_str()))),
-            )
-        };
-        shown.or_else(own).or_else(|| cheapest(group.iter().copied())).cloned()
-    };
-    let mut entries: Vec<Entry> = groups.iter().filter_map(pick).collect();
-
-    let (url, sku) = (&evidence.addresses.requested, &evidence.page.sku);
-    let selection = |entry: &Entry| {
-        let is_value = |id: &str| url.query_pairs().take(50).any(|(_, value)| value == id);
-        let has_query = |it: &url::Url| {
-            it.query().is_some()
-                && it.query_pairs().take(20).all(|pair| url.query_pairs().take(50).any(|it| it == pair))
-        };
-        let is_selected = entry.variant.as_deref().is_some_and(is_value) || entry.url.as_ref().is_some_and(has_query);
-        let is_here = entry.url.as_ref().is_some_and(|it| it.path() == url.path());
-        (is_selected, is_shown(entry), sku.is_some() && entry.get("sku") == sku.as_deref(), is_here)
-    };
-    if let Some((at, _)) = entries.iter().enumerate().rev().max_by_key(|(_, entry)| selection(entry)) {
-        let selected = entries.remove(at);
-        entries.insert(0, selected);
-    }
-    entries.truncate(VARIANTS_MAX);
-    if let [entry] = entries.as_mut_slice() {
-        own.iter().skip(1).filter_map(|it| it.offers.first()).for_each(|other| entry.complete(other));
-    }
-    entries
-}
 
 /// Completes the entries of the page's product from OpenGraph and the visible page.
 pub(super) fn complete(entries: &mut [Entry], open_graph: &Entry, guessed: &Entry, evidence: &Evidence<'_>) {
@@ -99,13 +34,24 @@ pub(super) fn complete(entries: &mut [Entry], open_graph: &Entry, guessed: &Entr
         }
         entry.inherit(guessed, &super::FIELDS);
     }
+    // Which variant a contradicting price belongs to is unknown, so all are in doubt.
+    let is_contradicted = entries.len() > 1
+        && evidence.shown.best().is_some_and(|best| {
+            let mut prices = entries.iter().filter_map(Entry::money);
+            best.is_clear()
+                && prices.all(|it| may_share_currency(it, best.money()) && evidence.shown.find(it).is_none())
+        });
     for entry in entries.iter_mut() {
+        if let Some((price, _)) = entry.price.as_mut().filter(|_| is_contradicted) {
+            price.doubt = price.doubt.or(Some(Doubt::SeveralPrices));
+        }
         entry.inherit(guessed, &["name"]);
         entry.inherit(open_graph, &["name", "brand", "image"]);
         entry.inherit(guessed, &["brand", "image"]);
     }
     if let Some(first) = entries.first_mut() {
-        if guessed.get("sku").is_some() && first.variant.as_deref() == first.get("gtin") {
+        // Variants that only have a barcode share the number of the product.
+        if first.variant.as_deref() == first.get("gtin") {
             first.inherit(guessed, &["sku"]);
         }
         let shown = first.money().and_then(|money| evidence.shown.find(money));
@@ -125,7 +71,7 @@ fn settle_price(entry: &mut Entry, guessed: &Entry, evidence: &Evidence<'_>) {
         return;
     };
     if let Some(shown) = evidence.shown.find(&declared.money) {
-        if declared.money.currency == Currency::UNKNOWN {
+        if declared.doubt.is_some() && shown.amount.price.doubt.is_none() {
             *declared = shown.amount.price.clone();
         }
         return;

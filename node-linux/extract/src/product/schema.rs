@@ -6,8 +6,8 @@ use serde_json::Value;
 use url::Url;
 
 use super::{
-    Source, VARIANTS_MAX,
-    entry::{Entry, OUT_OF_STOCK, Price, availability, clean, gtin, positive, web_address},
+    Source,
+    entry::{Entry, Price, availability, clean, gtin, positive, web_address},
     json_ld::term,
     outline::prefix,
 };
@@ -17,7 +17,7 @@ use crate::{
     money::of_data,
 };
 
-/// Most products that are read from a page, and most offers of one product.
+/// Most products that are read from a page, and most variants or offers of one product.
 const PRODUCTS_MAX: usize = 1000;
 
 /// Most offers that are read from a page. References can repeat one list of offers for every product.
@@ -39,6 +39,7 @@ pub(super) struct Described {
     pub(super) common: Entry,
     /// One entry for each offer or variant, and at least one. Sellers of the same thing have the same `variant`.
     pub(super) offers: Vec<Entry>,
+    pub(super) source: Source,
     /// Whether it is an element of a list.
     pub(super) is_listed: bool,
     /// Whether its price is the lowest of several.
@@ -76,7 +77,7 @@ impl Structured {
             let group = graph
                 .first(found.node, "isvariantof")
                 .filter(|group| graph.found.iter().any(|it| std::ptr::eq(it.node, *group)));
-            let inner = graph.all(found.node, "hasvariant").take(VARIANTS_MAX).map(|variant| (found.node, variant));
+            let inner = graph.all(found.node, "hasvariant").take(PRODUCTS_MAX).map(|variant| (found.node, variant));
             for (group, variant) in inner.chain(group.map(|group| (group, found.node))) {
                 if !std::ptr::eq(group, variant) && seen.insert(std::ptr::from_ref(variant)) {
                     members.entry(group).or_default().push(variant);
@@ -159,13 +160,13 @@ impl<'a> Graph<'a, '_> {
         common.url = common.url.or_else(|| found.holder.and_then(|holder| self.address(holder, "url")));
         if let Some(group) = self.first(found.node, "isvariantof") {
             common.inherit(&self.entry(group), &["name", "brand", "image"]);
-            common.variant = common.get("sku").or(common.get("gtin")).map(str::to_owned);
+            common.variant = common.id();
         }
         let mut entries = Vec::new();
         for variant in variants {
             let mut entry = self.entry(variant);
             let traits = ["name", "color", "size"].into_iter().filter_map(|key| self.text(variant, key));
-            let id = entry.get("sku").or(entry.get("gtin")).map(str::to_owned).or_else(|| self.text(variant, "mpn"));
+            let id = entry.id().or_else(|| self.text(variant, "mpn"));
             entry.variant = id.or_else(|| clean(&traits.collect::<Vec<_>>().join(" ")));
             entry.inherit(&common, &["name", "brand", "image"]);
             entries.extend(self.offers(self.all(variant, "offers"), &entry, room, deadline)?);
@@ -185,7 +186,7 @@ impl<'a> Graph<'a, '_> {
         }
         common.url = common.url.or_else(|| entries.first()?.url.clone());
         let is_aggregate = self.first(found.node, "offers").is_some_and(|offer| offer.get("lowprice").is_some());
-        Ok(Described { common, offers: entries, is_listed: found.is_listed, is_aggregate })
+        Ok(Described { common, offers: entries, source: self.source, is_listed: found.is_listed, is_aggregate })
     }
 
     /// Returns an entry for each offer of a product. An aggregate stands for its offers if they have prices.
@@ -215,7 +216,7 @@ impl<'a> Graph<'a, '_> {
         if let Some(item) = self.first(offer, "itemoffered") {
             entry.complete(&self.entry(item));
         }
-        let own_id = entry.get("sku").or(entry.get("gtin")).map(str::to_owned);
+        let own_id = entry.id();
         // Variants without an identifier still have a parameter of their own in the address.
         let parameter =
             || entry.url.as_ref()?.query_pairs().find(|(key, _)| key == "variant").and_then(|(_, it)| clean(&it));
@@ -327,17 +328,6 @@ impl<'a> Graph<'a, '_> {
             id.and_then(|id| self.ids.get(id).copied()).unwrap_or(value)
         })
     }
-}
-
-/// Returns the offer of several sellers that counts: the cheapest that can be bought.
-pub(super) fn cheapest<'a>(offers: impl Iterator<Item = &'a Entry>) -> Option<&'a Entry> {
-    let mut offers = offers.peekable();
-    let currency = offers.peek()?.money().map(|money| money.currency);
-    let rank = |it: &Entry| {
-        (it.price.is_none(), it.money().map(|it| it.currency) != currency, it.get("availability") == Some(OUT_OF_STOCK))
-    };
-    let value = |it: &Entry| it.money().map_or(0.0, crate::money::Money::value);
-    offers.min_by(|a, b| rank(a).cmp(&rank(b)).then(value(a).total_cmp(&value(b))))
 }
 
 fn list(value: Option<&Value>) -> &[Value] {

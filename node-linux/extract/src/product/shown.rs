@@ -133,6 +133,7 @@ fn judge<'a>(page: &Page<'_>, amount: &'a Amount) -> Option<Candidate<'a>> {
     let label = amount.pieces.start.checked_sub(1).map_or("", |piece| neighbour(piece, 3));
     let label = if label.contains(char::is_numeric) && !label.ends_with('x') { "" } else { label };
     let is_labelled = |words: &Words| words.occur_in(before) || words.occur_in(label);
+    let has_more_numbers = after.contains(char::is_numeric);
     let after = format!("{after} {}", neighbour(amount.pieces.end, 1));
     let has_unit = AFTER_OTHER_AMOUNT
         .find(&after)
@@ -156,7 +157,7 @@ fn judge<'a>(page: &Page<'_>, amount: &'a Amount) -> Option<Candidate<'a>> {
         (distance > NEAR && !has_button, -1.5),
         (page.heading().is_some_and(|heading| amount.piece < heading.pieces.start), -0.5),
         (text.chars().filter(|char| char.is_alphabetic()).count() > 15, -1.0),
-        (!is_named && after.contains(char::is_numeric), -1.0),
+        (!is_named && has_more_numbers, -1.0),
         (!amount.has_currency, -1.0),
         (layout.is_linked(owner.index), -1.5),
         (is_other, -5.0),

@@ -9,7 +9,10 @@ use super::{
     shown::Shown,
     words::{likeness, shared, word_set},
 };
-use crate::money::Doubt;
+use crate::{
+    html::{Deadline, Unreadable},
+    money::Doubt,
+};
 
 /// Everything that is known about a page.
 pub(super) struct Evidence<'a> {
@@ -22,29 +25,33 @@ pub(super) struct Evidence<'a> {
 
 impl<'a> Evidence<'a> {
     /// Returns the descriptions of the page's own product, the best first.
-    pub(super) fn own(&self) -> Vec<&'a Described> {
+    pub(super) fn own(&self, deadline: Deadline) -> Result<Vec<&'a Described>, Unreadable> {
         let title = self.page.name().or_else(|| self.metadata.title.clone()).unwrap_or_default().to_lowercase();
         let title = word_set(&title);
         let products = || self.structured.products.iter().filter(|it| it.common.get("name").is_some() || has_price(it));
         let names = || products().filter(|it| !it.is_listed).filter_map(|it| it.common.get("name"));
         let is_lone = names().all(|name| Some(name) == names().next());
-        let mut ranked: Vec<_> = products().filter_map(|it| Some((self.rank(it, &title, is_lone)?, it))).collect();
+        let mut ranked = Vec::new();
+        for product in products() {
+            deadline.check()?;
+            ranked.extend(self.rank(product, &title, is_lone).map(|rank| (rank, product)));
+        }
         ranked.sort_by(|a, b| b.0.total_cmp(&a.0));
-        let Some(&(_, best)) = ranked.first() else { return Vec::new() };
+        let Some(&(_, best)) = ranked.first() else { return Ok(Vec::new()) };
         // Pages repeat their product in several formats, and plugins add fragments with its rating.
         let is_same_product = |it: &Described| {
             let agrees = |field| it.common.get(field).is_some() && it.common.get(field) == best.common.get(field);
-            std::ptr::eq(it, best) || agrees("name") || agrees("sku") || ranked.len() == 2 && source(it) != source(best)
+            std::ptr::eq(it, best) || agrees("name") || agrees("sku") || ranked.len() == 2 && it.source != best.source
         };
         let mut own: Vec<_> = ranked.iter().map(|(_, it)| *it).filter(|it| is_same_product(it)).collect();
         own.sort_by_key(|it| !has_price(it));
-        own
+        Ok(own)
     }
 
     /// Returns whether the page is that of a product, although no structured data says so.
     pub(super) fn shows_product(&self, open_graph: &Entry, has_identifier: bool) -> bool {
         let (page, best) = (self.page, self.shown.best());
-        if page.is_notice() || self.is_list() {
+        if (page.is_notice() && (best.is_none() || page.sku.is_none())) || self.is_list() {
             return false;
         }
         if self.is_article() && !(page.has_own_button && best.is_some_and(|it| it.is_named)) {
@@ -106,7 +113,8 @@ impl<'a> Evidence<'a> {
         };
         // Categories describe themselves as a product, to get stars and a range of prices in search results.
         let is_vague = product.common.get("sku").is_none() && (product.is_aggregate || !has_price(product));
-        let is_category = (is_vague || !is_titled) && !is_priced && self.is_list();
+        let is_category =
+            !is_priced && self.is_list() && (is_vague || !is_titled || (is_away && self.is_linked(product)));
         let is_featured = is_away && self.addresses.is_front_page() && !self.addresses.declared.is_empty();
         let is_reviewed = self.structured.has_article && !page.has_own_button && !is_titled && !title.is_empty();
         let is_offered = best.is_some()
@@ -146,8 +154,4 @@ impl<'a> Evidence<'a> {
 
 fn has_price(product: &Described) -> bool {
     product.offers.iter().any(|offer| offer.price.is_some())
-}
-
-fn source(product: &Described) -> Option<super::Source> {
-    product.common.texts.values().next().map(|(_, source)| *source)
 }

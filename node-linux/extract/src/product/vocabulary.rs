@@ -92,7 +92,7 @@ pub(super) static AFTER_OTHER_AMOUNT: Words = Words::new(
 
 /// The heading of a page that shows a message or a form instead of a product.
 pub(super) static NOTICE: Words = Words::new(
-    "404|403|500|503|not found|error|oops|sorry|maintenance|back soon|be right back|access denied|unavailable|\
+    "404|not found|error|oops|sorry|maintenance|back soon|be right back|access denied|unavailable|\
      no longer available|log in|login|sign in|search|results|delivery|shipping|\
      nicht gefunden|fehler|wartung*|anmelden|suche|suchergebnis*|versand*|introuvable|erreur|connexion|recherche|\
      résultats|no encontrad*|não encontrad*|mantenimiento|resultados|non trovat*|risultati|niet gevonden|\

@@ -1,16 +1,19 @@
 //! Finds the phrases of a list in a text.
 
-use std::sync::OnceLock;
+use std::{cmp::Reverse, sync::OnceLock};
+
+const BUCKETS: usize = 256;
 
 /// A list of lowercase phrases, separated by `|`. A phrase matches whole words, or with a final `*` also their start.
 pub(super) struct Words {
     list: &'static str,
-    sorted: OnceLock<Vec<(&'static str, bool)>>,
+    /// The phrases and whether each is a stem, by [`bucket`], the longest first.
+    buckets: OnceLock<Vec<Vec<(&'static str, bool)>>>,
 }
 
 impl Words {
     pub(super) const fn new(list: &'static str) -> Self {
-        Self { list, sorted: OnceLock::new() }
+        Self { list, buckets: OnceLock::new() }
     }
 
     /// Returns whether a lowercase text has one of the phrases.
@@ -21,31 +24,26 @@ impl Words {
     /// Returns the text before and after the first phrase in a lowercase text. The longest phrase wins.
     pub(super) fn find<'a>(&self, text: &'a str) -> Option<(&'a str, &'a str)> {
         let mut in_word = false;
-        for (at, char) in text.char_indices() {
-            let starts = !(in_word && is_letter(char));
-            in_word = is_letter(char);
-            if starts && char != ' ' {
-                let (before, rest) = text.split_at(at);
-                if let Some(after) = self.strip(rest) {
-                    return Some((before, after));
-                }
+        text.char_indices().find_map(|(at, char)| {
+            let was_in_word = std::mem::replace(&mut in_word, is_letter(char));
+            if (was_in_word && in_word) || char == ' ' {
+                return None;
             }
-        }
-        None
+            let (before, rest) = text.split_at(at);
+            Some((before, self.strip(rest)?))
+        })
     }
 
     /// Returns the rest of a lowercase text that starts with a phrase.
     pub(super) fn strip<'a>(&self, text: &'a str) -> Option<&'a str> {
-        let sorted = self.sorted.get_or_init(|| {
-            let phrases = self.list.split('|').map(|it| it.strip_suffix('*').map_or((it, false), |stem| (stem, true)));
-            let mut sorted: Vec<_> = phrases.collect();
-            sorted.sort_unstable();
-            sorted
+        let buckets = self.buckets.get_or_init(|| {
+            let mut phrases: Vec<_> =
+                self.list.split('|').map(|it| (it.trim_end_matches('*'), it.ends_with('*'))).collect();
+            phrases.sort_by_key(|(phrase, _)| Reverse(phrase.len()));
+            let of = |index| phrases.iter().copied().filter(|(phrase, _)| bucket(phrase) == Some(index)).collect();
+            (0..BUCKETS).map(of).collect()
         });
-        let first = text.chars().next()?;
-        let end = sorted.partition_point(|(phrase, _)| *phrase <= text);
-        let alike = sorted.get(..end)?.iter().rev().take_while(|(phrase, _)| phrase.starts_with(first));
-        alike.into_iter().find_map(|(phrase, is_stem)| {
+        buckets.get(bucket(text)?)?.iter().find_map(|(phrase, is_stem)| {
             let after = text.strip_prefix(phrase)?;
             (*is_stem || !phrase.ends_with(is_letter) || !after.starts_with(is_letter)).then_some(after)
         })
@@ -71,8 +69,14 @@ pub(super) fn likeness(words: &[&str], others: &[&str]) -> f64 {
     2.0 * shared(words, others) as f64 / (words.len() + others.len()).max(1) as f64
 }
 
+/// Hashes the first two bytes. With a binary search instead, the phrases took a third of the time of reading a page.
+fn bucket(text: &str) -> Option<usize> {
+    let [first, second] = text.as_bytes().first_chunk()?.map(usize::from);
+    Some((first * 31 + second) % BUCKETS)
+}
+
 fn is_letter(char: char) -> bool {
-    char.is_alphabetic() && !is_unspaced(char)
+    !is_unspaced(char) && char.is_alphabetic()
 }
 
 /// Returns whether a sign is Thai, Chinese, Japanese or Korean, where spaces do not delimit words.

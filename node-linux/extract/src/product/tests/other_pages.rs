@@ -97,3 +97,9 @@ fn a_front_page_with_a_featured_product_has_none() {
     let page = format!("<link rel=canonical href=/>{data}{}", framed("Welcome", main));
     assert_eq!(read_at("https://shop.example/", &page).own, []);
 }
+
+#[test]
+fn a_search_for_the_name_of_a_product_has_none() {
+    let data = script(&format!(r#"{{"@type":"Product","name":"Teapot 1","sku":"T1","url":"/p/1",{}}}"#, offer("21")));
+    check_none([data + &framed("Teapot 1", &format!("<h1>Teapot 1</h1><ul>{}</ul>", cards(CARDS[0])))]);
+}

@@ -129,6 +129,8 @@ fn a_declared_price_yields_only_to_a_clear_contradiction() {
 fn an_unsettled_contradiction_is_a_doubt() {
     let page = format!("{}<h1>Steel kettle</h1><p class=price>€3.00</p>", kettle(&offer("30")));
     assert_eq!(own(&page)[0].doubt, Some(Doubt::SeveralPrices));
+    let page = script(VARIANTS) + "<h1>Steel kettle</h1><p class=price>€25</p>";
+    assert_eq!(own(&page)[0].doubt, Some(Doubt::SeveralPrices));
 }
 
 #[test]
@@ -186,5 +188,46 @@ fn a_page_may_be_served_from_another_address() {
 #[test]
 fn the_shown_number_replaces_an_internal_sku() {
     let page = |shown| format!("{}<h1>Steel kettle</h1>{shown}", kettle(&format!(r#""sku":"9001",{}"#, offer("30"))));
-    check("sku", &[(page("<p>Product code: 4711</p>"), "4711"), (page("<p>Ref: 4711</p><p>No. 9001</p>"), "9001")]);
+    check(
+        "sku",
+        &[
+            (page("<p>Product code: 4711</p>"), "4711"),
+            (page("<p>Code: SUMMER20</p>"), "9001"),
+            (page("<p>Ref: 4711</p><p>No. 9001</p>"), "9001"),
+        ],
+    );
+}
+
+#[test]
+fn the_page_supplies_what_microdata_leaves_out() {
+    let page = |stock: &str, state: &str| {
+        format!(
+            "<article class=product itemscope itemtype=https://schema.org/Product><span class=badge>−25%</span>\
+             <h1 itemprop=name>Kettle</h1><p>4.5 (12 reviews)</p><p><span class='price sale'>€30.00</span> \
+             <s class=old-price>€40.00</s></p><p>incl. VAT, plus delivery</p><p>{stock}</p>\
+             <a class=button href=/cart?add=K-1 {state}>Add to basket</a><dd itemprop=sku>K-1</dd></article>"
+        )
+    };
+    for (page, stock) in
+        [(page("Only 2 left", ""), "in_stock"), (page("Sold out", "aria-disabled=true"), "out_of_stock")]
+    {
+        assert_eq!(
+            ["price", "old_price", "sku", "availability"].map(|it| values(&page, it)),
+            ["30.00 EUR", "40.00 EUR", "K-1", stock]
+        );
+    }
+}
+
+#[test]
+fn an_item_that_spans_the_page_takes_nothing_from_its_teasers() {
+    let offer = |price| {
+        format!("<p itemprop=offers itemscope itemtype=https://schema.org/Offer><b itemprop=price>€{price}</b></p>")
+    };
+    let page = format!(
+        "<body itemscope itemtype=https://schema.org/Product><nav><a itemprop=name>Home</a></nav><h1>Kettle</h1>{}\
+         <div class=related>{}</div>",
+        offer(30),
+        offer(5)
+    );
+    assert_eq!([values(&page, "name"), values(&page, "price")], ["Kettle", "30.00 EUR"]);
 }
