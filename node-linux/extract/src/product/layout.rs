@@ -7,7 +7,7 @@ use super::{
     amounts::Amount,
     metadata::Metadata,
     outline::{Outline, Part, Piece},
-    vocabulary::{CARD_NAME, FOREIGN_NAME},
+    vocabulary::{BUY, CARD_NAME, FOREIGN_NAME},
     words::{Words, likeness, word_set},
 };
 use crate::html::{Deadline, Unreadable};
@@ -40,6 +40,8 @@ pub(super) struct Layout {
 struct Content {
     amount: bool,
     image: bool,
+    button: bool,
+    linked_text: bool,
     heading: bool,
     link: bool,
     linked_image: bool,
@@ -66,7 +68,7 @@ impl Layout {
         }
         let mut layout =
             Self { heading: None, has_stray_heading: false, teasers: Vec::new(), foreign: Vec::new(), linked };
-        if let Some((heading, likeness)) = layout.find_heading(outline, metadata, &marked) {
+        if let Some((heading, likeness)) = layout.find_heading(outline, amounts, metadata, &marked) {
             layout.heading = Some(heading);
             layout.has_stray_heading = likeness < 0.15 && metadata.title.is_some();
         }
@@ -99,13 +101,20 @@ impl Layout {
     }
 
     /// Returns the part that is most like the title of the page, with a preference for headings, and its likeness.
-    fn find_heading(&self, outline: &Outline<'_>, metadata: &Metadata<'_>, marked: &[bool]) -> Option<(usize, f64)> {
+    fn find_heading(
+        &self,
+        outline: &Outline<'_>,
+        amounts: &[Amount],
+        metadata: &Metadata<'_>,
+        marked: &[bool],
+    ) -> Option<(usize, f64)> {
         let titles = metadata.titles();
         let titles = titles.each_ref().map(|title| word_set(title));
         let site = metadata.get("og:site_name").unwrap_or_default().to_lowercase();
         // Some pages use `h1` for every entry of a menu.
         let h1_bonus = if outline.parts.iter().filter(|part| part.tag() == "h1").count() > 5 { 0.2 } else { 0.5 };
         let mut best = (0.0, None);
+        let mut priced = Vec::new();
         for part in &outline.parts {
             let text = outline.lower(&part.pieces);
             let is_leaf = part.pieces.len() == 1 && part.end == part.index + 1;
@@ -120,6 +129,11 @@ impl Layout {
             }
             let words = word_set(text);
             let likeness = titles.iter().map(|title| likeness(&words, title)).fold(0.0, f64::max);
+            let next = amounts.get(amounts.partition_point(|it| it.piece < part.pieces.end));
+            let is_priced = next.is_some_and(|it| it.piece < part.pieces.end + 10);
+            if is_priced && (part.tag() == "h2" || (is_titled && part.names.contains("product"))) {
+                priced.push((part.index, likeness));
+            }
             let score = match part.tag() {
                 "h1" => likeness + h1_bonus,
                 "h2" | "h3" if likeness >= 0.3 => likeness + 0.15,
@@ -127,7 +141,7 @@ impl Layout {
                 _ if is_titled && likeness >= 0.4 => likeness,
                 _ if likeness >= 0.5 => likeness - 0.2,
                 _ => continue,
-            };
+            } + if is_priced { 0.15 } else { 0.0 };
             let is_aside = |it: &Part<'_>| {
                 is_set(marked, Some(it.index)) && it.tag() != "body"
                     || LOGO_NAME.occur_in(&it.names) && it.pieces.len() < 4
@@ -137,7 +151,8 @@ impl Layout {
                 best = (score, Some((part.index, likeness)));
             }
         }
-        best.1
+        // Where every page has the title of the shop, the only heading before an amount stands in.
+        best.1.or(priced.first().copied().filter(|_| priced.len() == 1))
     }
 
     /// Returns for each part whether it is a teaser: a box with an amount that is titled by a link or has twins.
@@ -159,12 +174,12 @@ impl Layout {
             let names = if is_element_of_list(part) { "" } else { &part.names };
             (part.parent, part.tag().to_owned(), names.to_owned())
         };
-        // For each kind of box: how many have a title, and how many a title or an image.
+        // For each kind of box: how many have a title, and how many a title, an image or a button.
         let mut twins: HashMap<_, (usize, usize)> = HashMap::new();
         for (part, content) in &boxes {
             let (titled, pictured) = twins.entry(kind(part)).or_default();
             *titled += usize::from(is_titled(part, content));
-            *pictured += usize::from(is_titled(part, content) || content.image);
+            *pictured += usize::from(is_titled(part, content) || content.image || content.button);
         }
         let mut is_teaser = vec![false; contents.len()];
         let mut next_teaser = usize::MAX;
@@ -172,10 +187,12 @@ impl Layout {
             let (titled, pictured) = twins.get(&kind(part)).copied().unwrap_or_default();
             let is_card = is_element_of_list(part) || part.names == "product " || CARD_NAME.occur_in(&part.names);
             let is_in_grid = pictured >= 3
-                && (content.image || is_titled(part, content))
+                && (content.image || content.button || is_titled(part, content))
                 && (is_card || !part.contains(next_teaser) || part.pieces.len() <= 15);
             let is_in_pair = titled >= 2 && is_titled(part, content) && part.pieces.len() <= 30;
-            let is_link = content.linked_title || (starts_with_link(part) && (is_card || starts_with_image(part)));
+            let is_link = content.linked_title
+                || (starts_with_link(part) && (is_card || starts_with_image(part)))
+                || (is_card && content.linked_text && starts_with_image(part));
             // A box around a teaser may also hold the price of the page's product.
             let is_innermost = !part.contains(next_teaser);
             if let Some(flag) = is_teaser.get_mut(part.index)
@@ -184,6 +201,16 @@ impl Layout {
                 *flag = true;
                 next_teaser = part.index;
             }
+        }
+        // A list without boxes is a row of linked headings. All that follows the first belongs to the list.
+        let is_entry = |part: &Part<'_>| part.is_heading() && starts_with_link(part) && !part.pieces.is_empty();
+        let mut rows: HashMap<_, (usize, usize)> = HashMap::new();
+        for part in outline.parts.iter().filter(|part| is_entry(part)) {
+            rows.entry(part.parent).or_insert((part.index, 0)).1 += 1;
+        }
+        for ((part, content), flag) in outline.parts.iter().zip(&contents).zip(&mut is_teaser) {
+            let is_in_row = || rows.get(&part.parent).is_some_and(|(first, count)| *count >= 3 && part.index >= *first);
+            *flag |= (content.amount || content.button) && is_in_row() && !self.holds_heading(part);
         }
         is_teaser
     }
@@ -200,6 +227,10 @@ impl Layout {
             let link = self.is_linked(part.index);
             it.link |= link;
             it.image |= part.tag() == "img";
+            it.button |= part.pieces.len() == 1
+                && matches!(part.tag(), "button" | "a")
+                && BUY.occur_in(outline.lower(&part.pieces));
+            it.linked_text |= link && !part.pieces.is_empty();
             it.heading |= part.is_heading();
             it.linked_image |= link && it.image;
             it.linked_title |=
@@ -208,6 +239,8 @@ impl Layout {
             if let Some(outer) = part.parent.and_then(|parent| contents.get_mut(parent)) {
                 outer.amount |= inner.amount;
                 outer.image |= inner.image;
+                outer.button |= inner.button;
+                outer.linked_text |= inner.linked_text;
                 outer.heading |= inner.heading;
                 outer.link |= inner.link;
                 outer.linked_image |= inner.linked_image;

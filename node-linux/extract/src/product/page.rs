@@ -108,6 +108,11 @@ impl<'a> Page<'a> {
         })
     }
 
+    /// Returns whether the text about the subject is too short for an article.
+    pub(super) fn is_brief(&self) -> bool {
+        self.own.iter().map(|piece| self.outline.text(&only(*piece)).len()).sum::<usize>() < 1500
+    }
+
     /// Returns the amounts in teasers and navigation.
     pub(super) fn foreign_amounts(&self) -> impl Iterator<Item = &Amount> {
         self.amounts

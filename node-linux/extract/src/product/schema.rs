@@ -254,7 +254,7 @@ impl<'a> Graph<'a, '_> {
                 || types(specification).iter().any(|it| it.contains("charge"));
             match self.raw(specification, "pricetype").map(|it| term(&it)).as_deref() {
                 Some("listprice" | "strikethroughprice" | "msrp" | "srp") => {
-                    entry.old_price = amount.map(|it| (it.money, self.source))
+                    entry.old_price = amount.map(|it| (it.money, self.source));
                 }
                 None | Some("saleprice" | "regularprice") if !is_special => {
                     // The specification may add the currency to the offer's price.

@@ -6,8 +6,8 @@ use super::{
     outline::{Part, only},
     page::{NEAR, Page},
     vocabulary::{
-        AFTER_OTHER_AMOUNT, BEFORE_OTHER_AMOUNT, CURRENT_NAME, FORMER, FORMER_NAME, OTHER_AMOUNT_NAME, PRICE,
-        PRICE_NAME,
+        AFTER_OTHER_AMOUNT, BADGE, BEFORE_OTHER_AMOUNT, CART, CART_NAME, CURRENT_NAME, FORMER, FORMER_NAME,
+        OTHER_AMOUNT_NAME, PRICE, PRICE_NAME, REGULAR,
     },
     words::Words,
 };
@@ -26,6 +26,10 @@ pub(super) struct Candidate<'a> {
     pub(super) is_named: bool,
     pub(super) distance: usize,
     is_former: bool,
+    /// Whether it is called the regular price, which is a former one only if a lower price follows.
+    is_regular: bool,
+    /// Whether it has no words besides its currency.
+    is_bare: bool,
     score: f64,
 }
 
@@ -48,13 +52,16 @@ impl Candidate<'_> {
 impl<'a> Shown<'a> {
     pub(super) fn of(page: &'a Page<'_>) -> Self {
         let mut candidates: Vec<_> = page.amounts.iter().filter_map(|amount| judge(page, amount)).collect();
-        // A higher former price vouches for the amount that follows it.
-        let mut former = None;
-        for it in &mut candidates {
-            if former.is_some_and(|(piece, value)| it.amount.piece - piece <= BESIDE && it.money().value() < value) {
-                it.score += 1.0;
+        // A former price vouches for the lower amount that follows it.
+        for at in 1..candidates.len() {
+            if let Some([higher, lower]) = candidates.get_mut(at - 1..=at)
+                && lower.amount.piece - higher.amount.piece <= BESIDE
+                && lower.money().value() < higher.money().value()
+            {
+                higher.is_former |=
+                    higher.is_regular && !lower.is_regular && lower.is_named && lower.score > higher.score - 0.5;
+                lower.score += f64::from(u8::from(higher.is_former));
             }
-            former = it.is_former.then(|| (it.amount.piece, it.money().value()));
         }
         Self { candidates }
     }
@@ -65,7 +72,10 @@ impl<'a> Shown<'a> {
         let is_reduced = |it: &&Candidate<'_>| {
             let is_next =
                 it.amount.pieces.start == best.amount.pieces.end || it.amount.pieces.end == best.amount.pieces.start;
-            is_next && it.score > best.score - 0.5 && (0.3..1.0).contains(&(it.money().value() / best.money().value()))
+            is_next
+                && it.is_bare
+                && it.score > best.score - 0.5
+                && (0.3..1.0).contains(&(it.money().value() / best.money().value()))
         };
         Some(self.current().find(is_reduced).unwrap_or(best))
     }
@@ -98,71 +108,108 @@ impl<'a> Shown<'a> {
     }
 }
 
+/// The words around an amount.
+struct Context<'a> {
+    /// The text before it that belongs to it.
+    label: &'a str,
+    /// Its own text, before and from its first digit.
+    before: &'a str,
+    rest: &'a str,
+    /// The text after it that belongs to it.
+    next: &'a str,
+}
+
+impl<'a> Context<'a> {
+    /// Takes neighbouring texts as labels if a small element holds them together with the amount.
+    fn of(page: &'a Page<'_>, amount: &Amount, close: &[&Part<'_>]) -> Self {
+        let (outline, pieces) = (&page.outline, &amount.pieces);
+        let holder = |extra| close.iter().rev().find(|it| it.pieces.len() <= pieces.len() + extra).map(|it| &it.pieces);
+        let earlier = page.amounts.get(..page.amounts.partition_point(|it| it.piece < amount.piece));
+        let free = earlier.and_then(<[_]>::last).map_or(0, |it| it.pieces.end);
+        let previous = pieces.start.saturating_sub(1);
+        let start = if outline.lower(&only(previous)).ends_with(':') {
+            previous
+        } else {
+            holder(3).map_or(pieces.start, |it| it.start)
+        };
+        let label = outline.lower(&(start.max(free)..pieces.start));
+        let is_badge = label.ends_with('%') || BADGE.find(label).is_some_and(|(_, rest)| rest.len() <= 1);
+        let text = outline.lower(pieces);
+        let (before, rest) = text.split_at(text.find(char::is_numeric).unwrap_or(0));
+        let has_next = holder(1).is_some_and(|it| it.end > pieces.end);
+        let next = if has_next { outline.lower(&only(pieces.end)) } else { "" };
+        Self { label: if is_badge || label.len() > 80 { "" } else { label }, before, rest, next }
+    }
+
+    fn is_labelled(&self, words: &Words) -> bool {
+        words.occur_in(self.before) || words.occur_in(self.label)
+    }
+
+    /// Returns the text after the first number.
+    fn after(&self) -> &str {
+        self.rest.trim_start_matches(|char: char| char.is_numeric() || " .,".contains(char))
+    }
+
+    /// Returns whether the words call the amount something else than a price.
+    fn denies_price(&self) -> bool {
+        let after = format!("{} {}", self.after(), self.next);
+        let has_unit = AFTER_OTHER_AMOUNT
+            .find(&after)
+            .is_some_and(|(gap, _)| gap.trim().chars().count() <= 3 && !gap.contains(['+', '&', '(']));
+        let is_instalment = [self.label, self.rest].iter().any(|text| {
+            text.split_once(['x', '×']).is_some_and(|(count, rest)| {
+                count.trim_end().ends_with(char::is_numeric) && !rest.trim_start().starts_with(char::is_numeric)
+            })
+        });
+        has_unit
+            || is_instalment
+            || self.before.starts_with(['+', '-', '('])
+            || CART.strip(self.label).is_some()
+            || self.is_labelled(&BEFORE_OTHER_AMOUNT)
+    }
+}
+
+/// Scores an amount: names and a button count for it, other words and the distance from the heading against it.
 fn judge<'a>(page: &Page<'_>, amount: &'a Amount) -> Option<Candidate<'a>> {
     let (outline, layout) = (&page.outline, &page.layout);
     let owner = outline.around(amount.piece).next().filter(|part| !layout.is_foreign(part.index))?;
-    if page.heading().is_some_and(|heading| heading.pieces.start == amount.piece) {
+    let heading = page.heading().map(|heading| heading.pieces.start);
+    if heading == Some(amount.piece) {
         return None;
     }
-    // The elements that are about this amount alone, and the small ones around them.
-    let close: Vec<&Part<'_>> = outline
-        .around(amount.piece)
-        .take(5)
-        .take_while(|it| it.pieces.len() <= 12 && !layout.holds_heading(it))
-        .collect();
+    let is_close = |it: &&Part<'_>| it.pieces.len() <= 12 && !layout.holds_heading(it);
+    let close: Vec<_> = outline.around(amount.piece).take(5).take_while(is_close).collect();
+    // The name of an element with several amounts does not say which of them it means.
     let is_alone = |part: &Part<'_>| {
         let first = page.amounts.partition_point(|it| it.piece < part.pieces.start);
-        page.amounts
-            .iter()
-            .skip(first)
-            .take_while(|it| it.piece < part.pieces.end)
-            .all(|it| is_same(&it.price.money, &amount.price.money))
+        let mut inside = page.amounts.iter().skip(first).take_while(|it| it.piece < part.pieces.end);
+        inside.all(|it| is_same(&it.price.money, &amount.price.money))
     };
     let is_called = |words: &Words| close.iter().take(3).any(|part| is_alone(part) && words.occur_in(&part.names));
+    let context = Context::of(page, amount, &close);
 
-    let text = outline.lower(&amount.pieces);
-    let (before, rest) = text.split_at(text.find(char::is_numeric).unwrap_or(0));
-    let after = rest.trim_start_matches(|char: char| char.is_numeric() || " .,".contains(char));
-    // A neighbouring text without a number is a label if a small element holds both.
-    let neighbour = |piece: usize, extra: usize| {
-        let is_held =
-            close.iter().any(|it| it.pieces.contains(&piece) && it.pieces.len() <= amount.pieces.len() + extra);
-        let text = outline.lower(&only(piece));
-        if (is_held || text.ends_with(':')) && text.len() <= 60 { text } else { "" }
-    };
-    let label = amount.pieces.start.checked_sub(1).map_or("", |piece| neighbour(piece, 3));
-    let label = if label.contains(char::is_numeric) && !label.ends_with('x') { "" } else { label };
-    let is_labelled = |words: &Words| words.occur_in(before) || words.occur_in(label);
-    let has_more_numbers = after.contains(char::is_numeric);
-    let after = format!("{after} {}", neighbour(amount.pieces.end, 1));
-    let has_unit = AFTER_OTHER_AMOUNT
-        .find(&after)
-        .is_some_and(|(gap, _)| gap.trim().chars().count() <= 3 && !gap.contains(['+', '&', '(']));
-    let is_other = has_unit
-        || before.starts_with(['+', '-', '('])
-        || is_labelled(&BEFORE_OTHER_AMOUNT)
-        || is_called(&OTHER_AMOUNT_NAME);
-
-    let is_former = amount.old_price.is_none()
-        && (close.iter().any(|it| is_crossed_out(it.element)) || is_called(&FORMER_NAME) || is_labelled(&FORMER));
-    let is_named = is_labelled(&PRICE)
-        || PRICE_NAME.occur_in(&owner.names)
-        || close.iter().any(|it| PRICE_NAME.occur_in(&it.names));
-    let distance = page.distance(amount.piece);
+    let is_crossed = close.iter().any(|it| is_crossed_out(it.element));
+    let is_former =
+        amount.old_price.is_none() && (is_crossed || is_called(&FORMER_NAME) || context.is_labelled(&FORMER));
+    let is_named = context.is_labelled(&PRICE) || close.iter().chain([&owner]).any(|it| PRICE_NAME.occur_in(&it.names));
+    let is_above = heading.is_some_and(|heading| amount.piece < heading);
     let has_button = page.buttons.iter().any(|button| button.abs_diff(amount.piece) <= 15);
+    let letters = outline.text(&amount.pieces).chars().filter(|char| char.is_alphabetic()).count();
+    let distance = page.distance(amount.piece);
     let weights = [
         (is_named, 2.0),
         (is_called(&CURRENT_NAME), 0.5),
         (has_button, 1.0),
         (distance > NEAR && !has_button, -1.5),
-        (page.heading().is_some_and(|heading| amount.piece < heading.pieces.start), -0.5),
-        (text.chars().filter(|char| char.is_alphabetic()).count() > 15, -1.0),
-        (!is_named && has_more_numbers, -1.0),
+        (is_above, -0.5),
+        (letters > 15, -1.0),
+        (!is_named && context.after().contains(char::is_numeric), -1.0),
         (!amount.has_currency, -1.0),
         (layout.is_linked(owner.index), -1.5),
-        (is_other, -5.0),
+        (context.denies_price() || is_called(&OTHER_AMOUNT_NAME) || (is_above && is_called(&CART_NAME)), -5.0),
     ];
-    let score = weights.iter().filter(|(holds, _)| *holds).map(|(_, weight)| weight).sum::<f64>()
-        - (1.0 + distance as f64 / 5.0).ln();
-    Some(Candidate { amount, is_named, distance, is_former, score })
+    let sum: f64 = weights.iter().filter(|(holds, _)| *holds).map(|(_, weight)| weight).sum();
+    let score = sum - (1.0 + distance as f64 / 5.0).ln();
+    let is_regular = is_called(&REGULAR) || context.is_labelled(&REGULAR);
+    Some(Candidate { amount, is_named, distance, is_former, is_regular, is_bare: letters <= 3, score })
 }

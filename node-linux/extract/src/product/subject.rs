@@ -67,8 +67,10 @@ impl<'a> Evidence<'a> {
         let count = |signs: &[bool]| signs.iter().filter(|it| **it).count();
         match best {
             Some(best) => {
-                let is_single =
-                    best.is_clear() && is_apart && self.shown.price(best).doubt != Some(Doubt::SeveralPrices);
+                let is_single = best.is_clear()
+                    && is_apart
+                    && page.is_brief()
+                    && self.shown.price(best).doubt != Some(Doubt::SeveralPrices);
                 let signs = [is_declared, page.availability.is_some(), has_identifier, best.is_clear(), is_single];
                 // Without a button or a number, the amount may be that of a filter or a banner above a list.
                 let is_placed = best.distance <= NEAR / 3 && (is_apart || (has_identifier && best.is_clear()));
@@ -136,7 +138,12 @@ impl<'a> Evidence<'a> {
         let is_bought = |piece: usize| page.buttons.iter().any(|it| it.abs_diff(piece) <= NEAR / 2);
         match self.shown.best() {
             Some(best) => best.amount.piece > *first && !is_bought(best.amount.piece),
-            None => page.distance(*first) <= NEAR && page.availability.is_none() && page.sku.is_none(),
+            None => {
+                page.distance(*first) <= NEAR
+                    && page.availability.is_none()
+                    && page.sku.is_none()
+                    && !page.buttons.iter().any(|it| (start..*first).contains(it))
+            }
         }
     }
 

@@ -72,7 +72,7 @@ fn cards(card: &str) -> String {
 }
 
 /// Teasers as shops commonly write them.
-const CARDS: [&str; 8] = [
+const CARDS: [&str; 10] = [
     "<li><a href=/p/#>Teapot #</a> <span class=price>€2#.00</span><button>Add to cart</button></li>",
     "<div class=x><a href=/p/#><img src=#.jpg></a><h3><a href=/p/#>Teapot #</a></h3><b>€2#.00</b></div>",
     "<a href=/p/#><img src=#.jpg><span>Teapot #</span><span class=price>€2#.00</span></a>",
@@ -81,6 +81,8 @@ const CARDS: [&str; 8] = [
      <p class=price>€2#.00</p></div><div><button>Add to basket</button></div></div>",
     "<div class=b><div><div><a href=/p/#>Teapot #</a></div><div class=price>€2#.00</div></div>\
      <form><input type=submit value='Add to cart'></form></div>",
+    "<div class=r><span>Teapot #</span><span class=price>€2#.00</span><button>Add to cart</button></div>",
+    "<h2><a href=/p/#>Teapot #</a></h2><p class=price>€2#.00</p><button>Add to cart</button>",
     "<div class=c><img src=#.jpg><p>Teapot #</p><p class=price>€2#.00</p><button>Add to cart</button></div>",
     "<div class=d><div><h3><a href=/p/#>Teapot #</a></h3><p class=price>€2#.00</p></div><button>Buy</button></div>",
 ];

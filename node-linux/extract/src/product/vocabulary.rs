@@ -64,7 +64,7 @@ pub(super) static BRAND: Words = Words::new(
 /// The label of a price.
 pub(super) static PRICE: Words = Words::new(
     "price|now|preis|jetzt|prix|precio|preço|por|prezzo|prijs|cena|ár|preț|pret|pris|hinta|hind|kaina|fiyat*|цена|\
-     ціна|τιμή|מחיר|السعر|価格|价格|價格|售價|特價|판매가|giá|harga|ราคา",
+     ціна|τιμή|מחיר|السعر|価|价|價|판매가|giá|harga|ราคา",
 );
 
 /// The label of a former or recommended price.
@@ -78,10 +78,22 @@ pub(super) static FORMER: Words = Words::new(
 pub(super) static BEFORE_OTHER_AMOUNT: Words = Words::new(
     "shipping|delivery|postage|save|saving*|discount|coupon|voucher|over|above|under|spend|deposit|payments|\
      instalment*|installment*|monthly|warranty|subtotal|total|versand*|lieferung|spar*|ersparnis|rabatt|gutschein|\
-     grundpreis|pfand|livraison|économi*|dont|envío|ahorr*|cuotas|frete|economi*|x de|spedizione|risparmi*|verzend*|\
+     grundpreis|pfand|livraison|économi*|dont|envío|ahorr*|cuotas|frete|economi*|spedizione|risparmi*|verzend*|\
      bespaar|dostawa|wysyłka|oszczędz*|taniej|doprava|ušetř*|ušetr*|frakt|kargo|доставка|экономия|скидка|кредит|\
      рассрочк*|משלוח|送料|运费|運費|每期|배송*|할인쿠폰",
 );
+
+/// Phrases that may stand before the price, although they have a word of [`BEFORE_OTHER_AMOUNT`].
+pub(super) static BADGE: Words = Words::new(
+    "free delivery|free shipping|discount price|kostenloser versand|versandkostenfrei|livraison gratuite|envío gratis|\
+     frete grátis|spedizione gratuita|gratis verzending|darmowa dostawa|doprava zdarma|бесплатная доставка",
+);
+
+/// The label or name of a price without a reduction.
+pub(super) static REGULAR: Words = Words::new("regular|normal*|standard");
+
+/// The name of an element that shows the total of the cart.
+pub(super) static CART_NAME: Words = Words::new("cart|basket|bag");
 
 /// Words right after an amount that is not the price.
 pub(super) static AFTER_OTHER_AMOUNT: Words = Words::new(

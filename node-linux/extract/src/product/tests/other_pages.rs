@@ -82,6 +82,7 @@ fn an_article_has_no_product() {
     ));
     let pages = [
         text.to_owned(),
+        format!("<h1>Steel rises</h1><p class=price>€82</p>{}", "<p>The price of steel rose again.</p>".repeat(60)),
         format!("{review}{text}"),
         format!("{article}{text}{link}"),
         format!("{article}{}{text}", kettle(&offer("30"))),

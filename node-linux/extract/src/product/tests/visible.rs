@@ -18,6 +18,8 @@ fn a_heading_a_price_and_a_button_are_a_product() {
             ("<h1>Чайник</h1><p>2 490 ₽</p><button>В корзину</button>", "2490.00 RUB"),
             ("<html lang=ja><h1>やかん</h1><p>3,980円</p><button>カートに入れる</button>", "3980 JPY"),
             ("<title>Kettle</title><h2>Kettle</h2><p>€30</p><button>Buy</button>", "30.00 EUR"),
+            ("<title>Hearth</title><h2>Kettle</h2><p>€30</p><button>Buy</button>", "30.00 EUR"),
+            ("<p>Cart <b class=price>€12</b></p><h1>Kettle</h1><p>€30</p><button>Buy</button>", "30.00 EUR"),
             ("<h1>Maintenance kit</h1><p>€30</p><button>Buy</button>", "30.00 EUR"),
             ("<h1>Kettle</h1><span class=price>€30</span>", "30.00 EUR"),
         ],
@@ -28,6 +30,11 @@ fn a_heading_a_price_and_a_button_are_a_product() {
 fn other_amounts_are_not_the_price() {
     let details = [
         "<p>Save €10</p><p>€30</p>",
+        "<p><i>Free delivery</i> <b>€30</b></p>",
+        "<p>€30</p><p class=price>or 4 payments of <b>€7.50</b></p>",
+        "<p>€30</p><p class=price>em até <b>10x</b> de <b>€3</b></p>",
+        "<p class=price>€30</p><p class=price>€25 excl. VAT</p>",
+        "<p><b>30 €</b><i>25</i></p>",
         "<p>€5 off today</p><p>€30</p>",
         "<p class=price>€2.50 per month</p><p>€30</p>",
         "<p>Shipping: <span class=price>€4.90</span></p><p>€30</p>",
@@ -51,6 +58,7 @@ fn a_former_price_is_the_old_price() {
         "<p class=oldPrice>€40</p><p>€30</p>",
         "<p>RRP: <b>€40</b></p><p>€30</p>",
         "<p>Was €40, now €30</p>",
+        "<p class=regular-price>€40</p><p class=price>€30</p>",
     ];
     check("price", &details.map(|it| (product(it), "30.00 EUR")));
     check("old_price", &details.map(|it| (product(it), "40.00 EUR")));
