@@ -14,6 +14,9 @@ use crate::{
 /// Most items and values that are read from a page.
 const VALUES_MAX: usize = 10_000;
 
+/// Most nodes in an element whose text is a value.
+const NODES_MAX: usize = 200;
+
 /// Deepest nesting of items.
 const DEPTH_MAX: usize = 16;
 
@@ -80,6 +83,10 @@ impl Reader<'_, '_> {
         let links = ["href", "data-src", "src", "resource"].into_iter().filter(|_| is_link);
         if let Some(text) = ["content", "value"].into_iter().chain(links).find_map(|it| element.attr(it)) {
             return Some(prefix(text, 4096).into());
+        }
+        // Properties nested in each other would read the same large content again and again.
+        if element.descendants().nth(NODES_MAX).is_some() {
+            return None;
         }
         if !is_price {
             return Some(prefix(&text_of(element), 1024).into()).filter(|_| name != "image");

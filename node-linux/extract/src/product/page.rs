@@ -33,6 +33,8 @@ pub(super) struct Page<'a> {
     pub(super) can_buy: bool,
     /// The shop's identifier, as the page shows it. One that is also in the address is preferred to a nearer one.
     pub(super) sku: Option<String>,
+    /// Whether the heading announces the cart, or an error, a login or the like where nothing can be bought.
+    pub(super) is_notice: bool,
     /// The nearest statement about the stock.
     pub(super) availability: Option<&'static str>,
     /// The pieces that are not foreign, the nearest to the heading first.
@@ -64,6 +66,7 @@ impl<'a> Page<'a> {
             buttons,
             has_own_button,
             can_buy,
+            is_notice: false,
             sku: None,
             availability: None,
             own: Vec::new(),
@@ -74,6 +77,7 @@ impl<'a> Page<'a> {
         let (identifiers, skus) = (addresses.identifiers(), page.find_skus().take(10).collect::<Vec<_>>());
         page.sku = skus.iter().find(|sku| identifiers.contains(sku)).or(skus.first()).cloned();
         page.availability = page.find_availability();
+        page.is_notice = page.has_notice_heading();
         Ok(page)
     }
 
@@ -97,8 +101,7 @@ impl<'a> Page<'a> {
         piece.saturating_sub(heading.end) + 3 * heading.start.saturating_sub(piece)
     }
 
-    /// Returns whether the heading announces the cart, or an error, a login or the like where nothing can be bought.
-    pub(super) fn is_notice(&self) -> bool {
+    fn has_notice_heading(&self) -> bool {
         let is_main = |part: &&Part<'_>| part.tag() == "h1" && !self.layout.is_foreign(part.index);
         let mut headings = self.heading().into_iter().chain(self.outline.parts.iter().find(is_main));
         headings.any(|heading| {

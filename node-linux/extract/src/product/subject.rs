@@ -51,7 +51,7 @@ impl<'a> Evidence<'a> {
     /// Returns whether the page is that of a product, although no structured data says so.
     pub(super) fn shows_product(&self, open_graph: &Entry, has_identifier: bool) -> bool {
         let (page, best) = (self.page, self.shown.best());
-        if (page.is_notice() && (best.is_none() || page.sku.is_none())) || self.is_list() {
+        if (page.is_notice && (best.is_none() || page.sku.is_none())) || self.is_list() {
             return false;
         }
         if self.is_article() && !(page.has_own_button && best.is_some_and(|it| it.is_named)) {
@@ -122,7 +122,7 @@ impl<'a> Evidence<'a> {
         let is_offered = best.is_some()
             || !page.buttons.is_empty()
             || product.offers.iter().any(|it| it.price.is_some() || it.get("availability").or(it.get("sku")).is_some());
-        let is_gone = page.is_notice() && !resembles(title);
+        let is_gone = page.is_notice && !resembles(title);
         let rank = likeness(&words, title) + f64::from(u8::from(is_here)) + f64::from(u8::from(is_priced)) / 2.0;
         (fits && is_offered && !(is_category || is_featured || is_reviewed || is_gone)).then_some(rank)
     }
