@@ -23,7 +23,7 @@ mod variants;
 mod vocabulary;
 mod words;
 
-use std::collections::BTreeMap;
+use std::{cell::OnceCell, collections::BTreeMap};
 
 use scraper::Html;
 use serde_json::Value;
@@ -111,8 +111,14 @@ pub fn read(html: &Html, url: &Url, locale: &Locale<'_>, deadline: Deadline) -> 
     }
     let page = Page::of(html, &metadata, &addresses, locale, deadline)?;
     let shown = Shown::of(&page);
-    let evidence =
-        Evidence { page: &page, shown: &shown, metadata: &metadata, addresses: &addresses, structured: &structured };
+    let evidence = Evidence {
+        page: &page,
+        shown: &shown,
+        metadata: &metadata,
+        addresses: &addresses,
+        structured: &structured,
+        link_texts: OnceCell::new(),
+    };
     deadline.check()?;
 
     let open_graph = metadata.entry(base, locale);

@@ -21,8 +21,8 @@ const NODES_MAX: usize = 200;
 const DEPTH_MAX: usize = 16;
 
 /// The properties whose values are read, besides prices.
-const TEXTS: &str = "name sku productid mpn gtin gtin8 gtin12 gtin13 gtin14 isbn brand manufacturer image url contenturl \
-                     availability pricecurrency pricetype color size";
+const TEXTS: &str = "name sku productid mpn gtin gtin8 gtin12 gtin13 gtin14 isbn brand manufacturer image url \
+                     contenturl availability pricecurrency pricetype color size";
 
 /// Returns the outermost items of a page.
 pub(super) fn read(html: &Html, locale: &Locale<'_>, deadline: Deadline) -> Result<Vec<Value>, Unreadable> {

@@ -66,7 +66,7 @@ impl<'a> Shown<'a> {
         Self { candidates }
     }
 
-    /// Returns the likeliest price. Of two prices side by side it is the lower, because a style may cross out the other.
+    /// Returns the likeliest price. Of two side by side it is the lower, because a style may cross out the other.
     pub(super) fn best(&self) -> Option<&Candidate<'a>> {
         let best = self.current().rev().max_by(|a, b| a.score.total_cmp(&b.score))?;
         let is_reduced = |it: &&Candidate<'_>| {

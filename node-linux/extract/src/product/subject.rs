@@ -1,5 +1,7 @@
 //! Decides whether a page is about one product, and which of the described products that is.
 
+use std::{cell::OnceCell, collections::HashSet};
+
 use super::{
     address::Addresses,
     entry::{Entry, OUT_OF_STOCK, is_same},
@@ -21,6 +23,8 @@ pub(super) struct Evidence<'a> {
     pub(super) metadata: &'a Metadata<'a>,
     pub(super) addresses: &'a Addresses,
     pub(super) structured: &'a Structured,
+    /// The texts of the links to other pages, collected when first needed.
+    pub(super) link_texts: OnceCell<HashSet<String>>,
 }
 
 impl<'a> Evidence<'a> {
@@ -153,9 +157,12 @@ impl<'a> Evidence<'a> {
 
     /// Returns whether the page shows the name of a product as a link to another page.
     fn is_linked(&self, product: &Described) -> bool {
-        let (outline, layout) = (&self.page.outline, &self.page.layout);
-        let mut links = outline.parts.iter().filter(|part| layout.is_linked(part.index));
-        links.any(|part| Some(outline.text(&part.pieces)) == product.common.get("name"))
+        let texts = self.link_texts.get_or_init(|| {
+            let (outline, layout) = (&self.page.outline, &self.page.layout);
+            let links = outline.parts.iter().filter(|part| part.pieces.len() <= 3 && layout.is_linked(part.index));
+            links.map(|part| outline.text(&part.pieces).to_owned()).collect()
+        });
+        product.common.get("name").is_some_and(|name| texts.contains(name))
     }
 }
 

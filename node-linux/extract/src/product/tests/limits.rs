@@ -25,7 +25,8 @@ fn a_long_name_is_cut() {
 
 #[test]
 fn cycles_and_deep_nesting_do_not_hide_the_product() {
-    let cycle = r##"{"@id":"#a","@type":"Product","hasVariant":{"@id":"#a"},"isVariantOf":{"@id":"#a"},"offers":{"@id":"#a"}}"##;
+    let cycle = r##"{"@id":"#a","@type":"Product","hasVariant":{"@id":"#a"},"isVariantOf":{"@id":"#a"},
+        "offers":{"@id":"#a"}}"##;
     let hostile = [script(cycle), script(&"[".repeat(100_000)), "<div itemscope itemprop=a itemtype=b>".repeat(400)];
     check("price", &hostile.map(|it| (it + &kettle(&offer("30")), "30.00 EUR")));
 }

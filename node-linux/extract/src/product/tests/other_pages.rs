@@ -14,7 +14,7 @@ fn a_page_of_teasers_has_no_product() {
     let intros = [
         ("Teapots", "<h1>Teapots</h1>"),
         ("Teapots", "<h1>Teapots</h1><p>From <span class=price>€21.00</span></p>"),
-        ("Teapots", "<h1>Teapots</h1><aside><h4>Price</h4><label>€10 – €50</label><label>In stock</label></aside>"),
+        ("Teapots", "<h1>Teapots</h1><aside><b>Price</b><label>€10 – €50</label><label>In stock</label></aside>"),
         ("Teapots", "<h1>Teapots</h1><div><label>In stock (3)</label><label>Out of stock (1)</label></div>"),
         ("Search", "<h1>3 results for “teapot”</h1>"),
         ("Home", "<h1>Summer sale</h1><p>Up to €50 off</p><p>Code: SUMMER20</p><a class=btn href=/sale>Shop now</a>"),
@@ -56,7 +56,8 @@ fn a_message_or_a_form_has_no_product() {
         ("Basket", "<h1>Your basket</h1><p>Kettle <span class=price>€30</span></p><button>Buy now</button>"),
         (
             "Delivery",
-            "<h1>Delivery</h1><table><tr><td>Standard<td class=price>€4.90<tr><td>Express<td class=price>€9.90</table>",
+            "<h1>Delivery</h1><table><tr><td>Standard<td class=price>€4.90\
+             <tr><td>Express<td class=price>€9.90</table>",
         ),
         ("About us", "<h1>About us</h1><p>We began with €500.</p><a href=/gift>Buy a gift card</a>"),
     ];
