@@ -78,9 +78,7 @@ impl<'a> Locale<'a> {
 
     /// Returns the locale of an answer that is not HTML.
     pub fn of_url(url: &Url, settings: Settings) -> Self {
-        let mut labels = url.domain().unwrap_or_default().trim_end_matches('.').rsplit('.');
-        let country = labels.next().filter(|top| !GENERIC_DOMAINS.contains(top) || labels.next() == Some("com"));
-        Self { settings, domain: country.and_then(Currency::of_country), page: None, hints: OnceCell::new() }
+        Self { settings, domain: currency_of_domain(url), page: None, hints: OnceCell::new() }
     }
 
     pub(crate) fn settings(&self) -> Settings {
@@ -96,7 +94,7 @@ impl<'a> Locale<'a> {
         let hints = self.hints();
         let declared: Vec<Currency> = hints.declared.iter().copied().filter(fits).collect();
         let region = hints.region.as_deref().and_then(Currency::of_country).filter(fits);
-        let domain = self.domain.filter(fits);
+        let domain = self.domain.or(hints.canonical).filter(fits);
         let local = region.or(domain);
         match (declared.as_slice(), local) {
             (&[only], _) => (only, true),
@@ -108,7 +106,9 @@ impl<'a> Locale<'a> {
                 let home = HOME_COUNTRIES.iter().find(|(language, _)| Some(*language) == hints.language.as_deref());
                 let home = home.and_then(|(_, country)| Currency::of_country(country)).filter(fits);
                 let currency = sign.map_or(Currency::UNKNOWN, |sign| home.unwrap_or(sign.usual_currency()));
-                (currency, currency != Currency::UNKNOWN)
+                // Most countries that speak Spanish write `$` for a peso of their own.
+                let is_peso = hints.language.as_deref() == Some("es") && currency.code() == "USD";
+                (currency, currency != Currency::UNKNOWN && !is_peso)
             }
         }
     }
@@ -126,8 +126,16 @@ impl<'a> Locale<'a> {
     }
 }
 
+fn currency_of_domain(url: &Url) -> Option<Currency> {
+    let mut labels = url.domain()?.trim_end_matches('.').rsplit('.');
+    let country = labels.next().filter(|top| !GENERIC_DOMAINS.contains(top) || labels.next() == Some("com"));
+    country.and_then(Currency::of_country)
+}
+
 #[derive(Debug, Default)]
 struct PageHints {
+    /// The currency of the domain in the canonical link, which a saved page keeps.
+    canonical: Option<Currency>,
     /// The different currencies in the structured data.
     declared: Vec<Currency>,
     /// In lower case.
@@ -155,6 +163,10 @@ impl PageHints {
                     ("lang" | "xml:lang", tag) if is_root => hints.add_language(tag),
                     ("property" | "name", "og:locale") => {
                         hints.add_language(element.attr("content").unwrap_or_default());
+                    }
+                    ("rel", "canonical") => {
+                        let url = element.attr("href").and_then(|url| Url::parse(url).ok());
+                        hints.canonical = hints.canonical.or(url.as_ref().and_then(currency_of_domain));
                     }
                     ("http-equiv", name) if name.eq_ignore_ascii_case("content-language") => {
                         hints.add_language(element.attr("content").unwrap_or_default());

@@ -9,7 +9,7 @@ use crate::{
 };
 
 /// Longest text, in bytes. The rest is cut off.
-pub(crate) const TEXT_MAX: usize = 32 * 1024;
+pub const TEXT_MAX: usize = 32 * 1024;
 
 /// Returns the visible text with folded white space. Blocks and line breaks separate words.
 ///

@@ -22,6 +22,8 @@ fn a_shared_sign_takes_the_first_hint_that_uses_it() {
     check(&[
         ("ca||$5", "5.00 CAD"),
         ("com.au||$5", "5.00 AUD"),
+        ("com|<link rel=canonical href=https://shop.com.ar/a>|$5", "5.00 ARS"),
+        ("com|<html lang=es>|$5", "5.00 USD Currency"),
         ("co||$5", "5.00 USD"),
         ("com.co||$5.000", "5000.00 COP"),
         ("de||$5", "5.00 USD"),
@@ -57,7 +59,7 @@ fn three_digits_are_doubted_only_if_they_are_ambiguous() {
         ("com||IQD 25,000", "25000.000 IQD"),
         ("com||$1.234", "1234.00 USD Separator"),
         ("com||1,234 €", "1234.00 EUR Separator"),
-        ("com|<html lang=es>|$1.234", "1234.00 USD"),
+        ("com|<html lang=es>|US$1.234", "1234.00 USD"),
         ("com|<html lang=en>|1,234 €", "1234.00 EUR"),
         ("com|<html lang=en>|$1.234", "1.234 USD Separator"),
         ("com|<html lang=de>|1,789 €/l", "1.789 EUR"),
