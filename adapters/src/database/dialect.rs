@@ -62,8 +62,9 @@ impl Dialect {
 
 pub(super) static SQLITE: Dialect = Dialect {
     // FULL: a commit is on disk when it returns, so acknowledged data survives a power failure.
+    // The journal of each insert would otherwise go to a temporary file, which takes 6 % of a pass of `dev`.
     connection_setup: "PRAGMA busy_timeout = 5000; PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL; \
-                       PRAGMA foreign_keys = ON",
+                       PRAGMA foreign_keys = ON; PRAGMA temp_store = MEMORY",
     migration_setup: "PRAGMA busy_timeout = 30000",
     // IMMEDIATE takes the write lock at once, so that nothing changes between a check and the commit.
     begin: "BEGIN IMMEDIATE",

@@ -3,7 +3,10 @@
 mod cleanup;
 mod memory;
 
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::{
+    sync::Arc,
+    time::{Duration, SystemTime, UNIX_EPOCH},
+};
 
 use metrics::{counter, gauge};
 use sha2::{Digest as _, Sha256};
@@ -16,7 +19,10 @@ use symphony_adapters::{
     tls::Tls,
 };
 use thiserror::Error;
-use tokio::time::{Instant, sleep, timeout};
+use tokio::{
+    sync::Notify,
+    time::{Instant, sleep, timeout},
+};
 use tokio_util::sync::CancellationToken;
 
 use self::{cleanup::Cleanup, memory::Memory};
@@ -50,6 +56,8 @@ pub(super) struct Files {
     pub(super) memory: Memory,
     /// Files on the FTP server that were not stored at the end of the last round.
     pub(super) backlog: Backlog,
+    /// Notified after a round that has delivered files, each of which puts a mail into the outbox.
+    pub(super) delivered: Arc<Notify>,
     cleanup: Cleanup,
 }
 
@@ -95,6 +103,7 @@ impl Files {
             health,
             memory: Memory::default(),
             backlog: Backlog::default(),
+            delivered: Arc::default(),
             cleanup: Cleanup::new(retention),
         }
     }
@@ -185,6 +194,7 @@ impl Files {
                 delivered?;
             }
         }
+        self.delivered.notify_one();
         Ok(self.outcome(listing))
     }
 

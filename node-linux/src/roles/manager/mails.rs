@@ -13,7 +13,10 @@ use symphony_adapters::{
     lease::{BootTime, Lease},
     smtp::{MailError, Mailer, OutgoingMail},
 };
-use tokio::time::{sleep, timeout};
+use tokio::{
+    sync::Notify,
+    time::{sleep, timeout},
+};
 use tokio_util::sync::CancellationToken;
 
 use super::route::Route;
@@ -50,6 +53,8 @@ pub(super) struct Mails {
     pub(super) mailer: Arc<Mailer>,
     pub(super) route: Route,
     pub(super) health: Dependency,
+    /// Ends an idle pause, because there is mail.
+    pub(super) wake: Arc<Notify>,
 }
 
 /// The next mails to send.
@@ -91,6 +96,7 @@ impl Mails {
             tokio::select! {
                 () = shutdown.cancelled() => return,
                 () = sleep(wait) => {}
+                () = self.wake.notified(), if matches!(pause, PauseReason::Idle) => {}
             }
         }
     }
@@ -295,6 +301,7 @@ mod tests {
         };
         let database = format!("sqlite:{}", folder.path().join("symphony.db").display());
         let mails = Mails {
+            wake: Arc::default(),
             database: Database::open(&database).await.unwrap(),
             mailer: Arc::new(Mailer::new(&settings).unwrap()),
             route: Route::new(),

@@ -142,6 +142,7 @@ impl ManagerRole {
         spawn(Box::pin(pump.run(stop.clone())));
         spawn(Box::pin(dead_letter_mails.run(database.clone(), route.clone(), stop.clone())));
 
+        let mut wake = Arc::default();
         if let Some(ftp) = ftp {
             let ftp_health = health.dependency("ftp");
             let files = Files::new(
@@ -154,13 +155,19 @@ impl ManagerRole {
                 ftp_health,
             );
             pipeline.files = Some(files.backlog.clone());
+            wake = Arc::clone(&files.delivered);
             spawn(Box::pin(files.run(stop.clone())));
         }
         let mailer = mailer.map(Arc::new);
         spawn(Box::pin(retention::run(Arc::clone(&broker), mailer.clone(), retention, stop.clone())));
         if let Some(mailer) = mailer {
-            let mails =
-                Mails { database: database.clone(), mailer, route: route.clone(), health: health.dependency("mail") };
+            let mails = Mails {
+                database: database.clone(),
+                mailer,
+                route: route.clone(),
+                health: health.dependency("mail"),
+                wake,
+            };
             spawn(Box::pin(mails.run(stop.clone())));
         }
         let inquiries = dead_api::routes(Arc::clone(&broker), database.clone(), route.clone())

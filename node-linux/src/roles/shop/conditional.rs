@@ -1,12 +1,14 @@
 //! Conditional requests (RFC 9110, section 13): responses have an ETag and a date, and 304 replaces an unchanged page.
 
-use std::time::SystemTime;
+use std::{
+    hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher},
+    time::SystemTime,
+};
 
 use axum::{
     http::{HeaderMap, HeaderValue, StatusCode, header},
     response::{IntoResponse, Response},
 };
-use sha2::{Digest, Sha256};
 use time::OffsetDateTime;
 
 /// A body with its validators.
@@ -19,8 +21,7 @@ pub(super) struct Document {
 
 impl Document {
     pub(super) fn new(media_type: &'static str, body: String, modified_at: OffsetDateTime) -> Self {
-        let digest = hex::encode(Sha256::digest(body.as_bytes()));
-        let etag = format!("\"{}\"", digest.get(..20).unwrap_or(&digest));
+        let etag = format!("\"{:016x}\"", BuildHasherDefault::<DefaultHasher>::new().hash_one(&body));
         Self { media_type, body, etag, modified_at }
     }
 
@@ -74,12 +75,12 @@ mod tests {
 
     #[test]
     fn answers_304_exactly_when_the_visitor_has_the_page() {
-        const TAG: &str = "\"2cf24dba5fb0a30e26e8\"";
+        let tag = &Document::html("hello".to_owned(), OffsetDateTime::UNIX_EPOCH).etag;
         let fresh = StatusCode::NOT_MODIFIED;
         let full = StatusCode::OK;
         assert_eq!(status(&[]), full);
-        assert_eq!(status(&[(header::IF_NONE_MATCH, TAG)]), fresh);
-        assert_eq!(status(&[(header::IF_NONE_MATCH, &format!("\"x\", W/{TAG}"))]), fresh);
+        assert_eq!(status(&[(header::IF_NONE_MATCH, tag)]), fresh);
+        assert_eq!(status(&[(header::IF_NONE_MATCH, &format!("\"x\", W/{tag}"))]), fresh);
         assert_eq!(status(&[(header::IF_NONE_MATCH, "*")]), fresh);
         assert_eq!(status(&[(header::IF_MODIFIED_SINCE, "Sun, 06 Nov 1994 08:49:37 GMT")]), fresh);
         assert_eq!(status(&[(header::IF_MODIFIED_SINCE, "Sun, 06 Nov 1994 08:49:36 GMT")]), full);
