@@ -20,6 +20,7 @@ use crate::{
         member::{self, MemberCommand, ValueCommand},
         operate::OperateCommand,
         packet::PacketCommand,
+        preview::{self, PreviewOptions},
         trace::TraceOptions,
     },
     config::Sources,
@@ -30,6 +31,8 @@ use roles::RoleCommand;
 const EXAMPLES: &str = "\
 Examples:
   symphony dev                      run the whole pipeline in one process
+  symphony preview URL              show the product and the price at an address
+  symphony dev URL                  track them
   symphony web -c web.toml --id 2   run web node 2 of a cluster
   symphony config example           print all keys with their defaults
   symphony config check web         check the configuration of a web node
@@ -69,6 +72,9 @@ pub(crate) struct Cli {
 pub(crate) enum Command {
     #[command(flatten)]
     Role(RoleCommand),
+    /// Show what a site or a saved page yields; needs no configuration, and writes nothing
+    #[command(after_help = preview::EXAMPLES)]
+    Preview(PreviewOptions),
     #[command(flatten)]
     Operate(OperateCommand),
     /// Check or show the configuration, without its secrets
@@ -148,6 +154,7 @@ impl Cli {
             Command::Health(health) => (Some(&health.options), None, Vec::new()),
             Command::Member { command } => (Some(command.options()), None, Vec::new()),
             Command::Value { command } => (Some(command.options()), None, Vec::new()),
+            Command::Preview(preview) => (Some(&preview.options), None, Vec::new()),
             Command::Trace(trace) => (Some(&trace.manager.options), None, Vec::new()),
             Command::Dlq { command } => (Some(&command.manager().options), None, Vec::new()),
             Command::Mail { command } => (Some(&command.manager().options), None, Vec::new()),

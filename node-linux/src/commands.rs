@@ -12,6 +12,7 @@ pub(crate) mod member;
 pub(crate) mod node_target;
 pub(crate) mod operate;
 pub(crate) mod packet;
+pub(crate) mod preview;
 mod record;
 mod recover;
 mod replay;

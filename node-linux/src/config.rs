@@ -9,6 +9,7 @@
 //! Values of variables and flags are plain text for text keys, and TOML for others. `KEY_file`
 //! (`SYMPHONY_SECTION__KEY_FILE`) names a file with such a value.
 
+mod compat;
 mod deserialize;
 pub(crate) mod duration;
 mod environment;
@@ -22,6 +23,7 @@ mod role;
 mod secret;
 mod secret_file;
 pub mod section;
+mod sites;
 #[cfg(test)]
 mod tests;
 mod text_file;
@@ -33,4 +35,7 @@ pub use load::{Loaded, Setting, Sources};
 pub use role::Role;
 pub use secret::Secret;
 pub use section::*;
-pub(crate) use validate::text::{host_and_port, http_url};
+pub(crate) use validate::{
+    site::{Matcher, decimal_separator, header},
+    text::{host_and_port, http_url, page_url},
+};

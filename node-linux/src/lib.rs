@@ -19,7 +19,7 @@ use clap::{CommandFactory as _, Parser as _};
 
 use crate::{
     cli::{Cli, Command, roles::RoleCommand},
-    commands::{health, init, key, packet, trace},
+    commands::{health, init, key, packet, preview, trace},
     config::Loaded,
     roles::RunError,
     shutdown::Shutdown,
@@ -69,6 +69,7 @@ pub fn main() -> ExitCode {
         Command::Key { command } => key::run(&command),
         Command::Member { command } => command.run(&sources),
         Command::Value { command } => command.run(&sources),
+        Command::Preview(options) => preview::run(&options, &sources),
         Command::Trace(options) => trace::run(&options, &sources),
         Command::Packet { command } => packet::run(&command, &sources),
     }
@@ -76,6 +77,7 @@ pub fn main() -> ExitCode {
 
 fn play(command: &RoleCommand, loaded: Loaded) -> ExitCode {
     let is_log_set = loaded.is_set("log", "filter");
+    let sites = loaded.sites().to_vec();
     let mut config = loaded.config;
     if matches!(command, RoleCommand::Dev(_)) && !is_log_set {
         // `dev` reports its progress on standard output. The log shows only failures.
@@ -94,7 +96,7 @@ fn play(command: &RoleCommand, loaded: Loaded) -> ExitCode {
     let result = runtime.block_on(async {
         let shutdown = Shutdown::on_signals().map_err(RunError::system("wait for signals"))?;
         tracing::info!(role = %command.role(), version = env!("CARGO_PKG_VERSION"), "starting");
-        roles::run(command, config, shutdown).await
+        roles::run(command, config, sites, shutdown).await
     });
     runtime.shutdown_timeout(RUNTIME_END_MAX);
     match result {

@@ -31,9 +31,10 @@ pub enum LoggingError {
 }
 
 /// Upper limit for every filter: all events of Symphony, and those of libraries from DEBUG on. At TRACE, suppaftp and
-/// lapin log passwords, and others may start to.
+/// lapin log passwords, and others may start to. html5ever warns of harmless mistakes in pages.
 fn without_secrets() -> Targets {
-    Targets::new().with_default(LevelFilter::DEBUG).with_target("symphony", LevelFilter::TRACE)
+    let libraries = Targets::new().with_default(LevelFilter::DEBUG).with_target("html5ever", LevelFilter::OFF);
+    libraries.with_target("symphony", LevelFilter::TRACE)
 }
 
 /// Starts the log. Text is coloured on a terminal, unless `NO_COLOR` is set. As JSON, each event is an object on one

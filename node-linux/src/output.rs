@@ -36,3 +36,8 @@ pub(crate) fn refuse(error: &ConfigError) -> ExitCode {
     complain(error);
     ExitCode::from(EXIT_CONFIG)
 }
+
+/// Replaces control characters, so that text from outside stays on its line and cannot control the terminal.
+pub(crate) fn one_line(text: &str) -> String {
+    text.chars().map(|c| if c.is_control() { '\u{fffd}' } else { c }).collect()
+}

@@ -28,7 +28,12 @@ use symphony_adapters::{
 use thiserror::Error;
 use tokio::net::TcpListener;
 
-use crate::{cli::roles::RoleCommand, config::Config, election::ElectionError, shutdown::Shutdown};
+use crate::{
+    cli::roles::RoleCommand,
+    config::{Config, SiteSettings},
+    election::ElectionError,
+    shutdown::Shutdown,
+};
 use manager::ManagerError;
 use scraper::ScrapeError;
 
@@ -104,6 +109,9 @@ pub enum RunError {
         /// What did not arrive.
         missing: String,
     },
+    /// The run of `dev --once` has not read its sites completely.
+    #[error("this is no full pass: {0}")]
+    Partial(String),
     /// The program of `exec` does not exist.
     #[error("{} is not an executable file; check the name, PATH and the file's mode", .0.display())]
     NoProgram(PathBuf),
@@ -126,19 +134,27 @@ impl RunError {
 ///
 /// # Errors
 /// [`RunError`] if the role cannot start or continue.
-pub(crate) async fn run(command: &RoleCommand, config: Config, shutdown: Shutdown) -> Result<(), RunError> {
+pub(crate) async fn run(
+    command: &RoleCommand,
+    config: Config,
+    mut sites: Vec<SiteSettings>,
+    shutdown: Shutdown,
+) -> Result<(), RunError> {
     let shutdown = shutdown.token().clone();
     match command {
         RoleCommand::Web(_) => web::run(&config, shutdown).await,
         RoleCommand::Manager(_) => manager::run(config, shutdown).await,
-        RoleCommand::Scraper(_) => scraper::play(config, shutdown).await,
+        RoleCommand::Scraper(options) => {
+            sites.iter_mut().filter(|_| options.once).for_each(|site| site.every = None);
+            scraper::play(config, &sites, shutdown).await
+        }
         RoleCommand::Shop(_) => shop::run(config, shutdown).await,
         RoleCommand::Ftp(_) => ftp::run(config, shutdown).await,
         RoleCommand::Node(_) => node::run(&config, None, shutdown).await,
         RoleCommand::Exec(options) => {
             node::run(&config, Some(exec::Program::new(options, &config.node)?), shutdown).await
         }
-        RoleCommand::Dev(options) => dev::run(options, config, shutdown).await,
+        RoleCommand::Dev(options) => dev::run(options, config, sites, shutdown).await,
     }
 }
 

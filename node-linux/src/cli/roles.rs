@@ -3,12 +3,13 @@
 use std::{ffi::OsString, path::PathBuf};
 
 use clap::{Args, Subcommand};
+use url::Url;
 
 use super::{
     exec,
     options::{Options, setting},
 };
-use crate::config::{Role, Setting};
+use crate::config::{self, Role, Setting};
 
 /// The default data folder of `dev`.
 pub(crate) const DATA_FOLDER: &str = "symphony-data";
@@ -94,9 +95,9 @@ pub(crate) struct ScraperOptions {
     /// Time from the end of a run to the start of the next, such as 10min (scraper.every)
     #[arg(long, value_name = "DURATION", conflicts_with = "once")]
     every: Option<String>,
-    /// Stop after one run, regardless of scraper.every
+    /// Stop after one run, regardless of every interval
     #[arg(long)]
-    once: bool,
+    pub(crate) once: bool,
 }
 
 #[derive(Debug, Args)]
@@ -163,10 +164,13 @@ pub(crate) struct ExecOptions {
 pub(crate) struct DevOptions {
     #[command(flatten)]
     options: Options,
+    /// Addresses of products or shops to track, instead of the configured sites or the demonstration shop
+    #[arg(value_name = "URL", value_parser = config::page_url)]
+    pub(crate) addresses: Vec<Url>,
     /// Folder of all data
     #[arg(long, value_name = "DIR", default_value = DATA_FOLDER)]
     pub(crate) data: PathBuf,
-    /// Stop after one full pass; exit code 0, or 1 if something did not arrive
+    /// Stop after one full pass; exit code 0, or 1 if a site was not read in full or something did not arrive
     #[arg(long)]
     pub(crate) once: bool,
     /// Print the figures as JSON

@@ -41,7 +41,7 @@ pub(crate) fn run(command: &ConfigCommand, sources: &Sources) -> ExitCode {
         Err(error) => return output::refuse(&error),
     };
     match command {
-        ConfigCommand::Show(_) => match toml::to_string(&loaded.config) {
+        ConfigCommand::Show(_) => match loaded.shown().and_then(|shown| toml::to_string(&shown)) {
             Ok(text) => output::print(&text),
             Err(error) => output::fail(error),
         },

@@ -12,8 +12,9 @@ use symphony_adapters::{
     },
 };
 
-use super::manager::{self, ManagerTarget, format_time, one_line};
+use super::manager::{self, ManagerTarget, format_time};
 use crate::config::Sources;
+use crate::output::one_line;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum DlqCommand {

@@ -17,7 +17,7 @@ use crate::{
     cli::options::Options,
     cluster::root_cause,
     config::{Config, Sources},
-    output,
+    output::{self, one_line},
 };
 
 /// Options of commands that send a request to the manager.
@@ -120,11 +120,6 @@ pub(super) fn format_time(ms: i64) -> String {
         .ok()
         .and_then(|at| at.format(&format).ok())
         .unwrap_or_else(|| format!("{ms} ms"))
-}
-
-/// Replaces control characters, so that text from outside stays on its line and cannot control the terminal.
-pub(super) fn one_line(text: &str) -> String {
-    text.chars().map(|c| if c.is_control() { '\u{fffd}' } else { c }).collect()
 }
 
 #[cfg(test)]

@@ -15,7 +15,7 @@ use crate::{
     cli::roles::DATA_FOLDER,
     config::{Config, Sources},
     election::leader_search::LeaderSearch,
-    output::complain,
+    output::{complain, one_line},
     roles::dev::plan::{TOKEN_FILE, URLS_FILE},
 };
 
@@ -143,7 +143,7 @@ pub(super) async fn at_leader<T>(
             return Err(ClientError::Unavailable(format!("{reason}; {advice}")));
         }
         if began.elapsed() >= SILENCE_MAX && shown.insert(reason.clone()) {
-            complain(format_args!("waiting: {}", super::manager::one_line(&reason)));
+            complain(format_args!("waiting: {}", one_line(&reason)));
         }
         sleep(INTERVAL).await;
     }

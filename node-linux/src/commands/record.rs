@@ -7,10 +7,11 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 use super::{
-    manager::{RequestError, explain, one_line, print_answer},
+    manager::{RequestError, explain, print_answer},
     node_target::NodeTarget,
     status,
 };
+use crate::output::one_line;
 use crate::{
     cluster::{ACTION_TIMEOUT, ClusterReport, NodeRecording},
     config::Sources,

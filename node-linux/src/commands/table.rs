@@ -9,7 +9,7 @@ use std::{
 
 use clap::builder::styling::{AnsiColor, Style};
 
-use super::manager::one_line;
+use crate::output::one_line;
 
 pub(super) const GOOD: Style = AnsiColor::Green.on_default().bold();
 pub(super) const WARNING: Style = AnsiColor::Yellow.on_default();

@@ -9,8 +9,9 @@ use symphony_adapters::http::{
 };
 use url::Url;
 
-use super::manager::{self, ManagerTarget, format_time, one_line};
+use super::manager::{self, ManagerTarget, format_time};
 use crate::config::Sources;
+use crate::output::one_line;
 
 #[derive(Debug, Args)]
 pub(crate) struct TraceOptions {

@@ -158,7 +158,7 @@ fn plain(expected: &dyn Expected) -> String {
 
 impl TreeNode {
     /// Parses the text of a variable or flag as TOML, if the key does not expect text.
-    fn parsed(self) -> Self {
+    pub(super) fn parsed(self) -> Self {
         match &self.value {
             Value::Text(text) => match DeValue::parse(text.trim()) {
                 Ok(value) => Self::from_text(value, &self.origin),

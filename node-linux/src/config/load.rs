@@ -5,12 +5,12 @@ use std::{ffi::OsString, io, path::PathBuf, sync::Arc};
 use toml::de::DeTable;
 
 use super::{
-    Config, ConfigError, Role, deserialize, environment,
+    Config, ConfigError, Role, Site, SiteSettings, deserialize, environment,
     error::Problem,
     known,
     origin::{Origin, Place, Source},
     path::Path,
-    secret_file, text_file,
+    secret_file, sites, text_file,
     tree::{self, Table, TableEntry, Value},
     validate,
 };
@@ -50,6 +50,7 @@ pub struct Setting {
 pub struct Loaded {
     /// The configuration.
     pub config: Config,
+    sites: Vec<SiteSettings>,
     tree: Table,
 }
 
@@ -70,9 +71,9 @@ impl Sources {
             tree::merge(&mut tree, layer);
         }
         ConfigError::check(problems)?;
-        let config: Config = deserialize::from_table(tree.clone()).map_err(Problem::from)?;
-        ConfigError::check(validate::problems(&config, &tree, self.role))?;
-        Ok(Loaded { config, tree })
+        let (config, sites) = convert(tree.clone())?;
+        ConfigError::check(validate::problems(&config, &sites, &tree, self.role))?;
+        Ok(Loaded { config, sites, tree })
     }
 
     /// Reads the configuration file, if there is one.
@@ -94,6 +95,21 @@ impl Sources {
 }
 
 impl Loaded {
+    /// Returns the sites of `[[scraper.sites]]` with all their settings.
+    #[must_use]
+    pub fn sites(&self) -> &[SiteSettings] {
+        &self.sites
+    }
+
+    /// Returns all keys with their values, and placeholders for secrets.
+    pub(crate) fn shown(&self) -> Result<toml::Table, toml::ser::Error> {
+        let mut shown = toml::Table::try_from(&self.config)?;
+        if let Some(toml::Value::Table(scraper)) = shown.get_mut("scraper") {
+            scraper.insert("sites".to_owned(), toml::Value::try_from(&self.sites)?);
+        }
+        Ok(shown)
+    }
+
     /// Returns whether the file, the environment or a flag sets this key, even to its default.
     #[must_use]
     pub fn is_set(&self, section: &str, key: &str) -> bool {
@@ -105,7 +121,7 @@ impl Loaded {
     /// or flag.
     #[must_use]
     pub fn origins(&self) -> Vec<(String, String, String)> {
-        let shown = toml::Table::try_from(&self.config).unwrap_or_default();
+        let shown = self.shown().unwrap_or_default();
         let mut origins = Vec::new();
         for (section, entry) in &self.tree {
             let Value::Table(keys) = &entry.node.value else { continue };
@@ -117,6 +133,14 @@ impl Loaded {
         }
         origins
     }
+}
+
+/// Converts a tree. The sites are converted by themselves, because [`Config`] cannot hold all their settings.
+fn convert(mut tree: Table) -> Result<(Config, Vec<SiteSettings>), Problem> {
+    let sites = sites::take(&mut tree)?;
+    let mut config: Config = deserialize::from_table(tree)?;
+    config.scraper.sites = sites.iter().filter_map(Site::of).collect();
+    Ok((config, sites))
 }
 
 fn parse(source: &Arc<Source>) -> Result<Table, ConfigError> {
@@ -131,9 +155,11 @@ fn parse(source: &Arc<Source>) -> Result<Table, ConfigError> {
 
 /// Returns whether the line may have a secret. It may also continue the value of an earlier line.
 fn may_show_secret(place: &Place) -> bool {
-    let secret = |line: &str| ["url", "password", "token"].iter().any(|word| line.contains(word));
+    let secret = |line: &str| ["url", "password", "token", "headers", "proxy"].iter().any(|word| line.contains(word));
     let line = place.line();
+    let table = place.lines_before().rev().find(|line| line.trim_start().starts_with('['));
     secret(line)
+        || table.is_some_and(|table| table.contains("headers"))
         || !line.contains('=') && place.lines_before().rev().find(|line| line.contains('=')).is_some_and(secret)
 }
 
@@ -155,8 +181,7 @@ fn flags(settings: &[Setting], problems: &mut Vec<Problem>) -> Table {
 /// Checks each key of a layer by itself. So all errors are reported, even in values that another source overrides.
 fn check_each(layer: &Table, problems: &mut Vec<Problem>) {
     let mut check = |name: &str, entry: TableEntry| {
-        let result = deserialize::from_table::<Config>(Table::from([(name.to_owned(), entry)]));
-        result.map_err(|error| problems.push(error.into())).is_ok()
+        convert(Table::from([(name.to_owned(), entry)])).map_err(|problem| problems.push(problem)).is_ok()
     };
     for (name, section) in layer {
         let Value::Table(keys) = &section.node.value else {

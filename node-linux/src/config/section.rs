@@ -3,6 +3,7 @@
 mod node;
 mod retention;
 mod scraper;
+mod site;
 
 use std::{
     collections::BTreeSet,
@@ -21,9 +22,11 @@ use tracing_subscriber::filter::Targets;
 use url::Url;
 
 use super::Secret;
+pub use super::compat::{Field, Site};
 pub use node::{Member, MemberKind, Node};
 pub use retention::Retention;
-pub use scraper::{Field, FieldKind, Scraper, Site};
+pub use scraper::Scraper;
+pub use site::{FieldKind, FieldSettings, SiteSettings};
 
 /// The configuration. All sections and keys are optional.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]

@@ -1,13 +1,13 @@
 //! Checks the configuration beyond types: relations between keys, addresses, patterns, and the required keys of a role.
 
 mod node;
-mod site;
+pub(super) mod site;
 pub(super) mod text;
 
 use std::collections::BTreeSet;
 
 use super::{
-    Config, FtpTls, Role,
+    Config, FtpTls, Role, SiteSettings,
     error::Problem,
     origin::Origin,
     path::Path,
@@ -18,7 +18,7 @@ use super::{
 const QUEUE_NAME_SIZE_MAX: usize = 250;
 
 /// Returns all problems of a configuration.
-pub(super) fn problems(config: &Config, tree: &Table, role: Option<Role>) -> Vec<Problem> {
+pub(super) fn problems(config: &Config, sites: &[SiteSettings], tree: &Table, role: Option<Role>) -> Vec<Problem> {
     let mut check = Check { tree, problems: Vec::new() };
     node::check(&mut check, &config.node, role);
     queue_and_database(&mut check, config);
@@ -26,7 +26,7 @@ pub(super) fn problems(config: &Config, tree: &Table, role: Option<Role>) -> Vec
     web_and_manager(&mut check, config);
     ftp(&mut check, config, role);
     mail(&mut check, config);
-    scraper(&mut check, config, role);
+    scraper(&mut check, config, sites, role);
     shop(&mut check, config);
     tls(&mut check, config);
     log(&mut check, config);
@@ -157,15 +157,15 @@ fn mail(check: &mut Check<'_>, config: &Config) {
     }
 }
 
-fn scraper(check: &mut Check<'_>, config: &Config, role: Option<Role>) {
+fn scraper(check: &mut Check<'_>, config: &Config, sites: &[SiteSettings], role: Option<Role>) {
     let scraper = &config.scraper;
     let every = Path::new("scraper", "every");
     check.require(scraper.every.is_none_or(|every| !every.is_zero()), &every, "must be above 0");
-    let sites = Path::new("scraper", "sites");
-    check.require(!(role == Some(Role::Scraper) && scraper.sites.is_empty()), &sites, "must name a site to scrape");
+    let list = Path::new("scraper", "sites");
+    check.require(!(role == Some(Role::Scraper) && sites.is_empty()), &list, "must name a site to scrape");
     let mut names = BTreeSet::new();
-    for (index, site) in scraper.sites.iter().enumerate() {
-        let path = sites.index(index);
+    for (index, site) in sites.iter().enumerate() {
+        let path = list.index(index);
         let unique = names.insert(&site.name);
         check.require(unique, &path.key("name"), format!("another site is called {:?} already", site.name));
         site::check(check, site, &path);

@@ -7,6 +7,7 @@ mod nodes;
 mod once;
 pub(crate) mod plan;
 mod report;
+mod sites;
 mod stalls;
 
 use std::{future::Future, sync::Arc, time::Instant};
@@ -23,25 +24,32 @@ use tokio_util::sync::CancellationToken;
 
 use crate::{
     cli::roles::DevOptions,
-    config::Config,
+    config::{Config, SiteSettings},
     roles::{
         RunError,
         manager::{ManagerRole, mailer},
-        scraper::{self, FtpUpload, Progress},
+        scraper::{self, FtpUpload, LatestFindings, Progress, ScrapeError, Wiring},
         shop,
     },
 };
 use nodes::Nodes;
 use plan::Plan;
 
-pub(crate) async fn run(options: &DevOptions, config: Config, shutdown: CancellationToken) -> Result<(), RunError> {
+pub(crate) async fn run(
+    options: &DevOptions,
+    config: Config,
+    sites: Vec<SiteSettings>,
+    shutdown: CancellationToken,
+) -> Result<(), RunError> {
     let started = Instant::now();
     // Other users must not read the data.
     create_private_files();
     let mut plan = Plan::make(&options.data, config).await?;
+    sites::choose(&mut plan, &options.addresses, sites);
     if options.once {
         // A second run would count the same items again.
         plan.config.scraper.every = None;
+        plan.sites.iter_mut().for_each(|site| site.every = None);
         plan.config.manager.ftp_every = plan.config.manager.ftp_every.min(once::LISTING_INTERVAL);
     }
     if !options.json {
@@ -51,7 +59,7 @@ pub(crate) async fn run(options: &DevOptions, config: Config, shutdown: Cancella
     let mut parts = JoinSet::new();
     let pipeline = Arc::new(start(plan, &mut parts, &stop).await?);
     if !options.json {
-        spawn(&mut parts, report::print_events(pipeline.clone(), stop.clone()));
+        spawn(&mut parts, report::print_events(pipeline.clone(), !options.once, stop.clone()));
     }
     let watch = data::Watch::start(&options.data)?;
     let result = tokio::select! {
@@ -79,6 +87,9 @@ struct Pipeline {
     broker: Arc<dyn Broker>,
     database: Database,
     progress: watch::Receiver<Progress>,
+    findings: watch::Receiver<LatestFindings>,
+    /// Cancelled when a single run of the scraper has uploaded its files.
+    scraped: CancellationToken,
     /// Health of the manager.
     health: Health,
 }
@@ -93,7 +104,7 @@ async fn start(
     let tls = plan.config.tls.client()?;
     let broker = broker::open_with_tls(plan.config.broker.url.expose(), &plan.config.broker.queue, &tls).await?;
     plan.write_token()?;
-    let Plan { config, nodes, shop, ftp, manager, control, addresses, .. } = plan;
+    let Plan { config, sites, nodes, shop, ftp, manager, control, addresses, .. } = plan;
     let database = Database::open_with_tls(config.database.url.expose(), &tls).await?;
 
     let hosts = config.hosts();
@@ -131,15 +142,21 @@ async fn start(
     };
     spawn(parts, role.run(called(manager), stop.clone()));
 
-    let queue = broker.clone();
-    let stop = stop.clone();
+    let (findings, told) = watch::channel(LatestFindings::new());
+    let wiring = Wiring { tls, broker: broker.clone(), upload, progress, findings, shutdown: stop.clone() };
+    let (stop, scraped) = (stop.clone(), CancellationToken::new());
+    let ended = scraped.clone();
     spawn::<RunError>(parts, async move {
-        scraper::run(config.scraper, &tls, queue, upload, progress, stop.clone()).await?;
+        match scraper::run_wired(&config.scraper, &sites, wiring).await {
+            // The findings tell of a site that has failed, after the items of the others are stored.
+            Ok(()) | Err(ScrapeError::Unreachable { .. } | ScrapeError::NoItems { .. }) => ended.cancel(),
+            Err(error) => return Err(error.into()),
+        }
         // The other parts still deliver what was scraped.
         stop.cancelled().await;
         Ok(())
     });
-    Ok(Pipeline { nodes, broker, database, progress: seen, health })
+    Ok(Pipeline { nodes, broker, database, progress: seen, findings: told, scraped, health })
 }
 
 fn spawn<E: Into<RunError> + 'static>(

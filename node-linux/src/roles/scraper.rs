@@ -1,27 +1,43 @@
 //! Role `scraper`: reads sites, publishes new and changed items, and uploads the data of each run.
 
 mod address;
+mod content;
 mod crawl;
 mod deliver;
 mod destinations;
+mod digest;
 mod error;
 mod extract;
 mod fetch;
 mod files;
+mod findings;
+mod frontier;
+mod gate;
+mod gone;
 mod journal;
+mod layout;
+mod ledger;
 mod pace;
 mod pages;
 mod plan;
+pub(crate) mod preview;
 mod progress;
 mod publish;
 mod report;
 mod robots;
+mod routes;
 mod rules;
 mod run;
 mod scrape;
+mod seen;
+mod sitemap;
+mod sort;
+mod spool;
 pub(super) mod stages;
+mod statistics;
 pub mod terminal;
 pub mod trace;
+mod tracking;
 mod visit;
 
 use std::sync::Arc;
@@ -39,18 +55,23 @@ use tokio_util::sync::CancellationToken;
 
 use super::{RunError, dependencies::finish, listen_with};
 use crate::{
-    config::{self, Config},
+    config::{self, Config, SiteSettings},
     roles::ftp,
 };
 pub use deliver::{Upload, UploadError};
 pub use error::ScrapeError;
 pub use progress::{Progress, SiteProgress, Totals};
-pub use scrape::run;
+pub use scrape::{run, run_sites};
+pub(crate) use {
+    destinations::is_public_host,
+    findings::Severity,
+    scrape::{LatestFindings, Wiring, run_wired},
+};
 
 /// Time between checks of the broker.
 const PROBE_INTERVAL: time::Duration = time::Duration::from_secs(1);
 
-pub(super) async fn play(config: Config, shutdown: CancellationToken) -> Result<(), RunError> {
+pub(super) async fn play(config: Config, sites: &[SiteSettings], shutdown: CancellationToken) -> Result<(), RunError> {
     let tls = config.tls.load()?;
     let listener = listen_with(config.scraper.operations, &config, &tls).await?;
     let health = Health::new();
@@ -63,7 +84,7 @@ pub(super) async fn play(config: Config, shutdown: CancellationToken) -> Result<
     let operations = task::spawn(serve(listener, router, stopped.clone()));
     let shown = task::spawn(terminal::show(seen));
     let upload = Arc::new(FtpUpload::new(&config.ftp, &tls));
-    let result = run(config.scraper, &tls, broker.clone(), upload, progress, shutdown).await;
+    let result = run_sites(&config.scraper, sites, &tls, broker.clone(), upload, progress, shutdown).await;
     health.set_draining();
     probe.abort();
     stopped.cancel();

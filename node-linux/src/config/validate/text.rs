@@ -43,8 +43,13 @@ pub(crate) fn http_url(text: &str) -> Result<(), String> {
 }
 
 /// Checks the URL of a page.
-pub(super) fn page_url(text: &str) -> Result<Url, String> {
-    let url = Url::parse(text).map_err(|error| format!("{text:?} is not a URL: {error}"))?;
+pub(crate) fn page_url(text: &str) -> Result<Url, String> {
+    let url = Url::parse(text).map_err(|error| match error {
+        url::ParseError::RelativeUrlWithoutBase => {
+            format!("{text:?} is not a URL: it must start with http:// or https://")
+        }
+        error => format!("{text:?} is not a URL: {error}"),
+    })?;
     if matches!(url.scheme(), "http" | "https") {
         Ok(url)
     } else {

@@ -11,21 +11,27 @@ use symphony_adapters::{
     driver::Status,
 };
 
-use super::Pipeline;
-use crate::{cli::roles::DevOptions, roles::RunError};
+use super::{Pipeline, report};
+use crate::{
+    cli::roles::DevOptions,
+    output,
+    roles::{RunError, scraper::Severity},
+};
 
-/// Longest full pass.
-const PASS_MAX: Duration = Duration::from_secs(300);
+/// Longest time after the scrape in which nothing arrives.
+const STALL_MAX: Duration = Duration::from_secs(300);
 
 /// Time between checks.
 const LOOK_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Time between listings of the FTP server. A file is fetched when two listings show it unchanged.
-pub(super) const LISTING_INTERVAL: Duration = Duration::from_millis(200);
+pub(super) const LISTING_INTERVAL: Duration = Duration::from_millis(100);
 
 /// Figures of a full pass.
 #[derive(Debug, Serialize)]
 struct Pass {
+    /// Whether every page was read.
+    complete: bool,
     leader: u16,
     term: u64,
     items_scraped: u64,
@@ -42,22 +48,44 @@ pub(super) async fn pass(pipeline: &Pipeline, started: Instant, options: &DevOpt
     if !options.once {
         return std::future::pending().await;
     }
+    pipeline.scraped.cancelled().await;
+    for warning in report::findings(pipeline, |severity| severity == Severity::Warning) {
+        output::complain(format_args!("warning: {warning}"));
+    }
+    let fault = fault(pipeline);
+    if let (Some(fault), 0) = (&fault, pipeline.progress.borrow().totals.items_seen) {
+        return Err(RunError::Partial(fault.clone()));
+    }
+    let mut last = (Vec::new(), Instant::now());
     let (leader, counts) = loop {
         let counts = pipeline.database.counts().await;
         let leader = pipeline.nodes.leader();
-        let missing = missing(pipeline, leader.as_ref(), &counts);
+        let mut missing = missing(pipeline, leader.as_ref(), &counts);
+        if missing.is_empty() {
+            // Changed items do not raise the count.
+            let waiting = pipeline.broker.depth().await?.ready;
+            missing.extend((waiting > 0).then(|| format!("{waiting} messages")));
+        }
         if missing.is_empty()
             && let (Some(leader), Ok(counts)) = (leader, counts)
         {
             break (leader, counts);
         }
-        if started.elapsed() > PASS_MAX {
-            return Err(RunError::Incomplete { seconds: PASS_MAX.as_secs(), missing: missing.join(", ") });
+        if missing != last.0 {
+            last = (missing, Instant::now());
+        } else if last.1.elapsed() > STALL_MAX {
+            return Err(RunError::Incomplete { seconds: STALL_MAX.as_secs(), missing: missing.join(", ") });
         }
         tokio::time::sleep(LOOK_INTERVAL).await;
     };
     print(&figures(pipeline, &leader, &counts, started), options.json);
-    Ok(())
+    fault.map_or(Ok(()), |fault| Err(RunError::Partial(fault)))
+}
+
+/// Returns why a site is broken or was cut by a limit, if one is.
+fn fault(pipeline: &Pipeline) -> Option<String> {
+    let faults = report::findings(pipeline, |severity| severity != Severity::Warning);
+    (!faults.is_empty()).then(|| faults.join("; "))
 }
 
 /// Returns what has not arrived yet, for people.
@@ -67,9 +95,6 @@ fn missing(pipeline: &Pipeline, leader: Option<&Status>, counts: &Result<Counts,
     if leader.is_none() {
         missing.push("a leader".to_owned());
     }
-    if progress.runs_finished == 0 {
-        missing.push("the end of the first scrape".to_owned());
-    }
     let counts = match counts {
         Ok(counts) => counts,
         Err(error) => {
@@ -77,8 +102,8 @@ fn missing(pipeline: &Pipeline, leader: Option<&Status>, counts: &Result<Counts,
             return missing;
         }
     };
-    let scraped = progress.totals.items_seen;
-    if counts.items < scraped || scraped == 0 {
+    let scraped = progress.totals.items_seen.saturating_sub(progress.totals.items_refused);
+    if counts.items < scraped {
         missing.push(format!("{} of {scraped} items", scraped.saturating_sub(counts.items)));
     }
     let uploaded = progress.totals.files_uploaded.max(1);
@@ -92,10 +117,12 @@ fn missing(pipeline: &Pipeline, leader: Option<&Status>, counts: &Result<Counts,
 }
 
 fn figures(pipeline: &Pipeline, leader: &Status, counts: &Counts, started: Instant) -> Pass {
+    let totals = pipeline.progress.borrow().totals;
     Pass {
+        complete: totals.errors == 0 && fault(pipeline).is_none(),
         leader: leader.id.0,
         term: leader.term,
-        items_scraped: pipeline.progress.borrow().totals.items_seen,
+        items_scraped: totals.items_seen,
         items_stored: counts.items,
         files_delivered: counts.files,
         mails: counts.mails_sent,
@@ -110,8 +137,9 @@ fn print(pass: &Pass, json: bool) {
     match serde_json::to_string(pass) {
         Ok(text) if json => println!("{text}"),
         _ => println!(
-            "\none full pass in {:.1} s: {} items scraped, {} stored, {} files delivered, {} mails; leader {}, term {}, \
+            "\none {} pass in {:.1} s: {} items scraped, {} stored, {} files delivered, {} mails; leader {}, term {}, \
              {} MB at most",
+            if pass.complete { "full" } else { "partial" },
             f64::from(u32::try_from(pass.elapsed_ms).unwrap_or(u32::MAX)) / 1000.0,
             pass.items_scraped,
             pass.items_stored,

@@ -15,18 +15,17 @@ use tokio::net::{TcpListener, TcpSocket};
 
 use super::data;
 use crate::{
-    config::{self, Config, Member, MemberKind, Secret},
+    config::{self, Config, Member, MemberKind, Secret, SiteSettings},
     election::ElectionError,
     keys,
-    roles::{RunError, ftp, listen, shop},
+    roles::{RunError, ftp, listen},
 };
 
 /// Web nodes, by id.
 const NODES: [u16; 3] = [1, 2, 3];
 
-/// Time between checks of the FTP server, and between runs of the scraper. It is short, because somebody is watching.
+/// Time between checks of the FTP server. It is short, because somebody is watching.
 const FTP_EVERY: Duration = Duration::from_secs(1);
-const SCRAPE_EVERY: Duration = Duration::from_secs(30);
 
 /// File in the data folder with the API token of this run.
 pub(crate) const TOKEN_FILE: &str = "api.token";
@@ -64,6 +63,8 @@ pub(super) struct Plan {
     /// API token.
     pub(super) token_file: PathBuf,
     pub(super) config: Config,
+    /// The sites to scrape.
+    pub(super) sites: Vec<SiteSettings>,
     pub(super) nodes: BTreeMap<u16, PlannedNode>,
     pub(super) shop: TcpListener,
     pub(super) ftp: FtpServer,
@@ -81,7 +82,7 @@ pub(super) struct Addresses {
 }
 
 impl Plan {
-    /// Takes shop, manager and sites from the configuration, and puts everything else on this machine.
+    /// Takes shop and manager from the configuration, and puts everything else on this machine.
     pub(super) async fn make(data: &Path, mut config: Config) -> Result<Self, RunError> {
         data::prepare(data)?;
         let shop = take(8093).await?;
@@ -116,10 +117,6 @@ impl Plan {
             config.shop.price_change_every = PRICE_CHANGE_EVERY;
         }
         config.scraper.state = data.join("scraper");
-        config.scraper.every.get_or_insert(SCRAPE_EVERY);
-        if config.scraper.sites.is_empty() {
-            config.scraper.sites = vec![shop::site(&format!("http://{}", addresses.shop))];
-        }
         config.manager.ftp_every = config.manager.ftp_every.min(FTP_EVERY);
         config.manager.scrapers = vec![format!("http://{}", addresses.control)];
         config.manager.web.clear();
@@ -131,6 +128,7 @@ impl Plan {
         Ok(Self {
             data: data.to_owned(),
             config,
+            sites: Vec::new(),
             nodes,
             shop,
             ftp,

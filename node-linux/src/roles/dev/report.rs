@@ -3,7 +3,7 @@
 #![expect(clippy::print_stdout, reason = "this is what the role says to the person who started it")]
 
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     sync::Arc,
     time::{Duration, Instant},
 };
@@ -12,7 +12,10 @@ use symphony_adapters::database::Counts;
 use time::{OffsetDateTime, macros::format_description};
 
 use super::{Pipeline, plan::Plan, stalls::Stalls};
-use crate::roles::RunError;
+use crate::{
+    output::one_line,
+    roles::{RunError, scraper::Severity},
+};
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
@@ -30,7 +33,16 @@ pub(super) fn print_table(plan: &Plan) {
         format!("http://{}/app/", addresses.manager),
         "the items, through the manager, wherever the leader is",
     );
-    row("shop", format!("http://{}/", addresses.shop), "the site that is scraped");
+    let shop = format!("http://{}/", addresses.shop);
+    for site in &plan.sites {
+        for start in &site.start {
+            let what = if *start == shop { "shop" } else { "site" };
+            row(what, start.clone(), &format!("scraped as {:?}", site.name));
+        }
+    }
+    if !plan.sites.iter().any(|site| site.start.contains(&shop)) {
+        row("shop", shop, "a demonstration shop");
+    }
     for (id, node) in &plan.nodes {
         let election = node.config.node.listen;
         row(&format!("web-{id}"), format!("http://{}/app/", node.address), &format!("elects on UDP {election}"));
@@ -47,12 +59,17 @@ pub(super) fn print_table(plan: &Plan) {
     );
 }
 
-/// Prints events until `stop`.
-pub(super) async fn print_events(pipeline: Arc<Pipeline>, stop: CancellationToken) -> Result<(), RunError> {
+/// Prints events until `stop`, and the scraper's findings if it `warns`.
+pub(super) async fn print_events(
+    pipeline: Arc<Pipeline>,
+    warns: bool,
+    stop: CancellationToken,
+) -> Result<(), RunError> {
     let mut before = Snapshot::default();
     let mut stalls = Stalls::default();
     loop {
-        let now = Snapshot::of(&pipeline, &before).await;
+        let mut now = Snapshot::of(&pipeline, &before).await;
+        now.findings.extend(findings(&pipeline, |_| warns));
         let stalled = stalls.look(&pipeline.health.report(), &pipeline.progress.borrow(), Instant::now());
         for line in now.since(&before).into_iter().chain(stalled) {
             println!("{}  {line}", clock());
@@ -63,6 +80,14 @@ pub(super) async fn print_events(pipeline: Arc<Pipeline>, stop: CancellationToke
             () = tokio::time::sleep(LOOK_INTERVAL) => {}
         }
     }
+}
+
+/// Returns a line for each finding of the latest runs that is `wanted`.
+pub(super) fn findings(pipeline: &Pipeline, wanted: impl Fn(Severity) -> bool) -> Vec<String> {
+    let latest = pipeline.findings.borrow();
+    let all = latest.iter().flat_map(|(site, findings)| findings.iter().map(move |finding| (site, finding)));
+    let wanted = all.filter(|(_, finding)| wanted(finding.severity));
+    wanted.map(|(site, finding)| one_line(&format!("site {site:?}: {finding}"))).collect()
 }
 
 /// The state of the pipeline at one moment.
@@ -79,6 +104,8 @@ struct Snapshot {
     counts: Counts,
     waiting: u64,
     dead: u64,
+    /// What the latest runs have found wrong, as lines.
+    findings: BTreeSet<String>,
 }
 
 impl Snapshot {
@@ -108,6 +135,7 @@ impl Snapshot {
             counts,
             waiting,
             dead,
+            findings: BTreeSet::new(),
         }
     }
 
@@ -140,6 +168,7 @@ impl Snapshot {
                 self.runs_finished
             ));
         }
+        lines.extend(self.findings.difference(&before.findings).map(|finding| format!("warning  {finding}")));
         if self.uploaded > before.uploaded {
             lines.push(format!("ftp      {} files uploaded", self.uploaded - before.uploaded));
         }

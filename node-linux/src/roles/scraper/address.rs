@@ -1,5 +1,8 @@
 //! Normalizes URLs, so that each page is fetched once.
 
+use std::borrow::Cow;
+
+use encoding_rs::{Encoding, UTF_8};
 use url::Url;
 
 /// Longest URL that is followed.
@@ -8,11 +11,21 @@ const LENGTH_MAX: usize = 2048;
 /// Returns the URL of a link in normal form (RFC 3986, 6.2.2): absolute, without fragment, credentials and needless
 /// percent-encoding. Returns none for other schemes than HTTP, and for URLs longer than 2048 bytes.
 pub(super) fn normalize(base: &Url, link: &str) -> Option<Url> {
+    normalize_in(UTF_8, base, link)
+}
+
+/// Normalizes a link on a page with this encoding, in which browsers encode the query.
+pub(super) fn normalize_in(encoding: &'static Encoding, base: &Url, link: &str) -> Option<Url> {
     let link = link.trim();
     if link.is_empty() || link.len() > LENGTH_MAX {
         return None;
     }
-    let mut url = base.join(link).ok()?;
+    let mut url = if encoding == UTF_8 {
+        base.join(link).ok()?
+    } else {
+        let encode: &dyn Fn(&str) -> Cow<'_, [u8]> = &|text| encoding.encode(text).0;
+        Url::options().base_url(Some(base)).encoding_override(Some(encode)).parse(link).ok()?
+    };
     if !matches!(url.scheme(), "http" | "https") || url.host_str().is_none() {
         return None;
     }
@@ -21,16 +34,43 @@ pub(super) fn normalize(base: &Url, link: &str) -> Option<Url> {
         url.set_username("").ok()?;
         url.set_password(None).ok()?;
     }
-    let path = plain(url.path());
-    url.set_path(&path);
-    let query = url.query().filter(|query| !query.is_empty()).map(plain);
-    url.set_query(query.as_deref());
+    if url.as_str().contains(['%', '?']) {
+        let path = plain(url.path());
+        url.set_path(&path);
+        let query = url.query().filter(|query| !query.is_empty()).map(plain);
+        url.set_query(query.as_deref());
+    }
     (url.as_str().len() <= LENGTH_MAX).then_some(url)
 }
 
 /// Returns scheme, host and port as text.
 pub(super) fn origin(url: &Url) -> String {
     url.origin().ascii_serialization()
+}
+
+/// Returns whether two URLs have the same host and port, but for `www.` and the scheme.
+pub(super) fn is_same_site(one: &Url, other: &Url) -> bool {
+    bare_host(one) == bare_host(other) && one.port() == other.port()
+}
+
+/// Returns whether the secrets for the site of `start` may be sent to `url`. Those for an encrypted site never travel
+/// unencrypted.
+pub(crate) fn may_get_secrets(start: &Url, url: &Url) -> bool {
+    is_same_site(start, url) && (url.scheme() == "https" || start.scheme() == "http")
+}
+
+/// Returns the host without `www.`.
+fn bare_host(url: &Url) -> &str {
+    let host = url.host_str().unwrap_or_default();
+    host.strip_prefix("www.").unwrap_or(host)
+}
+
+/// Returns the URL with the scheme and the host of `home`.
+pub(super) fn moved_to(home: &Url, url: &Url) -> Url {
+    let mut moved = home.clone();
+    moved.set_path(url.path());
+    moved.set_query(url.query());
+    moved
 }
 
 /// Decodes characters that need no encoding, and writes the others in capitals.

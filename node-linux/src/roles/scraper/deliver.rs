@@ -8,7 +8,7 @@ use std::{
 
 use async_trait::async_trait;
 use serde::{Deserialize, Serialize};
-use symphony_adapters::backoff::Backoff;
+use symphony_adapters::{backoff::Backoff, task};
 use thiserror::Error;
 use time::{OffsetDateTime, macros::format_description};
 use tokio::{
@@ -17,7 +17,7 @@ use tokio::{
     time::timeout,
 };
 
-use super::{files, progress::Progress, report::Report};
+use super::{digest::Digest, files, progress::Progress, report::Report};
 
 /// Most waiting files of a site. If the file server is unavailable for longer, no further files are written. The first
 /// run after that writes the current data.
@@ -48,7 +48,7 @@ pub struct UploadError(pub String);
 /// The last files that were written.
 #[derive(Debug, Default, Serialize, Deserialize)]
 struct Last {
-    /// [`Report::data_digest`]
+    /// Hash of the items of the run.
     data: String,
     /// Hash of all known items at that time.
     #[serde(default)]
@@ -71,21 +71,21 @@ impl Outgoing {
     }
 
     /// Writes the files of a run, and returns their number. Writes nothing if the data are the same as last time, or if
-    /// the run is incomplete and the `known` items have not changed.
+    /// the run is incomplete and the `known` items have not changed. Blocks.
     ///
     /// # Errors
     /// Errors of the file system.
-    pub(super) async fn put(&self, slug: &str, report: &Report<'_>, known: String) -> io::Result<usize> {
-        let last = files::read(&self.last).await?.and_then(|bytes| serde_json::from_slice::<Last>(&bytes).ok());
-        let data = report.data_digest();
+    pub(super) fn put(&self, slug: &str, report: &Report<'_>, data: Digest, known: Digest) -> io::Result<usize> {
+        let last = files::read(&self.last)?.and_then(|bytes| serde_json::from_slice::<Last>(&bytes).ok());
+        let (data, known) = (data.to_string(), known.to_string());
         let is_unchanged = |last: &Last| last.data == data || (!report.statistics.complete && last.known == known);
         if last.as_ref().is_some_and(is_unchanged) {
             tracing::debug!(site = report.site, "nothing has changed since the last upload");
             return Ok(0);
         }
-        fs::create_dir_all(&self.folder).await?;
-        files::remove_parts(&self.folder).await?;
-        let waiting = files::list(&self.folder).await?;
+        std::fs::create_dir_all(&self.folder)?;
+        files::remove_parts(&self.folder)?;
+        let waiting = files::list(&self.folder)?;
         if waiting.len() >= WAITING_MAX || waiting.iter().map(|file| file.size).sum::<u64>() >= WAITING_SIZE_MAX {
             tracing::warn!(
                 site = report.site,
@@ -97,20 +97,24 @@ impl Outgoing {
         // Two runs within a second need different names.
         let earliest = last.map_or(i64::MIN, |last| last.stamp.saturating_add(1));
         let stamp = report.started_at.unix_timestamp().max(earliest);
-        let name = format!("{slug}-{}-{}", file_stamp(stamp)?, self.mark().await?);
-        files::replace(&self.folder.join(format!("{name}.json")), report.to_json()?).await?;
-        files::replace(&self.folder.join(format!("{name}.csv")), report.to_csv().map_err(io::Error::other)?).await?;
-        files::replace(&self.last, serde_json::to_vec(&Last { data, known, stamp })?).await?;
-        Ok(2)
+        let name = format!("{slug}-{}-{}", file_stamp(stamp)?, self.mark()?);
+        let parts = report.parts();
+        for part in &parts {
+            let path = |ending: &str| self.folder.join(format!("{name}{}.{ending}", part.suffix()));
+            files::replace(&path("json"), |file| report.write_json(part, file))?;
+            files::replace(&path("csv"), |file| report.write_csv(part, file))?;
+        }
+        files::replace(&self.last, |file| Ok(serde_json::to_writer(file, &Last { data, known, stamp })?))?;
+        Ok(2 * parts.len())
     }
 
     /// Returns the part of the file names that distinguishes this scraper from another with the same site.
-    async fn mark(&self) -> io::Result<String> {
-        if let Some(mark) = files::read(&self.mark).await?.and_then(|mark| String::from_utf8(mark).ok()) {
+    fn mark(&self) -> io::Result<String> {
+        if let Some(mark) = files::read(&self.mark)?.and_then(|mark| String::from_utf8(mark).ok()) {
             return Ok(mark);
         }
         let mark = format!("{:08x}", rand::random::<u32>());
-        files::replace(&self.mark, mark.clone().into_bytes()).await?;
+        files::replace(&self.mark, |file| file.write_all(mark.as_bytes()))?;
         Ok(mark)
     }
 }
@@ -166,7 +170,9 @@ impl Delivery {
     async fn upload_all(&self) -> Result<(), String> {
         let mut result = Ok(());
         for outgoing in &self.outgoing {
-            let waiting = files::list(&outgoing.folder).await.map_err(|error| error.to_string())?;
+            let folder = outgoing.folder.clone();
+            let waiting =
+                task::blocking(move || files::list(&folder)).await.flatten().map_err(|error| error.to_string())?;
             for name in waiting.into_iter().map(|file| file.name) {
                 if let Err(reason) = self.upload_one(&outgoing.folder.join(&name), &name).await {
                     tracing::debug!(name, reason, "not uploaded yet");

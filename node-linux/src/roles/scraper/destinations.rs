@@ -62,6 +62,17 @@ impl Destinations {
         Err(NotPublic { host: host.to_owned(), address })
     }
 
+    /// Refuses a URL whose host has a private address, for a request through a proxy. A name that this machine
+    /// cannot resolve is left to the proxy.
+    pub(super) async fn check_name(&self, url: &Url) -> Result<(), NotPublic> {
+        let Some(host) = url.domain().filter(|host| !self.may_be_private(host)) else { return Ok(()) };
+        let found = tokio::net::lookup_host((host, 0)).await.into_iter().flatten();
+        match found.map(|at| at.ip()).find(|address| !is_public(*address)) {
+            Some(address) => Err(NotPublic { host: host.to_owned(), address }),
+            None => Ok(()),
+        }
+    }
+
     /// Returns whether all addresses are allowed.
     pub(super) fn all_allowed(&self) -> bool {
         self.private_network
@@ -84,6 +95,16 @@ impl Resolve for Destinations {
                 _ => Ok(Box::new(allowed.into_iter()) as Addrs),
             }
         })
+    }
+}
+
+/// Returns whether the host of a URL is on the internet, judged by its name or address alone.
+pub(crate) fn is_public_host(url: &Url) -> bool {
+    match url.host() {
+        Some(Host::Domain(name)) => !is_local(name),
+        Some(Host::Ipv4(address)) => is_public(address.into()),
+        Some(Host::Ipv6(address)) => is_public(address.into()),
+        None => false,
     }
 }
 

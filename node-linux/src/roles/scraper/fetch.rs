@@ -1,28 +1,35 @@
 //! Fetches a URL, with validators, a limited body, backoff, and respect for Retry-After.
 
+mod compression;
+mod cookies;
+
 use std::{
     sync::Arc,
     time::{Duration, SystemTime},
 };
 
-use encoding_rs::{Encoding, UTF_8};
 use reqwest::{
-    Certificate, Client, Response, StatusCode,
+    Certificate, Client, Proxy, RequestBuilder, Response, StatusCode,
     header::{
-        ACCEPT, CONTENT_TYPE, ETAG, HeaderMap, HeaderName, IF_MODIFIED_SINCE, IF_NONE_MATCH, LAST_MODIFIED, LOCATION,
-        RETRY_AFTER,
+        ACCEPT, ACCEPT_ENCODING, CONTENT_ENCODING, CONTENT_TYPE, COOKIE, ETAG, HeaderMap, HeaderName,
+        IF_MODIFIED_SINCE, IF_NONE_MATCH, LAST_MODIFIED, LOCATION, RETRY_AFTER,
     },
     redirect,
 };
 use serde::{Deserialize, Serialize};
-use symphony_adapters::{backoff::Backoff, tls::Tls};
+use symphony_adapters::{backoff::Backoff, task, tls::Tls};
 use url::Url;
 
 use super::{
-    address::normalize,
-    destinations::{Destinations, NotPublic},
-    pace::Pace,
+    ScrapeError,
+    address::{may_get_secrets, normalize},
+    destinations::{Destinations, NotPublic, is_public_host},
+    pace::{Pace, Paused},
+    plan::SitePlan,
 };
+use crate::config::{self, SiteSettings};
+pub(super) use compression::decompress;
+use cookies::Cookies;
 
 /// Name of this crawler in robots.txt.
 pub(super) const AGENT: &str = "symphony";
@@ -35,8 +42,12 @@ const READ_TIMEOUT: Duration = Duration::from_secs(20);
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
 const BACKOFF_FIRST: Duration = Duration::from_millis(500);
 const BACKOFF_LONGEST: Duration = Duration::from_secs(30);
-/// Longest Retry-After. After a longer one, the page is visited in the next run.
-const RETRY_AFTER_MAX: Duration = Duration::from_secs(120);
+
+/// Default time between requests to a public host whose pages are found automatically.
+const POLITE_DELAY: Duration = Duration::from_secs(1);
+
+const ACCEPT_HTML: &str = "text/html,application/xhtml+xml;q=0.9,*/*;q=0.1";
+const ACCEPT_JSON: &str = "application/json,text/html;q=0.9,*/*;q=0.1";
 
 /// Validators of a page (RFC 9110, 8.8).
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -59,11 +70,22 @@ pub(super) enum FetchOutcome {
     /// 304.
     NotModified,
     /// 3xx with a valid Location.
-    Redirect(Url),
+    Redirect(Redirect),
     /// 4xx: another attempt would not help.
     Refused(StatusCode),
     /// The site or the network failed.
     Failed(String),
+    /// No request was sent.
+    Paused(Paused),
+}
+
+/// A redirect.
+#[derive(Debug)]
+pub(super) struct Redirect {
+    pub(super) to: Url,
+    pub(super) permanent: bool,
+    /// Whether it has changed a cookie, so that a page may answer differently now.
+    pub(super) sets_cookie: bool,
 }
 
 /// A response with a body.
@@ -84,16 +106,6 @@ impl FetchedPage {
         let essence = content_type.split(';').next().unwrap_or_default().trim();
         ["text/html", "application/xhtml+xml"].iter().any(|html| essence.eq_ignore_ascii_case(html))
     }
-
-    /// Decodes the body by its byte order mark, the charset of its type, or the one in the page.
-    pub(super) fn text(&self) -> String {
-        let charset = self.content_type.as_deref().and_then(charset_of).or_else(|| {
-            let head = self.body.get(..1024).unwrap_or(&self.body);
-            charset_of(&String::from_utf8_lossy(head))
-        });
-        let encoding = charset.and_then(|label| Encoding::for_label(label.as_bytes())).unwrap_or(UTF_8);
-        encoding.decode(&self.body).0.into_owned()
-    }
 }
 
 /// An outcome and its cost.
@@ -109,7 +121,13 @@ pub(super) struct Fetcher {
     client: Client,
     destinations: Arc<Destinations>,
     pub(super) pace: Pace,
+    pub(super) cookies: Cookies,
     retries: u32,
+    accept: &'static str,
+    /// The configured headers, for the sites of `start`.
+    headers: HeaderMap,
+    start: Vec<Url>,
+    has_proxy: bool,
 }
 
 impl Fetcher {
@@ -118,48 +136,53 @@ impl Fetcher {
     /// `HTTP_PROXY` and the like are used only if every destination is allowed, because a proxy resolves names itself.
     ///
     /// # Errors
-    /// If no TLS provider is installed, or the system has no usable certificates.
-    pub(super) fn new(pace: Pace, retries: u32, tls: &Tls, destinations: Destinations) -> Result<Self, reqwest::Error> {
-        let destinations = Arc::new(destinations);
-        let authorities = tls.authorities().iter().map(|authority| Certificate::from_der(authority));
-        let builder = Client::builder();
-        let builder = if destinations.all_allowed() { builder } else { builder.no_proxy() };
-        let client = builder
-            .dns_resolver(Arc::clone(&destinations))
-            .tls_certs_merge(authorities.collect::<Result<Vec<_>, _>>()?)
-            .user_agent(format!("{AGENT}/{}", env!("CARGO_PKG_VERSION")))
-            // The crawl follows redirects, because each target has its own robots.txt and is visited once.
-            .redirect(redirect::Policy::none())
-            .connect_timeout(CONNECT_TIMEOUT)
-            .read_timeout(READ_TIMEOUT)
-            .timeout(REQUEST_TIMEOUT)
-            .build()?;
-        Ok(Self { client, destinations, pace, retries })
+    /// [`ScrapeError::Configuration`], also if no TLS provider is installed or the system has no usable certificates.
+    pub(super) fn new(site: &SiteSettings, plan: &SitePlan, tls: &Tls) -> Result<Self, ScrapeError> {
+        let wrong = |reason: String| ScrapeError::Configuration { site: site.name.clone(), reason };
+        let headers = site.headers.iter().map(|(name, value)| {
+            config::header(name, value.expose()).map_err(|reason| wrong(format!("headers.{name}: {reason}")))
+        });
+        let destinations = Arc::new(Destinations::new(&plan.start, site.private_network));
+        let is_polite = site.fields.is_none() && plan.start.iter().any(is_public_host);
+        Ok(Self {
+            client: client(site, tls, &destinations).map_err(|error| wrong(format!("no HTTP client: {error}")))?,
+            destinations,
+            pace: Pace::new(site.delay.unwrap_or(if is_polite { POLITE_DELAY } else { Duration::ZERO })),
+            cookies: Cookies::default(),
+            retries: site.retries,
+            accept: if plan.reads_json_answers() { ACCEPT_JSON } else { ACCEPT_HTML },
+            headers: headers.collect::<Result<_, _>>()?,
+            start: plan.start.clone(),
+            has_proxy: site.proxy.is_some(),
+        })
     }
 
     /// Sends the request until it succeeds or the attempts are used up. Reads at most `size_max` bytes of the body.
     pub(super) async fn get(&self, url: &Url, validators: &Validators, size_max: usize) -> Reply {
-        if let Err(refused) = self.destinations.check(url) {
-            return Reply { answer: FetchOutcome::Failed(refused.to_string()), retries: 0, bytes: 0 };
-        }
         let mut backoff = Backoff::new(BACKOFF_FIRST, BACKOFF_LONGEST);
         let mut bytes = 0;
         let mut retries = 0;
         loop {
-            self.pace.turn().await;
+            if let Err(paused) = self.pace.turn().await {
+                return Reply { answer: FetchOutcome::Paused(paused), retries, bytes };
+            }
             let failure = match self.attempt(url, validators, size_max, &mut bytes).await {
                 Ok(answer) => return Reply { answer, retries, bytes },
                 Err(failure) => failure,
             };
-            let out_of_patience = failure.retry_after.is_some_and(|rest| rest > RETRY_AFTER_MAX);
-            if retries >= self.retries || out_of_patience || failure.lasting {
+            if let Some(rest) = failure.retry_after {
+                self.pace.rest(rest);
+            }
+            if let Err(paused) = self.pace.check() {
+                return Reply { answer: FetchOutcome::Paused(paused), retries, bytes };
+            }
+            if retries >= self.retries || failure.lasting {
                 return Reply { answer: FetchOutcome::Failed(failure.reason), retries, bytes };
             }
             retries += 1;
             tracing::debug!(%url, reason = failure.reason, retries, "trying again");
-            match failure.retry_after {
-                Some(rest) => self.pace.rest(rest),
-                None => tokio::time::sleep(backoff.next_wait()).await,
+            if failure.retry_after.is_none() {
+                tokio::time::sleep(backoff.next_wait()).await;
             }
         }
     }
@@ -171,25 +194,21 @@ impl Fetcher {
         size_max: usize,
         bytes: &mut u64,
     ) -> Result<FetchOutcome, Failure> {
-        let mut request =
-            self.client.get(url.clone()).header(ACCEPT, "text/html,application/xhtml+xml;q=0.9,*/*;q=0.1");
-        if let Some(etag) = &validators.etag {
-            request = request.header(IF_NONE_MATCH, etag);
+        self.destinations.check(url).map_err(Failure::lasting)?;
+        if self.has_proxy {
+            self.destinations.check_name(url).await.map_err(Failure::lasting)?;
         }
-        if let Some(date) = &validators.last_modified {
-            request = request.header(IF_MODIFIED_SINCE, date);
-        }
-        let mut response = request.send().await.map_err(Failure::of)?;
+        let mut response = self.request(url, validators).send().await.map_err(Failure::of)?;
+        let sets_cookie = self.cookies.store(url, response.headers());
         let status = response.status();
         if status == StatusCode::NOT_MODIFIED && !validators.is_empty() {
             return Ok(FetchOutcome::NotModified);
         }
         if status.is_redirection() {
-            let target = header(response.headers(), LOCATION).and_then(|location| normalize(url, &location));
-            return Ok(target.map_or_else(
-                || FetchOutcome::Failed(format!("{status} without a usable Location")),
-                FetchOutcome::Redirect,
-            ));
+            let to = location(response.headers()).and_then(|location| normalize(url, &location));
+            let to = to.ok_or_else(|| Failure::lasting(format!("{status} without a usable Location")))?;
+            let permanent = matches!(status, StatusCode::MOVED_PERMANENTLY | StatusCode::PERMANENT_REDIRECT);
+            return Ok(FetchOutcome::Redirect(Redirect { to, permanent, sets_cookie }));
         }
         let passing = matches!(status, StatusCode::REQUEST_TIMEOUT | StatusCode::TOO_MANY_REQUESTS);
         if status.is_server_error() || passing {
@@ -199,7 +218,17 @@ impl Fetcher {
         if !status.is_success() {
             return Ok(FetchOutcome::Refused(status));
         }
-        let (body, cut) = read_body(&mut response, size_max, bytes).await?;
+        let (body, cut) = read_body(&mut response, size_max).await?;
+        let (body, cut) = match header(response.headers(), CONTENT_ENCODING) {
+            Some(codings) => {
+                let plain = task::blocking(move || decompress(&codings, body, size_max)).await;
+                let damaged = |error| Failure::lasting(format!("cannot decompress the answer: {error}"));
+                let (body, is_longer) = plain.flatten().map_err(damaged)?;
+                (body, cut || is_longer)
+            }
+            None => (body, cut),
+        };
+        *bytes += body.len() as u64;
         Ok(FetchOutcome::Page(FetchedPage {
             body,
             cut,
@@ -210,6 +239,43 @@ impl Fetcher {
             },
         }))
     }
+
+    fn request(&self, url: &Url, validators: &Validators) -> RequestBuilder {
+        let mut request = self.client.get(url.clone()).header(ACCEPT, self.accept);
+        request = request.header(ACCEPT_ENCODING, compression::CODINGS);
+        if let Some(etag) = &validators.etag {
+            request = request.header(IF_NONE_MATCH, etag);
+        }
+        if let Some(date) = &validators.last_modified {
+            request = request.header(IF_MODIFIED_SINCE, date);
+        }
+        let is_own = |start: &Url| may_get_secrets(start, url);
+        let mut headers = if self.start.iter().any(is_own) { self.headers.clone() } else { HeaderMap::new() };
+        if let Some(cookies) = self.cookies.header(url, headers.get(COOKIE)) {
+            headers.insert(COOKIE, cookies);
+        }
+        request.headers(headers)
+    }
+}
+
+fn client(site: &SiteSettings, tls: &Tls, destinations: &Arc<Destinations>) -> Result<Client, reqwest::Error> {
+    let authorities = tls.authorities().iter().map(|authority| Certificate::from_der(authority));
+    let builder = match &site.proxy {
+        // Only the name of the proxy is resolved for a connection, and it may well have a private address.
+        Some(proxy) => Client::builder().proxy(Proxy::all(proxy.expose()).map_err(reqwest::Error::without_url)?),
+        None if destinations.all_allowed() => Client::builder(),
+        None => Client::builder().no_proxy().dns_resolver(Arc::clone(destinations)),
+    };
+    builder
+        .tls_certs_merge(authorities.collect::<Result<Vec<_>, _>>()?)
+        .user_agent(site.user_agent.clone().unwrap_or_else(|| format!("{AGENT}/{}", env!("CARGO_PKG_VERSION"))))
+        .no_gzip()
+        // The crawl follows redirects, because each target has its own robots.txt and is visited once.
+        .redirect(redirect::Policy::none())
+        .connect_timeout(CONNECT_TIMEOUT)
+        .read_timeout(READ_TIMEOUT)
+        .timeout(REQUEST_TIMEOUT)
+        .build()
 }
 
 /// A failed attempt.
@@ -221,6 +287,10 @@ struct Failure {
 }
 
 impl Failure {
+    fn lasting(reason: impl ToString) -> Self {
+        Self { reason: reason.to_string(), retry_after: None, lasting: true }
+    }
+
     fn of(error: reqwest::Error) -> Self {
         // The last error of the chain has the reason.
         let error = error.without_url();
@@ -234,10 +304,9 @@ impl Failure {
     }
 }
 
-async fn read_body(response: &mut Response, size_max: usize, bytes: &mut u64) -> Result<(Vec<u8>, bool), Failure> {
+async fn read_body(response: &mut Response, size_max: usize) -> Result<(Vec<u8>, bool), Failure> {
     let mut body = Vec::new();
     while let Some(chunk) = response.chunk().await.map_err(Failure::of)? {
-        *bytes += u64::try_from(chunk.len()).unwrap_or_default();
         let room = size_max.saturating_sub(body.len());
         match chunk.get(..room) {
             Some(part) if chunk.len() > room => {
@@ -254,6 +323,11 @@ fn header(headers: &HeaderMap, name: HeaderName) -> Option<String> {
     headers.get(name)?.to_str().ok().map(str::to_owned)
 }
 
+/// Returns the header Location. Bytes outside ASCII are percent-encoded, as browsers do.
+fn location(headers: &HeaderMap) -> Option<String> {
+    Some(percent_encoding::percent_encode(headers.get(LOCATION)?.as_bytes(), percent_encoding::CONTROLS).to_string())
+}
+
 /// Returns the delay of a Retry-After header: seconds or a date (RFC 9110, 10.2.3).
 fn retry_after(headers: &HeaderMap) -> Option<Duration> {
     let value = header(headers, RETRY_AFTER)?;
@@ -264,15 +338,6 @@ fn retry_after(headers: &HeaderMap) -> Option<Duration> {
     Some(date.duration_since(SystemTime::now()).unwrap_or_default())
 }
 
-/// Returns the label after `charset=` in a header or in a `meta` element.
-fn charset_of(text: &str) -> Option<String> {
-    let lower = text.to_ascii_lowercase();
-    let (_, after) = lower.split_once("charset")?;
-    let after = after.trim_start().strip_prefix('=')?.trim_start().trim_start_matches(['"', '\'']);
-    let label: String = after.chars().take_while(|c| c.is_ascii_alphanumeric() || "-_:.".contains(*c)).collect();
-    (!label.is_empty()).then_some(label)
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -280,21 +345,6 @@ mod tests {
     fn page(content_type: Option<&str>, body: &[u8]) -> FetchedPage {
         let content_type = content_type.map(str::to_owned);
         FetchedPage { body: body.to_vec(), cut: false, content_type, validators: Validators::default() }
-    }
-
-    #[test]
-    fn text_is_decoded_by_what_is_said_about_it() {
-        let cases: [(Option<&str>, &[u8], &str); 6] = [
-            (Some("text/html; charset=ISO-8859-1"), b"\xe9", "é"),
-            (Some("text/html; charset=\"utf-8\""), "é".as_bytes(), "é"),
-            (Some("text/html"), b"<meta charset='windows-1252'>\x80", "<meta charset='windows-1252'>€"),
-            (None, "é".as_bytes(), "é"),
-            (Some("text/html; charset=nonsense"), "é".as_bytes(), "é"),
-            (Some("text/html; charset=ISO-8859-1"), b"\xef\xbb\xbf\xc3\xa9", "é"),
-        ];
-        for (content_type, body, expected) in cases {
-            assert_eq!(page(content_type, body).text(), expected, "{content_type:?}");
-        }
     }
 
     #[test]

@@ -1,36 +1,68 @@
 //! Limits the rate of requests to a site.
 
 use std::{
+    fmt,
     sync::{Mutex, MutexGuard, PoisonError},
     time::Duration,
 };
 
 use tokio::time::Instant;
 
-/// Keeps a minimum time between the starts of requests.
+/// Longest pause that a run waits for. After a longer one, the site is visited in a later run.
+const WAIT_MAX: Duration = Duration::from_secs(120);
+
+/// Longest pause. A longer one is probably a mistake.
+const PAUSE_MAX: Duration = Duration::from_secs(24 * 3600);
+
+/// Keeps a minimum time between the starts of requests, and the pauses that the site asks for.
 pub(super) struct Pace {
     state: Mutex<PaceState>,
 }
 
 struct PaceState {
     distance: Duration,
-    next: Instant,
+    /// Start of the last request.
+    last: Option<Instant>,
+    paused_until: Instant,
+}
+
+/// The site has asked for a pause that outlasts the run, with the time that is left of it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Paused(pub(super) Duration);
+
+impl fmt::Display for Paused {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "the site asks for a pause of {} minutes (Retry-After)", self.0.as_secs().div_ceil(60))
+    }
 }
 
 impl Pace {
     pub(super) fn new(distance: Duration) -> Self {
-        Self { state: Mutex::new(PaceState { distance, next: Instant::now() }) }
+        Self { state: Mutex::new(PaceState { distance, last: None, paused_until: Instant::now() }) }
     }
 
-    /// Waits until the next request may start.
-    pub(super) async fn turn(&self) {
-        let at = {
-            let mut state = self.lock();
-            let at = state.next.max(Instant::now());
-            state.next = at + state.distance;
-            at
-        };
-        tokio::time::sleep_until(at).await;
+    /// Waits until the next request may start. No turn is reserved, so a pause also holds requests that already wait.
+    pub(super) async fn turn(&self) -> Result<(), Paused> {
+        loop {
+            self.check()?;
+            let wait = {
+                let (mut state, now) = (self.lock(), Instant::now());
+                let gap = state.last.map_or(Duration::ZERO, |last| state.distance.saturating_sub(now - last));
+                let wait = gap.max(state.paused_until.saturating_duration_since(now));
+                if wait.is_zero() {
+                    state.last = Some(now);
+                    return Ok(());
+                }
+                wait
+            };
+            tokio::time::sleep(wait).await;
+        }
+    }
+
+    /// Fails during a pause that is too long to wait for.
+    pub(super) fn check(&self) -> Result<(), Paused> {
+        let left = self.lock().paused_until.saturating_duration_since(Instant::now());
+        if left > WAIT_MAX { Err(Paused(left)) } else { Ok(()) }
     }
 
     /// Raises the minimum time between requests.
@@ -42,7 +74,7 @@ impl Pace {
     /// Delays all requests, because the site asked for it.
     pub(super) fn rest(&self, duration: Duration) {
         let mut state = self.lock();
-        state.next = state.next.max(Instant::now() + duration);
+        state.paused_until = state.paused_until.max(Instant::now() + duration.min(PAUSE_MAX));
     }
 
     fn lock(&self) -> MutexGuard<'_, PaceState> {
@@ -60,12 +92,21 @@ mod tests {
     async fn requests_start_apart_and_rest_when_told() {
         let pace = Pace::new(Duration::from_millis(20));
         let start = Instant::now();
-        pace.turn().await;
-        tokio::join!(pace.turn(), pace.turn());
+        pace.turn().await.unwrap();
+        tokio::try_join!(pace.turn(), pace.turn()).unwrap();
         assert!(start.elapsed() >= Duration::from_millis(40));
         pace.rest(Duration::from_millis(60));
-        pace.turn().await;
+        pace.turn().await.unwrap();
         assert!(start.elapsed() >= Duration::from_millis(100));
+    }
+
+    #[tokio::test]
+    async fn a_pause_holds_a_request_that_already_waits() {
+        let pace = Pace::new(Duration::from_millis(20));
+        pace.turn().await.unwrap();
+        let pause = async { pace.rest(Duration::from_secs(u64::MAX)) };
+        let (turn, ()) = tokio::join!(biased; pace.turn(), pause);
+        assert!(turn.is_err_and(|Paused(left)| left <= PAUSE_MAX));
     }
 
     #[tokio::test]

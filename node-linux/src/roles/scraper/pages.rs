@@ -1,122 +1,131 @@
-//! Cache of pages: validators and content, so that a 304 can replace the page.
+//! Cache of pages: validators and content, so that a 304 or an unchanged sitemap can replace the page.
+//!
+//! All pages are lines of one file, because a file for each takes more time in the kernel than fetching it. Nothing is
+//! synced: a page whose line cannot be read is fetched again. All functions but [`Pages::find`] block.
 
 use std::{
-    collections::HashSet,
+    collections::HashMap,
+    fs::{self, File},
     io,
-    path::PathBuf,
-    sync::atomic::{AtomicU64, Ordering},
-    time::{Duration, SystemTime},
+    os::unix::fs::FileExt as _,
+    path::{Path, PathBuf},
+    sync::{Mutex, MutexGuard, PoisonError},
 };
 
 use serde::{Deserialize, Serialize};
-use tokio::fs;
-use url::Url;
 
 use super::{
-    extract::{PageContent, digest},
+    content::PageContent,
+    digest::{Digest, Place},
     fetch::Validators,
-    files,
+    spool::{self, Span, Spool},
 };
 
-/// Most bytes in the cache, and most bytes written in one run.
+/// Most bytes of pages that are kept from one run to the next. A run may add as many.
 const SIZE_MAX: u64 = 256 * 1024 * 1024;
 
-/// Pages that no run has found for this long are removed.
-const AGE_MAX: Duration = Duration::from_secs(30 * 24 * 3600);
-
 /// A cached page.
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Debug, PartialEq, Serialize, Deserialize)]
 pub(super) struct Remembered {
-    url: Url,
-    /// [`super::plan::SitePlan::fingerprint`] at the time of reading.
-    fingerprint: String,
     pub(super) validators: Validators,
+    /// The time that the sitemap gave, and when the page was fetched, in milliseconds since the Unix epoch.
+    pub(super) modified_at_ms: Option<i64>,
+    pub(super) fetched_at_ms: i64,
     pub(super) content: PageContent,
 }
 
-/// A folder with one file for each page. If a file cannot be read, the page is fetched again.
+/// The cache of a site, during one run.
 pub(super) struct Pages {
-    folder: PathBuf,
-    fingerprint: String,
-    /// Bytes written in this run.
-    written: AtomicU64,
+    path: PathBuf,
+    file: File,
+    index: Mutex<Index>,
+}
+
+#[derive(Default)]
+struct Index {
+    /// The latest line of each page.
+    lines: HashMap<Place, Span>,
+    /// Size of the file.
+    size: u64,
 }
 
 impl Pages {
-    pub(super) fn new(folder: PathBuf, fingerprint: String) -> Self {
-        Self { folder, fingerprint, written: AtomicU64::new(0) }
-    }
-
-    /// Returns a page from the cache, if it would be read in the same way today.
-    pub(super) async fn recall(&self, url: &Url) -> Option<Remembered> {
-        let bytes = files::read(&self.path(url)).await.ok()??;
-        let page: Remembered = serde_json::from_slice(&bytes).ok()?;
-        (page.fingerprint == self.fingerprint && page.url == *url && !page.validators.is_empty()).then_some(page)
-    }
-
-    /// Writes a page to the cache without sync: after a crash, the page is fetched again. Pages beyond [`SIZE_MAX`] are
-    /// not cached.
-    ///
-    /// # Errors
-    /// Errors of the file system.
-    pub(super) async fn remember(&self, url: &Url, validators: Validators, content: &PageContent) -> io::Result<()> {
-        let path = self.path(url);
-        if validators.is_empty() {
-            return ignore_missing(fs::remove_file(&path).await);
-        }
-        let page = Remembered {
-            url: url.clone(),
-            fingerprint: self.fingerprint.clone(),
-            validators,
-            content: content.clone(),
-        };
-        let page = serde_json::to_vec(&page)?;
-        let size = u64::try_from(page.len()).unwrap_or(u64::MAX);
-        if self.written.fetch_add(size, Ordering::Relaxed).saturating_add(size) > SIZE_MAX {
-            return ignore_missing(fs::remove_file(&path).await);
-        }
-        let temporary = path.with_added_extension("part");
-        fs::write(&temporary, page).await?;
-        fs::rename(&temporary, &path).await
-    }
-
-    /// Removes pages at the end of a run that found the pages `known`. After a complete run, all other pages are
-    /// removed. Otherwise, only those older than [`AGE_MAX`] are, because the next run may find the others again. Above
-    /// [`SIZE_MAX`], the oldest pages are removed.
-    ///
-    /// # Errors
-    /// Errors of the file system.
-    pub(super) async fn tidy(&self, known: &HashSet<Url>, complete: bool) -> io::Result<()> {
-        self.written.store(0, Ordering::Relaxed);
-        files::remove_parts(&self.folder).await?;
-        let known: HashSet<String> = known.iter().map(file_name).collect();
-        let mut pages = files::list(&self.folder).await?;
-        pages.sort_by_key(|page| std::cmp::Reverse((known.contains(&page.name), page.modified)));
-        let now = SystemTime::now();
-        let mut size: u64 = 0;
-        for page in pages {
-            size = size.saturating_add(page.size);
-            let is_old = now.duration_since(page.modified).is_ok_and(|age| age > AGE_MAX);
-            if size > SIZE_MAX || (!known.contains(&page.name) && (complete || is_old)) {
-                ignore_missing(fs::remove_file(self.folder.join(page.name)).await)?;
+    /// Opens the cache for pages that are read as `fingerprint` says, and removes all others in its folder.
+    pub(super) fn open(folder: &Path, fingerprint: Digest) -> io::Result<Self> {
+        fs::create_dir_all(folder)?;
+        let path = folder.join(format!("{fingerprint}.jsonl"));
+        for entry in fs::read_dir(folder)? {
+            let other = entry?.path();
+            if other != path {
+                spool::remove(&other)?;
             }
         }
-        Ok(())
+        let file = File::options().read(true).write(true).create(true).truncate(false).open(&path)?;
+        let mut index = Index { size: file.metadata()?.len(), ..Index::default() };
+        spool::scan(&path, |span, line| {
+            let place = line.strip_prefix(b"[").and_then(|rest| rest.split(|&byte| byte == b',').next());
+            index.lines.extend(place.and_then(|place| Some((serde_json::from_slice::<Place>(place).ok()?, span))));
+            Ok(())
+        })?;
+        Ok(Self { path, file, index: Mutex::new(index) })
     }
 
-    fn path(&self, url: &Url) -> PathBuf {
-        self.folder.join(file_name(url))
+    /// Returns the line of a page.
+    pub(super) fn find(&self, place: Place) -> Option<Span> {
+        self.lock().lines.get(&place).copied()
     }
-}
 
-fn file_name(url: &Url) -> String {
-    format!("{}.json", digest(&url.as_str()))
-}
+    pub(super) fn recall(&self, place: Place, line: Span) -> Option<Remembered> {
+        let (stored, page): (Place, _) = serde_json::from_slice(&line.read(&self.file).ok()?).ok()?;
+        (stored == place).then_some(page)
+    }
 
-fn ignore_missing(result: io::Result<()>) -> io::Result<()> {
-    match result {
-        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
-        other => other,
+    /// Adds a page, unless the cache is full or nothing could tell that the page is unchanged.
+    pub(super) fn remember(&self, place: Place, page: &Remembered) -> io::Result<()> {
+        if (page.validators.is_empty() && page.modified_at_ms.is_none()) || self.lock().size > 2 * SIZE_MAX {
+            self.lock().lines.remove(&place);
+            return Ok(());
+        }
+        // The newline comes first, so that a torn line spoils no other.
+        let mut line = Vec::with_capacity(4096);
+        line.push(b'\n');
+        serde_json::to_writer(&mut line, &(place, page))?;
+        let mut index = self.lock();
+        let offset = index.size;
+        index.size += line.len() as u64;
+        index.lines.insert(place, Span { offset: offset + 1, length: line.len() - 1 });
+        drop(index);
+        self.file.write_all_at(&line, offset)
+    }
+
+    /// Rewrites the file at the end of a run if most of it is outdated, or if it is too large. Pages that were not
+    /// `known` in this run are removed first, and all of them after a complete run.
+    pub(super) fn tidy(&self, known: impl Fn(Place) -> bool, complete: bool) -> io::Result<()> {
+        let Index { lines, size } = std::mem::take(&mut *self.lock());
+        let lines = lines.into_iter().map(|(place, span)| (known(place), span));
+        let mut lines: Vec<_> = lines.filter(|(known, _)| *known || !complete).collect();
+        let wanted: u64 = lines.iter().map(|(_, span)| span.length as u64 + 1).sum();
+        if size <= SIZE_MAX && size <= 2 * wanted {
+            return Ok(());
+        }
+        lines.sort_unstable_by_key(|(known, span)| (!known, span.offset));
+        let temporary = self.path.with_added_extension("part");
+        let mut kept = Spool::create(&temporary)?;
+        let mut room = SIZE_MAX;
+        for (_, span) in lines {
+            let Some(left) = room.checked_sub(span.length as u64 + 1) else { break };
+            room = left;
+            // A line is missing if the disk was full.
+            if let Ok(line) = span.read(&self.file) {
+                kept.push(&line)?;
+            }
+        }
+        kept.flush()?;
+        fs::rename(temporary, &self.path)
+    }
+
+    fn lock(&self) -> MutexGuard<'_, Index> {
+        self.index.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -124,48 +133,51 @@ fn ignore_missing(result: io::Result<()>) -> io::Result<()> {
 mod tests {
     use super::*;
 
-    #[tokio::test]
-    async fn a_page_is_recalled_only_as_it_would_be_read_today() {
-        let folder = tempfile::tempdir().unwrap();
-        let pages = |fingerprint: &str| Pages::new(folder.path().to_owned(), fingerprint.to_owned());
-        let url = Url::parse("http://h.example/a").unwrap();
-        let validators = Validators { etag: Some("\"1\"".to_owned()), last_modified: None };
-        let content = PageContent { links: vec![url.clone()], ..PageContent::default() };
-        pages("1").remember(&url, validators.clone(), &content).await.unwrap();
-        let page = pages("1").recall(&url).await.unwrap();
-        assert_eq!((page.validators, page.content), (validators.clone(), content.clone()));
-        assert!(pages("2").recall(&url).await.is_none());
-
-        std::fs::write(pages("1").path(&url), b"{\"url\":").unwrap();
-        assert!(pages("1").recall(&url).await.is_none(), "torn");
-
-        pages("1").remember(&url, validators, &content).await.unwrap();
-        pages("1").tidy(&HashSet::from([url.clone()]), true).await.unwrap();
-        assert!(pages("1").recall(&url).await.is_some());
-        pages("1").tidy(&HashSet::new(), true).await.unwrap();
-        assert!(pages("1").recall(&url).await.is_none(), "forgotten");
+    fn place(name: &str) -> Place {
+        Place::of(&format!("http://h.example/{name}").parse().unwrap())
     }
-    #[tokio::test]
-    async fn after_incomplete_runs_pages_go_by_age_and_size() {
-        let folder = tempfile::tempdir().unwrap();
-        let pages = Pages::new(folder.path().to_owned(), "1".to_owned());
-        let file = |name: &str, days: u64, size: u64| {
-            let file = std::fs::File::create(folder.path().join(name)).unwrap();
-            file.set_len(size).unwrap();
-            file.set_modified(SystemTime::now() - Duration::from_secs(days * 24 * 3600)).unwrap();
-        };
-        let known = Url::parse("http://h.example/known").unwrap();
-        file(&file_name(&known), 300, 1);
-        file("new.json", 1, 1);
-        file("old.json", 31, 1);
-        file("torn.json.part", 0, 1);
-        let names = async || files::list(folder.path()).await.unwrap().into_iter().map(|file| file.name);
-        pages.tidy(&HashSet::from([known.clone()]), false).await.unwrap();
-        assert_eq!(std::fs::read_dir(folder.path()).unwrap().count(), 2);
-        assert!(names().await.eq([file_name(&known), "new.json".to_owned()]));
 
-        file("large.json", 2, SIZE_MAX);
-        pages.tidy(&HashSet::from([known.clone()]), false).await.unwrap();
-        assert!(names().await.eq([file_name(&known), "new.json".to_owned()]));
+    fn page(etag: &str) -> Remembered {
+        let validators = Validators { etag: Some(etag.to_owned()), last_modified: None };
+        Remembered { validators, modified_at_ms: None, fetched_at_ms: 0, content: PageContent::default() }
+    }
+
+    fn recall(pages: &Pages, name: &str) -> Option<Remembered> {
+        pages.recall(place(name), pages.find(place(name))?)
+    }
+
+    #[test]
+    fn a_page_is_recalled_only_as_it_would_be_read_today() {
+        let folder = tempfile::tempdir().unwrap();
+        let open = |reading: u8| Pages::open(folder.path(), Digest::of(&reading)).unwrap();
+        open(1).remember(place("a"), &page("old")).unwrap();
+        open(1).remember(place("a"), &page("new")).unwrap();
+        assert_eq!(recall(&open(1), "a"), Some(page("new")));
+        assert_eq!(recall(&open(2), "a"), None);
+        assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 1);
+    }
+
+    #[test]
+    fn a_torn_page_spoils_no_other() {
+        let folder = tempfile::tempdir().unwrap();
+        let open = || Pages::open(folder.path(), Digest::of(&1)).unwrap();
+        let pages = open();
+        pages.remember(place("a"), &page("1")).unwrap();
+        pages.file.set_len(50).unwrap();
+        open().remember(place("b"), &page("2")).unwrap();
+        assert_eq!((recall(&open(), "a"), recall(&open(), "b")), (None, Some(page("2"))));
+    }
+
+    #[test]
+    fn unknown_pages_are_removed_only_after_a_complete_run() {
+        let folder = tempfile::tempdir().unwrap();
+        let open = || Pages::open(folder.path(), Digest::of(&1)).unwrap();
+        for name in ["a", "b", "c"] {
+            open().remember(place(name), &page(name)).unwrap();
+        }
+        open().tidy(|known| known == place("b"), false).unwrap();
+        assert_eq!(recall(&open(), "a"), Some(page("a")));
+        open().tidy(|known| known == place("b"), true).unwrap();
+        assert_eq!((recall(&open(), "a"), recall(&open(), "b")), (None, Some(page("b"))));
     }
 }

@@ -1,15 +1,14 @@
 //! The compiled configuration of a site.
 
 use regex::Regex;
-use scraper::Selector;
-use sha2::{Digest, Sha256};
+use symphony_extract::{locale, product};
 use url::Url;
 
-use super::{ScrapeError, address::normalize};
-use crate::config::{Field, FieldKind, Site};
+use super::{ScrapeError, address::normalize, digest::Digest};
+use crate::config::{self, FieldKind, FieldSettings, Matcher, SiteSettings};
 
 /// Version of the extraction. Raise it when pages are read differently, so that cached pages are read again.
-const READING: u32 = 2;
+const READING: u32 = 3;
 
 /// How to find pages, items and fields of a site.
 pub(super) struct SitePlan {
@@ -17,91 +16,188 @@ pub(super) struct SitePlan {
     /// The site's name as a file name.
     pub(super) slug: String,
     pub(super) start: Vec<Url>,
-    pub(super) follow: Option<Regex>,
-    /// Whether `follow` may match other origins. Only a pattern with a scheme (`://`) does.
-    pub(super) follow_leaves_home: bool,
-    pub(super) next: Option<Selector>,
-    pub(super) item: Option<Selector>,
-    pub(super) items_on: Option<Regex>,
+    pub(super) follow: Option<UrlPattern>,
+    pub(super) next: Option<Query>,
+    pub(super) item: Option<Query>,
+    pub(super) items_on: Option<UrlPattern>,
+    pub(super) script: Option<Query>,
     pub(super) key: Option<String>,
     pub(super) title: Option<String>,
     pub(super) fields: Vec<FieldPlan>,
+    pub(super) mode: Mode,
+    pub(super) locale: locale::Settings,
     /// A hash that changes when the same page would be read differently.
-    pub(super) fingerprint: String,
+    pub(super) fingerprint: Digest,
+}
+
+/// Where the fields of an item come from.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Mode {
+    Selectors,
+    /// Selectors, and the automatic fields that they leave out.
+    Both,
+    Automatic,
 }
 
 /// How to find a field of an item.
 pub(super) struct FieldPlan {
     pub(super) name: String,
-    pub(super) selector: Option<Selector>,
+    pub(super) selector: Option<Query>,
     pub(super) attribute: Option<String>,
+    pub(super) regex: Option<Regex>,
     pub(super) kind: FieldKind,
+    pub(super) list: bool,
     pub(super) required: bool,
+    pub(super) optional: bool,
 }
+
+/// A selector with its text.
+pub(super) struct Query {
+    pub(super) text: String,
+    pub(super) matcher: Matcher,
+}
+
+/// A regular expression for URLs.
+pub(super) struct UrlPattern(Regex);
 
 impl SitePlan {
     /// Checks and compiles a site's configuration.
     ///
     /// # Errors
     /// [`ScrapeError::Configuration`] with the site and the key.
-    pub(super) fn compile(site: &Site) -> Result<Self, ScrapeError> {
-        let wrong = |reason: String| ScrapeError::Configuration { site: site.name.clone(), reason };
-        let regex = |key: &str, pattern: &Option<String>| {
-            let compile = |pattern: &String| Regex::new(pattern).map_err(|error| wrong(format!("{key}: {error}")));
-            pattern.as_ref().map(compile).transpose()
-        };
-        let selector = |key: &str, selector: &Option<String>| {
-            let compile = |selector: &String| {
-                Selector::parse(selector).map_err(|error| wrong(format!("{key}: {selector:?}: {error}")))
-            };
-            selector.as_ref().map(compile).transpose()
-        };
+    pub(super) fn compile(site: &SiteSettings) -> Result<Self, ScrapeError> {
+        Self::try_compile(site).map_err(|reason| ScrapeError::Configuration { site: site.name.clone(), reason })
+    }
+
+    /// Returns whether items get the automatic fields.
+    pub(super) fn is_automatic(&self) -> bool {
+        self.mode != Mode::Selectors
+    }
+
+    /// Returns whether the crawl looks for products by itself, because no setting says which links to follow.
+    pub(super) fn explores(&self) -> bool {
+        self.mode == Mode::Automatic && self.follow.is_none() && self.next.is_none()
+    }
+
+    /// Returns whether JSONPath reads whole answers, instead of a script element.
+    pub(super) fn reads_json_answers(&self) -> bool {
+        let mut queries = self.fields.iter().flat_map(|field| &field.selector).chain(&self.item).chain(&self.next);
+        self.script.is_none() && queries.any(|query| matches!(query.matcher, Matcher::Json(_)))
+    }
+
+    /// Returns the field that a selector reads.
+    pub(super) fn field(&self, name: &str) -> Option<&FieldPlan> {
+        self.fields.iter().find(|field| field.name == name)
+    }
+
+    fn try_compile(site: &SiteSettings) -> Result<Self, String> {
         if site.start.is_empty() {
-            return Err(wrong("start: no URL to start from".to_owned()));
+            return Err("start: no URL to start from".to_owned());
         }
-        let start = site
-            .start
-            .iter()
-            .map(|start| {
-                let url = Url::parse(start).map_err(|error| wrong(format!("start: {start:?}: {error}")))?;
-                normalize(&url, start).ok_or_else(|| wrong(format!("start: {start:?} is not an HTTP URL")))
-            })
-            .collect::<Result<_, _>>()?;
-        for (role, name) in [("key", &site.key), ("title", &site.title)] {
-            if let Some(name) = name.as_ref().filter(|name| !site.fields.contains_key(*name)) {
-                return Err(wrong(format!("{role}: there is no field {name:?}")));
-            }
-        }
-        let compile_field = |(name, field): (&String, &Field)| {
-            Ok(FieldPlan {
-                name: name.clone(),
-                selector: selector(&format!("fields.{name}.selector"), &field.selector)?,
-                attribute: field.attribute.clone(),
-                kind: field.kind,
-                required: field.required,
-            })
+        let start = site.start.iter().map(|start| {
+            let url = Url::parse(start).map_err(|error| format!("start: {start:?}: {error}"))?;
+            normalize(&url, start).ok_or_else(|| format!("start: {start:?} is not an HTTP URL"))
+        });
+        let mode = match (&site.fields, site.is_automatic()) {
+            (None, _) => Mode::Automatic,
+            (Some(_), true) => Mode::Both,
+            (Some(_), false) => Mode::Selectors,
         };
-        Ok(Self {
+        let fields = site.fields.iter().flatten().map(|(name, field)| FieldPlan::compile(name, field));
+        let currency = site.currency.as_deref().map(str::parse::<locale::Currency>).transpose();
+        let decimal = site.decimal.as_deref().map(config::decimal_separator).transpose();
+        let plan = Self {
             name: site.name.clone(),
-            slug: slug(&site.name).ok_or_else(|| wrong("name: needs a letter or a digit".to_owned()))?,
-            start,
-            follow: regex("follow", &site.follow)?,
-            follow_leaves_home: site.follow.as_ref().is_some_and(|pattern| pattern.contains("://")),
-            next: selector("next", &site.next)?,
-            item: selector("item", &site.item)?,
-            items_on: regex("items_on", &site.items_on)?,
+            slug: slug(&site.name).ok_or("name: needs a letter or a digit, and at most 64 characters")?,
+            start: start.collect::<Result<_, _>>()?,
+            follow: regex("follow", site.follow.as_deref())?.map(UrlPattern),
+            next: query("next", site.next.as_deref())?,
+            item: query("item", site.item.as_deref())?,
+            items_on: regex("items_on", site.items_on.as_deref())?.map(UrlPattern),
+            script: query("script", site.script.as_deref())?,
             key: site.key.clone(),
             title: site.title.clone(),
-            fields: site.fields.iter().map(compile_field).collect::<Result<_, ScrapeError>>()?,
+            fields: fields.collect::<Result<_, _>>()?,
+            mode,
+            locale: locale::Settings {
+                currency: currency.map_err(|error| format!("currency: {error}"))?,
+                decimal: decimal.map_err(|reason| format!("decimal: {reason}"))?,
+            },
             fingerprint: fingerprint(site),
+        };
+        let exists =
+            |name: &str| plan.field(name).is_some() || (site.is_automatic() && product::FIELDS.contains(&name));
+        for (role, name) in [("key", &site.key), ("title", &site.title)] {
+            if let Some(name) = name.as_ref().filter(|name| !exists(name)) {
+                return Err(format!("{role}: there is no field {name:?}"));
+            }
+        }
+        Ok(plan)
+    }
+}
+
+impl FieldPlan {
+    /// Returns the name of the setting, with the selector if there is one.
+    pub(super) fn setting(&self) -> String {
+        match &self.selector {
+            Some(selector) => format!("fields.{} ({:?})", self.name, selector.text),
+            None => format!("fields.{}", self.name),
+        }
+    }
+
+    fn compile(name: &str, field: &FieldSettings) -> Result<Self, String> {
+        Ok(Self {
+            name: name.to_owned(),
+            selector: query(&format!("fields.{name}.selector"), field.selector.as_deref())?,
+            attribute: field.attribute.clone(),
+            regex: regex(&format!("fields.{name}.regex"), field.regex.as_deref())?,
+            kind: field.kind,
+            list: field.list,
+            required: field.required,
+            optional: field.optional,
         })
     }
 }
 
-fn fingerprint(site: &Site) -> String {
-    let parts =
-        (&site.name, &site.follow, &site.next, &site.item, &site.items_on, &site.key, &site.title, &site.fields);
-    hex::encode(Sha256::digest(format!("{READING} {parts:?}")))
+impl UrlPattern {
+    /// Returns whether the URL matches. A pattern with spaces or letters outside ASCII also matches their
+    /// percent-encoding.
+    pub(super) fn matches(&self, url: &Url) -> bool {
+        let decodes = self.text().contains(|c: char| c == ' ' || !c.is_ascii());
+        self.0.is_match(url.as_str())
+            || (decodes && self.0.is_match(&percent_encoding::percent_decode_str(url.as_str()).decode_utf8_lossy()))
+    }
+
+    /// Returns whether the pattern leads to this URL on another origin. Only a pattern with a scheme (`://`) does.
+    pub(super) fn leads_abroad(&self, url: &Url) -> bool {
+        self.text().contains("://") && self.matches(url)
+    }
+
+    pub(super) fn text(&self) -> &str {
+        self.0.as_str()
+    }
+}
+
+fn regex(key: &str, pattern: Option<&str>) -> Result<Option<Regex>, String> {
+    pattern.map(Regex::new).transpose().map_err(|error| format!("{key}: {error}"))
+}
+
+fn query(key: &str, text: Option<&str>) -> Result<Option<Query>, String> {
+    let compile = |text: &str| {
+        let matcher = Matcher::parse(text).map_err(|reason| format!("{key}: {text:?}: {reason}"))?;
+        Ok(Query { text: text.to_owned(), matcher })
+    };
+    text.map(compile).transpose()
+}
+
+fn fingerprint(site: &SiteSettings) -> Digest {
+    let links = (&site.follow, &site.next);
+    let items = (&site.name, &site.item, &site.items_on, &site.script, &site.key, &site.title);
+    let fields = (&site.fields, site.is_automatic(), &site.currency, &site.decimal);
+    // Headers and the proxy can select another language or currency.
+    let headers: Vec<_> = site.headers.iter().map(|(name, value)| (name, value.expose())).collect();
+    let requests = (headers, &site.user_agent, site.proxy.as_ref().map(config::Secret::expose));
+    Digest::of(&(READING, links, items, fields, requests))
 }
 
 fn slug(name: &str) -> Option<String> {
@@ -115,7 +211,7 @@ mod tests {
     use super::*;
 
     fn compile(toml: &str) -> Result<SitePlan, String> {
-        SitePlan::compile(&toml::from_str::<Site>(toml).unwrap()).map_err(|error| error.to_string())
+        SitePlan::compile(&toml::from_str::<SiteSettings>(toml).unwrap()).map_err(|error| error.to_string())
     }
 
     #[test]

@@ -45,7 +45,7 @@ pub struct SiteProgress {
 pub struct Totals {
     /// Pages with a body.
     pub pages_fetched: u64,
-    /// Unchanged pages (304).
+    /// Unchanged pages, by a 304 or by their time in the sitemap.
     pub pages_unchanged: u64,
     /// Items found; each counts once in a run.
     pub items_seen: u64,
@@ -66,6 +66,7 @@ pub struct Totals {
 }
 
 /// Counters of one site.
+#[derive(Clone)]
 pub(super) struct Meter {
     site: String,
     progress: Arc<watch::Sender<Progress>>,
@@ -82,11 +83,15 @@ impl Meter {
         });
     }
 
-    pub(super) fn finished(&self, error: Option<&ScrapeError>) {
+    /// Ends a run, which may have failed or have found that the site is `broken`.
+    pub(super) fn finished(&self, error: Option<&ScrapeError>, broken: Option<&str>) {
         self.progress.send_modify(|progress| {
             progress.current.remove(&self.site);
             progress.site_errors.remove(&self.site);
             progress.state_errors.remove(&self.site);
+            if let Some(broken) = broken {
+                progress.site_errors.insert(self.site.clone(), format!("site {:?}: {broken}", self.site));
+            }
             if let Some(error) = error {
                 let is_local = matches!(error, ScrapeError::State { .. });
                 let errors = if is_local { &mut progress.state_errors } else { &mut progress.site_errors };

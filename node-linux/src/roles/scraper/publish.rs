@@ -14,17 +14,22 @@ use symphony_adapters::{
     backoff::Backoff,
     broker::{Broker, BrokerError, Message},
     item::Item,
+    unix_time::now_ms,
 };
 use tokio::{io, sync::mpsc, time::timeout};
 use tokio_util::sync::CancellationToken;
 
 use super::{
-    journal::{Journal, Publication, Sent},
+    journal::Journal,
+    ledger::{Publication, Settled},
     progress::Meter,
 };
 
 /// Items between crawl and broker. If they pile up, the crawl waits.
-pub(super) const QUEUE_MAX: usize = 64;
+pub(super) const QUEUE_MAX: usize = 256;
+
+/// Longest time for which items are collected. Each batch costs a sync of the journal and one of the queue.
+const LINGER: Duration = Duration::from_millis(100);
 
 /// Longest wait for a confirm before the item is published again.
 const CONFIRM_TIMEOUT: Duration = Duration::from_secs(30);
@@ -52,18 +57,28 @@ impl Publisher<'_> {
         &self,
         journal: &mut Journal,
         mut queue: mpsc::Receiver<Publication>,
-    ) -> io::Result<Vec<Sent>> {
-        let mut confirmed = Vec::new();
+    ) -> io::Result<Vec<Settled>> {
+        let mut settled = Vec::new();
         let mut batch = Vec::new();
         while queue.recv_many(&mut batch, QUEUE_MAX).await > 0 {
+            let fill = async {
+                while batch.len() < QUEUE_MAX {
+                    let room = QUEUE_MAX - batch.len();
+                    if queue.recv_many(&mut batch, room).await == 0 {
+                        break;
+                    }
+                }
+            };
+            // What has arrived by then is the batch.
+            let _ = timeout(LINGER, fill).await;
             journal.sending(&batch).await?;
-            let whole = self.publish(journal, &batch, &mut confirmed).await?;
+            let whole = self.publish(journal, &batch, &mut settled).await?;
             batch.clear();
             if !whole {
                 break;
             }
         }
-        Ok(confirmed)
+        Ok(settled)
     }
 
     /// Publishes a batch that is in the journal. Returns false if the shutdown came first.
@@ -74,42 +89,45 @@ impl Publisher<'_> {
         &self,
         journal: &mut Journal,
         batch: &[Publication],
-        confirmed: &mut Vec<Sent>,
+        settled: &mut Vec<Settled>,
     ) -> io::Result<bool> {
-        let mut sending: FuturesUnordered<_> =
-            batch.iter().map(|publication| self.until_settled(publication)).collect();
+        let sending: FuturesUnordered<_> = batch
+            .iter()
+            .map(|publication| async move { (publication, self.until_settled(publication).await) })
+            .collect();
+        let mut sending = sending.ready_chunks(QUEUE_MAX);
         let grace = async {
             self.shutdown.cancelled().await;
             tokio::time::sleep(GRACE).await;
         };
         tokio::pin!(grace);
         loop {
-            tokio::select! {
-                sent = sending.next() => match sent {
-                    Some(sent) => {
-                        journal.sent(&sent).await?;
-                        self.meter.settled();
-                        if sent.is_confirmed() {
-                            self.meter.published();
-                        } else {
-                            self.meter.refused();
-                        }
-                        confirmed.push(sent);
-                    }
-                    None => return Ok(true),
-                },
+            let sent = tokio::select! {
+                sent = sending.next() => sent,
                 () = &mut grace => {
-                    tracing::info!(waiting = sending.len(), "unconfirmed items are sent at the next start");
+                    let waiting = sending.get_ref().len();
+                    tracing::info!(waiting, "unconfirmed items are sent at the next start");
                     return Ok(false);
                 }
+            };
+            let Some(sent) = sent else { return Ok(true) };
+            journal.sent(&sent).await?;
+            for (_, one) in sent {
+                self.meter.settled();
+                match one.queued_at_ms {
+                    Ok(_) => self.meter.published(),
+                    Err(_) => self.meter.refused(),
+                }
+                settled.push(one);
             }
         }
     }
 
-    async fn until_settled(&self, publication: &Publication) -> Sent {
+    async fn until_settled(&self, publication: &Publication) -> Settled {
+        let id = publication.id();
         let mut backoff = Backoff::new(BACKOFF_FIRST, BACKOFF_LONGEST);
         let message = Message {
-            id: publication.message_id.clone(),
+            id: publication.message_id.to_string(),
             content_type: Item::CONTENT_TYPE.to_owned(),
             body: Bytes::from(publication.item.to_message().unwrap_or_default()),
         };
@@ -119,10 +137,10 @@ impl Publisher<'_> {
                     if self.away.swap(false, Ordering::Relaxed) {
                         tracing::info!("the broker takes messages again");
                     }
-                    let Some(fault) = fault else { return Sent::of(publication) };
-                    let Item { id, url, .. } = &publication.item;
-                    tracing::error!(item = id, url, fault, "this item is a dead letter: no queue takes it");
-                    return Sent::refused(publication, fault);
+                    let Some(fault) = fault else { return Settled { id, queued_at_ms: Ok(now_ms()) } };
+                    let Item { id: item, url, .. } = &publication.item;
+                    tracing::error!(item, url, fault, "this item is a dead letter: no queue takes it");
+                    return Settled { id, queued_at_ms: Err(fault.into()) };
                 }
                 Ok(Err(error)) => error.to_string(),
                 Err(_) => "no confirmation in time".to_owned(),

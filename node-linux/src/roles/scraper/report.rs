@@ -1,271 +1,128 @@
 //! The files of a run: all items as CSV and JSON, with statistics and a summary of each field.
 
+mod columns;
+mod summary;
+
 use std::{
-    collections::{BTreeMap, BTreeSet},
-    time::Duration,
+    fs::File,
+    io::{self, Write},
 };
 
 use serde::Serialize;
-use serde_json::Value;
 use symphony_adapters::item::Item;
 use time::{OffsetDateTime, format_description::well_known::Rfc3339};
 
-use super::{extract::digest, journal::content_digest};
+use super::{spool::Span, statistics::Statistics};
+pub(super) use summary::Summary;
 
-/// Statistics of one run over one site.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
-pub(super) struct Statistics {
-    /// Whether every page was visited. Only then, items that were not seen are gone.
-    pub(super) complete: bool,
-    pub(super) duration_ms: u64,
-    /// Pages with a body.
-    pub(super) pages_fetched: u64,
-    /// Unchanged pages (304).
-    pub(super) pages_unchanged: u64,
-    /// Missing pages (404 and 410).
-    pub(super) pages_missing: u64,
-    /// Documents other than HTML.
-    pub(super) pages_skipped: u64,
-    /// Pages that robots.txt excludes.
-    pub(super) pages_disallowed: u64,
-    /// Pages that were not visited because of a limit.
-    pub(super) pages_left_out: u64,
-    /// Limits that were reached: settings of the site, or `page_size` for a page with too much content.
-    pub(super) limits_reached: BTreeSet<&'static str>,
-    /// Pages and robots.txt files that could not be fetched.
-    pub(super) errors: u64,
-    pub(super) retries: u64,
-    /// Bytes of the bodies, after decompression.
-    pub(super) bytes: u64,
-    pub(super) items_seen: u64,
-    pub(super) items_new: u64,
-    pub(super) items_changed: u64,
-    pub(super) items_unchanged: u64,
-    /// Items that an earlier run saw and this complete run did not.
-    pub(super) items_gone: u64,
-    /// Items that are dead letters, because no queue accepts them.
-    pub(super) items_refused: u64,
-    /// Items without their key or a required field.
-    pub(super) items_incomplete: u64,
-    /// Items that were found on several pages.
-    pub(super) items_repeated: u64,
-}
+/// Most bytes of items in a report of one part. The manager stores files of up to 64 MiB.
+const WHOLE_SIZE_MAX: usize = 56 * 1024 * 1024;
 
-/// The items of a run by id, and its statistics.
+/// Most bytes of items in each part of a larger report. Scraper, manager and leader each hold a part in memory.
+const PART_SIZE_MAX: usize = 16 * 1024 * 1024;
+
+/// The items of a run, and its statistics.
 pub(super) struct Report<'a> {
     pub(super) site: &'a str,
     pub(super) started_at: OffsetDateTime,
     pub(super) finished_at: OffsetDateTime,
     pub(super) statistics: &'a Statistics,
-    pub(super) items: &'a BTreeMap<String, Item>,
+    pub(super) summary: &'a Summary,
+    /// A file with the JSON of each item.
+    pub(super) file: &'a File,
+    /// The items in that file, sorted by id.
+    pub(super) items: &'a [Span],
+}
+
+/// The items of one JSON and one CSV file.
+pub(super) struct Part<'a> {
+    /// From 1.
+    number: usize,
+    count: usize,
+    items: &'a [Span],
+}
+
+impl Part<'_> {
+    /// Returns the end of the files' name; nothing for a whole report.
+    pub(super) fn suffix(&self) -> String {
+        if self.count == 1 { String::new() } else { format!("-part{:03}of{:03}", self.number, self.count) }
+    }
 }
 
 impl Report<'_> {
-    /// Returns a hash of the items. Two runs with the same items have the same hash.
-    pub(super) fn data_digest(&self) -> String {
-        digest(&self.items.values().map(content_digest).collect::<Vec<_>>())
+    /// Returns at least one part.
+    pub(super) fn parts(&self) -> Vec<Part<'_>> {
+        let size = |span: &Span| span.length + ",\n".len();
+        let is_small = self.items.iter().map(size).sum::<usize>() <= WHOLE_SIZE_MAX;
+        let (mut parts, mut rest) = (Vec::new(), self.items);
+        while parts.is_empty() || !rest.is_empty() {
+            let mut filled = 0;
+            let too_many = rest.iter().position(|span| {
+                filled += size(span);
+                !is_small && filled > PART_SIZE_MAX
+            });
+            let (items, after) = rest.split_at(too_many.map_or(rest.len(), |index| index.max(1)));
+            parts.push(items);
+            rest = after;
+        }
+        let count = parts.len();
+        parts.into_iter().zip(1..).map(|(items, number)| Part { number, count, items }).collect()
     }
 
-    /// # Errors
-    /// None for valid items.
-    pub(super) fn to_json(&self) -> serde_json::Result<Vec<u8>> {
+    /// Writes a JSON object with one item on each line. Statistics and summary are those of the whole run.
+    pub(super) fn write_json(&self, part: &Part<'_>, output: &mut dyn Write) -> io::Result<()> {
         #[derive(Serialize)]
-        struct JsonReport<'a> {
+        struct Head<'a> {
             site: &'a str,
             started_at: String,
             finished_at: String,
+            part: usize,
+            parts: usize,
             statistics: &'a Statistics,
-            fields: BTreeMap<&'a str, Summary>,
-            items: Vec<&'a Item>,
+            fields: &'a Summary,
         }
-        serde_json::to_vec_pretty(&JsonReport {
+        let head = serde_json::to_string_pretty(&Head {
             site: self.site,
             started_at: rfc3339(self.started_at),
             finished_at: rfc3339(self.finished_at),
+            part: part.number,
+            parts: part.count,
             statistics: self.statistics,
-            fields: summarize(self.items.values()),
-            items: self.items.values().collect(),
-        })
-    }
-
-    /// Returns a line for each item. Money takes two columns.
-    ///
-    /// # Errors
-    /// None for valid items.
-    pub(super) fn to_csv(&self) -> csv::Result<Vec<u8>> {
-        let columns = columns(self.items.values());
-        let mut writer = csv::Writer::from_writer(Vec::new());
-        writer.write_record(columns.iter().map(|column| inert(&column.heading)))?;
-        for item in self.items.values() {
-            writer.write_record(columns.iter().map(|column| column.cell(item)))?;
+            fields: self.summary,
+        })?;
+        write!(output, "{},\n  \"items\": [", head.strip_suffix("\n}").unwrap_or_default())?;
+        for (index, span) in part.items.iter().enumerate() {
+            output.write_all(if index == 0 { b"\n" } else { b",\n" })?;
+            output.write_all(&span.read(self.file)?)?;
         }
-        writer.into_inner().map_err(|error| csv::Error::from(error.into_error()))
+        output.write_all(b"\n  ]\n}\n")
     }
-}
 
-/// Summary of the values of a field.
-#[derive(Debug, Default, PartialEq, Serialize)]
-struct Summary {
-    /// Number of items with the field.
-    present: u64,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    numbers: Option<Spread<f64>>,
-    /// Amounts by currency.
-    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
-    money: BTreeMap<String, Spread<String>>,
-}
-
-#[derive(Debug, PartialEq, Serialize)]
-struct Spread<T> {
-    count: u64,
-    min: T,
-    mean: T,
-    max: T,
-}
-
-fn summarize<'a>(items: impl Iterator<Item = &'a Item>) -> BTreeMap<&'a str, Summary> {
-    #[derive(Default)]
-    struct Values {
-        present: u64,
-        numbers: Vec<f64>,
-        money: BTreeMap<String, Vec<f64>>,
-    }
-    let mut fields: BTreeMap<&str, Values> = BTreeMap::new();
-    for (name, value) in items.flat_map(|item| &item.fields) {
-        let values = fields.entry(name).or_default();
-        values.present += 1;
-        match value {
-            Value::Number(number) => values.numbers.extend(number.as_f64()),
-            Value::Object(money) => {
-                let text = |key: &str| money.get(key).and_then(Value::as_str);
-                if let (Some(Ok(amount)), Some(currency)) = (text("amount").map(str::parse), text("currency")) {
-                    values.money.entry(currency.to_owned()).or_default().push(amount);
-                }
-            }
-            _ => {}
+    /// Writes a line for each item.
+    pub(super) fn write_csv(&self, part: &Part<'_>, output: &mut dyn Write) -> io::Result<()> {
+        let columns = columns::columns(self.summary);
+        let mut writer = csv::Writer::from_writer(output);
+        writer.write_record(columns.iter().map(columns::Column::heading))?;
+        for span in part.items {
+            let item: Item = serde_json::from_slice(&span.read(self.file)?)?;
+            writer.write_record(columns.iter().map(|column| column.cell(&item)))?;
         }
+        writer.flush()
     }
-    let in_money = |spread: Spread<f64>| Spread {
-        count: spread.count,
-        min: format!("{:.2}", spread.min),
-        mean: format!("{:.2}", spread.mean),
-        max: format!("{:.2}", spread.max),
-    };
-    let summary = |values: Values| Summary {
-        present: values.present,
-        numbers: spread(&values.numbers),
-        money: values
-            .money
-            .into_iter()
-            .filter_map(|(currency, amounts)| Some((currency, in_money(spread(&amounts)?))))
-            .collect(),
-    };
-    fields.into_iter().map(|(name, values)| (name, summary(values))).collect()
-}
-
-fn spread(values: &[f64]) -> Option<Spread<f64>> {
-    let count = u32::try_from(values.len()).ok().filter(|&count| count > 0)?;
-    Some(Spread {
-        count: u64::from(count),
-        min: values.iter().copied().fold(f64::INFINITY, f64::min),
-        mean: values.iter().sum::<f64>() / f64::from(count),
-        max: values.iter().copied().fold(f64::NEG_INFINITY, f64::max),
-    })
-}
-
-struct Column {
-    heading: String,
-    source: ColumnSource,
-}
-
-enum ColumnSource {
-    Id,
-    Title,
-    Url,
-    ScrapedAt,
-    Field(String),
-    Currency(String),
-}
-
-impl Column {
-    fn cell(&self, item: &Item) -> String {
-        match &self.source {
-            ColumnSource::Id => inert(&item.id),
-            ColumnSource::Title => inert(&item.title),
-            ColumnSource::Url => inert(&item.url),
-            ColumnSource::ScrapedAt => {
-                let at = OffsetDateTime::from_unix_timestamp_nanos(i128::from(item.scraped_at_ms) * 1_000_000);
-                at.map(rfc3339).unwrap_or_default()
-            }
-            ColumnSource::Field(name) => match item.fields.get(name) {
-                Some(Value::String(text)) => inert(text),
-                Some(Value::Object(money)) => part(money, "amount"),
-                Some(other) => other.to_string(),
-                None => String::new(),
-            },
-            ColumnSource::Currency(name) => match item.fields.get(name) {
-                Some(Value::Object(money)) => part(money, "currency"),
-                _ => String::new(),
-            },
-        }
-    }
-}
-
-fn part(money: &serde_json::Map<String, Value>, name: &str) -> String {
-    money.get(name).and_then(Value::as_str).unwrap_or_default().to_owned()
-}
-
-/// Returns the columns. A field with the name of a fixed column gets another heading.
-fn columns<'a>(items: impl Iterator<Item = &'a Item>) -> Vec<Column> {
-    let mut fields: BTreeMap<&str, bool> = BTreeMap::new();
-    for (name, value) in items.flat_map(|item| &item.fields) {
-        *fields.entry(name).or_default() |= value.is_object();
-    }
-    let fixed = [
-        ("id", ColumnSource::Id),
-        ("title", ColumnSource::Title),
-        ("url", ColumnSource::Url),
-        ("scraped_at", ColumnSource::ScrapedAt),
-    ];
-    let mut columns: Vec<Column> =
-        fixed.into_iter().map(|(heading, source)| Column { heading: heading.to_owned(), source }).collect();
-    let mut taken: BTreeSet<String> = columns.iter().map(|column| column.heading.clone()).collect();
-    let mut add = |mut heading: String, source: ColumnSource| {
-        while !taken.insert(heading.clone()) {
-            heading = format!("field_{heading}");
-        }
-        columns.push(Column { heading, source });
-    };
-    for (name, is_money) in fields {
-        add(name.to_owned(), ColumnSource::Field(name.to_owned()));
-        if is_money {
-            add(format!("{name}_currency"), ColumnSource::Currency(name.to_owned()));
-        }
-    }
-    columns
-}
-
-/// Marks a text that a spreadsheet would read as a formula.
-fn inert(text: &str) -> String {
-    if text.starts_with(['=', '+', '-', '@', '\t', '\r']) { format!("'{text}") } else { text.to_owned() }
 }
 
 fn rfc3339(at: OffsetDateTime) -> String {
     at.replace_nanosecond(0).unwrap_or(at).format(&Rfc3339).unwrap_or_default()
 }
 
-/// Returns a duration in milliseconds.
-pub(super) fn milliseconds(duration: Duration) -> u64 {
-    u64::try_from(duration.as_millis()).unwrap_or(u64::MAX)
-}
-
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
+    use serde_json::{Value, json};
 
     use super::*;
+    use crate::roles::scraper::spool::Spool;
 
-    fn items() -> BTreeMap<String, Item> {
+    fn items() -> Vec<Item> {
         let item = |id: &str, title: &str, fields: Value| Item {
             id: id.to_owned(),
             site: "s".to_owned(),
@@ -279,19 +136,30 @@ mod tests {
             item("b", "Tea, \"green\"", json!({"price": {"amount": "8.00", "currency": "EUR"}, "stars": 4})),
             item("c", "@home", json!({"price": {"amount": "3.00", "currency": "GBP"}, "note": "-"})),
         ]
-        .into_iter()
-        .map(|item| (item.id.clone(), item))
-        .collect()
+        .into()
     }
 
-    fn report<'a>(items: &'a BTreeMap<String, Item>, statistics: &'a Statistics) -> Report<'a> {
-        let at = OffsetDateTime::UNIX_EPOCH;
-        Report { site: "s", started_at: at, finished_at: at, statistics, items }
+    /// Returns the JSON and the CSV of each part.
+    fn files(items: &[Item], statistics: &Statistics) -> Vec<(Value, String)> {
+        let folder = tempfile::tempdir().unwrap();
+        let (mut spool, mut summary) = (Spool::create(&folder.path().join("items")).unwrap(), Summary::default());
+        let spans: Vec<_> = items.iter().map(|item| spool.push(&item.to_message().unwrap()).unwrap()).collect();
+        items.iter().for_each(|item| summary.add(item));
+        let (at, file) = (OffsetDateTime::UNIX_EPOCH, spool.flush().unwrap());
+        let report =
+            Report { site: "s", started_at: at, finished_at: at, statistics, summary: &summary, file, items: &spans };
+        let write = |part: &Part<'_>| {
+            let (mut json, mut csv) = (Vec::new(), Vec::new());
+            report.write_json(part, &mut json).unwrap();
+            report.write_csv(part, &mut csv).unwrap();
+            (serde_json::from_slice(&json).unwrap(), String::from_utf8(csv).unwrap())
+        };
+        report.parts().iter().map(write).collect()
     }
 
     #[test]
     fn a_spreadsheet_gets_text_as_text_and_numbers_as_numbers() {
-        let csv = String::from_utf8(report(&items(), &Statistics::default()).to_csv().unwrap()).unwrap();
+        let csv = files(&items(), &Statistics::default()).remove(0).1;
         assert_eq!(
             csv,
             "id,title,url,scraped_at,note,price,price_currency,stars,field_title\n\
@@ -304,7 +172,7 @@ mod tests {
     #[test]
     fn json_tells_what_the_run_came_to() {
         let statistics = Statistics { items_seen: 3, complete: true, ..Statistics::default() };
-        let document: Value = serde_json::from_slice(&report(&items(), &statistics).to_json().unwrap()).unwrap();
+        let (document, _) = files(&items(), &statistics).remove(0);
         assert_eq!(document["statistics"]["items_seen"], 3);
         assert_eq!(document["items"].as_array().unwrap().len(), 3);
         assert_eq!(
@@ -321,12 +189,17 @@ mod tests {
     }
 
     #[test]
-    fn the_digest_is_of_the_data_alone() {
-        let (mut later, statistics) = (items(), Statistics { retries: 3, ..Statistics::default() });
-        later.values_mut().for_each(|item| item.scraped_at_ms += 1);
-        let first = report(&items(), &Statistics::default()).data_digest();
-        assert_eq!(report(&later, &statistics).data_digest(), first);
-        later.remove("a");
-        assert_ne!(report(&later, &statistics).data_digest(), first);
+    fn a_report_that_is_too_large_for_one_file_is_cut_into_parts() {
+        let (statistics, summary, at) = (Statistics::default(), Summary::default(), OffsetDateTime::UNIX_EPOCH);
+        let file = tempfile::tempfile().unwrap();
+        let parts = |count: usize| {
+            let items = &vec![Span { offset: 0, length: 1024 * 1024 }; count];
+            let (statistics, summary, file) = (&statistics, &summary, &file);
+            let report = Report { site: "s", started_at: at, finished_at: at, statistics, summary, file, items };
+            report.parts().iter().map(|part| (part.suffix(), part.items.len())).collect::<Vec<_>>()
+        };
+        assert_eq!((parts(0), parts(50)), (vec![(String::new(), 0)], vec![(String::new(), 50)]));
+        let expected = [(1, 15), (2, 15), (3, 15), (4, 15), (5, 10)];
+        assert_eq!(parts(70), expected.map(|(number, items)| (format!("-part00{number}of005"), items)));
     }
 }

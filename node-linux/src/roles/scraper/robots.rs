@@ -4,8 +4,9 @@ use url::Url;
 
 use super::{
     address::normalize,
-    fetch::{AGENT, FetchOutcome, FetchedPage, Fetcher, Reply, Validators},
+    fetch::{AGENT, FetchOutcome, FetchedPage, Fetcher, Validators},
     rules::Rules,
+    statistics::Statistics,
 };
 
 /// At least 500 KiB must be read (RFC 9309, 2.5).
@@ -14,30 +15,24 @@ const SIZE_MAX: usize = 512 * 1024;
 /// Redirects that are followed. The RFC asks for at least five (2.3.1.2).
 const REDIRECTS_MAX: usize = 5;
 
-/// Returns the rules for the origin of `url`. A 4xx status means that there are none. Returns none if they cannot be
-/// fetched: then nothing may be fetched from the origin in this run.
-pub(super) async fn fetch(fetcher: &Fetcher, url: &Url) -> (Option<Rules>, Reply) {
-    let mut cost = Reply { answer: FetchOutcome::NotModified, retries: 0, bytes: 0 };
-    let Some(mut at) = normalize(url, "/robots.txt") else { return (None, cost) };
+/// Returns the rules for the origin of `url`. A 4xx status means that there are none. Returns the reason if they cannot
+/// be fetched: then nothing may be fetched from the origin in this run.
+pub(super) async fn fetch(fetcher: &Fetcher, url: &Url, statistics: &mut Statistics) -> Result<Rules, String> {
+    let mut at = normalize(url, "/robots.txt").ok_or("the host's name is too long")?;
     for _ in 0..=REDIRECTS_MAX {
         let reply = fetcher.get(&at, &Validators::default(), SIZE_MAX).await;
-        cost.retries += reply.retries;
-        cost.bytes += reply.bytes;
-        let reason = match reply.answer {
-            FetchOutcome::Page(page) => return (Some(read(&at, &page)), cost),
-            FetchOutcome::Refused(_) => return (Some(Rules::default()), cost),
-            FetchOutcome::Redirect(to) => {
-                at = to;
-                continue;
-            }
-            FetchOutcome::NotModified => "304 to an unconditional request".to_owned(),
-            FetchOutcome::Failed(reason) => reason,
-        };
-        tracing::warn!(url = %at, reason, "robots.txt cannot be fetched: nothing is fetched from its site in this run");
-        return (None, cost);
+        statistics.retries += u64::from(reply.retries);
+        statistics.bytes += reply.bytes;
+        match reply.answer {
+            FetchOutcome::Page(page) => return Ok(read(&at, &page)),
+            FetchOutcome::Refused(_) => return Ok(Rules::default()),
+            FetchOutcome::Redirect(redirect) => at = redirect.to,
+            FetchOutcome::NotModified => return Err("304 to an unconditional request".to_owned()),
+            FetchOutcome::Failed(reason) => return Err(reason),
+            FetchOutcome::Paused(paused) => return Err(paused.to_string()),
+        }
     }
-    tracing::warn!(%url, "too many redirects of robots.txt: nothing is fetched from its site in this run");
-    (None, cost)
+    Err("too many redirects".to_owned())
 }
 
 fn read(url: &Url, page: &FetchedPage) -> Rules {

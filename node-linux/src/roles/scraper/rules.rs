@@ -18,6 +18,8 @@ pub(super) struct Rules {
     rules: Vec<Rule>,
     /// Minimum time between requests.
     pub(super) crawl_delay: Option<Duration>,
+    /// The values of the `Sitemap` lines, which apply to every crawler.
+    pub(super) sitemaps: Vec<String>,
 }
 
 #[derive(Debug)]
@@ -46,6 +48,7 @@ impl Rules {
         let mut audience = Audience::Everybody;
         // Consecutive User-agent lines start one group.
         let mut group_begins = true;
+        let mut sitemaps = Vec::new();
         let text = text.strip_prefix(b"\xef\xbb\xbf").unwrap_or(text);
         for (key, value) in text.split(|byte| matches!(byte, b'\n' | b'\r' | 0)).filter_map(key_and_value) {
             if matches!(key.as_str(), "user-agent" | "user agent" | "useragent") {
@@ -55,6 +58,10 @@ impl Rules {
                 if audience == Audience::Us {
                     ours.get_or_insert_default();
                 }
+                continue;
+            }
+            if key == "sitemap" {
+                sitemaps.push(String::from_utf8_lossy(value).into_owned());
                 continue;
             }
             let mut unheeded = Self::default();
@@ -73,7 +80,7 @@ impl Rules {
                 group.crawl_delay = group.crawl_delay.or_else(|| duration(value));
             }
         }
-        ours.unwrap_or(everybodys)
+        Self { sitemaps, ..ours.unwrap_or(everybodys) }
     }
 
     /// Returns whether a URL may be fetched: the longest matching rule decides. If two have the same length, the
@@ -86,7 +93,8 @@ impl Rules {
 
     /// Returns the size of the rules in memory, in bytes.
     pub(super) fn size(&self) -> usize {
-        self.rules.iter().map(|rule| size_of::<Rule>() + rule.pattern.len()).sum()
+        let rules = self.rules.iter().map(|rule| size_of::<Rule>() + rule.pattern.len());
+        rules.chain(self.sitemaps.iter().map(|sitemap| size_of::<String>() + sitemap.len())).sum()
     }
 }
 

@@ -1,93 +1,94 @@
 //! One run over one site.
 
 use std::{
-    collections::{BTreeMap, HashSet, btree_map::Entry},
+    io,
     path::{Path, PathBuf},
-    sync::{Arc, atomic::AtomicBool},
-};
-
-use symphony_adapters::{broker::Broker, item::Item, tls::Tls, unix_time::now_ms};
-use time::OffsetDateTime;
-use tokio::{
-    fs,
-    sync::{Mutex, Notify, mpsc, watch},
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering},
+    },
     time::Instant,
 };
+
+use symphony_adapters::{broker::Broker, task, tls::Tls, unix_time::now_ms};
+use time::OffsetDateTime;
+use tokio::sync::{Notify, mpsc, watch};
 use tokio_util::sync::CancellationToken;
 
 use super::{
-    ScrapeError,
+    LatestFindings, ScrapeError,
     crawl::{Crawl, CrawlLimits},
     deliver::Outgoing,
-    destinations::Destinations,
+    digest::Digest,
     fetch::Fetcher,
-    journal::{Journal, Ledger, News, content_digest},
-    pace::Pace,
+    findings::{Finding, Findings, Severity},
+    gone,
+    journal::{self, Journal},
+    ledger::Ledger,
     pages::Pages,
     plan::SitePlan,
     progress::{Meter, Progress},
     publish::{Publisher, QUEUE_MAX},
-    report::{Report, Statistics, milliseconds},
+    report::Report,
+    routes::{Past, Routes},
+    sort::{Sorted, Sorter},
+    statistics::Statistics,
     visit::Tools,
 };
-use crate::config::Site;
+use crate::config::SiteSettings;
+
+/// Pages between crawl and sorter. If they pile up, the crawl waits.
+const HARVESTS_MAX: usize = 8;
 
 /// A site, and what its runs need.
 pub(super) struct SiteRunner {
-    tools: Arc<Tools>,
+    plan: Arc<SitePlan>,
+    fetcher: Arc<Fetcher>,
     limits: CrawlLimits,
     folder: PathBuf,
-    outgoing: Outgoing,
     meter: Meter,
-    broker: Arc<dyn Broker>,
-    arrived: Arc<Notify>,
-    shutdown: CancellationToken,
+    around: Arc<Surroundings>,
 }
 
 /// Shared by all sites.
-pub(super) struct Surroundings<'a> {
-    pub(super) state: &'a Path,
-    pub(super) tls: &'a Tls,
+pub(super) struct Surroundings {
+    pub(super) state: PathBuf,
+    pub(super) tls: Tls,
     pub(super) broker: Arc<dyn Broker>,
     pub(super) progress: Arc<watch::Sender<Progress>>,
+    pub(super) findings: watch::Sender<LatestFindings>,
     pub(super) arrived: Arc<Notify>,
     pub(super) shutdown: CancellationToken,
+}
+
+/// A crawl whose items are all published.
+struct Crawled {
+    sorted: Sorted,
+    tools: Arc<Tools>,
+    past: Past,
+    routes: Routes,
+    statistics: Statistics,
+    /// Why the run says nothing about the site: no page could be read, or no known item was found.
+    failure: Option<ScrapeError>,
 }
 
 impl SiteRunner {
     /// # Errors
     /// [`ScrapeError::Configuration`].
-    pub(super) fn new(site: &Site, plan: SitePlan, around: &Surroundings<'_>) -> Result<Self, ScrapeError> {
-        let folder = around.state.join(&plan.slug);
-        let destinations = Destinations::new(&plan.start, site.private_network);
-        let fetcher = Fetcher::new(Pace::new(site.delay), site.retries, around.tls, destinations);
-        let fetcher = fetcher.map_err(|error| ScrapeError::Configuration {
-            site: site.name.clone(),
-            reason: format!("no HTTP client: {error}"),
-        })?;
-        let pages = Pages::new(folder.join("pages"), plan.fingerprint.clone());
+    pub(super) fn new(site: &SiteSettings, around: &Arc<Surroundings>) -> Result<Self, ScrapeError> {
+        let plan = SitePlan::compile(site)?;
         Ok(Self {
-            tools: Arc::new(Tools { plan, fetcher, pages, reading: Mutex::new(()) }),
-            limits: CrawlLimits { pages_max: site.pages_max, items_max: site.items_max, concurrency: site.concurrency },
-            outgoing: Outgoing::new(&folder),
-            folder,
+            fetcher: Arc::new(Fetcher::new(site, &plan, &around.tls)?),
+            limits: CrawlLimits::of(site),
+            folder: around.state.join(&plan.slug),
             meter: Meter::new(&site.name, Arc::clone(&around.progress)),
-            broker: Arc::clone(&around.broker),
-            arrived: Arc::clone(&around.arrived),
-            shutdown: around.shutdown.clone(),
+            around: Arc::clone(around),
+            plan: Arc::new(plan),
         })
-    }
-
-    pub(super) fn outgoing(&self) -> Outgoing {
-        self.outgoing.clone()
     }
 
     pub(super) fn folder(&self) -> &Path {
         &self.folder
-    }
-
-    pub(super) fn name(&self) -> &str {
-        &self.tools.plan.name
     }
 
     /// Scrapes the site once.
@@ -96,84 +97,99 @@ impl SiteRunner {
     /// [`ScrapeError::State`], [`ScrapeError::Unreachable`], [`ScrapeError::NoItems`].
     pub(super) async fn run(&self) -> Result<(), ScrapeError> {
         self.meter.started();
-        let result = self.run_metered().await;
-        self.meter.finished(result.as_ref().err());
+        let (findings, result) = match self.run_metered().await {
+            Ok((findings, failure)) => (findings.into_list(), failure.map_or(Ok(()), Err)),
+            Err(error) => (Vec::new(), Err(ScrapeError::State { folder: self.folder.clone(), error })),
+        };
+        for finding in &findings {
+            tracing::warn!(site = self.plan.name, "{finding}");
+        }
+        let broken = findings.first().filter(|finding| finding.severity == Severity::Broken).map(Finding::to_string);
+        self.around.findings.send_modify(|latest| drop(latest.insert(self.plan.name.clone(), findings)));
+        self.meter.finished(result.as_ref().err(), broken.as_deref());
         result
     }
 
-    async fn run_metered(&self) -> Result<(), ScrapeError> {
-        let (started_at, clock) = (OffsetDateTime::now_utc(), Instant::now());
-        let publisher = Publisher {
-            broker: &self.broker,
-            meter: &self.meter,
-            shutdown: &self.shutdown,
-            away: AtomicBool::new(false),
-        };
-        fs::create_dir_all(self.folder.join("pages")).await.map_err(|error| self.state_error(error))?;
-        let opened = Journal::open(&self.folder.join("journal.jsonl")).await;
-        let (mut journal, mut ledger) = opened.map_err(|error| self.state_error(error))?;
-        if !self.send_pending(&publisher, &mut journal, &mut ledger).await? {
-            return Ok(());
-        }
-
-        let mut crawl = Crawl::new(Arc::clone(&self.tools), self.limits, &self.meter, &self.shutdown);
-        let mut found = SeenItems { items: BTreeMap::new(), ledger: &ledger, meter: &self.meter };
-        let (sender, queue) = mpsc::channel(QUEUE_MAX);
-        // The crawl ends early if the journal cannot be written, because items cannot be published then.
-        let crawling = async {
-            let sender = sender;
-            while let Some(items) = crawl.next().await {
-                for item in items {
-                    if let Some(publication) = found.sort(item, &mut crawl.statistics)
-                        && sender.send(publication).await.is_err()
-                    {
-                        return;
-                    }
-                }
-            }
-        };
-        let ((), confirmed) = tokio::join!(crawling, publisher.drain(&mut journal, queue));
-        let items = found.items;
-        for sent in confirmed.map_err(|error| self.state_error(error))? {
-            ledger.mark_sent(sent);
-        }
-
-        let mut statistics = std::mem::take(&mut crawl.statistics);
-        let failure = self.failure(&crawl, &statistics, &ledger, &items);
-        statistics.complete &= failure.is_none();
-        statistics.items_gone = ledger.mark_seen(&items, statistics.complete, now_ms());
-        statistics.items_refused = count_refused(&ledger, &items);
-        statistics.duration_ms = milliseconds(clock.elapsed());
-        self.log(&statistics);
-        if self.shutdown.is_cancelled() {
-            return Ok(());
-        }
-        let report = Report {
-            site: self.name(),
-            started_at,
-            finished_at: OffsetDateTime::now_utc(),
-            statistics: &statistics,
-            items: &items,
-        };
-        let settled = self.settle(&mut journal, &ledger, crawl.known(), &report, failure.is_none()).await;
-        settled.map_err(|error| self.state_error(error))?;
-        failure.map_or(Ok(()), Err)
+    async fn run_metered(&self) -> io::Result<(Findings, Option<ScrapeError>)> {
+        let started = (OffsetDateTime::now_utc(), Instant::now());
+        let Some(crawled) = self.crawl().await? else { return Ok((Findings::default(), None)) };
+        let (folder, arrived) = (self.folder.clone(), Arc::clone(&self.around.arrived));
+        task::blocking(move || crawled.settle(&folder, started, &arrived)).await?
     }
 
-    /// Returns why the run says nothing about the site: no page could be read, or no known item was found.
-    fn failure(
-        &self,
-        crawl: &Crawl<'_>,
-        statistics: &Statistics,
-        ledger: &Ledger,
-        items: &BTreeMap<String, Item>,
-    ) -> Option<ScrapeError> {
-        let site = self.name().to_owned();
-        if let Some(reason) = crawl.failure(statistics) {
+    /// Crawls the site, and publishes its news. Returns none after a shutdown.
+    async fn crawl(&self) -> io::Result<Option<Crawled>> {
+        let Surroundings { broker, shutdown, .. } = &*self.around;
+        let publisher = Publisher { broker, meter: &self.meter, shutdown, away: AtomicBool::new(false) };
+        let (folder, fingerprint) = (self.folder.clone(), self.plan.fingerprint);
+        let open = move || io::Result::Ok((Pages::open(&folder.join("pages"), fingerprint)?, Journal::open(&folder)?));
+        let (pages, (mut journal, mut ledger)) = task::blocking(open).await??;
+        if !self.send_pending(&publisher, &mut journal, &mut ledger).await? {
+            return Ok(None);
+        }
+        let (folder, plan, meter) = (self.folder.clone(), Arc::clone(&self.plan), self.meter.clone());
+        let prepare =
+            move || io::Result::Ok((Past::read(&folder, &ledger)?, Sorter::new(&folder, plan, ledger, meter)?));
+        let (past, mut sorter) = task::blocking(prepare).await??;
+        let tools = Arc::new(Tools {
+            plan: Arc::clone(&self.plan),
+            fetcher: Arc::clone(&self.fetcher),
+            pages: Some(pages),
+            sitemap_is_stale: AtomicBool::new(past.sitemap_is_stale),
+        });
+
+        // Each stage ends when the one before it has ended, or when the one after it has failed.
+        let mut crawl = Crawl::new(Arc::clone(&tools), &past, self.limits, &self.meter, shutdown);
+        let (harvests, mut harvested) = mpsc::channel(HARVESTS_MAX);
+        let (queue, queued) = mpsc::channel(QUEUE_MAX);
+        let crawling = async {
+            let harvests = harvests;
+            while let Some(harvest) = crawl.next().await
+                && harvests.send(Some(harvest)).await.is_ok()
+            {}
+            // Held items are released only at the end of a crawl that was not interrupted.
+            if !shutdown.is_cancelled() {
+                let _ = harvests.send(None).await;
+            }
+        };
+        let sorting = task::blocking(move || {
+            while let Some(harvest) = harvested.blocking_recv() {
+                match harvest {
+                    Some(harvest) => sorter.offer(harvest, &queue)?,
+                    None => sorter.release(&queue)?,
+                }
+            }
+            io::Result::Ok(sorter.sorted)
+        });
+        let ((), sorted, settled) = tokio::join!(crawling, sorting, publisher.drain(&mut journal, queued));
+        let settled = settled?;
+        if shutdown.is_cancelled() {
+            return Ok(None);
+        }
+        let mut sorted = sorted??;
+        settled.into_iter().for_each(|settled| sorted.ledger.settle(settled));
+
+        let failure = self.judge(&mut crawl, &mut sorted);
+        let Crawl { frontier, statistics, findings, .. } = crawl;
+        sorted.findings.append(findings);
+        Ok(Some(Crawled { sorted, tools, routes: frontier.routes, past, statistics, failure }))
+    }
+
+    /// Adds the findings about the whole crawl. Returns why it says nothing about the site, if that is so.
+    fn judge(&self, crawl: &mut Crawl<'_>, sorted: &mut Sorted) -> Option<ScrapeError> {
+        let site = self.plan.name.clone();
+        if let Some(reason) = crawl.failure() {
+            sorted.findings.add(Severity::Broken, format!("nothing could be fetched: {reason}"));
+            crawl.findings = Findings::default();
             return Some(ScrapeError::Unreachable { site, reason });
         }
-        let known = ledger.published.values().filter(|published| !published.gone).count();
-        (items.is_empty() && known > 0).then(|| ScrapeError::NoItems { site, known, folder: self.folder.clone() })
+        if sorted.statistics.items_seen > 0 {
+            crawl.idle_settings().into_iter().for_each(|sentence| sorted.findings.add(Severity::Warning, sentence));
+            return None;
+        }
+        sorted.findings.add(Severity::Broken, crawl.no_items());
+        let known = sorted.ledger.present().count();
+        (known > 0).then(|| ScrapeError::NoItems { site, known, folder: self.folder.clone() })
     }
 
     /// Publishes items that an earlier run did not see confirmed. Returns false if the shutdown came first.
@@ -182,108 +198,75 @@ impl SiteRunner {
         publisher: &Publisher<'_>,
         journal: &mut Journal,
         ledger: &mut Ledger,
-    ) -> Result<bool, ScrapeError> {
+    ) -> io::Result<bool> {
         let pending: Vec<_> = ledger.pending.values().cloned().collect();
         self.meter.waiting(pending.len());
         for batch in pending.chunks(QUEUE_MAX) {
-            tracing::info!(site = self.name(), items = batch.len(), "sending what an earlier run left over");
-            let mut confirmed = Vec::new();
-            let whole = publisher.publish(journal, batch, &mut confirmed).await;
-            for sent in confirmed {
-                ledger.mark_sent(sent);
-            }
-            if !whole.map_err(|error| self.state_error(error))? {
+            tracing::info!(site = self.plan.name, items = batch.len(), "sending what an earlier run left over");
+            let mut settled = Vec::new();
+            if !publisher.publish(journal, batch, &mut settled).await? {
                 return Ok(false);
             }
+            settled.into_iter().for_each(|settled| ledger.settle(settled));
         }
         Ok(true)
     }
-
-    async fn settle(
-        &self,
-        journal: &mut Journal,
-        ledger: &Ledger,
-        known: &HashSet<url::Url>,
-        report: &Report<'_>,
-        reached: bool,
-    ) -> std::io::Result<()> {
-        journal.compact(ledger).await?;
-        self.tools.pages.tidy(known, report.statistics.complete).await?;
-        if reached && self.outgoing.put(&self.tools.plan.slug, report, ledger.digest()).await? > 0 {
-            self.arrived.notify_one();
-        }
-        Ok(())
-    }
-
-    fn log(&self, statistics: &Statistics) {
-        tracing::info!(
-            site = self.name(),
-            complete = statistics.complete,
-            pages_fetched = statistics.pages_fetched,
-            pages_unchanged = statistics.pages_unchanged,
-            items_seen = statistics.items_seen,
-            items_new = statistics.items_new,
-            items_changed = statistics.items_changed,
-            items_gone = statistics.items_gone,
-            items_refused = statistics.items_refused,
-            errors = statistics.errors,
-            retries = statistics.retries,
-            bytes = statistics.bytes,
-            duration_ms = statistics.duration_ms,
-            "run over"
-        );
-    }
-
-    fn state_error(&self, error: std::io::Error) -> ScrapeError {
-        ScrapeError::State { folder: self.folder.clone(), error }
-    }
 }
 
-/// Collects the items of a run.
-struct SeenItems<'a> {
-    items: BTreeMap<String, Item>,
-    ledger: &'a Ledger,
-    meter: &'a Meter,
-}
-
-impl SeenItems<'_> {
-    /// Adds an item unless its id is known, and returns it if it must be published.
-    fn sort(&mut self, item: Item, statistics: &mut Statistics) -> Option<super::journal::Publication> {
-        let slot = match self.items.entry(item.id.clone()) {
-            Entry::Vacant(slot) => slot,
-            Entry::Occupied(first) => {
-                statistics.items_repeated += 1;
-                if content_digest(first.get()) != content_digest(&item) {
-                    tracing::debug!(url = item.url, first = first.get().url, "two pages differ about an item");
-                }
-                return None;
-            }
+impl Crawled {
+    /// Marks the items that are gone, and writes the state and the report. Blocks.
+    fn settle(
+        self,
+        folder: &Path,
+        (started_at, clock): (OffsetDateTime, Instant),
+        arrived: &Notify,
+    ) -> io::Result<(Findings, Option<ScrapeError>)> {
+        let Self { mut sorted, tools, past, routes, mut statistics, failure } = self;
+        let (plan, complete) = (&*tools.plan, statistics.complete && failure.is_none());
+        let (items_gone, items_unconfirmed) = gone::mark(&mut sorted, plan, (&past, &routes), complete, now_ms());
+        let Sorted { ledger, seen, mut findings, statistics: items, .. } = sorted;
+        let published = || seen.ids().filter_map(|id| ledger.published.get(&id));
+        statistics = Statistics {
+            complete: complete && items_unconfirmed == 0,
+            duration_ms: u64::try_from(clock.elapsed().as_millis()).unwrap_or(u64::MAX),
+            items_seen: items.items_seen,
+            items_new: items.items_new,
+            items_changed: items.items_changed,
+            items_unchanged: items.items_unchanged,
+            items_repeated: items.items_repeated,
+            items_conflicting: items.items_conflicting,
+            items_refused: published().filter(|published| published.refused.is_some()).count() as u64,
+            items_gone,
+            items_unconfirmed,
+            ..statistics
         };
-        self.meter.seen();
-        statistics.items_seen += 1;
-        let news = self.ledger.news(&item);
-        slot.insert(item);
-        match news {
-            News::Unchanged => {
-                statistics.items_unchanged += 1;
-                None
-            }
-            News::New(publication) => {
-                statistics.items_new += 1;
-                self.meter.waiting(1);
-                Some(publication)
-            }
-            News::Changed(publication) => {
-                statistics.items_changed += 1;
-                self.meter.waiting(1);
-                Some(publication)
-            }
-        }
-    }
-}
+        statistics.log(&plan.name);
 
-/// Counts the items of a run that are dead letters.
-fn count_refused(ledger: &Ledger, items: &BTreeMap<String, Item>) -> u64 {
-    let published = items.keys().filter_map(|id| ledger.published.get(id));
-    published.filter(|published| published.refused.is_some()).count() as u64
+        let sitemap_is_stale = tools.sitemap_is_stale.load(Ordering::Relaxed);
+        if sitemap_is_stale && !past.sitemap_is_stale {
+            let sentence =
+                "a page has changed although its `lastmod` has not: from now on, every run asks for every page";
+            findings.add(Severity::Warning, sentence);
+        }
+        past.write(folder, &routes, &ledger, sitemap_is_stale)?;
+        journal::compact(folder, &ledger)?;
+        tools.pages.iter().try_for_each(|pages| pages.tidy(|place| routes.contains_key(&place), complete))?;
+
+        let data = Digest::of_members(["[", "]"], published().map(|published| format!("\"{}\"", published.content)));
+        let (file, items, summary) = seen.finish(&ledger)?;
+        let (site, finished_at) = (&plan.name, OffsetDateTime::now_utc());
+        let report = Report {
+            site,
+            started_at,
+            finished_at,
+            statistics: &statistics,
+            summary: &summary,
+            file: &file,
+            items: &items,
+        };
+        if failure.is_none() && Outgoing::new(folder).put(&plan.slug, &report, data, ledger.digest())? > 0 {
+            arrived.notify_one();
+        }
+        Ok((findings, failure))
+    }
 }

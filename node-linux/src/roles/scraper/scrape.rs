@@ -1,36 +1,38 @@
 //! Scrapes sites: publishes new and changed items, and uploads the data of each run.
 //!
-//! A crawl starts at the start pages and follows `next` and the links that match `follow`. It stays on the origins of
-//! the start pages, and of those that they redirect to, unless `follow` names a scheme (`://`). It obeys robots.txt
-//! under the name `symphony`.
-//!
-//! A run fails if it reads no page, or finds no item on a site with known items. Then no item counts as gone, and
-//! nothing is uploaded. In an incomplete run (a page failed, a limit was reached, a start page is missing), no item
-//! counts as gone either.
+//! `docs/scraping.md` describes which pages a run visits, and when an item counts as gone.
 //!
 //! Each site has a folder below [`config::Scraper::state`]:
 //! - `pages/`: validators and content of each page;
 //! - `journal.jsonl`: published items. An item is written here before it is published, and marked when the broker has
 //!   confirmed it. After a crash, it is published again with the same message id;
+//! - `items.jsonl`: the last seen values of each item, and `routes.jsonl`: the pages that lead to it;
 //! - `outgoing/`: files that wait for their upload, and `delivered.json`: the last uploaded data. If a run finds the
 //!   same items, nothing is uploaded;
 //! - `mark`: a part of the file names that distinguishes this scraper from others.
 
-use std::{collections::HashSet, fs::File, io, path::Path, sync::Arc, time::Duration};
+use std::{
+    collections::{BTreeMap, HashSet},
+    fs::File,
+    io,
+    path::Path,
+    sync::Arc,
+    time::Duration,
+};
 
-use futures_util::{StreamExt as _, stream};
+use futures_util::future::join_all;
 use symphony_adapters::{broker::Broker, tls::Tls};
-use tokio::sync::{Notify, watch};
+use tokio::sync::{Notify, Semaphore, watch};
 use tokio_util::sync::CancellationToken;
 
 use super::{
     deliver::{Delivery, Outgoing, Upload},
     error::ScrapeError,
-    plan::SitePlan,
+    findings::Finding,
     progress::Progress,
     run::{SiteRunner, Surroundings},
 };
-use crate::config;
+use crate::config::{self, SiteSettings};
 
 /// Sites that are scraped at the same time.
 const SITES_AT_ONCE: usize = 4;
@@ -40,6 +42,19 @@ const UPLOAD_ATTEMPTS: u32 = 6;
 
 /// Time for uploads in progress after a shutdown.
 const SHUTDOWN_GRACE: Duration = Duration::from_secs(3);
+
+/// The findings of each site's latest run.
+pub(crate) type LatestFindings = BTreeMap<String, Vec<Finding>>;
+
+/// What a scraper works with.
+pub(crate) struct Wiring {
+    pub(crate) tls: Tls,
+    pub(crate) broker: Arc<dyn Broker>,
+    pub(crate) upload: Arc<dyn Upload>,
+    pub(crate) progress: watch::Sender<Progress>,
+    pub(crate) findings: watch::Sender<LatestFindings>,
+    pub(crate) shutdown: CancellationToken,
+}
 
 /// Scrapes all sites, once or every [`config::Scraper::every`], until `shutdown` is cancelled.
 ///
@@ -56,39 +71,59 @@ pub async fn run(
     progress: watch::Sender<Progress>,
     shutdown: CancellationToken,
 ) -> Result<(), ScrapeError> {
-    let progress = Arc::new(progress);
-    let arrived = Arc::new(Notify::new());
-    let around = Surroundings {
-        state: &settings.state,
+    let sites: Vec<_> = settings.sites.iter().cloned().map(SiteSettings::from).collect();
+    run_sites(&settings, &sites, tls, broker, upload, progress, shutdown).await
+}
+
+/// Works like [`run`], with `sites` in the place of [`config::Scraper::sites`].
+///
+/// # Errors
+/// Those of [`run`].
+pub async fn run_sites(
+    settings: &config::Scraper,
+    sites: &[SiteSettings],
+    tls: &Tls,
+    broker: Arc<dyn Broker>,
+    upload: Arc<dyn Upload>,
+    progress: watch::Sender<Progress>,
+    shutdown: CancellationToken,
+) -> Result<(), ScrapeError> {
+    let findings = watch::Sender::default();
+    run_wired(settings, sites, Wiring { tls: tls.clone(), broker, upload, progress, findings, shutdown }).await
+}
+
+/// Works like [`run_sites`], and also sends the findings of each run.
+pub(crate) async fn run_wired(
+    settings: &config::Scraper,
+    sites: &[SiteSettings],
+    wiring: Wiring,
+) -> Result<(), ScrapeError> {
+    let Wiring { tls, broker, upload, progress, findings, shutdown } = wiring;
+    let (progress, arrived) = (Arc::new(progress), Arc::new(Notify::new()));
+    let around = Arc::new(Surroundings {
+        state: settings.state.clone(),
         tls,
         broker,
         progress: Arc::clone(&progress),
+        findings,
         arrived: Arc::clone(&arrived),
         shutdown: shutdown.clone(),
-    };
-    let sites = prepare(&settings, &around)?;
+    });
+    let runners = prepare(sites, &around)?;
     let _lock = lock(&settings.state)?;
-    let mut outgoing: Vec<_> = sites.iter().map(SiteRunner::outgoing).collect();
-    let abandoned = abandoned(&settings.state, &sites);
+    let mut outgoing: Vec<_> = runners.iter().map(|site| Outgoing::new(site.folder())).collect();
+    let abandoned = abandoned(&settings.state, &runners);
     outgoing.extend(abandoned.map_err(|error| ScrapeError::State { folder: settings.state.clone(), error })?);
-    let delivery = Delivery { outgoing, upload, progress: Arc::clone(&progress), arrived };
-    let rounds = async {
-        loop {
-            let result = round(&sites).await;
-            progress.send_modify(|progress| progress.runs_finished += 1);
-            let Some(every) = settings.every else { return result };
-            if let Err(error) = result {
-                tracing::error!(%error, "run failed");
-            }
-            tokio::select! {
-                () = shutdown.cancelled() => return Ok(()),
-                () = tokio::time::sleep(every) => {}
-            }
-            if shutdown.is_cancelled() {
-                return Ok(());
-            }
-        }
-    };
+    let delivery = Delivery { outgoing, upload, progress, arrived };
+
+    // Sites without an interval of their own run in common rounds.
+    let (own, common): (Vec<_>, Vec<_>) = sites.iter().zip(&runners).partition(|(site, _)| site.every.is_some());
+    let common =
+        (!common.is_empty() || own.is_empty()).then(|| (settings.every, common.iter().map(|it| it.1).collect()));
+    let schedules = own.iter().map(|(site, runner)| (site.every, vec![*runner])).chain(common);
+    let turns = Semaphore::new(SITES_AT_ONCE);
+    let rounds = join_all(schedules.map(|(every, sites)| repeat(every, sites, &turns, &around)));
+    let rounds = async { rounds.await.into_iter().collect() };
     let result = tokio::select! {
         result = rounds => result,
         () = delivery.keep_on() => Ok(()),
@@ -104,30 +139,45 @@ pub async fn run(
     }
 }
 
-fn prepare(settings: &config::Scraper, around: &Surroundings<'_>) -> Result<Vec<SiteRunner>, ScrapeError> {
-    let mut slugs = HashSet::new();
-    let prepare_site = |site: &config::Site| {
-        let plan = SitePlan::compile(site)?;
-        if !slugs.insert(plan.slug.clone()) {
+fn prepare(sites: &[SiteSettings], around: &Arc<Surroundings>) -> Result<Vec<SiteRunner>, ScrapeError> {
+    let mut folders = HashSet::new();
+    let prepare_site = |site: &SiteSettings| {
+        let runner = SiteRunner::new(site, around)?;
+        if !folders.insert(runner.folder().to_owned()) {
             let reason = "name: another site has this name, or one as good as equal".to_owned();
             return Err(ScrapeError::Configuration { site: site.name.clone(), reason });
         }
-        SiteRunner::new(site, plan, around)
+        Ok(runner)
     };
-    settings.sites.iter().map(prepare_site).collect()
+    sites.iter().map(prepare_site).collect()
 }
 
-/// Scrapes all sites once. A failed site does not stop the others. Returns the first error.
-async fn round(sites: &[SiteRunner]) -> Result<(), ScrapeError> {
-    let mut results = stream::iter(sites).map(SiteRunner::run).buffer_unordered(SITES_AT_ONCE);
-    let mut round = Ok(());
-    while let Some(result) = results.next().await {
-        if let Err(error) = &result {
-            tracing::warn!(%error, "site failed");
+/// Scrapes sites once, or with pauses of `every` until the shutdown. A failed site does not stop the others. Returns the
+/// first error of a single round.
+async fn repeat(
+    every: Option<Duration>,
+    sites: Vec<&SiteRunner>,
+    turns: &Semaphore,
+    around: &Surroundings,
+) -> Result<(), ScrapeError> {
+    loop {
+        let result = join_all(sites.iter().map(|site| run_in_turn(site, turns))).await.into_iter().collect();
+        around.progress.send_modify(|progress| progress.runs_finished += 1);
+        let Some(every) = every else { return result };
+        if let Err(error) = result {
+            tracing::error!(%error, "run failed");
         }
-        round = round.and(result);
+        tokio::select! {
+            biased;
+            () = around.shutdown.cancelled() => return Ok(()),
+            () = tokio::time::sleep(every) => {}
+        }
     }
-    round
+}
+
+async fn run_in_turn(site: &SiteRunner, turns: &Semaphore) -> Result<(), ScrapeError> {
+    let _turn = turns.acquire().await;
+    Box::pin(site.run()).await.inspect_err(|error| tracing::warn!(%error, "site failed"))
 }
 
 /// Returns the files of removed sites that wait for their upload, and deletes the cached pages of those sites.

@@ -12,13 +12,19 @@ use axum::{
     routing::get,
 };
 use serde::Deserialize;
-use symphony_adapters::http::{
-    Problem,
-    api::{TraceResponse, TraceStep, TraceStepKind},
+use symphony_adapters::{
+    http::{
+        Problem,
+        api::{TraceResponse, TraceStep, TraceStepKind},
+    },
+    task,
 };
 use tokio::fs;
 
-use super::journal::{Ledger, Publication, Published};
+use super::{
+    journal,
+    ledger::{Publication, Published},
+};
 
 /// `Retry-After` if a journal cannot be read.
 const RETRY_AFTER: Duration = Duration::from_secs(1);
@@ -51,12 +57,13 @@ async fn trace(
 /// Returns the steps of the item's latest messages, from the journals of all sites.
 async fn steps(state: &Path, item: &str) -> io::Result<Vec<TraceStep>> {
     let mut steps = Vec::new();
+    let Ok(id) = item.parse() else { return Ok(steps) };
     let mut sites = fs::read_dir(state).await?;
     while let Some(site) = sites.next_entry().await? {
         if site.file_type().await?.is_dir() {
-            let ledger = Ledger::read(&site.path().join("journal.jsonl")).await?;
-            steps.extend(ledger.published.get(item).into_iter().flat_map(of_published));
-            steps.extend(ledger.pending.get(item).into_iter().flat_map(of_pending));
+            let ledger = task::blocking(move || journal::read_item(&site.path(), id)).await??;
+            steps.extend(ledger.published.get(&id).into_iter().flat_map(of_published));
+            steps.extend(ledger.pending.get(&id).into_iter().flat_map(of_pending));
         }
     }
     Ok(steps)
@@ -87,12 +94,14 @@ fn of_pending(publication: &Publication) -> [TraceStep; 2] {
 
 #[cfg(test)]
 mod tests {
-    use std::collections::BTreeMap;
-
-    use symphony_adapters::item::Item;
-
     use super::{
-        super::journal::{Journal, News, Sent},
+        super::{
+            journal::Journal,
+            ledger::{
+                Settled,
+                tests::{id, item, publication},
+            },
+        },
         *,
     };
 
@@ -102,22 +111,13 @@ mod tests {
         let folder = state.path().join("site");
         std::fs::create_dir(&folder).unwrap();
         std::fs::write(state.path().join("lock"), "").unwrap();
-        let (mut journal, ledger) = Journal::open(&folder.join("journal.jsonl")).await.unwrap();
-        let item = |id: &str| Item {
-            id: id.to_owned(),
-            site: "site".to_owned(),
-            url: "http://h.example/".to_owned(),
-            title: "Title".to_owned(),
-            fields: BTreeMap::new(),
-            scraped_at_ms: 7,
-        };
-        let publications = ["sent", "waiting", "large"].map(|id| match ledger.news(&item(id)) {
-            News::New(publication) => publication,
-            other => panic!("{other:?}"),
-        });
+        let (mut journal, mut ledger) = Journal::open(&folder).unwrap();
+        let publications = ["sent", "waiting", "large"].map(|key| publication(&mut ledger, item(key, "Title", 7)));
         journal.sending(&publications).await.unwrap();
-        journal.sent(&Sent::of(&publications[0])).await.unwrap();
-        journal.sent(&Sent::refused(&publications[2], "too long".to_owned())).await.unwrap();
+        let confirmed = Settled { id: id("sent"), queued_at_ms: Ok(8) };
+        let refused = Settled { id: id("large"), queued_at_ms: Err("too long".into()) };
+        journal.sent(&[(&publications[0], confirmed), (&publications[2], refused)]).await.unwrap();
+        let steps = async |state, key| steps(state, &id(key).to_string()).await;
 
         let sent = steps(state.path(), "sent").await.unwrap();
         assert_eq!(

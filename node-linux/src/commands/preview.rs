@@ -1,0 +1,183 @@
+//! `symphony preview`: shows what a site or a saved page yields.
+
+use std::{fmt::Write as _, fs::File, io::Read as _, num::NonZeroUsize, path::Path, process::ExitCode};
+
+use clap::Args;
+use symphony_adapters::item::Item;
+use url::Url;
+
+use super::table::{self, BOLD, Cell, WARNING};
+use crate::{
+    cli::options::Options,
+    config::{self, Loaded, SiteSettings, Sources},
+    output::{self, one_line},
+    roles::scraper::preview::{self, Preview, SAVED_SIZE_MAX},
+};
+
+pub(crate) const EXAMPLES: &str = "\
+Examples:
+  symphony preview https://shop.example/oak-table       one product
+  symphony preview https://shop.example/ --pages 20     the first products of a shop
+  symphony preview saved.html --url https://shop.example/oak-table
+  symphony preview --site shop                          a site of the configuration
+
+The exit code is 1 if there is no item.";
+
+/// The address of a saved page without `--url`. The domain is reserved, and says nothing about a currency.
+const NOWHERE: &str = "https://shop.invalid/";
+
+/// Most links that are shown.
+const LINKS_MAX: usize = 10;
+
+/// Longest value in the table, in characters.
+const VALUE_CHARS_MAX: usize = 72;
+
+#[derive(Debug, Args)]
+pub(crate) struct PreviewOptions {
+    #[command(flatten)]
+    pub(crate) options: Options,
+    /// Address of a page, or a saved page, which is read without any request [default: `start` of --site]
+    #[arg(value_name = "URL|FILE", required_unless_present = "site")]
+    source: Option<String>,
+    /// Address that the saved page came from
+    #[arg(long, value_name = "URL", value_parser = config::page_url, requires = "source")]
+    url: Option<Url>,
+    /// Use the settings of this site in the configuration; if that has no sites, only the name
+    #[arg(long, value_name = "NAME")]
+    site: Option<String>,
+    /// Most pages to visit
+    #[arg(long, value_name = "N", default_value = "1")]
+    pages: NonZeroUsize,
+    /// Print one item on each line, in the format of the queue
+    #[arg(long)]
+    json: bool,
+}
+
+pub(crate) fn run(options: &PreviewOptions, sources: &Sources) -> ExitCode {
+    let loaded = match sources.load() {
+        Ok(loaded) => loaded,
+        Err(error) => return output::refuse(&error),
+    };
+    let (site, preview) = match look(options, &loaded) {
+        Ok(result) => result,
+        Err(error) => return output::fail(one_line(&error)),
+    };
+    let is_configured = loaded.sites().iter().any(|other| other.name == site.name) && options.site.is_some();
+    let text = if options.json { lines(&preview.items) } else { describe(&site, &preview, is_configured) };
+    let printed = output::print(&text);
+    for warning in preview.idle.iter().cloned().chain(preview.findings.iter().map(ToString::to_string)) {
+        output::complain(format_args!("warning: {}", one_line(&warning)));
+    }
+    let Some(failure) = &preview.failure else { return printed };
+    let goes_on = preview.sitemap.is_some() || !preview.links.is_empty();
+    let is_online = options.source.as_deref().is_none_or(is_address);
+    let advice = format!("\nTo look further, add --pages {}", options.pages.get().saturating_mul(20));
+    output::fail(format_args!("{}{}", one_line(failure), if goes_on && is_online { &advice } else { "" }))
+}
+
+fn look(options: &PreviewOptions, loaded: &Loaded) -> Result<(SiteSettings, Preview), String> {
+    let (start, saved) = match (options.source.as_deref(), &options.url) {
+        (Some(source), None) if is_address(source) => (Some(config::page_url(source)?), None),
+        (Some(source), Some(_)) if is_address(source) => return Err("--url is only for a saved page".to_owned()),
+        (Some(path), url) => (url.clone(), Some(read(Path::new(path))?)),
+        (None, _) => (None, None),
+    };
+    let named = loaded.sites().iter().find(|site| Some(&site.name) == options.site.as_ref());
+    let mut site = match (named, &options.site) {
+        (Some(site), _) => site.clone(),
+        (None, Some(name)) if !loaded.sites().is_empty() || options.source.is_none() => {
+            let names: Vec<_> = loaded.sites().iter().map(|site| site.name.as_str()).collect();
+            let names = if names.is_empty() { "none".to_owned() } else { names.join(", ") };
+            return Err(format!("the configuration has no site {name:?}; it has {names}"));
+        }
+        (None, name) => {
+            let url = start.clone().map_or_else(|| config::page_url(NOWHERE), Ok)?;
+            SiteSettings::new(name.clone().unwrap_or_else(|| SiteSettings::name_for(&url)), vec![url.into()])
+        }
+    };
+    if let Some(start) = start {
+        // The headers of a site are for its own hosts alone.
+        if !site.start.iter().any(|own| Url::parse(own).is_ok_and(|own| preview::may_get_secrets(&own, &start))) {
+            site.headers.clear();
+        }
+        site.start = vec![start.into()];
+    }
+    let tls = loaded.config.tls.client().map_err(|error| format!("[tls]: {error}"))?;
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
+    let runtime = runtime.map_err(|error| error.to_string())?;
+    let preview = runtime.block_on(preview::run(&site, &tls, options.pages.get(), saved));
+    Ok((site, preview.map_err(|error| error.to_string())?))
+}
+
+fn is_address(source: &str) -> bool {
+    source.split_once("://").is_some_and(|(scheme, _)| scheme.chars().all(|c| c.is_ascii_alphabetic()))
+}
+
+fn read(path: &Path) -> Result<Vec<u8>, String> {
+    let mut body = Vec::new();
+    let file = File::open(path).and_then(|file| file.take(SAVED_SIZE_MAX as u64 + 1).read_to_end(&mut body));
+    file.map_err(|error| format!("cannot read {}: {error}; an address starts with https://", path.display()))?;
+    if body.len() > SAVED_SIZE_MAX {
+        return Err(format!("{} is longer than {SAVED_SIZE_MAX} bytes, the limit for a page", path.display()));
+    }
+    Ok(body)
+}
+
+fn lines(items: &[Item]) -> String {
+    items.iter().filter_map(|item| serde_json::to_string(item).ok()).map(|line| line + "\n").collect()
+}
+
+/// Returns the items, the links, and the settings to paste.
+fn describe(site: &SiteSettings, preview: &Preview, is_configured: bool) -> String {
+    let mut text = String::new();
+    // Writing to a string cannot fail.
+    for item in &preview.items {
+        let _ =
+            writeln!(text, "{}\n{}\n{}", Cell::styled(&item.title, BOLD), Cell::plain(&item.url), values(site, item));
+    }
+    if let Some(sitemap) = &preview.sitemap {
+        let _ = writeln!(text, "A run would look for products in {sitemap}");
+    }
+    let count = preview.links.len();
+    if count > 0 {
+        let when = if preview.sitemap.is_some() { "If that leads to none, it" } else { "A run" };
+        let _ = writeln!(text, "{when} would follow {count} {}:", if count == 1 { "link" } else { "links" });
+        text.extend(preview.links.iter().take(LINKS_MAX).map(|link| format!("  {link}\n")));
+        if count > LINKS_MAX {
+            let _ = writeln!(text, "  and {} more", count - LINKS_MAX);
+        }
+    } else if preview.sitemap.is_none() && !preview.items.is_empty() {
+        text.push_str("A run would follow no further link.\n");
+    }
+    if !is_configured && (!preview.items.is_empty() || count > 0) {
+        let (name, start) = (toml::Value::from(site.name.as_str()), toml::Value::from(site.start.clone()));
+        let note = if site.start == [NOWHERE] { "  # the address of the page" } else { "" };
+        let _ = writeln!(
+            text,
+            "\nTo track it, add this to symphony.toml:\n\n[[scraper.sites]]\nname = {name}\nstart = {start}{note}"
+        );
+    }
+    text
+}
+
+/// Returns a table of the item's values, each with its source.
+fn values(site: &SiteSettings, item: &Item) -> String {
+    let order = |name: &str| symphony_extract::product::FIELDS.iter().position(|field| *field == name);
+    let mut fields: Vec<_> = item.values().collect();
+    fields.sort_by_key(|(name, _)| order(name).unwrap_or(usize::MAX));
+    let rows = fields.into_iter().map(|(name, value)| {
+        let own = site.fields.as_ref().and_then(|fields| fields.get(name));
+        let source = match (own, item.fields.get(Item::SOURCES).and_then(|sources| sources.get(name)?.as_str())) {
+            (Some(field), _) => Cell::plain(field.selector.as_deref().unwrap_or("the item itself")),
+            (None, Some("page")) => Cell::styled("guessed from the page", WARNING),
+            (None, Some("url")) => Cell::styled("guessed from the address", WARNING),
+            (None, source) => Cell::optional(source),
+        };
+        let mut value = preview::as_text(value);
+        if let Some((end, _)) = value.char_indices().nth(VALUE_CHARS_MAX) {
+            value.replace_range(end.., "…");
+        }
+        [Cell::plain(name), Cell::plain(value), source]
+    });
+    table::format(["FIELD", "VALUE", "SOURCE"], rows)
+}
