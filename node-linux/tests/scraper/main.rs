@@ -2,11 +2,18 @@
 
 #![allow(clippy::expect_used, clippy::indexing_slicing, clippy::unwrap_used, reason = "a failed step fails the test")]
 
+mod automatic;
 mod crash;
+mod gone;
 mod hostile;
+mod identity;
+mod layout;
+mod preview;
 mod recorder;
+mod requests;
 mod shop;
 mod site;
+mod tracked;
 mod walk;
 
 use std::{path::Path, sync::Arc, time::Duration};

@@ -10,10 +10,13 @@ use std::{
 use axum::{
     Router,
     extract::{Request, State},
-    http::{StatusCode, header},
+    http::{HeaderMap, StatusCode, header},
     response::{IntoResponse as _, Response},
 };
 use tokio::net::TcpListener;
+
+/// Answers a request, given its headers.
+type Handler = Arc<dyn Fn(&HeaderMap) -> Response + Send + Sync>;
 
 /// Serves pages by path and query, and records each request. Every page has an ETag.
 #[derive(Default)]
@@ -23,6 +26,10 @@ pub(crate) struct Site {
     /// Error statuses to return before the page is served.
     troubles: Mutex<HashMap<String, Vec<u16>>>,
     hits: Mutex<Vec<(String, StatusCode)>>,
+    /// Paths with an answer of their own.
+    handlers: Mutex<HashMap<String, Handler>>,
+    /// The whole target and the headers of each request.
+    pub(crate) requests: Mutex<Vec<(String, HeaderMap)>>,
     /// Generates the page for an unknown path.
     endless: Option<fn(&str) -> String>,
     url: Mutex<String>,
@@ -64,6 +71,11 @@ impl Site {
         self
     }
 
+    pub(crate) fn handle(&self, path: &str, answer: impl Fn(&HeaderMap) -> Response + Send + Sync + 'static) -> &Self {
+        self.handlers.lock().unwrap().insert(path.to_owned(), Arc::new(answer));
+        self
+    }
+
     pub(crate) fn trouble(&self, path: &str, statuses: &[u16]) -> &Self {
         self.troubles.lock().unwrap().insert(path.to_owned(), statuses.iter().rev().copied().collect());
         self
@@ -91,7 +103,9 @@ impl Site {
 async fn answer(State(site): State<Arc<Site>>, request: Request) -> Response {
     let path = request.uri().path_and_query().map_or("/", |path| path.as_str()).to_owned();
     let held = request.headers().get(header::IF_NONE_MATCH).and_then(|tag| tag.to_str().ok()).map(str::to_owned);
-    let response = respond(&site, &path, held.as_deref());
+    site.requests.lock().unwrap().push((request.uri().to_string(), request.headers().clone()));
+    let handler = site.handlers.lock().unwrap().get(&path).cloned();
+    let response = handler.map_or_else(|| respond(&site, &path, held.as_deref()), |answer| answer(request.headers()));
     site.hits.lock().unwrap().push((path, response.status()));
     response
 }
