@@ -22,7 +22,7 @@ use crate::{
     symphony::{Symphony, Visitor},
 };
 
-/// Number of concurrent publications, the same as in the scraper.
+/// Number of concurrent publications. The scraper has up to four times as many.
 const PUBLISHERS: usize = 64;
 
 /// Longest wait for items to be stored, or for a role to stop.
