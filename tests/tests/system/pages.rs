@@ -27,6 +27,7 @@ use Runner::{Board, Here, Reads, Scripts};
 /// Page, section title (`""` for the whole page), and the runner of its commands.
 const RUNNERS: &[(&str, &str, Runner)] = &[
     ("README.md", "Try it", Here(&["curl"], reader::tries_it)),
+    ("README.md", "Track a price", Here(&["curl"], reader::tracks_prices)),
     ("README.md", "Run the tests", Scripts(&[".ci/steps/test"])),
     ("README.md", "With Docker Compose", Reads("tests/compose/run")),
     ("CONTRIBUTING.md", "", Scripts(&[".ci/steps/dev", ".ci/steps/test", ".ci/steps/format", ".ci/steps/lint"])),
@@ -47,6 +48,7 @@ const RUNNERS: &[(&str, &str, Runner)] = &[
     ("docs/firmware.md", "Watch it in the browser", Scripts(&["tests/firmware/simulator.py"])),
     ("docs/firmware.md", "Three nodes in C", Scripts(&["tests/firmware/c-library"])),
     ("docs/firmware.md", "Try it without a board", Board(reader::emulates_a_board)),
+    ("docs/scraping.md", "", Here(&["curl"], reader::tracks_prices)),
     ("docs/debian.md", "", Scripts(&["tests/debian/boot", "tests/debian/package"])),
     // The test `exec` runs this example of `--help`.
     ("docs/exec.md", "", Scripts(&["node-linux/src/cli/exec.rs"])),

@@ -105,6 +105,32 @@ pub(crate) fn tries_it(sections: &[Section]) {
     });
 }
 
+/// Runs the commands with the demonstration shop in the place of `shop.example`. Each `dev` must store a price.
+pub(crate) fn tracks_prices(sections: &[Section]) {
+    let (place, port) = (Place::new(), free_port());
+    let shop = format!("http://127.0.0.1:{port}");
+    let _shop = place.start("shop", &format!("exec symphony shop --products 8 --listen 127.0.0.1:{port}"), &[]);
+    let product = place.run(&format!("{CURL}curl {shop}/sitemap.xml | grep -o 'http[^<]*/product/[^<]*' | tail -n 1"));
+    let fill = |text: &str| {
+        let text = text.replace("https://shop.example/product/oak-table", product.trim());
+        text.replace("https://shop.example", &shop).replace("cargo run --", "symphony")
+    };
+    place.run(&format!("{CURL}curl {} > saved.html", product.trim()));
+    let page = fs::read_to_string(repository().join("docs/scraping.md")).unwrap();
+    let (settings, _) = page.split_once("```toml\n").unwrap().1.split_once("```").unwrap();
+    fs::write(place.path("symphony.toml"), fill(settings)).unwrap();
+    for command in sections.iter().flat_map(|section| &section.commands).map(|command| fill(command)) {
+        if command.starts_with("symphony dev") {
+            let _ports = crate::DEFAULT_PORTS.lock();
+            let figures = place.run(&format!("rm -rf symphony-data; {command} --once --json"));
+            let figures: serde_json::Value = serde_json::from_str(&figures).unwrap();
+            assert!(figures["items_stored"].as_u64() > Some(0), "{command}: {figures}");
+        } else {
+            assert!(place.run(&command).contains("EUR"), "{command}");
+        }
+    }
+}
+
 /// Runs the whole page in one folder. Each web node must become ready, and exit with code 0 when it is stopped.
 pub(crate) fn configures(sections: &[Section]) {
     const ROLES: &str = r#"
