@@ -44,6 +44,14 @@ impl EmbeddedBroker {
         })
     }
 
+    /// Returns the number of messages that wait, or are delivered and not settled yet.
+    ///
+    /// # Errors
+    /// [`BrokerError::Disconnected`] if the file cannot be read.
+    pub async fn unsettled(&self) -> Result<u64, BrokerError> {
+        self.file.unsettled(&self.queue).await
+    }
+
     fn check_open(&self) -> Result<(), BrokerError> {
         if self.closed.is_cancelled() {
             return Err(BrokerError::Disconnected("closed".into()));

@@ -14,7 +14,7 @@ use std::{future::Future, sync::Arc, time::Instant};
 
 use futures_util::{FutureExt as _, TryFutureExt as _};
 use symphony_adapters::{
-    broker::{self, Broker},
+    broker::{Broker as _, embedded::EmbeddedBroker},
     database::Database,
     http::{self, Health, Listener},
     secret::create_private_files,
@@ -84,7 +84,7 @@ pub(crate) async fn run(
 /// The running pipeline.
 struct Pipeline {
     nodes: Arc<Nodes>,
-    broker: Arc<dyn Broker>,
+    broker: Arc<EmbeddedBroker>,
     database: Database,
     progress: watch::Receiver<Progress>,
     findings: watch::Receiver<LatestFindings>,
@@ -100,9 +100,9 @@ async fn start(
     parts: &mut JoinSet<Result<(), RunError>>,
     stop: &CancellationToken,
 ) -> Result<Pipeline, RunError> {
-    // The parts talk over loopback without encryption. Queue and database may be on other machines.
+    // The parts talk over loopback without encryption. Sites may be on other machines.
     let tls = plan.config.tls.client()?;
-    let broker = broker::open_with_tls(plan.config.broker.url.expose(), &plan.config.broker.queue, &tls).await?;
+    let broker = Arc::new(EmbeddedBroker::open(plan.config.broker.url.expose(), &plan.config.broker.queue).await?);
     plan.write_token()?;
     let Plan { config, sites, nodes, shop, ftp, manager, control, addresses, .. } = plan;
     let database = Database::open_with_tls(config.database.url.expose(), &tls).await?;

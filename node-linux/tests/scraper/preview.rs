@@ -101,6 +101,12 @@ async fn dev_stores_the_products_at_its_addresses() {
     assert_eq!(code, 0, "{errors}");
     let figures: Value = serde_json::from_str(&figures).unwrap();
     assert_eq!((&figures["items_stored"], &figures["complete"]), (&2.into(), &true.into()));
+
+    // What the first pass has stored must not be taken for the items and files of the second.
+    site.page("/c", product("c", "3"));
+    let (_, figures, _) = symphony(folder.path(), &["dev", "--once", "--json", &format!("{}/c", site.url())]).await;
+    let figures: Value = serde_json::from_str(&figures).unwrap();
+    assert_eq!((&figures["items_stored"], &figures["files_delivered"]), (&3.into(), &4.into()));
 }
 
 #[tokio::test]

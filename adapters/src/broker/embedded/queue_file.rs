@@ -368,6 +368,12 @@ impl QueueFile {
         Ok(Depth { ready: ready.unsigned_abs(), dead: dead.unsigned_abs() })
     }
 
+    /// Counts the messages of a queue, claimed or not.
+    pub(super) async fn unsettled(&self, queue: &str) -> Result<u64, BrokerError> {
+        let count = sqlx::query_scalar::<_, i64>("SELECT count(*) FROM broker_message WHERE queue = ?").bind(queue);
+        Ok(self.recorded(count.fetch_one(&self.pool).await)?.unsigned_abs())
+    }
+
     /// Returns an error if the latest statement failed.
     pub(super) fn health(&self) -> Result<(), BrokerError> {
         match &*self.fault.lock().unwrap_or_else(PoisonError::into_inner) {

@@ -6,10 +6,7 @@ use std::{
 };
 
 use serde::Serialize;
-use symphony_adapters::{
-    database::{Counts, DatabaseError},
-    driver::Status,
-};
+use symphony_adapters::{database::Counts, driver::Status, unix_time::now_ms};
 
 use super::{Pipeline, report};
 use crate::{
@@ -20,6 +17,9 @@ use crate::{
 
 /// Longest time after the scrape in which nothing arrives.
 const STALL_MAX: Duration = Duration::from_secs(300);
+
+/// Most files whose time of storing is checked.
+const FILES_CHECKED_MAX: u32 = 50;
 
 /// Time between checks.
 const LOOK_INTERVAL: Duration = Duration::from_millis(50);
@@ -48,6 +48,7 @@ pub(super) async fn pass(pipeline: &Pipeline, started: Instant, options: &DevOpt
     if !options.once {
         return std::future::pending().await;
     }
+    let started_at_ms = now_ms().saturating_sub_unsigned(started.elapsed().as_millis().try_into().unwrap_or(u64::MAX));
     pipeline.scraped.cancelled().await;
     for warning in report::findings(pipeline, |severity| severity == Severity::Warning) {
         output::complain(format_args!("warning: {warning}"));
@@ -58,16 +59,14 @@ pub(super) async fn pass(pipeline: &Pipeline, started: Instant, options: &DevOpt
     }
     let mut last = (Vec::new(), Instant::now());
     let (leader, counts) = loop {
-        let counts = pipeline.database.counts().await;
         let leader = pipeline.nodes.leader();
-        let mut missing = missing(pipeline, leader.as_ref(), &counts);
-        if missing.is_empty() {
-            // Changed items do not raise the count.
-            let waiting = pipeline.broker.depth().await?.ready;
-            missing.extend((waiting > 0).then(|| format!("{waiting} messages")));
-        }
+        let (mut missing, counts) = match look(pipeline, started_at_ms).await {
+            Ok((missing, counts)) => (missing, Some(counts)),
+            Err(error) => (vec![format!("the answer of queue or database ({error})")], None),
+        };
+        missing.extend(leader.is_none().then(|| "a leader".to_owned()));
         if missing.is_empty()
-            && let (Some(leader), Ok(counts)) = (leader, counts)
+            && let (Some(leader), Some(counts)) = (leader, counts)
         {
             break (leader, counts);
         }
@@ -88,32 +87,23 @@ fn fault(pipeline: &Pipeline) -> Option<String> {
     (!faults.is_empty()).then(|| faults.join("; "))
 }
 
-/// Returns what has not arrived yet, for people.
-fn missing(pipeline: &Pipeline, leader: Option<&Status>, counts: &Result<Counts, DatabaseError>) -> Vec<String> {
-    let mut missing = Vec::new();
-    let progress = pipeline.progress.borrow();
-    if leader.is_none() {
-        missing.push("a leader".to_owned());
-    }
-    let counts = match counts {
-        Ok(counts) => counts,
-        Err(error) => {
-            missing.push(format!("the database's answer ({error})"));
-            return missing;
-        }
-    };
-    let scraped = progress.totals.items_seen.saturating_sub(progress.totals.items_refused);
-    if counts.items < scraped {
-        missing.push(format!("{} of {scraped} items", scraped.saturating_sub(counts.items)));
-    }
-    let uploaded = progress.totals.files_uploaded.max(1);
-    if counts.files < uploaded {
-        missing.push(format!("{} of {uploaded} files", uploaded - counts.files));
-    }
-    if counts.mails_sent == 0 || counts.mails_waiting > 0 {
-        missing.push(format!("{} mails", counts.mails_waiting.max(1)));
-    }
-    missing
+/// Returns what has not arrived yet, for people, and the counts. Those include what earlier passes have stored.
+async fn look(pipeline: &Pipeline, started_at_ms: i64) -> Result<(Vec<String>, Counts), RunError> {
+    let totals = pipeline.progress.borrow().totals;
+    // Each step is read after the one that feeds it.
+    let unsettled = pipeline.broker.unsettled().await?;
+    let uploaded = totals.files_uploaded.min(FILES_CHECKED_MAX.into());
+    let latest = pipeline.database.files(None, Some(FILES_CHECKED_MAX)).await?.rows;
+    let delivered = latest.iter().filter(|file| file.stored_at_ms >= started_at_ms).count() as u64;
+    let counts = pipeline.database.counts().await?;
+    let scraped = totals.items_seen.saturating_sub(totals.items_refused);
+    let missing = [
+        ("items", unsettled.max(scraped.saturating_sub(counts.items))),
+        ("files", uploaded.saturating_sub(delivered).max(totals.files_uploaded.saturating_sub(counts.files))),
+        ("mails", counts.mails_waiting.max(u64::from(counts.mails_sent == 0))),
+    ];
+    let missing = missing.into_iter().filter(|(_, count)| *count > 0).map(|(what, count)| format!("{count} {what}"));
+    Ok((missing.collect(), counts))
 }
 
 fn figures(pipeline: &Pipeline, leader: &Status, counts: &Counts, started: Instant) -> Pass {

@@ -8,7 +8,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use symphony_adapters::database::Counts;
+use symphony_adapters::{broker::Broker as _, database::Counts};
 use time::{OffsetDateTime, macros::format_description};
 
 use super::{Pipeline, plan::Plan, stalls::Stalls};
