@@ -1,7 +1,7 @@
 //! Writes files so that a crash leaves the old or the new content, never a part.
 //!
-//! Uses the standard library, so all but `append` must run on a thread for blocking work. tokio writes in the background, and its sync does not
-//! report a failed write.
+//! Uses the standard library, so all but `append` must run on a thread for blocking work. tokio writes in the
+//! background, and its sync does not report a failed write.
 
 use std::{
     fs::{self, File},
