@@ -104,6 +104,7 @@ extern crate alloc;
 extern crate std;
 
 mod alarm;
+mod compat;
 mod config;
 mod document;
 mod election;

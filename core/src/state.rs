@@ -102,10 +102,10 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> PersistentState<PEERS_MAX, 
         }
     }
 
-    /// Returns the node that this state belongs to; none before its first start.
+    /// Returns the node that this state belongs to; none before its first start, and in a state of format 1.
     #[must_use]
     pub fn id(&self) -> Option<NodeId> {
-        (self.boot.0 > 0).then_some(self.document.own.id)
+        (self.boot.0 > 0 && self.document != Document::new()).then_some(self.document.own.id)
     }
 
     /// Returns the latest term known.
