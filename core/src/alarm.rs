@@ -31,6 +31,11 @@ pub enum Alarm {
         /// The peer.
         peer: NodeId,
     },
+    /// This peer runs release 0.0, whose messages later releases cannot read. They are ignored.
+    PeerTooOld {
+        /// The peer.
+        peer: NodeId,
+    },
 }
 
 /// Why a node has retired.
@@ -75,6 +80,12 @@ impl core::fmt::Display for Alarm {
                 "node {} is ignored: it was first started with other members, kinds or priorities than this \
                  node, or only one of the two took part in a recovery; delete the state of the wrong one, then \
                  correct its list or let it join",
+                peer.0
+            ),
+            Self::PeerTooOld { peer } => write!(
+                f,
+                "node {} runs release 0.0, which cannot talk to later ones; stop all nodes, upgrade them, keep their \
+                 state files, and start all",
                 peer.0
             ),
         }

@@ -1,12 +1,13 @@
-//! Reads what release 0.0 has stored.
+//! Reads the state of release 0.0, and recognises its nodes.
 
 use heapless::Vec;
 use serde::Deserialize;
 
 use crate::{
     document::Document,
+    encoding::fnv1a,
     error::StateError,
-    state::{KnownPeer, PersistentState},
+    state::{KnownPeer, PersistentState, checked_body},
     types::{Boot, Incarnation, NodeId, Session, Term},
 };
 
@@ -36,8 +37,11 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> PersistentState<PEERS_MAX, 
     /// That format has no checksum. Use this function only for bytes that the storage has checked.
     ///
     /// # Errors
-    /// [`StateError::Corrupt`].
+    /// [`StateError::UnknownFormat`] for a state in any later format, [`StateError::Corrupt`].
     pub fn decode_format_1(bytes: &[u8]) -> Result<Self, StateError> {
+        if checked_body(bytes).is_some() {
+            return Err(StateError::UnknownFormat);
+        }
         let Ok((State::<PEERS_MAX> { salt, boot, term, vote, retired, peers }, [])) = postcard::take_from_bytes(bytes)
         else {
             return Err(StateError::Corrupt);
@@ -49,4 +53,15 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> PersistentState<PEERS_MAX, 
         let (boot, term, vote) = (Boot(boot), Term(term), vote.map(NodeId));
         Ok(Self { salt, boot, term, vote, retired, peers: peers.collect(), document: Document::new() })
     }
+}
+
+/// Returns the digest that a node of release 0.0 with these members puts into its handshakes: the sum of the FNV-1a
+/// hashes of each member's id and kind.
+pub(crate) fn members_digest<const PEERS_MAX: usize, const VALUE_MAX: usize>(
+    document: &Document<PEERS_MAX, VALUE_MAX>,
+) -> u32 {
+    document.members().fold(0, |sum: u32, member| {
+        let [low, high] = member.id.0.to_le_bytes();
+        sum.wrapping_add(fnv1a([low, high, member.kind as u8].iter()))
+    })
 }

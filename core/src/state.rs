@@ -44,7 +44,7 @@ pub struct KnownPeer {
     pub incarnation: Incarnation,
 }
 
-/// The first byte of the encoding.
+/// The first byte of the encoding. Every later format begins with its number and the same kind of checksum.
 const FORMAT: u8 = 2;
 
 impl<const PEERS_MAX: usize> PersistentState<PEERS_MAX> {
@@ -88,15 +88,10 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> PersistentState<PEERS_MAX, 
     /// # Errors
     /// [`StateError::UnknownFormat`], [`StateError::Corrupt`].
     pub fn decode(bytes: &[u8]) -> Result<Self, StateError> {
-        let (format, rest) = bytes.split_first().ok_or(StateError::Corrupt)?;
-        if *format != FORMAT {
+        if *bytes.first().ok_or(StateError::Corrupt)? != FORMAT {
             return Err(StateError::UnknownFormat);
         }
-        let (checksum, body) = rest.split_first_chunk().ok_or(StateError::Corrupt)?;
-        if u32::from_le_bytes(*checksum) != fnv1a(body.iter()) {
-            return Err(StateError::Corrupt);
-        }
-        match postcard::take_from_bytes(body) {
+        match postcard::take_from_bytes(checked_body(bytes).ok_or(StateError::Corrupt)?) {
             Ok((state, [])) => Ok(state),
             _ => Err(StateError::Corrupt),
         }
@@ -255,3 +250,9 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> PersistentState<PEERS_MAX, 
 
 /// Bytes before the encoded fields: the format and the checksum.
 const HEAD_SIZE: usize = 1 + 4;
+
+/// Returns the encoded fields, if their checksum is right.
+pub(crate) fn checked_body(bytes: &[u8]) -> Option<&[u8]> {
+    let ([_format, checksum @ ..], body) = bytes.split_first_chunk::<HEAD_SIZE>()?;
+    (u32::from_le_bytes(*checksum) == fnv1a(body.iter())).then_some(body)
+}

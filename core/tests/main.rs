@@ -8,6 +8,7 @@ mod clusters;
 mod commands;
 mod common;
 mod datagrams;
+mod earlier_releases;
 mod fuzz;
 mod handshakes;
 mod incarnations;

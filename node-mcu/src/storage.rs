@@ -39,7 +39,7 @@ use sequential_storage::{
     cache::{Cache, Uncached},
     map::{MapConfig, MapConfigError, MapStorage},
 };
-use symphony_raft::PersistentState;
+use symphony_raft::{PersistentState, StateError};
 
 use crate::capacity::{PEERS_MAX, VALUE_MAX};
 
@@ -68,6 +68,8 @@ pub enum StorageError<E> {
     Unreadable,
     /// The flash is too small or worn out: the state was not accepted, or not read back.
     Unwritable,
+    /// A later version of the firmware has written the state. Flash that version again, and keep the state.
+    Later,
 }
 
 /// A ring of pages that holds the latest state.
@@ -85,7 +87,7 @@ impl<F: NorFlash> Storage<F> {
         Ok(Self { map: MapStorage::new(flash, config, Cache::new_uncached()) })
     }
 
-    /// Reads the latest state; none if the flash is erased, as it is in a new board.
+    /// Reads the latest state, also one of an earlier release; none if the flash is erased, as it is in a new board.
     ///
     /// # Errors
     /// [`StorageError`]: the node must not start.
@@ -93,7 +95,7 @@ impl<F: NorFlash> Storage<F> {
         let mut buffer = [0; BUFFER_SIZE];
         let item = self.map.fetch_item::<&[u8]>(&mut buffer, &KEY).await;
         let bytes = item.map_err(|error| convert(error, StorageError::Unreadable))?;
-        bytes.map(|bytes| PersistentState::decode(bytes).map_err(|_| StorageError::Unreadable)).transpose()
+        bytes.map(decode).transpose()
     }
 
     /// Writes a state, and reads it back to check it.
@@ -107,6 +109,15 @@ impl<F: NorFlash> Storage<F> {
         let result = self.map.store_item(&mut buffer, &KEY, &encoded).await;
         result.map_err(|error| convert(error, StorageError::Unwritable))?;
         if self.load().await?.as_ref() == Some(state) { Ok(()) } else { Err(StorageError::Unwritable) }
+    }
+}
+
+/// Decodes bytes whose checksum the map has checked.
+fn decode<E>(bytes: &[u8]) -> Result<PersistentState<PEERS_MAX, VALUE_MAX>, StorageError<E>> {
+    match PersistentState::decode(bytes).or_else(|_| PersistentState::decode_format_1(bytes)) {
+        Ok(state) => Ok(state),
+        Err(StateError::UnknownFormat) => Err(StorageError::Later),
+        Err(_) => Err(StorageError::Unreadable),
     }
 }
 

@@ -88,7 +88,8 @@ impl Drop for Tally {
 }
 
 /// The kinds of alarm, as labels of a metric.
-const ALARM_KINDS: [&str; 5] = ["retired", "clock_went_back", "impostor", "peer_rolled_back", "members_differ"];
+const ALARM_KINDS: [&str; 6] =
+    ["retired", "clock_went_back", "impostor", "peer_rolled_back", "members_differ", "peer_too_old"];
 
 const fn alarm_kind(alarm: Alarm) -> &'static str {
     match alarm {
@@ -97,6 +98,7 @@ const fn alarm_kind(alarm: Alarm) -> &'static str {
         Alarm::Impostor { .. } => "impostor",
         Alarm::PeerRolledBack { .. } => "peer_rolled_back",
         Alarm::MembersDiffer { .. } => "members_differ",
+        Alarm::PeerTooOld { .. } => "peer_too_old",
         _ => "other",
     }
 }

@@ -51,6 +51,7 @@ pub(super) struct Channel {
     pub(super) impostor: AlarmState,
     pub(super) rolled_back: AlarmState,
     pub(super) members_differ: AlarmState,
+    pub(super) too_old: AlarmState,
 }
 
 impl Channel {
@@ -72,6 +73,7 @@ impl Channel {
             impostor: AlarmState::Clear,
             rolled_back: AlarmState::Clear,
             members_differ: AlarmState::Clear,
+            too_old: AlarmState::Clear,
         }
     }
 
@@ -183,11 +185,12 @@ impl Channel {
     }
 
     /// Returns the state of every alarm about this peer.
-    pub(super) fn alarms_mut(&mut self, peer: NodeId) -> [(&mut AlarmState, Alarm); 3] {
+    pub(super) fn alarms_mut(&mut self, peer: NodeId) -> [(&mut AlarmState, Alarm); 4] {
         [
             (&mut self.impostor, Alarm::Impostor { peer }),
             (&mut self.rolled_back, Alarm::PeerRolledBack { peer }),
             (&mut self.members_differ, Alarm::MembersDiffer { peer }),
+            (&mut self.too_old, Alarm::PeerTooOld { peer }),
         ]
     }
 
@@ -197,6 +200,7 @@ impl Channel {
             (self.impostor, Alarm::Impostor { peer }),
             (self.rolled_back, Alarm::PeerRolledBack { peer }),
             (self.members_differ, Alarm::MembersDiffer { peer }),
+            (self.too_old, Alarm::PeerTooOld { peer }),
         ];
         alarms.into_iter().filter_map(|(state, alarm)| state.exists().then_some(alarm))
     }

@@ -8,6 +8,7 @@ use super::{
 };
 use crate::{
     alarm::Retirement,
+    compat,
     config::Settings,
     state::PersistentState,
     time::Instant,
@@ -85,7 +86,9 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Channels<PEERS_MAX, VALUE_M
         }
         let own_digest = local.state.document.origin;
         let is_other_cluster = own_digest != 0 && own_digest != reply.members_digest;
-        channel.members_differ.set(is_other_cluster);
+        let is_too_old = is_other_cluster && reply.members_digest == compat::members_digest(&local.state.document);
+        channel.too_old.set(is_too_old);
+        channel.members_differ.set(is_other_cluster && !is_too_old);
         if is_other_cluster {
             return HandshakeResult::Refused;
         }

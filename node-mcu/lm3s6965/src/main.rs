@@ -26,7 +26,7 @@ use core::convert::Infallible;
 use embassy_executor::Spawner;
 use semihosting::{experimental::random, fs::File, io::Read as _};
 use static_cell::StaticCell;
-use symphony_node_mcu::{Board, Button, Storage};
+use symphony_node_mcu::{Board, Button, Storage, StorageError};
 use symphony_raft::{Command, PersistentState};
 
 use crate::{ethernet::Ethernet, flash::Flash, uart::Uart};
@@ -60,6 +60,7 @@ async fn run() -> Result<Infallible, &'static str> {
         Ok(Some(state)) => state,
         Ok(None) if may_provision => PersistentState::with_value(random()?),
         Ok(None) => return Err("board.flash has no state, and the settings do not say `provision = yes`"),
+        Err(StorageError::Later) => return Err("a later firmware has written board.flash; keep it, and run that one"),
         Err(_) => return Err("board.flash has no valid state; erase it and give this board a new id"),
     };
     let seed = u64::from_le_bytes(random()?);

@@ -1,0 +1,53 @@
+//! States and nodes of release 0.0.
+
+use crate::common::{
+    Host, START, State, config,
+    peer::{Peer, acquainted_host, acquainted_state, known},
+    voters,
+};
+use symphony_raft::{
+    Alarm, Boot, DocumentVersion, Incarnation, KnownPeer, NodeId, Session, StateError, Term, Timing, secure::Handshake,
+};
+
+/// Salt, boot 3, term 300, a vote for node 2, not retired, and two peers, each with id, salt, boot and session.
+const STATE: &[u8] = b"own salt\x03\xac\x02\x01\x02\x00\x02\x03salt of3\x05\x81\x01\x02salt of2\x04\x07";
+
+#[test]
+fn a_state_keeps_term_vote_and_incarnations_and_takes_the_members_from_the_configuration() {
+    let state = State::decode_format_1(STATE).unwrap();
+    assert_eq!((state.id(), state.boot()), (None, Boot(3)));
+    let host = Host::new(config(1, &voters(3), Timing::LOCAL, 5), state, START);
+    let state = host.node.state();
+    assert_eq!((state.salt(), state.boot(), state.is_retired()), (*b"own salt", Boot(4), false));
+    assert_eq!((state.id(), state.term(), state.vote()), (Some(NodeId(1)), Term(300), Some(NodeId(2))));
+    let peer = |id, salt: &[u8; 8], boot, session| KnownPeer {
+        id: NodeId(id),
+        incarnation: Incarnation { salt: *salt, boot: Boot(boot), session: Session(session) },
+    };
+    assert_eq!(state.peers(), [peer(3, b"salt of3", 5, 129), peer(2, b"salt of2", 4, 7)]);
+    assert_eq!(state.document().version(), DocumentVersion::FIRST);
+    assert!(state.document().members().eq(voters(3)));
+}
+
+#[test]
+fn a_cut_state_is_damaged_and_one_of_a_later_format_is_unknown() {
+    for length in 0..STATE.len() {
+        assert_eq!(State::decode_format_1(&STATE[..length]), Err(StateError::Corrupt), "{length}");
+    }
+    let mut later = acquainted_state().encode(&mut [0; State::SIZE_MAX]).unwrap().to_vec();
+    later[0] += 1;
+    assert_eq!(State::decode_format_1(&later), Err(StateError::UnknownFormat));
+}
+
+#[test]
+fn a_node_is_refused_with_an_alarm_of_its_own_until_it_is_upgraded() {
+    let mut host = acquainted_host();
+    let mut two = Peer::new(2).run(2, 7);
+    host.receive(&two.request()).unwrap();
+    // What that release computes for the voters 1, 2 and 3.
+    two.answer(&mut host, &Handshake { members_digest: 0x5DE0_4DBB, ..Handshake::default() }).unwrap();
+    assert_eq!(host.take_alarms(), [Alarm::PeerTooOld { peer: two.id }]);
+    assert_ne!(known(&host, &two), two.incarnation);
+    Peer::new(2).run(3, 8).meet(&mut host);
+    assert_eq!(host.node.alarms().count(), 0);
+}
