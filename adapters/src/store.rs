@@ -3,6 +3,11 @@
 //! A save overwrites the older slot, syncs it and reads it back, so a crash at any moment leaves the old state or the
 //! new one. After a failure, the file is written again under another name and renamed into place: a kernel that has
 //! failed to sync a page may mark it as clean without having written it.
+//!
+//! A file of an earlier release is read as it is, and migrated by the first save. A file with a slot of a later release
+//! is refused: the other slot may lack a vote that the node has given.
+
+mod slot;
 
 use std::{
     fs::{self, File, OpenOptions, TryLockError},
@@ -13,8 +18,7 @@ use std::{
 use symphony_raft::{MEMBERS_MAX, PersistentState};
 use thiserror::Error;
 
-/// The first bytes of every slot: a name and a version.
-const MAGIC: [u8; 4] = *b"SYM3";
+use self::slot::Slot;
 
 /// The room for other members in a node on Linux.
 pub const PEERS_MAX: usize = MEMBERS_MAX - 1;
@@ -24,9 +28,6 @@ pub const VALUE_MAX: usize = 384;
 
 /// The persistent state of a node on Linux.
 pub type State = PersistentState<PEERS_MAX, VALUE_MAX>;
-
-/// The size of a slot: magic, sequence number, length, state, checksum; the rest is zero.
-const SLOT_SIZE: usize = 4096;
 
 /// The distance between the slots. No disk damages two blocks of this size in one write.
 const SLOT_STRIDE: u64 = 4096;
@@ -38,6 +39,9 @@ pub enum StoreError {
     /// There is a file, but neither of its slots has a valid state. The node has forgotten how it voted.
     #[error("{0} is damaged, so this node does not know how it voted: start it with a new id and another state file")]
     Lost(PathBuf),
+    /// A later release has written the file.
+    #[error("{0} was written by a later version of Symphony: run that version, and keep the file")]
+    Later(PathBuf),
     /// Another process uses the file.
     #[error("{0} is in use by another process")]
     InUse(PathBuf),
@@ -61,6 +65,8 @@ pub struct Store {
     file: File,
     sequence: u64,
     intact: bool,
+    /// Whether a slot is in the format of release 0.0.
+    has_old_slot: bool,
 }
 
 impl Store {
@@ -76,12 +82,12 @@ impl Store {
             let state = State::with_value(salt);
             fs::create_dir_all(folder(path)).map_err(io)?;
             let file = write_anew(path, &state, 1)?;
-            return Ok((Self { path: path.to_owned(), file, sequence: 1, intact: true }, state));
+            return Ok((Self { path: path.to_owned(), file, sequence: 1, intact: true, has_old_slot: false }, state));
         }
         let mut file = OpenOptions::new().read(true).write(true).open(path).map_err(io)?;
         lock(&file, path)?;
-        let (sequence, state) = read_newest(&mut file, path)?;
-        Ok((Self { path: path.to_owned(), file, sequence, intact: true }, state))
+        let Newest { sequence, state, has_old_slot } = read_newest(&mut file, path)?;
+        Ok((Self { path: path.to_owned(), file, sequence, intact: true, has_old_slot }, state))
     }
 
     /// Puts `state` on stable storage. Blocks the thread until the disk is done.
@@ -89,6 +95,16 @@ impl Store {
     /// # Errors
     /// [`StoreError`]: the state may not be saved. The next call writes a new file.
     pub fn save(&mut self, state: &State) -> Result<(), StoreError> {
+        if self.has_old_slot {
+            // Replace both slots. Release 0.0 would start from one that is left, and forget later votes.
+            self.save_once(state)?;
+        }
+        self.save_once(state)?;
+        self.has_old_slot = false;
+        Ok(())
+    }
+
+    fn save_once(&mut self, state: &State) -> Result<(), StoreError> {
         let sequence = self.sequence.saturating_add(1);
         let result = if self.intact {
             self.overwrite(state, sequence)
@@ -109,7 +125,7 @@ impl Store {
     fn overwrite(&mut self, state: &State, sequence: u64) -> Result<(), StoreError> {
         let slot = sequence % 2;
         let io = |source| StoreError::Io { path: self.path.clone(), source };
-        let bytes = encode_slot(state, sequence).map_err(io)?;
+        let bytes = slot::encode(state, sequence).map_err(io)?;
         self.file.seek(SeekFrom::Start(slot * SLOT_STRIDE)).map_err(io)?;
         self.file.write_all(&bytes).map_err(io)?;
         self.file.sync_data().map_err(io)?;
@@ -120,15 +136,44 @@ impl Store {
 /// Reads the state of a node that may be running. To start a node, use [`Store::open`].
 ///
 /// # Errors
-/// [`StoreError::Lost`], [`StoreError::Io`].
+/// [`StoreError::Lost`], [`StoreError::Later`], [`StoreError::Io`].
 pub fn read(path: &Path) -> Result<State, StoreError> {
     let mut file = File::open(path).map_err(|source| StoreError::Io { path: path.to_owned(), source })?;
-    Ok(read_newest(&mut file, path)?.1)
+    Ok(read_newest(&mut file, path)?.state)
 }
 
-fn read_newest(file: &mut File, path: &Path) -> Result<(u64, State), StoreError> {
-    let slots = [0, 1].into_iter().filter_map(|slot| read_slot(file, slot));
-    slots.max_by_key(|(sequence, _)| *sequence).ok_or_else(|| StoreError::Lost(path.to_owned()))
+/// The latest state in a file.
+struct Newest {
+    sequence: u64,
+    state: State,
+    has_old_slot: bool,
+}
+
+fn read_newest(file: &mut File, path: &Path) -> Result<Newest, StoreError> {
+    let (mut states, mut has_old_slot) = (Vec::new(), false);
+    for slot in [0, 1] {
+        match read_slot(file, slot) {
+            Slot::Valid { sequence, state, is_old } => {
+                states.push((sequence, state));
+                has_old_slot |= is_old;
+            }
+            Slot::Later => return Err(StoreError::Later(path.to_owned())),
+            Slot::Empty => {}
+        }
+    }
+    let newest = states.into_iter().max_by_key(|(sequence, _)| *sequence);
+    let (sequence, state) = newest.ok_or_else(|| StoreError::Lost(path.to_owned()))?;
+    Ok(Newest { sequence, state: *state, has_old_slot })
+}
+
+/// Reads a slot. That of release 0.0 is shorter, so the file may end within it.
+fn read_slot(file: &mut File, slot: u64) -> Slot {
+    let mut bytes = Vec::with_capacity(slot::SIZE);
+    let read = file.seek(SeekFrom::Start(slot * SLOT_STRIDE));
+    match read.and_then(|_| file.take(slot::SIZE as u64).read_to_end(&mut bytes)) {
+        Ok(_) => slot::decode(&bytes),
+        Err(_) => Slot::Empty,
+    }
 }
 
 /// Writes a new file and renames it into place.
@@ -140,8 +185,8 @@ fn write_anew(path: &Path, state: &State, sequence: u64) -> Result<File, StoreEr
         OpenOptions::new().read(true).write(true).create(true).truncate(true).open(&temporary).map_err(io)?;
     lock(&file, path)?;
     let slot = sequence % 2;
-    let bytes = encode_slot(state, sequence).map_err(io)?;
-    file.set_len(SLOT_STRIDE + SLOT_SIZE as u64).map_err(io)?;
+    let bytes = slot::encode(state, sequence).map_err(io)?;
+    file.set_len(SLOT_STRIDE + slot::SIZE as u64).map_err(io)?;
     file.seek(SeekFrom::Start(slot * SLOT_STRIDE)).map_err(io)?;
     file.write_all(&bytes).map_err(io)?;
     file.sync_all().map_err(io)?;
@@ -167,42 +212,9 @@ fn lock(file: &File, path: &Path) -> Result<(), StoreError> {
 
 fn check_kept(file: &mut File, path: &Path, slot: u64, state: &State, sequence: u64) -> Result<(), StoreError> {
     match read_slot(file, slot) {
-        Some(kept) if kept == (sequence, state.clone()) => Ok(()),
+        Slot::Valid { sequence: number, state: kept, .. } if number == sequence && *kept == *state => Ok(()),
         _ => Err(StoreError::NotKept(path.to_owned())),
     }
-}
-
-fn encode_slot(state: &State, sequence: u64) -> io::Result<[u8; SLOT_SIZE]> {
-    let mut buffer = [0; State::SIZE_MAX];
-    let encoded = state.encode(&mut buffer).map_err(io::Error::other)?;
-    let mut bytes = Vec::with_capacity(SLOT_SIZE);
-    bytes.extend(MAGIC);
-    bytes.extend(sequence.to_le_bytes());
-    bytes.extend(u16::try_from(encoded.len()).map_err(io::Error::other)?.to_le_bytes());
-    bytes.extend_from_slice(encoded);
-    bytes.extend(crc32fast::hash(&bytes).to_le_bytes());
-    bytes.resize(SLOT_SIZE, 0);
-    bytes.try_into().map_err(|_| io::Error::other("the state does not fit its slot"))
-}
-
-fn read_slot(file: &mut File, slot: u64) -> Option<(u64, State)> {
-    let mut bytes = [0; SLOT_SIZE];
-    file.seek(SeekFrom::Start(slot * SLOT_STRIDE)).ok()?;
-    file.read_exact(&mut bytes).ok()?;
-    decode_slot(&bytes)
-}
-
-fn decode_slot(bytes: &[u8; SLOT_SIZE]) -> Option<(u64, State)> {
-    let (magic, rest) = bytes.split_first_chunk::<4>()?;
-    let (sequence, rest) = rest.split_first_chunk::<8>()?;
-    let (length, rest) = rest.split_first_chunk::<2>()?;
-    let (state, rest) = rest.split_at_checked(usize::from(u16::from_le_bytes(*length)))?;
-    let (checksum, _) = rest.split_first_chunk::<4>()?;
-    let covered = bytes.get(..4 + 8 + 2 + state.len())?;
-    if *magic != MAGIC || u32::from_le_bytes(*checksum) != crc32fast::hash(covered) {
-        return None;
-    }
-    Some((u64::from_le_bytes(*sequence), State::decode(state).ok()?))
 }
 
 #[cfg(test)]
@@ -258,6 +270,26 @@ mod tests {
     }
 
     #[test]
+    fn a_slot_of_a_later_release_is_not_passed_over() {
+        let (_folder, path) = store();
+        let (mut store, first) = Store::open(&path).unwrap();
+        store.save(&at_term(&first, 1)).unwrap();
+        drop(store);
+        let intact = fs::read(&path).unwrap();
+        // The latest state is in slot 0. Its version is at offset 3, and the format of the state at offset 14.
+        for offset in [3, 14] {
+            let mut bytes = intact.clone();
+            bytes[offset] += 1;
+            let end = 14 + usize::from(bytes[12]);
+            let checksum = crc32fast::hash(&bytes[..end]);
+            bytes[end..end + 4].copy_from_slice(&checksum.to_le_bytes());
+            fs::write(&path, &bytes).unwrap();
+            assert!(matches!(Store::open(&path), Err(StoreError::Later(_))), "{offset}");
+            assert_eq!(fs::read(&path).unwrap(), bytes);
+        }
+    }
+
+    #[test]
     fn two_processes_cannot_use_one_state_file() {
         let (_folder, path) = store();
         let (mut store, state) = Store::open(&path).unwrap();
@@ -303,12 +335,5 @@ mod tests {
         assert_eq!(read(&path).unwrap(), at_term(&first, 7));
         fs::write(&path, [0; 5000]).unwrap();
         assert!(matches!(read(&path), Err(StoreError::Lost(_))));
-    }
-
-    proptest::proptest! {
-        #[test]
-        fn no_file_content_makes_it_panic(bytes in proptest::collection::vec(proptest::num::u8::ANY, SLOT_SIZE)) {
-            decode_slot(&bytes.try_into().unwrap());
-        }
     }
 }
