@@ -148,6 +148,15 @@ pub trait Broker: Send + Sync + 'static {
     /// [`BrokerError::Disconnected`]. Some letters may have been deleted.
     fn expire(&self, before_ms: i64, letters_max: u64) -> BrokerFuture<'_, u64>;
 
+    /// As [`Broker::expire`], but keeps all letters that were rejected before `since_ms`. By default it deletes
+    /// nothing.
+    ///
+    /// # Errors
+    /// As [`Broker::expire`].
+    fn expire_since(&self, _since_ms: i64, _before_ms: i64, _letters_max: u64) -> BrokerFuture<'_, u64> {
+        Box::pin(async { Ok(0) })
+    }
+
     /// Returns whether the broker can be used now.
     ///
     /// # Errors

@@ -203,7 +203,28 @@ impl Database {
     /// # Errors
     /// [`DatabaseError::Fenced`].
     pub async fn delete_expired(&self, token: &Token, expired: &Expired) -> Result<Deleted, DatabaseError> {
-        retention::delete(self, token, expired).await
+        retention::delete(self, token, expired, i64::MIN).await
+    }
+
+    /// As [`Database::delete_expired`], but keeps all rows that were written before `since_ms`.
+    ///
+    /// # Errors
+    /// [`DatabaseError::Fenced`].
+    pub async fn delete_expired_since(
+        &self,
+        token: &Token,
+        expired: &Expired,
+        since_ms: i64,
+    ) -> Result<Deleted, DatabaseError> {
+        retention::delete(self, token, expired, since_ms).await
+    }
+
+    /// Returns when this database was upgraded from a release that deleted nothing; none if it began with a later one.
+    ///
+    /// # Errors
+    /// [`DatabaseError::Unavailable`].
+    pub async fn retention_start_ms(&self) -> Result<Option<i64>, DatabaseError> {
+        retention::start_ms(self).await
     }
 
     /// Records that a file can never be stored, and why. Adds a mail about it, once for each state of the file.

@@ -6,7 +6,7 @@
 //! Each protocol is a feature, and all are on by default. A program that only needs a leader switches the others off:
 //!
 //! ```toml
-//! symphony-adapters = { version = "0.1", default-features = false, features = ["udp"] }
+//! symphony-adapters = { version = "0.2", default-features = false, features = ["udp"] }
 //! ```
 
 pub mod backoff;

@@ -206,9 +206,17 @@ impl Mailer {
     /// # Errors
     /// An error of the file system.
     pub async fn expire(&self, before: SystemTime, files_max: usize) -> io::Result<u64> {
+        self.expire_since(SystemTime::UNIX_EPOCH, before, files_max).await
+    }
+
+    /// As [`Mailer::expire`], but keeps all mails that were written before `since`.
+    ///
+    /// # Errors
+    /// An error of the file system.
+    pub async fn expire_since(&self, since: SystemTime, before: SystemTime, files_max: usize) -> io::Result<u64> {
         let Transport::Files(_, folder) = &self.transport else { return Ok(0) };
         let folder = folder.clone();
-        task::blocking(move || folder::expire(&folder, before, files_max)).await?
+        task::blocking(move || folder::expire(&folder, since, before, files_max)).await?
     }
 }
 

@@ -5,6 +5,7 @@ mod files;
 mod guard;
 mod items;
 mod mails;
+mod migrations;
 mod pages;
 mod races;
 mod retention;
@@ -34,6 +35,7 @@ pub fn cases() -> Vec<Case> {
     [
         fence::cases(),
         guard::cases(),
+        migrations::cases(),
         races::cases(),
         retention::cases(),
         items::cases(),

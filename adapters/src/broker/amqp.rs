@@ -133,7 +133,11 @@ impl Broker for AmqpBroker {
     }
 
     fn expire(&self, before_ms: i64, letters_max: u64) -> BrokerFuture<'_, u64> {
-        Box::pin(dead::expire(&self.publisher, &self.topology, before_ms, letters_max))
+        self.expire_since(i64::MIN, before_ms, letters_max)
+    }
+
+    fn expire_since(&self, since_ms: i64, before_ms: i64, letters_max: u64) -> BrokerFuture<'_, u64> {
+        Box::pin(dead::expire(&self.publisher, &self.topology, since_ms, before_ms, letters_max))
     }
 
     fn health(&self) -> Result<(), BrokerError> {

@@ -65,6 +65,9 @@ pub(super) fn on_migrate(error: &MigrateError) -> DatabaseError {
             DatabaseError::Unavailable(_) => DatabaseError::Unavailable(error.to_string()),
             _ => DatabaseError::Invalid(error.to_string()),
         },
+        MigrateError::VersionMissing(version) => DatabaseError::Invalid(format!(
+            "a later version of Symphony has changed this database (migration {version}): run that version"
+        )),
         _ => DatabaseError::Invalid(error.to_string()),
     }
 }

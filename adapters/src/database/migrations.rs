@@ -3,18 +3,34 @@
 //! sqlx notes the SHA-384 of each migration in the database that it runs on, and refuses to open a database whose
 //! migrations have changed since. A released file therefore never changes.
 //!
+//! Nodes of two consecutive releases share a database. So a new migration may only add what the earlier release can
+//! ignore: tables, indexes, and columns with a default. It is noted in [`ADDITIONS_TABLE`], where a node ignores the
+//! migrations that it does not know. Every release refuses an unknown migration in sqlx's own table. That is the place
+//! for a change that must shut earlier releases out.
+//!
 //! `sqlx::migrate!` would embed the folders by itself, but its macros build SQLite, PostgreSQL and TLS a second time,
 //! for the compiler.
 
 use std::borrow::Cow;
 
 use sqlx::{
-    SqlSafeStr as _,
-    migrate::{Migration, MigrationType, Migrator},
+    AnyConnection, AssertSqlSafe, SqlSafeStr as _,
+    migrate::{Migrate as _, MigrateError, Migration, MigrationType, Migrator},
 };
 
+use super::dialect::Dialect;
+
+/// The last migration that is noted in sqlx's own table.
+const BASE_LAST: i64 = 14;
+
+/// The table that notes the later ones.
+const ADDITIONS_TABLE: &str = "_sqlx_additions";
+
+/// The migration that came with retention.
+const RETENTION: i64 = 11;
+
 /// A migration: version, description and statements.
-type Embedded = (i64, &'static str, &'static str);
+pub(super) type Embedded = (i64, &'static str, &'static str);
 
 pub(super) const SQLITE: &[Embedded] = &[
     (1, "initial", include_str!("../../migrations/sqlite/0001_initial.sql")),
@@ -29,6 +45,7 @@ pub(super) const SQLITE: &[Embedded] = &[
     (11, "retention", include_str!("../../migrations/sqlite/0011_retention.sql")),
     (12, "counts", include_str!("../../migrations/sqlite/0012_counts.sql")),
     (14, "price", include_str!("../../migrations/sqlite/0014_price.sql")),
+    (15, "retention start", include_str!("../../migrations/sqlite/0015_retention_start.sql")),
 ];
 
 pub(super) const POSTGRES: &[Embedded] = &[
@@ -43,11 +60,35 @@ pub(super) const POSTGRES: &[Embedded] = &[
     (11, "retention", include_str!("../../migrations/postgres/0011_retention.sql")),
     (12, "counts", include_str!("../../migrations/postgres/0012_counts.sql")),
     (14, "price", include_str!("../../migrations/postgres/0014_price.sql")),
+    (15, "retention start", include_str!("../../migrations/postgres/0015_retention_start.sql")),
 ];
 
-/// Returns a migrator for these migrations.
-pub(super) fn migrator(migrations: &[Embedded]) -> Migrator {
-    let migrations = migrations.iter().map(|(version, description, statements)| {
+/// Runs the migrations that are missing. The caller holds the lock and a transaction.
+pub(super) async fn run(
+    migrations: &[Embedded],
+    dialect: &Dialect,
+    connection: &mut AnyConnection,
+) -> Result<(), MigrateError> {
+    let mut base = migrator(migrations.iter().filter(|(version, ..)| *version <= BASE_LAST));
+    let mut additions = migrator(migrations.iter().filter(|(version, ..)| *version > BASE_LAST));
+    additions.dangerous_set_table_name(ADDITIONS_TABLE);
+    additions.set_ignore_missing(true);
+
+    connection.ensure_migrations_table(&base.table_name).await?;
+    let applied = connection.list_applied_migrations(&base.table_name).await?;
+    let predates_retention = applied.iter().map(|applied| applied.version).max().is_some_and(|last| last < RETENTION);
+    for migrator in [&mut base, &mut additions] {
+        migrator.set_locking(false).run_direct(None, connection, false).await?;
+    }
+    if predates_retention {
+        let insert = format!("INSERT INTO _sqlx_retention_start (at_ms) SELECT {}", dialect.now_ms);
+        sqlx::raw_sql(AssertSqlSafe(insert)).execute(connection).await?;
+    }
+    Ok(())
+}
+
+fn migrator<'a>(migrations: impl IntoIterator<Item = &'a Embedded>) -> Migrator {
+    let migrations = migrations.into_iter().map(|(version, description, statements)| {
         let (description, statements) = (Cow::Borrowed(*description), statements.into_sql_str());
         Migration::new(*version, description, MigrationType::Simple, statements, false)
     });

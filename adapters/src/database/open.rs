@@ -9,7 +9,7 @@ use futures_util::future::BoxFuture;
 use sqlx::{
     AnyConnection, AssertSqlSafe, Connection,
     any::{AnyConnectOptions, AnyPoolOptions},
-    migrate::Migrator,
+    migrate::Migrate as _,
 };
 use tokio::time::{Instant, sleep, timeout};
 use url::Url;
@@ -18,7 +18,7 @@ use super::{
     Database, DatabaseError,
     dialect::{Dialect, POSTGRES, SQLITE},
     error,
-    migrations::{self, migrator},
+    migrations::{self, Embedded},
 };
 
 /// Longest wait for a connection.
@@ -51,7 +51,7 @@ pub(super) fn open<'a>(url: &'a str, ca: Option<&'a Path>) -> BoxFuture<'a, Resu
         let options: AnyConnectOptions = url.parse().map_err(|error| error::on_open(&error))?;
 
         let connection = connect(&options, dialect).await.map_err(|error| error.with_file(file))?;
-        match timeout(MIGRATE_TIMEOUT, migrate(connection, dialect, &migrator(migrations))).await {
+        match timeout(MIGRATE_TIMEOUT, migrate(connection, dialect, migrations)).await {
             Ok(result) => result.map_err(|error| error.with_file(file))?,
             Err(_) => {
                 return Err(DatabaseError::Unavailable(format!(
@@ -98,26 +98,24 @@ async fn connect(options: &AnyConnectOptions, dialect: &Dialect) -> Result<AnyCo
     }
 }
 
-/// Runs the migrations. Only one process does so at a time: on PostgreSQL by sqlx's advisory lock, on SQLite by a
-/// transaction around those of the migrations.
-async fn migrate(mut connection: AnyConnection, dialect: &Dialect, migrations: &Migrator) -> Result<(), DatabaseError> {
-    let on_open = |error| error::on_open(&error);
+/// Runs the migrations in one transaction, so that a failure leaves a database that the earlier release can open. Only
+/// one process does so at a time: on PostgreSQL by sqlx's advisory lock, on SQLite by the transaction.
+async fn migrate(
+    mut connection: AnyConnection,
+    dialect: &Dialect,
+    migrations: &[Embedded],
+) -> Result<(), DatabaseError> {
+    let (on_open, on_migrate) = (|error| error::on_open(&error), |error| error::on_migrate(&error));
     sqlx::raw_sql(AssertSqlSafe(dialect.migration_setup)).execute(&mut connection).await.map_err(on_open)?;
-    if std::ptr::eq(dialect, &SQLITE) {
-        let mut transaction = connection.begin_with(SQLITE.begin).await.map_err(on_open)?;
-        run(migrations, &mut transaction).await?;
-        transaction.commit().await.map_err(on_open)?;
-    } else {
-        run(migrations, &mut connection).await?;
-    }
+    // The lock ends with the connection.
+    connection.lock().await.map_err(on_migrate)?;
+    let mut transaction = connection.begin_with(dialect.begin).await.map_err(on_open)?;
+    migrations::run(migrations, dialect, &mut transaction).await.map_err(on_migrate)?;
+    transaction.commit().await.map_err(on_open)?;
     if let Err(error) = connection.close().await {
         tracing::debug!(%error, "cannot close the connection of the migrations");
     }
     Ok(())
-}
-
-async fn run(migrations: &Migrator, connection: &mut AnyConnection) -> Result<(), DatabaseError> {
-    migrations.run_direct(None, connection, false).await.map_err(|error| error::on_migrate(&error))
 }
 
 /// Adds the file of the trusted certificate authorities to a URL that names none.

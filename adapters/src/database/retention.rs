@@ -8,7 +8,7 @@
 //! - Sent mails: a key only repeats with its event. The mail about the current leader stays, because its promotion may
 //!   be repeated.
 
-use std::time::Duration;
+use std::{ops::Range, time::Duration};
 
 use sqlx::AssertSqlSafe;
 
@@ -30,6 +30,11 @@ pub(super) async fn now_ms(database: &Database) -> Result<i64, DatabaseError> {
 
 pub(super) async fn files_size(database: &Database) -> Result<u64, DatabaseError> {
     value::unsigned(number(database, "SELECT CAST(COALESCE(SUM(size), 0) AS BIGINT) FROM files".into(), &[]).await?)
+}
+
+pub(super) async fn start_ms(database: &Database) -> Result<Option<i64>, DatabaseError> {
+    let at_ms = number(database, "SELECT COALESCE(MAX(at_ms), 0) FROM _sqlx_retention_start".into(), &[]).await?;
+    Ok((at_ms > 0).then_some(at_ms))
 }
 
 pub(super) async fn expired(database: &Database, retention: &Retention) -> Result<Expired, DatabaseError> {
@@ -81,11 +86,17 @@ async fn number(database: &Database, select: String, parameters: &[i64]) -> Resu
     Ok(row.unwrap_or_default().0)
 }
 
-pub(super) async fn delete(database: &Database, token: &Token, expired: &Expired) -> Result<Deleted, DatabaseError> {
-    let step = |rows, before_ms| delete_step(database, token, rows, before_ms);
+pub(super) async fn delete(
+    database: &Database,
+    token: &Token,
+    expired: &Expired,
+    since_ms: i64,
+) -> Result<Deleted, DatabaseError> {
+    let step = |rows, before_ms| delete_step(database, token, rows, since_ms..before_ms);
     let files = ExpiringRows { limit: STEP_FILES, ..ExpiringRows::of("files", "sha256", "stored_at_ms") };
     let ledger = ExpiringRows::of("file_ledger", "path, size, modified_at_ms, sha256", "gone_at_ms");
-    let settled = ExpiringRows::of("mails", "id", "settled_at_ms");
+    let ledger = ExpiringRows { created: "stored_at_ms", ..ledger };
+    let settled = ExpiringRows { created: "created_at_ms", ..ExpiringRows::of("mails", "id", "settled_at_ms") };
     let sent = format!("state = 'sent' AND key <> 'leader-{}'", token.term);
     // Without a mail server, mails are never tried. They expire like those that were given up.
     let untried = "state = 'waiting' AND attempts = 0 AND claimed_until_ms = 0";
@@ -107,27 +118,30 @@ struct ExpiringRows<'a> {
     key: &'a str,
     /// Column of the time from which their age counts.
     time: &'a str,
+    /// Column of the time when they were written.
+    created: &'a str,
     condition: &'a str,
     limit: u32,
 }
 
 impl<'a> ExpiringRows<'a> {
     fn of(table: &'a str, key: &'a str, time: &'a str) -> Self {
-        Self { table, key, time, condition: "true", limit: STEP_ROWS }
+        Self { table, key, time, created: time, condition: "true", limit: STEP_ROWS }
     }
 }
 
-/// Deletes the oldest rows from before a time, and returns how many.
+/// Deletes the oldest rows that were written and have expired within `times`, and returns how many.
 async fn delete_step(
     database: &Database,
     token: &Token,
-    ExpiringRows { table, key, time, condition, limit }: ExpiringRows<'_>,
-    before_ms: i64,
+    ExpiringRows { table, key, time, created, condition, limit }: ExpiringRows<'_>,
+    times: Range<i64>,
 ) -> Result<u64, DatabaseError> {
-    let expired = format!("{time} < $1 AND {condition}");
+    // With both bounds on `time`, its index skips the rows that stay.
+    let expired = format!("{time} >= $1 AND {time} < $2 AND {created} >= $1 AND {condition}");
     // Begin no write transaction unless there is something to delete.
     let any = format!("SELECT CAST(COUNT(*) AS BIGINT) FROM (SELECT 1 FROM {table} WHERE {expired} LIMIT 1) AS first");
-    if number(database, any, &[before_ms]).await? == 0 {
+    if number(database, any, &[times.start, times.end]).await? == 0 {
         return Ok(0);
     }
     let mut write = database.write(token).await?;
@@ -136,7 +150,7 @@ async fn delete_step(
         "DELETE FROM {table} WHERE ({key}) IN (SELECT {key} FROM {table} WHERE {expired} ORDER BY {time} LIMIT {limit}) \
          AND {expired}"
     );
-    let deleted = write.session.execute(sqlx::query(AssertSqlSafe(delete)).bind(before_ms)).await?;
+    let deleted = write.session.execute(sqlx::query(AssertSqlSafe(delete)).bind(times.start).bind(times.end)).await?;
     write.commit().await?;
     Ok(deleted)
 }

@@ -2,8 +2,8 @@
 
 use std::{cmp::Reverse, ffi::OsStr, fs, io, path::Path, time::SystemTime};
 
-/// See [`super::Mailer::expire`].
-pub(super) fn expire(folder: &Path, before: SystemTime, files_max: usize) -> io::Result<u64> {
+/// See [`super::Mailer::expire_since`].
+pub(super) fn expire(folder: &Path, since: SystemTime, before: SystemTime, files_max: usize) -> io::Result<u64> {
     let mut mails = Vec::new();
     for entry in fs::read_dir(folder)? {
         let path = entry?.path();
@@ -14,7 +14,7 @@ pub(super) fn expire(folder: &Path, before: SystemTime, files_max: usize) -> io:
     mails.sort_unstable_by_key(|(modified, _)| Reverse(*modified));
     let mut deleted = 0;
     for (index, (modified, path)) in mails.into_iter().enumerate() {
-        if modified < before || index >= files_max {
+        if modified >= since && (modified < before || index >= files_max) {
             fs::remove_file(path)?;
             deleted += 1;
         }
@@ -57,9 +57,11 @@ mod tests {
             names
         };
         let before = now - Duration::from_secs(450);
-        assert_eq!(expire(folder.path(), before, 100).unwrap(), 2);
+        assert_eq!(expire(folder.path(), now - Duration::from_secs(550), before, 100).unwrap(), 1);
+        assert!(names().contains(&mail(6)), "it is older than `since`");
+        assert_eq!(expire(folder.path(), SystemTime::UNIX_EPOCH, before, 100).unwrap(), 1);
         assert_eq!(names(), [&mail(1), &mail(2), &mail(3), &mail(4), "letter.eml", "notes.txt"]);
-        assert_eq!(expire(folder.path(), before, 3).unwrap(), 1);
+        assert_eq!(expire(folder.path(), SystemTime::UNIX_EPOCH, before, 3).unwrap(), 1);
         assert_eq!(names(), [&mail(1), &mail(2), &mail(3), "letter.eml", "notes.txt"]);
     }
 }

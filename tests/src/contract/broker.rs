@@ -324,6 +324,8 @@ async fn expired(url: String, queue: String) {
     settles_at(&broker, 1, 3).await;
     assert_eq!(broker.expire(before[0].1, 3).await.unwrap(), 0, "none is older than the first");
     settles_at(&broker, 1, 3).await;
+    assert_eq!(broker.expire_since(before[2].1 + 1, i64::MAX, 0).await.unwrap(), 0, "all are exempt");
+    settles_at(&broker, 1, 3).await;
     assert_eq!(broker.expire(0, 2).await.unwrap(), 1, "one is too many");
     settles_at(&broker, 1, 2).await;
     assert_eq!(ids().await, before[1..]);

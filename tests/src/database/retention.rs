@@ -1,8 +1,7 @@
 //! Retention deletes expired data that is no longer needed, and nothing else.
 
-use std::{fs, path::Path, time::Duration};
+use std::time::Duration;
 
-use sqlx::{AnyConnection, Connection as _, migrate::Migrator};
 use symphony_adapters::{
     database::{
         Counts, Database, Deleted, Expired, FileState, LedgerEntry, MailOutcome, NewMail, Outcome, Retention, Token,
@@ -11,12 +10,8 @@ use symphony_adapters::{
 };
 
 use super::{
-    assert_fenced,
-    dead_files::state,
-    eventually,
-    files::file,
-    guard::{carry, execute, is_sqlite},
-    incoming, item, leader, message, open_as_leader, promises,
+    assert_fenced, dead_files::state, eventually, files::file, incoming, item, leader, message, open_as_leader,
+    promises,
 };
 
 promises![
@@ -30,7 +25,7 @@ promises![
     a_file_that_comes_again_is_as_good_as_new,
     a_step_is_small,
     nobody_is_told_twice_who_leads,
-    a_database_from_before_there_were_limits_is_brought_up_to_date,
+    what_was_written_before_a_time_can_be_exempt,
 ];
 
 /// Limits under which nothing has expired.
@@ -38,7 +33,7 @@ const NOTHING: Expired =
     Expired { files: i64::MIN, messages: i64::MIN, mails: i64::MIN, ledger: i64::MIN, dead_mails: i64::MIN };
 
 /// Limits under which everything has expired.
-const EVERYTHING: Expired =
+pub(super) const EVERYTHING: Expired =
     Expired { files: i64::MAX, messages: i64::MAX, mails: i64::MAX, ledger: i64::MAX, dead_mails: i64::MAX };
 
 async fn what_is_past_its_limit_goes_and_what_is_newer_stays(url: String) {
@@ -219,41 +214,23 @@ async fn nobody_is_told_twice_who_leads(url: String) {
     assert_eq!(database.counts().await.unwrap(), Counts { mails_sent: 1, ..Counts::default() });
 }
 
-async fn a_database_from_before_there_were_limits_is_brought_up_to_date(url: String) {
-    let folder = tempfile::tempdir().unwrap();
-    let kind = if is_sqlite(&url) { "sqlite" } else { "postgres" };
-    let migrations = Path::new(env!("CARGO_MANIFEST_DIR")).join("../adapters/migrations").join(kind);
-    for migration in fs::read_dir(migrations).unwrap().map(|entry| entry.unwrap()) {
-        if migration.file_name().to_str().unwrap() < "0011" {
-            fs::copy(migration.path(), folder.path().join(migration.file_name())).unwrap();
-        }
-    }
-    if let Some(path) = url.strip_prefix("sqlite:") {
-        fs::create_dir_all(Path::new(path).parent().unwrap()).unwrap();
-        fs::File::create(path).unwrap();
-    }
-    sqlx::any::install_default_drivers();
-    let mut session = AnyConnection::connect(&url).await.unwrap();
-    Migrator::new(folder.path()).await.unwrap().run_direct(None, &mut session, false).await.unwrap();
-    for statement in [
-        "INSERT INTO fence (resource, term, holder, url, raised_at_ms) VALUES ('leader', 1, 1, 'http://one', 0)",
-        "BEGIN",
-        &carry(&url, 1, 1),
-        "INSERT INTO files (sha256, path, size, content_type, modified_at_ms, stored_at_ms, term, content) \
-         SELECT 'aa', '/a', 7, 'text/csv', 1, 5, 1, content FROM (SELECT CAST('' AS $BYTES) AS content) AS empty",
-        "INSERT INTO file_ledger (path, size, modified_at_ms, sha256, stored_at_ms, term) VALUES ('/a', 7, 1, 'aa', 5, 1)",
-        if is_sqlite(&url) { "DELETE FROM token" } else { "SELECT 1" },
-        "COMMIT",
-    ] {
-        let bytes = if is_sqlite(&url) { "BLOB" } else { "BYTEA" };
-        execute(&mut session, &statement.replace("$BYTES", bytes)).await.unwrap();
-    }
-    session.close().await.unwrap();
-
+async fn what_was_written_before_a_time_can_be_exempt(url: String) {
     let (database, token) = open_as_leader(&url).await;
-    assert_eq!(database.ledger(None, 10).await.unwrap(), [LedgerEntry { file: state("/a", 1), stored_at_ms: 5 }]);
-    assert_eq!(delete_all(&database, &token, &EVERYTHING).await.files, 1);
-    assert!(database.has_file("/a", 7, 1).await.unwrap());
+    let mut since = 0;
+    for round in [1, 2] {
+        since = a_moment(&database).await;
+        database.store_items(&token, &[incoming(round)]).await.unwrap();
+        database.store_file(&token, &file(&format!("/{round}"), &[u8::try_from(round).unwrap()])).await.unwrap();
+    }
+    // These happen after that time, also to the older rows.
+    settle(&database, &token, &MailOutcome::Sent).await;
+    let listed: Vec<_> = database.ledger(None, 10).await.unwrap().into_iter().map(|entry| entry.file).collect();
+    database.mark_gone(&token, &listed).await.unwrap();
+
+    let one_of_each = Deleted { files: 1, messages: 1, mails: 1, ledger: 1, ..Deleted::default() };
+    assert_eq!(database.delete_expired_since(&token, &EVERYTHING, since).await.unwrap(), one_of_each);
+    assert!(database.file(&file("/1", &[1]).sha256).await.unwrap().is_some());
+    assert_eq!(delete_all(&database, &token, &EVERYTHING).await, one_of_each);
 }
 
 /// Deletes in steps until nothing expired is left, and returns the totals.

@@ -68,20 +68,22 @@ pub(super) async fn discard(publisher: &Publisher, topology: &Topology, id: Opti
     process(publisher, topology, |letter, _| if letter.matches(id) { Choice::Delete } else { Choice::Keep }).await
 }
 
-/// See [`crate::broker::Broker::expire`].
+/// See [`crate::broker::Broker::expire_since`].
 ///
 /// RabbitMQ delivers letters that were read before first, in the order in which they were returned, and then the younger
 /// ones. So each call keeps at most [`KEPT_MAX`] letters, and the next call continues with others.
 pub(super) async fn expire(
     publisher: &Publisher,
     topology: &Topology,
+    since_ms: i64,
     before_ms: i64,
     letters_max: u64,
 ) -> Result<u64, BrokerError> {
     let (mut deleted, mut kept) = (0, 0);
     process(publisher, topology, |letter, behind| {
         let is_old = letter.rejected_at_ms.is_some_and(|rejected_at_ms| rejected_at_ms < before_ms);
-        if (is_old || behind >= letters_max) && deleted < DeadLetter::EXPIRED_MAX {
+        let may_go = letter.rejected_at_ms.unwrap_or(i64::MIN) >= since_ms;
+        if may_go && (is_old || behind >= letters_max) && deleted < DeadLetter::EXPIRED_MAX {
             deleted += 1;
             return Choice::Delete;
         }
