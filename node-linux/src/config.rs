@@ -19,6 +19,7 @@ mod limit;
 mod load;
 mod origin;
 mod path;
+mod retention_policy;
 mod role;
 mod secret;
 mod secret_file;
@@ -32,6 +33,7 @@ mod validate;
 
 pub use error::ConfigError;
 pub use load::{Loaded, Setting, Sources};
+pub(crate) use retention_policy::RetentionPolicy;
 pub use role::Role;
 pub use secret::Secret;
 pub use section::*;

@@ -1,10 +1,12 @@
 //! Starts the election from the configuration.
 
 pub(crate) mod api;
+mod compat;
 pub(crate) mod directory;
 mod join;
 pub(crate) mod leader_search;
 pub(crate) mod members;
+mod prepare;
 pub(crate) mod probes;
 mod state;
 
@@ -12,7 +14,7 @@ use sha2::{Digest as _, Sha256};
 use symphony_adapters::{
     driver::{Driver, DriverError, Status},
     http::{Health, WebClient},
-    store::{State, Store, StoreError},
+    store::{PEERS_MAX, State, Store, StoreError},
     task,
     tls::Tls,
     udp::{self, Names},
@@ -21,6 +23,7 @@ use symphony_raft::{Alarm, ClusterId, Config, ConfigError, DocumentVersion, Memb
 use thiserror::Error;
 use tokio::{sync::watch, task::JoinHandle};
 
+pub(crate) use self::prepare::{Prepared, prepare};
 use self::{
     directory::{AddressBook, Directory},
     join::{JoinError, Newcomer},
@@ -32,6 +35,8 @@ use crate::{
 
 /// Largest drift between the clocks of two machines, in percent. Crystals are a thousand times more accurate.
 const CLOCK_DRIFT_MAX_PERCENT: u8 = 1;
+
+type NodeConfig = Config<PEERS_MAX>;
 
 /// Why an election did not start.
 #[derive(Debug, Error)]
@@ -63,6 +68,15 @@ pub enum ElectionError {
     /// The node would retire permanently if it were started.
     #[error("the state file belongs to node {0}: set node.id to {0}, or node.state to another file")]
     OtherId(u16),
+    /// The state file is from release 0.0, and `node.members` has changed since.
+    #[error(
+        "the state file is from release 0.0, where the other members were {peers:?}: for this start, set node.id and \
+         node.members as they were, and keep the file; afterwards, change members with `symphony member`"
+    )]
+    OtherMembers {
+        /// The other members in the last run.
+        peers: Vec<u16>,
+    },
     /// The driver did not start.
     #[error(transparent)]
     Driver(#[from] DriverError),
@@ -76,27 +90,25 @@ pub(crate) struct Started {
     pub(crate) origin: u32,
 }
 
-/// Opens the state file and the socket, and starts the election. A node that joins a cluster waits until it is a
-/// member.
+/// Starts the election. A node that joins a cluster waits until it is a member.
 ///
 /// # Errors
 /// [`ElectionError`]: nothing was started.
-pub(crate) async fn start(book: &AddressBook, api: &config::Api, tls: &Tls) -> Result<Started, ElectionError> {
+pub(crate) async fn start(
+    Prepared { keys, seed, socket, stored, config }: Prepared,
+    book: &AddressBook,
+    api: &config::Api,
+    tls: &Tls,
+) -> Result<Started, ElectionError> {
     let node = &book.node;
-    let keys = LiveKeys::load(&node.keys)?;
-    let seed = getrandom::u64().map_err(ElectionError::Random)?;
-    let socket =
-        udp::bind(node.listen).await.map_err(|source| ElectionError::Socket { address: node.listen, source })?;
-    let (store, state) = Store::open(&node.state)?;
+    let (store, state) = stored.map_or_else(|| Store::open(&node.state), Ok)?;
     let (cluster, saved_id) = (cluster_id(&node.cluster), state.id().map(|id| id.0));
-    let mut joined = None;
-    let config = if state.document().version() >= DocumentVersion::FIRST {
+    if state.document().version() >= DocumentVersion::FIRST {
         warn_of_differences(book, &state);
-        let id = saved_id.unwrap_or(node.id);
-        if id != node.id && !book.may_join() {
-            return Err(ElectionError::OtherId(id));
-        }
-        Config::join(cluster, NodeId(id), &[], timing(node), keys.ring(), seed)?
+    }
+    let mut joined = None;
+    let config = if let Some(config) = config {
+        config
     } else {
         let bearer = api.bearer().ok();
         let has_token = bearer.is_some();

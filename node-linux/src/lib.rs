@@ -20,7 +20,7 @@ use clap::{CommandFactory as _, Parser as _};
 use crate::{
     cli::{Cli, Command, roles::RoleCommand},
     commands::{health, init, key, packet, preview, trace},
-    config::Loaded,
+    config::{Loaded, RetentionPolicy},
     roles::RunError,
     shutdown::Shutdown,
 };
@@ -78,6 +78,7 @@ pub fn main() -> ExitCode {
 fn play(command: &RoleCommand, loaded: Loaded) -> ExitCode {
     let is_log_set = loaded.is_set("log", "filter");
     let sites = loaded.sites().to_vec();
+    let policy = RetentionPolicy::new(&loaded);
     let mut config = loaded.config;
     if matches!(command, RoleCommand::Dev(_)) && !is_log_set {
         // `dev` reports its progress on standard output. The log shows only failures.
@@ -96,7 +97,7 @@ fn play(command: &RoleCommand, loaded: Loaded) -> ExitCode {
     let result = runtime.block_on(async {
         let shutdown = Shutdown::on_signals().map_err(RunError::system("wait for signals"))?;
         tracing::info!(role = %command.role(), version = env!("CARGO_PKG_VERSION"), "starting");
-        roles::run(command, config, sites, shutdown).await
+        roles::run(command, config, sites, policy, shutdown).await
     });
     runtime.shutdown_timeout(RUNTIME_END_MAX);
     match result {

@@ -30,7 +30,7 @@ use tokio::net::TcpListener;
 
 use crate::{
     cli::roles::RoleCommand,
-    config::{Config, SiteSettings},
+    config::{Config, RetentionPolicy, SiteSettings},
     election::ElectionError,
     shutdown::Shutdown,
 };
@@ -138,12 +138,13 @@ pub(crate) async fn run(
     command: &RoleCommand,
     config: Config,
     mut sites: Vec<SiteSettings>,
+    policy: RetentionPolicy,
     shutdown: Shutdown,
 ) -> Result<(), RunError> {
     let shutdown = shutdown.token().clone();
     match command {
-        RoleCommand::Web(_) => web::run(&config, shutdown).await,
-        RoleCommand::Manager(_) => manager::run(config, shutdown).await,
+        RoleCommand::Web(_) => web::run(&config, policy, shutdown).await,
+        RoleCommand::Manager(_) => manager::run(config, policy, shutdown).await,
         RoleCommand::Scraper(options) => {
             sites.iter_mut().filter(|_| options.once).for_each(|site| site.every = None);
             scraper::play(config, &sites, shutdown).await
@@ -154,7 +155,7 @@ pub(crate) async fn run(
         RoleCommand::Exec(options) => {
             node::run(&config, Some(exec::Program::new(options, &config.node)?), shutdown).await
         }
-        RoleCommand::Dev(options) => dev::run(options, config, sites, shutdown).await,
+        RoleCommand::Dev(options) => dev::run(options, config, sites, policy, shutdown).await,
     }
 }
 

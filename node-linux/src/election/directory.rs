@@ -80,11 +80,6 @@ impl AddressBook {
         Self { node: node.clone(), usual: Http::SameHost { tls: scheme == "https", port }, url: url.map(str::to_owned) }
     }
 
-    /// Returns whether this node asks other members before its first start.
-    pub(crate) fn may_join(&self) -> bool {
-        self.node.join.is_some() || self.node.address.is_some()
-    }
-
     /// Returns the address of a member in its shortest form.
     pub(super) fn address(&self, udp: &str, url: Option<&str>) -> Address {
         let with = |http| Address { udp: udp.to_owned(), http };

@@ -15,7 +15,7 @@ use tokio_util::sync::CancellationToken;
 use super::RunError;
 use crate::{
     config,
-    election::{self, Started, directory::AddressBook},
+    election::{self, Prepared, Started, directory::AddressBook},
 };
 
 /// Backoff between attempts to open the database.
@@ -51,6 +51,7 @@ pub(super) async fn open_database(
 /// Starts the election. While the node waits to join, `listener` answers that the role is not ready. Returns none if
 /// `shutdown` came first.
 pub(super) async fn start_election(
+    prepared: Prepared,
     book: &AddressBook,
     api: &config::Api,
     tls: &Tls,
@@ -59,8 +60,8 @@ pub(super) async fn start_election(
     shutdown: &CancellationToken,
 ) -> Result<Option<(Started, Listener)>, RunError> {
     health.dependency("membership").down("this node has not joined its cluster yet; its log says why");
-    let start = Box::pin(election::start(book, api, tls));
-    if book.may_join() {
+    let start = Box::pin(election::start(prepared, book, api, tls));
+    if book.node.may_join() {
         serve_meanwhile(start, health, listener, shutdown).await
     } else {
         Ok(Some((start.await?, listener)))

@@ -24,7 +24,8 @@ use tokio_util::sync::CancellationToken;
 
 use crate::{
     cli::roles::DevOptions,
-    config::{Config, SiteSettings},
+    config::{Config, RetentionPolicy, SiteSettings},
+    election,
     roles::{
         RunError,
         manager::{ManagerRole, mailer},
@@ -39,6 +40,7 @@ pub(crate) async fn run(
     options: &DevOptions,
     config: Config,
     sites: Vec<SiteSettings>,
+    policy: RetentionPolicy,
     shutdown: CancellationToken,
 ) -> Result<(), RunError> {
     let started = Instant::now();
@@ -57,7 +59,7 @@ pub(crate) async fn run(
     }
     let stop = CancellationToken::new();
     let mut parts = JoinSet::new();
-    let pipeline = Arc::new(start(plan, &mut parts, &stop).await?);
+    let pipeline = Arc::new(start(plan, policy, &mut parts, &stop).await?);
     if !options.json {
         spawn(&mut parts, report::print_events(pipeline.clone(), !options.once, stop.clone()));
     }
@@ -97,6 +99,7 @@ struct Pipeline {
 /// Starts every part as a task, until `stop`.
 async fn start(
     plan: Plan,
+    policy: RetentionPolicy,
     parts: &mut JoinSet<Result<(), RunError>>,
     stop: &CancellationToken,
 ) -> Result<Pipeline, RunError> {
@@ -105,6 +108,11 @@ async fn start(
     let broker = Arc::new(EmbeddedBroker::open(plan.config.broker.url.expose(), &plan.config.broker.queue).await?);
     plan.write_token()?;
     let Plan { config, sites, nodes, shop, ftp, manager, control, addresses, .. } = plan;
+    // Opening the database migrates it. Whatever else can refuse the start must do so before.
+    let mailer = mailer(&config.mail, &tls)?;
+    for node in nodes.values() {
+        election::prepare(&node.config.node).await?;
+    }
     let database = Database::open_with_tls(config.database.url.expose(), &tls).await?;
 
     let hosts = config.hosts();
@@ -117,8 +125,13 @@ async fn start(
         Ok(())
     });
     let bearer = config.api.bearer()?;
-    let nodes =
-        Arc::new(Nodes::new(nodes, tls.clone(), format!("http://{}", addresses.control), buttons::csrf(&bearer)));
+    let nodes = Arc::new(Nodes::new(
+        nodes,
+        tls.clone(),
+        policy.clone(),
+        format!("http://{}", addresses.control),
+        buttons::csrf(&bearer),
+    ));
     nodes.start_all().await?;
     let (progress, seen) = watch::channel(Progress::default());
     let routes = control::routes(nodes.clone(), bearer.clone())
@@ -134,13 +147,13 @@ async fn start(
         ftp: Some(config.ftp),
         broker: broker.clone(),
         database: database.clone(),
-        mailer: mailer(&config.mail, &tls)?,
+        mailer,
         bearer,
         tls: tls.clone(),
         health: health.clone(),
         retention: config.retention,
     };
-    spawn(parts, role.run(called(manager), stop.clone()));
+    spawn(parts, role.run_with(called(manager), policy, stop.clone()));
 
     let (findings, told) = watch::channel(LatestFindings::new());
     let wiring = Wiring { tls, broker: broker.clone(), upload, progress, findings, shutdown: stop.clone() };

@@ -32,7 +32,7 @@ use symphony_adapters::{
 use tokio_util::sync::CancellationToken;
 
 use super::{RunError, dependencies::open_database, listen_with};
-use crate::config::{self, Config};
+use crate::config::{self, Config, RetentionPolicy};
 pub use parts::{ManagerError, ManagerRole};
 
 /// The OpenAPI document of a manager.
@@ -42,7 +42,7 @@ pub(super) static OPENAPI: LazyLock<serde_json::Value> = LazyLock::new(|| {
     crate::openapi::document("Symphony manager", "A manager passes items and files on to the leader.", groups)
 });
 
-pub(super) async fn run(config: Config, shutdown: CancellationToken) -> Result<(), RunError> {
+pub(super) async fn run(config: Config, policy: RetentionPolicy, shutdown: CancellationToken) -> Result<(), RunError> {
     let tls = config.tls.load()?;
     let listener = listen_with(config.manager.listen, &config, &tls).await?;
     let health = Health::new();
@@ -62,7 +62,7 @@ pub(super) async fn run(config: Config, shutdown: CancellationToken) -> Result<(
         health,
         retention: config.retention,
     };
-    let result = manager.run(listener, shutdown).await;
+    let result = manager.run_with(listener, policy, shutdown).await;
     broker.close().await;
     database.close().await;
     Ok(result?)

@@ -45,7 +45,8 @@ pub(super) async fn run(
     let hangups = Hangups::listen().map_err(RunError::system("wait for SIGHUP"))?;
     let health = Health::new();
     let book = AddressBook::new(settings, (listener.scheme(), settings.operations.port()), None);
-    let started = start_election(&book, &config.api, &tls, &health, listener, &shutdown).await?;
+    let prepared = election::prepare(settings).await?;
+    let started = start_election(prepared, &book, &config.api, &tls, &health, listener, &shutdown).await?;
     let Some((Started { driver, keys, .. }, listener)) = started else { return Ok(()) };
     // Without this dependency, the node would be ready before it knows a leader.
     health.dependency("leader").down("no leader yet");

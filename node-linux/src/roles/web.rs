@@ -34,7 +34,7 @@ use super::{
 };
 use crate::{
     cluster::Cluster,
-    config::{self, Config},
+    config::{self, Config, RetentionPolicy},
     election::{self, Started, directory::AddressBook},
     keys::{Hangups, LiveKeys, reload_until},
 };
@@ -63,12 +63,12 @@ pub(crate) struct WebNode {
     book: AddressBook,
 }
 
-pub(super) async fn run(config: &Config, shutdown: CancellationToken) -> Result<(), RunError> {
+pub(super) async fn run(config: &Config, policy: RetentionPolicy, shutdown: CancellationToken) -> Result<(), RunError> {
     let hangups = Hangups::listen().map_err(RunError::system("wait for SIGHUP"))?;
     let tls = config.tls.load()?;
     let listener = listen_with(config.web.listen, config, &tls).await?;
     match WebNode::start(config, &tls, listener, &shutdown).await? {
-        Some(node) => node.serve(hangups, None, shutdown).await,
+        Some(node) => node.serve(hangups, policy, None, shutdown).await,
         None => Ok(()),
     }
 }
@@ -85,11 +85,13 @@ impl WebNode {
         let health = Health::new();
         let bearer = config.api.bearer()?;
         let url = public_url(&config.web, &listener).map_err(RunError::system("learn its own address"))?;
+        // Opening the database migrates it. Whatever else can refuse the start must do so before.
+        let prepared = election::prepare(&config.node).await?;
         let opened = open_database(&config.database, tls, &health, listener, shutdown).await?;
         let Some((database, listener)) = opened else { return Ok(None) };
         let port = listener.local_addr().map_err(RunError::system("learn its own address"))?.port();
         let book = AddressBook::new(&config.node, (listener.scheme(), port), config.web.url.as_deref());
-        let started = start_election(&book, &config.api, tls, &health, listener, shutdown).await?;
+        let started = start_election(prepared, &book, &config.api, tls, &health, listener, shutdown).await?;
         let Some((Started { driver, keys, origin }, listener)) = started else { return Ok(None) };
         let database = database.of_cluster(&config.node.cluster, origin);
         let (raise, raises) = mpsc::channel(1);
@@ -115,6 +117,7 @@ impl WebNode {
     pub(crate) async fn serve(
         self,
         hangups: Hangups,
+        policy: RetentionPolicy,
         dev: Option<DevControl>,
         shutdown: CancellationToken,
     ) -> Result<(), RunError> {
@@ -139,9 +142,10 @@ impl WebNode {
             dev,
             scheme: listener.scheme(),
         };
-        let server = serve(
+        let server = server::serve_with(
             listener,
             state,
+            policy,
             election.merge(managers.routes()).merge(pages::console_routes(console, &stop)),
             stop.clone(),
         );

@@ -3,6 +3,7 @@
 
 use std::{
     fs::{self, File},
+    io::Write as _,
     path::Path,
     time::{Duration, SystemTime},
 };
@@ -32,23 +33,35 @@ const AGE: Duration = Duration::from_secs(31 * 24 * 3600);
 
 const ITEMS: usize = 3;
 
+/// What happens to data that have become old.
+#[derive(Clone, Copy, PartialEq)]
+enum Case {
+    Deleted,
+    FtpServerRefuses,
+    /// They are from before retention existed.
+    Upgraded,
+}
+
 pub(crate) fn trials() -> Vec<Trial> {
     vec![
+        trial("retention::data_from_before_an_upgrade_stay_until_a_limit_is_set", &[Vsftpd::PROGRAM], || {
+            everything_gets_old(Vsftpd::start(), Case::Upgraded);
+        }),
         trial("retention::what_is_done_with_disappears_when_it_is_old", &[Vsftpd::PROGRAM], || {
-            everything_gets_old(Vsftpd::start(), true);
+            everything_gets_old(Vsftpd::start(), Case::Deleted);
         }),
         trial(
             "retention::files_stay_on_a_server_that_deletes_none_and_are_not_fetched_again",
             &[Vsftpd::PROGRAM],
             || {
-                everything_gets_old(Vsftpd::start_without_deletion(), false);
+                everything_gets_old(Vsftpd::start_without_deletion(), Case::FtpServerRefuses);
             },
         ),
     ]
 }
 
 #[tokio::main(flavor = "multi_thread", worker_threads = 2)]
-async fn everything_gets_old(ftp: Vsftpd, may_delete: bool) {
+async fn everything_gets_old(ftp: Vsftpd, case: Case) {
     let folder = tempfile::tempdir().unwrap();
     let url = |name: &str| format!("sqlite:{}", folder.path().join(name).display());
     let (queue, database) = (url("queue.db"), url("symphony.db"));
@@ -84,6 +97,13 @@ async fn everything_gets_old(ftp: Vsftpd, may_delete: bool) {
 
     make_older(&database, &queue, &mails).await;
     let old_mails = names(&mails);
+    if case == Case::Upgraded {
+        old_data_stay(&cluster, &database, &ftp).await;
+        assert!(old_mails.iter().all(|name| names(&mails).contains(name)));
+        // The same values as by default.
+        let mut settings = File::options().append(true).open(cluster.folder().join("symphony.toml")).unwrap();
+        writeln!(settings, "[retention]\nftp = '1h'\nfiles = '30d'\nhistory = '30d'\ndead = '30d'").unwrap();
+    }
     fs::write(ftp.home().join("new.csv"), "new").unwrap();
     let (mut web, mut manager) = (cluster.start_node(1), cluster.start("manager", &[]));
     let files = async || {
@@ -93,7 +113,7 @@ async fn everything_gets_old(ftp: Vsftpd, may_delete: bool) {
     until("the new file alone", async || (files().await? == ["new.csv"]).then_some(())).await;
     until("no dead letters", async || (total("letters").await? == 0).then_some(())).await;
     until("no old mails", async || names(&mails).iter().all(|name| !old_mails.contains(name)).then_some(())).await;
-    if may_delete {
+    if case != Case::FtpServerRefuses {
         until("the new file alone on the server", async || (names(&ftp.home()) == ["new.csv"]).then_some(())).await;
         until("no dead files", async || (total("files").await? == 0).then_some(())).await;
     } else {
@@ -116,6 +136,47 @@ async fn everything_gets_old(ftp: Vsftpd, may_delete: bool) {
         (status["counts"]["mails_waiting"] == 1).then_some(())
     })
     .await;
+    manager.stop(GRACE);
+    web.stop(GRACE);
+}
+
+/// Dates the start of retention after the existing data, and runs the cluster until each kind of cleanup has deleted
+/// something that came after it.
+async fn old_data_stay(cluster: &Cluster, database: &str, ftp: &Vsftpd) {
+    let start = SystemTime::now() - AGE + Duration::from_secs(1);
+    let start_ms = start.duration_since(SystemTime::UNIX_EPOCH).unwrap().as_millis();
+    let later_ms = start_ms + 1000;
+    let script = format!(
+        "INSERT INTO _sqlx_retention_start VALUES ({start_ms}); \
+         BEGIN IMMEDIATE; INSERT INTO token (term, holder) SELECT term, holder FROM fence; \
+         INSERT INTO dead_files (path, size, modified_at_ms, reason, given_up_at_ms, term) \
+         VALUES ('/later', 1, {later_ms}, 'why', {later_ms}, 1); \
+         DELETE FROM token; COMMIT"
+    );
+    let mut session = SqliteConnection::connect(database).await.unwrap();
+    sqlx::raw_sql(AssertSqlSafe(script)).execute(&mut session).await.unwrap();
+    let later_mail = cluster.folder().join("mails/5f0e0a52-0000-4000-8000-000000000001.eml");
+    File::create(&later_mail).unwrap().set_modified(start + Duration::from_secs(1)).unwrap();
+
+    let (visitor, node) = (Visitor::bearing(TOKEN), cluster.urls()[&1].clone());
+    let (mut web, mut manager) = (cluster.start_node(1), cluster.start("manager", &[]));
+    until("the cleanup of dead letters and mails", async || (!later_mail.exists()).then_some(())).await;
+    until("the cleanup of the FTP server", async || {
+        let dead: Value = visitor.try_json(&format!("{}/v1/dead-files", cluster.manager)).await?;
+        (dead["total"].as_u64()? < 2).then_some(())
+    })
+    .await;
+    until("the cleanup of the database", async || {
+        let metrics = visitor.try_get(&format!("{node}/metrics")).await?.text().await.ok()?;
+        metrics.contains("symphony_files_bytes").then_some(())
+    })
+    .await;
+    let letters: Value = visitor.json(&format!("{}/v1/dead-letters", cluster.manager)).await;
+    assert_eq!(letters["total"], 1);
+    assert_eq!(names(&ftp.home()), ["large.csv", "old.csv"]);
+    let counts = "SELECT (SELECT COUNT(*) FROM files), (SELECT COUNT(*) FROM dead_files), (SELECT COUNT(*) FROM inbox)";
+    let counts: (u32, u32, u32) = sqlx::query_as(counts).fetch_one(&mut session).await.unwrap();
+    assert_eq!(counts, (1, 1, u32::try_from(ITEMS).unwrap()));
     manager.stop(GRACE);
     web.stop(GRACE);
 }

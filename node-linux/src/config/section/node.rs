@@ -42,6 +42,13 @@ pub struct Node {
     pub operations: SocketAddr,
 }
 
+impl Node {
+    /// Returns whether this node asks other members before its first start.
+    pub(crate) fn may_join(&self) -> bool {
+        self.join.is_some() || self.address.is_some()
+    }
+}
+
 impl Default for Node {
     fn default() -> Self {
         Self {

@@ -13,7 +13,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::plan::{HeldPorts, PlannedNode};
 use crate::{
-    config::Config,
+    config::{Config, RetentionPolicy},
     keys::Hangups,
     roles::{
         RunError, listen,
@@ -36,6 +36,7 @@ pub(super) enum NodeError {
 
 pub(super) struct Nodes {
     tls: Tls,
+    policy: RetentionPolicy,
     control: DevControl,
     setups: BTreeMap<u16, NodeSetup>,
     states: Mutex<BTreeMap<u16, NodeState>>,
@@ -63,7 +64,13 @@ struct RunningNode {
 }
 
 impl Nodes {
-    pub(super) fn new(planned: BTreeMap<u16, PlannedNode>, tls: Tls, control_url: String, csrf: String) -> Self {
+    pub(super) fn new(
+        planned: BTreeMap<u16, PlannedNode>,
+        tls: Tls,
+        policy: RetentionPolicy,
+        control_url: String,
+        csrf: String,
+    ) -> Self {
         let seen = watch::Sender::new(planned.keys().map(|id| (*id, None)).collect());
         let (mut setups, mut states) = (BTreeMap::new(), BTreeMap::new());
         for (id, PlannedNode { config, address, listener, held }) in planned {
@@ -71,7 +78,7 @@ impl Nodes {
             states.insert(id, NodeState::Bound(listener));
         }
         let control = DevControl { url: control_url, csrf, nodes: seen.subscribe() };
-        Self { tls, control, setups, states: Mutex::new(states), seen }
+        Self { tls, policy, control, setups, states: Mutex::new(states), seen }
     }
 
     pub(super) async fn start_all(&self) -> Result<(), RunError> {
@@ -112,7 +119,8 @@ impl Nodes {
         let node = WebNode::start(&setup.config, &self.tls, listener, &stop).await.map_err(failed)?;
         let Some(node) = node else { return Err(NodeError::Stopped(id)) };
         let status = node.status();
-        let task = task::spawn(node.serve(Hangups::none(), Some(self.control.clone()), stop.clone()));
+        let task =
+            task::spawn(node.serve(Hangups::none(), self.policy.clone(), Some(self.control.clone()), stop.clone()));
         *state = NodeState::Running(RunningNode { stop, task });
         self.seen.send_modify(|seen| drop(seen.insert(id, Some(status))));
         Ok(())

@@ -86,7 +86,7 @@ impl Files {
     pub(super) fn new(
         (server, tls): (&config::Ftp, &Tls),
         every: Duration,
-        retention: &config::Retention,
+        policy: config::RetentionPolicy,
         database: Database,
         client: WebClient,
         route: Route,
@@ -104,7 +104,7 @@ impl Files {
             memory: Memory::default(),
             backlog: Backlog::default(),
             delivered: Arc::default(),
-            cleanup: Cleanup::new(retention),
+            cleanup: Cleanup::new(policy),
         }
     }
 

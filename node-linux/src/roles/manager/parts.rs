@@ -33,7 +33,7 @@ use super::{
     trace_api,
     traffic::Traffic,
 };
-use crate::config;
+use crate::config::{self, RetentionPolicy};
 
 /// The manager and its dependencies. It does not close the broker and the database, because others may use them.
 pub struct ManagerRole {
@@ -79,10 +79,20 @@ impl ManagerRole {
     /// # Errors
     /// [`ManagerError`]. An unavailable dependency is not an error.
     pub async fn run(self, listener: impl Into<Listener>, shutdown: CancellationToken) -> Result<(), ManagerError> {
+        let policy = self.retention.clone().into();
+        self.run_with(listener.into(), policy, shutdown).await
+    }
+
+    pub(crate) async fn run_with(
+        self,
+        listener: Listener,
+        policy: RetentionPolicy,
+        shutdown: CancellationToken,
+    ) -> Result<(), ManagerError> {
         // Stop the parts on `shutdown`, and also if one of them fails.
         let stop = CancellationToken::new();
         let health = self.health.clone();
-        let mut parts = self.start(listener.into(), &stop)?;
+        let mut parts = self.start(listener, policy, &stop)?;
         let result = tokio::select! {
             biased;
             () = shutdown.cancelled() => Ok(()),
@@ -102,9 +112,10 @@ impl ManagerRole {
     fn start(
         self,
         listener: Listener,
+        policy: RetentionPolicy,
         stop: &CancellationToken,
     ) -> Result<JoinSet<Result<(), ManagerError>>, ManagerError> {
-        let Self { settings, ftp, broker, database, mailer, bearer, tls, health, retention } = self;
+        let Self { settings, ftp, broker, database, mailer, bearer, tls, health, retention: _ } = self;
         let client = WebClient::with_tls(&tls, Some(bearer.clone()))?;
         let route = Route::new();
         let (dead_letters, dead_letter_mails) = dead_letters::channel();
@@ -148,7 +159,7 @@ impl ManagerRole {
             let files = Files::new(
                 (&ftp, &tls),
                 settings.ftp_every,
-                &retention,
+                policy.clone(),
                 database.clone(),
                 client,
                 route.clone(),
@@ -159,7 +170,7 @@ impl ManagerRole {
             spawn(Box::pin(files.run(stop.clone())));
         }
         let mailer = mailer.map(Arc::new);
-        spawn(Box::pin(retention::run(Arc::clone(&broker), mailer.clone(), retention, stop.clone())));
+        spawn(Box::pin(retention::run(Arc::clone(&broker), mailer.clone(), database.clone(), policy, stop.clone())));
         if let Some(mailer) = mailer {
             let mails = Mails {
                 database: database.clone(),

@@ -6,11 +6,11 @@ use std::{
 };
 
 use metrics::counter;
-use symphony_adapters::{broker::Broker, smtp::Mailer};
+use symphony_adapters::{broker::Broker, database::Database, smtp::Mailer};
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
-use crate::config;
+use crate::config::{Retention, RetentionPolicy};
 
 /// Time between checks.
 const LOOK_EVERY: Duration = Duration::from_secs(60);
@@ -23,19 +23,19 @@ const MAIL_FILES_MAX: usize = 10_000;
 pub(super) async fn run(
     broker: Arc<dyn Broker>,
     mailer: Option<Arc<Mailer>>,
-    retention: config::Retention,
+    database: Database,
+    policy: RetentionPolicy,
     shutdown: CancellationToken,
 ) {
     let work = async {
         loop {
-            if let Some(before) = before(retention.dead) {
-                dead_letters(&*broker, before).await;
-            }
-            if let (Some(mailer), Some(before)) = (&mailer, before(retention.history)) {
-                match mailer.expire(before, MAIL_FILES_MAX).await {
-                    Ok(deleted) => counter!("symphony_deleted_total", "kind" => "mail_file").increment(deleted),
-                    Err(error) => tracing::warn!(%error, "cannot delete old mails; trying again"),
+            match database.retention_start_ms().await {
+                Ok(start_ms) => {
+                    for (limits, since_ms) in policy.periods(start_ms) {
+                        delete(&*broker, mailer.as_deref(), limits, since_ms).await;
+                    }
                 }
+                Err(error) => tracing::debug!(%error, "cannot tell which data may be deleted; trying again"),
             }
             sleep(LOOK_EVERY).await;
         }
@@ -46,13 +46,33 @@ pub(super) async fn run(
     }
 }
 
-async fn dead_letters(broker: &dyn Broker, before: SystemTime) {
+/// Deletes what was written since `since_ms` and is past its limit.
+async fn delete(broker: &dyn Broker, mailer: Option<&Mailer>, limits: &Retention, since_ms: i64) {
+    if let Some(before) = before(limits.dead) {
+        dead_letters(broker, since_ms, before).await;
+    }
+    if let (Some(mailer), Some(before)) = (mailer, before(limits.history)) {
+        let since = UNIX_EPOCH + Duration::from_millis(u64::try_from(since_ms).unwrap_or(0));
+        match mailer.expire_since(since, before, MAIL_FILES_MAX).await {
+            Ok(deleted) => counter!("symphony_deleted_total", "kind" => "mail_file").increment(deleted),
+            Err(error) => tracing::warn!(%error, "cannot delete old mails; trying again"),
+        }
+    }
+}
+
+async fn dead_letters(broker: &dyn Broker, since_ms: i64, before: SystemTime) {
     // Listing dead letters hides them from others for a moment.
     if !broker.depth().await.is_ok_and(|depth| depth.dead > 0) {
         return;
     }
     let before_ms = before.duration_since(UNIX_EPOCH).unwrap_or_default().as_millis();
-    match broker.expire(i64::try_from(before_ms).unwrap_or(i64::MAX), LETTERS_MAX).await {
+    let before_ms = i64::try_from(before_ms).unwrap_or(i64::MAX);
+    // A broker from another crate may implement only `expire`.
+    let expiry = match since_ms {
+        i64::MIN => broker.expire(before_ms, LETTERS_MAX),
+        _ => broker.expire_since(since_ms, before_ms, LETTERS_MAX),
+    };
+    match expiry.await {
         Ok(0) => {}
         Ok(deleted) => {
             tracing::warn!(deleted, "deleted old dead letters");

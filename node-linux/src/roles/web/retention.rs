@@ -10,7 +10,7 @@ use symphony_adapters::{
 use tokio::time::{Instant, sleep};
 
 use super::{WebState, ticks::every};
-use crate::roles::gauge::as_gauge;
+use crate::{config::RetentionPolicy, roles::gauge::as_gauge};
 
 /// Time between searches for old data.
 const LOOK_EVERY: Duration = Duration::from_secs(10);
@@ -20,13 +20,13 @@ const LOOK_EVERY: Duration = Duration::from_secs(10);
 const CLOCKS_APART_MAX: Duration = Duration::from_secs(3600);
 
 /// Deletes old data while this node leads, until dropped.
-pub(super) async fn run(web: WebState) {
+pub(super) async fn run(web: WebState, policy: RetentionPolicy) {
     let mut ticks = every(LOOK_EVERY);
     let mut has_failed = false;
     loop {
         ticks.tick().await;
         let Some(token) = web.leadership.current().promoted else { continue };
-        let failure = match delete_expired(&web, &token).await {
+        let failure = match delete_expired(&web, &policy, &token).await {
             Ok(()) => None,
             Err(DatabaseError::Fenced(_)) => {
                 web.leadership.fenced(&token);
@@ -42,19 +42,21 @@ pub(super) async fn run(web: WebState) {
 }
 
 /// Deletes in steps, with pauses of the same length for other writes.
-async fn delete_expired(web: &WebState, token: &Token) -> Result<(), DatabaseError> {
+async fn delete_expired(web: &WebState, policy: &RetentionPolicy, token: &Token) -> Result<(), DatabaseError> {
     check_clock(web.database.now_ms().await?)?;
-    let expired = web.database.expired(&(&web.retention).into()).await?;
     let mut total = Deleted::default();
-    while web.leadership.current().promoted.as_ref() == Some(token) {
-        let begun = Instant::now();
-        let deleted = web.database.delete_expired(token, &expired).await?;
-        if deleted == Deleted::default() {
-            break;
+    for (limits, since_ms) in policy.periods(web.database.retention_start_ms().await?) {
+        let expired = web.database.expired(&limits.into()).await?;
+        while web.leadership.current().promoted.as_ref() == Some(token) {
+            let begun = Instant::now();
+            let deleted = web.database.delete_expired_since(token, &expired, since_ms).await?;
+            if deleted == Deleted::default() {
+                break;
+            }
+            count(&deleted);
+            total += deleted;
+            sleep(begun.elapsed()).await;
         }
-        count(&deleted);
-        total += deleted;
-        sleep(begun.elapsed()).await;
     }
     if total != Deleted::default() {
         tracing::info!(?total, "deleted old data");

@@ -19,7 +19,7 @@ use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 
 use super::{WebState, cluster, files, items, openapi::OPENAPI, pages, retention, ticks::every};
-use crate::roles::gauge::as_gauge;
+use crate::{config::RetentionPolicy, roles::gauge::as_gauge};
 
 /// Time between checks of the database.
 const PING_EVERY: Duration = Duration::from_secs(2);
@@ -36,11 +36,22 @@ pub async fn serve(
     others: Router,
     shutdown: CancellationToken,
 ) -> io::Result<()> {
+    let policy = web.retention.clone().into();
+    serve_with(listener.into(), web, policy, others, shutdown).await
+}
+
+pub(super) async fn serve_with(
+    listener: Listener,
+    web: WebState,
+    policy: RetentionPolicy,
+    others: Router,
+    shutdown: CancellationToken,
+) -> io::Result<()> {
     let dependency = web.health.dependency("database");
     let watching = [
         task::spawn(watch_database(web.database.clone(), dependency)),
         task::spawn(count_rows(web.clone())),
-        task::spawn(retention::run(web.clone())),
+        task::spawn(retention::run(web.clone(), policy)),
     ];
     let served = http::serve(listener, router(web).merge(others), shutdown).await;
     watching.iter().for_each(JoinHandle::abort);

@@ -11,12 +11,12 @@ use std::{
 use metrics::counter;
 use symphony_adapters::{
     backoff::Backoff,
-    database::{Database, FileState, LedgerEntry, Token},
+    database::{Database, DeadFile, FileState, LedgerEntry, Token},
     ftp::{FtpClient, FtpError, RemoteFile},
 };
 
 use super::RoundError;
-use crate::config;
+use crate::config::RetentionPolicy;
 
 /// Time between runs.
 const EVERY: Duration = Duration::from_secs(10);
@@ -28,10 +28,8 @@ const LISTED_WITHIN: Duration = Duration::from_secs(3600);
 const REFUSED_WAIT: (Duration, Duration) = (Duration::from_secs(60), Duration::from_secs(6 * 3600));
 
 pub(super) struct Cleanup {
-    /// How long stored files stay on the server; none for ever.
-    stored: Option<Duration>,
-    /// How long dead files stay on the server.
-    dead: Option<Duration>,
+    /// How long stored and dead files stay on the server.
+    policy: RetentionPolicy,
     next_at: Instant,
     /// End of the last page of the ledger.
     after: Option<LedgerEntry>,
@@ -41,10 +39,9 @@ pub(super) struct Cleanup {
 }
 
 impl Cleanup {
-    pub(super) fn new(retention: &config::Retention) -> Self {
+    pub(super) fn new(policy: RetentionPolicy) -> Self {
         Self {
-            stored: retention.ftp,
-            dead: retention.dead,
+            policy,
             next_at: Instant::now(),
             after: None,
             refusals: Backoff::new(REFUSED_WAIT.0, REFUSED_WAIT.1),
@@ -64,6 +61,9 @@ impl Cleanup {
         }
         self.next_at = Instant::now() + EVERY;
         let now_ms = database.now_ms().await?;
+        let (policy, start_ms) = (self.policy.clone(), database.retention_start_ms().await?);
+        // A file may have waited on the server during the upgrade.
+        let limits = |file: &FileState, handled_ms: i64| policy.at(handled_ms.min(file.modified_at_ms), start_ms);
         let by_path: HashMap<&str, &RemoteFile> = listing.iter().map(|file| (file.path.as_str(), file)).collect();
 
         let page = database.ledger(self.after.as_ref(), PAGE).await?;
@@ -73,7 +73,7 @@ impl Cleanup {
         for LedgerEntry { file, stored_at_ms } in page {
             let is_older = |age| is_older(stored_at_ms, now_ms, age);
             let is_gone = match find(&by_path, &file) {
-                Some(listed) => is_older(self.stored) && self.delete(ftp, listed).await?,
+                Some(listed) => is_older(limits(&file, stored_at_ms).ftp) && self.delete(ftp, listed).await?,
                 None => is_older(Some(LISTED_WITHIN)),
             };
             if is_gone {
@@ -85,8 +85,8 @@ impl Cleanup {
         }
 
         let (dead, _) = database.dead_files(PAGE).await?;
-        let age = self.dead;
-        for dead in dead.iter().filter(|dead| is_older(dead.given_up_at_ms, now_ms, age)) {
+        let age = |dead: &DeadFile| limits(&dead.file, dead.given_up_at_ms).dead;
+        for dead in dead.iter().filter(|dead| is_older(dead.given_up_at_ms, now_ms, age(dead))) {
             let is_gone = match find(&by_path, &dead.file) {
                 Some(listed) => self.delete(ftp, listed).await?,
                 None => true,
