@@ -24,6 +24,8 @@ RUN --mount=type=cache,target=/usr/local/cargo/registry,sharing=locked \
 COPY core core
 COPY adapters adapters
 COPY node-linux node-linux
+# For `symphony --version`: docker build --build-arg SYMPHONY_COMMIT=$(git rev-parse HEAD)
+ARG SYMPHONY_COMMIT
 RUN --mount=type=cache,target=/usr/local/cargo/registry,sharing=locked \
     --mount=type=cache,target=/build/target,sharing=locked \
     find core adapters node-linux -name '*.rs' -exec touch {} + \

@@ -18,9 +18,12 @@ jobs:
     timeout-minutes: 180
     steps:
       - uses: actions/checkout@v4
+        # The step `releases` builds earlier commits.
+        with: { fetch-depth: 0 }
       # Tests install servers from Debian's packages, so they run in a Debian container. They also start containers and look
       # at them from outside, so this one shares Docker, network and processes with the machine.
       - run: >
           docker run --rm --privileged --network host --pid host
           --volume /var/run/docker.sock:/var/run/docker.sock --volume "$PWD:$PWD" --workdir "$PWD"
-          rust:1.95-bookworm bash -c "rustup component add clippy rustfmt && .ci/run"
+          rust:1.95-bookworm
+          bash -c "git config --global safe.directory '*' && rustup component add clippy rustfmt && .ci/run"

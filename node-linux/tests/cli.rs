@@ -402,7 +402,8 @@ fn a_wrong_command_line_is_code_2() {
 #[test]
 fn help_and_version_are_no_failures() {
     let place = Place::new();
-    assert_eq!(place.success(&["--version"]), format!("symphony {}\n", env!("CARGO_PKG_VERSION")));
+    let version = place.success(&["--version"]);
+    assert!(version.split_whitespace().take(2).eq(["symphony", env!("CARGO_PKG_VERSION")]), "{version}");
     let help = place.success(&["--help"]);
     for expected in ["Examples:", "SYMPHONY_NODE__ID=2", "Exit codes:"] {
         assert!(help.contains(expected), "{help}");

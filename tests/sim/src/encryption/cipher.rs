@@ -1,0 +1,1 @@
+../../../../core/tests/common/cipher.rs
