@@ -3,9 +3,7 @@
 use std::time::Duration;
 
 use symphony_adapters::{
-    database::{
-        Counts, Database, Deleted, Expired, FileState, LedgerEntry, MailOutcome, NewMail, Outcome, Retention, Token,
-    },
+    database::{Counts, Database, Deleted, Expired, FileState, MailOutcome, NewMail, Outcome, Retention, Token},
     item::Item,
 };
 

@@ -5,6 +5,7 @@ mod keys;
 mod members;
 mod operate;
 mod roles;
+mod upgrade;
 
 /// Built from the same sources as these tests.
 const PROGRAM: &str = env!("CARGO_BIN_EXE_symphony-under-test");

@@ -3,7 +3,7 @@
 mod peer;
 mod server;
 
-use std::{net::UdpSocket, path::Path, thread, time::Instant};
+use std::{fs, net::UdpSocket, path::Path, thread, time::Instant};
 
 use libtest_mimic::Trial;
 use symphony_raft::{Duration, Member, Node, NodeId, Reason, Role, Session, Timing, Verdict};
@@ -20,7 +20,7 @@ type BoardTest = fn(&Path);
 
 pub(crate) fn trials() -> Vec<Trial> {
     let programs = programs();
-    let tests: [(&str, BoardTest); 11] = [
+    let tests: [(&str, BoardTest); 12] = [
         ("a board joins, elects a server that it never knew, and leaves", joins_elects_and_leaves),
         ("a witness elects the remaining server", a_witness_elects_the_remaining_server),
         ("a voter elects the remaining server", a_voter_elects_the_remaining_server),
@@ -29,6 +29,7 @@ pub(crate) fn trials() -> Vec<Trial> {
         ("a board that is reset after its vote does not vote again", reset_after_its_vote),
         ("a board that is reset during its vote does not vote twice", reset_during_its_vote),
         ("the state survives a power failure and a fault", the_state_survives_a_power_failure_and_a_fault),
+        ("the flash of release 0.0 is migrated", the_flash_of_release_0_0_is_migrated),
         ("a flood of datagrams from strangers does no harm", a_flood_from_strangers_does_no_harm),
         ("a member that is switched off does not delay others", a_member_that_is_off_does_not_delay_others),
         ("an idle board sleeps", an_idle_board_sleeps),
@@ -275,6 +276,25 @@ fn the_state_survives_a_power_failure_and_a_fault(folder: &Path) {
     let raises_alarm = servers.iter().any(|server| server.log().contains("alarm"));
     assert!(!raises_alarm, "{}\n{}", servers[0].log(), servers[1].log());
     println!("{}", board.log());
+}
+
+fn the_flash_of_release_0_0_is_migrated(folder: &Path) {
+    let members = [Member::voter(1), Member::voter(2), Member::witness(BOARD)];
+    let cluster = BoardCluster::new("board of release 0.0", &members);
+    // The marker of a page, and the header and key of an item. The state has boot 3, term 300, a vote for node 2, and
+    // two peers that the board has not met.
+    let head = hex::decode("0000000089863a1226009ff200").unwrap();
+    let mut flash = [&head[..], b"own salt\x03\xac\x02\x01\x02\x00\x02", &[1], &[0; 10], &[2], &[0; 10]].concat();
+    flash.resize(3 * 1024, 0xff);
+    fs::create_dir(folder.join("board")).unwrap();
+    fs::write(folder.join("board/board.flash"), flash).unwrap();
+
+    let mut board = Board::start(folder, &cluster);
+    assert_eq!(board.starts(), [(300, 3)]);
+    let _server = Server::start(folder, &cluster, 1);
+    assert!(wait_until(PATIENCE, || board.leader().is_some_and(|(term, _)| term > 300)), "{}", board.log());
+    board.reset();
+    assert!(matches!(board.starts()[1], (301.., 4)), "{}", board.log());
 }
 
 /// The serial line of the log is slow. A line for each refused datagram would delay the board's heartbeats.
