@@ -1,0 +1,179 @@
+"""Checks that the users of a release can upgrade to another build.
+
+Usage: upgrade.py RELEASED_PROGRAM NEW_PROGRAM [--stop-all]
+
+`--stop-all` is for a release whose nodes cannot talk to later ones.
+"""
+
+import json
+import re
+import sys
+import tempfile
+import tomllib
+from pathlib import Path
+
+import interface
+from cluster import NODES, Cluster, Sqlite, postgres, request, run, wait_for
+from load import Load
+
+TABLES = ["items", "inbox", "files", "file_ledger", "mails"]
+
+
+def assert_kept(before, after, what):
+    assert before, f"the release has no {what}"
+    assert before <= after, f"{what} that are gone:\n" + "\n".join(sorted(map(str, before - after)))
+
+
+def snapshot(database):
+    return {table: database.rows(table) for table in TABLES}
+
+
+def assert_rows_kept(before, database):
+    """Later releases may add rows and columns."""
+    for table, rows in before.items():
+        columns = list(rows[0])
+        old, new = ({repr([row[name] for name in columns]) for row in side} for side in (rows, database.rows(table)))
+        assert_kept(old, new, f"rows of {table}")
+
+
+def settings_and_commands_stay(old, new, folder):
+    assert_kept(*(set(interface.command_line(program, folder)) for program in (old, new)), "commands and flags")
+    (folder / "example.toml").write_text(run(old, folder, "config", "example"))
+    run(new, folder, "config", "check", "--config", "example.toml")
+    before, after = (tomllib.loads(run(program, folder, "config", "show")) for program in (old, new))
+    # It names libraries, which come and go.
+    del before["log"]["filter"]
+    for section, defaults in before.items():
+        changed = [key for key, value in defaults.items() if after[section].get(key, value) != value]
+        assert not changed, f"[{section}] has other defaults for {changed}"
+
+
+def the_folder_of_dev_opens(old, new, folder):
+    def once(program):
+        settings = ["--set=shop.products=20", "--set=shop.price_change_every=1h"]
+        return json.loads(run(program, folder, "dev", "--once", "--json", "--data=.", *settings).splitlines()[-1])
+
+    def contents():
+        files = {path for name in ("ftp", "mail") for path in (folder / name).iterdir()}
+        return files | {row["id"] for row in Sqlite(folder / "symphony.db").rows("items")}
+
+    first, before = once(old), contents()
+    second = once(new)
+    assert_kept(before, contents(), "items, files and mails")
+    assert_kept(set(interface.fields(first, "")), set(interface.fields(second, "")), "fields of dev --once")
+    assert second["term"] > first["term"], f"the term went from {first['term']} to {second['term']}"
+
+
+def fill(cluster, program):
+    run(program, cluster.folder, "key", "gen", "cluster.keys")
+    cluster.start(program, *NODES, "ftp")
+    cluster.scrape(program)
+    cluster.deliver(program)
+
+
+def hand_over(cluster, wanted):
+    """Moves the leadership to this node, and returns it."""
+
+    def attempt():
+        node, _ = cluster.leader()
+        if node == wanted:
+            return node
+        request(cluster.port[node], f"/v1/election/transfer?to={wanted}", "POST")
+        return None
+
+    return wait_for(f"the leadership of node {wanted}", attempt)
+
+
+def data_and_interfaces_stay(old, new, cluster):
+    """Stops all roles, and starts all again with the new program."""
+    fill(cluster, old)
+    hand_over(cluster, cluster.leader()[0] % 3 + 1)
+    offered, metrics = set(interface.answers(old, cluster)), interface.metrics(cluster)
+    term = cluster.leader()[1]
+    cluster.stop("manager", *NODES)
+    before = snapshot(cluster.database)
+    # These items and reports wait in the queue and on the FTP server during the upgrade.
+    cluster.scrape(old)
+    cluster.stop("ftp")
+
+    cluster.start(new, *NODES, "ftp")
+    assert cluster.leader()[1] > term, f"the fencing token has fallen below {term}"
+    assert_rows_kept(before, cluster.database)
+    cluster.deliver(new)
+    assert_kept(offered, set(interface.answers(new, cluster)), "routes and fields")
+    # A counter appears with its first event, which need not have happened.
+    compiled = Path(new).read_bytes()
+    assert_kept(metrics, interface.metrics(cluster) | {name for name in metrics if name.encode() in compiled}, "metrics")
+    cluster.stop("manager")
+    run(new, cluster.folder, "scraper", "--once")
+    assert not Sqlite(cluster.folder / "queue.db").rows("broker_message"), "the scraper has not understood its journal"
+
+
+def a_rolling_upgrade_loses_nothing(old, new, cluster):
+    def replace(name, program):
+        cluster.stop(name)
+        cluster.start(program, name)
+
+    def deliver(program):
+        cluster.stop("manager")
+        cluster.scrape(program)
+        cluster.deliver(program)
+
+    fill(cluster, old)
+    with Load(cluster) as load:
+        load.reaches(hand_over(cluster, 1))
+        replace(1, new)
+        # Each version leads the other, and takes items and files from it.
+        load.reaches(hand_over(cluster, 1))
+        deliver(old)
+        load.reaches(hand_over(cluster, 2))
+        deliver(new)
+        # The release restarts on the migrated database, and on the files that the new program has written.
+        replace(3, old)
+        replace(1, old)
+        load.reaches(hand_over(cluster, 1))
+        deliver(old)
+        for node in NODES:
+            replace(node, new)
+            load.reaches(cluster.leader()[0])
+        replace("ftp", new)
+        deliver(new)
+
+
+def a_mixed_cluster_raises_an_alarm(old, new, cluster):
+    """An operator upgrades one node after the other, although the release does not allow it."""
+
+    def has_alarm():
+        return re.search(r'^symphony_alarm\{.*"peer_too_old".*\} 1', request(cluster.port[1], "/metrics")[1], re.MULTILINE)
+
+    fill(cluster, old)
+    cluster.stop("manager")
+    with Load(cluster) as load:
+        load.reaches(cluster.leader()[0])
+        for node in NODES:
+            cluster.stop(node)
+            cluster.start(new, node)
+            if node == 1:
+                wait_for("the alarm", has_alarm)
+        load.reaches(cluster.leader()[0])
+        wait_for("the end of the alarm", lambda: not has_alarm())
+
+
+def main(old, new, *flags):
+    old, new = Path(old).resolve(), Path(new).resolve()
+    mixed = {(): a_rolling_upgrade_loses_nothing, ("--stop-all",): a_mixed_cluster_raises_an_alarm}[flags]
+    for check in (settings_and_commands_stay, the_folder_of_dev_opens):
+        print(check.__name__, flush=True)
+        with tempfile.TemporaryDirectory() as folder:
+            check(old, new, Path(folder))
+    for check in (data_and_interfaces_stay, mixed):
+        print(check.__name__, "on SQLite", flush=True)
+        with tempfile.TemporaryDirectory() as folder, Cluster(folder, Sqlite(f"{folder}/symphony.db")) as cluster:
+            check(old, new, cluster)
+        print(check.__name__, "on PostgreSQL", flush=True)
+        with tempfile.TemporaryDirectory() as folder, postgres() as database, Cluster(folder, database) as cluster:
+            check(old, new, cluster)
+
+
+if __name__ == "__main__":
+    main(*sys.argv[1:])
