@@ -7,12 +7,13 @@ WORKDIR /build
 COPY .cargo .cargo
 COPY Cargo.toml Cargo.lock ./
 COPY core/Cargo.toml core/
+COPY core/compat/Cargo.toml core/compat/
 COPY adapters/Cargo.toml adapters/
 COPY node-linux/Cargo.toml node-linux/
 COPY node-linux/extract/Cargo.toml node-linux/extract/
 COPY tests/Cargo.toml tests/
 COPY tests/sim/Cargo.toml tests/sim/
-RUN for member in core adapters node-linux node-linux/extract tests tests/sim; do \
+RUN for member in core core/compat adapters node-linux node-linux/extract tests tests/sim; do \
         mkdir $member/src && touch $member/src/lib.rs; done \
     && echo 'fn main() {}' | tee node-linux/src/main.rs tests/sim/src/main.rs \
     && sed -i '/^\[\[/,$d' adapters/Cargo.toml tests/Cargo.toml tests/sim/Cargo.toml

@@ -1,5 +1,7 @@
 //! Reads what release 0.0 has stored.
 
+mod support;
+
 use heapless::Vec;
 use serde::Deserialize;
 

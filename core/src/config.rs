@@ -90,7 +90,7 @@ impl Timing {
         clock_drift_max_percent: 1,
     };
 
-    fn check(&self) -> Result<(), ConfigError> {
+    pub(crate) fn check(&self) -> Result<(), ConfigError> {
         const TIMEOUT_MIN: Duration = Duration::from_millis(2);
         const TIMEOUT_MAX: Duration = Duration::from_secs(3600);
         let Self { heartbeat_interval, election_timeout_min, election_timeout_max, clock_drift_max_percent } = *self;
@@ -208,7 +208,7 @@ impl<const PEERS_MAX: usize> Config<PEERS_MAX> {
 
 /// Computes the origin of a cluster with these first members, as [`crate::secure::Handshake::members_digest`]
 /// specifies.
-fn digest(members: &[Member]) -> u32 {
+pub(crate) fn digest(members: &[Member]) -> u32 {
     let mut sorted = [[0; 4]; MEMBERS_MAX];
     for member in members {
         let rank = members.iter().filter(|other| other.id < member.id).count();
@@ -221,7 +221,7 @@ fn digest(members: &[Member]) -> u32 {
 }
 
 /// Checks a list of members of which `peers` are other nodes.
-fn check_members(members: &[Member], peers: usize, peers_max: usize) -> Result<(), ConfigError> {
+pub(crate) fn check_members(members: &[Member], peers: usize, peers_max: usize) -> Result<(), ConfigError> {
     let needed = match u8::try_from(peers) {
         Ok(peers) if usize::from(peers) < MEMBERS_MAX => peers,
         _ => return Err(ConfigError::TooManyMembers),
@@ -241,7 +241,7 @@ fn check_members(members: &[Member], peers: usize, peers_max: usize) -> Result<(
 
 /// Checks that somebody can lead, and that witnesses are no majority of their own: they could agree on a change that
 /// nobody who can lead has.
-fn check_votes(members: &[Member]) -> Result<(), ConfigError> {
+pub(crate) fn check_votes(members: &[Member]) -> Result<(), ConfigError> {
     let count = |kind| members.iter().filter(|member| member.kind == kind).count();
     let (voters, witnesses) = (count(MemberKind::Voter), count(MemberKind::Witness));
     if voters == 0 {

@@ -57,6 +57,9 @@ pub enum Command {
     /// behaves as if it had received a message of that term, so a term still has at most one leader. No command
     /// decreases the term, and after the last term (2^64 - 1) there are no more elections.
     RaiseTerm(Term),
+    /// Has the effect of [`Self::Pause`].
+    #[deprecated(since = "0.2.0", note = "use `Command::Pause`")]
+    Resign,
 }
 
 /// A change of the document: see [`crate::Node::change`].

@@ -51,8 +51,8 @@ pub enum Output<'a, const PEERS_MAX: usize, const VALUE_MAX: usize = 0> {
 /// [`Alarm::ClockWentBack`], and starts over as after a restart.
 #[derive(Clone, Debug)]
 pub struct Node<const PEERS_MAX: usize, const VALUE_MAX: usize = 0> {
-    channels: Channels<PEERS_MAX, VALUE_MAX>,
-    election: Election<PEERS_MAX, VALUE_MAX>,
+    pub(crate) channels: Channels<PEERS_MAX, VALUE_MAX>,
+    pub(crate) election: Election<PEERS_MAX, VALUE_MAX>,
 }
 
 impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Node<PEERS_MAX, VALUE_MAX> {
@@ -81,12 +81,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Node<PEERS_MAX, VALUE_MAX> 
         buffer: &'a mut [u8; SIZE],
     ) -> Output<'a, PEERS_MAX, VALUE_MAX> {
         const { assert!(SIZE >= Self::BUFFER_SIZE_MIN, "the buffer needs `Node::BUFFER_SIZE_MIN` bytes") };
-        let now = self.advance(now);
-        self.election.handle_timers(now);
-        if self.channels.is_exhausted() {
-            self.election.count_boot();
-            self.restart_channels(now);
-        }
+        let now = self.handle_timers(now);
         if let Some(event) = self.poll_event() {
             return Output::Event(event);
         }
@@ -104,7 +99,18 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Node<PEERS_MAX, VALUE_MAX> 
         Output::Wait(self.election.wait(self.channels.next_request()))
     }
 
-    fn poll_event(&mut self) -> Option<Event> {
+    /// Moves to `now`, does what is due, and returns the present time.
+    pub(crate) fn handle_timers(&mut self, now: Instant) -> Instant {
+        let now = self.advance(now);
+        self.election.handle_timers(now);
+        if self.channels.is_exhausted() {
+            self.election.count_boot();
+            self.restart_channels(now);
+        }
+        now
+    }
+
+    pub(crate) fn poll_event(&mut self) -> Option<Event> {
         let alarm = self.channels.poll_alarm(local(&self.election)).map(Event::Alarm);
         alarm.or_else(|| self.election.poll_event())
     }

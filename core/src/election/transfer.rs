@@ -29,7 +29,8 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
         match command {
             Command::Transfer(to) => self.transfer(to)?,
             Command::Resume => self.paused = false,
-            Command::Pause => self.pause(),
+            #[expect(deprecated, reason = "programs of release 0.0 send it")]
+            Command::Pause | Command::Resign => self.pause(),
             Command::RaiseTerm(term) => {
                 if term > self.term() {
                     self.enter_term(term, Reason::TermRaised { term });
