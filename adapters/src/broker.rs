@@ -15,6 +15,7 @@ use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use thiserror::Error;
 
+pub use crate::compat::names::broker::*;
 use crate::tls::Tls;
 
 /// A message.

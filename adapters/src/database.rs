@@ -29,6 +29,7 @@ use std::{fmt, time::Duration};
 
 use self::dialect::Dialect;
 pub use self::{error::DatabaseError, lock::Lock};
+pub use crate::compat::names::database::*;
 pub use crate::records::{
     ClaimedDigest, ClaimedMail, Counts, DeadFile, DeadMail, Deleted, Expired, FileState, Incoming, ItemQuery, Leader,
     LedgerEntry, MailOutcome, NewFile, NewMail, Outcome, Page, Rates, Retention, StoredFile, StoredItem, Token, Trace,

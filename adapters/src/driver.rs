@@ -23,9 +23,10 @@ use tokio::{
     sync::{Mutex, mpsc, oneshot, watch},
 };
 
+pub use crate::lease::Lease;
 pub use crate::store::{PEERS_MAX, VALUE_MAX};
 use crate::{
-    lease::{BootTime, Lease},
+    lease::BootTime,
     store::{State, Store},
     task,
     udp::AddressBook,
@@ -216,13 +217,14 @@ impl Driver {
     /// # Errors
     /// [`DriverError::Start`], [`DriverError::PauseFile`].
     pub fn start(
-        config: Config<PEERS_MAX>,
+        config: impl Into<Config<PEERS_MAX>>,
         (store, state): (Store, State),
         socket: UdpSocket,
         addresses: watch::Receiver<AddressBook>,
     ) -> Result<Self, DriverError> {
         let clock = Clock::start();
         let socket = socket.into_std().map_err(DriverError::Start)?;
+        let config = config.into();
         let id = config.id();
         let (pause_file, is_paused) = operator::load_pause(&store, &state)?;
         let node = Node::new(config, state, clock.now());

@@ -14,6 +14,7 @@ use rustls::ClientConfig;
 use thiserror::Error;
 
 use self::session::FtpSession;
+pub use crate::compat::names::ftp::*;
 
 /// Encryption of the connections.
 #[derive(Clone, Debug)]

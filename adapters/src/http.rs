@@ -15,6 +15,7 @@ pub mod proxy;
 pub mod server;
 pub mod target;
 
+pub use crate::compat::names::bearer::*;
 pub use bearer::{Bearer, BearerError, require_token, require_token_to_change};
 pub use client::{ClientError, WebClient};
 pub use health::{Dependency, Health};

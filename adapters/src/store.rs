@@ -13,6 +13,8 @@ use std::{
 use symphony_raft::{MEMBERS_MAX, PersistentState};
 use thiserror::Error;
 
+pub use crate::compat::names::store::*;
+
 /// The first bytes of every slot: a name and a version.
 const MAGIC: [u8; 4] = *b"SYM3";
 

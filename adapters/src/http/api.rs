@@ -4,6 +4,7 @@
 
 use serde::{Deserialize, Serialize};
 
+pub use crate::compat::names::api::*;
 use crate::records::{Incoming, Outcome};
 
 /// Request header: the term for which the request is made. A web node in another term answers 421.

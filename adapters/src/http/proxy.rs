@@ -66,6 +66,10 @@ pub enum ProxyError {
     /// The other server cannot be reached.
     #[error("cannot be reached: {0}")]
     Unreachable(String),
+    /// Too many requests are on their way.
+    #[deprecated(since = "0.2.0", note = "it is never returned: the server limits its connections")]
+    #[error("too many requests are on their way")]
+    Busy,
 }
 
 impl Proxy {

@@ -27,6 +27,8 @@ const KEY_SIZE_MAX: u64 = 64 * 1024;
 pub struct Identity {
     http: Arc<ServerConfig>,
     end_entity: Arc<CertificateDer<'static>>,
+    pub(crate) certificate_file: Arc<Path>,
+    pub(crate) key_file: Arc<Path>,
 }
 
 impl Identity {
@@ -47,7 +49,12 @@ impl Identity {
             TlsError::Identity { certificate: certificate.to_owned(), key: key.to_owned(), reason }
         })?;
         config.alpn_protocols = vec![b"http/1.1".to_vec()];
-        Ok(Self { http: Arc::new(config), end_entity: Arc::new(end_entity) })
+        Ok(Self {
+            http: Arc::new(config),
+            end_entity: Arc::new(end_entity),
+            certificate_file: certificate.into(),
+            key_file: key.into(),
+        })
     }
 
     /// Returns whether the certificate is valid for a DNS name.
