@@ -1,5 +1,7 @@
 //! What a node tells the program, and what the program tells a node.
 
+#![cfg_attr(feature = "defmt", allow(deprecated, reason = "the derived `Format` names a deprecated variant"))]
+
 use crate::{
     alarm::Alarm,
     config::Member,

@@ -10,6 +10,7 @@
 mod board;
 mod button;
 mod capacity;
+mod compat;
 pub mod example;
 mod node;
 mod sockets;
@@ -19,5 +20,6 @@ mod storage;
 pub use board::{Board, FEED_INTERVAL_MAX};
 pub use button::Button;
 pub use capacity::{MEMBERS_MAX, PEERS_MAX, VALUE_MAX};
+pub use compat::*;
 pub use start::{Settings, StartError, run};
 pub use storage::{SAVES_PER_PAGE, Storage, StorageError};

@@ -1,5 +1,7 @@
 //! Builds a node from its settings, network and flash, and runs it.
 
+#![allow(deprecated, reason = "the derived `Format` names a deprecated variant")]
+
 use core::{convert::Infallible, net::SocketAddrV4};
 
 use embassy_futures::join::join;
@@ -46,6 +48,9 @@ pub enum StartError {
     Config(ConfigError),
     /// The port cannot be bound.
     Port(BindError),
+    /// There are more peers than room for them.
+    #[deprecated(since = "0.2.0", note = "it is never returned: see `StartError::Config`")]
+    TooManyPeers,
 }
 
 /// Runs a node for ever, from the `state` that it saved last, or from [`PersistentState::with_value`] if it has never

@@ -2,7 +2,7 @@
 
 use heapless::Vec;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
-use symphony_raft::{self as raft, NodeId, PersistentState, Term};
+use symphony_raft::{self as raft, DocumentVersion, NodeId, PersistentState, StateError, Term};
 
 /// How often a node has been started.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -100,7 +100,7 @@ impl<const PEERS_MAX: usize> Saved<PEERS_MAX> {
     }
 
     /// Returns all of `state` but its document.
-    pub(crate) fn of(state: &PersistentState<PEERS_MAX>) -> Self {
+    pub(crate) fn of<const VALUE_MAX: usize>(state: &PersistentState<PEERS_MAX, VALUE_MAX>) -> Self {
         let peers = state.peers().iter();
         Self {
             install_salt: state.salt(),
@@ -120,6 +120,17 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> From<Saved<PEERS_MAX>> for 
     fn from(Saved { install_salt, boot, term, vote, retired, peers }: Saved<PEERS_MAX>) -> Self {
         let peers = peers.iter().map(|peer| raft::KnownPeer { id: peer.id, incarnation: peer.incarnation.to_raft() });
         Self::of_release_0_0(install_salt, raft::Boot(boot.0), term, vote, retired, peers)
+    }
+}
+
+/// Refuses with [`StateError::UnknownFormat`] if the members or the shared value have changed: that would be lost.
+impl<const PEERS_MAX: usize, const VALUE_MAX: usize> TryFrom<&PersistentState<PEERS_MAX, VALUE_MAX>>
+    for Saved<PEERS_MAX>
+{
+    type Error = StateError;
+
+    fn try_from(state: &PersistentState<PEERS_MAX, VALUE_MAX>) -> Result<Self, StateError> {
+        (state.document().version() <= DocumentVersion::FIRST).then(|| Self::of(state)).ok_or(StateError::UnknownFormat)
     }
 }
 

@@ -59,6 +59,7 @@ fn an_endpoint_votes_and_follows_after_the_other_nodes_have_changed_the_cluster(
     cluster.hand_over(1);
     cluster.run_until(|cluster| cluster.add_observer().is_some());
     cluster.run_until(|cluster| cluster.node(2).document().members().count() == 4);
+    assert!(Saved::try_from(cluster.node(2).state()).is_err(), "it would lose the change");
     cluster.restart(3, &VOTERS);
     cluster.down = Some(1);
     cluster.run_until(|cluster| cluster.leader() == Some(2) && cluster.endpoint(3).leader() == Some(NodeId(2)));

@@ -54,6 +54,13 @@ impl<const PEERS_MAX: usize> Config<PEERS_MAX> {
 }
 
 impl<const PEERS_MAX: usize, const VALUE_MAX: usize> PersistentState<PEERS_MAX, VALUE_MAX> {
+    /// Returns the state of a node that has never run.
+    #[deprecated(since = "0.2.0", note = "use `PersistentState::with_value`")]
+    #[must_use]
+    pub const fn provision(random: [u8; 8]) -> Self {
+        Self::with_value(random)
+    }
+
     /// Returns a state without a document. Peers beyond `PEERS_MAX` are left out.
     #[doc(hidden)]
     #[must_use]
