@@ -25,6 +25,7 @@ use self::{
     directory::{AddressBook, Directory},
     join::{JoinError, Newcomer},
 };
+pub use crate::compat::names::election::*;
 use crate::{
     config,
     keys::{KeyFileError, LiveKeys},
@@ -81,7 +82,7 @@ pub(crate) struct Started {
 ///
 /// # Errors
 /// [`ElectionError`]: nothing was started.
-pub(crate) async fn start(book: &AddressBook, api: &config::Api, tls: &Tls) -> Result<Started, ElectionError> {
+pub(crate) async fn launch(book: &AddressBook, api: &config::Api, tls: &Tls) -> Result<Started, ElectionError> {
     let node = &book.node;
     let keys = LiveKeys::load(&node.keys)?;
     let seed = getrandom::u64().map_err(ElectionError::Random)?;

@@ -23,6 +23,8 @@ use symphony_raft::{Key, KeyRing};
 use thiserror::Error;
 use zeroize::Zeroizing;
 
+pub use crate::compat::names::keys::*;
+
 pub use edit::{RotationStep, generate, rotate};
 pub use hangup::LiveKeys;
 pub(crate) use hangup::{Hangups, reload_until};

@@ -3,6 +3,7 @@
 mod cli;
 mod cluster;
 mod commands;
+mod compat;
 pub mod config;
 pub mod election;
 pub mod keys;
@@ -27,6 +28,7 @@ use crate::{
 
 pub use crate::{
     commands::cert,
+    compat::names::ftp,
     roles::{manager, scraper, shop, web},
 };
 

@@ -4,7 +4,7 @@ mod cached;
 mod dependencies;
 pub(crate) mod dev;
 pub(crate) mod exec;
-mod ftp;
+pub(crate) mod ftp;
 mod gauge;
 pub mod manager;
 mod node;

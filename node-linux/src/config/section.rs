@@ -23,6 +23,7 @@ use url::Url;
 
 use super::Secret;
 pub use super::compat::{Field, Site};
+pub use crate::compat::names::config::*;
 pub use node::{Member, MemberKind, Node};
 pub use retention::Retention;
 pub use scraper::Scraper;

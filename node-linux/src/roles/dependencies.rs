@@ -59,7 +59,7 @@ pub(super) async fn start_election(
     shutdown: &CancellationToken,
 ) -> Result<Option<(Started, Listener)>, RunError> {
     health.dependency("membership").down("this node has not joined its cluster yet; its log says why");
-    let start = Box::pin(election::start(book, api, tls));
+    let start = Box::pin(election::launch(book, api, tls));
     if book.may_join() {
         serve_meanwhile(start, health, listener, shutdown).await
     } else {

@@ -32,6 +32,7 @@ use symphony_adapters::{
 use tokio_util::sync::CancellationToken;
 
 use super::{RunError, dependencies::open_database, listen_with};
+pub use crate::compat::names::manager::*;
 use crate::config::{self, Config};
 pub use parts::{ManagerError, ManagerRole};
 

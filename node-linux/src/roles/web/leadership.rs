@@ -21,7 +21,12 @@ use tokio::{
 };
 use tokio_util::sync::CancellationToken;
 
-use crate::election::probes::Tenure;
+#[expect(deprecated, reason = "programs of release 0.0 use them")]
+pub use crate::compat::leadership::{Candidate, ElectionView};
+use crate::{
+    compat::leadership::{Promotion, Views},
+    election::probes::Tenure,
+};
 use announce::Announcer;
 use promotion::Promoter;
 
@@ -68,9 +73,11 @@ pub struct PromotionConfig {
 /// Returns the current [`Leadership`]. Cheap to clone.
 #[derive(Clone, Debug)]
 pub struct LeadershipHandle {
-    election: watch::Receiver<Status>,
+    pub(crate) election: watch::Receiver<Status>,
+    /// Replaces `election` for programs of release 0.0.
+    pub(crate) views: Option<Views>,
     /// The leader at the fence, as this node last saw it.
-    fence: watch::Receiver<Option<Leader>>,
+    pub(crate) fence: watch::Receiver<Option<Leader>>,
     fenced: mpsc::Sender<Token>,
 }
 
@@ -90,7 +97,8 @@ impl LeadershipHandle {
         // Without its driver, a node does not hear of the next leader.
         let is_running = self.election.has_changed().is_ok();
         let fence = self.fence.borrow().clone();
-        let status = self.election.borrow();
+        let (view, status) = (self.views.as_ref().map(Views::status), self.election.borrow());
+        let status = view.as_ref().unwrap_or(&status);
         let leader = status.leader.map(|leader| leader.0);
         // A fence of another term says nothing about this one.
         let fence = fence.filter(|at| at.token.term == status.term && Some(at.token.holder) == leader);
@@ -113,14 +121,27 @@ impl LeadershipHandle {
     }
 }
 
-/// Starts a task that promotes this node whenever it wins an election, until `shutdown`.
-pub fn start(
-    config: PromotionConfig,
-    election: watch::Receiver<Status>,
+/// Starts a task that promotes this node whenever it wins an election, until `shutdown`. `config` is a
+/// [`PromotionConfig`], and `election` receives a [`Status`].
+pub fn start<P: Promotion>(
+    config: P,
+    election: watch::Receiver<P::Election>,
     shutdown: CancellationToken,
 ) -> (LeadershipHandle, JoinHandle<()>) {
-    let PromotionConfig { url, managers, database, client, raise, health } = config;
-    let announcer = Announcer { managers, client };
-    let promoter = Promoter { url, fence: database, announcer, raise, ownership: health.dependency("fence") };
-    promotion::start(promoter, election, shutdown)
+    config.start(election, shutdown)
+}
+
+impl Promotion for PromotionConfig {
+    type Election = Status;
+
+    fn start(
+        self,
+        election: watch::Receiver<Status>,
+        shutdown: CancellationToken,
+    ) -> (LeadershipHandle, JoinHandle<()>) {
+        let Self { url, managers, database, client, raise, health } = self;
+        let announcer = Announcer { managers, client };
+        let promoter = Promoter { url, fence: database, announcer, raise, ownership: health.dependency("fence") };
+        promotion::start(promoter, election, shutdown)
+    }
 }
