@@ -45,7 +45,7 @@ pub(crate) mod election {
 
     use crate::{
         config,
-        election::{ElectionError, Started, directory::AddressBook, launch},
+        election::{ElectionError, Started, directory::AddressBook, launch, prepare},
         keys::LiveKeys,
     };
 
@@ -55,7 +55,7 @@ pub(crate) mod election {
         let book = AddressBook::new(node, ("http", node.operations.port()), None);
         let tls =
             Tls::new(None).map_err(|error| ElectionError::Join(ClientError::Unavailable(error.to_string()).into()))?;
-        let Started { driver, keys, .. } = launch(&book, &config::Api::default(), &tls).await?;
+        let Started { driver, keys, .. } = launch(prepare(node).await?, &book, &config::Api::default(), &tls).await?;
         Ok((driver, keys))
     }
 }
