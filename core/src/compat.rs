@@ -1,5 +1,7 @@
 //! Reads the state of release 0.0, and recognises its nodes.
 
+mod support;
+
 use heapless::Vec;
 use serde::Deserialize;
 

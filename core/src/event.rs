@@ -1,5 +1,7 @@
 //! What a node tells the program, and what the program tells a node.
 
+#![cfg_attr(feature = "defmt", allow(deprecated, reason = "the derived `Format` names a deprecated variant"))]
+
 use crate::{
     alarm::Alarm,
     config::Member,
@@ -57,6 +59,9 @@ pub enum Command {
     /// behaves as if it had received a message of that term, so a term still has at most one leader. No command
     /// decreases the term, and after the last term (2^64 - 1) there are no more elections.
     RaiseTerm(Term),
+    /// Has the effect of [`Self::Pause`].
+    #[deprecated(since = "0.2.0", note = "use `Command::Pause`")]
+    Resign,
 }
 
 /// A change of the document: see [`crate::Node::change`].

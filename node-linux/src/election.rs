@@ -28,6 +28,7 @@ use self::{
     directory::{AddressBook, Directory},
     join::{JoinError, Newcomer},
 };
+pub use crate::compat::names::election::*;
 use crate::{
     config,
     keys::{KeyFileError, LiveKeys},
@@ -94,7 +95,7 @@ pub(crate) struct Started {
 ///
 /// # Errors
 /// [`ElectionError`]: nothing was started.
-pub(crate) async fn start(
+pub(crate) async fn launch(
     Prepared { keys, seed, socket, stored, config }: Prepared,
     book: &AddressBook,
     api: &config::Api,
