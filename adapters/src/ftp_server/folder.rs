@@ -3,15 +3,15 @@
 //! Paths are opened name by name, each relative to the descriptor of its parent, and without following links. So
 //! clients cannot leave the folder, even if another process replaces a folder by a link at the same time.
 
+mod upload;
+
 use std::{
+    collections::VecDeque,
     fs::File,
     io,
     os::fd::OwnedFd,
     path::Path,
-    sync::{
-        Arc,
-        atomic::{AtomicU64, Ordering},
-    },
+    sync::{Mutex, PoisonError, RwLock, atomic::AtomicU64},
 };
 
 use rustix::{
@@ -19,10 +19,10 @@ use rustix::{
     io::Errno,
 };
 
+use self::upload::FileVersion;
+pub(super) use self::upload::{NoResume, Placement};
 use super::path::{FtpPath, UPLOADS};
 
-/// Permissions of new files, before the umask.
-const FILE_MODE: Mode = Mode::from_raw_mode(0o666);
 /// Permissions of new folders, before the umask.
 const FOLDER_MODE: Mode = Mode::from_raw_mode(0o777);
 
@@ -32,6 +32,10 @@ pub(super) struct Folder {
     root: OwnedFd,
     uploads: OwnedFd,
     next_upload: AtomicU64,
+    /// Shared by changes of one step. Exclusive for an upload that looks at a name before it takes it.
+    names: RwLock<()>,
+    /// The latest files that an upload has begun to replace.
+    outdated: Mutex<VecDeque<FileVersion>>,
 }
 
 /// Type, size and time of a file or folder.
@@ -42,17 +46,6 @@ pub(super) struct FileStatus {
     pub(super) size: u64,
     /// Seconds since the Unix epoch.
     pub(super) modified_at: i64,
-}
-
-/// An incomplete upload. [`Upload::finish`] moves it to its name. Dropping it deletes the file.
-#[derive(Debug)]
-pub(super) struct Upload {
-    folder: Arc<Folder>,
-    /// Name in the folder of incomplete uploads.
-    part: String,
-    /// Folder of the complete file.
-    target: OwnedFd,
-    name: String,
 }
 
 impl Folder {
@@ -70,7 +63,7 @@ impl Folder {
                 fs::unlinkat(&uploads, entry.file_name(), AtFlags::empty())?;
             }
         }
-        Ok(Self { root, uploads, next_upload: AtomicU64::new(0) })
+        Ok(Self { root, uploads, next_upload: AtomicU64::new(0), names: RwLock::default(), outdated: Mutex::default() })
     }
 
     pub(super) fn status(&self, path: &FtpPath) -> io::Result<FileStatus> {
@@ -86,23 +79,7 @@ impl Folder {
 
     pub(super) fn read_file(&self, path: &FtpPath) -> io::Result<File> {
         let (folder, name) = self.parent(path)?;
-        // NONBLOCK: opening a named pipe would wait for its writer.
-        let flags = OFlags::RDONLY | OFlags::NOFOLLOW | OFlags::NONBLOCK | OFlags::CLOEXEC;
-        let file = File::from(fs::openat(folder, name, flags, Mode::empty())?);
-        if file.metadata()?.is_file() { Ok(file) } else { Err(Errno::ISDIR.into()) }
-    }
-
-    /// Creates a file for an upload. Write the content to the returned file.
-    pub(super) fn create_file(self: &Arc<Self>, path: &FtpPath) -> io::Result<(Upload, File)> {
-        let (target, name) = self.parent(path)?;
-        // An existing file will be replaced, but a folder cannot be.
-        if status(&target, name).is_ok_and(|status| status.is_folder) {
-            return Err(Errno::ISDIR.into());
-        }
-        let part = self.next_upload.fetch_add(1, Ordering::Relaxed).to_string();
-        let flags = OFlags::WRONLY | OFlags::CREATE | OFlags::EXCL | OFlags::CLOEXEC;
-        let file = File::from(fs::openat(&self.uploads, &part, flags, FILE_MODE)?);
-        Ok((Upload { folder: self.clone(), part, target, name: name.to_owned() }, file))
+        open_file(&folder, name)
     }
 
     pub(super) fn create_folder(&self, path: &FtpPath) -> io::Result<()> {
@@ -113,6 +90,7 @@ impl Folder {
 
     /// Renames a file or folder, and syncs the change to disk. Replaces an existing file.
     pub(super) fn rename(&self, from: &FtpPath, to: &FtpPath) -> io::Result<()> {
+        let _names = self.names.read().unwrap_or_else(PoisonError::into_inner);
         self.status(from)?;
         let ((from_folder, from), (to_folder, to)) = (self.parent(from)?, self.parent(to)?);
         fs::renameat(from_folder, from, &to_folder, to)?;
@@ -120,6 +98,7 @@ impl Folder {
     }
 
     pub(super) fn delete_file(&self, path: &FtpPath) -> io::Result<()> {
+        let _names = self.names.read().unwrap_or_else(PoisonError::into_inner);
         let (folder, name) = self.parent(path)?;
         Ok(fs::unlinkat(folder, name, AtFlags::empty())?)
     }
@@ -143,22 +122,6 @@ impl Folder {
     }
 }
 
-impl Upload {
-    /// Moves a complete file to its name in one step, and syncs the change to disk. The file itself must have been
-    /// synced before.
-    pub(super) fn finish(self) -> io::Result<()> {
-        fs::renameat(&self.folder.uploads, &self.part, &self.target, &self.name)?;
-        Ok(fs::fsync(&self.target)?)
-    }
-}
-
-impl Drop for Upload {
-    fn drop(&mut self) {
-        // This fails after `finish`, which has moved the file.
-        let _ = fs::unlinkat(&self.folder.uploads, &self.part, AtFlags::empty());
-    }
-}
-
 /// Returns the status of a file or folder. Clients cannot see links, devices and pipes.
 pub(super) fn status(folder: impl std::os::fd::AsFd, name: impl rustix::path::Arg) -> io::Result<FileStatus> {
     let stat = fs::statat(folder, name, AtFlags::SYMLINK_NOFOLLOW)?;
@@ -168,6 +131,13 @@ pub(super) fn status(folder: impl std::os::fd::AsFd, name: impl rustix::path::Ar
         _ => return Err(Errno::NOENT.into()),
     };
     Ok(FileStatus { is_folder, size: u64::try_from(stat.st_size).unwrap_or(0), modified_at: stat.st_mtime })
+}
+
+fn open_file(folder: &OwnedFd, name: &str) -> io::Result<File> {
+    // NONBLOCK: opening a named pipe would wait for its writer.
+    let flags = OFlags::RDONLY | OFlags::NOFOLLOW | OFlags::NONBLOCK | OFlags::CLOEXEC;
+    let file = File::from(fs::openat(folder, name, flags, Mode::empty())?);
+    if file.metadata()?.is_file() { Ok(file) } else { Err(Errno::ISDIR.into()) }
 }
 
 fn open_folder(at: impl std::os::fd::AsFd, path: impl rustix::path::Arg, flags: OFlags) -> io::Result<OwnedFd> {

@@ -13,11 +13,12 @@ use tokio::{
 use tokio_util::sync::CancellationToken;
 use tracing::debug;
 
-use self::files::quoted;
+use self::files::{quoted, without_options};
 use super::{
     ServerContext,
     control::{Control, Reply},
     data::PassivePort,
+    folder::Placement,
     listing::Format,
     path::FtpPath,
 };
@@ -27,8 +28,12 @@ const LOGIN_TIMEOUT: Duration = Duration::from_secs(10);
 /// Longest wait for a client to receive the last reply.
 const GOODBYE_TIMEOUT: Duration = Duration::from_secs(1);
 
-const FEATURES: &str = "Features:\n AUTH TLS\n EPSV\n MDTM\n MLST type*;size*;modify*;\n PBSZ\n PROT\n REST STREAM\n \
-                        SIZE\n TVFS\n UTF8\nEnd";
+const FEATURES: &str = "Features:\n AUTH TLS\n EPSV\n MDTM\n MLSD\n MLST type*;size*;modify*;\n PBSZ\n PROT\n \
+                        REST STREAM\n SIZE\n TVFS\n UTF8\nEnd";
+
+const HELP: &str = "Commands:\n ABOR ALLO APPE AUTH CDUP CWD DELE EPSV FEAT HELP LIST MDTM MKD MLSD MLST MODE NLST\n \
+                    NOOP OPTS PASS PASV PBSZ PROT PWD QUIT REST RETR RMD RNFR RNTO SIZE STAT STOR STOU STRU\n \
+                    SYST TYPE USER XCUP XCWD XMKD XPWD XRMD\nEnd";
 
 /// The session of a client.
 pub(super) struct ClientSession {
@@ -47,7 +52,7 @@ pub(super) struct ClientSession {
     passive: Option<PassivePort>,
     /// The argument of `RNFR`.
     renamed: Option<FtpPath>,
-    /// Position at which the next download begins, in bytes.
+    /// Position at which the next transfer begins, in bytes.
     restart_at: u64,
 }
 
@@ -166,34 +171,41 @@ impl ClientSession {
             "OPTS" if argument.to_ascii_uppercase().starts_with("UTF8") => reply(200, "Names are UTF-8."),
             "OPTS" => reply(501, "There are no such options."),
             "NOOP" => reply(200, "Still here."),
-            "QUIT" => return Ok(Next::Quit(reply(221, "Goodbye."))),
+            "HELP" => reply(214, HELP),
+            "QUIT" | "BYE" => return Ok(Next::Quit(reply(221, "Goodbye."))),
             _ if self.login.is_none() => reply(530, "Log in first."),
             "STAT" if argument.is_empty() => Reply::new(211, format!("Logged in, in folder {}.", self.folder)),
+            "STAT" => self.list_in_reply(without_options(argument)).await,
+            "MODE" if argument.eq_ignore_ascii_case("S") => reply(200, "The mode is stream."),
+            "STRU" if argument.eq_ignore_ascii_case("F") => reply(200, "The structure is file."),
+            "MODE" | "STRU" => reply(504, "Use MODE S and STRU F."),
+            "ALLO" => reply(202, "No space needs to be reserved."),
             "TYPE" => reply(200, "Files are transferred as they are."),
             "ABOR" => reply(226, "There is no transfer."),
             "PASV" | "EPSV" => self.listen(&verb, argument),
             "REST" => self.set_restart(argument),
-            "PWD" => Reply::new(257, format!("{} is the folder.", quoted(&self.folder))),
-            "CDUP" => self.change_folder("..").await,
-            "CWD" => self.change_folder(argument).await,
+            // The names with X are synonyms (RFC 1123, section 4.1.3.1).
+            "PWD" | "XPWD" => Reply::new(257, format!("{} is the folder.", quoted(&self.folder))),
+            "CDUP" | "XCUP" => self.change_folder("..").await,
+            "CWD" | "XCWD" => self.change_folder(argument).await,
             "MLSD" => self.list(Format::Mlsd, argument).await?,
-            // Some clients send options of `ls`.
-            "LIST" | "NLST" => {
-                let folder = if argument.starts_with('-') { "" } else { argument };
-                self.list(if verb == "LIST" { Format::List } else { Format::Nlst }, folder).await?
-            }
+            "LIST" => self.list(Format::List, without_options(argument)).await?,
+            "NLST" => self.list(Format::Nlst, without_options(argument)).await?,
             "MLST" | "SIZE" | "MDTM" => self.describe(&verb, argument).await,
             "RETR" => self.retrieve(argument).await?,
-            "STOR" => self.store(argument).await?,
+            "STOR" if self.restart_at > 0 => self.store(argument, Placement::From(self.restart_at)).await?,
+            "STOR" => self.store(argument, Placement::Replace).await?,
+            "APPE" => self.store(argument, Placement::Append).await?,
+            "STOU" => self.store(&self.server.folder.unique_name(), Placement::Unique).await?,
             "DELE" => self.delete_file(argument).await,
-            "RMD" => self.delete_folder(argument).await,
-            "MKD" => self.create_folder(argument).await,
+            "RMD" | "XRMD" => self.delete_folder(argument).await,
+            "MKD" | "XMKD" => self.create_folder(argument).await,
             "RNFR" => self.set_renamed(argument).await,
             "RNTO" => self.rename(renamed, argument).await,
             _ => reply(502, "There is no such command."),
         };
         // REST is only valid for the next transfer. These commands may come before it.
-        if !matches!(verb.as_str(), "REST" | "PASV" | "EPSV" | "TYPE") {
+        if !matches!(verb.as_str(), "REST" | "PASV" | "EPSV" | "TYPE" | "MODE" | "STRU" | "ALLO") {
             self.restart_at = 0;
         }
         Ok(reply.into())

@@ -1,5 +1,7 @@
 //! The FTP server with clients that idle, flood, guess passwords, disconnect and try to leave the folder.
 
+mod commands;
+
 use std::{
     fs,
     net::SocketAddr,

@@ -8,8 +8,9 @@ use tracing::{info, warn};
 use super::{
     super::{
         control::Reply,
-        folder::{FileStatus, Folder},
-        listing, on_disk,
+        folder::{FileStatus, Folder, NoResume},
+        listing::{self, Format, Listing},
+        on_disk,
         path::{FtpPath, InvalidPath},
     },
     ClientSession, reply,
@@ -36,6 +37,19 @@ impl ClientSession {
             ("MDTM", _) => Reply::new(213, listing::timestamp(status.modified_at)),
             (_, FileStatus { is_folder: true, .. }) => reply(550, "That is a folder."),
             (_, FileStatus { size, .. }) => Reply::new(213, size.to_string()),
+        }
+    }
+
+    /// Lists a folder on the control connection. A reply is held in memory, so it takes only one chunk.
+    pub(super) async fn list_in_reply(&self, argument: &str) -> Reply {
+        let listed = self.on_path(argument, |folder, path| {
+            let mut listing = Listing::new(folder.read_folder(path)?, Format::List);
+            Ok((listing.next_chunk()?, listing.next_chunk()?.is_empty()))
+        });
+        match listed.await {
+            Ok((_, (lines, true))) => Reply::new(212, format!("Listing:\n{}End", lines.replace('\r', ""))),
+            Ok(_) => reply(450, "The folder has too many files for STAT: use LIST."),
+            Err(reply) => reply,
         }
     }
 
@@ -104,12 +118,27 @@ impl ClientSession {
     }
 }
 
+/// Returns the path after the options of `ls`, which some clients send.
+pub(super) fn without_options(mut argument: &str) -> &str {
+    while argument.starts_with('-') {
+        let (option, rest) = argument.split_once(' ').unwrap_or((argument, ""));
+        argument = rest;
+        if option == "--" {
+            break;
+        }
+    }
+    argument
+}
+
 pub(super) fn quoted(path: &FtpPath) -> String {
     format!("\"{}\"", path.to_string().replace('"', "\"\""))
 }
 
 /// Returns the reply for an error of the disk.
 pub(super) fn failure(error: &io::Error) -> Reply {
+    if let Some(refusal) = error.get_ref().and_then(|error| error.downcast_ref::<NoResume>()) {
+        return Reply::new(554, format!("Upload the whole file: {refusal}."));
+    }
     match Errno::from_io_error(error) {
         Some(Errno::NOSPC | Errno::DQUOT | Errno::FBIG) => reply(452, "The disk is full."),
         Some(Errno::NOENT | Errno::NOTDIR | Errno::LOOP) => reply(550, "There is no such file or folder."),

@@ -11,7 +11,7 @@ use super::{
     super::{
         control::{ClientStream, Interruption, Reply},
         data::{self, PassivePort, TransferError},
-        folder::Folder,
+        folder::Placement,
         listing::{Format, Listing},
         on_disk,
     },
@@ -37,7 +37,7 @@ impl ClientSession {
         match argument.parse() {
             Ok(position) => {
                 self.restart_at = position;
-                Reply::new(350, format!("The next download begins at byte {position}."))
+                Reply::new(350, format!("The next transfer begins at byte {position}."))
             }
             Err(_) => reply(501, "That is not a position."),
         }
@@ -74,8 +74,12 @@ impl ClientSession {
     }
 
     /// Accepts the data connection and runs a transfer. Also reads the control connection, on which the client may
-    /// abort.
-    pub(super) async fn transfer<T, F>(&mut self, work: impl FnOnce(ClientStream) -> F) -> io::Result<Result<T, Reply>>
+    /// abort. `opening` is the reply that begins the transfer.
+    async fn transfer<T, F>(
+        &mut self,
+        opening: Reply,
+        work: impl FnOnce(ClientStream) -> F,
+    ) -> io::Result<Result<T, Reply>>
     where
         F: Future<Output = Result<T, TransferError>>,
     {
@@ -85,7 +89,7 @@ impl ClientSession {
         };
         let Some(port) = self.passive.take() else { return Ok(Err(reply(425, "Send EPSV or PASV first."))) };
         let Ok(stream) = port.accept().await else { return Ok(Err(reply(425, "No data connection was made."))) };
-        self.control.reply(&reply(150, "The data connection is open.")).await?;
+        self.control.reply(&opening).await?;
         let transfer = async { work(data::encrypt(stream, tls).await?).await };
         let result = tokio::select! {
             // A client that was killed closes both connections. Check this one first: otherwise its upload would look
@@ -112,7 +116,7 @@ impl ClientSession {
             Err(reply) => return Ok(reply),
         };
         let listing = Listing::new(folder, format);
-        let sent = self.transfer(|stream| data::send_listing(stream, listing)).await?;
+        let sent = self.transfer(opening(), |stream| data::send_listing(stream, listing)).await?;
         Ok(sent.map_or_else(|reply| reply, |()| reply(226, "That is all.")))
     }
 
@@ -127,7 +131,7 @@ impl ClientSession {
             Ok(open) => open,
             Err(reply) => return Ok(reply),
         };
-        Ok(match self.transfer(|stream| data::send_file(stream, file)).await? {
+        Ok(match self.transfer(opening(), |stream| data::send_file(stream, file)).await? {
             Ok(bytes) => {
                 info!(%path, bytes, "a file was downloaded");
                 reply(226, "That is the file.")
@@ -136,15 +140,22 @@ impl ClientSession {
         })
     }
 
-    pub(super) async fn store(&mut self, argument: &str) -> io::Result<Reply> {
-        if self.restart_at > 0 {
-            return Ok(reply(554, "Uploads begin at byte 0."));
-        }
-        let (path, (upload, file)) = match self.on_path(argument, Folder::create_file).await {
+    pub(super) async fn store(&mut self, argument: &str, placement: Placement) -> io::Result<Reply> {
+        let create = self.on_path(argument, move |folder, path| folder.create_file(path, placement));
+        let (path, (upload, file)) = match create.await {
             Ok(created) => created,
             Err(reply) => return Ok(reply),
         };
-        let bytes = match self.transfer(|stream| data::receive_file(stream, file)).await? {
+        let opening = match placement {
+            // RFC 1123, section 4.1.2.9.
+            Placement::Unique => Reply::new(150, format!("FILE: {argument}")),
+            _ => opening(),
+        };
+        let receive = |stream| {
+            upload.begin();
+            data::receive_file(stream, file)
+        };
+        let bytes = match self.transfer(opening, receive).await? {
             Ok(bytes) => bytes,
             Err(reply) => return Ok(reply),
         };
@@ -156,4 +167,8 @@ impl ClientSession {
             Err(error) => failure(&error),
         })
     }
+}
+
+fn opening() -> Reply {
+    reply(150, "The data connection is open.")
 }
