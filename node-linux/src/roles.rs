@@ -162,7 +162,12 @@ pub(crate) async fn run(
 async fn listen_with(address: SocketAddr, config: &Config, tls: &Tls) -> Result<Listener, RunError> {
     let socket = listen(address).await?;
     task::spawn(crate::systemd::notify(config.local_url(socket.local_addr().unwrap_or(address))));
-    Ok(Listener::new(socket, tls).with_hosts(config.hosts()))
+    Ok(with_hosts(Listener::new(socket, tls), config))
+}
+
+/// Lets a listener answer under the configured host names, and under any name if a request has the token.
+fn with_hosts(listener: Listener, config: &Config) -> Listener {
+    listener.with_hosts(config.hosts()).with_token(config.api.bearer().ok())
 }
 
 /// Listens for HTTP.

@@ -3,6 +3,9 @@
 //! A malicious web page can point its own domain name at the address of this server. The visitor's browser then lets
 //! the page read our responses. But the header `Host` of these requests still has the page's name, so the server can
 //! refuse them.
+//!
+//! Two kinds of request are answered under any name. Probes come from load balancers and monitors, which choose the
+//! name, and they reveal no stored data. A request with the API token is not from such a page.
 
 use std::{collections::BTreeSet, net::IpAddr, sync::Arc};
 
@@ -13,8 +16,11 @@ use axum::{
     response::{IntoResponse as _, Response},
 };
 
-use super::Problem;
+use super::{Bearer, Problem};
 use crate::tls::Identity;
+
+/// Paths of health checks and metrics.
+const PROBES: [&str; 6] = ["/healthz", "/readyz", "/metrics", "/leader", "/follower", "/v1/election"];
 
 /// Refuses requests for hosts that are not ours.
 pub(super) async fn check(State(hosts): State<Hosts>, request: Request, next: Next) -> Response {
@@ -33,12 +39,13 @@ pub(super) async fn check(State(hosts): State<Hosts>, request: Request, next: Ne
 pub(super) struct Hosts {
     names: Arc<BTreeSet<String>>,
     identity: Option<Identity>,
+    bearer: Option<Bearer>,
 }
 
 impl Hosts {
     /// Returns the hosts of a server with this certificate.
     pub(super) fn new(identity: Option<&Identity>) -> Self {
-        Self { names: Arc::default(), identity: identity.cloned() }
+        Self { identity: identity.cloned(), ..Self::default() }
     }
 
     pub(super) fn with_names(self, names: impl IntoIterator<Item = String>) -> Self {
@@ -46,7 +53,15 @@ impl Hosts {
         Self { names: Arc::new(names), ..self }
     }
 
+    pub(super) fn with_token(self, bearer: Option<Bearer>) -> Self {
+        Self { bearer, ..self }
+    }
+
     fn admit<B>(&self, request: &axum::http::Request<B>) -> Result<(), Problem> {
+        let is_probe = request.method().is_safe() && PROBES.contains(&request.uri().path());
+        if is_probe || self.bearer.as_ref().is_some_and(|bearer| bearer.admits(request.headers())) {
+            return Ok(());
+        }
         let Some(host) = host(request.headers())? else {
             // HTTP/1.0 has no such header (RFC 9112, section 3.2). All browsers send it.
             let is_required = request.version() > Version::HTTP_10 || request.uri().authority().is_some();

@@ -5,7 +5,7 @@ use std::{io, net::SocketAddr, sync::Arc};
 use rustls::ServerConfig;
 use tokio::net::TcpListener;
 
-use super::hosts::Hosts;
+use super::{Bearer, hosts::Hosts};
 use crate::tls::{Identity, Tls};
 
 /// A listening socket with its certificate and host names.
@@ -32,10 +32,16 @@ impl Listener {
         Self { socket, tls: tls.identity().map(Identity::http), hosts: Hosts::new(tls.identity()) }
     }
 
-    /// Adds host names. Requests for other hosts are refused with 403.
+    /// Adds host names. Requests for other hosts are refused with 403, except health checks and metrics.
     #[must_use]
     pub fn with_hosts(self, names: impl IntoIterator<Item = String>) -> Self {
         Self { hosts: self.hosts.with_names(names), ..self }
+    }
+
+    /// Sets the API token. Requests that carry it are answered under any host name.
+    #[must_use]
+    pub fn with_token(self, bearer: Option<Bearer>) -> Self {
+        Self { hosts: self.hosts.with_token(bearer), ..self }
     }
 
     /// Returns the address of the socket.

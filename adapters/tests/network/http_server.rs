@@ -4,7 +4,7 @@ use std::{net::SocketAddr, time::Duration};
 use axum::{Router, body::Bytes, routing::get, routing::post};
 use symphony_adapters::{
     descriptors,
-    http::{Health, operations, serve},
+    http::{Bearer, Health, Listener, operations, serve},
 };
 use tokio::{
     io::{AsyncReadExt as _, AsyncWriteExt as _},
@@ -110,4 +110,32 @@ async fn a_slow_client_gets_the_whole_response() {
         tokio::time::sleep(Duration::from_millis(10)).await;
     }
     assert!(len > 16 * 1024 * 1024, "{len}");
+}
+
+#[tokio::test]
+async fn only_probes_and_requests_with_the_token_are_answered_under_any_host() {
+    let token = "token-of-the-tests";
+    let socket = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let (address, stop) = (socket.local_addr().unwrap(), CancellationToken::new());
+    let listener = Listener::from(socket).with_token(Bearer::new(token).ok());
+    tokio::spawn(serve(listener, Router::new().fallback(|| async {}), stop.clone()));
+    let _stop = stop.drop_guard();
+    let status = async |request: &str, headers: &str| {
+        let (mut stream, mut answer) = (TcpStream::connect(address).await.unwrap(), String::new());
+        stream.write_all(format!("{request} HTTP/1.1\r\n{headers}Connection: close\r\n\r\n").as_bytes()).await.unwrap();
+        timeout(PATIENCE, stream.read_to_string(&mut answer)).await.unwrap().unwrap();
+        answer[9..12].to_owned()
+    };
+    let foreign = "Host: lb.example\r\n";
+    for path in ["/healthz", "/readyz", "/metrics", "/leader?for=3s", "/follower", "/v1/election"] {
+        for (method, headers) in [("GET", foreign), ("HEAD", "Host:\r\n"), ("OPTIONS", "")] {
+            assert_eq!(status(&format!("{method} {path}"), headers).await, "200", "{method} {path}");
+        }
+    }
+    for request in ["GET /v1/items", "GET /metrics/../v1/items", "POST /v1/election", "POST /v1/election/pause"] {
+        let with = |token: &str| format!("{foreign}Authorization: Bearer {token}\r\n");
+        assert_eq!(status(request, foreign).await, "403", "{request}");
+        assert_eq!(status(request, &with("another-token-of-16")).await, "403", "{request}");
+        assert_eq!(status(request, &with(token)).await, "200", "{request}");
+    }
 }

@@ -107,8 +107,8 @@ async fn start(
     let Plan { config, sites, nodes, shop, ftp, manager, control, addresses, .. } = plan;
     let database = Database::open_with_tls(config.database.url.expose(), &tls).await?;
 
-    let hosts = config.hosts();
-    let called = |socket: TcpListener| Listener::from(socket).with_hosts(hosts.clone());
+    let called = |socket: TcpListener| super::with_hosts(Listener::from(socket), &config);
+    let manager = called(manager);
     let shop = shop::serve(called(shop), config.shop.clone(), stop.clone());
     spawn(parts, shop.map_err(RunError::system("serve the shop")));
     let ftp_stop = stop.clone();
@@ -140,7 +140,7 @@ async fn start(
         health: health.clone(),
         retention: config.retention,
     };
-    spawn(parts, role.run(called(manager), stop.clone()));
+    spawn(parts, role.run(manager, stop.clone()));
 
     let (findings, told) = watch::channel(LatestFindings::new());
     let wiring = Wiring { tls, broker: broker.clone(), upload, progress, findings, shutdown: stop.clone() };

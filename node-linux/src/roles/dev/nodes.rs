@@ -108,7 +108,7 @@ impl Nodes {
             }
         };
         let stop = CancellationToken::new();
-        let listener = Listener::from(listener).with_hosts(setup.config.hosts());
+        let listener = crate::roles::with_hosts(Listener::from(listener), &setup.config);
         let node = WebNode::start(&setup.config, &self.tls, listener, &stop).await.map_err(failed)?;
         let Some(node) = node else { return Err(NodeError::Stopped(id)) };
         let status = node.status();
