@@ -12,6 +12,7 @@
 pub mod backoff;
 #[cfg(any(feature = "amqp", feature = "sql"))]
 pub mod broker;
+mod compat;
 #[cfg(feature = "sql")]
 pub mod database;
 pub mod descriptors;

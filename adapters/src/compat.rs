@@ -1,0 +1,4 @@
+//! What exists only for earlier releases.
+
+#[cfg(feature = "udp")]
+pub(crate) mod metrics;
