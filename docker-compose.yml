@@ -46,8 +46,9 @@ x-web-environment: &web-environment
   # The first members. Later ones ask these for the leader and add themselves, so this list never changes. Elections stay in
   # their own network: a container has a name in each of its networks.
   SYMPHONY_NODE__MEMBERS: >-
-    [{id=1,address="web1.election:7400",url="https://web1:8080"},{id=2,address="web2.election:7400",url="https://web2:8080"},
-    {id=3,address="web3.election:7400",url="https://web3:8080"}]
+    [{id=${WEB1_ID:-1},address="web1.election:7400",url="https://web1:8080"},
+    {id=${WEB2_ID:-2},address="web2.election:7400",url="https://web2:8080"},
+    {id=${WEB3_ID:-3},address="web3.election:7400",url="https://web3:8080"}]
   SYMPHONY_NODE__JOIN: ${SYMPHONY_JOIN:-}
   SYMPHONY_HEALTH: web
   SYMPHONY_API__TOKEN_FILE: /run/symphony/api.token
@@ -148,8 +149,8 @@ services:
     user: "0:0"
     environment:
       MP_DATABASE: /data/mail.db
-      # Older mails are deleted.
-      MP_MAX_MESSAGES: 2000
+      # With a limit, older mails are deleted.
+      MP_MAX_MESSAGES: ${MAIL_MESSAGES_MAX:-0}
       MP_SMTP_AUTH_FILE: /run/symphony/smtp.accounts
       MP_SMTP_TLS_CERT: /run/symphony/certificate.pem
       MP_SMTP_TLS_KEY: /run/symphony/certificate.key
@@ -235,33 +236,53 @@ services:
 
   web1:
     <<: *web
-    environment: { <<: *web-environment, SYMPHONY_NODE__ADDRESS: "web1.election:7400", SYMPHONY_WEB__URL: "https://web1:8080" }
+    environment:
+      <<: *web-environment
+      SYMPHONY_NODE__ID: ${WEB1_ID:-1}
+      SYMPHONY_NODE__ADDRESS: web1.election:7400
+      SYMPHONY_WEB__URL: https://web1:8080
     volumes: [web1:/var/lib/symphony, secrets-web:/run/symphony:ro]
     networks: { election: { aliases: [web1.election] }, web: {}, data: {} }
 
   web2:
     <<: *web
-    environment: { <<: *web-environment, SYMPHONY_NODE__ADDRESS: "web2.election:7400", SYMPHONY_WEB__URL: "https://web2:8080" }
+    environment:
+      <<: *web-environment
+      SYMPHONY_NODE__ID: ${WEB2_ID:-2}
+      SYMPHONY_NODE__ADDRESS: web2.election:7400
+      SYMPHONY_WEB__URL: https://web2:8080
     volumes: [web2:/var/lib/symphony, secrets-web:/run/symphony:ro]
     networks: { election: { aliases: [web2.election] }, web: {}, data: {} }
 
   web3:
     <<: *web
-    environment: { <<: *web-environment, SYMPHONY_NODE__ADDRESS: "web3.election:7400", SYMPHONY_WEB__URL: "https://web3:8080" }
+    environment:
+      <<: *web-environment
+      SYMPHONY_NODE__ID: ${WEB3_ID:-3}
+      SYMPHONY_NODE__ADDRESS: web3.election:7400
+      SYMPHONY_WEB__URL: https://web3:8080
     volumes: [web3:/var/lib/symphony, secrets-web:/run/symphony:ro]
     networks: { election: { aliases: [web3.election] }, web: {}, data: {} }
 
   web4:
     <<: *web
     profiles: [five]
-    environment: { <<: *web-environment, SYMPHONY_NODE__ADDRESS: "web4.election:7400", SYMPHONY_WEB__URL: "https://web4:8080" }
+    environment:
+      <<: *web-environment
+      SYMPHONY_NODE__ID: ${WEB4_ID:-4}
+      SYMPHONY_NODE__ADDRESS: web4.election:7400
+      SYMPHONY_WEB__URL: https://web4:8080
     volumes: [web4:/var/lib/symphony, secrets-web:/run/symphony:ro]
     networks: { election: { aliases: [web4.election] }, web: {}, data: {} }
 
   web5:
     <<: *web
     profiles: [five]
-    environment: { <<: *web-environment, SYMPHONY_NODE__ADDRESS: "web5.election:7400", SYMPHONY_WEB__URL: "https://web5:8080" }
+    environment:
+      <<: *web-environment
+      SYMPHONY_NODE__ID: ${WEB5_ID:-5}
+      SYMPHONY_NODE__ADDRESS: web5.election:7400
+      SYMPHONY_WEB__URL: https://web5:8080
     volumes: [web5:/var/lib/symphony, secrets-web:/run/symphony:ro]
     networks: { election: { aliases: [web5.election] }, web: {}, data: {} }
 
@@ -340,7 +361,8 @@ services:
       # It learns the other members from web1.
       SYMPHONY_BOARD_JOIN: "yes"
       SYMPHONY_NODE__MEMBERS: >-
-        [{id=${BOARD_WEB1_ID:-1},address="web1.election:7400"},{id=${BOARD_ID:-100},address="board.election:7400",kind="witness"}]
+        [{id=${BOARD_WEB1_ID:-${WEB1_ID:-1}},address="web1.election:7400"},
+        {id=${BOARD_ID:-100},address="board.election:7400",kind="witness"}]
     # The volume `board` holds the emulated flash.
     volumes: [board:/var/lib/board, secrets-board:/run/symphony:ro]
     tmpfs: [/tmp, "/run/board:uid=10001,gid=10001,mode=0700"]
