@@ -178,13 +178,16 @@ fn canonical(request: &Request<'_>, document: &Document) -> Option<Url> {
 
 /// Returns a sentence for each text of an item that is garbled or cut.
 fn spoilt_texts(item: &Item) -> impl Iterator<Item = String> {
-    item.values().filter_map(|(name, value)| match value.as_str()? {
+    let is_cut = item.title.len() + char::MAX_LEN_UTF8 > TITLE_MAX;
+    let title = is_cut.then(|| format!("the title is cut at {TITLE_MAX} bytes"));
+    let fields = item.values().filter_map(|(name, value)| match value.as_str()? {
         text if text.contains(char::REPLACEMENT_CHARACTER) => {
             Some(format!("{name} has characters that are not valid in the encoding of the page"))
         }
         text if text.len() + char::MAX_LEN_UTF8 > TEXT_MAX => Some(format!("{name} is cut at {TEXT_MAX} bytes")),
         _ => None,
-    })
+    });
+    fields.chain(title)
 }
 
 /// Copies the beginning of a title, so that the rest of its memory is freed.

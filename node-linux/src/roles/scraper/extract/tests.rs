@@ -91,6 +91,14 @@ fn items_without_a_key_on_one_page_stay_apart() {
 }
 
 #[test]
+fn a_title_is_not_cut_in_silence() {
+    for (len, doubts) in [(1000, 0), (2000, 1)] {
+        let page = content("title='all'\n[fields]\nall={}", "http://h.example/x", &"x".repeat(len));
+        assert_eq!((page.items[0].item.fields["all"].as_str().unwrap().len(), page.doubts.len()), (len, doubts));
+    }
+}
+
+#[test]
 fn no_page_makes_it_stumble() {
     let deep = "<div>".repeat(400);
     let long = format!("<title>{}</title>", "ä".repeat(100_000));
