@@ -9,6 +9,7 @@ mod hostile;
 mod identity;
 mod layout;
 mod preview;
+mod proxy;
 mod recorder;
 mod requests;
 mod shop;

@@ -62,12 +62,15 @@ pub struct SiteSettings {
     pub headers: BTreeMap<String, Secret>,
     /// The header `User-Agent`; by default `symphony/VERSION`.
     pub user_agent: Option<String>,
-    /// URL of the HTTP proxy for all requests.
+    /// URL of the HTTP proxy for all requests; by default that of `HTTP_PROXY`, `HTTPS_PROXY` or `ALL_PROXY`.
     pub proxy: Option<Secret>,
-    /// Allow private network addresses for all pages, and use `HTTP_PROXY`. Otherwise only the hosts in `start` may
-    /// have a private address, if they are IP addresses or names of a local network.
+    /// Allow private network addresses for all pages. Otherwise only the hosts in `start` may have a private address,
+    /// if they are IP addresses or names of a local network.
     #[serde(default)]
     pub private_network: bool,
+    /// Whether this process serves the site itself, so that the proxy of the environment does not apply.
+    #[serde(skip)]
+    pub(crate) is_in_process: bool,
 }
 
 impl SiteSettings {
@@ -98,6 +101,7 @@ impl SiteSettings {
             user_agent: None,
             proxy: None,
             private_network: false,
+            is_in_process: false,
         }
     }
 

@@ -37,6 +37,7 @@ fn demonstration(plan: &Plan) -> SiteSettings {
     let mut site = SiteSettings::from(shop::site(&format!("http://{}", plan.addresses.shop)));
     let enough = plan.config.shop.products.saturating_mul(2);
     (site.pages_max, site.items_max) = (site.pages_max.max(enough), site.items_max.max(enough));
+    site.is_in_process = true;
     site
 }
 

@@ -73,11 +73,6 @@ impl Destinations {
         }
     }
 
-    /// Returns whether all addresses are allowed.
-    pub(super) fn all_allowed(&self) -> bool {
-        self.private_network
-    }
-
     fn may_be_private(&self, host: &str) -> bool {
         self.private_network || self.private_hosts.contains(host)
     }

@@ -2,6 +2,7 @@
 
 mod compression;
 mod cookies;
+mod proxy;
 
 use std::{
     sync::Arc,
@@ -9,7 +10,7 @@ use std::{
 };
 
 use reqwest::{
-    Certificate, Client, Proxy, RequestBuilder, Response, StatusCode,
+    Certificate, Client, ClientBuilder, RequestBuilder, Response, StatusCode,
     header::{
         ACCEPT, ACCEPT_ENCODING, CONTENT_ENCODING, CONTENT_TYPE, COOKIE, ETAG, HeaderMap, HeaderName,
         IF_MODIFIED_SINCE, IF_NONE_MATCH, LAST_MODIFIED, LOCATION, RETRY_AFTER,
@@ -30,6 +31,7 @@ use super::{
 use crate::config::{self, SiteSettings};
 pub(super) use compression::decompress;
 use cookies::Cookies;
+use proxy::Proxies;
 
 /// Name of this crawler in robots.txt.
 pub(super) const AGENT: &str = "symphony";
@@ -118,7 +120,11 @@ pub(super) struct Reply {
 
 /// Fetches from one site.
 pub(super) struct Fetcher {
-    client: Client,
+    /// Connects to the site itself.
+    direct: Client,
+    /// Connects to the proxies; none if there is no usable one.
+    proxied: Option<Client>,
+    proxies: Proxies,
     destinations: Arc<Destinations>,
     pub(super) pace: Pace,
     pub(super) cookies: Cookies,
@@ -127,13 +133,10 @@ pub(super) struct Fetcher {
     /// The configured headers, for the sites of `start`.
     headers: HeaderMap,
     start: Vec<Url>,
-    has_proxy: bool,
 }
 
 impl Fetcher {
     /// Returns a fetcher that trusts the system's certificate authorities and those of `tls`.
-    ///
-    /// `HTTP_PROXY` and the like are used only if every destination is allowed, because a proxy resolves names itself.
     ///
     /// # Errors
     /// [`ScrapeError::Configuration`], also if no TLS provider is installed or the system has no usable certificates.
@@ -144,8 +147,16 @@ impl Fetcher {
         });
         let destinations = Arc::new(Destinations::new(&plan.start, site.private_network));
         let is_polite = site.fields.is_none() && plan.start.iter().any(is_public_host);
+        let no_client = |error: reqwest::Error| wrong(format!("no HTTP client: {}", error.without_url()));
+        let direct = Client::builder().no_proxy().dns_resolver(Arc::clone(&destinations));
+        let proxies = Proxies::of(site);
+        let usable = proxies.usable().map_err(no_client)?;
+        // This client resolves only the name of a proxy, which may well have a private address.
+        let proxied = (!usable.is_empty()).then(|| usable.into_iter().fold(Client::builder(), ClientBuilder::proxy));
         Ok(Self {
-            client: client(site, tls, &destinations).map_err(|error| wrong(format!("no HTTP client: {error}")))?,
+            direct: client(direct, site, tls).map_err(no_client)?,
+            proxied: proxied.map(|builder| client(builder, site, tls)).transpose().map_err(no_client)?,
+            proxies,
             destinations,
             pace: Pace::new(site.delay.unwrap_or(if is_polite { POLITE_DELAY } else { Duration::ZERO })),
             cookies: Cookies::default(),
@@ -153,7 +164,6 @@ impl Fetcher {
             accept: if plan.reads_json_answers() { ACCEPT_JSON } else { ACCEPT_HTML },
             headers: headers.collect::<Result<_, _>>()?,
             start: plan.start.clone(),
-            has_proxy: site.proxy.is_some(),
         })
     }
 
@@ -194,11 +204,8 @@ impl Fetcher {
         size_max: usize,
         bytes: &mut u64,
     ) -> Result<FetchOutcome, Failure> {
-        self.destinations.check(url).map_err(Failure::lasting)?;
-        if self.has_proxy {
-            self.destinations.check_name(url).await.map_err(Failure::lasting)?;
-        }
-        let mut response = self.request(url, validators).send().await.map_err(Failure::of)?;
+        let client = self.client_for(url).await?;
+        let mut response = self.request(client, url, validators).send().await.map_err(Failure::of)?;
         let sets_cookie = self.cookies.store(url, response.headers());
         let status = response.status();
         if status == StatusCode::NOT_MODIFIED && !validators.is_empty() {
@@ -240,8 +247,17 @@ impl Fetcher {
         }))
     }
 
-    fn request(&self, url: &Url, validators: &Validators) -> RequestBuilder {
-        let mut request = self.client.get(url.clone()).header(ACCEPT, self.accept);
+    /// Returns the client that may request `url`. Refuses a private address, and a proxy that cannot be used.
+    async fn client_for(&self, url: &Url) -> Result<&Client, Failure> {
+        self.destinations.check(url).map_err(Failure::lasting)?;
+        let needs_proxy = self.proxies.applies_to(url).map_err(Failure::lasting)?;
+        let Some(proxied) = self.proxied.as_ref().filter(|_| needs_proxy) else { return Ok(&self.direct) };
+        self.destinations.check_name(url).await.map_err(Failure::lasting)?;
+        Ok(proxied)
+    }
+
+    fn request(&self, client: &Client, url: &Url, validators: &Validators) -> RequestBuilder {
+        let mut request = client.get(url.clone()).header(ACCEPT, self.accept);
         request = request.header(ACCEPT_ENCODING, compression::CODINGS);
         if let Some(etag) = &validators.etag {
             request = request.header(IF_NONE_MATCH, etag);
@@ -258,14 +274,8 @@ impl Fetcher {
     }
 }
 
-fn client(site: &SiteSettings, tls: &Tls, destinations: &Arc<Destinations>) -> Result<Client, reqwest::Error> {
+fn client(builder: ClientBuilder, site: &SiteSettings, tls: &Tls) -> Result<Client, reqwest::Error> {
     let authorities = tls.authorities().iter().map(|authority| Certificate::from_der(authority));
-    let builder = match &site.proxy {
-        // Only the name of the proxy is resolved for a connection, and it may well have a private address.
-        Some(proxy) => Client::builder().proxy(Proxy::all(proxy.expose()).map_err(reqwest::Error::without_url)?),
-        None if destinations.all_allowed() => Client::builder(),
-        None => Client::builder().no_proxy().dns_resolver(Arc::clone(destinations)),
-    };
     builder
         .tls_certs_merge(authorities.collect::<Result<Vec<_>, _>>()?)
         .user_agent(site.user_agent.clone().unwrap_or_else(|| format!("{AGENT}/{}", env!("CARGO_PKG_VERSION"))))
