@@ -3,6 +3,7 @@
 mod cli;
 mod cluster;
 mod commands;
+mod compat;
 pub mod config;
 pub mod election;
 pub mod keys;
@@ -78,13 +79,18 @@ pub fn main() -> ExitCode {
 fn play(command: &RoleCommand, loaded: Loaded) -> ExitCode {
     let is_log_set = loaded.is_set("log", "filter");
     let sites = loaded.sites().to_vec();
+    let mut warnings = loaded.warnings().to_vec();
     let mut config = loaded.config;
     if matches!(command, RoleCommand::Dev(_)) && !is_log_set {
         // `dev` reports its progress on standard output. The log shows only failures.
         config.log.filter = "error".into();
+        warnings.drain(..).for_each(output::warn);
     }
     if let Err(error) = logging::init(&config.log) {
         return output::fail(format_args!("cannot start the log: {error}"));
+    }
+    for warning in warnings {
+        tracing::warn!("{warning}");
     }
     symphony_adapters::descriptors::raise_limit();
     // Metrics that are recorded earlier are lost.

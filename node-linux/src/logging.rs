@@ -43,7 +43,7 @@ fn without_secrets() -> Targets {
 /// # Errors
 /// [`LoggingError`]
 pub fn init(log: &Log) -> Result<(), LoggingError> {
-    let filter = log.targets().map_err(LoggingError::Filter)?.and(without_secrets());
+    let filter = log.parse_filter().map_err(LoggingError::Filter)?.and(without_secrets());
     let lines = fmt::layer().with_writer(io::stderr);
     match log.format {
         LogFormat::Text => {

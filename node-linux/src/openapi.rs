@@ -71,6 +71,11 @@ impl Operation {
         self.fails(401, "The token is missing or wrong.")
     }
 
+    pub(crate) fn deprecated(mut self) -> Self {
+        set(&mut self.object, &["deprecated"], true.into());
+        self
+    }
+
     /// Adds a parameter of the path.
     pub(crate) fn segment<T: JsonSchema>(self, name: &str, description: &str) -> Self {
         self.parameter::<T>("path", name, description).fails(404, "It does not exist.")

@@ -25,6 +25,11 @@ pub(crate) fn complain(message: impl Display) {
     let _ = writeln!(io::stderr(), "{message}");
 }
 
+/// Prints a warning to standard error.
+pub(crate) fn warn(warning: impl Display) {
+    complain(format_args!("warning: {warning}"));
+}
+
 /// Prints an error, and returns the exit code of a failed command.
 pub(crate) fn fail(error: impl Display) -> ExitCode {
     complain(format_args!("error: {error}"));

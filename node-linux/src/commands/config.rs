@@ -40,6 +40,7 @@ pub(crate) fn run(command: &ConfigCommand, sources: &Sources) -> ExitCode {
         Ok(loaded) => loaded,
         Err(error) => return output::refuse(&error),
     };
+    loaded.warnings().iter().for_each(output::warn);
     match command {
         ConfigCommand::Show(_) => match loaded.shown().and_then(|shown| toml::to_string(&shown)) {
             Ok(text) => output::print(&text),

@@ -13,8 +13,11 @@ use symphony_adapters::{
 };
 
 use super::manager::{self, ManagerTarget, format_time};
-use crate::config::Sources;
-use crate::output::one_line;
+use crate::{
+    compat::dead_api::{Files, Letters, Mails, Replayed, Retried},
+    config::Sources,
+    output::one_line,
+};
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum DlqCommand {
@@ -85,11 +88,11 @@ impl DlqCommand {
 
     pub(crate) fn run(&self, sources: &Sources) -> ExitCode {
         match self {
-            Self::Ls(list) => list.run(sources, DeadKind::Letters, "dead letters", letter_line),
+            Self::Ls(list) => list.run::<_, Letters>(sources, DeadKind::Letters, "dead letters", letter_line),
             Self::Show { manager, id } => {
                 manager::run(manager, sources, async |client, url| client.dead_letter(url, id).await, letter)
             }
-            Self::Replay(action) => action.retry(sources, DeadKind::Letters, "back in the queue"),
+            Self::Replay(action) => action.retry::<Replayed>(sources, DeadKind::Letters, "back in the queue"),
             Self::Discard(action) => action.discard(sources, DeadKind::Letters),
         }
     }
@@ -105,8 +108,8 @@ impl MailCommand {
 
     pub(crate) fn run(&self, sources: &Sources) -> ExitCode {
         match self {
-            Self::Ls(list) => list.run(sources, DeadKind::Mails, "dead mails", mail_line),
-            Self::Retry(action) => action.retry(sources, DeadKind::Mails, "back in the outbox"),
+            Self::Ls(list) => list.run::<_, Mails>(sources, DeadKind::Mails, "dead mails", mail_line),
+            Self::Retry(action) => action.retry::<Retried>(sources, DeadKind::Mails, "back in the outbox"),
             Self::Discard(action) => action.discard(sources, DeadKind::Mails),
         }
     }
@@ -122,26 +125,35 @@ impl FilesCommand {
 
     pub(crate) fn run(&self, sources: &Sources) -> ExitCode {
         match self {
-            Self::Ls(list) => list.run(sources, DeadKind::Files, "dead files", file_line),
-            Self::Retry(action) => action.retry(sources, DeadKind::Files, "to be fetched again"),
+            Self::Ls(list) => list.run::<_, Files>(sources, DeadKind::Files, "dead files", file_line),
+            Self::Retry(action) => action.retry::<Retried>(sources, DeadKind::Files, "to be fetched again"),
         }
     }
 }
 
 impl ListOptions {
-    fn run<T>(&self, sources: &Sources, kind: DeadKind, name: &str, line: fn(&T) -> String) -> ExitCode
+    /// Lists entries. `Json` is what `--json` prints.
+    fn run<T, Json>(&self, sources: &Sources, kind: DeadKind, name: &str, line: fn(&T) -> String) -> ExitCode
     where
-        T: Serialize + DeserializeOwned,
+        T: DeserializeOwned,
+        Json: Serialize + From<DeadList<T>> + AsRef<DeadList<T>>,
     {
-        let request = async |client: &WebClient, url: &str| client.list_dead::<T>(url, kind, self.limit).await;
-        manager::run(&self.manager, sources, request, |list| text(list, name, line))
+        let request =
+            async |client: &WebClient, url: &str| client.list_dead(url, kind, self.limit).await.map(Json::from);
+        manager::run(&self.manager, sources, request, |list| text(list.as_ref(), name, line))
     }
 }
 
 impl ActionOptions {
-    fn retry(&self, sources: &Sources, kind: DeadKind, done: &str) -> ExitCode {
-        let request = async |client: &WebClient, url: &str| client.retry_dead(url, kind, self.id.as_deref()).await;
-        manager::run(&self.manager, sources, request, |Changed { changed }| format!("{changed} {done}\n"))
+    /// Retries entries. `Json` is what `--json` prints.
+    fn retry<Json>(&self, sources: &Sources, kind: DeadKind, done: &str) -> ExitCode
+    where
+        Json: Serialize + From<Changed> + AsRef<Changed>,
+    {
+        let request = async |client: &WebClient, url: &str| {
+            client.retry_dead(url, kind, self.id.as_deref()).await.map(Json::from)
+        };
+        manager::run(&self.manager, sources, request, |answer| format!("{} {done}\n", answer.as_ref().changed))
     }
 
     fn discard(&self, sources: &Sources, kind: DeadKind) -> ExitCode {

@@ -1,10 +1,19 @@
-//! The types of sites and fields that cannot be extended, because all their fields are public.
+//! The configuration of earlier releases: keys and values that they accepted, and the types of sites and fields that
+//! cannot be extended, because all their fields are public.
 
 use std::{collections::BTreeMap, time::Duration};
 
 use serde::{Deserialize, Serialize};
 
-use super::{FieldKind, FieldSettings, SiteSettings};
+use super::{
+    FieldKind, FieldSettings, Node, SiteSettings,
+    origin::Origin,
+    path::Path,
+    tree::{self, Table, Value},
+};
+
+/// Keys of `[manager]` in release 0.0.
+const BATCH_KEYS: [&str; 4] = ["batch_max", "batch_max_file", "batch_age_max", "batch_age_max_file"];
 
 /// A site that is read by CSS selectors. [`SiteSettings`] has all settings.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -43,8 +52,8 @@ pub struct Site {
     /// Retries after a temporary error.
     #[serde(default = "SiteSettings::default_retries")]
     pub retries: u32,
-    /// Allow private network addresses for all pages, and use `HTTP_PROXY`. Otherwise only the hosts in `start` may
-    /// have a private address, if they are IP addresses or names of a local network.
+    /// Allow private network addresses for all pages. Otherwise only the hosts in `start` may have a private address,
+    /// if they are IP addresses or names of a local network.
     #[serde(default)]
     pub private_network: bool,
 }
@@ -122,4 +131,37 @@ impl From<Field> for FieldSettings {
     fn from(Field { selector, attribute, kind, required }: Field) -> Self {
         Self { selector, attribute, kind, required, ..Self::default() }
     }
+}
+
+/// Removes the keys that have no effect from one source. Returns a warning for each that has a value.
+pub(super) fn remove_ignored_keys(layer: &mut Table) -> Vec<String> {
+    let Some(Value::Table(keys)) = layer.get_mut("manager").map(|section| &mut section.node.value) else {
+        return Vec::new();
+    };
+    let warning = |key: &str| {
+        let entry = keys.remove(key).filter(|entry| !matches!(entry.node.value, Value::Unset))?;
+        Some(format!(
+            "manager.{key} ({}) has no effect and can be deleted: the manager uploads items as soon as they arrive, at \
+             most half of manager.prefetch together",
+            entry.node.origin.brief()
+        ))
+    };
+    BATCH_KEYS.into_iter().filter_map(warning).collect()
+}
+
+/// Raises a configured longest election timeout that is less than a heartbeat above the shortest, which release 0.0
+/// accepts. Returns a warning if it has. Leases do not depend on that timeout.
+pub(super) fn widen_election_timeouts(node: &mut Node, tree: &Table) -> Option<String> {
+    let origin = tree::origin(tree, &Path::new("node", "election_timeout_max"));
+    let needed = node.election_timeout_min.checked_add(node.heartbeat)?;
+    if matches!(origin, Origin::Default) || !(node.election_timeout_min..needed).contains(&node.election_timeout_max) {
+        return None;
+    }
+    node.election_timeout_max = needed;
+    Some(format!(
+        "node.election_timeout_max ({}) is raised to {}, a heartbeat above the shortest timeout, or nodes could \
+         campaign at the same time and split the votes; twice the shortest is a good choice",
+        origin.brief(),
+        humantime::format_duration(needed)
+    ))
 }

@@ -5,7 +5,7 @@ use std::{ffi::OsString, io, path::PathBuf, sync::Arc};
 use toml::de::DeTable;
 
 use super::{
-    Config, ConfigError, Role, Site, SiteSettings, deserialize, environment,
+    Config, ConfigError, Role, Site, SiteSettings, compat, deserialize, environment,
     error::Problem,
     known,
     origin::{Origin, Place, Source},
@@ -52,6 +52,7 @@ pub struct Loaded {
     pub config: Config,
     sites: Vec<SiteSettings>,
     tree: Table,
+    warnings: Vec<String>,
 }
 
 impl Sources {
@@ -60,20 +61,22 @@ impl Sources {
     /// # Errors
     /// All problems, with the source of each.
     pub fn load(&self) -> Result<Loaded, ConfigError> {
-        let mut problems = Vec::new();
+        let (mut problems, mut warnings) = (Vec::new(), Vec::new());
         let mut tree = Table::new();
         let file = self.file()?.map(|source| parse(&source)).transpose()?.unwrap_or_default();
         let environment = environment::layer(&self.variables, &mut problems);
         let flags = flags(&self.settings, &mut problems);
         for mut layer in [file, environment, flags] {
+            warnings.extend(compat::remove_ignored_keys(&mut layer));
             secret_file::resolve(&mut layer, &mut problems);
             check_each(&layer, &mut problems);
             tree::merge(&mut tree, layer);
         }
         ConfigError::check(problems)?;
-        let (config, sites) = convert(tree.clone())?;
+        let (mut config, sites) = convert(tree.clone())?;
+        warnings.extend(compat::widen_election_timeouts(&mut config.node, &tree));
         ConfigError::check(validate::problems(&config, &sites, &tree, self.role))?;
-        Ok(Loaded { config, sites, tree })
+        Ok(Loaded { config, sites, tree, warnings })
     }
 
     /// Reads the configuration file, if there is one.
@@ -99,6 +102,11 @@ impl Loaded {
     #[must_use]
     pub fn sites(&self) -> &[SiteSettings] {
         &self.sites
+    }
+
+    /// Returns a sentence for each key that is accepted, but ignored or corrected.
+    pub(crate) fn warnings(&self) -> &[String] {
+        &self.warnings
     }
 
     /// Returns all keys with their values, and placeholders for secrets.

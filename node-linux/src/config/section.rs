@@ -18,11 +18,12 @@ use symphony_adapters::{
     http::{Bearer, BearerError},
     tls::{Identity, TlsError},
 };
-use tracing_subscriber::filter::Targets;
+use tracing_subscriber::{EnvFilter, filter::LevelFilter};
 use url::Url;
 
 use super::Secret;
 pub use super::compat::{Field, Site};
+use crate::compat::log_filter;
 pub use node::{Member, MemberKind, Node};
 pub use retention::Retention;
 pub use scraper::Scraper;
@@ -361,7 +362,7 @@ impl Tls {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Log {
-    /// Levels for all or some modules, such as `info` or `symphony=debug,warn`.
+    /// Levels for all or some modules, spans and fields, such as `info`, `symphony=debug,warn` or `[request]=debug`.
     pub filter: String,
     /// Text or JSON.
     pub format: LogFormat,
@@ -369,13 +370,13 @@ pub struct Log {
 
 impl Log {
     /// Parses the filter. The error is the reason in words.
-    pub(crate) fn targets(&self) -> Result<Targets, String> {
-        if self.filter.contains('[') {
-            return Err("spans and fields are not supported".into());
-        }
-        // An empty part would mean the level `error`.
-        let parts: Vec<_> = self.filter.split(',').map(str::trim).filter(|part| !part.is_empty()).collect();
-        parts.join(",").parse::<Targets>().map_err(|error| error.to_string())
+    pub(crate) fn parse_filter(&self) -> Result<EnvFilter, String> {
+        let given: Vec<_> =
+            self.filter.split(',').map(str::trim).filter(|part| !log_filter::selects_nothing(part)).collect();
+        let mut directives = log_filter::for_moved_modules(&given);
+        directives.extend(given.into_iter().map(str::to_owned));
+        let builder = EnvFilter::builder().with_default_directive(LevelFilter::ERROR.into());
+        builder.parse(directives.join(",")).map_err(|error| error.to_string())
     }
 }
 

@@ -189,7 +189,7 @@ fn addresses_have_their_form() {
         ("broker.url", "http://a"),
         ("mail.url", "smtp:host"),
         ("log.filter", "a=b=c"),
-        ("log.filter", "symphony[request]=debug"),
+        ("log.filter", "symphony[request=debug"),
     ] {
         assert!(set(key, value).load().is_err(), "{key} = {value}");
     }

@@ -202,7 +202,7 @@ fn tls(check: &mut Check<'_>, config: &Config) {
 }
 
 fn log(check: &mut Check<'_>, config: &Config) {
-    if let Err(error) = config.log.targets() {
+    if let Err(error) = config.log.parse_filter() {
         check
             .problem(&Path::new("log", "filter"), format!("not a filter such as info or symphony=debug,warn: {error}"));
     }

@@ -13,7 +13,7 @@ use axum::{
 use serde::Deserialize;
 use symphony_adapters::{
     broker::{Broker, DeadLetter},
-    database::{Database, DeadFile, DeadMail, Token},
+    database::{Database, Token},
     http::{
         Problem,
         api::{Changed, DeadLetterInfo, DeadList},
@@ -21,7 +21,10 @@ use symphony_adapters::{
 };
 
 use super::{leader_api::no_leader, route::Route, unavailable::unavailable};
-use crate::openapi::Operation;
+use crate::{
+    compat::dead_api::{Files, Letters, Mails, REPLAY_PATH, Replayed, Retried},
+    openapi::Operation,
+};
 
 /// Returns the routes.
 pub(super) fn routes(broker: Arc<dyn Broker>, database: Database, route: Route) -> Router {
@@ -29,6 +32,7 @@ pub(super) fn routes(broker: Arc<dyn Broker>, database: Database, route: Route) 
         .route("/v1/dead-letters", get(list_letters))
         .route("/v1/dead-letter", get(show_letter))
         .route("/v1/dead-letters/retry", post(retry_letters))
+        .route(REPLAY_PATH, post(retry_letters))
         .route("/v1/dead-letters/discard", post(discard_letters))
         .with_state(broker);
     let rows = Router::new()
@@ -44,11 +48,11 @@ pub(super) fn routes(broker: Arc<dyn Broker>, database: Database, route: Route) 
 type Queue = State<Arc<dyn Broker>>;
 type JsonResult<T> = Result<Json<T>, Problem>;
 
-async fn list_letters(State(broker): Queue, Query(limit): Query<Limit>) -> JsonResult<DeadList<DeadLetterInfo>> {
+async fn list_letters(State(broker): Queue, Query(limit): Query<Limit>) -> JsonResult<Letters> {
     let limit = limit.get()?;
     let total = broker.depth().await.map_err(unavailable)?.dead;
     let letters = broker.dead_letters(None, limit.into()).await.map_err(unavailable)?;
-    Ok(Json(DeadList { total, entries: letters.iter().map(letter_info).collect() }))
+    Ok(Json(DeadList { total, entries: letters.iter().map(letter_info).collect() }.into()))
 }
 
 #[derive(Deserialize, schemars::JsonSchema)]
@@ -79,7 +83,7 @@ fn letter_info(DeadLetter { message, reason, rejected_at_ms }: &DeadLetter) -> D
     }
 }
 
-async fn retry_letters(State(broker): Queue, Query(selection): Query<Selection<String>>) -> JsonResult<Changed> {
+async fn retry_letters(State(broker): Queue, Query(selection): Query<Selection<String>>) -> JsonResult<Replayed> {
     let id = selection.id()?;
     let changed = broker.replay(id.as_deref()).await.map_err(unavailable)?;
     confirm("retried", "dead letter", id.as_ref(), changed)
@@ -104,12 +108,12 @@ impl Rows {
     }
 }
 
-async fn list_mails(State(rows): State<Rows>, Query(limit): Query<Limit>) -> JsonResult<DeadList<DeadMail>> {
+async fn list_mails(State(rows): State<Rows>, Query(limit): Query<Limit>) -> JsonResult<Mails> {
     let (entries, total) = rows.database.dead_mails(limit.get()?.into()).await.map_err(unavailable)?;
-    Ok(Json(DeadList { total, entries }))
+    Ok(Json(DeadList { total, entries }.into()))
 }
 
-async fn retry_mails(State(rows): State<Rows>, Query(selection): Query<Selection<i64>>) -> JsonResult<Changed> {
+async fn retry_mails(State(rows): State<Rows>, Query(selection): Query<Selection<i64>>) -> JsonResult<Retried> {
     let id = selection.id()?;
     let changed = rows.database.retry_mails(&rows.token()?, id).await.map_err(unavailable)?;
     confirm("retried", "dead mail", id.as_ref(), changed)
@@ -121,23 +125,23 @@ async fn discard_mails(State(rows): State<Rows>, Query(selection): Query<Selecti
     confirm("discarded", "dead mail", id.as_ref(), changed)
 }
 
-async fn list_files(State(rows): State<Rows>, Query(limit): Query<Limit>) -> JsonResult<DeadList<DeadFile>> {
+async fn list_files(State(rows): State<Rows>, Query(limit): Query<Limit>) -> JsonResult<Files> {
     let (entries, total) = rows.database.dead_files(limit.get()?.into()).await.map_err(unavailable)?;
-    Ok(Json(DeadList { total, entries }))
+    Ok(Json(DeadList { total, entries }.into()))
 }
 
-async fn retry_files(State(rows): State<Rows>, Query(selection): Query<Selection<String>>) -> JsonResult<Changed> {
+async fn retry_files(State(rows): State<Rows>, Query(selection): Query<Selection<String>>) -> JsonResult<Retried> {
     let path = selection.id()?;
     let changed = rows.database.retry_files(&rows.token()?, path.as_deref()).await.map_err(unavailable)?;
     confirm("retried", "dead file", path.as_ref(), changed)
 }
 
 /// Logs an action, and returns the number of changed entries. If `id` selected one and there is none, returns 404.
-fn confirm(action: &str, kind: &str, id: Option<&impl Debug>, changed: u64) -> JsonResult<Changed> {
+fn confirm<T: From<Changed>>(action: &str, kind: &str, id: Option<&impl Debug>, changed: u64) -> JsonResult<T> {
     tracing::info!(kind, id = id.map(tracing::field::debug), changed, "{action} by an operator");
     match id {
         Some(id) if changed == 0 => Err(unknown(kind, id)),
-        _ => Ok(Json(Changed { changed })),
+        _ => Ok(Json(Changed { changed }.into())),
     }
 }
 
@@ -198,24 +202,27 @@ impl Limit {
 /// Describes the routes for OpenAPI.
 pub(super) fn describe() -> Vec<Operation> {
     let list = |operation: Operation| operation.needs_token().query::<Limit>();
-    let action = |path, summary| {
-        Operation::change::<Changed>("post", path, summary)
-            .parameter::<String>("query", "id", "Id of one message or mail, or path of one file.")
-            .parameter::<bool>("query", "all", "Selects all entries. A request needs either `id` or `all=true`.")
-            .fails(404, "There is no such entry.")
-    };
     vec![
-        list(Operation::get::<DeadList<DeadLetterInfo>>("/v1/dead-letters", "List messages that were given up")),
-        list(Operation::get::<DeadList<DeadMail>>("/v1/dead-mails", "List mails that were given up")),
-        list(Operation::get::<DeadList<DeadFile>>("/v1/dead-files", "List files that were given up")),
+        list(Operation::get::<Letters>("/v1/dead-letters", "List messages that were given up")),
+        list(Operation::get::<Mails>("/v1/dead-mails", "List mails that were given up")),
+        list(Operation::get::<Files>("/v1/dead-files", "List files that were given up")),
         Operation::get::<DeadLetterInfo>("/v1/dead-letter", "Get a dead letter with its body")
             .needs_token()
             .query::<LetterQuery>()
             .fails(404, "There is no such entry."),
-        action("/v1/dead-letters/retry", "Publish dead letters again"),
-        action("/v1/dead-letters/discard", "Delete dead letters"),
-        action("/v1/dead-mails/retry", "Send dead mails again"),
-        action("/v1/dead-mails/discard", "Delete dead mails"),
-        action("/v1/dead-files/retry", "Fetch dead files again"),
+        action::<Replayed>("/v1/dead-letters/retry", "Publish dead letters again"),
+        action::<Replayed>(REPLAY_PATH, "Deprecated: the same as /v1/dead-letters/retry").deprecated(),
+        action::<Changed>("/v1/dead-letters/discard", "Delete dead letters"),
+        action::<Retried>("/v1/dead-mails/retry", "Send dead mails again"),
+        action::<Changed>("/v1/dead-mails/discard", "Delete dead mails"),
+        action::<Retried>("/v1/dead-files/retry", "Fetch dead files again"),
     ]
+}
+
+/// Describes a route that acts on a [`Selection`].
+fn action<T: schemars::JsonSchema>(path: &str, summary: &str) -> Operation {
+    Operation::change::<T>("post", path, summary)
+        .parameter::<String>("query", "id", "Id of one message or mail, or path of one file.")
+        .parameter::<bool>("query", "all", "Selects all entries. A request needs either `id` or `all=true`.")
+        .fails(404, "There is no such entry.")
 }

@@ -1,0 +1,4 @@
+//! What exists only for earlier releases.
+
+pub(crate) mod dead_api;
+pub(crate) mod log_filter;

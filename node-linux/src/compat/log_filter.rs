@@ -1,0 +1,86 @@
+//! Filters of the log that were written for earlier releases.
+
+use tracing_subscriber::filter::{Directive, Targets};
+
+/// Modules that have moved, with their submodules: the old name and the new one. A module without log lines needs no
+/// row.
+///
+/// Append a row for each move, and change no other: a row also applies to the names that earlier rows have given. A
+/// module that was split has a row for each part.
+const MOVES: &[(&str, &str)] = &[
+    // Names of release 0.0.
+    ("symphony_core", "symphony_raft"),
+    ("symphony_adapters::broker::embedded::store", "symphony_adapters::broker::embedded::queue_file"),
+    ("symphony_adapters::ftp_server::events", "symphony_adapters::ftp_server::session"),
+    ("symphony::dev", "symphony::roles::dev"),
+    ("symphony::manager", "symphony::roles::manager"),
+    ("symphony::manager::dead_file_api", "symphony::roles::manager::dead_api"),
+    ("symphony::manager::dead_letter_api", "symphony::roles::manager::dead_api"),
+    ("symphony::manager::dead_mail_api", "symphony::roles::manager::dead_api"),
+    ("symphony::manager::pump::deliver", "symphony::roles::manager::pump::upload"),
+    ("symphony::manager::pump::settle", "symphony::roles::manager::pump::acknowledge"),
+    ("symphony::scraper", "symphony::roles::scraper"),
+    ("symphony::shop", "symphony::roles::shop"),
+    ("symphony::web", "symphony::roles::web"),
+    // Names of release 0.1.
+    ("symphony::roles::scraper::robots", "symphony::roles::scraper::gate"),
+];
+
+/// Returns the directives that give moved modules the levels of their old names. Of two directives for one module the
+/// later counts, so these go before `directives`.
+pub(crate) fn for_moved_modules(directives: &[&str]) -> Vec<String> {
+    let mut parts: Vec<_> = directives.iter().map(|directive| split(directive)).collect();
+    // The more specific of two old names wins.
+    parts.sort_by_key(|(target, _)| target.len());
+    let renamed = |(target, rest)| new_names(target, MOVES).into_iter().map(move |name| format!("{name}{rest}"));
+    parts.into_iter().flat_map(renamed).collect()
+}
+
+/// Returns whether this is a directive such as `*=info`, which selects no module, and which release 0.1 accepts.
+pub(crate) fn selects_nothing(directive: &str) -> bool {
+    !directive.contains('[') && directive.parse::<Directive>().is_err() && directive.parse::<Targets>().is_ok()
+}
+
+/// Splits `target[span]=level` after the target.
+fn split(directive: &str) -> (&str, &str) {
+    directive.split_at(directive.find(['[', '=']).unwrap_or(directive.len()))
+}
+
+/// Returns the other names of the modules that `target` selected. A target selects every module that begins with it.
+fn new_names(target: &str, moves: &[(&str, &str)]) -> Vec<String> {
+    let mut names = vec![target.to_owned()];
+    for (old, new) in moves {
+        for name in names.clone() {
+            let moved = match name.strip_prefix(old) {
+                Some(submodule) if submodule.starts_with(':') => format!("{new}{submodule}"),
+                _ if old.starts_with(&name) => (*new).to_owned(),
+                _ => continue,
+            };
+            // A longer name for a module that is selected already would override other directives.
+            if !names.iter().any(|name| moved.starts_with(name)) {
+                names.push(moved);
+            }
+        }
+    }
+    names.split_off(1)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_name_follows_its_module_through_every_move() {
+        let moves = [("app::a", "app::roles::a"), ("app::a::b", "app::roles::a::c"), ("app::roles::a", "other")];
+        for (target, expected) in [
+            ("app::a", &["app::roles::a", "other"][..]),
+            ("app::a::b", &["app::roles::a::b", "app::roles::a::c", "other::b", "other::c"]),
+            ("app::roles", &["other"]),
+            ("app", &["other"]),
+            ("app::ab", &[]),
+            ("", &[]),
+        ] {
+            assert_eq!(new_names(target, &moves), expected, "{target}");
+        }
+    }
+}
