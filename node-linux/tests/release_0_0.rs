@@ -36,7 +36,12 @@ async fn log_of_a_pass(settings: &str) -> Vec<Value> {
     let folder = tempfile::tempdir().unwrap();
     let arguments = format!("dev --once --log-format json --set shop.products=2 {settings}");
     let [_, log] = succeed(&mut symphony(folder.path(), &arguments)).await;
-    log.lines().map(|line| serde_json::from_str(line).unwrap()).collect()
+    // `dev` also prints plain warnings about its sites.
+    log.lines().filter(|line| line.starts_with('{')).map(|line| serde_json::from_str(line).unwrap()).collect()
+}
+
+fn client() -> Client {
+    Client::builder().no_proxy().timeout(PATIENCE).build().unwrap()
 }
 
 /// A running `dev` whose manager knows a leader.
@@ -62,6 +67,8 @@ impl Dev {
                     dev.manager = url::Url::parse(url).unwrap().origin().ascii_serialization();
                 }
             }
+            // The token is written before the manager answers.
+            client().get(format!("{}/healthz", dev.manager)).send().await.unwrap();
             while dev.request(Method::GET, "/v1/leader").send().await.unwrap().status() != 200 {
                 sleep(Duration::from_millis(20)).await;
             }
@@ -73,8 +80,7 @@ impl Dev {
     /// Returns a request to the manager with the token, under a host name that no setting mentions.
     fn request(&self, method: Method, path: &str) -> RequestBuilder {
         let token = fs::read_to_string(self.folder.path().join("api.token")).unwrap();
-        let client = Client::builder().no_proxy().timeout(PATIENCE).build().unwrap();
-        client.request(method, format!("{}{path}", self.manager)).bearer_auth(token).header("host", "lb.example")
+        client().request(method, format!("{}{path}", self.manager)).bearer_auth(token).header("host", "lb.example")
     }
 
     async fn json(&self, method: Method, path: &str) -> Value {

@@ -20,12 +20,6 @@ use super::{
     tree::{Table, TableEntry, TreeNode, Value},
 };
 
-/// Keys that existed in earlier versions, and what happens now.
-const REMOVED: [(&str, &str); 2] = [
-    ("batch_age_max", "items are uploaded as soon as they arrive"),
-    ("batch_max", "at most half of `prefetch` is uploaded together"),
-];
-
 /// Converts `root`.
 ///
 /// # Errors
@@ -108,11 +102,9 @@ impl serde::de::Error for ValueError {
     }
 
     fn unknown_field(field: &str, expected: &'static [&'static str]) -> Self {
-        let removed = REMOVED.iter().find(|(key, _)| *key == field);
-        let mut error = Self::custom(match (removed, nearest(field, expected)) {
-            (Some((_, now)), _) => format!("this key was removed, delete it: {now}"),
-            (None, Some(near)) => format!("unknown key; did you mean `{near}`?"),
-            (None, None) => format!("unknown key; the keys are {}", expected.join(", ")),
+        let mut error = Self::custom(match nearest(field, expected) {
+            Some(near) => format!("unknown key; did you mean `{near}`?"),
+            None => format!("unknown key; the keys are {}", expected.join(", ")),
         });
         error.0.known_keys = Some(expected);
         error

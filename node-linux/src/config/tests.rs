@@ -139,15 +139,6 @@ fn every_key_that_may_be_secret_has_a_name_that_hides_its_line() {
 }
 
 #[test]
-fn a_removed_key_is_named_as_such() {
-    for key in ["batch_max = 100", "batch_age_max = \"50ms\""] {
-        let error = load_text(&format!("[manager]\n{key}")).unwrap_err();
-        let (name, _) = key.split_once(" = ").unwrap();
-        assert!(error.starts_with(&format!("error: manager.{name}: this key was removed, delete it: ")), "{error}");
-    }
-}
-
-#[test]
 fn a_site_must_make_sense() {
     let text = "[[scraper.sites]]\nname = \"a\"\nstart = [\"http://a\"]\nfollow = \"(\"\nitem = \"..\"\nkey = \"x\"\n\
                 fields = {}\npages_max = 0\n";
