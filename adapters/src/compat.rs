@@ -1,3 +1,5 @@
 //! What exists only for earlier releases.
 
+#[cfg(feature = "udp")]
+pub(crate) mod metrics;
 pub(crate) mod names;

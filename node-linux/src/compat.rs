@@ -1,4 +1,6 @@
 //! What exists only for earlier releases.
 
+pub(crate) mod dead_api;
 pub(crate) mod leadership;
+pub(crate) mod log_filter;
 pub(crate) mod names;
