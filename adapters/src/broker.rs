@@ -9,7 +9,7 @@ pub mod amqp;
 pub mod embedded;
 mod telemetry;
 
-use std::sync::Arc;
+use std::{path::PathBuf, sync::Arc};
 
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
@@ -80,6 +80,18 @@ pub enum BrokerError {
     /// The URL or the name of the queue is wrong.
     #[error("broker configuration: {0}")]
     Configuration(String),
+    /// A later version has written the file of the embedded queue. It was not changed.
+    #[error(
+        "{} was written by a later version of Symphony (format {format}); run that version, or set broker.url to \
+         another file",
+        path.display()
+    )]
+    LaterFormat {
+        /// The file.
+        path: PathBuf,
+        /// Its format.
+        format: u64,
+    },
 }
 
 /// The future of an operation on the queue.

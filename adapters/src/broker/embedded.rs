@@ -5,6 +5,9 @@
 //! share it. Messages that the previous process did not settle are delivered again.
 
 mod consumer;
+mod format;
+#[cfg(test)]
+mod format_tests;
 #[cfg(test)]
 mod group_tests;
 mod queue_file;
@@ -35,7 +38,8 @@ impl EmbeddedBroker {
     /// Opens `sqlite:PATH`. Creates the file and its folder if they are missing.
     ///
     /// # Errors
-    /// [`BrokerError::Configuration`] if the file cannot be opened or is in use by another process.
+    /// [`BrokerError::Configuration`] if the file cannot be opened or is in use by another process, and
+    /// [`BrokerError::LaterFormat`].
     pub fn open<'a>(url: &'a str, queue: &'a str) -> BoxFuture<'a, Result<Self, BrokerError>> {
         Box::pin(async move {
             let file = QueueFile::open(url).await?;

@@ -22,6 +22,7 @@ use tokio::{
 };
 
 use self::group::{Change, Group};
+use super::format;
 use crate::{
     broker::{BrokerError, DeadLetter, Depth, Message, clip},
     unix_time::now_ms,
@@ -117,16 +118,14 @@ impl QueueFile {
         }
         open.retain(|_, store| store.strong_count() > 0);
         let lock = lock(&path).await?;
-        let options = options
-            .filename(&path)
-            .create_if_missing(true)
-            .journal_mode(SqliteJournalMode::Wal)
-            .synchronous(SqliteSynchronous::Full)
-            .busy_timeout(BUSY_TIMEOUT);
-        let unusable = |error| unusable(&path, error);
+        let options = options.filename(&path).create_if_missing(true).busy_timeout(BUSY_TIMEOUT);
+        format::check(&options).await?;
+        let options = options.journal_mode(SqliteJournalMode::Wal).synchronous(SqliteSynchronous::Full);
+        let unusable = |error| format::unusable(&path, &error);
         let pool = SqlitePoolOptions::new().max_connections(1).connect_with(options).await.map_err(unusable)?;
         sqlx::raw_sql(SCHEMA).execute(&pool).await.map_err(unusable)?;
         add_missing_column(&pool).await.map_err(unusable)?;
+        format::mark(&pool).await.map_err(unusable)?;
         let left = sqlx::query(
             "UPDATE broker_message SET holder = NULL, redeliveries = redeliveries + 1 WHERE holder IS NOT NULL",
         )
