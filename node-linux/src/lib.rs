@@ -5,6 +5,7 @@ mod cluster;
 mod commands;
 pub mod config;
 pub mod election;
+mod format;
 pub mod keys;
 pub mod logging;
 mod openapi;

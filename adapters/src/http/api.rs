@@ -12,9 +12,15 @@ pub const TERM_HEADER: &str = "symphony-term";
 /// Request header: the key that identifies a repeated request.
 pub const IDEMPOTENCY_KEY_HEADER: &str = "idempotency-key";
 
+/// Request header: the format of the body; 1 if it is missing. A server refuses a later format than its own with
+/// [`super::Problem::LATER_FORMAT`]. Added fields that a server may ignore need no new format.
+pub const FORMAT_HEADER: &str = "symphony-format";
+
+/// The value of [`FORMAT_HEADER`] that this version sends, and the highest that it accepts.
+pub const FORMAT: u32 = 1;
+
 /// Body of `POST /v1/items`.
 #[derive(Clone, Debug, Serialize, Deserialize, schemars::JsonSchema)]
-#[serde(deny_unknown_fields)]
 pub struct ItemsRequest {
     /// 1 to 500 items, each with an idempotency key.
     #[schemars(length(min = 1, max = ItemsRequest::ENTRIES_MAX))]

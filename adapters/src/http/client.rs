@@ -9,7 +9,7 @@ use std::{error::Error, time::Duration};
 use futures_util::future::BoxFuture;
 use reqwest::{
     Client, ClientBuilder, RequestBuilder, Response, StatusCode,
-    header::{AUTHORIZATION, CONTENT_TYPE},
+    header::{AUTHORIZATION, CONTENT_TYPE, HeaderMap, HeaderName},
     multipart::{Form, Part},
     redirect,
 };
@@ -19,7 +19,10 @@ use url::form_urlencoded;
 
 use super::{
     Bearer,
-    api::{FileResponse, IDEMPOTENCY_KEY_HEADER, ItemsRequest, ItemsResponse, LeaderInfo, TERM_HEADER, TraceResponse},
+    api::{
+        FORMAT, FORMAT_HEADER, FileResponse, IDEMPOTENCY_KEY_HEADER, ItemsRequest, ItemsResponse, LeaderInfo,
+        TERM_HEADER, TraceResponse,
+    },
     pipeline::PipelineReport,
     problem::{self, Problem},
 };
@@ -249,6 +252,7 @@ fn builder() -> ClientBuilder {
         .pool_idle_timeout(POOL_IDLE_TIMEOUT)
         .redirect(redirect::Policy::none())
         .no_proxy()
+        .default_headers(HeaderMap::from_iter([(HeaderName::from_static(FORMAT_HEADER), FORMAT.into())]))
         .user_agent(concat!("symphony/", env!("CARGO_PKG_VERSION")))
 }
 

@@ -52,6 +52,10 @@ impl Problem {
     /// Kind of [`Problem::content`].
     pub const CONTENT: &str = "urn:symphony:problem:content";
 
+    /// Kind of the problem that data have a later format than the server reads, which `format_max` names. Nothing was
+    /// changed. The request can succeed after an upgrade of the server.
+    pub const LATER_FORMAT: &str = "urn:symphony:problem:later-format";
+
     /// Returns a problem that only has a status.
     #[must_use]
     pub fn new(status: StatusCode) -> Self {
