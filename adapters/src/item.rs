@@ -40,10 +40,14 @@ impl Item {
     /// Reads an item from the body of a message.
     ///
     /// # Errors
-    /// Why the body is not an item, in words for the dead-letter queue.
+    /// Why the body is not an item, in words for the dead-letter queue. They begin with `later-format:` if the item
+    /// has a later version.
     pub fn from_message(content_type: &str, body: &[u8]) -> Result<Self, String> {
         if let Some(version) = later_version(content_type) {
-            return Err(format!("the item has version {version}, but this program reads version 1"));
+            return Err(format!(
+                "later-format: the item has version {version}, but this program reads version 1; upgrade the manager, \
+                 then run `symphony dlq replay`"
+            ));
         }
         if content_type != Self::CONTENT_TYPE {
             return Err(format!("the content type is {content_type}, not {}", Self::CONTENT_TYPE));
@@ -126,9 +130,14 @@ impl Money {
     }
 }
 
-/// Returns the version in a media type.
+/// Returns the version in a media type, if it is above 1.
 fn later_version(content_type: &str) -> Option<u32> {
-    content_type.strip_prefix("application/vnd.symphony.item.v")?.strip_suffix("+json")?.parse().ok()
+    content_type
+        .strip_prefix("application/vnd.symphony.item.v")?
+        .strip_suffix("+json")?
+        .parse()
+        .ok()
+        .filter(|version| *version > 1)
 }
 
 #[cfg(test)]
@@ -160,7 +169,7 @@ mod tests {
         let body = br#"{"id":"a","site":"s","url":"u","title":"t","fields":{},"scraped_at_ms":1,"more":true}"#;
         assert_eq!(Item::from_message(Item::CONTENT_TYPE, body).unwrap().id, "a");
         let later = Item::from_message("application/vnd.symphony.item.v2+json", body).unwrap_err();
-        assert!(later.contains("version 2"), "{later}");
+        assert!(later.starts_with("later-format:") && later.contains("version 2"), "{later}");
         let other = Item::from_message("application/vnd.symphony.item.vx+json", body).unwrap_err();
         assert!(other.contains("content type"), "{other}");
     }

@@ -5,7 +5,13 @@
 
 use schemars::{JsonSchema, SchemaGenerator, generate::SchemaSettings};
 use serde_json::{Map, Value, json};
-use symphony_adapters::http::{Problem, health::Report, pipeline::PipelineReport, problem};
+use symphony_adapters::http::{
+    Problem,
+    api::{FORMAT, FORMAT_HEADER},
+    health::Report,
+    pipeline::PipelineReport,
+    problem,
+};
 
 const JSON: &str = "application/json";
 
@@ -111,7 +117,15 @@ impl Operation {
     pub(crate) fn takes_media(mut self, media_type: &str, schema: Value) -> Self {
         set(&mut self.object, &["requestBody", "required"], true.into());
         set(&mut self.object, &["requestBody", "content", media_type, "schema"], schema);
-        self.fails(413, "The body is too large.")
+        self.parameters.push(json!({
+            "in": "header",
+            "name": FORMAT_HEADER,
+            "required": false,
+            "description": "Format of the body; 1 if it is missing. Unknown fields are ignored with a warning.",
+            "schema": { "type": "integer", "minimum": 1, "maximum": FORMAT },
+        }));
+        self.fails(400, &format!("The request is malformed, or has a later format: type `{}`.", Problem::LATER_FORMAT))
+            .fails(413, "The body is too large.")
             .fails(415, "The body has another media type.")
             .fails(422, "A value in the body is invalid.")
     }

@@ -15,7 +15,7 @@ use symphony_adapters::{
 };
 
 use super::{Cluster, ClusterReport, History, NodeRecording, Pause, Switchover, conflict, report::NodeReport};
-use crate::openapi::Operation;
+use crate::{format::request::JsonBody, openapi::Operation};
 
 #[derive(Deserialize)]
 struct Parameters {
@@ -99,7 +99,7 @@ async fn recording(State(cluster): State<Cluster>, Path(id): Path<u16>) -> Answe
     cluster.recording(id).await.map(Json)
 }
 
-async fn learn(State(cluster): State<Cluster>, Json(tenures): Json<Vec<Tenure>>) -> Json<()> {
+async fn learn(State(cluster): State<Cluster>, JsonBody(tenures): JsonBody<Vec<Tenure>>) -> Json<()> {
     cluster.learn(tenures);
     Json(())
 }

@@ -2,6 +2,7 @@
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, clippy::indexing_slicing, reason = "a test may fail")]
 
 mod fields;
+mod formats;
 mod large_files;
 
 use std::{collections::BTreeMap, time::Duration};

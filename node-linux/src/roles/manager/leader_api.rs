@@ -2,7 +2,7 @@
 
 use axum::{
     Json, Router,
-    extract::{DefaultBodyLimit, State, rejection::JsonRejection},
+    extract::{DefaultBodyLimit, State},
     http::{HeaderValue, StatusCode, header},
     response::{IntoResponse as _, Response},
     routing::get,
@@ -16,7 +16,7 @@ use super::{
     route::{Change, Route, RouteError},
     unavailable::unavailable,
 };
-use crate::openapi::Operation;
+use crate::{format::request::JsonBody, openapi::Operation};
 
 /// Largest announcement, in bytes.
 const BODY_SIZE_MAX: usize = 4 * 1024;
@@ -38,11 +38,7 @@ async fn show(State(route): State<Route>) -> Result<Response, Problem> {
     Ok(answer(&route.current().ok_or_else(no_leader)?))
 }
 
-async fn announce(
-    State(route): State<Route>,
-    body: Result<Json<LeaderInfo>, JsonRejection>,
-) -> Result<Response, Problem> {
-    let Json(info) = body.map_err(|rejection| Problem::new(rejection.status()).with_detail(rejection.body_text()))?;
+async fn announce(State(route): State<Route>, JsonBody(info): JsonBody<LeaderInfo>) -> Result<Response, Problem> {
     let url =
         info.url.ok_or_else(|| Problem::unprocessable("url is missing: users could not be sent to the leader"))?;
     let leader = Leader { token: Token { term: info.term, holder: info.node }, url };

@@ -13,16 +13,17 @@ use symphony_adapters::{
 };
 
 use super::{WebState, leadership::Leadership};
-use crate::openapi::Operation;
+use crate::{format, openapi::Operation};
 
-/// The token for the writes, and the body. The body is read only if the request is authorized.
+/// The token for the writes, and the body. The body is read only if the request is authorized, and has a known format.
 pub(super) struct Authorized<T>(pub(super) Token, pub(super) T);
 
 impl<T: FromRequest<WebState>> FromRequest<WebState> for Authorized<T> {
     type Rejection = Response;
 
     async fn from_request(request: Request, web: &WebState) -> Result<Self, Response> {
-        match authorize(&web.leadership.current(), request.headers()) {
+        let token = authorize(&web.leadership.current(), request.headers());
+        match token.and_then(|token| format::request::check(request.headers()).map(|()| token)) {
             Ok(token) => {
                 let body = T::from_request(request, web).await.map_err(IntoResponse::into_response)?;
                 Ok(Self(token, body))

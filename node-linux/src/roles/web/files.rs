@@ -13,7 +13,10 @@ use axum::{
 use serde::Deserialize;
 use symphony_adapters::{
     database::{DatabaseError, Outcome, Page, StoredFile},
-    http::{Problem, api::FileResponse},
+    http::{
+        Problem,
+        api::{FORMAT_HEADER, FileResponse},
+    },
 };
 use tokio::sync::Semaphore;
 
@@ -30,10 +33,11 @@ static UPLOADS: Semaphore = Semaphore::const_new(1);
 /// `POST /v1/files`: stores a file under the term of the request; 201 if it is new, 200 if not.
 pub(super) async fn store(
     State(web): State<WebState>,
+    headers: HeaderMap,
     Authorized(token, form): Authorized<Multipart>,
 ) -> Result<Response, Problem> {
     let _permit = UPLOADS.acquire().await;
-    let file = upload::read(form).await?;
+    let file = upload::read(form, headers.contains_key(FORMAT_HEADER)).await?;
     let outcome = web.database.store_file(&token, &file).await;
     if let Err(error @ DatabaseError::Invalid(_)) = &outcome {
         return Err(upload::wrong_hash(file).await.unwrap_or_else(|| failure::of_write(&web, &token, error)));
@@ -145,6 +149,7 @@ pub(super) fn describe() -> Vec<Operation> {
     let of_file = |operation: Operation| operation.segment::<String>("sha256", "SHA-256 of the content.");
     let form = serde_json::json!({
         "type": "object",
+        "description": "Other parts are ignored if the request has the header `symphony-format`, and refused if not.",
         "required": ["path", "modified_at_ms", "sha256", "file"],
         "properties": {
             "path": { "type": "string", "description": "Path on the FTP server." },

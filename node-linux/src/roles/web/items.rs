@@ -15,7 +15,7 @@ use symphony_adapters::{
 use url::form_urlencoded::Serializer;
 
 use super::{WebState, authority::Authorized, failure};
-use crate::openapi::Operation;
+use crate::{format::request::JsonBody, openapi::Operation};
 
 /// Largest body of `POST /v1/items`, in bytes: a full batch of items of 32 KiB each.
 pub(super) const BODY_SIZE_MAX: usize = 16 * 1024 * 1024;
@@ -23,7 +23,7 @@ pub(super) const BODY_SIZE_MAX: usize = 16 * 1024 * 1024;
 /// `POST /v1/items`: stores a batch in one transaction.
 pub(super) async fn store(
     State(web): State<WebState>,
-    Authorized(token, Json(request)): Authorized<Json<ItemsRequest>>,
+    Authorized(token, JsonBody(request)): Authorized<JsonBody<ItemsRequest>>,
 ) -> Result<Json<ItemsResponse>, Problem> {
     let entries = request.items.len();
     if entries == 0 || entries > ItemsRequest::ENTRIES_MAX {

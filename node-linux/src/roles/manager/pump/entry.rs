@@ -6,6 +6,8 @@ use symphony_adapters::{
     unix_time::now_ms,
 };
 
+use crate::format::unknown::Parsed;
+
 /// An unacknowledged message and its item.
 pub(super) struct Entry {
     pub(super) delivery: Delivery,
@@ -43,5 +45,11 @@ fn parse(message: &Message) -> Result<Item, String> {
     if message.body.len() > Message::BODY_LEN_MAX {
         return Err(format!("the body has {} bytes, more than {}", message.body.len(), Message::BODY_LEN_MAX));
     }
+    if message.content_type == Item::CONTENT_TYPE
+        && let Ok(item) = serde_json::from_slice::<Parsed<Item>>(&message.body)
+    {
+        return Ok(item.accept("message in the queue"));
+    }
+    // This explains why it is no item of this version.
     Item::from_message(&message.content_type, &message.body)
 }

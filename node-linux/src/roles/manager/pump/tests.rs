@@ -258,6 +258,20 @@ async fn a_message_that_is_no_item_is_a_dead_letter() {
 }
 
 #[tokio::test]
+async fn an_item_with_unknown_fields_is_stored_and_a_later_one_is_a_dead_letter() {
+    let broker = RecordingBroker::default();
+    broker.put(raw_message("more", [br#"{"colour":"red","#, &message("more").body[1..]].concat()));
+    broker.put(Message { content_type: "application/vnd.symphony.item.v2+json".into(), ..message("later") });
+    let web = StandIn::start(7, []).await;
+    let running = Running::start(&broker, long());
+    running.route.offer(web.leader(1)).unwrap();
+    running.finished(2).await;
+    assert_eq!(web.stored(), ["more"]);
+    assert!(broker.rejected()["later"].starts_with("later-format:"));
+    running.stop().await;
+}
+
+#[tokio::test]
 async fn an_item_that_the_leader_refuses_is_a_dead_letter_and_the_others_are_stored() {
     let broker = filled(16);
     let web = StandIn::start(7, []).await;

@@ -18,6 +18,18 @@ async fn nobody_without_the_token_says_who_leads() {
 }
 
 #[tokio::test]
+async fn an_announcement_may_have_unknown_fields_but_no_later_format() {
+    let running = RunningManager::start(With::default()).await;
+    let leader = json!({"term": 5, "node": 1, "url": "http://one.example", "zone": "a"});
+    let put = browser().put(format!("{}/v1/leader", running.url)).header(AUTHORIZATION, testing::bearer().header());
+    let refused: Value = put.header("symphony-format", 2).json(&leader).send().await.unwrap().json().await.unwrap();
+    assert_eq!(refused["type"], "urn:symphony:problem:later-format");
+    assert_eq!(running.get("/v1/leader").await.status(), 503);
+    assert_eq!(running.announce(&leader).await.0, 200);
+    running.stop().await;
+}
+
+#[tokio::test]
 async fn a_leader_of_a_lower_term_is_refused() {
     let running = RunningManager::start(With::default()).await;
     assert_eq!(running.get("/v1/leader").await.status(), 503);

@@ -11,12 +11,15 @@ use sha2::{Digest, Sha256};
 use symphony_adapters::{database::NewFile, http::Problem, task};
 
 use super::CONTENT_SIZE_MAX;
+use crate::format::unknown;
 
 /// Longest text in the form, in bytes.
 const TEXT_SIZE_MAX: usize = 4 * 1024;
 
 /// Reads the form to its end. The database verifies the hash.
-pub(super) async fn read(mut form: Multipart) -> Result<NewFile, Problem> {
+///
+/// A sender that `names_format` may be a later version, so its unknown parts are ignored. Those of others are mistakes.
+pub(super) async fn read(mut form: Multipart, names_format: bool) -> Result<NewFile, Problem> {
     let (mut path, mut modified_at_ms, mut sha256, mut file) = (None, None, None, None);
     while let Some(part) = form.next_field().await.map_err(|error| of_form(&error))? {
         let name = part.name().unwrap_or_default().to_owned();
@@ -25,6 +28,10 @@ pub(super) async fn read(mut form: Multipart) -> Result<NewFile, Problem> {
             "modified_at_ms" => modified_at_ms.replace(text(part, &name).await?).is_some(),
             "sha256" => sha256.replace(text(part, &name).await?).is_some(),
             "file" => file.replace(content(part).await?).is_some(),
+            _ if names_format => {
+                unknown::warn("form of a file", &name);
+                false
+            }
             _ => return Err(Problem::unprocessable(format!("the form has an unknown part {name:?}"))),
         };
         if is_repeated {
