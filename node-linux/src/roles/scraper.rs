@@ -11,6 +11,7 @@ mod extract;
 mod fetch;
 mod files;
 mod findings;
+mod foreign;
 mod frontier;
 mod gate;
 mod gone;

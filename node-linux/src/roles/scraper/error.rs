@@ -24,6 +24,18 @@ pub enum ScrapeError {
         /// Error of the system.
         error: io::Error,
     },
+    /// A later version has written a site's folder. Nothing was changed.
+    #[error(
+        "{} was written by a later version of Symphony (format {format}); run that version, or move the folder out of \
+         scraper.state to publish the site's items anew",
+        folder.display()
+    )]
+    LaterFormat {
+        /// The site's folder below [`crate::config::Scraper::state`].
+        folder: PathBuf,
+        /// Its format.
+        format: u64,
+    },
     /// Another scraper uses the state folder.
     #[error("{}: another scraper is using this folder", .0.display())]
     StateInUse(PathBuf),

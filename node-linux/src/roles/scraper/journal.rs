@@ -4,10 +4,12 @@
 //! After a crash in between, the same bytes are published again with the same message id. So there may be duplicates,
 //! but no losses. An item that no queue accepts is a dead letter: its reason is in the journal, and it is published
 //! again only after it has changed.
+//!
+//! The first line names the format of the site's whole folder: `{"format":1}`. Without that line, the format is 1.
 
 use std::{
     fs::File,
-    io::{self, Write},
+    io::{self, BufRead as _, BufReader, Write},
     path::Path,
     sync::Arc,
 };
@@ -17,11 +19,15 @@ use serde::{Deserialize, Serialize};
 use super::{
     digest::Digest,
     files,
+    foreign::ForeignLines,
     ledger::{Ledger, Publication, Published, Settled, Trail},
     spool,
 };
+use crate::format::{self, LaterFormat, unknown::Parsed};
 
 const FILE: &str = "journal.jsonl";
+
+const FORMAT: u64 = 1;
 
 /// An append-only file. It is rewritten when it is opened and at the end of a run.
 pub(super) struct Journal {
@@ -32,9 +38,10 @@ impl Journal {
     /// Reads the journal in a site's folder, drops an incomplete last line, and opens it for writing. Blocks.
     ///
     /// # Errors
-    /// Errors of the file system.
+    /// Errors of the file system, and [`io::ErrorKind::InvalidData`] for a later format.
     pub(super) fn open(folder: &Path) -> io::Result<(Self, Ledger)> {
-        let ledger = read(folder, |_| true)?;
+        let mut ledger = Ledger::default();
+        ledger.foreign = ForeignLines::scan(&folder.join(FILE), |line| apply(&mut ledger, line))?;
         compact(folder, &ledger)?;
         Ok((Self { file: Arc::new(File::options().append(true).open(folder.join(FILE))?) }, ledger))
     }
@@ -66,12 +73,21 @@ impl Journal {
     }
 }
 
-/// Rewrites the journal with one line for each item. A [`Journal`] that is open must not be used afterwards. Blocks.
+/// Refuses a site's folder of a later format. A journal that cannot be read passes: it fails the runs of its site. Blocks.
+pub(super) fn check_format(folder: &Path) -> Result<(), LaterFormat> {
+    let first = File::open(folder.join(FILE)).ok().and_then(|file| BufReader::new(file).split(b'\n').next()?.ok());
+    check_line(&first.unwrap_or_default())
+}
+
+/// Rewrites the journal with one line for each item, and the lines that it does not understand. A [`Journal`] that is
+/// open must not be used afterwards. Blocks.
 ///
 /// # Errors
 /// Errors of the file system. The journal stays as it was.
 pub(super) fn compact(folder: &Path, ledger: &Ledger) -> io::Result<()> {
     files::replace(&folder.join(FILE), |file| {
+        push(file, &Line::Format(FORMAT))?;
+        ledger.foreign.write(file)?;
         let forgot = ledger.forgot_at_ms.map(Line::Forgot);
         let sent = ledger.published.iter().map(|(id, published)| Line::Sent(Sent::new(*id, published)));
         let sending = ledger.pending.values().map(Line::Sending);
@@ -84,14 +100,22 @@ pub(super) fn compact(folder: &Path, ledger: &Ledger) -> io::Result<()> {
 /// # Errors
 /// Errors of the file system.
 pub(super) fn read_item(folder: &Path, id: Digest) -> io::Result<Ledger> {
-    let id = id.to_string();
-    read(folder, |line| str::from_utf8(line).is_ok_and(|line| line.contains(&id)))
+    check_format(folder).map_err(invalid)?;
+    let (id, mut ledger) = (id.to_string(), Ledger::default());
+    spool::scan(&folder.join(FILE), |_, line| {
+        if str::from_utf8(line).is_ok_and(|line| line.contains(&id)) {
+            apply(&mut ledger, line)?;
+        }
+        Ok(())
+    })?;
+    Ok(ledger)
 }
 
 /// A line of the journal.
 #[derive(Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 enum Line<P> {
+    Format(u64),
     Sending(P),
     Sent(Sent),
     /// Time at which items were forgotten.
@@ -136,27 +160,43 @@ impl Sent {
     }
 }
 
-/// Reads the lines that are `wanted`. Without a file, the ledger is empty.
-fn read(folder: &Path, wanted: impl Fn(&[u8]) -> bool) -> io::Result<Ledger> {
-    let mut ledger = Ledger::default();
-    spool::scan(&folder.join(FILE), |_, line| {
-        match wanted(line).then(|| serde_json::from_slice::<Line<Publication>>(line)) {
-            Some(Ok(Line::Sending(publication))) => drop(ledger.pending.insert(publication.id(), publication)),
-            Some(Ok(Line::Sent(sent))) => {
-                let Sent { id, content, message_id, scraped_at_ms, queued_at_ms, refused, seen_at_ms, gone, trail } =
-                    sent;
-                let seen_at_ms = seen_at_ms.unwrap_or(scraped_at_ms);
-                let published =
-                    Published { content, message_id, scraped_at_ms, queued_at_ms, refused, seen_at_ms, gone, trail };
-                ledger.insert(id, published);
-            }
-            Some(Ok(Line::Forgot(at_ms))) => ledger.forgot_at_ms = Some(at_ms),
-            Some(Err(error)) => tracing::warn!(%error, "a torn line of the journal is left out"),
-            None => {}
+/// Adds what is understood of a line to the ledger. Returns whether that was all of it.
+fn apply(ledger: &mut Ledger, line: &[u8]) -> io::Result<bool> {
+    let Ok(Parsed { value, unknown }) = serde_json::from_slice::<Parsed<Line<Publication>>>(line) else {
+        return check_line(line).map(|()| false).map_err(invalid);
+    };
+    let id = match value {
+        Line::Format(found) => return format::check(found, FORMAT).map(|()| true).map_err(invalid),
+        Line::Forgot(at_ms) => {
+            ledger.forgot_at_ms = Some(at_ms);
+            return Ok(true);
         }
-        Ok(())
-    })?;
-    Ok(ledger)
+        Line::Sending(publication) => {
+            let id = publication.id();
+            ledger.pending.insert(id, publication);
+            id
+        }
+        Line::Sent(Sent { id, content, message_id, scraped_at_ms, queued_at_ms, refused, seen_at_ms, gone, trail }) => {
+            let seen_at_ms = seen_at_ms.unwrap_or(scraped_at_ms);
+            let published =
+                Published { content, message_id, scraped_at_ms, queued_at_ms, refused, seen_at_ms, gone, trail };
+            ledger.insert(id, published);
+            id
+        }
+    };
+    if !unknown.is_empty() {
+        ledger.pinned.insert(id);
+    }
+    Ok(unknown.is_empty())
+}
+
+/// Refuses a line that names a later format.
+fn check_line(line: &[u8]) -> Result<(), LaterFormat> {
+    format::check_json(&serde_json::from_slice(line).unwrap_or_default(), FORMAT)
+}
+
+fn invalid(later: LaterFormat) -> io::Error {
+    io::Error::new(io::ErrorKind::InvalidData, format!("the journal {later}; run that version"))
 }
 
 fn push(output: &mut dyn Write, line: &Line<&Publication>) -> io::Result<()> {
@@ -226,6 +266,20 @@ mod tests {
             journal.sent(&confirmed(&publication)).await.unwrap_err(),
         ];
         assert!(errors.iter().all(|error| error.kind() == io::ErrorKind::StorageFull), "{errors:?}");
+    }
+
+    #[test]
+    fn a_kept_line_does_not_bring_an_old_state_back() {
+        let folder = tempfile::tempdir().unwrap();
+        let mut line = serde_json::json!({"sending": publication(&mut Ledger::default(), item("a", "1", 0))});
+        line["sending"]["item"]["colour"] = "red".into();
+        std::fs::write(folder.path().join(FILE), format!("{line}\n")).unwrap();
+        let (_, mut ledger) = Journal::open(folder.path()).unwrap();
+        assert_eq!(ledger.pending.len(), 1);
+        publication(&mut ledger, item("a", "2", 0));
+        ledger.forget(true, i64::MAX);
+        compact(folder.path(), &ledger).unwrap();
+        assert!(Journal::open(folder.path()).unwrap().1.pending.is_empty());
     }
 
     #[test]

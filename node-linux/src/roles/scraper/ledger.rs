@@ -11,6 +11,7 @@ use symphony_adapters::item::Item;
 use super::{
     content::Found,
     digest::{Digest, Place, Values},
+    foreign::ForeignLines,
 };
 
 /// Items that a site has not shown for this long are forgotten.
@@ -28,6 +29,10 @@ pub(super) struct Ledger {
     pub(super) pending: BTreeMap<Digest, Publication>,
     /// When items were last forgotten, in milliseconds since the Unix epoch.
     pub(super) forgot_at_ms: Option<i64>,
+    /// The lines that are not understood, or only in part.
+    pub(super) foreign: ForeignLines,
+    /// The items of those lines. They are never forgotten, because such a line would bring an old state back.
+    pub(super) pinned: HashSet<Digest>,
     /// Ids by [`Trail::alias`].
     aliases: HashMap<Digest, Digest>,
     /// The lists of field names, which most items share.
@@ -160,7 +165,8 @@ impl Ledger {
 
     /// Forgets old items that the run at `now_ms` has not seen, except for those that wait to be published.
     pub(super) fn forget(&mut self, complete: bool, now_ms: i64) {
-        let unseen = self.published.iter().filter(|(_, published)| published.seen_at_ms < now_ms);
+        let unseen =
+            self.published.iter().filter(|(id, published)| published.seen_at_ms < now_ms && !self.pinned.contains(id));
         let mut unseen: Vec<_> = unseen.map(|(id, published)| (published.seen_at_ms, *id)).collect();
         unseen.sort_unstable_by(|a, b| b.cmp(a));
         for (index, (seen_at_ms, id)) in unseen.into_iter().enumerate() {

@@ -21,6 +21,9 @@ const WHOLE_SIZE_MAX: usize = 56 * 1024 * 1024;
 /// Most bytes of items in each part of a larger report. Scraper, manager and leader each hold a part in memory.
 const PART_SIZE_MAX: usize = 16 * 1024 * 1024;
 
+/// The format of the JSON file, and of the CSV file with the same name.
+const FORMAT: u64 = 1;
+
 /// The items of a run, and its statistics.
 pub(super) struct Report<'a> {
     pub(super) site: &'a str,
@@ -73,6 +76,7 @@ impl Report<'_> {
     pub(super) fn write_json(&self, part: &Part<'_>, output: &mut dyn Write) -> io::Result<()> {
         #[derive(Serialize)]
         struct Head<'a> {
+            format: u64,
             site: &'a str,
             started_at: String,
             finished_at: String,
@@ -82,6 +86,7 @@ impl Report<'_> {
             fields: &'a Summary,
         }
         let head = serde_json::to_string_pretty(&Head {
+            format: FORMAT,
             site: self.site,
             started_at: rfc3339(self.started_at),
             finished_at: rfc3339(self.finished_at),
@@ -173,6 +178,7 @@ mod tests {
     fn json_tells_what_the_run_came_to() {
         let statistics = Statistics { items_seen: 3, complete: true, ..Statistics::default() };
         let (document, _) = files(&items(), &statistics).remove(0);
+        assert_eq!(document["format"], 1);
         assert_eq!(document["statistics"]["items_seen"], 3);
         assert_eq!(document["items"].as_array().unwrap().len(), 3);
         assert_eq!(

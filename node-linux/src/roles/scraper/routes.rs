@@ -11,8 +11,8 @@ use serde::{Deserialize, Serialize};
 use super::{
     digest::Place,
     files,
+    foreign::ForeignLines,
     ledger::{Ledger, Trail},
-    spool,
 };
 
 const FILE: &str = "routes.jsonl";
@@ -63,6 +63,7 @@ pub(super) struct Past {
     pub(super) sitemap_is_stale: bool,
     /// When an item was last seen, in milliseconds since the Unix epoch.
     pub(super) last_run_ms: i64,
+    foreign: ForeignLines,
 }
 
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
@@ -83,13 +84,13 @@ impl Past {
         let item_pages = trails.filter(|trail| !trail.listed).map(|trail| trail.place).collect();
         let last_run_ms = ledger.published.values().map(|published| published.seen_at_ms).max().unwrap_or_default();
         let mut past = Self { item_pages, last_run_ms, ..Self::default() };
-        spool::scan(&folder.join(FILE), |_, line| {
+        past.foreign = ForeignLines::scan(&folder.join(FILE), |line| {
             match serde_json::from_slice(line) {
                 Ok(Line::Page(place, page)) => drop(past.pages.insert(place, page)),
                 Ok(Line::SitemapIsStale) => past.sitemap_is_stale = true,
-                Err(error) => tracing::warn!(%error, "a line of {FILE} is left out"),
+                Err(_) => return Ok(false),
             }
-            Ok(())
+            Ok(true)
         })?;
         Ok(past)
     }
@@ -104,6 +105,7 @@ impl Past {
     ) -> io::Result<()> {
         let mut written = HashSet::new();
         files::replace(&folder.join(FILE), |file| {
+            self.foreign.write(file)?;
             let mut push = |line: Line| writeln!(file, "{}", serde_json::to_string(&line)?);
             if sitemap_is_stale {
                 push(Line::SitemapIsStale)?;

@@ -122,8 +122,12 @@ impl SiteRunner {
         let Surroundings { broker, shutdown, .. } = &*self.around;
         let publisher = Publisher { broker, meter: &self.meter, shutdown, away: AtomicBool::new(false) };
         let (folder, fingerprint) = (self.folder.clone(), self.plan.fingerprint);
-        let open = move || io::Result::Ok((Pages::open(&folder.join("pages"), fingerprint)?, Journal::open(&folder)?));
-        let (pages, (mut journal, mut ledger)) = task::blocking(open).await??;
+        let open = move || {
+            std::fs::create_dir_all(&folder)?;
+            // The journal comes first, because it refuses a folder of a later format.
+            io::Result::Ok((Journal::open(&folder)?, Pages::open(&folder.join("pages"), fingerprint)?))
+        };
+        let ((mut journal, mut ledger), pages) = task::blocking(open).await??;
         if !self.send_pending(&publisher, &mut journal, &mut ledger).await? {
             return Ok(None);
         }

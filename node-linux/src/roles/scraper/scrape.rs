@@ -5,7 +5,8 @@
 //! Each site has a folder below [`config::Scraper::state`]:
 //! - `pages/`: validators and content of each page;
 //! - `journal.jsonl`: published items. An item is written here before it is published, and marked when the broker has
-//!   confirmed it. After a crash, it is published again with the same message id;
+//!   confirmed it. After a crash, it is published again with the same message id. Its first line names the format of
+//!   the folder;
 //! - `items.jsonl`: the last seen values of each item, and `routes.jsonl`: the pages that lead to it;
 //! - `outgoing/`: files that wait for their upload, and `delivered.json`: the last uploaded data. If a run finds the
 //!   same items, nothing is uploaded;
@@ -29,6 +30,7 @@ use super::{
     deliver::{Delivery, Outgoing, Upload},
     error::ScrapeError,
     findings::Finding,
+    journal,
     progress::Progress,
     run::{SiteRunner, Surroundings},
 };
@@ -61,8 +63,8 @@ pub(crate) struct Wiring {
 /// Waits for an unavailable broker or file server while it runs. A TLS provider must be installed.
 ///
 /// # Errors
-/// [`ScrapeError::Configuration`] and [`ScrapeError::StateInUse`] at the start. Other errors end only a single run.
-/// Otherwise they are logged, and the next run tries again.
+/// [`ScrapeError::Configuration`], [`ScrapeError::StateInUse`] and [`ScrapeError::LaterFormat`] at the start. Other
+/// errors end only a single run. Otherwise they are logged, and the next run tries again.
 pub async fn run(
     settings: config::Scraper,
     tls: &Tls,
@@ -111,6 +113,7 @@ pub(crate) async fn run_wired(
     });
     let runners = prepare(sites, &around)?;
     let _lock = lock(&settings.state)?;
+    check_formats(&settings.state)?;
     let mut outgoing: Vec<_> = runners.iter().map(|site| Outgoing::new(site.folder())).collect();
     let abandoned = abandoned(&settings.state, &runners);
     outgoing.extend(abandoned.map_err(|error| ScrapeError::State { folder: settings.state.clone(), error })?);
@@ -178,6 +181,16 @@ async fn repeat(
 async fn run_in_turn(site: &SiteRunner, turns: &Semaphore) -> Result<(), ScrapeError> {
     let _turn = turns.acquire().await;
     Box::pin(site.run()).await.inspect_err(|error| tracing::warn!(%error, "site failed"))
+}
+
+/// Refuses a state folder in which any site, also a removed one, has a later format.
+fn check_formats(state: &Path) -> Result<(), ScrapeError> {
+    let failed = |error| ScrapeError::State { folder: state.to_owned(), error };
+    for entry in std::fs::read_dir(state).map_err(failed)? {
+        let folder = entry.map_err(failed)?.path();
+        journal::check_format(&folder).map_err(|later| ScrapeError::LaterFormat { folder, format: later.found })?;
+    }
+    Ok(())
 }
 
 /// Returns the files of removed sites that wait for their upload, and deletes the cached pages of those sites.

@@ -67,13 +67,19 @@ impl Seen {
     /// Replaces the file of earlier runs, and keeps its items that are still known. Returns the new file, with the lines
     /// of this run's items sorted by id, and their summary.
     pub(super) fn finish(mut self, ledger: &Ledger) -> io::Result<(File, Vec<Span>, Summary)> {
-        if self.items.len() < ledger.published.len() {
-            spool::scan(&self.path, |_, line| match id_of(line) {
+        let mut unreadable = 0_u64;
+        spool::scan(&self.path, |_, line| {
+            match id_of(line) {
                 Some(id) if !self.items.contains_key(&id) && ledger.published.contains_key(&id) => {
-                    self.spool.push(line).map(drop)
+                    self.spool.push(line)?;
                 }
-                _ => Ok(()),
-            })?;
+                Some(_) => {}
+                None => unreadable += 1,
+            }
+            Ok(())
+        })?;
+        if unreadable > 0 {
+            tracing::warn!(path = %self.path.display(), unreadable, "lines of this cache are no items, and are left out");
         }
         let file = self.spool.flush()?.try_clone()?;
         fs::rename(self.path.with_added_extension("part"), &self.path)?;
