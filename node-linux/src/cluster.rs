@@ -6,10 +6,11 @@
 mod actions;
 mod api;
 mod history;
+mod history_file;
 mod records;
 mod report;
 
-use std::{path::PathBuf, sync::Arc, time::Duration};
+use std::{sync::Arc, time::Duration};
 
 use axum::http::StatusCode;
 use serde::de::DeserializeOwned;
@@ -31,6 +32,7 @@ use crate::{
 pub(crate) use actions::{ACTION_TIMEOUT, NodeRecording, Pause, Switchover};
 pub(crate) use api::describe;
 pub(crate) use history::History;
+use history_file::HistoryFile;
 pub(crate) use records::LeaderChange;
 use records::Records;
 pub(crate) use report::{ClusterReport, MemberReport, MemberState};
@@ -50,7 +52,8 @@ pub(crate) struct Cluster {
     /// Without a database, a leader accepts writes as soon as it has its lease.
     leadership: Option<LeadershipHandle>,
     election_timeout_max: Duration,
-    history_file: Arc<PathBuf>,
+    /// None if the file must stay as it is.
+    history_file: Option<Arc<HistoryFile>>,
     records: watch::Sender<Records>,
     /// The records in the history file.
     saved: Arc<Mutex<Records>>,
@@ -70,9 +73,11 @@ impl Cluster {
         health: Health,
         leadership: Option<LeadershipHandle>,
     ) -> Self {
-        let history_file = settings.state.with_added_extension("history");
+        let (history_file, tenures) = HistoryFile::open(settings.state.with_added_extension("history")).unzip();
         let Status { id, term, .. } = *driver.status().borrow();
-        let records = Records::load(&history_file, term);
+        let mut records = Records::default();
+        // Later terms belong to a node that had the folder before.
+        records.merge(tenures.into_iter().flatten().filter(|tenure| tenure.term <= term));
         let cluster = Self {
             id: id.0,
             commander: driver.commander(),
@@ -82,7 +87,7 @@ impl Cluster {
             health,
             leadership,
             election_timeout_max: settings.election_timeout_max,
-            history_file: Arc::new(history_file),
+            history_file: history_file.map(Arc::new),
             saved: Arc::new(Mutex::new(records.clone())),
             records: watch::Sender::new(records),
             announced: Arc::default(),

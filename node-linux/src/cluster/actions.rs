@@ -48,7 +48,7 @@ pub(crate) struct Pause {
 pub(crate) struct NodeRecording {
     /// The node.
     pub(crate) node: u16,
-    /// The version of its program. Only this version can replay the recording.
+    /// The version of its program. Another version may decide otherwise in a replay.
     pub(crate) version: String,
     /// When the clock of its election was zero, in microseconds since the Unix epoch.
     pub(crate) started_us: u64,

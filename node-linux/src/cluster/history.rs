@@ -130,13 +130,12 @@ impl Cluster {
     }
 
     async fn save_history(&self) {
+        let Some(file) = &self.history_file else { return };
         let mut saved = self.saved.lock().await;
         if *saved == *self.records.borrow() {
             return;
         }
         *saved = self.records.borrow().clone();
-        if let Err(error) = saved.save(&self.history_file).await {
-            tracing::warn!(path = %self.history_file.display(), %error, "cannot save the history; the next change tries again");
-        }
+        file.save(&saved.latest(TENURES_MAX)).await;
     }
 }

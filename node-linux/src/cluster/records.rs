@@ -1,6 +1,6 @@
 //! The records of leaderships that a node keeps, and the changes of leadership that follow from them.
 
-use std::{collections::BTreeMap, fs, io, path::Path};
+use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 use symphony_adapters::driver::Tenure;
@@ -34,27 +34,6 @@ pub(crate) struct LeaderChange {
 pub(super) struct Records(BTreeMap<u64, Tenure>);
 
 impl Records {
-    /// Reads the file of a node that is in `term`. Later terms belong to a node that had the folder before.
-    pub(super) fn load(path: &Path, term: u64) -> Self {
-        let mut records = Self::default();
-        match fs::read(path).and_then(|bytes| Ok(serde_json::from_slice::<Vec<Tenure>>(&bytes)?)) {
-            Ok(tenures) => drop(records.merge(tenures.into_iter().filter(|tenure| tenure.term <= term))),
-            Err(error) if error.kind() == io::ErrorKind::NotFound => {}
-            Err(error) => {
-                tracing::warn!(path = %path.display(), %error, "cannot read the history; the others have copies");
-            }
-        }
-        records
-    }
-
-    /// Replaces the file. It is not synced, because a vote may be waiting for the same disk, and other nodes have
-    /// copies.
-    pub(super) async fn save(&self, path: &Path) -> io::Result<()> {
-        let new = path.with_added_extension("new");
-        tokio::fs::write(&new, serde_json::to_vec(&self.latest(TENURES_MAX))?).await?;
-        tokio::fs::rename(new, path).await
-    }
-
     /// Adds tenures, and returns whether there was news. A leader's own record wins over those of its followers.
     pub(super) fn merge(&mut self, tenures: impl IntoIterator<Item = Tenure>) -> bool {
         let rank =
