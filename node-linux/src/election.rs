@@ -125,9 +125,14 @@ pub(crate) async fn start(book: &AddressBook, api: &config::Api, tls: &Tls) -> R
     Ok(Started { driver, keys, origin })
 }
 
-/// Returns the value of `symphony value set`, as this node knows it.
-pub(crate) fn user_value(status: &Status) -> String {
-    Directory::decode(&status.value).value
+/// Gives a program the value of `symphony value set`, as this node knows it. If the node cannot read the value, the
+/// variable is not set, so that the program does not take it for empty.
+pub(crate) fn export_value(status: &Status, command: &mut std::process::Command) {
+    const VARIABLE: &str = "SYMPHONY_VALUE";
+    match Directory::decode(&status.value) {
+        Ok(directory) => command.env(VARIABLE, directory.value),
+        Err(_) => command.env_remove(VARIABLE),
+    };
 }
 
 /// Makes a role not ready, with the reason, while this node is not a full member. The task ends with the driver.
@@ -164,6 +169,9 @@ async fn follow_names(mut status: watch::Receiver<Status>, book: AddressBook, na
     loop {
         let now = status.borrow_and_update().clone();
         if now.document >= DocumentVersion::FIRST {
+            if let Err(error) = Directory::decode(&now.value) {
+                tracing::warn!("{error}");
+            }
             let latest = book.directory(now.id, now.members.into_iter(), &now.value).names();
             names.send_if_modified(|names| std::mem::replace(names, latest.clone()) != latest);
         }
@@ -176,7 +184,7 @@ async fn follow_names(mut status: watch::Receiver<Status>, book: AddressBook, na
 /// Warns if `node.members` differs from the state file, because somebody may expect an edit to take effect.
 fn warn_of_differences(book: &AddressBook, state: &State) {
     let (configured, document) = (&book.node.members, state.document());
-    let addresses = Directory::decode(document.value()).names();
+    let addresses = Directory::decode_addresses(document.value()).names();
     let changed = configured.iter().filter_map(|old| {
         let id = old.id;
         let Some(member) = document.members().find(|member| member.id.0 == id) else {

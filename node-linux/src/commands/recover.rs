@@ -9,7 +9,7 @@ use thiserror::Error;
 use crate::{
     cli::options::Options,
     config::{self, Sources},
-    election::directory::Directory,
+    election::directory::{Directory, ValueError},
     output,
 };
 
@@ -32,6 +32,8 @@ enum RecoveryError {
     Store(#[from] StoreError),
     #[error(transparent)]
     Refused(#[from] symphony_raft::RecoverError),
+    #[error(transparent)]
+    Value(ValueError),
 }
 
 pub(super) fn run(options: &RecoverOptions, sources: &Sources) -> ExitCode {
@@ -56,10 +58,17 @@ fn recover(node: &config::Node, saves: bool) -> Result<String, RecoveryError> {
     let mut members: Vec<_> = state.document().members().map(|member| member.id.0).collect();
     members.sort_unstable();
 
-    let mut directory = Directory::decode(state.document().value());
-    directory.addresses.retain(|other, _| *other == id);
-    directory.highest_id = members.iter().copied().fold(directory.highest_id, u16::max);
-    state.recover(&directory.encode().ok_or(symphony_raft::RecoverError::ValueTooLong)?)?;
+    let value = match Directory::decode(state.document().value()) {
+        Ok(mut directory) => {
+            directory.addresses.retain(|other, _| *other == id);
+            directory.highest_id = members.iter().copied().fold(directory.highest_id, u16::max);
+            directory.encode().ok_or(symphony_raft::RecoverError::ValueTooLong)?
+        }
+        // It can be replaced only in a running cluster.
+        Err(ValueError::Damaged) => state.document().value().to_vec(),
+        Err(later @ ValueError::Later(_)) => return Err(RecoveryError::Value(later)),
+    };
+    state.recover(&value)?;
     if !saves {
         return Ok(format!(
             "Node {id} knows the members {members:?} (term {}, version {}). It would become the only member.\n\

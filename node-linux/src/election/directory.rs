@@ -1,15 +1,35 @@
 //! The value of the election on Linux: the addresses of the members, and a small part for the user.
+//!
+//! The value is a [`Directory`] in postcard, followed by the letter `V` and the number of the format in one byte. The
+//! mark comes last, where release 0.1 does not look. A value without it has format 1. Every later format must begin with
+//! the same addresses, so that all members still find each other.
 
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 use symphony_adapters::{driver::VALUE_MAX, udp::Names};
 use symphony_raft::{Member, NodeId};
+use thiserror::Error;
 
-use crate::config;
+use crate::{
+    config,
+    format::{self, LaterFormat},
+};
 
 /// Longest value of the user, in bytes. The rest of [`VALUE_MAX`] is for addresses.
 pub(super) const USER_VALUE_MAX: usize = 128;
+
+const FORMAT: u8 = 1;
+const MARK: u8 = b'V';
+
+/// Why a node can neither read nor edit the value of the election.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
+pub(crate) enum ValueError {
+    #[error("the shared value {0}; upgrade this node")]
+    Later(#[from] LaterFormat),
+    #[error("the shared value is damaged, or another program has set it; `symphony value set` replaces it")]
+    Damaged,
+}
 
 /// The value of the election.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -48,13 +68,30 @@ pub(crate) struct AddressBook {
 
 impl Directory {
     /// Decodes a value. It is empty until the first change.
-    pub(crate) fn decode(value: &[u8]) -> Self {
+    pub(crate) fn decode(value: &[u8]) -> Result<Self, ValueError> {
+        if value.is_empty() {
+            return Ok(Self::default());
+        }
+        let (directory, rest) = postcard::take_from_bytes(value).map_err(|_| ValueError::Damaged)?;
+        if let [MARK, found, ..] = *rest {
+            format::check(found.into(), FORMAT.into())?;
+        }
+        if matches!(rest, [] | [MARK, FORMAT]) { Ok(directory) } else { Err(ValueError::Damaged) }
+    }
+
+    /// Decodes the part that all formats share, to find the members. It is empty if even that is damaged.
+    pub(super) fn decode_addresses(value: &[u8]) -> Self {
         postcard::from_bytes(value).unwrap_or_default()
     }
 
-    /// Encodes the value; none if it is too long.
+    /// Encodes the value; none if it is too long. The mark is left out if only that does not fit.
     pub(crate) fn encode(&self) -> Option<Vec<u8>> {
-        postcard::to_slice(self, &mut [0; VALUE_MAX]).ok().map(|used| used.to_vec())
+        let mut value = postcard::to_slice(self, &mut [0; VALUE_MAX]).ok()?.to_vec();
+        let mark = [MARK, FORMAT];
+        if value.len() + mark.len() <= VALUE_MAX {
+            value.extend(mark);
+        }
+        Some(value)
     }
 
     pub(super) fn names(&self) -> Names {
@@ -109,7 +146,7 @@ impl AddressBook {
 
     /// Decodes the value of node `own`. Addresses that it lacks come from the configuration.
     pub(super) fn directory(&self, own: NodeId, members: impl Iterator<Item = Member>, value: &[u8]) -> Directory {
-        let mut directory = Directory::decode(value);
+        let mut directory = Directory::decode_addresses(value);
         let mut shared = std::mem::take(&mut directory.addresses);
         for Member { id, .. } in members {
             let configured = || match self.node.members.iter().find(|member| member.id == id.0) {

@@ -6,7 +6,7 @@ use axum::{
     Json,
     extract::{
         Path, Query, State,
-        rejection::{JsonRejection, PathRejection, QueryRejection},
+        rejection::{PathRejection, QueryRejection},
     },
     http::StatusCode,
 };
@@ -22,10 +22,14 @@ use symphony_raft::{ChangeError, DocumentVersion, Member, MemberChange, MemberKi
 use tokio::time::{Instant, sleep};
 
 use super::{
-    directory::{Address, AddressBook, Directory, USER_VALUE_MAX},
+    directory::{Address, AddressBook, Directory, USER_VALUE_MAX, ValueError},
     state::Election,
 };
-use crate::{config, openapi::Operation};
+use crate::{
+    config,
+    format::request::{self, JsonBody},
+    openapi::Operation,
+};
 
 /// Longest wait for a majority. Then the client learns what is missing, and can repeat its request.
 const CHANGE_TIME_MAX: Duration = Duration::from_secs(2);
@@ -37,6 +41,16 @@ const CHANGE_INTERVAL: Duration = Duration::from_millis(10);
 pub(super) struct ValueCondition {
     /// The value is refused in any other term.
     term: Option<u64>,
+}
+
+/// What a request does with a shared value that this node cannot read.
+#[derive(Clone, Copy)]
+enum IfUnreadable {
+    Refuse,
+    /// Changes only the members.
+    Keep,
+    /// Replaces a damaged value, and refuses a later one.
+    Repair,
 }
 
 /// Returns the members as the HTTP interface shows them.
@@ -87,18 +101,18 @@ pub(super) async fn list(State(election): State<Election>) -> Result<Json<Member
 /// Adds a member under the next free id.
 pub(super) async fn add(
     State(election): State<Election>,
-    member: Result<Json<MemberInfo>, JsonRejection>,
+    JsonBody(member): JsonBody<MemberInfo>,
 ) -> Result<Json<Members>, Problem> {
-    put_member(&election, None, &body(member)?).await
+    put_member(&election, None, &member).await
 }
 
 /// Adds or changes the member with an id.
 pub(super) async fn set(
     State(election): State<Election>,
     id: Result<Path<u16>, PathRejection>,
-    member: Result<Json<MemberInfo>, JsonRejection>,
+    JsonBody(member): JsonBody<MemberInfo>,
 ) -> Result<Json<Members>, Problem> {
-    put_member(&election, Some(member_id(id)?), &body(member)?).await
+    put_member(&election, Some(member_id(id)?), &member).await
 }
 
 /// Removes a member. Succeeds if it is none, so that a client can repeat the request.
@@ -107,7 +121,7 @@ pub(super) async fn remove(
     id: Result<Path<u16>, PathRejection>,
 ) -> Result<Json<Members>, Problem> {
     let id = member_id(id)?;
-    let view = commit(&election, |members, directory| {
+    let view = commit(&election, IfUnreadable::Keep, |members, directory| {
         directory.addresses.remove(&id);
         Ok(members.member(id).map(|_| MemberChange::Remove(NodeId(id))))
     });
@@ -116,23 +130,22 @@ pub(super) async fn remove(
 
 /// Returns the committed value. Only a leader with a lease knows it.
 pub(super) async fn value(State(election): State<Election>) -> Result<Json<String>, Problem> {
-    let view = commit(&election, |_, _| Ok(None)).await?;
-    Ok(Json(Directory::decode(&view.status.value).value))
+    let view = commit(&election, IfUnreadable::Keep, |_, _| Ok(None)).await?;
+    Ok(Json(Directory::decode(&view.status.value).map_err(unreadable)?.value))
 }
 
 pub(super) async fn set_value(
     State(election): State<Election>,
     condition: Result<Query<ValueCondition>, QueryRejection>,
-    value: Result<Json<String>, JsonRejection>,
+    JsonBody(value): JsonBody<String>,
 ) -> Result<Json<Members>, Problem> {
     let term = condition.map_err(|rejection| Problem::bad_request(rejection.body_text()))?.term;
-    let value = body(value)?;
     // The hook gets the value in its environment, which cannot hold a zero byte.
     if value.len() > USER_VALUE_MAX || value.contains('\0') {
         let detail = format!("the value has {} bytes; at most {USER_VALUE_MAX} fit, and none may be zero", value.len());
         return Err(Problem::unprocessable(detail));
     }
-    let view = commit(&election, |members, directory| {
+    let view = commit(&election, IfUnreadable::Repair, |members, directory| {
         if let Some(term) = term.filter(|term| *term != members.term) {
             return Err(format!("the term is {}, not {term}", members.term));
         }
@@ -152,7 +165,7 @@ async fn put_member(election: &Election, id: Option<u16>, new: &MemberInfo) -> R
     let udp = new.address.as_deref().unwrap_or_default();
     config::host_and_port(udp).map_err(Problem::unprocessable)?;
     new.url.as_deref().map(config::http_url).transpose().map_err(Problem::unprocessable)?;
-    let view = commit(election, |members, directory| {
+    let view = commit(election, IfUnreadable::Refuse, |members, directory| {
         let id = id.or(directory.highest_id.checked_add(1)).ok_or("the highest id is taken: choose an id yourself")?;
         check_address(members, id, udp)?;
         let url = new.url.as_deref().or_else(|| members.member_at(udp)?.url.as_deref());
@@ -189,6 +202,7 @@ fn check_address(members: &Members, id: u16, udp: &str) -> Result<(), String> {
 /// nothing, returns when the present document is committed.
 async fn commit(
     election: &Election,
+    if_unreadable: IfUnreadable,
     plan: impl Fn(&Members, &mut Directory) -> Result<Option<MemberChange>, String>,
 ) -> Result<ClusterView, Problem> {
     let deadline = Instant::now() + CHANGE_TIME_MAX;
@@ -208,13 +222,19 @@ async fn commit(
             let (version, before) = (view.status.document, directory(&view, &election.book));
             let mut after = before.clone();
             let member = plan(&members, &mut after).map_err(conflict)?;
-            let is_change = member.is_some() || after != before;
+            let writes_value = match (Directory::decode(&view.status.value), if_unreadable) {
+                (Ok(_), _) => member.is_some() || after != before,
+                (Err(_), IfUnreadable::Keep) => false,
+                (Err(ValueError::Damaged), IfUnreadable::Repair) => true,
+                (Err(error), IfUnreadable::Refuse | IfUnreadable::Repair) => return Err(unreadable(error)),
+            };
+            let is_change = member.is_some() || writes_value;
             if !is_change && view.is_committed() && view.has_lease {
                 return Ok(view);
             }
             // An empty change makes a new leader commit the document that it has inherited.
             if is_change || version.term.0 < view.status.term {
-                let value = if is_change { encode(&after, member)? } else { None };
+                let value = if writes_value { encode(&after, member)? } else { None };
                 match election.commander.change(version, member, value).await {
                     Ok(version) => written = is_change.then_some(version),
                     Err(DriverError::Change(
@@ -262,8 +282,11 @@ fn member_id(id: Result<Path<u16>, PathRejection>) -> Result<u16, Problem> {
     id.ok().map(|id| id.0).filter(|id| *id > 0).ok_or_else(|| Problem::bad_request("an id is a number from 1 to 65535"))
 }
 
-fn body<T>(body: Result<Json<T>, JsonRejection>) -> Result<T, Problem> {
-    body.map(|body| body.0).map_err(|rejection| Problem::new(rejection.status()).with_detail(rejection.body_text()))
+fn unreadable(error: ValueError) -> Problem {
+    match error {
+        ValueError::Later(later) => request::refusal(StatusCode::CONFLICT, "the shared value", later),
+        ValueError::Damaged => conflict(error.to_string()),
+    }
 }
 
 fn conflict(detail: String) -> Problem {

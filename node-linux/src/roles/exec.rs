@@ -187,7 +187,7 @@ impl<'a> Program<'a> {
         let mut guard = {
             let mut command = guard::command(self.schedule.lease, self.options);
             command.env("SYMPHONY_TERM", term.to_string()).env("SYMPHONY_ID", status.borrow().id.0.to_string());
-            command.env("SYMPHONY_VALUE", crate::election::user_value(&status.borrow()));
+            crate::election::export_value(&status.borrow(), &mut command);
             for variable in systemd::VARIABLES {
                 command.env_remove(variable);
             }

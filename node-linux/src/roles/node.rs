@@ -106,9 +106,9 @@ async fn run_hook(hook: &Path, status: &Status) {
         .env("SYMPHONY_TERM", status.term.to_string())
         .env("SYMPHONY_LEADER", leader)
         .env("SYMPHONY_ID", status.id.0.to_string())
-        .env("SYMPHONY_VALUE", election::user_value(status))
         .stdin(Stdio::null())
         .kill_on_drop(true);
+    election::export_value(status, command.as_std_mut());
     match tokio::time::timeout(HOOK_TIME_MAX, command.status()).await {
         Ok(Ok(ended)) if ExitStatus::success(&ended) => {}
         Ok(Ok(ended)) => tracing::warn!(hook = %hook.display(), %ended, "the hook failed"),
