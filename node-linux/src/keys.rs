@@ -2,6 +2,7 @@
 //!
 //! The file has one line `send ID KEY`, and a line `receive ID KEY` during a key rotation. ID is a number up to 255,
 //! and KEY is 64 hexadecimal digits. `#` begins a comment. The newer key has the next id; 0 follows 255.
+//! This is format 1. A later format has a line `format NUMBER`.
 //!
 //! The file must belong to the member's user or to root, and only its owner may have access. The group may read a file
 //! of root, because Docker and Kubernetes mount secrets that way for other users (mode 0440).
@@ -29,6 +30,9 @@ pub(crate) use hangup::{Hangups, reload_until};
 
 /// Prefix that separates the fingerprint from other hashes of a key.
 const FINGERPRINT_LABEL: &[u8] = b"symphony key fingerprint";
+
+/// The format of key files. It is not written, because release 0.1 refuses unknown lines.
+const FORMAT: u64 = 1;
 
 /// Largest key file, in bytes.
 const FILE_SIZE_MAX: u64 = 64 * 1024;
@@ -65,6 +69,17 @@ pub enum KeyFileError {
         line: usize,
         /// What is wrong.
         reason: String,
+    },
+    /// A later version has written the file.
+    #[error(
+        "{path}: the cluster's keys were written by a later version of Symphony (format {format}); run that version",
+        path = .path.display()
+    )]
+    LaterFormat {
+        /// The file.
+        path: PathBuf,
+        /// Its format.
+        format: u64,
     },
     /// The file belongs to another user, who can read and change it.
     #[error(
@@ -169,6 +184,9 @@ impl KeyFile {
         let size = usize::try_from(metadata.len().min(FILE_SIZE_MAX)).unwrap_or_default();
         let mut text = Zeroizing::new(String::with_capacity(size.saturating_add(1)));
         file.take(FILE_SIZE_MAX).read_to_string(&mut text).map_err(&io)?;
+        if let Some(format) = text.lines().filter_map(format_in).find(|format| *format > FORMAT) {
+            return Err(KeyFileError::LaterFormat { path: path.to_owned(), format });
+        }
         let malformed = |(line, reason)| KeyFileError::Malformed { path: path.to_owned(), line, reason };
         Ok((Self::parse(&text).map_err(malformed)?, metadata.uid()))
     }
@@ -176,7 +194,7 @@ impl KeyFile {
     fn parse(text: &str) -> Result<Self, (usize, String)> {
         let (mut send, mut receive): (Option<KeyEntry>, Option<KeyEntry>) = (None, None);
         let mut last = 1;
-        for (number, line) in text.lines().enumerate() {
+        for (number, line) in text.lines().enumerate().filter(|(_, line)| format_in(line) != Some(FORMAT)) {
             let line = line.split('#').next().unwrap_or_default();
             let mut words = line.split_whitespace();
             let Some(word) = words.next() else { continue };
@@ -283,6 +301,11 @@ impl fmt::Debug for KeyEntry {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{self}")
     }
+}
+
+/// Returns the number in a line `format NUMBER`.
+fn format_in(line: &str) -> Option<u64> {
+    line.split('#').next()?.trim().strip_prefix("format")?.trim().parse().ok()
 }
 
 #[cfg(test)]
