@@ -4,7 +4,8 @@
 //! that are refused never reach the election, so a stranger cannot fill a recording.
 //!
 //! A recording is a copy of the election and its checksum, followed by entries. An entry has a time, an [`Input`], and a
-//! checksum of the result. All of it is encoded with postcard, and only the same version of this crate can read it.
+//! checksum of the result. All of it is encoded with postcard. This is format 1, which has no mark. A later format
+//! begins with the text `symphony recording ` and its number in one byte: see [`format_of`].
 
 mod replay;
 
@@ -26,6 +27,19 @@ use crate::{
     types::{Incarnation, NodeId, Role, Term},
 };
 pub use replay::{Replay, ReplayError, Step};
+
+/// The format of the recordings that this version writes and replays.
+pub const FORMAT: u8 = 1;
+
+/// The first bytes of a recording of a format above 1.
+const MARK: &[u8] = b"symphony recording ";
+
+/// Returns the format of a recording. If that is above [`FORMAT`], [`ReplayError::Unreadable`] means that a later version
+/// has made the recording, and not that it is damaged.
+#[must_use]
+pub fn format_of(recording: &[u8]) -> u8 {
+    recording.strip_prefix(MARK).and_then(<[u8]>::first).copied().unwrap_or(1)
+}
 
 /// A call that may change an election.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -2,7 +2,7 @@
 
 use symphony_raft::{
     Change, Command, Event, Member, MemberChange, NodeId,
-    record::{Replay, ReplayError, Step},
+    record::{FORMAT, Replay, ReplayError, Step, format_of},
 };
 
 use crate::common::{Cluster, SECRET, VALUE_MAX, ms, voters};
@@ -71,6 +71,16 @@ fn a_replay_notices_missing_inputs_and_damage() {
         damaged[index] ^= 0x55;
         assert_eq!(replay(&damaged), Err(ReplayError::Unreadable));
     }
+}
+
+#[test]
+fn a_later_recording_is_told_from_a_damaged_one() {
+    let mut cluster = Cluster::voters(3);
+    cluster.node(1).begin_recording();
+    let recording = cluster.node(1).recording();
+    let later = [b"symphony recording \x02", recording].concat();
+    assert_eq!([recording, &recording[1..], &later].map(format_of), [FORMAT, FORMAT, 2]);
+    assert_eq!(replay(&later), Err(ReplayError::Unreadable));
 }
 
 #[test]

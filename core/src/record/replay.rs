@@ -1,6 +1,6 @@
 //! Feeds a recording to an election.
 
-use super::{Input, checksum, id_of, index_of, message_of};
+use super::{FORMAT, Input, checksum, format_of, id_of, index_of, message_of};
 use crate::{
     election::Election,
     encoding::fnv1a,
@@ -46,7 +46,7 @@ pub struct Step<const PEERS_MAX: usize, const VALUE_MAX: usize = 0> {
 /// Why a replay has ended early.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ReplayError {
-    /// The recording is damaged, or was made by another version.
+    /// The recording is damaged, or has a later format: see [`format_of`].
     Unreadable,
     /// The election has decided otherwise than the recorded one.
     Differs {
@@ -61,6 +61,9 @@ impl<'a, const PEERS_MAX: usize, const VALUE_MAX: usize> Replay<'a, PEERS_MAX, V
     /// # Errors
     /// [`ReplayError::Unreadable`].
     pub fn new(recording: &'a [u8]) -> Result<Self, ReplayError> {
+        if format_of(recording) > FORMAT {
+            return Err(ReplayError::Unreadable);
+        }
         let (election, rest) = postcard::take_from_bytes(recording).map_err(|_| ReplayError::Unreadable)?;
         let expected = fnv1a(recording.iter().take(recording.len() - rest.len()));
         match postcard::take_from_bytes::<u32>(rest) {

@@ -18,9 +18,13 @@ use crate::{
     output,
 };
 
+/// The format of the file. Each part of a node's recording has a format of its own.
+pub(super) const FORMAT: u64 = 1;
+
 /// The content of the file.
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub(super) struct RecordFile {
+    format: Option<u64>,
     pub(super) nodes: Vec<NodeRecording>,
     /// The members without a recording, and why.
     pub(super) missing: BTreeMap<u16, String>,
@@ -32,7 +36,7 @@ pub(super) fn run(node: &NodeTarget, out: &Path, sources: &Sources) -> ExitCode 
             client.get_json(url, "/v1/cluster", status::TIMEOUT).await.map_err(RequestError::at(url))?;
         let download =
             async |id| (id, client.get_json(url, &format!("/v1/cluster/nodes/{id}/recording"), ACTION_TIMEOUT).await);
-        let mut file = RecordFile::default();
+        let mut file = RecordFile { format: Some(FORMAT), ..RecordFile::default() };
         for (id, answer) in join_all(report.members.iter().map(|member| download(member.id))).await {
             match answer {
                 Ok(recording) => file.nodes.push(recording),

@@ -3,24 +3,33 @@
 mod clocks;
 mod words;
 
-use std::{collections::BTreeMap, fmt::Write as _, fs, path::PathBuf, process::ExitCode};
+use std::{
+    collections::BTreeMap,
+    fmt::Write as _,
+    fs, io,
+    path::{Path, PathBuf},
+    process::ExitCode,
+};
 
 use base64::{Engine as _, prelude::BASE64_STANDARD};
 use clap::Args;
 use serde::Serialize;
+use serde_json::Value;
 use symphony_adapters::driver::{PEERS_MAX, VALUE_MAX};
 use symphony_raft::{
     Instant,
     record::{self, Replay, ReplayError},
 };
+use thiserror::Error;
 
 use super::{
     manager::{format_time, print_answer},
-    record::{RecordFile, missing_text},
+    record::{FORMAT, RecordFile, missing_text},
     table::{self, BAD, BOLD, Cell},
 };
 use crate::{
     cluster::{NodeRecording, VERSION},
+    format::{self, LaterFormat},
     output,
 };
 
@@ -42,6 +51,37 @@ pub(crate) struct ReplayOptions {
     /// Print the steps as JSON
     #[arg(long)]
     json: bool,
+}
+
+/// Why a file cannot be read. The message follows its name.
+#[derive(Debug, Error)]
+enum FileError {
+    #[error("cannot be read: {0}")]
+    Io(#[from] io::Error),
+    #[error("is damaged, or is not a file of `symphony record`: {0}")]
+    Damaged(#[from] serde_json::Error),
+    #[error("{0}; replay it with that version")]
+    Later(#[from] LaterFormat),
+}
+
+/// Why a part of a node's recording does not replay.
+#[derive(Debug, Error)]
+enum PartError {
+    #[error("the recording is damaged")]
+    Damaged,
+    #[error("the recording {0}")]
+    Later(#[from] LaterFormat),
+    #[error("{}", ReplayError::Differs { at: *.0 })]
+    Differs(Instant),
+}
+
+impl From<ReplayError> for PartError {
+    fn from(error: ReplayError) -> Self {
+        match error {
+            ReplayError::Unreadable => Self::Damaged,
+            ReplayError::Differs { at } => Self::Differs(at),
+        }
+    }
 }
 
 /// The replay of one node.
@@ -76,10 +116,9 @@ struct TranscriptLine {
 
 pub(super) fn run(options: &ReplayOptions) -> ExitCode {
     let name = options.file.display();
-    let file: RecordFile = match fs::read(&options.file).map(|bytes| serde_json::from_slice(&bytes)) {
-        Ok(Ok(file)) => file,
-        Ok(Err(error)) => return output::fail(format_args!("{name} is not a file of `symphony record`: {error}")),
-        Err(error) => return output::fail(format_args!("cannot read {name}: {error}")),
+    let file = match read(&options.file) {
+        Ok(file) => file,
+        Err(error) => return output::fail(format_args!("{name} {error}")),
     };
     if let Some(id) = options.node.filter(|id| file.nodes.iter().all(|recording| recording.node != *id)) {
         return output::fail(format_args!("{name} has no recording of node {id}"));
@@ -96,6 +135,12 @@ pub(super) fn run(options: &ReplayOptions) -> ExitCode {
     if transcript.errors.is_empty() { printed } else { ExitCode::from(EXIT_DIFFERENT) }
 }
 
+fn read(path: &Path) -> Result<RecordFile, FileError> {
+    let json: Value = serde_json::from_slice(&fs::read(path)?)?;
+    format::check_json(&json, FORMAT)?;
+    Ok(serde_json::from_value(json)?)
+}
+
 impl Track {
     fn replay(recording: &NodeRecording, errors: &mut Vec<String>) -> Self {
         let NodeRecording { node, started_us, ref version, ref parts } = *recording;
@@ -103,8 +148,8 @@ impl Track {
         for (number, part) in (1..).zip(parts) {
             let Err(error) = track.replay_part(part) else { continue };
             let place = match error {
-                ReplayError::Differs { at } => format_micros(track.time_us(at)),
-                ReplayError::Unreadable => format!("part {number}"),
+                PartError::Differs(at) => format_micros(track.time_us(at)),
+                PartError::Damaged | PartError::Later(_) => format!("part {number}"),
             };
             let advice = if version == VERSION { String::new() } else { format!("; use symphony {version}") };
             errors.push(format!("Node {node}, {place}: {error}{advice}"));
@@ -112,8 +157,9 @@ impl Track {
         track
     }
 
-    fn replay_part(&mut self, part: &str) -> Result<(), ReplayError> {
-        let bytes = BASE64_STANDARD.decode(part).map_err(|_| ReplayError::Unreadable)?;
+    fn replay_part(&mut self, part: &str) -> Result<(), PartError> {
+        let bytes = BASE64_STANDARD.decode(part).map_err(|_| PartError::Damaged)?;
+        format::check(record::format_of(&bytes).into(), record::FORMAT.into())?;
         for step in Replay::new(&bytes)? {
             self.steps.push(step?);
         }

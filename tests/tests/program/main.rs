@@ -1,9 +1,11 @@
 //! Tests that start the program `symphony` and need nothing else.
 
 mod dev;
+mod formats;
 mod keys;
 mod members;
 mod operate;
+mod recordings;
 mod roles;
 
 /// Built from the same sources as these tests.
