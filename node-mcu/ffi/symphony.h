@@ -105,6 +105,15 @@
 // The private bytes of an sy_node.
 #define SY_NODE_SIZE (8 * ((56 + (30 * SY_MEMBERS_MAX)) + (SY_VALUE_MAX / 8)))
 
+// The first number of the release that last changed this header.
+#define SY_VERSION_MAJOR 0
+
+// The second number of that release.
+#define SY_VERSION_MINOR 2
+
+// Both numbers in one. A program works with a library of this version, and with every later one.
+#define SY_VERSION ((SY_VERSION_MAJOR * 1000) + SY_VERSION_MINOR)
+
 // The kinds of sy_output.
 typedef enum {
     // Save the state, then call sy_handle_saved(). A power failure must leave either the old state or the new one. If
@@ -354,6 +363,10 @@ typedef enum {
     SY_ERROR_KEYS = -103,
     // The seed, or the salt of a new node, is zero. Fill both with random bytes.
     SY_ERROR_NOT_RANDOM = -104,
+    // The program was compiled with the header of a later version. Link the library of that version.
+    SY_ERROR_LIBRARY_VERSION = -105,
+    // A later version of the library has written the state. Keep the state, and run that version.
+    SY_ERROR_STATE_LATER_FORMAT = -106,
 } sy_error;
 
 // The memory of a node. Do not copy it: two copies could vote twice in one term.
@@ -562,7 +575,7 @@ extern "C" {
 // `state` holds the bytes of the latest SY_SAVE. Pass NULL and 0 only if the node has never run. A node whose state is
 // lost or damaged needs a new id, because it has forgotten its vote.
 //
-// Errors: SY_ERROR_CONFIG_*, SY_ERROR_STATE_*, SY_ERROR_KEYS, SY_ERROR_NOT_RANDOM, SY_ERROR_NODE_SIZE.
+// Errors: SY_ERROR_CONFIG_*, SY_ERROR_STATE_*, SY_ERROR_KEYS, SY_ERROR_NOT_RANDOM, SY_ERROR_NODE_SIZE, SY_ERROR_LIBRARY_VERSION.
 int32_t sy_start(sy_node *node, size_t node_size, uint64_t now_us, const sy_config *config, const uint8_t *state, size_t state_size);
 
 // Fills `output` with the next thing to do. Call it in a loop, and again after any call that changes the node.
@@ -658,11 +671,24 @@ int32_t sy_get_status(const sy_node *node, uint64_t now_us, sy_status *status);
 // NULL. The sentences take 5 KiB of flash, unless this function is unused and you link with --gc-sections.
 const char *sy_text(int32_t code);
 
+// Returns the SY_VERSION of the library. sy_start() compares it with that of your header.
+uint32_t sy_library_version(void);
+
 #ifdef __cplusplus
 }  // extern "C"
 #endif  // __cplusplus
 
 #endif  /* SYMPHONY_H */
+
+// Makes sy_start() refuse a library that is older than this header.
+#ifndef sy_start
+static inline int32_t sy_start_checked(sy_node *node, size_t node_size, uint64_t now_us, const sy_config *config,
+                                       const uint8_t *state, size_t state_size) {
+    if (sy_library_version() < SY_VERSION) return SY_ERROR_LIBRARY_VERSION;
+    return sy_start(node, node_size, now_us, config, state, state_size);
+}
+#define sy_start sy_start_checked
+#endif
 
 // The library asserts the same sizes.
 #ifdef __cplusplus

@@ -102,6 +102,18 @@ static void mistakes_are_refused(void) {
     assert(strstr(sy_text(SY_ERROR_DATAGRAM_TOO_LONG), "whole buffer") && strstr(sy_text(12345), "Unknown"));
 }
 
+static void a_later_state_is_told_from_a_damaged_one(void) {
+    assert(sy_library_version() == SY_VERSION);
+    size_t size = saved[1].size;
+    saved[1].data[0]++;
+    sy_output before = saved[1];
+    assert(start(config(1)) == SY_ERROR_STATE_LATER_FORMAT);
+    assert(sy_recover(saved[1].data, SY_STATE_MAX, &size, NULL, 0) == SY_ERROR_STATE_LATER_FORMAT);
+    assert(size == before.size && memcmp(saved[1].data, before.data, size) == 0);
+    memset(saved[1].data, 0xff, size);
+    assert(start(config(1)) == SY_ERROR_STATE_UNKNOWN_FORMAT);
+}
+
 static void the_status_explains_an_election(void) {
     int id = leader();
     sy_status own = status(id), witness = status(3);
@@ -177,6 +189,7 @@ static void a_survivor_is_recovered(void) {
 int main(void) {
     void (*tests[])(void) = {
         mistakes_are_refused,
+        a_later_state_is_told_from_a_damaged_one,
         the_status_explains_an_election,
         commands_move_the_leadership,
         a_failed_write_is_repeated,

@@ -228,4 +228,8 @@ pub enum sy_error {
     SY_ERROR_KEYS = -103,
     /// The seed, or the salt of a new node, is zero. Fill both with random bytes.
     SY_ERROR_NOT_RANDOM = -104,
+    /// The program was compiled with the header of a later version. Link the library of that version.
+    SY_ERROR_LIBRARY_VERSION = -105,
+    /// A later version of the library has written the state. Keep the state, and run that version.
+    SY_ERROR_STATE_LATER_FORMAT = -106,
 }

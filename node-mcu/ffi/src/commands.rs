@@ -11,7 +11,7 @@ use crate::{
     node::{running_mut, sy_node},
     output::sy_version,
     required,
-    sizes::State,
+    version::decode_state,
 };
 
 /// Hands the leadership over to the node `to`, or to the best voter if `to` is SY_NOBODY.
@@ -120,7 +120,7 @@ pub unsafe extern "C" fn sy_recover(
         let size = required(size)?;
         // SAFETY: the caller passes that many bytes.
         let buffer = unsafe { bytes_mut(state, capacity) }?;
-        let mut state = State::decode(required(buffer.get(..*size))?)?;
+        let mut state = decode_state(required(buffer.get(..*size))?)?;
         let old = state.document().clone();
         // SAFETY: as above.
         state.recover(if value.is_null() { old.value() } else { unsafe { bytes(value, value_size) }? })?;

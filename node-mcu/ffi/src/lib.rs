@@ -19,6 +19,7 @@ pub mod node;
 
 pub mod commands;
 pub mod status;
+pub mod version;
 
 use codes::sy_error;
 use symphony_raft::{ChangeError, CommandError, ConfigError, DatagramError, NodeId, RecoverError, StateError};

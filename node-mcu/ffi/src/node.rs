@@ -12,6 +12,7 @@ use crate::{
     output::{sy_output, sy_output_kind::*},
     required,
     sizes::{Node, SY_NODE_SIZE, State},
+    version::decode_state,
 };
 
 /// The memory of a node. Do not copy it: two copies could vote twice in one term.
@@ -26,7 +27,7 @@ pub struct sy_node {
 /// `state` holds the bytes of the latest SY_SAVE. Pass NULL and 0 only if the node has never run. A node whose state is
 /// lost or damaged needs a new id, because it has forgotten its vote.
 ///
-/// Errors: SY_ERROR_CONFIG_*, SY_ERROR_STATE_*, SY_ERROR_KEYS, SY_ERROR_NOT_RANDOM, SY_ERROR_NODE_SIZE.
+/// Errors: SY_ERROR_CONFIG_*, SY_ERROR_STATE_*, SY_ERROR_KEYS, SY_ERROR_NOT_RANDOM, SY_ERROR_NODE_SIZE, SY_ERROR_LIBRARY_VERSION.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn sy_start(
     node: *mut sy_node,
@@ -49,7 +50,7 @@ pub unsafe extern "C" fn sy_start(
         let state = match state_size {
             0 => State::with_value(config.salt.to_le_bytes()),
             // SAFETY: the caller passes that many bytes.
-            _ => State::decode(unsafe { bytes(state, state_size) }?)?,
+            _ => decode_state(unsafe { bytes(state, state_size) }?)?,
         };
         let config = config.check()?;
         // SAFETY: an `sy_node` has the size and the alignment for a `Running`: see `layout`.
