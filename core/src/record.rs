@@ -34,8 +34,8 @@ pub const FORMAT: u8 = 1;
 /// The first bytes of a recording of a format above 1.
 const MARK: &[u8] = b"symphony recording ";
 
-/// Returns the format of a recording. If that is above [`FORMAT`], [`ReplayError::Unreadable`] means that a later version
-/// has made the recording, and not that it is damaged.
+/// Returns the format of a recording. If that is above [`FORMAT`], [`ReplayError::Unreadable`] means that a later
+/// version has made the recording, and not that it is damaged.
 #[must_use]
 pub fn format_of(recording: &[u8]) -> u8 {
     recording.strip_prefix(MARK).and_then(<[u8]>::first).copied().unwrap_or(1)

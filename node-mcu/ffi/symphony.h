@@ -575,7 +575,8 @@ extern "C" {
 // `state` holds the bytes of the latest SY_SAVE. Pass NULL and 0 only if the node has never run. A node whose state is
 // lost or damaged needs a new id, because it has forgotten its vote.
 //
-// Errors: SY_ERROR_CONFIG_*, SY_ERROR_STATE_*, SY_ERROR_KEYS, SY_ERROR_NOT_RANDOM, SY_ERROR_NODE_SIZE, SY_ERROR_LIBRARY_VERSION.
+// Errors: SY_ERROR_CONFIG_*, SY_ERROR_STATE_*, SY_ERROR_KEYS, SY_ERROR_NOT_RANDOM, SY_ERROR_NODE_SIZE,
+// SY_ERROR_LIBRARY_VERSION.
 int32_t sy_start(sy_node *node, size_t node_size, uint64_t now_us, const sy_config *config, const uint8_t *state, size_t state_size);
 
 // Fills `output` with the next thing to do. Call it in a loop, and again after any call that changes the node.

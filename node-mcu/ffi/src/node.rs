@@ -27,7 +27,8 @@ pub struct sy_node {
 /// `state` holds the bytes of the latest SY_SAVE. Pass NULL and 0 only if the node has never run. A node whose state is
 /// lost or damaged needs a new id, because it has forgotten its vote.
 ///
-/// Errors: SY_ERROR_CONFIG_*, SY_ERROR_STATE_*, SY_ERROR_KEYS, SY_ERROR_NOT_RANDOM, SY_ERROR_NODE_SIZE, SY_ERROR_LIBRARY_VERSION.
+/// Errors: SY_ERROR_CONFIG_*, SY_ERROR_STATE_*, SY_ERROR_KEYS, SY_ERROR_NOT_RANDOM, SY_ERROR_NODE_SIZE,
+/// SY_ERROR_LIBRARY_VERSION.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn sy_start(
     node: *mut sy_node,

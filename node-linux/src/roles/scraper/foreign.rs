@@ -43,7 +43,7 @@ impl ForeignLines {
         Ok(Self(lines))
     }
 
-    /// Writes the lines as they were. They must come before this program's lines, because the last line of a key counts.
+    /// Writes the lines as they were. They must precede this program's lines, because the latest line counts.
     pub(super) fn write(&self, output: &mut dyn Write) -> io::Result<()> {
         self.0.iter().try_for_each(|line| output.write_all(line).and_then(|()| output.write_all(b"\n")))
     }

@@ -73,7 +73,7 @@ impl Journal {
     }
 }
 
-/// Refuses a site's folder of a later format. A journal that cannot be read passes: it fails the runs of its site. Blocks.
+/// Refuses a site's folder of a later format. An unreadable journal passes, and fails its site's runs. Blocks.
 pub(super) fn check_format(folder: &Path) -> Result<(), LaterFormat> {
     let first = File::open(folder.join(FILE)).ok().and_then(|file| BufReader::new(file).split(b'\n').next()?.ok());
     check_line(&first.unwrap_or_default())

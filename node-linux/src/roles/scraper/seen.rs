@@ -79,7 +79,7 @@ impl Seen {
             Ok(())
         })?;
         if unreadable > 0 {
-            tracing::warn!(path = %self.path.display(), unreadable, "lines of this cache are no items, and are left out");
+            tracing::warn!(path = %self.path.display(), unreadable, "unreadable lines of this cache are left out");
         }
         let file = self.spool.flush()?.try_clone()?;
         fs::rename(self.path.with_added_extension("part"), &self.path)?;
