@@ -6,6 +6,7 @@ mod commands;
 mod compat;
 pub mod config;
 pub mod election;
+mod format;
 pub mod keys;
 pub mod logging;
 mod openapi;
