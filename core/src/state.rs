@@ -97,6 +97,13 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> PersistentState<PEERS_MAX, 
         }
     }
 
+    /// Returns whether a later version has written these bytes. Damaged bytes give `false`, although [`Self::decode`]
+    /// may find their format unknown too.
+    #[must_use]
+    pub fn is_of_later_format(bytes: &[u8]) -> bool {
+        bytes.first().is_some_and(|format| *format > FORMAT) && checked_body(bytes).is_some()
+    }
+
     /// Returns the node that this state belongs to; none before its first start, and in a state of format 1.
     #[must_use]
     pub fn id(&self) -> Option<NodeId> {

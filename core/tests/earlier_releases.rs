@@ -35,7 +35,9 @@ fn a_cut_state_is_damaged_and_one_of_a_later_format_is_unknown() {
         assert_eq!(State::decode_format_1(&STATE[..length]), Err(StateError::Corrupt), "{length}");
     }
     let mut later = acquainted_state().encode(&mut [0; State::SIZE_MAX]).unwrap().to_vec();
+    assert!(!State::is_of_later_format(&later) && !State::is_of_later_format(STATE));
     later[0] += 1;
+    assert!(State::is_of_later_format(&later));
     assert_eq!(State::decode_format_1(&later), Err(StateError::UnknownFormat));
 }
 

@@ -196,6 +196,8 @@ typedef enum {
     SY_ALARM_MEMBERS_DIFFER = 107,
     // This node has retired and needs a new id: it was started with the state of another node.
     SY_ALARM_RETIRED_OTHER_ID = 108,
+    // A peer runs release 0.0, and is ignored. Stop all nodes, upgrade them, keep their states, and start all.
+    SY_ALARM_PEER_TOO_OLD = 109,
 } sy_alarm_kind;
 
 // Why a node has its role, or why it makes no progress.

@@ -39,7 +39,7 @@ use sequential_storage::{
     cache::{Cache, Uncached},
     map::{MapConfig, MapConfigError, MapStorage},
 };
-use symphony_raft::{PersistentState, StateError};
+use symphony_raft::PersistentState;
 
 use crate::capacity::{PEERS_MAX, VALUE_MAX};
 
@@ -114,11 +114,11 @@ impl<F: NorFlash> Storage<F> {
 
 /// Decodes bytes whose checksum the map has checked.
 fn decode<E>(bytes: &[u8]) -> Result<PersistentState<PEERS_MAX, VALUE_MAX>, StorageError<E>> {
-    match PersistentState::decode(bytes).or_else(|_| PersistentState::decode_format_1(bytes)) {
-        Ok(state) => Ok(state),
-        Err(StateError::UnknownFormat) => Err(StorageError::Later),
-        Err(_) => Err(StorageError::Unreadable),
+    if PersistentState::<PEERS_MAX, VALUE_MAX>::is_of_later_format(bytes) {
+        return Err(StorageError::Later);
     }
+    let state = PersistentState::decode(bytes).or_else(|_| PersistentState::decode_format_1(bytes));
+    state.map_err(|_| StorageError::Unreadable)
 }
 
 /// Returns the error of the flash driver if there is one, or else `otherwise`.

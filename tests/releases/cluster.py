@@ -220,6 +220,13 @@ class Cluster:
 
         return wait_for("a leader that all nodes follow", agreed)
 
+    def hand_over(self, wanted):
+        """Returns whether this node leads. If not, asks the leader to hand over to it."""
+        node, _ = self.leader()
+        if node != wanted:
+            request(self.port[node], f"/v1/election/transfer?to={wanted}", "POST")
+        return node == wanted
+
     def scrape(self, program):
         """Changes all prices and publishes them. No manager may run, because one process has the queue's file."""
         self.shop.price += 1

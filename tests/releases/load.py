@@ -49,10 +49,19 @@ class Load:
             if request(port, "/v1/items", "POST", batch, leader["term"])[0] == 200:
                 self.acknowledged.append((id, node))
 
-    def reaches(self, node):
-        """Waits until this node has acknowledged some more writes."""
+    def goes_on(self):
+        """Waits until some more writes are acknowledged."""
         seen = len(self.acknowledged)
-        wait_for(f"writes on node {node}", lambda: [by for _, by in self.acknowledged[seen:]].count(node) >= 10)
+        wait_for("more writes", lambda: len(self.acknowledged) >= seen + 10)
+
+    def reaches(self, node):
+        """Makes this node the leader, and waits until it has acknowledged some more writes."""
+        seen = len(self.acknowledged)
+
+        def has_written():
+            return self.cluster.hand_over(node) and [by for _, by in self.acknowledged[seen:]].count(node) >= 10
+
+        wait_for(f"writes on node {node}", has_written)
 
     def check_leaders(self):
         holders, first_answers = {}, {}

@@ -71,23 +71,11 @@ def fill(cluster, program):
     cluster.deliver(program)
 
 
-def hand_over(cluster, wanted):
-    """Moves the leadership to this node, and returns it."""
-
-    def attempt():
-        node, _ = cluster.leader()
-        if node == wanted:
-            return node
-        request(cluster.port[node], f"/v1/election/transfer?to={wanted}", "POST")
-        return None
-
-    return wait_for(f"the leadership of node {wanted}", attempt)
-
-
 def data_and_interfaces_stay(old, new, cluster):
     """Stops all roles, and starts all again with the new program."""
     fill(cluster, old)
-    hand_over(cluster, cluster.leader()[0] % 3 + 1)
+    successor = cluster.leader()[0] % 3 + 1
+    wait_for("a second term", lambda: cluster.hand_over(successor))
     offered, metrics = set(interface.answers(old, cluster)), interface.metrics(cluster)
     term = cluster.leader()[1]
     cluster.stop("manager", *NODES)
@@ -121,21 +109,21 @@ def a_rolling_upgrade_loses_nothing(old, new, cluster):
 
     fill(cluster, old)
     with Load(cluster) as load:
-        load.reaches(hand_over(cluster, 1))
+        load.reaches(1)
         replace(1, new)
         # Each version leads the other, and takes items and files from it.
-        load.reaches(hand_over(cluster, 1))
+        load.reaches(1)
         deliver(old)
-        load.reaches(hand_over(cluster, 2))
+        load.reaches(2)
         deliver(new)
         # The release restarts on the migrated database, and on the files that the new program has written.
         replace(3, old)
         replace(1, old)
-        load.reaches(hand_over(cluster, 1))
+        load.reaches(1)
         deliver(old)
         for node in NODES:
             replace(node, new)
-            load.reaches(cluster.leader()[0])
+            load.goes_on()
         replace("ftp", new)
         deliver(new)
 
@@ -149,13 +137,13 @@ def a_mixed_cluster_raises_an_alarm(old, new, cluster):
     fill(cluster, old)
     cluster.stop("manager")
     with Load(cluster) as load:
-        load.reaches(cluster.leader()[0])
+        load.goes_on()
         for node in NODES:
             cluster.stop(node)
             cluster.start(new, node)
             if node == 1:
                 wait_for("the alarm", has_alarm)
-        load.reaches(cluster.leader()[0])
+        load.goes_on()
         wait_for("the end of the alarm", lambda: not has_alarm())
 
 

@@ -105,14 +105,14 @@ async fn start(
 ) -> Result<Pipeline, RunError> {
     // The parts talk over loopback without encryption. Sites may be on other machines.
     let tls = plan.config.tls.client()?;
+    // Opening the queue and the database migrates them. Whatever else can refuse the start must do so before.
+    let mailer = mailer(&plan.config.mail, &tls)?;
+    for node in plan.nodes.values() {
+        election::prepare(&node.config.node).await?;
+    }
     let broker = Arc::new(EmbeddedBroker::open(plan.config.broker.url.expose(), &plan.config.broker.queue).await?);
     plan.write_token()?;
     let Plan { config, sites, nodes, shop, ftp, manager, control, addresses, .. } = plan;
-    // Opening the database migrates it. Whatever else can refuse the start must do so before.
-    let mailer = mailer(&config.mail, &tls)?;
-    for node in nodes.values() {
-        election::prepare(&node.config.node).await?;
-    }
     let database = Database::open_with_tls(config.database.url.expose(), &tls).await?;
 
     let called = |socket: TcpListener| super::with_hosts(Listener::from(socket), &config);

@@ -114,6 +114,7 @@ impl From<Alarm> for sy_alarm {
             Alarm::Impostor { peer } => (SY_ALARM_IMPOSTOR, Some(peer)),
             Alarm::PeerRolledBack { peer } => (SY_ALARM_PEER_ROLLED_BACK, Some(peer)),
             Alarm::MembersDiffer { peer } => (SY_ALARM_MEMBERS_DIFFER, Some(peer)),
+            Alarm::PeerTooOld { peer } => (SY_ALARM_PEER_TOO_OLD, Some(peer)),
             _ => return Self::default(),
         };
         Self { kind: kind as i32, peer: id_or_nobody(peer) }

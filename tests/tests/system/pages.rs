@@ -26,6 +26,7 @@ use Runner::{Board, Here, Reads, Scripts};
 
 /// Page, section title (`""` for the whole page), and the runner of its commands.
 const RUNNERS: &[(&str, &str, Runner)] = &[
+    ("README.md", "Install", Scripts(&[".ci/steps/install"])),
     ("README.md", "Try it", Here(&["curl"], reader::tries_it)),
     ("README.md", "Track a price", Here(&["curl"], reader::tracks_prices)),
     ("README.md", "Run the tests", Scripts(&[".ci/steps/test"])),
