@@ -91,7 +91,8 @@ def data_and_interfaces_stay(old, new, cluster):
     assert_kept(offered, set(interface.answers(new, cluster)), "routes and fields")
     # A counter appears with its first event, which need not have happened.
     compiled = Path(new).read_bytes()
-    assert_kept(metrics, interface.metrics(cluster) | {name for name in metrics if name.encode() in compiled}, "metrics")
+    known = {name for name in metrics if name.encode() in compiled}
+    assert_kept(metrics, interface.metrics(cluster) | known, "metrics")
     cluster.stop("manager")
     run(new, cluster.folder, "scraper", "--once")
     assert not Sqlite(cluster.folder / "queue.db").rows("broker_message"), "the scraper has not understood its journal"
@@ -132,7 +133,8 @@ def a_mixed_cluster_raises_an_alarm(old, new, cluster):
     """An operator upgrades one node after the other, although the release does not allow it."""
 
     def has_alarm():
-        return re.search(r'^symphony_alarm\{.*"peer_too_old".*\} 1', request(cluster.port[1], "/metrics")[1], re.MULTILINE)
+        page = request(cluster.port[1], "/metrics")[1]
+        return re.search(r'^symphony_alarm\{.*"peer_too_old".*\} 1', page, re.MULTILINE)
 
     fill(cluster, old)
     cluster.stop("manager")
