@@ -196,7 +196,7 @@ impl<const PEERS_MAX: usize> Endpoint<PEERS_MAX> {
     #[must_use]
     pub fn next_deadline(&self) -> Instant {
         let has_result = self.stage == Stage::Changed || self.news().is_some();
-        time::from_instant(if has_result { self.now } else { self.deadline })
+        time::from_instant(if has_result { self.now } else { self.deadline.max(self.now) })
     }
 
     /// Returns the role of this node.
