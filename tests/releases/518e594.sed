@@ -10,3 +10,5 @@ s/\(sqlx::FromRow\|PoolConfig\|RustlsConnector\|EnvFilter\|filter::ParseError\),
 s/, \(sqlx::FromRow\|PoolConfig\|RustlsConnector\)\([,})]\)/\2/
 /^use tracing_subscriber::EnvFilter;/d
 /^#\[derive(sqlx::FromRow)\]/d
+# Today's tests build embassy-time with another tick rate.
+/assert!(TICK_HZ.is_multiple_of/d
