@@ -8,6 +8,14 @@ use symphony_core::{
     Incarnation, Instant, Key, KeyRing, KnownPeer, Member, Message, NodeId, Role, Saved, Session, Term, Timing,
     secure::{Ends, Envelope, Text},
 };
+#[expect(
+    unused_imports,
+    reason = "cargo-semver-checks cannot see whether exports of another crate are still there"
+)]
+use symphony_core::{
+    CommandError as _, DatagramError as _, MEMBERS_MAX as _, Retirement as _,
+    secure::{Alarm as _, DatagramError as _, KEY_SIZE as _, Key as _, KeyRing as _, Retirement as _},
+};
 use symphony_raft::{self as raft, Change, DocumentVersion, MemberChange, Node, Output, PersistentState};
 
 const CLUSTER: ClusterId = ClusterId([1; 16]);
