@@ -105,7 +105,7 @@ fn play(command: &RoleCommand, loaded: Loaded) -> ExitCode {
     let result = runtime.block_on(async {
         let shutdown = Shutdown::on_signals().map_err(RunError::system("wait for signals"))?;
         tracing::info!(role = %command.role(), version = env!("CARGO_PKG_VERSION"), "starting");
-        roles::run(command, config, sites, policy, shutdown).await
+        Box::pin(roles::run(command, config, sites, policy, shutdown)).await
     });
     runtime.shutdown_timeout(RUNTIME_END_MAX);
     match result {
