@@ -1,5 +1,5 @@
-//! What the deprecated crate `symphony-core` needs beyond the interface of this crate. The hidden functions are no
-//! interface for other programs.
+//! What the deprecated crate `symphony-core` and the migration of state files need beyond the interface of this crate.
+//! The hidden functions are no interface for other programs.
 
 use heapless::Vec;
 

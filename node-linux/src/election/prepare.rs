@@ -32,7 +32,6 @@ pub(crate) async fn prepare(node: &config::Node) -> Result<Prepared, ElectionErr
         udp::bind(node.listen).await.map_err(|source| ElectionError::Socket { address: node.listen, source })?;
     let stored = open_existing(&node.state)?;
     let (cluster, timing) = (cluster_id(&node.cluster), timing(node));
-    let found = |id| Config::new(cluster, NodeId(id), &first_members(node), timing, keys.ring(), seed);
     let config = match &stored {
         Some((_, state)) if state.document().version() >= DocumentVersion::FIRST => {
             let id = state.id().map_or(node.id, |id| id.0);
@@ -41,11 +40,11 @@ pub(crate) async fn prepare(node: &config::Node) -> Result<Prepared, ElectionErr
             }
             Some(Config::join(cluster, NodeId(id), &[], timing, keys.ring(), seed)?)
         }
-        Some((_, state)) => compat::migrated_id(node, state)?.map(found).transpose()?,
+        Some((_, state)) => compat::migrated_config(node, state, keys.ring(), seed)?,
         None => None,
     };
     if config.is_none() && !node.may_join() {
-        found(node.id)?;
+        Config::new(cluster, NodeId(node.id), &first_members(node), timing, keys.ring(), seed)?;
     }
     Ok(Prepared { keys, seed, socket, stored, config })
 }

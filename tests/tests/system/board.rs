@@ -20,7 +20,7 @@ type BoardTest = fn(&Path);
 
 pub(crate) fn trials() -> Vec<Trial> {
     let programs = programs();
-    let tests: [(&str, BoardTest); 12] = [
+    let tests: [(&str, BoardTest); 13] = [
         ("a board joins, elects a server that it never knew, and leaves", joins_elects_and_leaves),
         ("a witness elects the remaining server", a_witness_elects_the_remaining_server),
         ("a voter elects the remaining server", a_voter_elects_the_remaining_server),
@@ -29,7 +29,8 @@ pub(crate) fn trials() -> Vec<Trial> {
         ("a board that is reset after its vote does not vote again", reset_after_its_vote),
         ("a board that is reset during its vote does not vote twice", reset_during_its_vote),
         ("the state survives a power failure and a fault", the_state_survives_a_power_failure_and_a_fault),
-        ("the flash of release 0.0 is migrated", the_flash_of_release_0_0_is_migrated),
+        ("the flash of release 0.0 is migrated", |folder| starts_on_the_flash_of_release_0_0(folder, false)),
+        ("the flash of release 0.0 may join", |folder| starts_on_the_flash_of_release_0_0(folder, true)),
         ("a flood of datagrams from strangers does no harm", a_flood_from_strangers_does_no_harm),
         ("a member that is switched off does not delay others", a_member_that_is_off_does_not_delay_others),
         ("an idle board sleeps", an_idle_board_sleeps),
@@ -278,9 +279,11 @@ fn the_state_survives_a_power_failure_and_a_fault(folder: &Path) {
     println!("{}", board.log());
 }
 
-fn the_flash_of_release_0_0_is_migrated(folder: &Path) {
+/// The board of docker-compose.yml `joins`.
+fn starts_on_the_flash_of_release_0_0(folder: &Path, joins: bool) {
     let members = [Member::voter(1), Member::voter(2), Member::witness(BOARD)];
-    let cluster = BoardCluster::new("board of release 0.0", &members);
+    let mut cluster = BoardCluster::new("board of release 0.0", &members);
+    cluster.board_joins = joins;
     // The marker of a page, and the header and key of an item. The state has boot 3, term 300, a vote for node 2, and
     // two peers that the board has not met.
     let head = hex::decode("0000000089863a1226009ff200").unwrap();
@@ -291,7 +294,7 @@ fn the_flash_of_release_0_0_is_migrated(folder: &Path) {
 
     let mut board = Board::start(folder, &cluster);
     assert_eq!(board.starts(), [(300, 3)]);
-    let _server = Server::start(folder, &cluster, 1);
+    let _servers = [1, 2].map(|id| Server::start(folder, &cluster, id));
     assert!(wait_until(PATIENCE, || board.leader().is_some_and(|(term, _)| term > 300)), "{}", board.log());
     board.reset();
     assert!(matches!(board.starts()[1], (301.., 4)), "{}", board.log());
