@@ -7,7 +7,7 @@ use symphony_adapters::{
     store::{State, Store, StoreError},
     udp,
 };
-use symphony_raft::{Config, DocumentVersion, NodeId};
+use symphony_raft::{DocumentVersion, NodeId};
 use tokio::net::UdpSocket;
 
 use super::{ElectionError, NodeConfig, cluster_id, compat, first_members, timing};
@@ -38,13 +38,13 @@ pub(crate) async fn prepare(node: &config::Node) -> Result<Prepared, ElectionErr
             if id != node.id && !node.may_join() {
                 return Err(ElectionError::OtherId(id));
             }
-            Some(Config::join(cluster, NodeId(id), &[], timing, keys.ring(), seed)?)
+            Some(NodeConfig::join(cluster, NodeId(id), &[], timing, keys.ring(), seed)?)
         }
         Some((_, state)) => compat::migrated_config(node, state, keys.ring(), seed)?,
         None => None,
     };
     if config.is_none() && !node.may_join() {
-        Config::new(cluster, NodeId(node.id), &first_members(node), timing, keys.ring(), seed)?;
+        NodeConfig::new(cluster, NodeId(node.id), &first_members(node), timing, keys.ring(), seed)?;
     }
     Ok(Prepared { keys, seed, socket, stored, config })
 }
