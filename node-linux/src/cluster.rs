@@ -27,7 +27,6 @@ use tokio::{
 use crate::{
     config,
     election::{directory::AddressBook, members},
-    roles::web::leadership::LeadershipHandle,
 };
 pub(crate) use actions::{ACTION_TIMEOUT, NodeRecording, Pause, Switchover};
 pub(crate) use api::describe;
@@ -49,8 +48,8 @@ pub(crate) struct Cluster {
     book: Arc<AddressBook>,
     client: WebClient,
     health: Health,
-    /// Without a database, a leader accepts writes as soon as it has its lease.
-    leadership: Option<LeadershipHandle>,
+    /// Returns whether this node would accept writes if it had the lease.
+    is_promoted: Arc<dyn Fn() -> bool + Send + Sync>,
     election_timeout_max: Duration,
     /// None if the file must stay as it is.
     history_file: Option<Arc<HistoryFile>>,
@@ -71,7 +70,7 @@ impl Cluster {
         book: AddressBook,
         client: WebClient,
         health: Health,
-        leadership: Option<LeadershipHandle>,
+        is_promoted: impl Fn() -> bool + Send + Sync + 'static,
     ) -> Self {
         let (history_file, tenures) = HistoryFile::open(settings.state.with_added_extension("history")).unzip();
         let Status { id, term, .. } = *driver.status().borrow();
@@ -85,7 +84,7 @@ impl Cluster {
             book: Arc::new(book),
             client,
             health,
-            leadership,
+            is_promoted: Arc::new(is_promoted),
             election_timeout_max: settings.election_timeout_max,
             history_file: history_file.map(Arc::new),
             saved: Arc::new(Mutex::new(records.clone())),

@@ -131,7 +131,7 @@ impl Cluster {
         let status = self.status.borrow().clone();
         let inspection = self.inspect().await?;
         let lease = status.lease.and_then(Lease::remaining);
-        let is_promoted = self.leadership.as_ref().is_none_or(|leadership| leadership.current().promoted.is_some());
+        let is_promoted = (self.is_promoted)();
         let mut alarms: Vec<_> = status.alarms.iter().map(ToString::to_string).collect();
         alarms.extend(status.store_error.iter().map(|error| format!("cannot save its state: {error}")));
         for dependency in self.health.report().dependencies {

@@ -52,7 +52,7 @@ pub(super) async fn run(
     health.dependency("leader").down("no leader yet");
     let stopped = CancellationToken::new();
     let mut routes = operations(&health).merge(election::probes::routes(driver.status()));
-    let cluster = Cluster::start(settings, &driver, book.clone(), client, health.clone(), None);
+    let cluster = Cluster::start(settings, &driver, book.clone(), client, health.clone(), || true);
     routes = routes.merge(cluster.routes(config.api.bearer().ok()));
     routes = routes.merge(election::api::routes(driver.commander(), driver.status(), book, config.api.bearer().ok()));
     let operations = task::spawn(serve(listener, routes, stopped.clone()));

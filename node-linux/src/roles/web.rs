@@ -129,8 +129,9 @@ impl WebNode {
         let token = bearer.clone();
         let state = WebState { database: database.clone(), leadership, bearer, health: health.clone(), retention };
         let address = listener.local_addr().map_err(RunError::system("learn its own address"))?;
-        let leadership = Some(state.leadership.clone());
-        let cluster = Cluster::start(&book.node, &driver, book.clone(), client, health.clone(), leadership);
+        let leadership = state.leadership.clone();
+        let is_promoted = move || leadership.current().promoted.is_some();
+        let cluster = Cluster::start(&book.node, &driver, book.clone(), client, health.clone(), is_promoted);
         let election = election::api::routes(driver.commander(), driver.status(), book, Some(token.clone()));
         let election = election.merge(cluster.routes(Some(token)));
         let own_url = format!("{}://{}", listener.scheme(), config::reachable(address));
