@@ -11,6 +11,7 @@ pub mod keys;
 pub mod logging;
 mod openapi;
 mod output;
+mod own_client;
 pub mod roles;
 pub mod shutdown;
 mod systemd;

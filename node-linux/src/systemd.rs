@@ -9,7 +9,7 @@ use sd_notify::NotifyState;
 use symphony_adapters::driver::Commander;
 use tokio::time::sleep;
 
-use crate::roles::web::watchdog::own_client;
+use crate::own_client::own_client;
 
 /// Variables that systemd means for this process, not for its children.
 pub(crate) const VARIABLES: [&str; 3] = ["NOTIFY_SOCKET", "WATCHDOG_USEC", "WATCHDOG_PID"];

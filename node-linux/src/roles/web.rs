@@ -13,7 +13,7 @@ mod retention;
 mod server;
 mod state;
 mod ticks;
-pub(crate) mod watchdog;
+mod watchdog;
 
 use std::{io, time::Duration};
 

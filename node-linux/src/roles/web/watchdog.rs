@@ -9,6 +9,8 @@ use std::time::Duration;
 use symphony_adapters::{driver::Commander, tls};
 use tokio::time::{Instant, sleep};
 
+use crate::own_client::own_client;
+
 /// Intervals of the watchdog.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Timing {
@@ -41,19 +43,6 @@ pub(crate) async fn run(base_url: &str, commander: &Commander, timing: Timing) {
     while commander.feed_watchdog(timing.patience).await.is_ok() {
         wait_for_answer(&client, &url, timing).await;
     }
-}
-
-/// Returns a client for this process's own server, which opens a new connection for each request. Logs a failure.
-pub(crate) fn own_client(timeout: Duration) -> Option<reqwest::Client> {
-    reqwest::Client::builder()
-        .no_proxy()
-        .timeout(timeout)
-        .pool_max_idle_per_host(0)
-        // The certificate may lack the local address. The request has no secret.
-        .tls_danger_accept_invalid_certs(true)
-        .build()
-        .inspect_err(|error| tracing::error!(error = tls::describe(error), "no watchdog for the HTTP server"))
-        .ok()
 }
 
 /// Returns when the server has responded. After the watchdog has expired, several responses in a row are needed.
