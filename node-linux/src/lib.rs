@@ -43,8 +43,8 @@ const RUNTIME_END_MAX: Duration = Duration::from_secs(5);
 /// configuration. A second signal ends the process at once, with 128 and the number of the signal.
 #[must_use]
 pub fn main() -> ExitCode {
-    if let Some(code) = roles::exec::guard::main() {
-        return code;
+    if let Some(ended) = roles::exec::guard::main() {
+        return ended.unwrap_or_else(output::fail);
     }
     symphony_adapters::tls::install_provider();
     let cli = match Cli::try_parse() {

@@ -153,7 +153,7 @@ pub(crate) async fn run(
         RoleCommand::Ftp(_) => ftp::run(config, shutdown).await,
         RoleCommand::Node(_) => node::run(&config, None, shutdown).await,
         RoleCommand::Exec(options) => {
-            node::run(&config, Some(exec::Program::new(options, &config.node)?), shutdown).await
+            node::run(&config, Some(exec::Program::new(options.job(), &config.node)?), shutdown).await
         }
         RoleCommand::Dev(options) => dev::run(options, config, sites, policy, shutdown).await,
     }

@@ -10,6 +10,7 @@ use super::{
     options::{Options, setting},
 };
 use crate::config::{self, Role, Setting};
+use crate::roles::exec::Job;
 
 /// The default data folder of `dev`.
 pub(crate) const DATA_FOLDER: &str = "symphony-data";
@@ -154,10 +155,16 @@ pub(crate) struct ExecOptions {
     json: bool,
     /// Do not put the program into a cgroup; its children are still found and killed
     #[arg(long)]
-    pub(crate) no_cgroup: bool,
+    no_cgroup: bool,
     /// The program and its arguments; it must stay in the foreground
     #[arg(last = true, required = true, value_name = "COMMAND")]
-    pub(crate) command: Vec<OsString>,
+    command: Vec<OsString>,
+}
+
+impl ExecOptions {
+    pub(crate) fn job(&self) -> Job {
+        Job { command: self.command.clone(), no_cgroup: self.no_cgroup }
+    }
 }
 
 #[derive(Debug, Args)]

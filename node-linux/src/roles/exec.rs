@@ -13,7 +13,7 @@ pub(crate) mod guard;
 
 use std::{
     env,
-    ffi::OsStr,
+    ffi::{OsStr, OsString},
     io,
     os::{fd::OwnedFd, unix::ffi::OsStrExt as _},
     path::Path,
@@ -37,7 +37,7 @@ use tokio::{
 use tokio_util::sync::CancellationToken;
 
 use super::RunError;
-use crate::{cli::roles::ExecOptions, config, systemd};
+use crate::{config, systemd};
 
 /// Backoff before this node starts a program that has failed on it.
 const RESTART_MIN: Duration = Duration::from_secs(1);
@@ -45,6 +45,15 @@ const RESTART_MAX: Duration = Duration::from_secs(30);
 
 /// With a shorter lease, a busy machine interrupts the program.
 const LEASE_ADVISED_MIN: Duration = Duration::from_secs(1);
+
+/// What to run on the leader.
+#[derive(Clone, Debug)]
+pub(crate) struct Job {
+    /// The program and its arguments.
+    pub(crate) command: Vec<OsString>,
+    /// Whether the program runs without a cgroup of its own.
+    pub(crate) no_cgroup: bool,
+}
 
 /// The times that follow from the length of a lease.
 #[derive(Clone, Copy)]
@@ -79,15 +88,15 @@ enum Outcome {
 }
 
 /// A program for the leader.
-pub(super) struct Program<'a> {
-    options: &'a ExecOptions,
+pub(super) struct Program {
+    job: Job,
     schedule: Schedule,
 }
 
-impl<'a> Program<'a> {
+impl Program {
     /// Checks the program and the timing now, so that a mistake does not wait for the first failover.
-    pub(super) fn new(options: &'a ExecOptions, node: &config::Node) -> Result<Self, RunError> {
-        if let Some(name) = options.command.first().filter(|name| !is_program(name)) {
+    pub(super) fn new(job: Job, node: &config::Node) -> Result<Self, RunError> {
+        if let Some(name) = job.command.first().filter(|name| !is_program(name)) {
             return Err(RunError::NoProgram(name.into()));
         }
         let schedule = Schedule { lease: node.election_timeout_min };
@@ -101,7 +110,7 @@ impl<'a> Program<'a> {
                 schedule.grace()
             );
         }
-        Ok(Self { options, schedule })
+        Ok(Self { job, schedule })
     }
 
     /// Runs the program in every leadership. Returns after `shutdown`, when all its processes have ended.
@@ -185,7 +194,7 @@ impl<'a> Program<'a> {
     ) -> io::Result<Outcome> {
         let (socket, guards_socket) = UnixStream::pair()?;
         let mut guard = {
-            let mut command = guard::command(self.schedule.lease, self.options);
+            let mut command = guard::command(self.schedule.lease, &self.job);
             command.env("SYMPHONY_TERM", term.to_string()).env("SYMPHONY_ID", status.borrow().id.0.to_string());
             crate::election::export_value(&status.borrow(), &mut command);
             for variable in systemd::VARIABLES {

@@ -35,7 +35,7 @@ const HOOK_TIME_MAX: Duration = Duration::from_secs(30);
 
 pub(super) async fn run(
     config: &Config,
-    program: Option<Program<'_>>,
+    program: Option<Program>,
     shutdown: CancellationToken,
 ) -> Result<(), RunError> {
     let settings = &config.node;

@@ -32,9 +32,9 @@ use rustix::{
 };
 use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM};
 use symphony_adapters::lease::BootTime;
+use thiserror::Error;
 
-use super::{Schedule, cgroup::Cgroup, descendants};
-use crate::{cli::roles::ExecOptions, output};
+use super::{Job, Schedule, cgroup::Cgroup, descendants};
 
 /// The guard's report that the program did not end by itself.
 pub(super) const STOPPING: &str = "stopping";
@@ -51,6 +51,22 @@ read -r _
 kill -s KILL -- "-$PROGRAM" "$!"
 [ -z "$CGROUP" ] || { sleep 1; rmdir "$CGROUP"; }"#;
 
+/// Why a guard or a gate failed.
+#[derive(Debug, Error)]
+pub(crate) enum GuardError {
+    /// The system refused something to the guard.
+    #[error("cannot guard the program: {0}")]
+    Guard(io::Error),
+    /// The program did not start.
+    #[error("cannot run {}: {error}", program.display())]
+    Run {
+        /// The name of the program.
+        program: OsString,
+        /// Error of the system.
+        error: io::Error,
+    },
+}
+
 #[derive(Parser)]
 enum Internal {
     Guard {
@@ -66,24 +82,25 @@ enum Internal {
 }
 
 /// Runs this process as a guard or a gate; returns none if it is neither.
-pub(crate) fn main() -> Option<ExitCode> {
+pub(crate) fn main() -> Option<Result<ExitCode, GuardError>> {
     env::args_os().nth(1).filter(|first| first == INTERNAL)?;
     Some(match Internal::parse_from(env::args_os().skip(1)) {
-        Internal::Guard { lease, no_cgroup, command } => guard(Schedule { lease }, no_cgroup, &command)
-            .unwrap_or_else(|error| output::fail(format_args!("cannot guard the program: {error}"))),
-        Internal::Gate { .. } if io::stdin().read_exact(&mut [0]).is_err() => ExitCode::FAILURE,
+        Internal::Guard { lease, no_cgroup, command } => {
+            guard(Schedule { lease }, no_cgroup, &command).map_err(GuardError::Guard)
+        }
+        Internal::Gate { .. } if io::stdin().read_exact(&mut [0]).is_err() => Ok(ExitCode::FAILURE),
         Internal::Gate { program, arguments } => {
             let error = Command::new(&program).args(arguments).stdin(Stdio::null()).exec();
-            output::fail(format_args!("cannot run {}: {error}", program.display()))
+            Err(GuardError::Run { program, error })
         }
     })
 }
 
 /// Returns the command that starts a guard. Its exit code is that of a program that has ended by itself.
-pub(super) fn command(lease: Duration, options: &ExecOptions) -> Command {
+pub(super) fn command(lease: Duration, job: &Job) -> Command {
     let mut command = internal("guard");
-    command.arg(humantime::format_duration(lease).to_string()).args(options.no_cgroup.then_some("--no-cgroup"));
-    command.arg("--").args(&options.command);
+    command.arg(humantime::format_duration(lease).to_string()).args(job.no_cgroup.then_some("--no-cgroup"));
+    command.arg("--").args(&job.command);
     command
 }
 
