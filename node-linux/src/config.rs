@@ -14,6 +14,7 @@ mod deserialize;
 pub(crate) mod duration;
 mod environment;
 mod error;
+mod ftp;
 mod known;
 mod limit;
 mod load;
@@ -32,6 +33,7 @@ mod tree;
 mod validate;
 
 pub use error::ConfigError;
+pub(crate) use ftp::{ftp_client, ftp_server};
 pub use load::{Loaded, Setting, Sources};
 pub(crate) use retention_policy::RetentionPolicy;
 pub use role::Role;

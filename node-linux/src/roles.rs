@@ -4,7 +4,7 @@ mod cached;
 mod dependencies;
 pub(crate) mod dev;
 pub(crate) mod exec;
-pub(crate) mod ftp;
+mod ftp;
 mod gauge;
 pub mod manager;
 mod node;

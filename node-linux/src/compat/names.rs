@@ -64,12 +64,12 @@ pub(crate) mod election {
 pub mod ftp {
     use symphony_adapters::ftp_server::{FtpServer, FtpServerError};
 
-    use crate::{config, roles};
+    use crate::config;
 
     /// Opens the server's socket. The server answers from [`FtpServer::serve`] on.
     #[deprecated(since = "0.2.0", note = "use `symphony_adapters::ftp_server::FtpServer::bind`")]
     pub async fn bind(settings: &config::FtpServer) -> Result<FtpServer, FtpServerError> {
-        roles::ftp::bind(settings).await
+        FtpServer::bind(config::ftp_server(settings)).await
     }
 }
 

@@ -55,10 +55,7 @@ use tokio::{sync::watch, time};
 use tokio_util::sync::CancellationToken;
 
 use super::{RunError, dependencies::finish, listen_with};
-use crate::{
-    config::{self, Config, SiteSettings},
-    roles::ftp,
-};
+use crate::config::{self, Config, SiteSettings};
 pub use deliver::{Upload, UploadError};
 pub use error::ScrapeError;
 pub use progress::{Progress, SiteProgress, Totals};
@@ -114,7 +111,7 @@ pub(crate) struct FtpUpload {
 
 impl FtpUpload {
     pub(crate) fn new(ftp: &config::Ftp, tls: &Tls) -> Self {
-        Self { settings: ftp::client(ftp, tls), folder: ftp.folder.clone() }
+        Self { settings: config::ftp_client(ftp, tls), folder: ftp.folder.clone() }
     }
 }
 

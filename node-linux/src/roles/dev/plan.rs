@@ -18,7 +18,7 @@ use crate::{
     config::{self, Config, Member, MemberKind, Secret, SiteSettings},
     election::ElectionError,
     keys,
-    roles::{RunError, ftp, listen},
+    roles::{RunError, listen},
 };
 
 /// Web nodes, by id.
@@ -196,11 +196,11 @@ async fn take(port: u16) -> Result<TcpListener, RunError> {
 
 async fn bind_ftp(config: &mut Config) -> Result<FtpServer, RunError> {
     config.ftp_server.listen = loopback(2121);
-    if let Ok(server) = ftp::bind(&config.ftp_server).await {
+    if let Ok(server) = FtpServer::bind(config::ftp_server(&config.ftp_server)).await {
         return Ok(server);
     }
     config.ftp_server.listen = loopback(0);
-    Ok(ftp::bind(&config.ftp_server).await?)
+    Ok(FtpServer::bind(config::ftp_server(&config.ftp_server)).await?)
 }
 
 /// Binds the default port of a web node, or the next free one. Also returns its reservation.

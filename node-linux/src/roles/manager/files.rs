@@ -27,10 +27,7 @@ use tokio_util::sync::CancellationToken;
 
 use self::{cleanup::Cleanup, memory::Memory};
 use super::{pipeline_api::Backlog, route::Route};
-use crate::{
-    config,
-    roles::{ftp, gauge::as_gauge},
-};
+use crate::{config, roles::gauge::as_gauge};
 
 /// Largest file that the leader accepts, in bytes.
 const FILE_SIZE_MAX: u64 = 64 * 1024 * 1024;
@@ -92,7 +89,7 @@ impl Files {
         route: Route,
         health: Dependency,
     ) -> Self {
-        let settings = ftp::client(server, tls);
+        let settings = config::ftp_client(server, tls);
         Self {
             settings,
             folder: server.folder.clone(),

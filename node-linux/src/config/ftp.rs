@@ -2,38 +2,34 @@
 
 use symphony_adapters::{
     ftp::{FtpSettings, Security},
-    ftp_server::{FtpServer, FtpServerError, FtpServerSettings},
+    ftp_server::FtpServerSettings,
     tls::Tls,
 };
 
-use crate::config;
+use super::{Ftp, FtpServer, FtpTls};
 
 /// Returns the settings of the client.
-pub(crate) fn client(ftp: &config::Ftp, tls: &Tls) -> FtpSettings {
+pub(crate) fn ftp_client(ftp: &Ftp, tls: &Tls) -> FtpSettings {
     FtpSettings {
         address: ftp.address.clone(),
         user: ftp.user.clone(),
         password: ftp.password.expose().to_owned(),
         security: match ftp.tls {
-            config::FtpTls::None => Security::Plain,
-            config::FtpTls::Required => Security::Explicit(tls.client()),
+            FtpTls::None => Security::Plain,
+            FtpTls::Required => Security::Explicit(tls.client()),
         },
         timeout: FtpSettings::TIMEOUT,
     }
 }
 
-/// Opens the server's socket. The server answers from [`FtpServer::serve`] on.
-///
-/// # Errors
-/// [`FtpServerError`] if the folder or the address cannot be used.
-pub(crate) async fn bind(settings: &config::FtpServer) -> Result<FtpServer, FtpServerError> {
-    FtpServer::bind(FtpServerSettings {
+/// Returns the settings of the server.
+pub(crate) fn ftp_server(settings: &FtpServer) -> FtpServerSettings {
+    FtpServerSettings {
         listen: settings.listen,
         root: settings.root.clone(),
         user: settings.user.clone(),
         password: settings.password.expose().to_owned(),
         passive_ports: settings.passive_port_min..=settings.passive_port_max,
         idle_timeout: FtpServerSettings::IDLE_TIMEOUT,
-    })
-    .await
+    }
 }
