@@ -24,10 +24,7 @@ use tokio::{
     time::Instant,
 };
 
-use crate::{
-    config,
-    election::{directory::AddressBook, members},
-};
+use crate::election::{directory::AddressBook, members};
 pub(crate) use actions::{ACTION_TIMEOUT, NodeRecording, Pause, Switchover};
 pub(crate) use api::describe;
 pub(crate) use history::History;
@@ -65,14 +62,13 @@ pub(crate) struct Cluster {
 impl Cluster {
     /// Starts to keep the history, until the driver ends.
     pub(crate) fn start(
-        settings: &config::Node,
         driver: &Driver,
         book: AddressBook,
         client: WebClient,
         health: Health,
         is_promoted: impl Fn() -> bool + Send + Sync + 'static,
     ) -> Self {
-        let (history_file, tenures) = HistoryFile::open(settings.state.with_added_extension("history")).unzip();
+        let (history_file, tenures) = HistoryFile::open(book.node.state.with_added_extension("history")).unzip();
         let Status { id, term, .. } = *driver.status().borrow();
         let mut records = Records::default();
         // Later terms belong to a node that had the folder before.
@@ -81,11 +77,11 @@ impl Cluster {
             id: id.0,
             commander: driver.commander(),
             status: driver.status(),
+            election_timeout_max: book.node.election_timeout_max,
             book: Arc::new(book),
             client,
             health,
             is_promoted: Arc::new(is_promoted),
-            election_timeout_max: settings.election_timeout_max,
             history_file: history_file.map(Arc::new),
             saved: Arc::new(Mutex::new(records.clone())),
             records: watch::Sender::new(records),

@@ -4,3 +4,4 @@ pub(crate) mod dead_api;
 pub(crate) mod leadership;
 pub(crate) mod log_filter;
 pub(crate) mod names;
+pub(crate) mod run_error;

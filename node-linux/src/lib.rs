@@ -13,6 +13,7 @@ mod openapi;
 mod output;
 mod own_client;
 pub mod roles;
+mod service;
 pub mod shutdown;
 mod systemd;
 
@@ -24,7 +25,7 @@ use crate::{
     cli::{Cli, Command, roles::RoleCommand},
     commands::{health, init, key, packet, preview, trace},
     config::{Loaded, RetentionPolicy},
-    roles::RunError,
+    service::error::ServiceError,
     shutdown::Shutdown,
 };
 
@@ -104,7 +105,7 @@ fn play(command: &RoleCommand, loaded: Loaded) -> ExitCode {
         Err(error) => return fail(&error),
     };
     let result = runtime.block_on(async {
-        let shutdown = Shutdown::on_signals().map_err(RunError::system("wait for signals"))?;
+        let shutdown = Shutdown::on_signals().map_err(ServiceError::system("wait for signals"))?;
         tracing::info!(role = %command.role(), version = env!("CARGO_PKG_VERSION"), "starting");
         Box::pin(roles::run(command, config, sites, policy, shutdown)).await
     });
@@ -114,7 +115,7 @@ fn play(command: &RoleCommand, loaded: Loaded) -> ExitCode {
             tracing::info!("stopped");
             ExitCode::SUCCESS
         }
-        Err(error) => fail(&error),
+        Err(error) => fail(error.as_ref()),
     }
 }
 

@@ -2,10 +2,6 @@
 
 #![allow(deprecated, reason = "these items use each other")]
 
-use std::io;
-
-use crate::roles::RunError;
-
 pub(crate) mod cert {
     use time::OffsetDateTime;
 
@@ -119,11 +115,5 @@ pub(crate) mod manager {
             let role = ManagerRole { settings, ftp, broker, database, mailer, bearer, tls, health, retention };
             role.run(listener, shutdown).await
         }
-    }
-}
-
-impl From<io::Error> for RunError {
-    fn from(source: io::Error) -> Self {
-        Self::System { action: "use the operating system", source }
     }
 }

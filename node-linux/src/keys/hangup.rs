@@ -94,7 +94,7 @@ pub(crate) async fn reload_until(
     shutdown: &CancellationToken,
     mut hangups: Hangups,
     driver: &Driver,
-    mut keys: LiveKeys,
+    keys: &mut LiveKeys,
 ) {
     loop {
         tokio::select! {

@@ -3,6 +3,7 @@
 mod buttons;
 mod control;
 mod data;
+mod error;
 mod nodes;
 mod once;
 pub(crate) mod plan;
@@ -12,7 +13,7 @@ mod stalls;
 
 use std::{future::Future, sync::Arc, time::Instant};
 
-use futures_util::{FutureExt as _, TryFutureExt as _};
+use futures_util::TryFutureExt as _;
 use symphony_adapters::{
     broker::{Broker as _, embedded::EmbeddedBroker},
     database::Database,
@@ -27,12 +28,14 @@ use crate::{
     config::{Config, RetentionPolicy, SiteSettings},
     election,
     roles::{
-        RunError,
         manager::{ManagerRole, mailer},
+        pipeline_error::PipelineError,
         scraper::{self, FtpUpload, LatestFindings, Progress, ScrapeError, Wiring},
         shop,
     },
+    service::{error::ServiceError, listen},
 };
+use error::DevError;
 use nodes::Nodes;
 use plan::Plan;
 
@@ -42,7 +45,7 @@ pub(crate) async fn run(
     sites: Vec<SiteSettings>,
     policy: RetentionPolicy,
     shutdown: CancellationToken,
-) -> Result<(), RunError> {
+) -> Result<(), DevError> {
     let started = Instant::now();
     // Other users must not read the data.
     create_private_files();
@@ -100,12 +103,12 @@ struct Pipeline {
 async fn start(
     plan: Plan,
     policy: RetentionPolicy,
-    parts: &mut JoinSet<Result<(), RunError>>,
+    parts: &mut JoinSet<Result<(), DevError>>,
     stop: &CancellationToken,
-) -> Result<Pipeline, RunError> {
+) -> Result<Pipeline, DevError> {
     // The parts talk over loopback without encryption. Sites may be on other machines.
-    let tls = plan.config.tls.client()?;
-    // Opening the queue and the database migrates them. Whatever else can refuse the start must do so before.
+    let tls = plan.config.tls.client().map_err(ServiceError::from)?;
+    // Opening the queue and the database migrates them, so the checks that could refuse the start come first.
     let mailer = mailer(&plan.config.mail, &tls)?;
     for node in plan.nodes.values() {
         election::prepare(&node.config.node).await?;
@@ -115,16 +118,16 @@ async fn start(
     let Plan { config, sites, nodes, shop, ftp, manager, control, addresses, .. } = plan;
     let database = Database::open_with_tls(config.database.url.expose(), &tls).await?;
 
-    let called = |socket: TcpListener| super::with_hosts(Listener::from(socket), &config);
+    let called = |socket: TcpListener| listen::with_hosts(Listener::from(socket), &config);
     let manager = called(manager);
     let shop = shop::serve(called(shop), config.shop.clone(), stop.clone());
-    spawn(parts, shop.map_err(RunError::system("serve the shop")));
+    spawn(parts, shop.map_err(ServiceError::system("serve the shop")));
     let ftp_stop = stop.clone();
-    spawn::<RunError>(parts, async move {
+    spawn::<DevError>(parts, async move {
         ftp.serve(ftp_stop).await;
         Ok(())
     });
-    let bearer = config.api.bearer()?;
+    let bearer = config.api.bearer().map_err(PipelineError::from)?;
     let nodes = Arc::new(Nodes::new(
         nodes,
         tls.clone(),
@@ -138,7 +141,7 @@ async fn start(
         .merge(buttons::routes(nodes.clone(), bearer.clone(), format!("http://{}/app/cluster", addresses.manager)))
         .merge(scraper::stages::routes(seen.clone()));
     let control = http::serve(called(control), routes, stop.clone());
-    spawn(parts, control.map_err(RunError::system("serve the control")));
+    spawn(parts, control.map_err(ServiceError::system("serve the control")));
 
     let upload = Arc::new(FtpUpload::new(&config.ftp, &tls));
     let health = Health::new();
@@ -153,13 +156,13 @@ async fn start(
         health: health.clone(),
         retention: config.retention,
     };
-    spawn(parts, role.run_with(manager, policy, stop.clone()));
+    spawn(parts, role.run_with(manager, policy, stop.clone()).map_err(PipelineError::from));
 
     let (findings, told) = watch::channel(LatestFindings::new());
     let wiring = Wiring { tls, broker: broker.clone(), upload, progress, findings, shutdown: stop.clone() };
     let (stop, scraped) = (stop.clone(), CancellationToken::new());
     let ended = scraped.clone();
-    spawn::<RunError>(parts, async move {
+    spawn::<DevError>(parts, async move {
         match scraper::run_wired(&config.scraper, &sites, wiring).await {
             // The findings tell of a site that has failed, after the items of the others are stored.
             Ok(()) | Err(ScrapeError::Unreachable { .. } | ScrapeError::NoItems { .. }) => ended.cancel(),
@@ -172,13 +175,13 @@ async fn start(
     Ok(Pipeline { nodes, broker, database, progress: seen, findings: told, scraped, health })
 }
 
-fn spawn<E: Into<RunError> + 'static>(
-    parts: &mut JoinSet<Result<(), RunError>>,
+fn spawn<E: Into<DevError> + 'static>(
+    parts: &mut JoinSet<Result<(), DevError>>,
     part: impl Future<Output = Result<(), E>> + Send + 'static,
 ) {
-    parts.spawn(part.err_into().boxed());
+    parts.spawn(part.err_into());
 }
 
-fn part_failed(error: tokio::task::JoinError) -> RunError {
-    RunError::Part(Box::new(error))
+fn part_failed(error: tokio::task::JoinError) -> DevError {
+    ServiceError::Part(error).into()
 }

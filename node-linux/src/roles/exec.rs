@@ -36,8 +36,7 @@ use tokio::{
 };
 use tokio_util::sync::CancellationToken;
 
-use super::RunError;
-use crate::{config, systemd};
+use crate::{config, roles::node_error::NodeError, systemd};
 
 /// Backoff before this node starts a program that has failed on it.
 const RESTART_MIN: Duration = Duration::from_secs(1);
@@ -95,13 +94,13 @@ pub(super) struct Program {
 
 impl Program {
     /// Checks the program and the timing now, so that a mistake does not wait for the first failover.
-    pub(super) fn new(job: Job, node: &config::Node) -> Result<Self, RunError> {
+    pub(super) fn new(job: Job, node: &config::Node) -> Result<Self, NodeError> {
         if let Some(name) = job.command.first().filter(|name| !is_program(name)) {
-            return Err(RunError::NoProgram(name.into()));
+            return Err(NodeError::NoProgram(name.into()));
         }
         let schedule = Schedule { lease: node.election_timeout_min };
         if node.heartbeat > schedule.reserve() / 2 {
-            return Err(RunError::SlowHeartbeat);
+            return Err(NodeError::SlowHeartbeat);
         }
         if schedule.lease < LEASE_ADVISED_MIN {
             tracing::warn!(

@@ -3,19 +3,17 @@
 use symphony_adapters::{ftp_server::FtpServer, http::Health};
 use tokio_util::sync::CancellationToken;
 
-use super::{
-    RunError,
-    dependencies::{finish, serve_operations},
-    listen_with,
+use crate::{
+    config::{self, Config},
+    roles::pipeline_error::PipelineError,
+    service::listen,
 };
-use crate::config::{self, Config};
 
-pub(super) async fn run(config: Config, shutdown: CancellationToken) -> Result<(), RunError> {
-    let tls = config.tls.load()?;
-    let listener = listen_with(config.ftp_server.operations, &config, &tls).await?;
-    let health = Health::new();
+/// Runs the role until `shutdown`.
+pub(crate) async fn run(config: Config, shutdown: CancellationToken) -> Result<(), PipelineError> {
+    let (listener, tls) = listen::open(config.ftp_server.operations, &config).await?;
     let server = FtpServer::bind(config::ftp_server(&config.ftp_server)).await?.with_identity(tls.identity().cloned());
-    let operations = serve_operations(listener, &health, shutdown.clone());
+    let operations = listen::serve_operations(listener, &Health::new(), shutdown.clone());
     server.serve(shutdown).await;
-    finish(operations).await
+    Ok(listen::finish(operations).await?)
 }

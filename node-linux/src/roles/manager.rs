@@ -31,9 +31,12 @@ use symphony_adapters::{
 };
 use tokio_util::sync::CancellationToken;
 
-use super::{RunError, dependencies::open_database, listen_with};
 pub use crate::compat::names::manager::*;
-use crate::config::{self, Config, RetentionPolicy};
+use crate::{
+    config::{self, Config, RetentionPolicy},
+    roles::{database::open_database, pipeline_error::PipelineError},
+    service::listen,
+};
 pub use parts::{ManagerError, ManagerRole};
 
 /// The OpenAPI document of a manager.
@@ -43,9 +46,13 @@ pub(super) static OPENAPI: LazyLock<serde_json::Value> = LazyLock::new(|| {
     crate::openapi::document("Symphony manager", "A manager passes items and files on to the leader.", groups)
 });
 
-pub(super) async fn run(config: Config, policy: RetentionPolicy, shutdown: CancellationToken) -> Result<(), RunError> {
-    let tls = config.tls.load()?;
-    let listener = listen_with(config.manager.listen, &config, &tls).await?;
+/// Runs the role until `shutdown`.
+pub(crate) async fn run(
+    config: Config,
+    policy: RetentionPolicy,
+    shutdown: CancellationToken,
+) -> Result<(), PipelineError> {
+    let (listener, tls) = listen::open(config.manager.listen, &config).await?;
     let health = Health::new();
     let mailer = mailer(&config.mail, &tls)?;
     let bearer = config.api.bearer()?;
@@ -70,7 +77,7 @@ pub(super) async fn run(config: Config, policy: RetentionPolicy, shutdown: Cance
 }
 
 /// Returns the mailer, if `mail.url` is set.
-pub(crate) fn mailer(mail: &config::Mail, tls: &Tls) -> Result<Option<Mailer>, RunError> {
+pub(crate) fn mailer(mail: &config::Mail, tls: &Tls) -> Result<Option<Mailer>, PipelineError> {
     let Some(url) = &mail.url else { return Ok(None) };
     let settings = MailSettings {
         url: url.expose().to_owned(),

@@ -8,71 +8,56 @@ use std::{
 
 use symphony_adapters::{
     driver::Status,
-    http::{Health, WebClient, operations, serve},
+    http::{Health, operations, serve},
     task,
 };
 use tokio::{process::Command, sync::watch};
 use tokio_util::sync::CancellationToken;
 
-use super::{
-    RunError,
-    dependencies::{finish, start_election},
-    exec::Program,
-    listen_with,
-};
 use crate::{
-    cluster::Cluster,
     config::Config,
-    election::{self, Started, directory::AddressBook},
-    keys::{Hangups, reload_until},
+    election,
+    keys::Hangups,
+    roles::{
+        exec::{Job, Program},
+        node_error::NodeError,
+        running_node::RunningNode,
+    },
+    service::{error::ServiceError, listen},
 };
-
-/// Longest wait for another node to take over the leadership before this one stops.
-const HANDOVER_MAX: Duration = Duration::from_secs(3);
 
 /// Longest run of the hook, which is killed after that.
 const HOOK_TIME_MAX: Duration = Duration::from_secs(30);
 
-pub(super) async fn run(
-    config: &Config,
-    program: Option<Program>,
-    shutdown: CancellationToken,
-) -> Result<(), RunError> {
-    let settings = &config.node;
-    let tls = config.tls.load()?;
-    let client = WebClient::with_tls(&tls, config.api.bearer().ok())?;
-    let listener = listen_with(settings.operations, config, &tls).await?;
-    let hangups = Hangups::listen().map_err(RunError::system("wait for SIGHUP"))?;
+/// Runs the role `node`, or `exec` if there is a job, until `shutdown`.
+pub(crate) async fn run(config: &Config, job: Option<Job>, shutdown: CancellationToken) -> Result<(), NodeError> {
+    let program = job.map(|job| Program::new(job, &config.node)).transpose()?;
+    let (listener, tls) = listen::open(config.node.operations, config).await?;
+    let hangups = Hangups::listen().map_err(ServiceError::system("wait for SIGHUP"))?;
     let health = Health::new();
-    let book = AddressBook::new(settings, (listener.scheme(), settings.operations.port()), None);
-    let prepared = election::prepare(settings).await?;
-    let started = start_election(prepared, &book, &config.api, &tls, &health, listener, &shutdown).await?;
-    let Some((Started { driver, keys, .. }, listener)) = started else { return Ok(()) };
+    let prepared = election::prepare(&config.node).await?;
+    let started = RunningNode::start(prepared, config, None, &tls, &health, listener, &shutdown).await?;
+    let Some((mut node, listener)) = started else { return Ok(()) };
     // Without this dependency, the node would be ready before it knows a leader.
     health.dependency("leader").down("no leader yet");
+    let (status, commander) = (node.driver().status(), node.driver().commander());
+    // There is no fence to raise, so a leader accepts writes as soon as it has its lease.
+    let (cluster, routes) = node.operate(|| true);
+    let routes = routes.merge(operations(&health)).merge(election::probes::routes(status.clone()));
     let stopped = CancellationToken::new();
-    let mut routes = operations(&health).merge(election::probes::routes(driver.status()));
-    let cluster = Cluster::start(settings, &driver, book.clone(), client, health.clone(), || true);
-    routes = routes.merge(cluster.routes(config.api.bearer().ok()));
-    routes = routes.merge(election::api::routes(driver.commander(), driver.status(), book, config.api.bearer().ok()));
-    let operations = task::spawn(serve(listener, routes, stopped.clone()));
-    let membership = election::report_membership(driver.status(), &health);
-    let watcher = task::spawn(follow(driver.status(), settings.hook.clone(), health.clone()));
+    let server = task::spawn(serve(listener, routes, stopped.clone()));
+    let watcher = task::spawn(follow(status.clone(), config.node.hook.clone(), health));
     let supervise = async {
         if let Some(program) = program {
-            program.supervise(driver.status(), driver.commander(), &shutdown).await;
+            program.supervise(status, commander, &shutdown).await;
         }
     };
-    tokio::join!(reload_until(&shutdown, hangups, &driver, keys), supervise);
-    health.set_draining();
-    driver.resign(HANDOVER_MAX).await;
-    cluster.finish().await;
-    driver.stop().await?;
+    node.run(&cluster, hangups, supervise, &shutdown).await;
+    node.stop().await?;
     // The driver is gone, so the watcher ends after the last change.
-    watcher.await.map_err(|error| RunError::Part(Box::new(error)))?;
-    membership.await.map_err(|error| RunError::Part(Box::new(error)))?;
+    watcher.await.map_err(ServiceError::Part)?;
     stopped.cancel();
-    finish(operations).await
+    Ok(listen::finish(server).await?)
 }
 
 /// Reports changes of leadership one at a time. A change while the hook runs is reported after the hook has ended.

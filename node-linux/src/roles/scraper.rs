@@ -45,17 +45,18 @@ use std::sync::Arc;
 
 use async_trait::async_trait;
 use symphony_adapters::{
-    broker::{self, Broker},
+    broker::{self, Broker, BrokerError},
     ftp::{FtpClient, FtpSettings},
     http::{Health, operations, serve},
     task,
     tls::Tls,
 };
+use thiserror::Error;
 use tokio::{sync::watch, time};
 use tokio_util::sync::CancellationToken;
 
-use super::{RunError, dependencies::finish, listen_with};
 use crate::config::{self, Config, SiteSettings};
+use crate::service::{error::ServiceError, listen};
 pub use deliver::{Upload, UploadError};
 pub use error::ScrapeError;
 pub use progress::{Progress, SiteProgress, Totals};
@@ -69,9 +70,27 @@ pub(crate) use {
 /// Time between checks of the broker.
 const PROBE_INTERVAL: time::Duration = time::Duration::from_secs(1);
 
-pub(super) async fn play(config: Config, sites: &[SiteSettings], shutdown: CancellationToken) -> Result<(), RunError> {
-    let tls = config.tls.load()?;
-    let listener = listen_with(config.scraper.operations, &config, &tls).await?;
+/// An error that ended the role.
+#[derive(Debug, Error)]
+pub(crate) enum ScraperRoleError {
+    /// The process or its HTTP server failed.
+    #[error(transparent)]
+    Service(#[from] ServiceError),
+    /// The message queue failed.
+    #[error(transparent)]
+    Broker(#[from] BrokerError),
+    /// A site or the state folder cannot be used.
+    #[error(transparent)]
+    Scrape(#[from] ScrapeError),
+}
+
+/// Runs the role until `shutdown`, or until every site without an interval has had its run.
+pub(crate) async fn play(
+    config: Config,
+    sites: &[SiteSettings],
+    shutdown: CancellationToken,
+) -> Result<(), ScraperRoleError> {
+    let (listener, tls) = listen::open(config.scraper.operations, &config).await?;
     let health = Health::new();
     let broker = broker::open_with_tls(config.broker.url.expose(), &config.broker.queue, &tls).await?;
     let probe = task::spawn(probe(broker.clone(), health.clone()));
@@ -86,9 +105,9 @@ pub(super) async fn play(config: Config, sites: &[SiteSettings], shutdown: Cance
     health.set_draining();
     probe.abort();
     stopped.cancel();
-    finish(operations).await?;
+    listen::finish(operations).await?;
     broker.close().await;
-    shown.await.map_err(|error| RunError::Part(Box::new(error)))?;
+    shown.await.map_err(ServiceError::Part)?;
     Ok(result?)
 }
 

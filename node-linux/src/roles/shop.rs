@@ -16,11 +16,14 @@ mod words;
 
 use tokio_util::sync::CancellationToken;
 
-use super::{RunError, listen_with};
-use crate::config::Config;
+use crate::{
+    config::Config,
+    service::{error::ServiceError, listen},
+};
 pub use server::{serve, site};
 
-pub(super) async fn run(config: Config, shutdown: CancellationToken) -> Result<(), RunError> {
-    let listener = listen_with(config.shop.listen, &config, &config.tls.load()?).await?;
-    serve(listener, config.shop, shutdown).await.map_err(RunError::system("serve HTTP"))
+/// Runs the role until `shutdown`.
+pub(crate) async fn run(config: Config, shutdown: CancellationToken) -> Result<(), ServiceError> {
+    let (listener, _) = listen::open(config.shop.listen, &config).await?;
+    serve(listener, config.shop, shutdown).await.map_err(ServiceError::system("serve HTTP"))
 }

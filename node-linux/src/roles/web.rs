@@ -15,28 +15,22 @@ mod state;
 mod ticks;
 mod watchdog;
 
-use std::{io, time::Duration};
-
 use symphony_adapters::{
     database::Database,
-    driver::{Driver, Status},
-    http::{Bearer, Health, Listener, WebClient},
+    driver::{Commander, Status},
+    http::{Bearer, Health, Listener},
     tls::Tls,
 };
 use symphony_raft::{Command, Term};
 use tokio::sync::{mpsc, watch};
 use tokio_util::sync::CancellationToken;
 
-use super::{
-    RunError,
-    dependencies::{open_database, start_election},
-    listen_with,
-};
 use crate::{
-    cluster::Cluster,
     config::{self, Config, RetentionPolicy},
-    election::{self, Started, directory::AddressBook},
-    keys::{Hangups, LiveKeys, reload_until},
+    election,
+    keys::Hangups,
+    roles::{database::open_database, node_error::NodeError, pipeline_error::PipelineError, running_node::RunningNode},
+    service::{error::ServiceError, listen},
 };
 use leadership::PromotionConfig;
 use managers::Managers;
@@ -45,28 +39,27 @@ pub(crate) use pages::DevControl;
 pub use server::{router, serve};
 pub use state::WebState;
 
-/// Longest wait for another node to take over the leadership before this one stops.
-const HANDOVER_MAX: Duration = Duration::from_secs(3);
-
 /// A web node that takes part in the election, but does not answer requests yet.
 pub(crate) struct WebNode {
     listener: Listener,
     database: Database,
-    driver: Driver,
-    keys: LiveKeys,
+    node: RunningNode,
     promotion: PromotionConfig,
     /// Terms that the next election must exceed.
     raises: mpsc::Receiver<u64>,
     bearer: Bearer,
     health: Health,
     retention: config::Retention,
-    book: AddressBook,
 }
 
-pub(super) async fn run(config: &Config, policy: RetentionPolicy, shutdown: CancellationToken) -> Result<(), RunError> {
-    let hangups = Hangups::listen().map_err(RunError::system("wait for SIGHUP"))?;
-    let tls = config.tls.load()?;
-    let listener = listen_with(config.web.listen, config, &tls).await?;
+/// Runs the role until `shutdown`.
+pub(crate) async fn run(
+    config: &Config,
+    policy: RetentionPolicy,
+    shutdown: CancellationToken,
+) -> Result<(), PipelineError> {
+    let hangups = Hangups::listen().map_err(ServiceError::system("wait for SIGHUP"))?;
+    let (listener, tls) = listen::open(config.web.listen, config).await?;
     match WebNode::start(config, &tls, listener, &shutdown).await? {
         Some(node) => node.serve(hangups, policy, None, shutdown).await,
         None => Ok(()),
@@ -78,39 +71,35 @@ impl WebNode {
     pub(crate) async fn start(
         config: &Config,
         tls: &Tls,
-        listener: impl Into<Listener>,
+        listener: Listener,
         shutdown: &CancellationToken,
-    ) -> Result<Option<Self>, RunError> {
-        let listener = listener.into();
+    ) -> Result<Option<Self>, PipelineError> {
         let health = Health::new();
         let bearer = config.api.bearer()?;
-        let url = public_url(&config.web, &listener).map_err(RunError::system("learn its own address"))?;
-        // Opening the database migrates it. Whatever else can refuse the start must do so before.
-        let prepared = election::prepare(&config.node).await?;
+        let url = public_url(&config.web, &listener)?;
+        // Opening the database migrates it, so the checks that could refuse the start come first.
+        let prepared = election::prepare(&config.node).await.map_err(NodeError::from)?;
         let opened = open_database(&config.database, tls, &health, listener, shutdown).await?;
         let Some((database, listener)) = opened else { return Ok(None) };
-        let port = listener.local_addr().map_err(RunError::system("learn its own address"))?.port();
-        let book = AddressBook::new(&config.node, (listener.scheme(), port), config.web.url.as_deref());
-        let started = start_election(prepared, &book, &config.api, tls, &health, listener, shutdown).await?;
-        let Some((Started { driver, keys, origin }, listener)) = started else { return Ok(None) };
-        let database = database.of_cluster(&config.node.cluster, origin);
+        let started = RunningNode::start(prepared, config, config.web.url.as_deref(), tls, &health, listener, shutdown);
+        let Some((node, listener)) = started.await? else { return Ok(None) };
+        let database = database.of_cluster(&config.node.cluster, node.origin());
         let (raise, raises) = mpsc::channel(1);
         let promotion = PromotionConfig {
             url,
             managers: config.web.managers.clone(),
             database: database.clone(),
-            client: WebClient::with_tls(tls, Some(bearer.clone()))?,
+            client: node.client().clone(),
             raise,
             health: health.clone(),
         };
-        election::report_membership(driver.status(), &health);
         let retention = config.retention.clone();
-        Ok(Some(Self { listener, database, driver, keys, promotion, raises, bearer, health, retention, book }))
+        Ok(Some(Self { listener, database, node, promotion, raises, bearer, health, retention }))
     }
 
     /// Returns the election as this node sees it.
     pub(crate) fn status(&self) -> watch::Receiver<Status> {
-        self.driver.status()
+        self.node.driver().status()
     }
 
     /// Serves until `shutdown`. Then it hands the leadership over and finishes the requests in flight.
@@ -120,82 +109,56 @@ impl WebNode {
         policy: RetentionPolicy,
         dev: Option<DevControl>,
         shutdown: CancellationToken,
-    ) -> Result<(), RunError> {
-        let Self { listener, database, driver, keys, promotion, mut raises, bearer, health, retention, book } = self;
-        let (manager_urls, manager_client) = (promotion.managers.clone(), promotion.client.clone());
+    ) -> Result<(), PipelineError> {
+        let Self { listener, database, mut node, promotion, raises, bearer, health, retention } = self;
+        let (mut status, commander) = (node.driver().status(), node.driver().commander());
+        let scheme = listener.scheme();
+        let own_url = format!("{scheme}://{}", config::reachable(listen::address(&listener)?));
+        let manager_urls = promotion.managers.clone();
         let stop = CancellationToken::new();
-        let client = promotion.client.clone();
-        let (leadership, acting) = leadership::start(promotion, driver.status(), stop.clone());
-        let token = bearer.clone();
-        let state = WebState { database: database.clone(), leadership, bearer, health: health.clone(), retention };
-        let address = listener.local_addr().map_err(RunError::system("learn its own address"))?;
-        let leadership = state.leadership.clone();
-        let is_promoted = move || leadership.current().promoted.is_some();
-        let cluster = Cluster::start(&book.node, &driver, book.clone(), client, health.clone(), is_promoted);
-        let election = election::api::routes(driver.commander(), driver.status(), book, Some(token.clone()));
-        let election = election.merge(cluster.routes(Some(token)));
-        let own_url = format!("{}://{}", listener.scheme(), config::reachable(address));
-        let managers = Managers::new(&manager_urls, manager_client, state.clone());
-        let console = Console {
-            web: state.clone(),
-            cluster: cluster.clone(),
-            managers: managers.clone(),
-            dev,
-            scheme: listener.scheme(),
+        let (leadership, promoter) = leadership::start(promotion, status.clone(), stop.clone());
+        let state = WebState { database: database.clone(), leadership: leadership.clone(), bearer, health, retention };
+        let (cluster, routes) = node.operate(move || leadership.current().promoted.is_some());
+        let managers = Managers::new(&manager_urls, node.client().clone(), state.clone());
+        let console = Console { web: state.clone(), cluster: cluster.clone(), managers: managers.clone(), dev, scheme };
+        let routes = routes.merge(managers.routes()).merge(pages::console_routes(console, &stop));
+        let server = async {
+            let served = server::serve_with(listener, state, policy, routes, stop.clone()).await;
+            // If the server fails, stop the node.
+            shutdown.cancel();
+            served
         };
-        let server = server::serve_with(
-            listener,
-            state,
-            policy,
-            election.merge(managers.routes()).merge(pages::console_routes(console, &stop)),
-            stop.clone(),
-        );
-        let resign = async {
-            reload_until(&shutdown, hangups, &driver, keys).await;
-            health.set_draining();
-            driver.resign(HANDOVER_MAX).await;
-            cluster.finish().await;
+        let election = async {
+            node.run(&cluster, hangups, async {}, &shutdown).await;
             stop.cancel();
         };
-        // This loop ends with the promotion task.
-        let raise = async {
-            while let Some(term) = raises.recv().await {
-                tracing::warn!(term, "the next election is for a term later than the fence's");
-                if let Err(error) = driver.command(Command::RaiseTerm(Term(term))).await {
-                    tracing::warn!(term, %error, "cannot raise the term");
-                }
-            }
-        };
-        let commander = driver.commander();
         let watchdog = stop.run_until_cancelled(async {
             // Nobody can take over from a node that is alone.
-            if driver.status().wait_for(|status| status.members.len() > 1).await.is_ok() {
+            if status.wait_for(|status| status.members.len() > 1).await.is_ok() {
                 watchdog::run(&own_url, &commander, watchdog::Timing::default()).await;
             }
         });
-        let (served, (), (), _) = tokio::join!(
-            async {
-                let served = server.await;
-                // If the server fails, stop the node.
-                shutdown.cancel();
-                served
-            },
-            resign,
-            raise,
-            watchdog
-        );
-        if let Err(error) = acting.await {
-            return Err(RunError::Part(Box::new(error)));
-        }
-        driver.stop().await?;
+        let (served, (), (), _) = tokio::join!(server, election, raise_terms(raises, &commander), watchdog);
+        promoter.await.map_err(ServiceError::Part)?;
+        node.stop().await?;
         database.close().await;
-        served.map_err(RunError::system("serve HTTP"))
+        Ok(served.map_err(ServiceError::system("serve HTTP"))?)
     }
 }
 
-fn public_url(web: &config::Web, listener: &Listener) -> io::Result<String> {
+/// Makes the next election exceed each term of the fence that is ahead of it. Ends with the promotion task.
+async fn raise_terms(mut raises: mpsc::Receiver<u64>, commander: &Commander) {
+    while let Some(term) = raises.recv().await {
+        tracing::warn!(term, "the next election is for a term later than the fence's");
+        if let Err(error) = commander.command(Command::RaiseTerm(Term(term))).await {
+            tracing::warn!(term, %error, "cannot raise the term");
+        }
+    }
+}
+
+fn public_url(web: &config::Web, listener: &Listener) -> Result<String, ServiceError> {
     Ok(match &web.url {
         Some(url) => url.trim_end_matches('/').to_owned(),
-        None => format!("{}://{}", listener.scheme(), listener.local_addr()?),
+        None => format!("{}://{}", listener.scheme(), listen::address(listener)?),
     })
 }

@@ -7,7 +7,7 @@ use std::{
     time::Duration,
 };
 
-use crate::roles::RunError;
+use super::DevError;
 
 /// Prefixes of the names that `dev` uses in the folder.
 const OWN_NAMES: [&str; 8] =
@@ -20,9 +20,9 @@ const LOOK_INTERVAL: Duration = Duration::from_secs(1);
 /// Creates the folder, and makes existing files in it private.
 ///
 /// # Errors
-/// [`RunError::Data`].
-pub(super) fn prepare(folder: &Path) -> Result<(), RunError> {
-    let unusable = |source| RunError::Data { folder: folder.to_owned(), source };
+/// [`DevError::Data`].
+pub(super) fn prepare(folder: &Path) -> Result<(), DevError> {
+    let unusable = |source| DevError::Data { folder: folder.to_owned(), source };
     fs::create_dir_all(folder).map_err(unusable)?;
     let mut is_ours_alone = true;
     for entry in fs::read_dir(folder).map_err(unusable)? {
@@ -62,11 +62,11 @@ impl Watch {
     /// Remembers the current folder and databases.
     ///
     /// # Errors
-    /// [`RunError::Data`].
-    pub(super) fn start(folder: &Path) -> Result<Self, RunError> {
+    /// [`DevError::Data`].
+    pub(super) fn start(folder: &Path) -> Result<Self, DevError> {
         let paths = [folder.to_owned()].into_iter().chain(DATABASES.map(|name| folder.join(name)));
         let watched = paths.map(|path| identity(&path).map(|identity| (path, identity))).collect::<io::Result<_>>();
-        let watched = watched.map_err(|source| RunError::Data { folder: folder.to_owned(), source })?;
+        let watched = watched.map_err(|source| DevError::Data { folder: folder.to_owned(), source })?;
         Ok(Self { watched })
     }
 
@@ -80,14 +80,14 @@ impl Watch {
     /// Checks that all of them still exist.
     ///
     /// # Errors
-    /// [`RunError::DataLost`].
-    pub(super) fn check(&self) -> Result<(), RunError> {
+    /// [`DevError::DataLost`].
+    pub(super) fn check(&self) -> Result<(), DevError> {
         let is_lost = |path: &Path, before| match identity(path) {
             Ok(now) => now != before,
             Err(error) => error.kind() == io::ErrorKind::NotFound,
         };
         match self.watched.iter().find(|(path, before)| is_lost(path, *before)) {
-            Some((path, _)) => Err(RunError::DataLost(path.clone())),
+            Some((path, _)) => Err(DevError::DataLost(path.clone())),
             None => Ok(()),
         }
     }

@@ -16,9 +16,10 @@ use crate::{
     config::{Config, RetentionPolicy},
     keys::Hangups,
     roles::{
-        RunError, listen,
+        pipeline_error::PipelineError,
         web::{DevControl, WebNode},
     },
+    service::{error::ServiceError, listen},
 };
 
 /// An error while starting or stopping a node.
@@ -31,7 +32,7 @@ pub(super) enum NodeError {
     #[error("node {0} is stopped")]
     Stopped(u16),
     #[error("node {id}: {source}")]
-    Failed { id: u16, source: RunError },
+    Failed { id: u16, source: PipelineError },
 }
 
 pub(super) struct Nodes {
@@ -60,7 +61,7 @@ enum NodeState {
 
 struct RunningNode {
     stop: CancellationToken,
-    task: JoinHandle<Result<(), RunError>>,
+    task: JoinHandle<Result<(), PipelineError>>,
 }
 
 impl Nodes {
@@ -81,7 +82,7 @@ impl Nodes {
         Self { tls, policy, control, setups, states: Mutex::new(states), seen }
     }
 
-    pub(super) async fn start_all(&self) -> Result<(), RunError> {
+    pub(super) async fn start_all(&self) -> Result<(), PipelineError> {
         for id in self.setups.keys() {
             match self.start(*id).await {
                 Err(NodeError::Failed { source, .. }) => return Err(source),
@@ -108,14 +109,14 @@ impl Nodes {
         let failed = |source| NodeError::Failed { id, source };
         let listener = match mem::replace(state, NodeState::Stopped) {
             NodeState::Bound(listener) => listener,
-            NodeState::Stopped => listen(setup.address).await.map_err(failed)?,
+            NodeState::Stopped => listen::bind(setup.address).await.map_err(|error| failed(error.into()))?,
             running @ NodeState::Running(_) => {
                 *state = running;
                 return Err(NodeError::Running(id));
             }
         };
         let stop = CancellationToken::new();
-        let listener = crate::roles::with_hosts(Listener::from(listener), &setup.config);
+        let listener = listen::with_hosts(Listener::from(listener), &setup.config);
         let node = WebNode::start(&setup.config, &self.tls, listener, &stop).await.map_err(failed)?;
         let Some(node) = node else { return Err(NodeError::Stopped(id)) };
         let status = node.status();
@@ -138,7 +139,7 @@ impl Nodes {
         stop.cancel();
         let ended = task.await;
         let failed = |source| NodeError::Failed { id, source };
-        ended.map_err(|error| failed(RunError::Part(Box::new(error))))?.map_err(failed)
+        ended.map_err(|error| failed(ServiceError::Part(error).into()))?.map_err(failed)
     }
 
     /// Returns the status of each running node.

@@ -12,7 +12,7 @@ use super::{Pipeline, report};
 use crate::{
     cli::roles::DevOptions,
     output,
-    roles::{RunError, scraper::Severity},
+    roles::{dev::DevError, scraper::Severity},
 };
 
 /// Longest time after the scrape in which nothing arrives.
@@ -44,7 +44,7 @@ struct Pass {
 
 /// Returns when the site is scraped, every item stored, the file delivered and the mail written; never without
 /// `--once`.
-pub(super) async fn pass(pipeline: &Pipeline, started: Instant, options: &DevOptions) -> Result<(), RunError> {
+pub(super) async fn pass(pipeline: &Pipeline, started: Instant, options: &DevOptions) -> Result<(), DevError> {
     if !options.once {
         return std::future::pending().await;
     }
@@ -55,7 +55,7 @@ pub(super) async fn pass(pipeline: &Pipeline, started: Instant, options: &DevOpt
     }
     let fault = fault(pipeline);
     if let (Some(fault), 0) = (&fault, pipeline.progress.borrow().totals.items_seen) {
-        return Err(RunError::Partial(fault.clone()));
+        return Err(DevError::Partial(fault.clone()));
     }
     let mut last = (Vec::new(), Instant::now());
     let (leader, counts) = loop {
@@ -73,12 +73,12 @@ pub(super) async fn pass(pipeline: &Pipeline, started: Instant, options: &DevOpt
         if missing != last.0 {
             last = (missing, Instant::now());
         } else if last.1.elapsed() > STALL_MAX {
-            return Err(RunError::Incomplete { seconds: STALL_MAX.as_secs(), missing: missing.join(", ") });
+            return Err(DevError::Incomplete { seconds: STALL_MAX.as_secs(), missing: missing.join(", ") });
         }
         tokio::time::sleep(LOOK_INTERVAL).await;
     };
     print(&figures(pipeline, &leader, &counts, started), options.json);
-    fault.map_or(Ok(()), |fault| Err(RunError::Partial(fault)))
+    fault.map_or(Ok(()), |fault| Err(DevError::Partial(fault)))
 }
 
 /// Returns why a site is broken or was cut by a limit, if one is.
@@ -88,7 +88,7 @@ fn fault(pipeline: &Pipeline) -> Option<String> {
 }
 
 /// Returns what has not arrived yet, for people, and the counts. Those include what earlier passes have stored.
-async fn look(pipeline: &Pipeline, started_at_ms: i64) -> Result<(Vec<String>, Counts), RunError> {
+async fn look(pipeline: &Pipeline, started_at_ms: i64) -> Result<(Vec<String>, Counts), DevError> {
     let totals = pipeline.progress.borrow().totals;
     // Each step is read after the one that feeds it.
     let unsettled = pipeline.broker.unsettled().await?;

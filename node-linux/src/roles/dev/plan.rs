@@ -13,12 +13,13 @@ use std::{
 use symphony_adapters::ftp_server::FtpServer;
 use tokio::net::{TcpListener, TcpSocket};
 
-use super::data;
+use super::{DevError, data};
 use crate::{
     config::{self, Config, Member, MemberKind, Secret, SiteSettings},
     election::ElectionError,
     keys,
-    roles::{RunError, listen},
+    roles::pipeline_error::PipelineError,
+    service::{error::ServiceError, listen},
 };
 
 /// Web nodes, by id.
@@ -83,7 +84,7 @@ pub(super) struct Addresses {
 
 impl Plan {
     /// Takes shop and manager from the configuration, and puts everything else on this machine.
-    pub(super) async fn make(data: &Path, mut config: Config) -> Result<Self, RunError> {
+    pub(super) async fn make(data: &Path, mut config: Config) -> Result<Self, DevError> {
         data::prepare(data)?;
         let shop = take(8093).await?;
         let manager = take(8000).await?;
@@ -97,8 +98,8 @@ impl Plan {
             config.mail.to = vec!["you@localhost".into()];
         }
 
-        config.api.token = Secret::from(random_secret().map_err(RunError::system("get random bytes"))?);
-        config.ftp_server.password = Secret::from(random_secret().map_err(RunError::system("get random bytes"))?);
+        config.api.token = Secret::from(random_secret().map_err(ServiceError::system("get random bytes"))?);
+        config.ftp_server.password = Secret::from(random_secret().map_err(ServiceError::system("get random bytes"))?);
         config.ftp_server.root = data.join("ftp");
         (config.ftp_server.passive_port_min, config.ftp_server.passive_port_max) = (0, 0);
         let ftp = bind_ftp(&mut config).await?;
@@ -140,8 +141,8 @@ impl Plan {
     }
 
     /// Writes the token and the URLs of this run. Call it when it is certain that no other process uses the data.
-    pub(super) fn write_token(&self) -> Result<(), RunError> {
-        let unusable = |source| RunError::Data { folder: self.data.clone(), source };
+    pub(super) fn write_token(&self) -> Result<(), DevError> {
+        let unusable = |source| DevError::Data { folder: self.data.clone(), source };
         write_secret(&self.data.join(URLS_FILE), &self.config.manager.web.join("\n")).map_err(unusable)?;
         write_secret(&self.token_file, self.config.api.token.expose()).map_err(unusable)
     }
@@ -151,7 +152,7 @@ fn plan_nodes(
     data: &Path,
     config: &mut Config,
     web: [(TcpListener, UdpSocket); NODES.len()],
-) -> Result<BTreeMap<u16, PlannedNode>, RunError> {
+) -> Result<BTreeMap<u16, PlannedNode>, DevError> {
     config.node.cluster = "dev".into();
     config.node.keys = data.join("cluster.keys");
     if !config.node.keys.exists() {
@@ -161,7 +162,7 @@ fn plan_nodes(
     let mut elections = Vec::new();
     for (id, url) in NODES.into_iter().zip(&config.manager.web) {
         let usual = 7400 + id;
-        let refused = |source| RunError::Listen { address: loopback(usual), source };
+        let refused = |source| ServiceError::Listen { address: loopback(usual), source };
         let (address, held) = hold_election(usual).map_err(refused)?;
         config.node.members.push(Member {
             id,
@@ -187,14 +188,14 @@ fn plan_nodes(
 }
 
 /// Returns the default port, or any free one.
-async fn take(port: u16) -> Result<TcpListener, RunError> {
-    match listen(loopback(port)).await {
+async fn take(port: u16) -> Result<TcpListener, ServiceError> {
+    match listen::bind(loopback(port)).await {
         Ok(listener) => Ok(listener),
-        Err(_) => listen(loopback(0)).await,
+        Err(_) => listen::bind(loopback(0)).await,
     }
 }
 
-async fn bind_ftp(config: &mut Config) -> Result<FtpServer, RunError> {
+async fn bind_ftp(config: &mut Config) -> Result<FtpServer, PipelineError> {
     config.ftp_server.listen = loopback(2121);
     if let Ok(server) = FtpServer::bind(config::ftp_server(&config.ftp_server)).await {
         return Ok(server);
@@ -204,11 +205,11 @@ async fn bind_ftp(config: &mut Config) -> Result<FtpServer, RunError> {
 }
 
 /// Binds the default port of a web node, or the next free one. Also returns its reservation.
-async fn hold_web(usual: u16) -> Result<(TcpListener, UdpSocket), RunError> {
+async fn hold_web(usual: u16) -> Result<(TcpListener, UdpSocket), DevError> {
     let hold = async |port| {
-        let listener = listen(loopback(port)).await?;
+        let listener = listen::bind(loopback(port)).await?;
         let address = loopback(port);
-        let of_web = UdpSocket::bind(address).map_err(|source| RunError::Listen { address, source })?;
+        let of_web = UdpSocket::bind(address).map_err(|source| ServiceError::Listen { address, source })?;
         Ok((listener, of_web))
     };
     let mut held = hold(usual).await;
@@ -233,8 +234,8 @@ fn hold_election(usual: u16) -> io::Result<(SocketAddr, TcpSocket)> {
         .fold(hold(usual), |held, number| held.or_else(|_: io::Error| hold(usual + number * PORTS_APART)))
 }
 
-fn address(listener: &TcpListener) -> Result<SocketAddr, RunError> {
-    listener.local_addr().map_err(RunError::system("learn its own address"))
+fn address(listener: &TcpListener) -> Result<SocketAddr, ServiceError> {
+    listener.local_addr().map_err(ServiceError::system("learn its own address"))
 }
 
 fn loopback(port: u16) -> SocketAddr {

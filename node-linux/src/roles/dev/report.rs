@@ -14,7 +14,7 @@ use time::{OffsetDateTime, macros::format_description};
 use super::{Pipeline, plan::Plan, stalls::Stalls};
 use crate::{
     output::one_line,
-    roles::{RunError, scraper::Severity},
+    roles::{dev::DevError, scraper::Severity},
 };
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
@@ -64,7 +64,7 @@ pub(super) async fn print_events(
     pipeline: Arc<Pipeline>,
     warns: bool,
     stop: CancellationToken,
-) -> Result<(), RunError> {
+) -> Result<(), DevError> {
     let mut before = Snapshot::default();
     let mut stalls = Stalls::default();
     loop {

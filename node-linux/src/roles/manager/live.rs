@@ -22,7 +22,7 @@ use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
 use super::{route::Route, unavailable::unavailable};
-use crate::roles::origin;
+use crate::roles::origin::origin;
 
 /// The live pages, and the files that they load.
 const PAGES: [&str; 5] = ["/app/cluster", "/app/pipeline", "/app/style.css", "/app/live.js", "/app/icon.svg"];

@@ -16,7 +16,7 @@ use super::{
     layout::{self, Section},
     pipeline,
 };
-use crate::roles::origin;
+use crate::roles::origin::origin;
 
 /// Time between checks for a new leader.
 const CHECK_EVERY: Duration = Duration::from_millis(50);

@@ -1,0 +1,4 @@
+//! What every role needs.
+
+pub(crate) mod error;
+pub(crate) mod listen;
