@@ -7,23 +7,21 @@ pub(crate) mod roles;
 use std::env;
 
 use clap::{Parser, Subcommand};
+use symphony_config::Sources;
 
-use crate::{
-    commands::{
-        cert::CertCommand,
-        config::ConfigCommand,
-        dead::{DlqCommand, FilesCommand, MailCommand},
-        generate::GenerateCommand,
-        health::HealthOptions,
-        init::InitOptions,
-        key::KeyCommand,
-        member::{self, MemberCommand, ValueCommand},
-        operate::OperateCommand,
-        packet::PacketCommand,
-        preview::{self, PreviewOptions},
-        trace::TraceOptions,
-    },
-    config::Sources,
+use crate::commands::{
+    cert::CertCommand,
+    config::ConfigCommand,
+    dead::{DlqCommand, FilesCommand, MailCommand},
+    generate::GenerateCommand,
+    health::HealthOptions,
+    init::InitOptions,
+    key::KeyCommand,
+    member::{self, MemberCommand, ValueCommand},
+    operate::OperateCommand,
+    packet::PacketCommand,
+    preview::{self, PreviewOptions},
+    trace::TraceOptions,
 };
 use options::Options;
 use roles::RoleCommand;

@@ -1,38 +1,31 @@
-//! The `symphony` binary as a library: roles, configuration and command line.
+//! The program `symphony`: its command line, its commands and `dev`. The roles are in the crates below `node-linux`.
+//!
+//! The modules here let other programs load the configuration and run a role.
 
 mod cli;
-mod cluster;
 mod commands;
 mod compat;
-pub mod config;
-pub mod election;
-mod format;
-pub mod keys;
+mod dev;
+mod interface;
 pub mod logging;
-mod openapi;
 mod output;
-mod own_client;
 pub mod roles;
-mod service;
-pub mod shutdown;
-mod systemd;
 
 use std::{io, process::ExitCode, time::Duration};
 
 use clap::{CommandFactory as _, Parser as _};
+use symphony_config::{Loaded, RetentionPolicy};
+use symphony_service::{ServiceError, shutdown::Shutdown};
 
 use crate::{
     cli::{Cli, Command, roles::RoleCommand},
     commands::{health, init, key, packet, preview, trace},
-    config::{Loaded, RetentionPolicy},
-    service::error::ServiceError,
-    shutdown::Shutdown,
 };
 
 pub use crate::{
     commands::cert,
     compat::names::ftp,
-    roles::{manager, scraper, shop, web},
+    interface::{config, election, keys, manager, scraper, shop, shutdown, web},
 };
 
 /// Longest wait for blocking work after the role has ended.
@@ -44,7 +37,7 @@ const RUNTIME_END_MAX: Duration = Duration::from_secs(5);
 /// configuration. A second signal ends the process at once, with 128 and the number of the signal.
 #[must_use]
 pub fn main() -> ExitCode {
-    if let Some(ended) = roles::exec::guard::main() {
+    if let Some(ended) = symphony_cluster::exec::guard::main() {
         return ended.unwrap_or_else(output::fail);
     }
     symphony_adapters::tls::install_provider();

@@ -6,6 +6,7 @@ use std::{
     panic,
 };
 
+use symphony_config::{Log, LogFormat};
 use thiserror::Error;
 use tracing_subscriber::{
     Layer as _,
@@ -15,8 +16,6 @@ use tracing_subscriber::{
     registry,
     util::{SubscriberInitExt as _, TryInitError},
 };
-
-use crate::config::{Log, LogFormat};
 
 /// An error while starting the log.
 #[derive(Debug, Error)]

@@ -6,7 +6,7 @@ use std::{
     process::ExitCode,
 };
 
-use crate::config::ConfigError;
+use symphony_config::ConfigError;
 
 /// Exit code for an invalid configuration (`EX_CONFIG` of sysexits.h).
 const EXIT_CONFIG: u8 = 78;

@@ -3,8 +3,7 @@
 use std::path::PathBuf;
 
 use clap::Args;
-
-use crate::config::Setting;
+use symphony_config::Setting;
 
 /// Options that may stand before or after the command. Those after it take precedence.
 #[derive(Clone, Debug, Args)]

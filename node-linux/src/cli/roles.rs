@@ -3,14 +3,14 @@
 use std::{ffi::OsString, path::PathBuf};
 
 use clap::{Args, Subcommand};
+use symphony_cluster::exec::Job;
+use symphony_config::{self as config, Role, Setting};
 use url::Url;
 
 use super::{
     exec,
     options::{Options, setting},
 };
-use crate::config::{self, Role, Setting};
-use crate::roles::exec::Job;
 
 /// The default data folder of `dev`.
 pub(crate) const DATA_FOLDER: &str = "symphony-data";

@@ -3,12 +3,9 @@
 use std::{fmt::Write as _, process::ExitCode};
 
 use clap::{Args, Subcommand};
+use symphony_config::{Loaded, Role, Sources};
 
-use crate::{
-    cli::options::Options,
-    config::{Loaded, Role, Sources},
-    output,
-};
+use crate::{cli::options::Options, output};
 
 /// The configuration file with all keys and their defaults.
 const EXAMPLE: &str = include_str!("../../symphony.example.toml");

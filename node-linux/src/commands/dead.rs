@@ -11,13 +11,11 @@ use symphony_adapters::{
         api::{Changed, DeadKind, DeadLetterInfo, DeadList},
     },
 };
+use symphony_config::Sources;
+use symphony_pipeline::compat::dead_api::{Files, Letters, Mails, Replayed, Retried};
 
 use super::manager::{self, ManagerTarget, format_time};
-use crate::{
-    compat::dead_api::{Files, Letters, Mails, Replayed, Retried},
-    config::Sources,
-    output::one_line,
-};
+use crate::output::one_line;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum DlqCommand {

@@ -5,15 +5,12 @@ use std::{net::SocketAddr, process::ExitCode, time::Duration};
 use clap::{Args, ValueEnum as _};
 use rustls::ClientConfig;
 use symphony_adapters::tls::{self, Tls, TlsError};
+use symphony_config::{Config, Role, Sources};
 use thiserror::Error;
 use tokio::runtime;
 use url::Url;
 
-use crate::{
-    cli::options::Options,
-    config::{Config, Role, Sources},
-    output,
-};
+use crate::{cli::options::Options, output};
 
 /// Most bytes of an answer that are shown.
 const ANSWER_SIZE_MAX: usize = 4096;

@@ -15,15 +15,13 @@ use std::{
 };
 
 use clap::Args;
+use symphony_cluster::keys::{self, KeyFileError};
 use thiserror::Error;
 use zeroize::Zeroizing;
 
 use self::folder::Folder;
 use super::cert::{self, CertError, CertName};
-use crate::{
-    keys::{self, KeyFileError},
-    output,
-};
+use crate::output;
 
 /// Addresses of the services in docker-compose.yml.
 const BROKER: &str = "rabbitmq:5671";

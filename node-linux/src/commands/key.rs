@@ -6,11 +6,9 @@ use std::{
 };
 
 use clap::Subcommand;
+use symphony_cluster::keys::{KeyFile, KeyFileError, RotationStep, Stage, generate, rotate};
 
-use crate::{
-    keys::{KeyFile, KeyFileError, RotationStep, Stage, generate, rotate},
-    output,
-};
+use crate::output;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum KeyCommand {

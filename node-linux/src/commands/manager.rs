@@ -8,6 +8,8 @@ use symphony_adapters::{
     http::{ClientError, WebClient},
     tls::TlsError,
 };
+use symphony_cluster::operate::root_cause;
+use symphony_config::{Config, Sources};
 use thiserror::Error;
 use time::{OffsetDateTime, macros::format_description};
 use tokio::runtime;
@@ -15,8 +17,6 @@ use url::Url;
 
 use crate::{
     cli::options::Options,
-    cluster::root_cause,
-    config::{Config, Sources},
     output::{self, one_line},
 };
 

@@ -7,6 +7,7 @@ use symphony_adapters::http::{
     ClientError, WebClient,
     api::{MemberInfo, Members},
 };
+use symphony_config::{self as config, Sources};
 use url::Url;
 
 use super::{
@@ -14,10 +15,7 @@ use super::{
     recover::{self, RecoverOptions},
     table::{self, Cell},
 };
-use crate::{
-    cli::options::Options,
-    config::{self, Sources},
-};
+use crate::cli::options::Options;
 
 pub(crate) const EXAMPLES: &str = "\
 A new node needs the cluster's key and timeouts, but no node.members.

@@ -6,17 +6,16 @@ use clap::Args;
 use futures_util::{StreamExt as _, stream::FuturesUnordered};
 use serde::de::IgnoredAny;
 use symphony_adapters::http::{Bearer, ClientError, WebClient, api::Members};
+use symphony_cluster::election::leader_search::LeaderSearch;
+use symphony_config::{Config, Sources};
 use tokio::time::{Instant, sleep};
 use url::Url;
 
 use super::manager::{RequestError, base_url, print_answer, with_config};
 use crate::{
-    cli::options::Options,
-    cli::roles::DATA_FOLDER,
-    config::{Config, Sources},
-    election::leader_search::LeaderSearch,
+    cli::{options::Options, roles::DATA_FOLDER},
+    dev::plan::{TOKEN_FILE, URLS_FILE},
     output::{complain, one_line},
-    roles::dev::plan::{TOKEN_FILE, URLS_FILE},
 };
 
 /// Time after which a command shows what it is waiting for.

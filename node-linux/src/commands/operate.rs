@@ -4,6 +4,8 @@ use std::{fmt::Write as _, path::PathBuf, process::ExitCode};
 
 use clap::Subcommand;
 use symphony_adapters::http::WebClient;
+use symphony_cluster::operate::{ACTION_TIMEOUT, History, LeaderChange, Pause, Switchover, format_span};
+use symphony_config::Sources;
 
 use super::{
     manager::format_time,
@@ -13,11 +15,7 @@ use super::{
     status,
     table::{self, Cell},
 };
-use crate::{
-    cli::options::Options,
-    cluster::{ACTION_TIMEOUT, History, LeaderChange, Pause, Switchover, format_span},
-    config::Sources,
-};
+use crate::cli::options::Options;
 
 const STATUS: &str = "\
 Examples:

@@ -10,12 +10,12 @@ use std::{
 };
 
 use clap::{Args, Subcommand};
+use symphony_cluster::{election::cluster_id, keys};
+use symphony_config::Sources;
 use symphony_raft::{
     ClusterId, DatagramError, KeyRing,
     secure::{Content, Envelope, HandshakeHeader, Header, Kind},
 };
-
-use crate::{config::Sources, election::cluster_id, keys};
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum PacketCommand {

@@ -4,14 +4,14 @@ use std::{fmt::Write as _, fs::File, io::Read as _, num::NonZeroUsize, path::Pat
 
 use clap::Args;
 use symphony_adapters::item::Item;
+use symphony_config::{self as config, Loaded, SiteSettings, Sources};
+use symphony_scraper::preview::{self, Preview, SAVED_SIZE_MAX};
 use url::Url;
 
 use super::table::{self, BOLD, Cell, WARNING};
 use crate::{
     cli::options::Options,
-    config::{self, Loaded, SiteSettings, Sources},
     output::{self, one_line},
-    roles::scraper::preview::{self, Preview, SAVED_SIZE_MAX},
 };
 
 pub(crate) const EXAMPLES: &str = "\

@@ -5,18 +5,15 @@ use std::{collections::BTreeMap, fmt::Write as _, fs::File, io::Write as _, path
 use futures_util::future::join_all;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
+use symphony_cluster::operate::{ACTION_TIMEOUT, ClusterReport, NodeRecording};
+use symphony_config::Sources;
 
 use super::{
     manager::{RequestError, explain, print_answer},
     node_target::NodeTarget,
     status,
 };
-use crate::output::one_line;
-use crate::{
-    cluster::{ACTION_TIMEOUT, ClusterReport, NodeRecording},
-    config::Sources,
-    output,
-};
+use crate::output::{self, one_line};
 
 /// The format of the file. Each part of a node's recording has a format of its own.
 pub(super) const FORMAT: u64 = 1;

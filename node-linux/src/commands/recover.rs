@@ -4,14 +4,11 @@ use std::{path::PathBuf, process::ExitCode};
 
 use clap::Args;
 use symphony_adapters::store::{Store, StoreError};
+use symphony_cluster::election::directory::{Directory, ValueError};
+use symphony_config::{self as config, Sources};
 use thiserror::Error;
 
-use crate::{
-    cli::options::Options,
-    config::{self, Sources},
-    election::directory::{Directory, ValueError},
-    output,
-};
+use crate::{cli::options::Options, output};
 
 #[derive(Debug, Args)]
 pub(crate) struct RecoverOptions {

@@ -16,10 +16,12 @@ use clap::Args;
 use serde::Serialize;
 use serde_json::Value;
 use symphony_adapters::driver::{PEERS_MAX, VALUE_MAX};
+use symphony_cluster::operate::{NodeRecording, VERSION};
 use symphony_raft::{
     Instant,
     record::{self, Replay, ReplayError},
 };
+use symphony_service::format::{self, LaterFormat};
 use thiserror::Error;
 
 use super::{
@@ -27,11 +29,7 @@ use super::{
     record::{FORMAT, RecordFile, missing_text},
     table::{self, BAD, BOLD, Cell},
 };
-use crate::{
-    cluster::{NodeRecording, VERSION},
-    format::{self, LaterFormat},
-    output,
-};
+use crate::output;
 
 /// Exit code if a part of the recording does not replay.
 const EXIT_DIFFERENT: u8 = 3;

@@ -16,15 +16,13 @@ use symphony_adapters::{
     },
     unix_time::now_ms,
 };
+use symphony_cluster::operate::{ClusterReport, MemberReport, MemberState, format_span};
+use symphony_config::Sources;
 
 use super::{
     manager::{RequestError, explain, format_time, print_answer},
     node_target::{NodeTarget, first_that_answers},
     table::{self, BAD, Cell, GOOD, IS_TERMINAL, WARNING},
-};
-use crate::{
-    cluster::{ClusterReport, MemberReport, MemberState, format_span},
-    config::Sources,
 };
 
 /// Longest wait for a report.

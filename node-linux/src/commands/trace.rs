@@ -7,10 +7,10 @@ use symphony_adapters::http::{
     ClientError, WebClient,
     api::{TraceResponse, TraceStepKind},
 };
+use symphony_config::Sources;
 use url::Url;
 
 use super::manager::{self, ManagerTarget, format_time};
-use crate::config::Sources;
 use crate::output::one_line;
 
 #[derive(Debug, Args)]

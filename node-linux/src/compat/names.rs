@@ -1,4 +1,4 @@
-//! The names of release 0.0. Each submodule is exported by the module of the same name.
+//! The names of release 0.0. The module of the same name exports each submodule.
 
 #![allow(deprecated, reason = "these items use each other")]
 
@@ -29,21 +29,24 @@ pub(crate) mod cert {
 
 // Enums are exported under their old names. An alias could warn, but `use` cannot name its variants.
 pub(crate) mod config {
-    pub use crate::config::section::RouteMode as Route;
+    pub use symphony_config::RouteMode as Route;
 }
 
 pub(crate) mod keys {
-    pub use crate::keys::RotationStep as Step;
+    pub use symphony_cluster::keys::RotationStep as Step;
+}
+
+pub(crate) mod leadership {
+    pub use symphony_pipeline::compat::leadership::{Candidate, ElectionView};
 }
 
 pub(crate) mod election {
     use symphony_adapters::{driver::Driver, http::ClientError, tls::Tls};
-
-    use crate::{
-        config,
+    use symphony_cluster::{
         election::{ElectionError, Started, directory::AddressBook, launch, prepare},
         keys::LiveKeys,
     };
+    use symphony_config as config;
 
     /// Starts the election of the section `[node]`, without an HTTP interface.
     #[deprecated(since = "0.2.0", note = "use `symphony_adapters::driver::Driver::start`, or the role `node`")]
@@ -59,8 +62,7 @@ pub(crate) mod election {
 /// The FTP server of the role `ftp`.
 pub mod ftp {
     use symphony_adapters::ftp_server::{FtpServer, FtpServerError};
-
-    use crate::config;
+    use symphony_config as config;
 
     /// Opens the server's socket. The server answers from [`FtpServer::serve`] on.
     #[deprecated(since = "0.2.0", note = "use `symphony_adapters::ftp_server::FtpServer::bind`")]
@@ -79,12 +81,9 @@ pub(crate) mod manager {
         smtp::Mailer,
         tls::Tls,
     };
+    use symphony_config as config;
+    use symphony_pipeline::manager::{ManagerError, ManagerRole};
     use tokio_util::sync::CancellationToken;
-
-    use crate::{
-        config,
-        manager::{ManagerError, ManagerRole},
-    };
 
     /// A manager that deletes nothing, and its dependencies.
     #[deprecated(since = "0.2.0", note = "use `ManagerRole`")]

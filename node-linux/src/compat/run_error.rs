@@ -13,12 +13,10 @@ use symphony_adapters::{
     smtp::MailSettingsError,
     tls::TlsError,
 };
+use symphony_cluster::election::ElectionError;
+use symphony_pipeline::manager::ManagerError;
+use symphony_scraper::ScrapeError;
 use thiserror::Error;
-
-use crate::{
-    election::ElectionError,
-    roles::{manager::ManagerError, scraper::ScrapeError},
-};
 
 /// An error that ended a role.
 #[deprecated(since = "0.2.0", note = "no function returns it")]

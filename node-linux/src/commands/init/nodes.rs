@@ -6,8 +6,9 @@ use std::{
     path::Path,
 };
 
+use symphony_cluster::keys;
+
 use super::{Folder, InitError, io_error, random_secret};
-use crate::keys;
 
 /// The search for free ports begins here. A node uses the same number for UDP and HTTP.
 const FIRST_PORT: u16 = 7401;

@@ -1,0 +1,249 @@
+//! `/v1/election`: the state of the election on this node, and commands of operators.
+
+use std::sync::Arc;
+
+use axum::{
+    Json, Router,
+    extract::{Query, Request, State},
+    http::StatusCode,
+    middleware::{self, Next},
+    response::Response,
+    routing::{get, post, put},
+};
+use serde::{Deserialize, Serialize};
+use symphony_adapters::{
+    driver::{Commander, DriverError, Status},
+    http::{Bearer, Problem, require_token_to_change},
+};
+use symphony_raft::{Command, NodeId};
+use symphony_service::openapi::Operation;
+use tokio::sync::watch;
+
+use super::{directory::AddressBook, members, state::Election};
+
+/// Response to `GET /v1/election`.
+#[derive(Debug, Serialize, schemars::JsonSchema)]
+struct View {
+    id: u16,
+    role: String,
+    term: u64,
+    leader: Option<u16>,
+    reason: String,
+}
+
+/// Query of `POST /v1/election/transfer`.
+#[derive(Debug, Deserialize, schemars::JsonSchema)]
+struct Successor {
+    /// Id of the next leader. By default, the best peer.
+    to: Option<u16>,
+}
+
+/// Returns the routes. Those that change something need the token.
+pub(crate) fn routes(
+    commander: Commander,
+    status: watch::Receiver<Status>,
+    book: AddressBook,
+    bearer: Option<Bearer>,
+) -> Router {
+    let routes = Router::new()
+        .route("/v1/election", get(show))
+        .route("/v1/members", get(members::list).post(members::add))
+        .route("/v1/members/{id}", put(members::set).delete(members::remove))
+        .route("/v1/value", get(members::value).put(members::set_value))
+        .route("/v1/election/transfer", post(transfer))
+        .route("/v1/election/pause", post(async |state| obey(state, Command::Pause).await))
+        .route("/v1/election/resume", post(async |state| obey(state, Command::Resume).await));
+    let routes = match bearer {
+        Some(bearer) => require_token_to_change(routes, bearer),
+        None => routes.route_layer(middleware::from_fn(refuse_changes)),
+    };
+    routes.with_state(Election { commander, status, book: Arc::new(book) })
+}
+
+/// Lets a node without a token answer questions, because others find the leader through it.
+async fn refuse_changes(request: Request, next: Next) -> Result<Response, Problem> {
+    if request.method().is_safe() {
+        return Ok(next.run(request).await);
+    }
+    let detail = "this node has no api.token, so it accepts no changes: give the token to every node that can lead";
+    Err(Problem::new(StatusCode::FORBIDDEN).with_detail(detail))
+}
+
+async fn show(State(election): State<Election>) -> Json<View> {
+    let status = election.status.borrow();
+    Json(View {
+        id: status.id.0,
+        role: status.role.to_string(),
+        term: status.term,
+        leader: status.leader.map(|leader| leader.0),
+        reason: status.reason.clone(),
+    })
+}
+
+async fn transfer(state: State<Election>, Query(Successor { to }): Query<Successor>) -> Result<StatusCode, Problem> {
+    obey(state, Command::Transfer(to.map(NodeId))).await
+}
+
+/// Passes a command to the node, and answers 202 without waiting for the outcome. `GET /v1/election` shows that.
+async fn obey(State(election): State<Election>, command: Command) -> Result<StatusCode, Problem> {
+    let result = match command {
+        Command::Pause | Command::Resume => election.commander.set_paused(command == Command::Pause).await,
+        _ => election.commander.command(command).await,
+    };
+    result.map(|()| StatusCode::ACCEPTED).map_err(|error| {
+        let status = match error {
+            DriverError::Command(_) => StatusCode::CONFLICT,
+            _ => StatusCode::SERVICE_UNAVAILABLE,
+        };
+        Problem::new(status).with_detail(error.to_string())
+    })
+}
+
+/// Describes the routes for OpenAPI.
+pub fn describe() -> Vec<Operation> {
+    let command = |path, summary| {
+        Operation::new("post", path, summary)
+            .needs_token()
+            .answers(202, "The node has accepted the command.")
+            .fails(409, "The node cannot do that now.")
+    };
+    vec![
+        Operation::get::<View>("/v1/election", "Get the election as this node sees it"),
+        command("/v1/election/transfer", "Begin to hand the leadership over").query::<Successor>(),
+        command("/v1/election/pause", "Keep this node from leading"),
+        command("/v1/election/resume", "Let this node lead again"),
+    ]
+}
+
+#[cfg(test)]
+mod tests {
+    use std::{collections::BTreeMap, time::Duration};
+
+    use serde_json::Value;
+    use symphony_adapters::{driver::Driver, http, store::Store, udp};
+    use symphony_raft::{ClusterId, Config, Key, KeyRing, Member, Timing};
+    use tokio::{net::TcpListener, time::Instant};
+    use tokio_util::sync::CancellationToken;
+
+    use super::*;
+
+    const TOKEN: &str = "token-of-the-tests";
+
+    const PATIENCE: Duration = Duration::from_secs(60);
+
+    /// Long enough that a leader survives when the machine pauses for half a second.
+    const TIMING: Timing = Timing {
+        heartbeat_interval: symphony_raft::Duration::from_millis(100),
+        election_timeout_min: symphony_raft::Duration::from_millis(1000),
+        election_timeout_max: symphony_raft::Duration::from_millis(2000),
+        ..Timing::LOCAL
+    };
+
+    /// A node with a real socket, state file and HTTP interface.
+    struct ApiNode {
+        driver: Driver,
+        url: String,
+        client: reqwest::Client,
+    }
+
+    impl ApiNode {
+        async fn ask(&self, command: &str, token: Option<&str>) -> u16 {
+            let request = self.client.post(format!("{}/v1/election/{command}", self.url));
+            let request = token.into_iter().fold(request, reqwest::RequestBuilder::bearer_auth);
+            request.send().await.unwrap().status().as_u16()
+        }
+
+        async fn view(&self) -> Value {
+            self.client.get(format!("{}/v1/election", self.url)).send().await.unwrap().json().await.unwrap()
+        }
+    }
+
+    async fn cluster(folder: &std::path::Path) -> BTreeMap<u64, ApiNode> {
+        let mut sockets = BTreeMap::new();
+        for id in 1..=3 {
+            sockets.insert(id, udp::bind("127.0.0.1:0".parse().unwrap()).await.unwrap());
+        }
+        let name =
+            |(id, socket): (&u16, &tokio::net::UdpSocket)| (NodeId(*id), socket.local_addr().unwrap().to_string());
+        let names: BTreeMap<_, _> = sockets.iter().map(name).collect();
+        let mut nodes = BTreeMap::new();
+        for (id, socket) in sockets {
+            let keys = KeyRing::new(Key::new(1, [1; 32]));
+            let members = [1, 2, 3].map(Member::voter);
+            let config = Config::new(ClusterId([9; 16]), NodeId(id), &members, TIMING, keys, 1).unwrap();
+            let store = Store::open(&folder.join(format!("{id}.state"))).unwrap();
+            let driver = Driver::start(config, store, socket, udp::resolve(names.clone())).unwrap();
+            let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+            let url = format!("http://{}", listener.local_addr().unwrap());
+            let book = AddressBook::new(&symphony_config::Node::default(), ("http", 0), None);
+            let router = routes(driver.commander(), driver.status(), book, Bearer::new(TOKEN).ok());
+            tokio::spawn(http::serve(listener, router, CancellationToken::new()));
+            // Installs the provider of TLS that every client needs.
+            http::WebClient::new(Bearer::new(TOKEN).unwrap()).unwrap();
+            let client = reqwest::Client::builder().no_proxy().build().unwrap();
+            nodes.insert(u64::from(id), ApiNode { driver, url, client });
+        }
+        nodes
+    }
+
+    /// Waits until all nodes report the same leader over HTTP, and `wanted` accepts it.
+    async fn leader(nodes: &BTreeMap<u64, ApiNode>, wanted: impl Fn(u64) -> bool) -> u64 {
+        let deadline = Instant::now() + PATIENCE;
+        loop {
+            let mut seen = Vec::new();
+            for node in nodes.values() {
+                seen.push(node.view().await["leader"].as_u64());
+            }
+            if let Some(leader) = seen[0]
+                && seen.iter().all(|other| *other == Some(leader))
+                && wanted(leader)
+            {
+                return leader;
+            }
+            assert!(Instant::now() < deadline, "{seen:?}");
+            tokio::time::sleep(Duration::from_millis(5)).await;
+        }
+    }
+
+    /// Repeats a command while the node answers 409: a successor must have answered the leader first.
+    async fn until_accepted(node: &ApiNode, command: &str) {
+        let deadline = Instant::now() + PATIENCE;
+        loop {
+            match node.ask(command, Some(TOKEN)).await {
+                202 => return,
+                status => assert_eq!(status, 409),
+            }
+            assert!(Instant::now() < deadline, "{command} is refused: {}", node.view().await);
+            tokio::time::sleep(Duration::from_millis(5)).await;
+        }
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn an_operator_moves_the_leadership_with_the_token_alone() {
+        let folder = tempfile::tempdir().unwrap();
+        let nodes = cluster(folder.path()).await;
+        let first = leader(&nodes, |_| true).await;
+        for command in ["transfer", "pause", "resume"] {
+            assert_eq!(nodes[&first].ask(command, None).await, 401);
+            assert_eq!(nodes[&first].ask(command, Some("another-token-of-16")).await, 401);
+        }
+        let second = first % 3 + 1;
+        assert_eq!(nodes[&second].ask("transfer", Some(TOKEN)).await, 409, "it does not lead");
+        assert_eq!(nodes[&first].ask("transfer?to=me", Some(TOKEN)).await, 400);
+        until_accepted(&nodes[&first], &format!("transfer?to={second}")).await;
+        leader(&nodes, |leader| leader == second).await;
+        let view = nodes[&second].view().await;
+        assert_eq!((&view["id"], &view["role"]), (&Value::from(second), &Value::from("leader")), "{view}");
+
+        assert_eq!(nodes[&second].ask("pause", Some(TOKEN)).await, 202);
+        let third = leader(&nodes, |leader| leader != second).await;
+        let refused = nodes[&third].ask(&format!("transfer?to={second}"), Some(TOKEN)).await;
+        assert_eq!(refused, 409, "it does not campaign");
+        assert_eq!(nodes[&second].ask("resume", Some(TOKEN)).await, 202);
+        until_accepted(&nodes[&third], &format!("transfer?to={second}")).await;
+        leader(&nodes, |leader| leader == second).await;
+        for node in nodes.into_values() {
+            node.driver.stop().await.unwrap();
+        }
+    }
+}

@@ -1,0 +1,46 @@
+//! Finds the leader, starting from any member.
+
+use std::collections::VecDeque;
+
+use symphony_adapters::http::{ClientError, WebClient, api::Members};
+
+/// Remembers the members of every answer, because the first node may stop or be removed.
+pub struct LeaderSearch<'a> {
+    client: &'a WebClient,
+    /// Base URLs. The first one is asked next.
+    urls: VecDeque<String>,
+}
+
+impl<'a> LeaderSearch<'a> {
+    pub fn new(client: &'a WebClient, urls: impl IntoIterator<Item = String>) -> Self {
+        Self { client, urls: urls.into_iter().collect() }
+    }
+
+    /// Returns the base URL of the leader and its list of members. After an error, the next call asks another member.
+    pub async fn find(&mut self) -> Result<(String, Members), ClientError> {
+        let url = self.urls.front().cloned().unwrap_or_default();
+        let result = self.ask(url).await;
+        if result.is_err() && !self.urls.is_empty() {
+            self.urls.rotate_left(1);
+        }
+        result
+    }
+
+    async fn ask(&mut self, mut url: String) -> Result<(String, Members), ClientError> {
+        let mut members = self.client.members(&url).await?;
+        for url in members.members.iter().filter_map(|member| member.url.as_ref()) {
+            if !self.urls.contains(url) {
+                self.urls.push_back(url.clone());
+            }
+        }
+        if let Some(leader) = members.leader_url().filter(|_| members.leader != Some(members.node)) {
+            leader.clone_into(&mut url);
+            members = self.client.members(&url).await?;
+        }
+        match members.leader {
+            Some(leader) if leader == members.node => Ok((url, members)),
+            Some(leader) => Err(ClientError::Unavailable(format!("node {leader} leads, but it is not at {url}"))),
+            None => Err(ClientError::Unavailable("there is no leader; a majority of the voters must run".into())),
+        }
+    }
+}

@@ -1,0 +1,320 @@
+//! `/v1/members` and `/v1/value`: the members of the election and the value that they share, and changes of both.
+
+use std::time::Duration;
+
+use axum::{
+    Json,
+    extract::{
+        Path, Query, State,
+        rejection::{PathRejection, QueryRejection},
+    },
+    http::StatusCode,
+};
+use serde::Deserialize;
+use symphony_adapters::{
+    driver::{ClusterView, DriverError, VALUE_MAX},
+    http::{
+        Problem,
+        api::{LeaderInfo, MemberInfo, Members},
+    },
+};
+use symphony_config as config;
+use symphony_raft::{ChangeError, DocumentVersion, Member, MemberChange, MemberKind, NodeId};
+use symphony_service::{
+    format::request::{self, JsonBody},
+    openapi::Operation,
+};
+use tokio::time::{Instant, sleep};
+
+use super::{
+    directory::{Address, AddressBook, Directory, USER_VALUE_MAX, ValueError},
+    state::Election,
+};
+
+/// Longest wait for a majority. Then the client learns what is missing, and can repeat its request.
+const CHANGE_TIME_MAX: Duration = Duration::from_secs(2);
+/// Time between two checks of a change that is in progress.
+const CHANGE_INTERVAL: Duration = Duration::from_millis(10);
+
+/// Query of `PUT /v1/value`.
+#[derive(Debug, Deserialize, schemars::JsonSchema)]
+pub(super) struct ValueCondition {
+    /// The value is refused in any other term.
+    term: Option<u64>,
+}
+
+/// What a request does with a shared value that this node cannot read.
+#[derive(Clone, Copy)]
+enum IfUnreadable {
+    Refuse,
+    /// Changes only the members.
+    Keep,
+    /// Replaces a damaged value, and refuses a later one.
+    Repair,
+}
+
+/// Returns the members as the HTTP interface shows them.
+pub(crate) fn info(view: &ClusterView, book: &AddressBook) -> Members {
+    let directory = directory(view, book);
+    let mut members = view.status.members.clone();
+    members.sort_by_key(|member| member.id);
+    let member = |Member { id, kind, priority }: Member| {
+        let address = directory.addresses.get(&id.0);
+        let peer = view.peers.iter().find(|peer| peer.id == id);
+        let (name, joining) = match kind {
+            MemberKind::Voter => ("voter", false),
+            MemberKind::JoiningVoter => ("voter", true),
+            MemberKind::Witness => ("witness", false),
+            MemberKind::JoiningWitness => ("witness", true),
+            MemberKind::Observer | MemberKind::NonMember => ("observer", false),
+        };
+        MemberInfo {
+            id: id.0,
+            kind: name.to_owned(),
+            joining,
+            priority,
+            address: address.map(|address| address.udp.clone()),
+            url: address.map(Address::url),
+            met: id == view.status.id || view.met.contains(&id),
+            answered_ms_ago: peer.and_then(|peer| peer.answered_ago).map(symphony_raft::Duration::as_millis),
+        }
+    };
+    Members {
+        node: view.status.id.0,
+        cluster: book.node.cluster.clone(),
+        origin: view.origin,
+        election_timeout_ms: symphony_raft::Duration::from(book.node.election_timeout_min).as_millis(),
+        next_id: directory.highest_id.saturating_add(1),
+        term: view.status.term,
+        leader: view.status.leader.map(|leader| leader.0),
+        version: view.status.document.number,
+        committed: view.is_committed(),
+        members: members.into_iter().map(member).collect(),
+    }
+}
+
+pub(super) async fn list(State(election): State<Election>) -> Result<Json<Members>, Problem> {
+    let view = election.commander.view().await.map_err(|error| unavailable(&error))?;
+    Ok(Json(info(&view, &election.book)))
+}
+
+/// Adds a member under the next free id.
+pub(super) async fn add(
+    State(election): State<Election>,
+    JsonBody(member): JsonBody<MemberInfo>,
+) -> Result<Json<Members>, Problem> {
+    put_member(&election, None, &member).await
+}
+
+/// Adds or changes the member with an id.
+pub(super) async fn set(
+    State(election): State<Election>,
+    id: Result<Path<u16>, PathRejection>,
+    JsonBody(member): JsonBody<MemberInfo>,
+) -> Result<Json<Members>, Problem> {
+    put_member(&election, Some(member_id(id)?), &member).await
+}
+
+/// Removes a member. Succeeds if it is none, so that a client can repeat the request.
+pub(super) async fn remove(
+    State(election): State<Election>,
+    id: Result<Path<u16>, PathRejection>,
+) -> Result<Json<Members>, Problem> {
+    let id = member_id(id)?;
+    let view = commit(&election, IfUnreadable::Keep, |members, directory| {
+        directory.addresses.remove(&id);
+        Ok(members.member(id).map(|_| MemberChange::Remove(NodeId(id))))
+    });
+    Ok(Json(info(&view.await?, &election.book)))
+}
+
+/// Returns the committed value. Only a leader with a lease knows it.
+pub(super) async fn value(State(election): State<Election>) -> Result<Json<String>, Problem> {
+    let view = commit(&election, IfUnreadable::Keep, |_, _| Ok(None)).await?;
+    Ok(Json(Directory::decode(&view.status.value).map_err(unreadable)?.value))
+}
+
+pub(super) async fn set_value(
+    State(election): State<Election>,
+    condition: Result<Query<ValueCondition>, QueryRejection>,
+    JsonBody(value): JsonBody<String>,
+) -> Result<Json<Members>, Problem> {
+    let term = condition.map_err(|rejection| Problem::bad_request(rejection.body_text()))?.term;
+    // The hook gets the value in its environment, which cannot hold a zero byte.
+    if value.len() > USER_VALUE_MAX || value.contains('\0') {
+        let detail = format!("the value has {} bytes; at most {USER_VALUE_MAX} fit, and none may be zero", value.len());
+        return Err(Problem::unprocessable(detail));
+    }
+    let view = commit(&election, IfUnreadable::Repair, |members, directory| {
+        if let Some(term) = term.filter(|term| *term != members.term) {
+            return Err(format!("the term is {}, not {term}", members.term));
+        }
+        directory.value.clone_from(&value);
+        Ok(None)
+    });
+    Ok(Json(info(&view.await?, &election.book)))
+}
+
+async fn put_member(election: &Election, id: Option<u16>, new: &MemberInfo) -> Result<Json<Members>, Problem> {
+    let kind = match new.kind.as_str() {
+        "voter" => MemberKind::Voter,
+        "witness" => MemberKind::Witness,
+        "observer" => MemberKind::Observer,
+        kind => return Err(Problem::unprocessable(format!("the kind {kind:?} is not voter, witness or observer"))),
+    };
+    let udp = new.address.as_deref().unwrap_or_default();
+    config::host_and_port(udp).map_err(Problem::unprocessable)?;
+    new.url.as_deref().map(config::http_url).transpose().map_err(Problem::unprocessable)?;
+    let view = commit(election, IfUnreadable::Refuse, |members, directory| {
+        let id = id.or(directory.highest_id.checked_add(1)).ok_or("the highest id is taken: choose an id yourself")?;
+        check_address(members, id, udp)?;
+        let url = new.url.as_deref().or_else(|| members.member_at(udp)?.url.as_deref());
+        directory.addresses.insert(id, election.book.address(udp, url));
+        directory.highest_id = directory.highest_id.max(id);
+        let is_same = members.member(id).is_some_and(|old| old.kind == new.kind && old.priority == new.priority);
+        Ok((!is_same).then_some(MemberChange::Set(Member { id: NodeId(id), kind, priority: new.priority })))
+    });
+    Ok(Json(info(&view.await?, &election.book)))
+}
+
+/// Refuses an address for member `id` that would cut a member off.
+fn check_address(members: &Members, id: u16, udp: &str) -> Result<(), String> {
+    let free = members.next_id;
+    for member in &members.members {
+        let old = member.id;
+        return Err(match member.address.as_deref() {
+            Some(address) if old != id && address == udp => {
+                format!("node {old} has this address: use `symphony member replace {old} {free} {udp}`")
+            }
+            Some(address) if old == id && address != udp && members.answers(member) => {
+                format!("node {id} runs at {address}: stop it before you move it, or give a new member the id {free}")
+            }
+            None if members.member(id).is_none() => {
+                format!("the address of node {old} is unknown: run `symphony member add {old} HOST:PORT` first")
+            }
+            _ => continue,
+        });
+    }
+    Ok(())
+}
+
+/// Makes the change that `plan` derives from the present document, and returns when it is committed. If `plan` changes
+/// nothing, returns when the present document is committed.
+async fn commit(
+    election: &Election,
+    if_unreadable: IfUnreadable,
+    plan: impl Fn(&Members, &mut Directory) -> Result<Option<MemberChange>, String>,
+) -> Result<ClusterView, Problem> {
+    let deadline = Instant::now() + CHANGE_TIME_MAX;
+    let mut written: Option<DocumentVersion> = None;
+    loop {
+        let view = election.commander.view().await.map_err(|error| unavailable(&error))?;
+        if written.zip(view.committed).is_some_and(|(own, latest)| latest.term == own.term && latest >= own) {
+            return Ok(view);
+        }
+        let members = info(&view, &election.book);
+        let mut obstacle = None;
+        if let Some(written) = written {
+            if view.status.leader != Some(view.status.id) || view.status.term != written.term.0 {
+                return Err(unavailable(&"the leader has changed, so the change may or may not take effect"));
+            }
+        } else if view.status.leader == Some(view.status.id) {
+            let (version, before) = (view.status.document, directory(&view, &election.book));
+            let mut after = before.clone();
+            let member = plan(&members, &mut after).map_err(conflict)?;
+            let writes_value = match (Directory::decode(&view.status.value), if_unreadable) {
+                (Ok(_), _) => member.is_some() || after != before,
+                (Err(_), IfUnreadable::Keep) => false,
+                (Err(ValueError::Damaged), IfUnreadable::Repair) => true,
+                (Err(error), IfUnreadable::Refuse | IfUnreadable::Repair) => return Err(unreadable(error)),
+            };
+            let is_change = member.is_some() || writes_value;
+            if !is_change && view.is_committed() && view.has_lease {
+                return Ok(view);
+            }
+            // An empty change makes a new leader commit the document that it has inherited.
+            if is_change || version.term.0 < view.status.term {
+                let value = if writes_value { encode(&after, member)? } else { None };
+                match election.commander.change(version, member, value).await {
+                    Ok(version) => written = is_change.then_some(version),
+                    Err(DriverError::Change(
+                        error @ (ChangeError::InProgress { .. }
+                        | ChangeError::HandingOver { .. }
+                        | ChangeError::NotLeader),
+                    )) => obstacle = Some(error.to_string()),
+                    // A new leader has not heard from all voters yet.
+                    Err(DriverError::Change(ChangeError::NoQuorum))
+                        if Instant::now() + CHANGE_TIME_MAX / 2 < deadline => {}
+                    Err(DriverError::Change(error)) => return Err(conflict(error.to_string())),
+                    Err(error) => return Err(unavailable(&error)),
+                }
+            }
+        } else {
+            let url = members.leader_url().map(str::to_owned);
+            let leader = members.leader.map(|node| LeaderInfo { term: members.term, node, url });
+            return Err(Problem::not_leader(members.term, leader.as_ref()));
+        }
+        if Instant::now() >= deadline {
+            return Err(unavailable(&obstacle.as_deref().unwrap_or("no majority has confirmed the latest change yet")));
+        }
+        sleep(CHANGE_INTERVAL).await;
+    }
+}
+
+/// Returns the value that goes with a change; none to keep the present one.
+fn encode(directory: &Directory, member: Option<MemberChange>) -> Result<Option<Vec<u8>>, Problem> {
+    let value = directory.encode();
+    // The addresses in the configuration may never have fitted. That must not keep a dead member in the cluster.
+    if value.is_none() && !matches!(member, Some(MemberChange::Remove(_))) {
+        return Err(conflict(format!(
+            "the addresses of the members and the value need more than {VALUE_MAX} bytes: remove a member, or shorten \
+             the value or the host names"
+        )));
+    }
+    Ok(value)
+}
+
+fn directory(view: &ClusterView, book: &AddressBook) -> Directory {
+    book.directory(view.status.id, view.status.members.iter().copied(), &view.status.value)
+}
+
+fn member_id(id: Result<Path<u16>, PathRejection>) -> Result<u16, Problem> {
+    id.ok().map(|id| id.0).filter(|id| *id > 0).ok_or_else(|| Problem::bad_request("an id is a number from 1 to 65535"))
+}
+
+fn unreadable(error: ValueError) -> Problem {
+    match error {
+        ValueError::Later(later) => request::refusal(StatusCode::CONFLICT, "the shared value", later),
+        ValueError::Damaged => conflict(error.to_string()),
+    }
+}
+
+fn conflict(detail: String) -> Problem {
+    Problem::new(StatusCode::CONFLICT).with_detail(detail)
+}
+
+fn unavailable(error: &impl ToString) -> Problem {
+    Problem::new(StatusCode::SERVICE_UNAVAILABLE).with_detail(error.to_string())
+}
+
+/// Describes the routes for OpenAPI.
+pub fn describe() -> Vec<Operation> {
+    let at_leader = |operation: Operation| {
+        operation
+            .fails(409, "The cluster refuses it, for the reason in the response.")
+            .fails(421, "This node does not lead. The response names the leader that it knows.")
+    };
+    let change = |method, path, summary| at_leader(Operation::change::<Members>(method, path, summary));
+    let change_member =
+        |method, summary| change(method, "/v1/members/{id}", summary).segment::<u16>("id", "Id of the member.");
+    vec![
+        Operation::get::<Members>("/v1/members", "List the members"),
+        change("post", "/v1/members", "Add a member under the next free id").takes::<MemberInfo>(),
+        change_member("put", "Add or change a member").takes::<MemberInfo>(),
+        change_member("delete", "Remove a member"),
+        at_leader(Operation::get::<String>("/v1/value", "Get the value that the members share")),
+        change("put", "/v1/value", "Replace the value that the members share")
+            .takes::<String>()
+            .query::<ValueCondition>(),
+    ]
+}

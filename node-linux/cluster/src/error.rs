@@ -1,0 +1,32 @@
+//! Errors of a node.
+
+use std::path::PathBuf;
+
+use symphony_adapters::{driver::DriverError, http::ClientError};
+use symphony_service::ServiceError;
+use thiserror::Error;
+
+use crate::election::ElectionError;
+
+/// An error that ended a node.
+#[derive(Debug, Error)]
+pub enum NodeError {
+    /// The process or its HTTP server failed.
+    #[error(transparent)]
+    Service(#[from] ServiceError),
+    /// The election did not start.
+    #[error(transparent)]
+    Election(#[from] ElectionError),
+    /// The driver of the election failed.
+    #[error(transparent)]
+    Driver(#[from] DriverError),
+    /// The HTTP client cannot be set up.
+    #[error(transparent)]
+    Client(#[from] ClientError),
+    /// The program of `exec` does not exist.
+    #[error("{} is not an executable file; check the name, PATH and the file's mode", .0.display())]
+    NoProgram(PathBuf),
+    /// The lease is not renewed often enough for `exec`.
+    #[error("node.heartbeat must be at most a quarter of node.election_timeout_min, to keep the program running")]
+    SlowHeartbeat,
+}

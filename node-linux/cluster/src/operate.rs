@@ -1,0 +1,180 @@
+//! The whole cluster, from any one of its nodes: report, history, switchover, pause and recordings.
+//!
+//! The node that is asked sends requests to the others. So an operator needs to reach only one node, and the names of
+//! the members need to resolve only inside the cluster.
+
+mod actions;
+mod api;
+mod history;
+mod history_file;
+mod records;
+mod report;
+
+use std::{sync::Arc, time::Duration};
+
+use axum::http::StatusCode;
+use serde::de::DeserializeOwned;
+use symphony_adapters::{
+    driver::{Commander, Driver, Status, Tenure},
+    http::{ClientError, Health, Problem, WebClient, api::MemberInfo},
+    task,
+};
+use tokio::{
+    sync::{Mutex, watch},
+    time::Instant,
+};
+
+use crate::election::{directory::AddressBook, members};
+pub use actions::{ACTION_TIMEOUT, NodeRecording, Pause, Switchover};
+pub use api::describe;
+pub use history::History;
+use history_file::HistoryFile;
+pub use records::LeaderChange;
+use records::Records;
+pub use report::{ClusterReport, MemberReport, MemberState};
+
+/// The version of this program.
+pub const VERSION: &str = env!("CARGO_PKG_VERSION");
+
+/// A node's access to its cluster. Cheap to clone.
+#[derive(Clone)]
+pub struct Cluster {
+    id: u16,
+    commander: Commander,
+    status: watch::Receiver<Status>,
+    book: Arc<AddressBook>,
+    client: WebClient,
+    health: Health,
+    /// Returns whether this node would accept writes if it had the lease.
+    is_promoted: Arc<dyn Fn() -> bool + Send + Sync>,
+    election_timeout_max: Duration,
+    /// None if the file must stay as it is.
+    history_file: Option<Arc<HistoryFile>>,
+    records: watch::Sender<Records>,
+    /// The records in the history file.
+    saved: Arc<Mutex<Records>>,
+    /// This node's latest tenure, as it was last sent to the others.
+    announced: Arc<Mutex<Option<Tenure>>>,
+    reports: Arc<SharedRound<ClusterReport>>,
+    histories: Arc<SharedRound<History>>,
+}
+
+impl Cluster {
+    /// Starts to keep the history, until the driver ends.
+    pub(crate) fn start(
+        driver: &Driver,
+        book: AddressBook,
+        client: WebClient,
+        health: Health,
+        is_promoted: impl Fn() -> bool + Send + Sync + 'static,
+    ) -> Self {
+        let (history_file, tenures) = HistoryFile::open(book.node.state.with_added_extension("history")).unzip();
+        let Status { id, term, .. } = *driver.status().borrow();
+        let mut records = Records::default();
+        // Later terms belong to a node that had the folder before.
+        records.merge(tenures.into_iter().flatten().filter(|tenure| tenure.term <= term));
+        let cluster = Self {
+            id: id.0,
+            commander: driver.commander(),
+            status: driver.status(),
+            election_timeout_max: book.node.election_timeout_max,
+            book: Arc::new(book),
+            client,
+            health,
+            is_promoted: Arc::new(is_promoted),
+            history_file: history_file.map(Arc::new),
+            saved: Arc::new(Mutex::new(records.clone())),
+            records: watch::Sender::new(records),
+            announced: Arc::default(),
+            reports: Arc::new(SharedRound(Mutex::default())),
+            histories: Arc::new(SharedRound(Mutex::default())),
+        };
+        task::spawn(cluster.clone().keep_history());
+        cluster
+    }
+
+    async fn members(&self) -> Result<Vec<MemberInfo>, Problem> {
+        Ok(members::info(&self.commander.view().await.map_err(unavailable)?, &self.book).members)
+    }
+
+    async fn member(&self, id: u16) -> Result<MemberInfo, Problem> {
+        let member = self.members().await?.into_iter().find(|member| member.id == id);
+        member.ok_or_else(|| Problem::not_found(format!("there is no node {id}; `symphony status` lists the members")))
+    }
+
+    /// Reads a public resource of another member.
+    async fn fetch<T: DeserializeOwned>(
+        &self,
+        member: &MemberInfo,
+        path: &str,
+        timeout: Duration,
+    ) -> Result<T, Problem> {
+        let (client, path) = (self.client.without_token(), format!("{path}?node={}", member.id));
+        client.get_json(url_of(member)?, &path, timeout).await.map_err(|error| relayed(member, error))
+    }
+}
+
+/// Formats milliseconds for people.
+pub fn format_span(ms: u64) -> String {
+    match ms / 1000 {
+        0 => format!("{ms} ms"),
+        seconds @ 1..60 => format!("{seconds}.{} s", ms % 1000 / 100),
+        seconds @ 60..3600 => format!("{} min {} s", seconds / 60, seconds % 60),
+        seconds @ 3600..86_400 => format!("{} h {} min", seconds / 3600, seconds % 3600 / 60),
+        seconds => format!("{} d {} h", seconds / 86_400, seconds % 86_400 / 3600),
+    }
+}
+
+/// The result of a round of requests to all members, and when the round began. Callers that wait at the same time share
+/// the next round, so that strangers cannot multiply their requests through a node.
+struct SharedRound<T>(Mutex<Option<(Instant, T)>>);
+
+impl<T: Clone> SharedRound<T> {
+    async fn get(&self, round: impl Future<Output = Result<T, Problem>>) -> Result<T, Problem> {
+        let asked_at = Instant::now();
+        let mut latest = self.0.lock().await;
+        match &*latest {
+            Some((began_at, result)) if *began_at > asked_at => Ok(result.clone()),
+            _ => Ok(latest.insert((Instant::now(), round.await?)).1.clone()),
+        }
+    }
+}
+
+fn url_of(member: &MemberInfo) -> Result<&str, Problem> {
+    member.url.as_deref().ok_or_else(|| unavailable(format!("the URL of node {} is unknown", member.id)))
+}
+
+/// Converts the failure of a request to another member.
+fn relayed(member: &MemberInfo, error: ClientError) -> Problem {
+    let url = member.url.as_deref().unwrap_or_default();
+    match error {
+        ClientError::Refused { status: 409, problem } => *problem,
+        ClientError::Unavailable(error) => unavailable(format!("no answer from {url}: {}", root_cause(&error))),
+        error => unavailable(format!("{url}: {error}")),
+    }
+}
+
+/// Leaves out the layers of the HTTP client through which an error has passed.
+pub fn root_cause(error: &str) -> &str {
+    let layers = ["tcp connect error: ", "client error (Connect): ", "): "];
+    let cause = error
+        .strip_prefix("error sending request")
+        .and_then(|rest| layers.iter().find_map(|layer| rest.split_once(layer)));
+    cause.map_or(error, |(_, cause)| cause)
+}
+
+fn unavailable(error: impl ToString) -> Problem {
+    Problem::new(StatusCode::SERVICE_UNAVAILABLE).with_detail(error.to_string())
+}
+
+fn conflict(error: impl ToString) -> Problem {
+    Problem::new(StatusCode::CONFLICT).with_detail(error.to_string())
+}
+
+fn millis(time: Duration) -> u64 {
+    micros(time) / 1000
+}
+
+fn micros(time: Duration) -> u64 {
+    u64::try_from(time.as_micros()).unwrap_or(u64::MAX)
+}

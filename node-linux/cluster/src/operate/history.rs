@@ -1,0 +1,141 @@
+//! Keeps the history of leaders on disk, and exchanges it with the other members.
+//!
+//! Only a leader knows why its leadership began and ended. It tells the others at once, because it may be gone when an
+//! operator asks.
+
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use serde::{Deserialize, Serialize};
+use symphony_adapters::{
+    driver::{Inspection, Tenure},
+    http::Problem,
+};
+
+use super::{Cluster, LeaderChange, records::TENURES_MAX, unavailable};
+
+/// Longest exchange with a member.
+const EXCHANGE_TIMEOUT: Duration = Duration::from_secs(1);
+/// Longest delay of a shutdown, in case the disk hangs.
+const FINISH_TIMEOUT: Duration = Duration::from_secs(3);
+/// How many tenures a leader sends, for members that have missed some.
+const ANNOUNCED_MAX: usize = 16;
+
+/// Response to `GET /v1/cluster/history`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct History {
+    /// The changes of leadership, the oldest first.
+    pub changes: Vec<LeaderChange>,
+    /// The members that did not answer.
+    pub missing: Vec<u16>,
+}
+
+impl Cluster {
+    /// Merges the records of all members.
+    pub(crate) async fn history(&self) -> Result<History, Problem> {
+        self.histories.get(self.gather_history()).await
+    }
+
+    /// Returns the changes that this node knows without asking, the oldest first.
+    pub fn known_history(&self) -> Vec<LeaderChange> {
+        self.records.borrow().changes()
+    }
+
+    /// Returns when the latest leadership ended, if its leader has recorded that.
+    pub fn leadership_ended_ms(&self) -> Option<i64> {
+        Some(self.records.borrow().latest(1).pop()?.end?.at_ms)
+    }
+
+    /// Saves and announces the end of this node's leadership. Call it after the node has resigned, and before it stops.
+    pub(crate) async fn finish(&self) {
+        if tokio::time::timeout(FINISH_TIMEOUT, self.update_history()).await.is_err() {
+            tracing::warn!("the history was not saved in time");
+        }
+    }
+
+    /// Updates the history after every change, until the driver ends.
+    pub(super) async fn keep_history(self) {
+        let (mut status, mut records, mut first) = (self.status.clone(), self.records.subscribe(), self.status.clone());
+        let catch_up = async {
+            if first.wait_for(|status| status.leader.is_some()).await.is_ok() {
+                // It fails only if the driver has ended.
+                let _ = self.history().await;
+            }
+        };
+        let follow = async {
+            while self.update_history().await.is_ok() {
+                tokio::select! {
+                    _ = status.changed() => {}
+                    _ = records.changed() => {}
+                }
+            }
+        };
+        tokio::join!(catch_up, follow);
+    }
+
+    pub(super) fn learn(&self, tenures: Vec<Tenure>) {
+        self.records.send_if_modified(|records| records.merge(tenures));
+    }
+
+    pub(super) async fn tenures(&self) -> Result<Vec<Tenure>, Problem> {
+        self.inspect().await?;
+        Ok(self.records.borrow().latest(TENURES_MAX))
+    }
+
+    /// Inspects the node, and adds its tenures to the records.
+    pub(super) async fn inspect(&self) -> Result<Inspection, Problem> {
+        let inspection = self.commander.inspect().await.map_err(unavailable)?;
+        self.learn(inspection.tenures.clone());
+        Ok(inspection)
+    }
+
+    async fn gather_history(&self) -> Result<History, Problem> {
+        let members = self.members().await?;
+        let others = members.iter().filter(|member| member.id != self.id);
+        let answers = others
+            .map(|member| async move { (member.id, self.fetch(member, "/v1/node/history", EXCHANGE_TIMEOUT).await) });
+        let mut missing = Vec::new();
+        for (id, answer) in join_all(answers).await {
+            match answer {
+                Ok(tenures) => self.learn(tenures),
+                Err(_) => missing.push(id),
+            }
+        }
+        self.inspect().await?;
+        Ok(History { changes: self.known_history(), missing })
+    }
+
+    async fn update_history(&self) -> Result<(), Problem> {
+        let own = self.inspect().await?.tenures.into_iter().rfind(|tenure| tenure.leader == self.id);
+        tokio::join!(self.announce(own), self.save_history()).0
+    }
+
+    async fn announce(&self, own: Option<Tenure>) -> Result<(), Problem> {
+        let mut announced = self.announced.lock().await;
+        if *announced == own {
+            return Ok(());
+        }
+        let members = self.members().await?;
+        let tenures = &self.records.borrow().latest(ANNOUNCED_MAX);
+        // A member that misses this asks at its next start, and whenever an operator asks it.
+        let requests = members.iter().filter(|member| member.id != self.id).map(|member| async move {
+            let path = format!("/v1/node/history?node={}", member.id);
+            self.client.post_json::<()>(member.url.as_ref()?, &path, tenures, EXCHANGE_TIMEOUT).await.ok()
+        });
+        if self.client.has_token() {
+            join_all(requests).await;
+        }
+        *announced = own;
+        Ok(())
+    }
+
+    async fn save_history(&self) {
+        let Some(file) = &self.history_file else { return };
+        let mut saved = self.saved.lock().await;
+        if *saved == *self.records.borrow() {
+            return;
+        }
+        *saved = self.records.borrow().clone();
+        file.save(&saved.latest(TENURES_MAX)).await;
+    }
+}

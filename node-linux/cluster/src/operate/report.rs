@@ -1,0 +1,283 @@
+//! The report on a cluster: its leader, and the state of each member.
+
+use std::{fmt, time::Duration};
+
+use futures_util::future::join_all;
+use serde::{Deserialize, Serialize};
+use symphony_adapters::{
+    driver::{PeerContact, Tenure},
+    http::{Problem, api::MemberInfo},
+    lease::Lease,
+    unix_time::now_ms,
+};
+use symphony_raft::Role;
+
+use super::{Cluster, VERSION, micros, millis};
+
+/// Longest wait for a member. It is short, because a dead host must not hold up the news of the next leader.
+const REPORT_TIMEOUT: Duration = Duration::from_millis(500);
+
+/// Response to `GET /v1/cluster`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct ClusterReport {
+    /// The node that made the report.
+    pub node: u16,
+    /// When, in milliseconds since the Unix epoch.
+    pub at_ms: i64,
+    /// The term of the leader, or the latest one known.
+    pub term: u64,
+    /// The leader.
+    pub leader: Option<LeaderReport>,
+    /// Why there is no leader.
+    pub no_leader: Option<String>,
+    /// The members, by id.
+    pub members: Vec<MemberReport>,
+}
+
+/// The leader of a cluster.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct LeaderReport {
+    /// Its id.
+    pub id: u16,
+    /// When it was elected, in milliseconds since the Unix epoch.
+    pub since_ms: Option<i64>,
+    /// Why there was an election.
+    pub reason: Option<String>,
+    /// Whether it has its lease and, in the role `web`, has raised the fence. Unknown if it does not answer over HTTP.
+    pub accepts_writes: Option<bool>,
+}
+
+/// A member of a cluster.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct MemberReport {
+    /// Its id.
+    pub id: u16,
+    /// `voter`, `witness` or `observer`.
+    pub kind: String,
+    /// The member with the highest priority leads.
+    pub(crate) priority: u8,
+    /// `host:port` of its UDP socket.
+    pub address: Option<String>,
+    /// Base URL of its HTTP interface.
+    pub url: Option<String>,
+    /// Its current state.
+    pub state: MemberState,
+    /// Whether an operator keeps it from leading.
+    pub paused: bool,
+    /// Milliseconds since another member got a message of the election from it.
+    pub last_contact_ms: Option<u64>,
+    /// Microseconds from the leader's latest heartbeat to its reply.
+    pub round_trip_us: Option<u64>,
+    /// Milliseconds for which it is certain to be the only leader.
+    pub lease_ms: Option<u64>,
+    /// The version of its program.
+    pub version: Option<String>,
+    /// Its alarms and failed dependencies.
+    pub alarms: Vec<String>,
+    /// Why it does not answer over HTTP. A board never does.
+    pub error: Option<String>,
+}
+
+/// The current state of a member.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum MemberState {
+    /// It leads.
+    Leader,
+    /// It follows a leader, or waits for one.
+    Follower,
+    /// It hears no leader, and asks for votes.
+    Candidate,
+    /// It has no vote yet.
+    Joining,
+    /// It has permanently stopped taking part in the election.
+    Retired,
+    /// It answers neither over HTTP nor in the election.
+    Unreachable,
+}
+
+/// Response to `GET /v1/node`: what one node knows first-hand.
+#[derive(Debug, Serialize, Deserialize, schemars::JsonSchema)]
+pub(super) struct NodeReport {
+    id: u16,
+    version: String,
+    state: MemberState,
+    reason: String,
+    pub(super) term: u64,
+    leader: Option<u16>,
+    pub(super) accepts_writes: bool,
+    lease_ms: Option<u64>,
+    paused: bool,
+    pub(super) alarms: Vec<String>,
+    contacts: Vec<Contact>,
+    /// The present tenure and the one before.
+    tenures: Vec<Tenure>,
+}
+
+#[derive(Debug, Serialize, Deserialize, schemars::JsonSchema)]
+struct Contact {
+    id: u16,
+    ago_ms: u64,
+    round_trip_us: Option<u64>,
+}
+
+impl Cluster {
+    /// Asks all members, and combines their answers.
+    pub async fn report(&self) -> Result<ClusterReport, Problem> {
+        self.reports.get(self.gather_report()).await
+    }
+
+    pub(super) async fn own_report(&self) -> Result<NodeReport, Problem> {
+        let status = self.status.borrow().clone();
+        let inspection = self.inspect().await?;
+        let lease = status.lease.and_then(Lease::remaining);
+        let is_promoted = (self.is_promoted)();
+        let mut alarms: Vec<_> = status.alarms.iter().map(ToString::to_string).collect();
+        alarms.extend(status.store_error.iter().map(|error| format!("cannot save its state: {error}")));
+        for dependency in self.health.report().dependencies {
+            // The rest of the report covers these two.
+            if !["leader", "membership"].contains(&dependency.name.as_str()) {
+                alarms.extend(dependency.detail.map(|detail| format!("{}: {detail}", dependency.name)));
+            }
+        }
+        let contact = |peer: &PeerContact| Contact {
+            id: peer.id.0,
+            ago_ms: millis(peer.ago),
+            round_trip_us: peer.round_trip.map(micros),
+        };
+        Ok(NodeReport {
+            id: self.id,
+            version: VERSION.to_owned(),
+            state: match status.role {
+                _ if status.retirement().is_some() => MemberState::Retired,
+                Role::Leader => MemberState::Leader,
+                Role::Follower => MemberState::Follower,
+                Role::PreCandidate | Role::Candidate => MemberState::Candidate,
+            },
+            reason: status.reason,
+            term: status.term,
+            leader: status.leader.map(|leader| leader.0),
+            accepts_writes: lease.is_some() && is_promoted,
+            lease_ms: lease.map(millis),
+            paused: inspection.is_paused,
+            alarms,
+            contacts: inspection.contacts.iter().map(contact).collect(),
+            tenures: self.records.borrow().latest(2),
+        })
+    }
+
+    pub(super) async fn report_of(&self, member: &MemberInfo) -> Result<NodeReport, Problem> {
+        if member.id == self.id {
+            self.own_report().await
+        } else {
+            self.fetch(member, "/v1/node", REPORT_TIMEOUT).await
+        }
+    }
+
+    async fn gather_report(&self) -> Result<ClusterReport, Problem> {
+        let members = self.members().await?;
+        let answers = join_all(members.iter().map(|member| self.report_of(member))).await;
+        let nodes: Vec<_> = answers.iter().flatten().collect();
+        self.learn(nodes.iter().flat_map(|node| node.tenures.clone()).collect());
+        let node = |id| nodes.iter().find(|node| node.id == id);
+        // Followers believe in a leader for a while after it has stepped down.
+        let claims = nodes.iter().filter_map(|node| Some((node.term, node.leader?)));
+        let claim = claims.max().filter(|(_, id)| node(*id).is_none_or(|node| node.state == MemberState::Leader));
+        let leader = claim.map(|(term, id)| {
+            let change = self.known_history().into_iter().rfind(|change| change.term == term);
+            let (since_ms, reason) = change.map(|change| (change.at_ms, change.reason)).unzip();
+            LeaderReport { id, since_ms, reason, accepts_writes: node(id).map(|node| node.accepts_writes) }
+        });
+        let row = |(member, answer)| self.member_report(member, answer, &nodes, claim.map(|(_, id)| id));
+        let members: Vec<_> = members.into_iter().zip(&answers).map(row).collect();
+        Ok(ClusterReport {
+            node: self.id,
+            at_ms: now_ms(),
+            term: claim.map(|(term, _)| term).or(nodes.iter().map(|node| node.term).max()).unwrap_or(0),
+            no_leader: leader.is_none().then(|| why_no_leader(&members, &nodes)),
+            leader,
+            members,
+        })
+    }
+
+    fn member_report(
+        &self,
+        member: MemberInfo,
+        answer: &Result<NodeReport, Problem>,
+        nodes: &[&NodeReport],
+        leader: Option<u16>,
+    ) -> MemberReport {
+        let contacts = nodes.iter().flat_map(|node| &node.contacts).filter(|contact| contact.id == member.id);
+        let contact = contacts.min_by_key(|contact| contact.ago_ms);
+        let recent = contact.filter(|contact| contact.ago_ms < millis(self.election_timeout_max));
+        let node = answer.as_ref().ok();
+        MemberReport {
+            state: match node {
+                None if recent.is_none() => MemberState::Unreachable,
+                _ if member.joining => MemberState::Joining,
+                Some(node) => node.state,
+                None if leader == Some(member.id) => MemberState::Leader,
+                None => MemberState::Follower,
+            },
+            id: member.id,
+            kind: member.kind,
+            priority: member.priority,
+            address: member.address,
+            url: member.url,
+            paused: node.is_some_and(|node| node.paused),
+            last_contact_ms: contact.map(|contact| contact.ago_ms),
+            round_trip_us: recent.and_then(|contact| contact.round_trip_us),
+            lease_ms: node.and_then(|node| node.lease_ms),
+            version: node.map(|node| node.version.clone()),
+            alarms: node.map(|node| node.alarms.clone()).unwrap_or_default(),
+            error: answer.as_ref().err().and_then(|problem| problem.detail.clone()),
+        }
+    }
+}
+
+impl MemberReport {
+    /// Returns why this member cannot become leader.
+    pub(super) fn obstacle(&self) -> Option<String> {
+        let id = self.id;
+        match self.state {
+            _ if self.kind != "voter" => Some(format!("node {id} is of the kind {}, which never leads", self.kind)),
+            _ if self.paused => Some(format!("node {id} is paused (`symphony resume {id}` ends that)")),
+            MemberState::Joining | MemberState::Retired | MemberState::Unreachable => {
+                Some(format!("node {id} is {}", self.state))
+            }
+            MemberState::Leader | MemberState::Follower | MemberState::Candidate => None,
+        }
+    }
+}
+
+impl fmt::Display for MemberState {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.pad(match self {
+            Self::Leader => "leader",
+            Self::Follower => "follower",
+            Self::Candidate => "candidate",
+            Self::Joining => "joining",
+            Self::Retired => "retired",
+            Self::Unreachable => "unreachable",
+        })
+    }
+}
+
+/// Returns why none of these members can become leader; none if one can.
+pub(super) fn obstacles<'a>(members: impl Iterator<Item = &'a MemberReport>) -> Option<String> {
+    let obstacles = members.map(MemberReport::obstacle).collect::<Option<Vec<_>>>()?;
+    Some(if obstacles.is_empty() { "there is no other member".to_owned() } else { obstacles.join("; ") })
+}
+
+fn why_no_leader(members: &[MemberReport], nodes: &[&NodeReport]) -> String {
+    let voters = members.iter().filter(|member| member.kind != "observer" && member.state != MemberState::Joining);
+    let all = voters.clone().count();
+    let up = voters.filter(|member| !matches!(member.state, MemberState::Unreachable | MemberState::Retired)).count();
+    if up <= all / 2 {
+        return format!("an election needs {} of {all} votes, and only {up} can be reached", all / 2 + 1);
+    }
+    obstacles(members.iter()).unwrap_or_else(|| {
+        let reasons: Vec<_> = nodes.iter().map(|node| format!("node {}: {}", node.id, node.reason)).collect();
+        format!("no election has succeeded yet; if that lasts, check UDP and the keys ({})", reasons.join("; "))
+    })
+}

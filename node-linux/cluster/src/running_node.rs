@@ -1,0 +1,116 @@
+//! Starts and stops a node. The roles `web`, `node` and `exec` share this.
+
+use std::time::Duration;
+
+use axum::Router;
+use symphony_adapters::{
+    driver::Driver,
+    http::{Bearer, Health, Listener, WebClient},
+    tls::Tls,
+};
+use symphony_config::Config;
+use symphony_service::{ServiceError, listen};
+use tokio::task::JoinHandle;
+use tokio_util::sync::CancellationToken;
+
+use crate::{
+    NodeError,
+    election::{self, Prepared, Started, directory::AddressBook},
+    keys::{Hangups, LiveKeys, reload_until},
+    operate::Cluster,
+};
+
+/// Longest wait for another node to take over the leadership before this one stops.
+const HANDOVER_MAX: Duration = Duration::from_secs(3);
+
+/// A node that takes part in the election.
+///
+/// A role calls [`start`](Self::start), serves the routes of [`operate`](Self::operate), awaits [`run`](Self::run), and
+/// ends with [`stop`](Self::stop).
+pub struct RunningNode {
+    driver: Driver,
+    keys: LiveKeys,
+    origin: u32,
+    book: AddressBook,
+    bearer: Option<Bearer>,
+    client: WebClient,
+    health: Health,
+    membership: JoinHandle<()>,
+}
+
+impl RunningNode {
+    /// Starts the election. While the node waits to join its cluster, `listener` answers that the role is not ready.
+    /// Returns none if `shutdown` came first.
+    ///
+    /// `url` is the base URL of `listener`, if it differs from the address of the node.
+    pub async fn start(
+        prepared: Prepared,
+        config: &Config,
+        url: Option<&str>,
+        tls: &Tls,
+        health: &Health,
+        listener: Listener,
+        shutdown: &CancellationToken,
+    ) -> Result<Option<(Self, Listener)>, NodeError> {
+        let bearer = config.api.bearer().ok();
+        let client = WebClient::with_tls(tls, bearer.clone())?;
+        let book = AddressBook::new(&config.node, (listener.scheme(), listen::address(&listener)?.port()), url);
+        health.dependency("membership").down("this node has not joined its cluster yet; its log says why");
+        let launch = Box::pin(election::launch(prepared, &book, &config.api, tls));
+        let launched = if config.node.may_join() {
+            listen::serve_meanwhile(launch, health, listener, shutdown).await?
+        } else {
+            Some((launch.await, listener))
+        };
+        let Some((started, listener)) = launched else { return Ok(None) };
+        let Started { driver, keys, origin } = started?;
+        let membership = election::report_membership(driver.status(), health);
+        Ok(Some((Self { driver, keys, origin, book, bearer, client, health: health.clone(), membership }, listener)))
+    }
+
+    /// Returns the driver of the election.
+    pub fn driver(&self) -> &Driver {
+        &self.driver
+    }
+
+    /// Returns the digest of the first members of the cluster.
+    pub fn origin(&self) -> u32 {
+        self.origin
+    }
+
+    /// Returns a client with the token and the certificates of this node.
+    pub fn client(&self) -> &WebClient {
+        &self.client
+    }
+
+    /// Starts to keep the history. Returns the node's access to its cluster, and the routes for operators and members.
+    ///
+    /// `is_promoted` tells whether this node would accept writes if it had the lease.
+    pub fn operate(&self, is_promoted: impl Fn() -> bool + Send + Sync + 'static) -> (Cluster, Router) {
+        let Self { driver, book, bearer, client, health, .. } = self;
+        let cluster = Cluster::start(driver, book.clone(), client.clone(), health.clone(), is_promoted);
+        let election = election::api::routes(driver.commander(), driver.status(), book.clone(), bearer.clone());
+        let routes = election.merge(cluster.routes(bearer.clone()));
+        (cluster, routes)
+    }
+
+    /// Reads the keys again at each SIGHUP, until `shutdown`. When `work` has ended too, hands the leadership over.
+    pub async fn run(
+        &mut self,
+        cluster: &Cluster,
+        hangups: Hangups,
+        work: impl Future<Output = ()>,
+        shutdown: &CancellationToken,
+    ) {
+        tokio::join!(reload_until(shutdown, hangups, &self.driver, &mut self.keys), work);
+        self.health.set_draining();
+        self.driver.resign(HANDOVER_MAX).await;
+        cluster.finish().await;
+    }
+
+    /// Leaves the election.
+    pub async fn stop(self) -> Result<(), NodeError> {
+        self.driver.stop().await?;
+        Ok(self.membership.await.map_err(ServiceError::Part)?)
+    }
+}

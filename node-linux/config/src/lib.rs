@@ -1,0 +1,47 @@
+//! The configuration: a TOML file, environment variables and flags.
+//!
+//! A key comes from the first of these that sets it:
+//! 1. a flag: `--set node.id=2`, or an option of the role;
+//! 2. an environment variable: `SYMPHONY_NODE__ID=2`; an empty one sets nothing;
+//! 3. the file: `id = 2` under `[node]`;
+//! 4. the default.
+//!
+//! Values of variables and flags are plain text for text keys, and TOML for others. `KEY_file`
+//! (`SYMPHONY_SECTION__KEY_FILE`) names a file with such a value.
+//!
+//! This crate is a part of the program `symphony`. Only that is an interface: names here may change in any release.
+
+mod compat;
+mod deserialize;
+pub mod duration;
+mod environment;
+mod error;
+mod ftp;
+mod known;
+mod limit;
+mod load;
+mod origin;
+mod path;
+mod retention_policy;
+mod role;
+mod secret;
+mod secret_file;
+pub mod section;
+mod sites;
+#[cfg(test)]
+mod tests;
+mod text_file;
+mod tree;
+mod validate;
+
+pub use error::ConfigError;
+pub use ftp::{ftp_client, ftp_server};
+pub use load::{Loaded, Setting, Sources};
+pub use retention_policy::RetentionPolicy;
+pub use role::Role;
+pub use secret::Secret;
+pub use section::*;
+pub use validate::{
+    site::{Matcher, decimal_separator, header},
+    text::{host_and_port, http_url, page_url},
+};

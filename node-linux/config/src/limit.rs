@@ -1,0 +1,126 @@
+//! Limits: an age such as `30d`, or a size such as `2GB`. `forever` and 0 mean no limit.
+
+use std::{fmt, marker::PhantomData, time::Duration};
+
+use serde::{
+    Deserializer, Serializer,
+    de::{Error, Visitor},
+};
+
+const DAY: Duration = Duration::from_secs(24 * 3600);
+
+/// Units and their bytes.
+const UNITS: [(&str, u64); 9] = [
+    ("TB", 1_000_000_000_000),
+    ("GB", 1_000_000_000),
+    ("MB", 1_000_000),
+    ("kB", 1_000),
+    ("TiB", 1 << 40),
+    ("GiB", 1 << 30),
+    ("MiB", 1 << 20),
+    ("KiB", 1 << 10),
+    ("B", 1),
+];
+
+/// A quantity that can have a limit.
+pub(crate) trait Measure: Copy + Default + PartialEq {
+    const EXAMPLE: &str;
+    fn parse(text: &str) -> Result<Self, String>;
+    fn text(self) -> String;
+}
+
+impl Measure for Duration {
+    const EXAMPLE: &str = "a duration such as \"30d\"";
+
+    fn parse(text: &str) -> Result<Self, String> {
+        humantime::parse_duration(text).map_err(|error| error.to_string())
+    }
+
+    /// Formats whole days as days, because larger units would hide that `30d` was configured.
+    fn text(self) -> String {
+        let days = self.as_secs() / DAY.as_secs();
+        if self == DAY.saturating_mul(u32::try_from(days).unwrap_or(u32::MAX)) {
+            return format!("{days}d");
+        }
+        humantime::format_duration(self).to_string()
+    }
+}
+
+impl Measure for u64 {
+    const EXAMPLE: &str = "a size such as \"500MB\" or \"2GB\"";
+
+    fn parse(text: &str) -> Result<Self, String> {
+        let digits = text.find(|c: char| !c.is_ascii_digit()).unwrap_or(text.len());
+        let (number, unit) = text.split_at(digits);
+        let unit = unit.trim_start();
+        let size = UNITS.iter().find(|(name, _)| name.eq_ignore_ascii_case(unit)).map(|(_, size)| size);
+        let size = size.ok_or("expected a whole number with a unit: B, kB, MB, GB, TB, KiB, MiB, GiB or TiB")?;
+        let number: u64 = number.parse().map_err(|_| "expected a whole number before the unit".to_owned())?;
+        number.checked_mul(*size).ok_or_else(|| "it is too large".to_owned())
+    }
+
+    fn text(self) -> String {
+        let exact = UNITS.iter().find(|(_, size)| self.is_multiple_of(*size));
+        exact.map_or_else(|| format!("{self}B"), |(name, size)| format!("{}{name}", self / size))
+    }
+}
+
+pub(crate) fn deserialize<'de, D: Deserializer<'de>, T: Measure>(deserializer: D) -> Result<Option<T>, D::Error> {
+    deserializer.deserialize_any(LimitVisitor(PhantomData))
+}
+
+pub(crate) fn serialize<S: Serializer, T: Measure>(limit: &Option<T>, serializer: S) -> Result<S::Ok, S::Error> {
+    serializer.serialize_str(&text(*limit))
+}
+
+/// Formats a limit as in the configuration.
+pub(crate) fn text<T: Measure>(limit: Option<T>) -> String {
+    limit.map_or_else(|| "forever".to_owned(), Measure::text)
+}
+
+struct LimitVisitor<T>(PhantomData<T>);
+
+impl<T: Measure> Visitor<'_> for LimitVisitor<T> {
+    type Value = Option<T>;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} or \"forever\"", T::EXAMPLE)
+    }
+
+    fn visit_i64<E: Error>(self, number: i64) -> Result<Option<T>, E> {
+        if number == 0 { Ok(None) } else { Err(E::custom(format!("{number} lacks its unit: expected {}", T::EXAMPLE))) }
+    }
+
+    fn visit_str<E: Error>(self, text: &str) -> Result<Option<T>, E> {
+        if matches!(text.trim(), "forever" | "0") {
+            return Ok(None);
+        }
+        let limit = T::parse(text.trim())
+            .map_err(|error| E::custom(format!("{text:?} is neither {} nor \"forever\": {error}", T::EXAMPLE)))?;
+        Ok(Some(limit).filter(|limit| *limit != T::default()))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn sizes_are_read_and_written_without_loss() {
+        for (text, size) in [("2GB", 2_000_000_000), ("1GiB", 1 << 30), ("1500MB", 1_500_000_000), ("7B", 7)] {
+            assert_eq!(u64::parse(text), Ok(size));
+            assert_eq!(u64::parse(&size.text()), Ok(size), "{text}");
+        }
+        assert_eq!(u64::parse("20 mb"), Ok(20_000_000));
+        for text in ["", "2", "GB", "2 XB", "-1GB", "1.5GB", "99999999999TB"] {
+            assert!(u64::parse(text).is_err(), "{text}");
+        }
+    }
+
+    #[test]
+    fn ages_are_written_as_people_write_them() {
+        assert_eq!(text(Some(DAY * 30)), "30d");
+        assert_eq!(text(Some(Duration::from_secs(3600))), "1h");
+        assert_eq!(text(None::<Duration>), "forever");
+    }
+}

@@ -1,0 +1,214 @@
+//! Reads and merges the sources of the configuration.
+
+use std::{ffi::OsString, io, path::PathBuf, sync::Arc};
+
+use toml::de::DeTable;
+
+use crate::{
+    Config, ConfigError, Role, Site, SiteSettings, compat, deserialize, environment,
+    error::Problem,
+    known,
+    origin::{Origin, Place, Source},
+    path::Path,
+    secret_file, sites, text_file,
+    tree::{self, Table, TableEntry, Value},
+    validate,
+};
+
+/// Largest configuration file, in bytes.
+const FILE_SIZE_MAX: u64 = 1 << 20;
+
+/// File in the working directory that is read by default.
+const FILE_DEFAULT: &str = "symphony.toml";
+
+/// The sources of a configuration.
+#[derive(Clone, Debug, Default)]
+pub struct Sources {
+    /// Configuration file. The default is `SYMPHONY_CONFIG`, or else `symphony.toml` if it exists.
+    pub file: Option<PathBuf>,
+    /// Environment variables.
+    pub variables: Vec<(OsString, OsString)>,
+    /// Flags. The last one for a key wins.
+    pub settings: Vec<Setting>,
+    /// Role whose required keys are checked.
+    pub role: Option<Role>,
+}
+
+/// A key that a flag sets.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Setting {
+    /// Name of the flag, for error messages.
+    pub flag: String,
+    /// Key with its section: `node.id`.
+    pub key: String,
+    /// Value as in an environment variable. An empty one restores the default.
+    pub value: String,
+}
+
+/// A configuration with the source of each value.
+#[derive(Clone, Debug)]
+pub struct Loaded {
+    /// The configuration.
+    pub config: Config,
+    sites: Vec<SiteSettings>,
+    tree: Table,
+    warnings: Vec<String>,
+}
+
+impl Sources {
+    /// Reads, merges and checks all sources.
+    ///
+    /// # Errors
+    /// All problems, with the source of each.
+    pub fn load(&self) -> Result<Loaded, ConfigError> {
+        let (mut problems, mut warnings) = (Vec::new(), Vec::new());
+        let mut tree = Table::new();
+        let file = self.file()?.map(|source| parse(&source)).transpose()?.unwrap_or_default();
+        let environment = environment::layer(&self.variables, &mut problems);
+        let flags = flags(&self.settings, &mut problems);
+        for mut layer in [file, environment, flags] {
+            warnings.extend(compat::remove_ignored_keys(&mut layer));
+            secret_file::resolve(&mut layer, &mut problems);
+            check_each(&layer, &mut problems);
+            tree::merge(&mut tree, layer);
+        }
+        ConfigError::check(problems)?;
+        let (mut config, sites) = convert(tree.clone())?;
+        warnings.extend(compat::widen_election_timeouts(&mut config.node, &tree));
+        ConfigError::check(validate::problems(&config, &sites, &tree, self.role))?;
+        Ok(Loaded { config, sites, tree, warnings })
+    }
+
+    /// Reads the configuration file, if there is one.
+    fn file(&self) -> Result<Option<Arc<Source>>, ConfigError> {
+        let named = self.file.clone().filter(|path| !path.as_os_str().is_empty());
+        let named = named.or_else(|| environment::file(&self.variables));
+        let path = named.clone().unwrap_or_else(|| FILE_DEFAULT.into());
+        match text_file::read(&path, FILE_SIZE_MAX) {
+            Ok(text) => Ok(Some(Arc::new(Source { path, text }))),
+            Err(error) if named.is_none() && error.kind() == io::ErrorKind::NotFound => Ok(None),
+            Err(error) => {
+                let source = Arc::new(Source { path, text: String::new() });
+                let message = format!("the configuration file cannot be read: {error}");
+                let origin = Origin::File(Place::new(&source, None));
+                Err(Problem { path: Path::default(), message, origin }.into())
+            }
+        }
+    }
+}
+
+impl Loaded {
+    /// Returns the sites of `[[scraper.sites]]` with all their settings.
+    #[must_use]
+    pub fn sites(&self) -> &[SiteSettings] {
+        &self.sites
+    }
+
+    /// Returns a sentence for each key that is accepted, but ignored or corrected.
+    pub fn warnings(&self) -> &[String] {
+        &self.warnings
+    }
+
+    /// Returns all keys with their values, and placeholders for secrets.
+    pub fn shown(&self) -> Result<toml::Table, toml::ser::Error> {
+        let mut shown = toml::Table::try_from(&self.config)?;
+        if let Some(toml::Value::Table(scraper)) = shown.get_mut("scraper") {
+            scraper.insert("sites".to_owned(), toml::Value::try_from(&self.sites)?);
+        }
+        Ok(shown)
+    }
+
+    /// Returns whether the file, the environment or a flag sets this key, even to its default.
+    #[must_use]
+    pub fn is_set(&self, section: &str, key: &str) -> bool {
+        let keys = self.tree.get(section).map(|section| &section.node.value);
+        matches!(keys, Some(Value::Table(keys)) if keys.contains_key(key))
+    }
+
+    /// Returns the keys that are set, each with its value and its source: `symphony.toml:3`, or the name of a variable
+    /// or flag.
+    #[must_use]
+    pub fn origins(&self) -> Vec<(String, String, String)> {
+        let shown = self.shown().unwrap_or_default();
+        let mut origins = Vec::new();
+        for (section, entry) in &self.tree {
+            let Value::Table(keys) = &entry.node.value else { continue };
+            for (key, entry) in keys {
+                let value = shown.get(section).and_then(|section| section.get(key));
+                let value = value.map(toml::Value::to_string).unwrap_or_default();
+                origins.push((format!("{section}.{key}"), value, entry.node.origin.brief()));
+            }
+        }
+        origins
+    }
+}
+
+/// Converts a tree. The sites are converted by themselves, because [`Config`] cannot hold all their settings.
+fn convert(mut tree: Table) -> Result<(Config, Vec<SiteSettings>), Problem> {
+    let sites = sites::take(&mut tree)?;
+    let mut config: Config = deserialize::from_table(tree)?;
+    config.scraper.sites = sites.iter().filter_map(Site::of).collect();
+    Ok((config, sites))
+}
+
+fn parse(source: &Arc<Source>) -> Result<Table, ConfigError> {
+    let document = DeTable::parse(&source.text).map_err(|error| {
+        let place = Place::new(source, error.span());
+        let place = if may_show_secret(&place) { place.hiding_line() } else { place };
+        let origin = Origin::File(place);
+        Problem { path: Path::default(), message: error.message().to_owned(), origin }
+    })?;
+    Ok(tree::from_file(document.into_inner(), source))
+}
+
+/// Returns whether the line may have a secret. It may also continue the value of an earlier line.
+fn may_show_secret(place: &Place) -> bool {
+    let secret = |line: &str| ["url", "password", "token", "headers", "proxy"].iter().any(|word| line.contains(word));
+    let line = place.line();
+    let table = place.lines_before().rev().find(|line| line.trim_start().starts_with('['));
+    secret(line)
+        || table.is_some_and(|table| table.contains("headers"))
+        || !line.contains('=') && place.lines_before().rev().find(|line| line.contains('=')).is_some_and(secret)
+}
+
+fn flags(settings: &[Setting], problems: &mut Vec<Problem>) -> Table {
+    let mut layer = Table::new();
+    for setting in settings {
+        let origin = Origin::Flag(setting.flag.clone());
+        let Some((section, key)) = setting.key.split_once('.') else {
+            let message = format!("{:?} is not a section and a key, such as node.id", setting.key);
+            problems.push(Problem { path: Path::default(), message, origin });
+            continue;
+        };
+        let value = if setting.value.is_empty() { Value::Unset } else { Value::Text(setting.value.clone()) };
+        tree::set(&mut layer, section, key, TableEntry::new(origin, value));
+    }
+    layer
+}
+
+/// Checks each key of a layer by itself. So all errors are reported, even in values that another source overrides.
+fn check_each(layer: &Table, problems: &mut Vec<Problem>) {
+    let mut check = |name: &str, entry: TableEntry| {
+        convert(Table::from([(name.to_owned(), entry)])).map_err(|problem| problems.push(problem)).is_ok()
+    };
+    for (name, section) in layer {
+        let Value::Table(keys) = &section.node.value else {
+            check(name, section.clone());
+            continue;
+        };
+        let only = |keys: Table| {
+            let mut only = section.clone();
+            only.node.value = Value::Table(keys);
+            only
+        };
+        if !check(name, only(Table::new())) {
+            continue;
+        }
+        for (key, entry) in keys {
+            let known_key = known::keys(name).contains(&key.as_str());
+            if !(known_key && matches!(entry.node.value, Value::Unset)) {
+                check(name, only(Table::from([(key.clone(), entry.clone())])));
+            }
+        }
+    }
+}

@@ -1,0 +1,71 @@
+//! Reads `KEY_file`: the value is in a file, as container runtimes provide secrets.
+
+use std::path::Path as FilePath;
+
+use crate::{
+    error::Problem,
+    known,
+    path::Path,
+    sites, text_file,
+    tree::{Table, TableEntry, Value},
+};
+
+/// Largest file, in bytes.
+const SIZE_MAX: u64 = 64 << 10;
+
+const SUFFIX: &str = "_file";
+
+/// Replaces every `key_file` of a section, of a site and of its headers by `key` with the content of the file, without
+/// newlines at its end.
+pub(crate) fn resolve(layer: &mut Table, problems: &mut Vec<Problem>) {
+    for (section, entry) in layer.iter_mut() {
+        let Value::Table(keys) = &mut entry.node.value else { continue };
+        for key in known::keys(section) {
+            resolve_key(keys, key, &Path::default().key(section), problems);
+        }
+    }
+    for (path, site) in sites::tables(layer) {
+        resolve_all(site, &path, problems);
+        if let Some(Value::Table(headers)) = site.get_mut("headers").map(|entry| &mut entry.node.value) {
+            resolve_all(headers, &path.key("headers"), problems);
+        }
+    }
+}
+
+fn resolve_all(keys: &mut Table, table: &Path, problems: &mut Vec<Problem>) {
+    let names: Vec<String> = keys.keys().filter_map(|key| key.strip_suffix(SUFFIX)).map(str::to_owned).collect();
+    for key in names {
+        resolve_key(keys, &key, table, problems);
+    }
+}
+
+fn resolve_key(keys: &mut Table, key: &str, table: &Path, problems: &mut Vec<Problem>) {
+    let key_file = format!("{key}{SUFFIX}");
+    let Some(entry) = keys.remove(&key_file) else { return };
+    let content = match &entry.node.value {
+        Value::Unset => {
+            keys.entry(key.to_owned()).or_insert(entry);
+            return;
+        }
+        _ if keys.contains_key(key) => Err(format!("`{key}` is set as well; only one of the two may be")),
+        // Do not show the path: it may be the secret itself, in the wrong variable.
+        Value::Text(path) | Value::String(path) => {
+            read(FilePath::new(path)).map_err(|reason| format!("the file it names {reason}"))
+        }
+        _ => Err("expected the path of a file".to_owned()),
+    };
+    match content {
+        Ok(text) => {
+            keys.insert(key.to_owned(), TableEntry::new(entry.key, Value::Text(text)));
+        }
+        Err(message) => {
+            problems.push(Problem { path: table.key(&key_file), message, origin: entry.key.hiding_what_follows() });
+        }
+    }
+}
+
+fn read(path: &FilePath) -> Result<String, String> {
+    let text = text_file::read(path, SIZE_MAX).map_err(|error| format!("cannot be read: {error}"))?;
+    let text = text.trim_start_matches('\u{feff}').trim_end_matches(['\r', '\n']);
+    if text.is_empty() { Err("is empty".into()) } else { Ok(text.to_owned()) }
+}

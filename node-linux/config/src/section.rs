@@ -1,0 +1,397 @@
+//! The sections of the configuration, with their defaults.
+
+mod node;
+mod retention;
+mod scraper;
+mod site;
+
+use std::{
+    collections::BTreeSet,
+    net::{Ipv4Addr, Ipv6Addr, SocketAddr},
+    path::PathBuf,
+    time::Duration,
+};
+
+use serde::{Deserialize, Serialize};
+
+use symphony_adapters::{
+    http::{Bearer, BearerError},
+    tls::{Identity, TlsError},
+};
+use tracing_subscriber::{EnvFilter, filter::LevelFilter};
+use url::Url;
+
+pub use crate::compat::{Field, Site};
+use crate::{Secret, compat::log_filter};
+pub use node::{Member, MemberKind, Node};
+pub use retention::Retention;
+pub use scraper::Scraper;
+pub use site::{FieldKind, FieldSettings, SiteSettings};
+
+/// The configuration. All sections and keys are optional.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct Config {
+    /// Election.
+    pub node: Node,
+    /// Message queue.
+    pub broker: Broker,
+    /// Shared database.
+    pub database: Database,
+    /// HTTP API.
+    pub api: Api,
+    /// Web role.
+    pub web: Web,
+    /// Manager role.
+    pub manager: Manager,
+    /// FTP server of scraper and manager.
+    pub ftp: Ftp,
+    /// FTP server role.
+    pub ftp_server: FtpServer,
+    /// Notifications by mail.
+    pub mail: Mail,
+    /// How long data are kept.
+    pub retention: Retention,
+    /// Scraper role.
+    pub scraper: Scraper,
+    /// Demonstration shop role.
+    pub shop: Shop,
+    /// Encryption of every connection.
+    pub tls: Tls,
+    /// Logging.
+    pub log: Log,
+}
+
+impl Config {
+    /// Returns the host names by which clients may call the HTTP servers of this process: `api.hosts`, and those in the
+    /// addresses of members, managers and scrapers.
+    #[must_use]
+    pub fn hosts(&self) -> BTreeSet<String> {
+        let urls = self.web.url.iter().chain(&self.web.managers).chain(&self.manager.web).chain(&self.manager.scrapers);
+        let urls = urls.chain(self.node.members.iter().filter_map(|member| member.url.as_ref()));
+        let named = urls.filter_map(|url| Url::parse(url).ok()?.host_str().map(str::to_owned));
+        let addresses = self.node.members.iter().map(|member| &member.address).chain(&self.node.address);
+        let members = addresses.filter_map(|address| Some(address.rsplit_once(':')?.0.to_owned()));
+        named.chain(members).chain(self.api.hosts.iter().cloned()).collect()
+    }
+
+    /// Returns the base URL at which this machine reaches the server that listens on `address`.
+    pub fn local_url(&self, address: SocketAddr) -> String {
+        let scheme = if self.tls.certificate.is_some() { "https" } else { "http" };
+        format!("{scheme}://{}", reachable(address))
+    }
+}
+
+/// Returns the port on all addresses of this machine.
+fn any(port: u16) -> SocketAddr {
+    SocketAddr::from(([0, 0, 0, 0], port))
+}
+
+/// Returns the loopback address for a server that listens on all addresses.
+pub fn reachable(mut address: SocketAddr) -> SocketAddr {
+    if address.ip().is_unspecified() {
+        address.set_ip(match address {
+            SocketAddr::V4(_) => Ipv4Addr::LOCALHOST.into(),
+            SocketAddr::V6(_) => Ipv6Addr::LOCALHOST.into(),
+        });
+    }
+    address
+}
+
+/// Message queue.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct Broker {
+    /// `amqp://…`, `amqps://…` or `sqlite:PATH`.
+    pub url: Secret,
+    /// Name of the queue; `NAME.dead` is the dead-letter queue.
+    pub queue: String,
+}
+
+impl Default for Broker {
+    fn default() -> Self {
+        Self { url: Secret::from("amqp://localhost:5672".to_owned()), queue: "symphony.items".into() }
+    }
+}
+
+/// Shared database.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct Database {
+    /// `postgres://…` or `sqlite:PATH`.
+    pub url: Secret,
+}
+
+impl Default for Database {
+    fn default() -> Self {
+        Self { url: Secret::from("sqlite:symphony-data/symphony.db".to_owned()) }
+    }
+}
+
+/// HTTP API.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct Api {
+    /// Token of HTTP requests that change something.
+    pub token: Secret,
+    /// More host names, without port, under which clients call the HTTP servers of this process.
+    pub hosts: Vec<String>,
+}
+
+impl Api {
+    /// Returns the token.
+    ///
+    /// # Errors
+    /// [`BearerError`] if the token is missing, too short or has invalid characters.
+    pub fn bearer(&self) -> Result<Bearer, BearerError> {
+        Bearer::new(self.token.expose())
+    }
+}
+
+/// Web role.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct Web {
+    /// HTTP address to listen on.
+    pub listen: SocketAddr,
+    /// Base URL of this node for others; by default `http://` and the listening address.
+    pub url: Option<String>,
+    /// Base URLs of the managers, which are told of a new leader.
+    pub managers: Vec<String>,
+}
+
+impl Default for Web {
+    fn default() -> Self {
+        Self { listen: any(8080), url: None, managers: Vec::new() }
+    }
+}
+
+/// Manager role.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct Manager {
+    /// HTTP address to listen on.
+    pub listen: SocketAddr,
+    /// Base URLs of the web nodes.
+    pub web: Vec<String>,
+    /// Base URLs of the scrapers, for the report on the pipeline.
+    pub scrapers: Vec<String>,
+    /// How users reach the leader through `/app/…`.
+    pub route: RouteMode,
+    /// Most unacknowledged messages, each of up to 256 KiB. Half of them are uploaded together.
+    pub prefetch: u16,
+    /// Deliveries of a message before it becomes a dead letter.
+    pub deliveries_max: u64,
+    /// Time between checks of the FTP server.
+    #[serde(with = "crate::duration")]
+    pub ftp_every: Duration,
+}
+
+impl Default for Manager {
+    fn default() -> Self {
+        Self {
+            listen: any(8000),
+            web: Vec::new(),
+            scrapers: Vec::new(),
+            route: RouteMode::Redirect,
+            prefetch: 200,
+            deliveries_max: 10,
+            ftp_every: Duration::from_secs(30),
+        }
+    }
+}
+
+/// How users reach the leader.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum RouteMode {
+    /// Redirect (307) to the leader.
+    #[default]
+    Redirect,
+    /// The manager forwards the requests.
+    Proxy,
+}
+
+/// FTP server to talk to.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct Ftp {
+    /// `host:port`.
+    pub address: String,
+    /// Account.
+    pub user: String,
+    /// Its password.
+    pub password: Secret,
+    /// Folder of the processed data.
+    pub folder: String,
+    /// Whether the connections are encrypted.
+    pub tls: FtpTls,
+}
+
+impl Default for Ftp {
+    fn default() -> Self {
+        Self {
+            address: "localhost:2121".into(),
+            user: "symphony".into(),
+            password: Secret::default(),
+            folder: "/".into(),
+            tls: FtpTls::None,
+        }
+    }
+}
+
+/// Whether connections to the FTP server are encrypted.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum FtpTls {
+    /// Not encrypted: anyone on the path can read the password and the files.
+    #[default]
+    None,
+    /// FTPS with `AUTH TLS`.
+    Required,
+}
+
+/// FTP server role.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct FtpServer {
+    /// Address of the control connection.
+    pub listen: SocketAddr,
+    /// HTTP address of health and metrics.
+    pub operations: SocketAddr,
+    /// Folder served.
+    pub root: PathBuf,
+    /// Account.
+    pub user: String,
+    /// Its password. Without one, nobody can log in.
+    pub password: Secret,
+    /// First port of passive data connections.
+    pub passive_port_min: u16,
+    /// Last port of passive data connections.
+    pub passive_port_max: u16,
+}
+
+impl Default for FtpServer {
+    fn default() -> Self {
+        Self {
+            listen: any(2121),
+            operations: any(8091),
+            root: "symphony-data/ftp".into(),
+            user: "symphony".into(),
+            password: Secret::default(),
+            passive_port_min: 30000,
+            passive_port_max: 30099,
+        }
+    }
+}
+
+/// Notifications by mail.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct Mail {
+    /// `smtp://…` (STARTTLS), `smtps://…` (TLS), `smtp://…?tls=none` (unencrypted) or `file:FOLDER`. Without a URL, no
+    /// mail is sent.
+    pub url: Option<Secret>,
+    /// Sender.
+    pub from: String,
+    /// Recipients.
+    pub to: Vec<String>,
+}
+
+impl Default for Mail {
+    fn default() -> Self {
+        Self { url: None, from: "symphony@localhost".into(), to: Vec::new() }
+    }
+}
+
+/// Demonstration shop role.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct Shop {
+    /// HTTP address to listen on.
+    pub listen: SocketAddr,
+    /// Number of products.
+    pub products: usize,
+    /// Time between price changes.
+    #[serde(with = "crate::duration")]
+    pub price_change_every: Duration,
+}
+
+impl Default for Shop {
+    fn default() -> Self {
+        Self { listen: any(8093), products: 240, price_change_every: Duration::from_secs(60) }
+    }
+}
+
+/// Encryption of all connections except the election's datagrams, which have their own.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct Tls {
+    /// PEM file of the certificate authority for all servers that this process connects to; by default Mozilla's list.
+    pub ca: Option<PathBuf>,
+    /// PEM file of the certificate of this process, with intermediate ones. Without it, HTTP and FTP are unencrypted.
+    pub certificate: Option<PathBuf>,
+    /// PEM file of its private key.
+    pub key: Option<PathBuf>,
+}
+
+impl Tls {
+    /// Returns the certificates for all connections.
+    ///
+    /// # Errors
+    /// [`TlsError`] with the file and advice.
+    pub fn load(&self) -> Result<symphony_adapters::tls::Tls, TlsError> {
+        let tls = self.client()?;
+        Ok(match (&self.certificate, &self.key) {
+            (Some(certificate), Some(key)) => tls.with_identity(Identity::read(certificate, key)?),
+            _ => tls,
+        })
+    }
+
+    /// Returns the certificates for outgoing connections.
+    ///
+    /// # Errors
+    /// [`TlsError`] with the file.
+    pub fn client(&self) -> Result<symphony_adapters::tls::Tls, TlsError> {
+        symphony_adapters::tls::Tls::new(self.ca.as_deref())
+    }
+}
+
+/// Logging.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct Log {
+    /// Levels for all or some modules, spans and fields, such as `info`, `symphony=debug,warn` or `[request]=debug`.
+    pub filter: String,
+    /// Text or JSON.
+    pub format: LogFormat,
+}
+
+impl Log {
+    /// Parses the filter. The error is the reason in words.
+    pub fn parse_filter(&self) -> Result<EnvFilter, String> {
+        let given: Vec<_> =
+            self.filter.split(',').map(str::trim).filter(|part| !log_filter::selects_nothing(part)).collect();
+        let mut directives = log_filter::for_moved_modules(&given);
+        directives.extend(given.into_iter().map(str::to_owned));
+        let builder = EnvFilter::builder().with_default_directive(LevelFilter::ERROR.into());
+        builder.parse(directives.join(",")).map_err(|error| error.to_string())
+    }
+}
+
+impl Default for Log {
+    fn default() -> Self {
+        Self { filter: "info".into(), format: LogFormat::Text }
+    }
+}
+
+/// Form of the log.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum LogFormat {
+    /// For people.
+    #[default]
+    Text,
+    /// One JSON object a line.
+    Json,
+}

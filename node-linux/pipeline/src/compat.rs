@@ -1,0 +1,4 @@
+//! What exists only for earlier releases.
+
+pub mod dead_api;
+pub mod leadership;

@@ -1,0 +1,48 @@
+//! Waits for the database while the health endpoints of the role answer.
+
+use std::time::Duration;
+
+use symphony_adapters::{
+    backoff::Backoff,
+    database::{Database, DatabaseError},
+    http::{Health, Listener},
+    tls::Tls,
+};
+use symphony_config as config;
+use symphony_service::listen;
+use tokio_util::sync::CancellationToken;
+
+use crate::PipelineError;
+
+/// Backoff between attempts to open the database.
+const RETRY_MIN: Duration = Duration::from_millis(200);
+const RETRY_MAX: Duration = Duration::from_secs(5);
+
+/// Opens the database, and retries while it is unavailable. In the meantime, `listener` answers that the role is not
+/// ready. Returns none if `shutdown` came first.
+pub(crate) async fn open_database(
+    settings: &config::Database,
+    tls: &Tls,
+    health: &Health,
+    listener: Listener,
+    shutdown: &CancellationToken,
+) -> Result<Option<(Database, Listener)>, PipelineError> {
+    let dependency = health.dependency("database");
+    let open = async {
+        let mut backoff = Backoff::new(RETRY_MIN, RETRY_MAX);
+        loop {
+            match Database::open_with_tls(settings.url.expose(), tls).await {
+                Err(error @ DatabaseError::Unavailable(_)) => {
+                    tracing::warn!(%error, "waiting for the database");
+                    dependency.down(error.to_string());
+                }
+                result => return result,
+            }
+            tokio::time::sleep(backoff.next_wait()).await;
+        }
+    };
+    let Some((opened, listener)) = listen::serve_meanwhile(open, health, listener, shutdown).await? else {
+        return Ok(None);
+    };
+    Ok(Some((opened?, listener)))
+}

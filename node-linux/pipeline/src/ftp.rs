@@ -1,0 +1,17 @@
+//! Role `ftp`: the FTP server between scraper and manager.
+
+use symphony_adapters::{ftp_server::FtpServer, http::Health};
+use symphony_config::{self as config, Config};
+use symphony_service::listen;
+use tokio_util::sync::CancellationToken;
+
+use crate::PipelineError;
+
+/// Runs the role until `shutdown`.
+pub async fn run(config: Config, shutdown: CancellationToken) -> Result<(), PipelineError> {
+    let (listener, tls) = listen::open(config.ftp_server.operations, &config).await?;
+    let server = FtpServer::bind(config::ftp_server(&config.ftp_server)).await?.with_identity(tls.identity().cloned());
+    let operations = listen::serve_operations(listener, &Health::new(), shutdown.clone());
+    server.serve(shutdown).await;
+    Ok(listen::finish(operations).await?)
+}

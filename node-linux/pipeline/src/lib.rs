@@ -1,0 +1,16 @@
+//! From the queue and the FTP server to the database: the roles `web`, `manager` and `ftp`.
+//!
+//! This crate is a part of the program `symphony`. Only that is an interface: names here may change in any release.
+
+mod cached;
+pub mod compat;
+mod database;
+mod error;
+pub mod ftp;
+mod gauge;
+pub mod manager;
+mod origin;
+mod stages;
+pub mod web;
+
+pub use error::PipelineError;

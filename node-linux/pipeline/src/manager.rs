@@ -1,0 +1,86 @@
+//! Role `manager`: delivers items from the queue and files from the FTP server to the leader, and leads users there.
+
+mod dead_api;
+mod dead_letters;
+mod files;
+mod finder;
+mod leader_api;
+mod live;
+mod mails;
+mod parts;
+mod pipeline_api;
+mod probe;
+mod pump;
+mod retention;
+mod route;
+#[cfg(test)]
+mod testing;
+#[cfg(test)]
+mod tests;
+mod trace_api;
+mod traffic;
+mod unavailable;
+
+use std::sync::LazyLock;
+
+use symphony_adapters::{
+    broker,
+    http::Health,
+    smtp::{MailSettings, Mailer},
+    tls::Tls,
+};
+use symphony_config::{self as config, Config, RetentionPolicy};
+use symphony_service::listen;
+use tokio_util::sync::CancellationToken;
+
+use crate::{PipelineError, database::open_database};
+pub use parts::{ManagerError, ManagerRole};
+
+/// The OpenAPI document of a manager.
+pub(crate) static OPENAPI: LazyLock<serde_json::Value> = LazyLock::new(|| {
+    let groups =
+        vec![("Problems", dead_api::describe()), ("Traces", trace_api::describe()), ("Leader", leader_api::describe())];
+    symphony_service::openapi::document(
+        "Symphony manager",
+        "A manager passes items and files on to the leader.",
+        groups,
+    )
+});
+
+/// Runs the role until `shutdown`.
+pub async fn run(config: Config, policy: RetentionPolicy, shutdown: CancellationToken) -> Result<(), PipelineError> {
+    let (listener, tls) = listen::open(config.manager.listen, &config).await?;
+    let health = Health::new();
+    let mailer = mailer(&config.mail, &tls)?;
+    let bearer = config.api.bearer()?;
+    let broker = broker::open_with_tls(config.broker.url.expose(), &config.broker.queue, &tls).await?;
+    let opened = open_database(&config.database, &tls, &health, listener, &shutdown).await?;
+    let Some((database, listener)) = opened else { return Ok(()) };
+    let manager = ManagerRole {
+        settings: config.manager,
+        ftp: Some(config.ftp),
+        broker: broker.clone(),
+        database: database.clone(),
+        mailer,
+        bearer,
+        tls,
+        health,
+        retention: config.retention,
+    };
+    let result = manager.run_with(listener, policy, shutdown).await;
+    broker.close().await;
+    database.close().await;
+    Ok(result?)
+}
+
+/// Returns the mailer, if `mail.url` is set.
+pub fn mailer(mail: &config::Mail, tls: &Tls) -> Result<Option<Mailer>, PipelineError> {
+    let Some(url) = &mail.url else { return Ok(None) };
+    let settings = MailSettings {
+        url: url.expose().to_owned(),
+        from: mail.from.clone(),
+        to: mail.to.clone(),
+        timeout: MailSettings::TIMEOUT,
+    };
+    Ok(Some(Mailer::with_tls(&settings, tls)?))
+}

@@ -1,0 +1,213 @@
+//! The parts of the manager. Each is a task.
+
+use std::{io, sync::Arc};
+
+use axum::{Json, Router, routing::get};
+use futures_util::{FutureExt as _, future::BoxFuture};
+use symphony_adapters::{
+    broker::Broker,
+    database::Database,
+    http::{
+        Bearer, ClientError, Health, Listener, Proxy, WebClient, operations, require_token, require_token_to_change,
+        serve,
+    },
+    smtp::Mailer,
+    tls::Tls,
+};
+use symphony_config::{self as config, RetentionPolicy};
+use thiserror::Error;
+use tokio::task::{JoinError, JoinSet};
+use tokio_util::sync::CancellationToken;
+
+use super::{
+    dead_api, dead_letters,
+    files::Files,
+    finder::Finder,
+    leader_api,
+    live::LivePages,
+    mails::Mails,
+    pipeline_api::PipelineSources,
+    probe,
+    pump::{Pump, Timeouts, Uploader},
+    retention,
+    route::Route,
+    trace_api,
+    traffic::Traffic,
+};
+
+/// The manager and its dependencies. It does not close the broker and the database, because others may use them.
+pub struct ManagerRole {
+    /// Section `[manager]`.
+    pub settings: config::Manager,
+    /// FTP server to fetch files from, if any.
+    pub ftp: Option<config::Ftp>,
+    /// Message queue.
+    pub broker: Arc<dyn Broker>,
+    /// Database with the fence, the ledger of files and the outbox of mails.
+    pub database: Database,
+    /// Sends the mails. Without one, they stay in the outbox.
+    pub mailer: Option<Mailer>,
+    /// Token of requests that change something.
+    pub bearer: Bearer,
+    /// Certificates.
+    pub tls: Tls,
+    /// Reports the dependencies `broker`, `database`, `leader`, `ftp` and `mail`.
+    pub health: Health,
+    /// How long files, dead letters and mails are kept.
+    pub retention: config::Retention,
+}
+
+/// An error that ended the manager.
+#[derive(Debug, Error)]
+#[non_exhaustive]
+pub enum ManagerError {
+    /// The HTTP client cannot be set up.
+    #[error("HTTP client: {0}")]
+    Client(#[from] ClientError),
+    /// The listener failed.
+    #[error("HTTP server: {0}")]
+    Server(#[from] io::Error),
+    /// A part ended without being stopped.
+    #[error("a part of the manager ended: {0}")]
+    Part(String),
+}
+
+impl ManagerRole {
+    /// Runs until `shutdown`. Then it finishes the deliveries in flight within ten seconds, and returns the rest to the
+    /// queue.
+    ///
+    /// # Errors
+    /// [`ManagerError`]. An unavailable dependency is not an error.
+    pub async fn run(self, listener: impl Into<Listener>, shutdown: CancellationToken) -> Result<(), ManagerError> {
+        let policy = self.retention.clone().into();
+        self.run_with(listener.into(), policy, shutdown).await
+    }
+
+    pub async fn run_with(
+        self,
+        listener: Listener,
+        policy: RetentionPolicy,
+        shutdown: CancellationToken,
+    ) -> Result<(), ManagerError> {
+        // Stop the parts on `shutdown`, and also if one of them fails.
+        let stop = CancellationToken::new();
+        let health = self.health.clone();
+        let mut parts = self.start(listener, policy, &stop)?;
+        let result = tokio::select! {
+            biased;
+            () = shutdown.cancelled() => Ok(()),
+            ended = parts.join_next() => Err(failure(ended)),
+        };
+        health.set_draining();
+        stop.cancel();
+        while let Some(ended) = parts.join_next().await {
+            if let Err(error) = ended {
+                tracing::error!(%error, "a part of the manager failed");
+            }
+        }
+        result
+    }
+
+    /// Starts every part, until `stop`.
+    fn start(
+        self,
+        listener: Listener,
+        policy: RetentionPolicy,
+        stop: &CancellationToken,
+    ) -> Result<JoinSet<Result<(), ManagerError>>, ManagerError> {
+        let Self { settings, ftp, broker, database, mailer, bearer, tls, health, retention: _ } = self;
+        let client = WebClient::with_tls(&tls, Some(bearer.clone()))?;
+        let route = Route::new();
+        let (dead_letters, dead_letter_mails) = dead_letters::channel();
+        let mut parts = JoinSet::new();
+        let mut spawn = |part: BoxFuture<'static, ()>| parts.spawn(part.map(Ok).boxed());
+
+        let finder = Finder {
+            route: route.clone(),
+            database: database.clone(),
+            client: client.clone(),
+            web: settings.web.clone(),
+            health: health.dependency("leader"),
+        };
+        spawn(Box::pin(finder.run(stop.clone())));
+
+        let uploader = Uploader::new(
+            client.clone(),
+            route.clone(),
+            dead_letters.clone(),
+            health.dependency("leader"),
+            settings.deliveries_max,
+            Timeouts::default(),
+        );
+        let pump = Pump::new(Arc::clone(&broker), settings.prefetch, uploader, dead_letters);
+        let mut pipeline = PipelineSources {
+            scrapers: settings.scrapers,
+            client: client.without_token(),
+            broker: Arc::clone(&broker),
+            database: database.clone(),
+            route: route.clone(),
+            health: health.clone(),
+            items: pump.backlog.clone(),
+            files: None,
+        };
+        spawn(Box::pin(pump.run(stop.clone())));
+        spawn(Box::pin(dead_letter_mails.run(database.clone(), route.clone(), stop.clone())));
+
+        let mut wake = Arc::default();
+        if let Some(ftp) = ftp {
+            let ftp_health = health.dependency("ftp");
+            let files = Files::new(
+                (&ftp, &tls),
+                settings.ftp_every,
+                policy.clone(),
+                database.clone(),
+                client,
+                route.clone(),
+                ftp_health,
+            );
+            pipeline.files = Some(files.backlog.clone());
+            wake = Arc::clone(&files.delivered);
+            spawn(Box::pin(files.run(stop.clone())));
+        }
+        let mailer = mailer.map(Arc::new);
+        spawn(Box::pin(retention::run(Arc::clone(&broker), mailer.clone(), database.clone(), policy, stop.clone())));
+        if let Some(mailer) = mailer {
+            let mails = Mails {
+                database: database.clone(),
+                mailer,
+                route: route.clone(),
+                health: health.dependency("mail"),
+                wake,
+            };
+            spawn(Box::pin(mails.run(stop.clone())));
+        }
+        let inquiries = dead_api::routes(Arc::clone(&broker), database.clone(), route.clone())
+            .merge(trace_api::routes(database.clone(), Arc::clone(&broker)));
+        let (broker, database) = ((broker, health.dependency("broker")), (database, health.dependency("database")));
+        spawn(Box::pin(probe::run(broker, database, stop.clone())));
+
+        let traffic =
+            Traffic { route: route.clone(), way: settings.route, proxy: Proxy::with_tls(&tls, listener.scheme())? };
+        let live = LivePages { route: route.clone(), web: settings.web.into(), proxy: traffic.proxy.clone() };
+        let api =
+            require_token_to_change(leader_api::routes(route), bearer.clone()).merge(require_token(inquiries, bearer));
+        let router = Router::new()
+            .route("/openapi.json", get(|| async { Json(&*super::OPENAPI) }))
+            .merge(operations(&health))
+            .merge(api)
+            .merge(pipeline.routes())
+            .merge(traffic.routes())
+            .merge(live.routes(stop));
+        let stop = stop.clone();
+        parts.spawn(async move { Ok(serve(listener, router, stop).await?) }.boxed());
+        Ok(parts)
+    }
+}
+
+fn failure(ended: Option<Result<Result<(), ManagerError>, JoinError>>) -> ManagerError {
+    match ended {
+        Some(Ok(Err(error))) => error,
+        Some(Err(error)) => ManagerError::Part(error.to_string()),
+        Some(Ok(Ok(()))) | None => ManagerError::Part("without an error".into()),
+    }
+}

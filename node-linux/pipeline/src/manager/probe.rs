@@ -1,0 +1,59 @@
+//! Checks broker and database for the readiness, and measures the queue.
+
+use std::{sync::Arc, time::Duration};
+
+use metrics::gauge;
+use symphony_adapters::{broker::Broker, database::Database, http::Dependency};
+use tokio::time::{sleep, timeout};
+use tokio_util::sync::CancellationToken;
+
+use crate::gauge::as_gauge;
+
+/// Time between checks.
+const EVERY: Duration = Duration::from_secs(1);
+/// Longest check.
+const TIMEOUT: Duration = Duration::from_secs(3);
+/// Time between measurements of the queue.
+const MEASURE_EVERY: Duration = Duration::from_secs(5);
+
+/// Checks `broker` and `database` until `shutdown`.
+pub(super) async fn run(
+    (broker, broker_health): (Arc<dyn Broker>, Dependency),
+    (database, database_health): (Database, Dependency),
+    shutdown: CancellationToken,
+) {
+    let ask = async {
+        loop {
+            match broker.health() {
+                Ok(()) => broker_health.up(),
+                Err(error) => broker_health.down(error.to_string()),
+            }
+            match timeout(TIMEOUT, database.ping()).await {
+                Ok(Ok(())) => database_health.up(),
+                Ok(Err(error)) => database_health.down(error.to_string()),
+                Err(_) => database_health.down("no answer in time"),
+            }
+            sleep(EVERY).await;
+        }
+    };
+    tokio::select! {
+        () = shutdown.cancelled() => {}
+        () = ask => {}
+        () = measure(&*broker) => {}
+    }
+}
+
+/// Measures the length of the queue until dropped. While the broker is unavailable, the values stay.
+async fn measure(broker: &dyn Broker) {
+    loop {
+        match timeout(TIMEOUT, broker.depth()).await {
+            Ok(Ok(depth)) => {
+                gauge!("symphony_queue_messages").set(as_gauge(depth.ready));
+                gauge!("symphony_dead_letters").set(as_gauge(depth.dead));
+            }
+            Ok(Err(error)) => tracing::debug!(%error, "cannot measure the queue"),
+            Err(_) => tracing::debug!("cannot measure the queue: the broker does not answer"),
+        }
+        sleep(MEASURE_EVERY).await;
+    }
+}

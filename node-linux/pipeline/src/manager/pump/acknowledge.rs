@@ -1,0 +1,47 @@
+//! Acknowledgements. If one fails, the message comes again, and the leader recognises it by its id.
+
+use std::{future::Future, time::Duration};
+
+use metrics::counter;
+use symphony_adapters::broker::{BrokerError, Delivery};
+use tokio::time::timeout;
+
+use crate::manager::dead_letters::DeadLetters;
+
+/// Time for the broker to take an acknowledgement. A dead letter first needs a connection and the confirm of its copy: if
+/// this limit came first, the next delivery would make another copy.
+const ACKNOWLEDGE_TIMEOUT: Duration = Duration::from_secs(45);
+
+/// Removes a message from the queue, because its item is stored.
+pub(super) async fn ack(delivery: Delivery) {
+    let id = delivery.message.id.clone();
+    finish("acked", &id, delivery.ack()).await;
+}
+
+/// Returns a message to the queue.
+pub(super) async fn requeue(delivery: Delivery) {
+    let id = delivery.message.id.clone();
+    finish("requeued", &id, delivery.requeue()).await;
+}
+
+/// Moves a message that can never be stored to the dead-letter queue, and sends a mail about it.
+pub(super) async fn reject(delivery: Delivery, reason: &str, dead_letters: &DeadLetters) {
+    let id = delivery.message.id.clone();
+    tracing::warn!(message_id = id, reason, "dead letter");
+    if finish("rejected", &id, delivery.reject(reason)).await {
+        dead_letters.announce(&id, reason);
+    }
+}
+
+async fn finish(outcome: &'static str, id: &str, acknowledged: impl Future<Output = Result<(), BrokerError>>) -> bool {
+    let error = match timeout(ACKNOWLEDGE_TIMEOUT, acknowledged).await {
+        Ok(Ok(())) => {
+            counter!("symphony_manager_messages_total", "outcome" => outcome).increment(1);
+            return true;
+        }
+        Ok(Err(error)) => error.to_string(),
+        Err(_) => format!("no answer within {ACKNOWLEDGE_TIMEOUT:?}"),
+    };
+    tracing::warn!(message_id = id, outcome, error, "not acknowledged: the message will be delivered again");
+    false
+}

@@ -1,0 +1,293 @@
+//! Uploads a batch to the leader. If a request fails because of one item, the others are stored all the same.
+
+use std::time::Duration;
+
+use futures_util::{StreamExt as _, stream};
+use symphony_adapters::{
+    backoff::Backoff,
+    database::{Incoming, Leader, Outcome},
+    http::{
+        ClientError, Dependency, WebClient,
+        api::{ItemResult, ItemsRequest},
+    },
+};
+use tokio::time::{Instant, sleep, timeout_at};
+use tokio_util::sync::CancellationToken;
+
+use super::{acknowledge, entry::Entry};
+use crate::manager::{dead_letters::DeadLetters, route::Route};
+
+/// Attempts at one request to a healthy leader before its items are suspected.
+const ATTEMPTS_MAX: u32 = 3;
+/// Backoff between attempts at one request.
+const RETRY_BACKOFF: (Duration, Duration) = (Duration::from_millis(100), Duration::from_secs(3));
+/// Backoff between readiness checks.
+const READINESS_BACKOFF: (Duration, Duration) = (Duration::from_millis(100), Duration::from_secs(2));
+/// Messages returned to the queue at once.
+const REQUEUES_MAX: usize = 16;
+
+/// How long the uploader keeps messages when something is wrong.
+#[derive(Clone, Copy, Debug)]
+pub(in crate::manager) struct Timeouts {
+    /// Time to find a leader that stores a batch. Then its messages return to the queue.
+    pub(in crate::manager) upload: Duration,
+    /// Time for the request in flight when the manager stops.
+    pub(in crate::manager) drain: Duration,
+}
+
+impl Default for Timeouts {
+    fn default() -> Self {
+        Self { upload: Duration::from_secs(60), drain: Duration::from_secs(8) }
+    }
+}
+
+/// Uploads items to the leader and acknowledges their messages.
+pub(in crate::manager) struct Uploader {
+    client: WebClient,
+    route: Route,
+    dead_letters: DeadLetters,
+    leader_health: Dependency,
+    deliveries_max: u64,
+    timeouts: Timeouts,
+}
+
+/// Outcome of a batch.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Uploaded {
+    /// The leader stores items. Messages that are back in the queue are there because of their own item.
+    Done,
+    /// No leader stored anything: the messages are back in the queue.
+    Nothing,
+    /// The manager stops: messages without an outcome are back in the queue.
+    Stopped,
+}
+
+/// Outcome of one request, after all its attempts.
+enum Response {
+    /// The leader stored the items, or knows them.
+    Results(Vec<ItemResult>),
+    /// The leader refuses the content.
+    Refused(String),
+    /// The leader is healthy, but the request fails.
+    Failed(String),
+    /// There was no response in time.
+    None(Uploaded),
+}
+
+impl Uploader {
+    pub(in crate::manager) fn new(
+        client: WebClient,
+        route: Route,
+        dead_letters: DeadLetters,
+        leader_health: Dependency,
+        deliveries_max: u64,
+        timeouts: Timeouts,
+    ) -> Self {
+        Self { client, route, dead_letters, leader_health, deliveries_max, timeouts }
+    }
+
+    /// Waits until a leader is known and ready, which includes its database.
+    pub(super) async fn leader_ready(&self) {
+        let mut routes = self.route.subscribe();
+        let mut backoff = Backoff::new(READINESS_BACKOFF.0, READINESS_BACKOFF.1);
+        loop {
+            // `self.route` keeps the channel open.
+            let leader = routes.wait_for(Option::is_some).await.map(|leader| leader.clone());
+            let Ok(Some(leader)) = leader else { return };
+            routes.mark_unchanged();
+            match self.client.readiness(&leader.url).await {
+                Ok(()) => {
+                    self.leader_health.up();
+                    return;
+                }
+                Err(error) => {
+                    self.leader_health.down(error.to_string());
+                    self.route.doubt();
+                }
+            }
+            tokio::select! {
+                _ = routes.changed() => backoff.reset(),
+                () = sleep(backoff.next_wait()) => {}
+            }
+        }
+    }
+
+    /// Uploads entries and acknowledges their messages.
+    ///
+    /// A request that is refused or fails is split in halves until the bad item is alone. If the leader refuses an item,
+    /// its message is a dead letter. If the leader fails to store it, that may be the leader's fault: the item is tried once
+    /// more after others were stored. If it fails again, its message returns to the queue, and is a dead letter after
+    /// `deliveries_max` deliveries.
+    pub(super) async fn upload(&self, entries: Vec<Entry>, shutdown: &CancellationToken) -> Uploaded {
+        let give_up = Instant::now() + self.timeouts.upload;
+        let mut pending = vec![entries];
+        let mut failed = Vec::new();
+        let (mut stored, mut refused) = (false, false);
+        let mut outcome = Uploaded::Done;
+        while let Some(mut part) = pending.pop() {
+            match self.post(&part, give_up, shutdown).await {
+                Response::Results(results) => {
+                    stored = true;
+                    self.acknowledge(part, results).await;
+                }
+                Response::Refused(reason) | Response::Failed(reason) if part.len() > 1 => {
+                    tracing::info!(items = part.len(), reason, "splitting a batch to find the bad item");
+                    let second = part.split_off(part.len() / 2);
+                    pending.extend([second, part]);
+                }
+                Response::Refused(reason) => {
+                    refused = true;
+                    self.reject(part, &reason).await;
+                }
+                Response::Failed(_) => failed.push(part),
+                Response::None(why) => {
+                    pending.push(part);
+                    outcome = why;
+                    break;
+                }
+            }
+        }
+        if outcome == Uploaded::Done && !stored && !refused {
+            outcome = Uploaded::Nothing;
+        }
+        if outcome == Uploaded::Done && stored {
+            for part in failed {
+                self.retry(part, give_up, shutdown).await;
+            }
+        } else {
+            pending.extend(failed);
+        }
+        requeue(pending.into_iter().flatten()).await;
+        outcome
+    }
+
+    /// Tries an item again that the leader failed to store before it stored others.
+    async fn retry(&self, entries: Vec<Entry>, give_up: Instant, shutdown: &CancellationToken) {
+        match self.post(&entries, give_up, shutdown).await {
+            Response::Results(results) => self.acknowledge(entries, results).await,
+            Response::Refused(reason) => self.reject(entries, &reason).await,
+            Response::Failed(reason) => {
+                let max = self.deliveries_max;
+                let (dead, again) = entries.into_iter().partition(|entry| entry.delivery.redeliveries + 1 >= max);
+                self.reject(dead, &format!("not stored in {max} deliveries; the last error: {reason}")).await;
+                requeue(again).await;
+            }
+            Response::None(_) => requeue(entries).await,
+        }
+    }
+
+    /// Posts entries until there is a response about their content.
+    async fn post(&self, entries: &[Entry], give_up: Instant, shutdown: &CancellationToken) -> Response {
+        let request = request(entries);
+        let mut backoff = Backoff::new(RETRY_BACKOFF.0, RETRY_BACKOFF.1);
+        let mut failures = 0;
+        let mut routes = self.route.subscribe();
+        loop {
+            let known = tokio::select! {
+                biased;
+                () = shutdown.cancelled() => return Response::None(Uploaded::Stopped),
+                known = timeout_at(give_up, routes.wait_for(Option::is_some)) => known,
+            };
+            let Ok(Ok(Some(leader))) = known.map(|known| known.map(|leader| leader.clone())) else {
+                return Response::None(Uploaded::Nothing);
+            };
+            routes.mark_unchanged();
+            let response = tokio::select! {
+                response = self.client.store_items(&leader.url, leader.token.term, &request) => response,
+                () = self.drained(shutdown) => return Response::None(Uploaded::Stopped),
+            };
+            match response.and_then(|response| results_of(entries, response.results)) {
+                Ok(results) => {
+                    self.leader_health.up();
+                    tracing::debug!(items = entries.len(), term = leader.token.term, "items stored");
+                    return Response::Results(results);
+                }
+                Err(ClientError::Refused { status, problem }) if problem.is_about_content() => {
+                    self.leader_health.up();
+                    return Response::Refused(format!("{status}: {}", problem.detail.unwrap_or(problem.title)));
+                }
+                Err(ClientError::NotLeader { term, leader: other }) => {
+                    tracing::info!(asked = leader.token.term, ?term, "the node does not lead any more");
+                    self.leader_health.down("the node we know does not lead");
+                    self.route.follow_node(other);
+                }
+                Err(error) => {
+                    tracing::warn!(url = leader.url, %error, items = entries.len(), "items not stored yet");
+                    self.leader_health.down(error.to_string());
+                    failures += 1;
+                    if failures >= ATTEMPTS_MAX && self.is_healthy(&leader).await {
+                        return Response::Failed(error.to_string());
+                    }
+                }
+            }
+            self.route.doubt();
+            let wait = backoff.next_wait();
+            tokio::select! {
+                biased;
+                () = shutdown.cancelled() => return Response::None(Uploaded::Stopped),
+                _ = routes.changed() => backoff.reset(),
+                () = sleep(wait) => {}
+            }
+            if Instant::now() >= give_up {
+                return Response::None(Uploaded::Nothing);
+            }
+        }
+    }
+
+    /// Returns when the time for the request in flight is over.
+    async fn drained(&self, shutdown: &CancellationToken) {
+        shutdown.cancelled().await;
+        sleep(self.timeouts.drain).await;
+    }
+
+    /// Returns whether the node still leads this term and is ready.
+    async fn is_healthy(&self, leader: &Leader) -> bool {
+        let info = self.client.leader(&leader.url).await;
+        matches!(info, Ok(Some(info)) if info.term == leader.token.term)
+            && self.client.readiness(&leader.url).await.is_ok()
+    }
+
+    /// Acknowledges all entries at the same time, so that RabbitMQ receives one acknowledgement for many messages.
+    async fn acknowledge(&self, entries: Vec<Entry>, results: Vec<ItemResult>) {
+        stream::iter(entries.into_iter().zip(results))
+            .for_each_concurrent(None, |(entry, result)| async move {
+                match result.outcome {
+                    Outcome::Stored | Outcome::Duplicate => acknowledge::ack(entry.delivery).await,
+                    Outcome::Conflict => {
+                        let reason = "409: another item was stored under this message id";
+                        acknowledge::reject(entry.delivery, reason, &self.dead_letters).await;
+                    }
+                }
+            })
+            .await;
+    }
+
+    async fn reject(&self, entries: Vec<Entry>, reason: &str) {
+        for entry in entries {
+            acknowledge::reject(entry.delivery, reason, &self.dead_letters).await;
+        }
+    }
+}
+
+async fn requeue(entries: impl IntoIterator<Item = Entry>) {
+    stream::iter(entries).for_each_concurrent(REQUEUES_MAX, |entry| acknowledge::requeue(entry.delivery)).await;
+}
+
+fn request(entries: &[Entry]) -> ItemsRequest {
+    let incoming = |entry: &Entry| Incoming {
+        queued_at_ms: entry.delivery.published_at_ms,
+        delivered_at_ms: Some(entry.delivered_at_ms),
+        ..Incoming::new(entry.message_id(), entry.item.clone())
+    };
+    ItemsRequest { items: entries.iter().map(incoming).collect() }
+}
+
+/// Returns the results if there is one for each entry, in order.
+fn results_of(entries: &[Entry], results: Vec<ItemResult>) -> Result<Vec<ItemResult>, ClientError> {
+    let ids = entries.iter().map(Entry::message_id);
+    if ids.eq(results.iter().map(|result| result.message_id.as_str())) {
+        Ok(results)
+    } else {
+        Err(ClientError::Unavailable("the results are not those of the request".into()))
+    }
+}

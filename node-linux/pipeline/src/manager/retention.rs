@@ -1,0 +1,87 @@
+//! Deletes old data outside the database: dead letters, and mails in files.
+
+use std::{
+    sync::Arc,
+    time::{Duration, SystemTime, UNIX_EPOCH},
+};
+
+use metrics::counter;
+use symphony_adapters::{broker::Broker, database::Database, smtp::Mailer};
+use symphony_config::{Retention, RetentionPolicy};
+use tokio::time::sleep;
+use tokio_util::sync::CancellationToken;
+
+/// Time between checks.
+const LOOK_EVERY: Duration = Duration::from_secs(60);
+/// Most dead letters that are kept, unless they are kept for ever. Each has up to 256 KiB, and usually far less.
+const LETTERS_MAX: u64 = 10_000;
+/// Most mails that are kept in files.
+const MAIL_FILES_MAX: usize = 10_000;
+
+/// Deletes old data until `shutdown`.
+pub(super) async fn run(
+    broker: Arc<dyn Broker>,
+    mailer: Option<Arc<Mailer>>,
+    database: Database,
+    policy: RetentionPolicy,
+    shutdown: CancellationToken,
+) {
+    let work = async {
+        loop {
+            match database.retention_start_ms().await {
+                Ok(start_ms) => {
+                    for (limits, since_ms) in policy.periods(start_ms) {
+                        delete(&*broker, mailer.as_deref(), limits, since_ms).await;
+                    }
+                }
+                Err(error) => tracing::debug!(%error, "cannot tell which data may be deleted; trying again"),
+            }
+            sleep(LOOK_EVERY).await;
+        }
+    };
+    tokio::select! {
+        () = work => {}
+        () = shutdown.cancelled() => {}
+    }
+}
+
+/// Deletes what was written since `since_ms` and is past its limit.
+async fn delete(broker: &dyn Broker, mailer: Option<&Mailer>, limits: &Retention, since_ms: i64) {
+    if let Some(before) = before(limits.dead) {
+        dead_letters(broker, since_ms, before).await;
+    }
+    if let (Some(mailer), Some(before)) = (mailer, before(limits.history)) {
+        let since = UNIX_EPOCH + Duration::from_millis(u64::try_from(since_ms).unwrap_or(0));
+        match mailer.expire_since(since, before, MAIL_FILES_MAX).await {
+            Ok(deleted) => counter!("symphony_deleted_total", "kind" => "mail_file").increment(deleted),
+            Err(error) => tracing::warn!(%error, "cannot delete old mails; trying again"),
+        }
+    }
+}
+
+async fn dead_letters(broker: &dyn Broker, since_ms: i64, before: SystemTime) {
+    // Listing dead letters hides them from others for a moment.
+    if !broker.depth().await.is_ok_and(|depth| depth.dead > 0) {
+        return;
+    }
+    let before_ms = before.duration_since(UNIX_EPOCH).unwrap_or_default().as_millis();
+    let before_ms = i64::try_from(before_ms).unwrap_or(i64::MAX);
+    // A broker from another crate may implement only `expire`.
+    let expiry = match since_ms {
+        i64::MIN => broker.expire(before_ms, LETTERS_MAX),
+        _ => broker.expire_since(since_ms, before_ms, LETTERS_MAX),
+    };
+    match expiry.await {
+        Ok(0) => {}
+        Ok(deleted) => {
+            tracing::warn!(deleted, "deleted old dead letters");
+            counter!("symphony_deleted_total", "kind" => "dead_letter").increment(deleted);
+        }
+        Err(error) => tracing::debug!(%error, "cannot delete old dead letters; trying again"),
+    }
+}
+
+/// Returns the time before which data are too old; none if they are kept for ever.
+fn before(age: Option<Duration>) -> Option<SystemTime> {
+    SystemTime::now().checked_sub(age?)
+}

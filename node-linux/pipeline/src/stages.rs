@@ -1,0 +1,61 @@
+//! The parts of the report on the pipeline that managers and web nodes share.
+
+use std::{fmt::Display, time::Duration};
+
+use symphony_adapters::{
+    database::Database,
+    http::pipeline::{Stage, StageName},
+};
+use symphony_cluster::operate::root_cause;
+use tokio::time::timeout;
+
+/// Longest wait for one source of the report. All sources are asked at the same time.
+pub(crate) const SOURCE_TIMEOUT: Duration = Duration::from_secs(2);
+
+pub(crate) const LEADER_ADVICE: &str = "A leader needs a majority of the members, and the database. See the cluster \
+                                        page or `symphony status`. Items wait in the queue.";
+const DATABASE_ADVICE: &str =
+    "Check that the database runs and has disk space, and check `database.url`. Items wait in the queue.";
+
+/// The stages whose figures are in the database. They include the work of all managers and leaders.
+pub(crate) struct StoredStages {
+    pub(crate) leader: Stage,
+    pub(crate) database: Stage,
+    pub(crate) files: Stage,
+    pub(crate) mails: Stage,
+}
+
+impl StoredStages {
+    pub(crate) async fn read(source: &Database) -> Self {
+        let [leader, database, files, mails] =
+            [StageName::Leader, StageName::Database, StageName::Files, StageName::Mails].map(Stage::new);
+        let figures = async { tokio::try_join!(source.rates(), source.counts(), source.dead_files(1)) };
+        match ask(SOURCE_TIMEOUT, Box::pin(figures)).await {
+            Ok((rates, counts, (_, dead_files))) => Self {
+                leader: Stage { per_minute: Some(rates.messages), ..leader },
+                database: Stage { per_minute: Some(rates.items), ..database },
+                files: Stage { per_minute: Some(rates.files), dead: Some(dead_files), ..files },
+                mails: Stage {
+                    per_minute: Some(rates.mails),
+                    backlog: Some(counts.mails_waiting),
+                    dead: Some(counts.mails_dead),
+                    ..mails
+                },
+            },
+            Err(reason) => Self { leader, database: database.failed(reason, DATABASE_ADVICE), files, mails },
+        }
+    }
+}
+
+/// Returns the answer of a source, or why there is none within `limit`.
+pub(crate) async fn ask<T, E: Display>(
+    limit: Duration,
+    answer: impl Future<Output = Result<T, E>>,
+) -> Result<T, String> {
+    match timeout(limit, answer).await {
+        Ok(answer) => {
+            answer.map_err(|error| root_cause(error.to_string().trim_start_matches("unavailable: ")).to_owned())
+        }
+        Err(_) => Err(format!("no answer within {} s", limit.as_secs())),
+    }
+}

@@ -1,0 +1,157 @@
+//! Role `web`: takes part in the election, and serves the items and files of the shared database.
+
+mod authority;
+mod cluster;
+mod failure;
+mod files;
+mod items;
+pub mod leadership;
+mod managers;
+mod openapi;
+mod pages;
+mod retention;
+mod server;
+mod state;
+mod ticks;
+mod watchdog;
+
+use symphony_adapters::{
+    database::Database,
+    driver::{Commander, Status},
+    http::{Bearer, Health, Listener},
+    tls::Tls,
+};
+use symphony_cluster::{NodeError, RunningNode, election, keys::Hangups};
+use symphony_config::{self as config, Config, RetentionPolicy};
+use symphony_raft::{Command, Term};
+use symphony_service::{ServiceError, listen};
+use tokio::sync::{mpsc, watch};
+use tokio_util::sync::CancellationToken;
+
+use crate::{PipelineError, database::open_database};
+use leadership::PromotionConfig;
+use managers::Managers;
+use pages::Console;
+pub use pages::DevControl;
+pub use server::{router, serve};
+pub use state::WebState;
+
+/// A web node that takes part in the election, but does not answer requests yet.
+pub struct WebNode {
+    listener: Listener,
+    database: Database,
+    node: RunningNode,
+    promotion: PromotionConfig,
+    /// Terms that the next election must exceed.
+    raises: mpsc::Receiver<u64>,
+    bearer: Bearer,
+    health: Health,
+    retention: config::Retention,
+}
+
+/// Runs the role until `shutdown`.
+pub async fn run(config: &Config, policy: RetentionPolicy, shutdown: CancellationToken) -> Result<(), PipelineError> {
+    let hangups = Hangups::listen().map_err(ServiceError::system("wait for SIGHUP"))?;
+    let (listener, tls) = listen::open(config.web.listen, config).await?;
+    match WebNode::start(config, &tls, listener, &shutdown).await? {
+        Some(node) => node.serve(hangups, policy, None, shutdown).await,
+        None => Ok(()),
+    }
+}
+
+impl WebNode {
+    /// Waits for the database and joins the election. Returns none if `shutdown` came first.
+    pub async fn start(
+        config: &Config,
+        tls: &Tls,
+        listener: Listener,
+        shutdown: &CancellationToken,
+    ) -> Result<Option<Self>, PipelineError> {
+        let health = Health::new();
+        let bearer = config.api.bearer()?;
+        let url = public_url(&config.web, &listener)?;
+        // Opening the database migrates it, so the checks that could refuse the start come first.
+        let prepared = election::prepare(&config.node).await.map_err(NodeError::from)?;
+        let opened = open_database(&config.database, tls, &health, listener, shutdown).await?;
+        let Some((database, listener)) = opened else { return Ok(None) };
+        let started = RunningNode::start(prepared, config, config.web.url.as_deref(), tls, &health, listener, shutdown);
+        let Some((node, listener)) = started.await? else { return Ok(None) };
+        let database = database.of_cluster(&config.node.cluster, node.origin());
+        let (raise, raises) = mpsc::channel(1);
+        let promotion = PromotionConfig {
+            url,
+            managers: config.web.managers.clone(),
+            database: database.clone(),
+            client: node.client().clone(),
+            raise,
+            health: health.clone(),
+        };
+        let retention = config.retention.clone();
+        Ok(Some(Self { listener, database, node, promotion, raises, bearer, health, retention }))
+    }
+
+    /// Returns the election as this node sees it.
+    pub fn status(&self) -> watch::Receiver<Status> {
+        self.node.driver().status()
+    }
+
+    /// Serves until `shutdown`. Then it hands the leadership over and finishes the requests in flight.
+    pub async fn serve(
+        self,
+        hangups: Hangups,
+        policy: RetentionPolicy,
+        dev: Option<DevControl>,
+        shutdown: CancellationToken,
+    ) -> Result<(), PipelineError> {
+        let Self { listener, database, mut node, promotion, raises, bearer, health, retention } = self;
+        let (mut status, commander) = (node.driver().status(), node.driver().commander());
+        let scheme = listener.scheme();
+        let own_url = format!("{scheme}://{}", config::reachable(listen::address(&listener)?));
+        let manager_urls = promotion.managers.clone();
+        let stop = CancellationToken::new();
+        let (leadership, promoter) = leadership::start(promotion, status.clone(), stop.clone());
+        let state = WebState { database: database.clone(), leadership: leadership.clone(), bearer, health, retention };
+        let (cluster, routes) = node.operate(move || leadership.current().promoted.is_some());
+        let managers = Managers::new(&manager_urls, node.client().clone(), state.clone());
+        let console = Console { web: state.clone(), cluster: cluster.clone(), managers: managers.clone(), dev, scheme };
+        let routes = routes.merge(managers.routes()).merge(pages::console_routes(console, &stop));
+        let server = async {
+            let served = server::serve_with(listener, state, policy, routes, stop.clone()).await;
+            // If the server fails, stop the node.
+            shutdown.cancel();
+            served
+        };
+        let election = async {
+            node.run(&cluster, hangups, async {}, &shutdown).await;
+            stop.cancel();
+        };
+        let watchdog = stop.run_until_cancelled(async {
+            // Nobody can take over from a node that is alone.
+            if status.wait_for(|status| status.members.len() > 1).await.is_ok() {
+                watchdog::run(&own_url, &commander, watchdog::Timing::default()).await;
+            }
+        });
+        let (served, (), (), _) = tokio::join!(server, election, raise_terms(raises, &commander), watchdog);
+        promoter.await.map_err(ServiceError::Part)?;
+        node.stop().await?;
+        database.close().await;
+        Ok(served.map_err(ServiceError::system("serve HTTP"))?)
+    }
+}
+
+/// Makes the next election exceed each term of the fence that is ahead of it. Ends with the promotion task.
+async fn raise_terms(mut raises: mpsc::Receiver<u64>, commander: &Commander) {
+    while let Some(term) = raises.recv().await {
+        tracing::warn!(term, "the next election is for a term later than the fence's");
+        if let Err(error) = commander.command(Command::RaiseTerm(Term(term))).await {
+            tracing::warn!(term, %error, "cannot raise the term");
+        }
+    }
+}
+
+fn public_url(web: &config::Web, listener: &Listener) -> Result<String, ServiceError> {
+    Ok(match &web.url {
+        Some(url) => url.trim_end_matches('/').to_owned(),
+        None => format!("{}://{}", listener.scheme(), listen::address(listener)?),
+    })
+}

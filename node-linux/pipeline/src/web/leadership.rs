@@ -1,0 +1,143 @@
+//! Leads: raises the fence in the database after a won election, and says who may write.
+//!
+//! A node that wins a term raises the fence to that term, and retries until the database accepts it. Only then is the
+//! node promoted, and only then it writes. The promotion ends at once when the node loses the election or its lease, or
+//! when the database reports that the fence has moved on.
+
+mod announce;
+mod promotion;
+#[cfg(test)]
+pub(crate) mod testing;
+
+use symphony_adapters::{
+    database::{Database, Leader, Token},
+    driver::Status,
+    http::{Health, WebClient, api::LeaderInfo},
+    lease::BootTime,
+};
+use symphony_cluster::election::probes::Tenure;
+use tokio::{
+    sync::{mpsc, watch},
+    task::JoinHandle,
+};
+use tokio_util::sync::CancellationToken;
+
+use crate::compat::leadership::{Promotion, Views};
+use announce::Announcer;
+use promotion::Promoter;
+
+/// Who leads, and whether this node may write.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Leadership {
+    /// Current term.
+    pub term: u64,
+    /// Leader of the term, if known.
+    pub leader: Option<u16>,
+    /// This node.
+    pub me: u16,
+    /// Token of this node's writes, while it is promoted.
+    pub promoted: Option<Token>,
+    /// Base URL of the leader's web server, if known.
+    pub leader_url: Option<String>,
+}
+
+impl Leadership {
+    /// Returns the leader as other processes see it, if it is known.
+    #[must_use]
+    pub fn info(&self) -> Option<LeaderInfo> {
+        self.leader.map(|node| LeaderInfo { term: self.term, node, url: self.leader_url.clone() })
+    }
+}
+
+/// What a node needs for its promotion.
+#[derive(Clone, Debug)]
+pub struct PromotionConfig {
+    /// Base URL of this node's web server, without a slash at the end.
+    pub url: String,
+    /// Base URLs of the managers, which are told of a new leader.
+    pub managers: Vec<String>,
+    /// The database with the fence.
+    pub database: Database,
+    /// Client for the managers.
+    pub client: WebClient,
+    /// Receives the term of a fence that is ahead of the election. The next election must be for a later term.
+    pub raise: mpsc::Sender<u64>,
+    /// Reports a database that belongs to another cluster.
+    pub health: Health,
+}
+
+/// Returns the current [`Leadership`]. Cheap to clone.
+#[derive(Clone, Debug)]
+pub struct LeadershipHandle {
+    pub(crate) election: watch::Receiver<Status>,
+    /// Replaces `election` for programs of release 0.0.
+    pub(crate) views: Option<Views>,
+    /// The leader at the fence, as this node last saw it.
+    pub(crate) fence: watch::Receiver<Option<Leader>>,
+    fenced: mpsc::Sender<Token>,
+}
+
+impl LeadershipHandle {
+    /// Returns who leads right now.
+    #[must_use]
+    pub fn current(&self) -> Leadership {
+        self.current_at(BootTime::now())
+    }
+
+    /// Returns whether this node was elected long enough ago.
+    pub(crate) fn has_led_for(&self, tenure: &Tenure) -> bool {
+        tenure.is_reached(&self.election.borrow())
+    }
+
+    fn current_at(&self, now: BootTime) -> Leadership {
+        // Without its driver, a node does not hear of the next leader.
+        let is_running = self.election.has_changed().is_ok();
+        let fence = self.fence.borrow().clone();
+        let (view, status) = (self.views.as_ref().map(Views::status), self.election.borrow());
+        let status = view.as_ref().unwrap_or(&status);
+        let leader = status.leader.map(|leader| leader.0);
+        // A fence of another term says nothing about this one.
+        let fence = fence.filter(|at| at.token.term == status.term && Some(at.token.holder) == leader);
+        let has_lease = status.lease.and_then(|lease| lease.remaining_at(now)).is_some();
+        let may_write = is_running && status.is_leader() && has_lease;
+        Leadership {
+            term: status.term,
+            leader,
+            me: status.id.0,
+            promoted: fence.as_ref().filter(|_| may_write).map(|at| at.token.clone()),
+            leader_url: fence.map(|at| at.url),
+        }
+    }
+
+    /// Ends the promotion to `token`, because the database refused a write with it. The fence is raised again unless a
+    /// later leader holds it.
+    pub fn fenced(&self, token: &Token) {
+        // If the channel is full, the same report is already on its way.
+        let _ = self.fenced.try_send(token.clone());
+    }
+}
+
+/// Starts a task that promotes this node whenever it wins an election, until `shutdown`. `config` is a
+/// [`PromotionConfig`], and `election` receives a [`Status`].
+pub fn start<P: Promotion>(
+    config: P,
+    election: watch::Receiver<P::Election>,
+    shutdown: CancellationToken,
+) -> (LeadershipHandle, JoinHandle<()>) {
+    config.start(election, shutdown)
+}
+
+impl Promotion for PromotionConfig {
+    type Election = Status;
+
+    fn start(
+        self,
+        election: watch::Receiver<Status>,
+        shutdown: CancellationToken,
+    ) -> (LeadershipHandle, JoinHandle<()>) {
+        let Self { url, managers, database, client, raise, health } = self;
+        let announcer = Announcer { managers, client };
+        let promoter = Promoter { url, fence: database, announcer, raise, ownership: health.dependency("fence") };
+        promotion::start(promoter, election, shutdown)
+    }
+}

@@ -1,0 +1,84 @@
+//! The managers, as a web node sees them, and `GET /v1/pipeline`.
+
+use std::{sync::Arc, time::Duration};
+
+use axum::{Json, Router, routing::get};
+use futures_util::future::select_ok;
+use symphony_adapters::http::{
+    WebClient,
+    pipeline::{PipelineReport, Stage, StageName},
+};
+
+use super::WebState;
+use crate::{
+    cached::Cached,
+    stages::{LEADER_ADVICE, StoredStages, ask},
+};
+
+/// Longest wait for a manager, which waits for its own sources first.
+const MANAGER_TIMEOUT: Duration = Duration::from_secs(3);
+
+const MANAGER_ADVICE: &str = "Start a manager, and check its URL in `web.managers`. Items wait in the queue, and \
+                              files on the FTP server.";
+
+/// Asks the managers. Cheap to clone.
+#[derive(Clone)]
+pub(super) struct Managers {
+    /// Base URLs.
+    pub(super) urls: Arc<[String]>,
+    pub(super) client: WebClient,
+    web: WebState,
+    latest: Cached<PipelineReport>,
+}
+
+impl Managers {
+    pub(super) fn new(urls: &[String], client: WebClient, web: WebState) -> Self {
+        Self { urls: urls.into(), client, web, latest: Cached::default() }
+    }
+
+    /// Returns the route.
+    pub(super) fn routes(self) -> Router {
+        Router::new().route("/v1/pipeline", get(move || async move { Json(self.pipeline().await) }))
+    }
+
+    /// Returns the report of a manager. If none answers, returns what this node knows.
+    pub(super) async fn pipeline(&self) -> PipelineReport {
+        let read = async {
+            match self.first_answer().await {
+                Ok((_, report)) => report,
+                Err(reason) => self.own_report(reason).await,
+            }
+        };
+        self.latest.get(Box::pin(read)).await
+    }
+
+    /// Returns base URL and report of the manager that answers first, or why none does.
+    pub(super) async fn first_answer(&self) -> Result<(&str, PipelineReport), String> {
+        if self.urls.is_empty() {
+            return Err("this node knows no manager".to_owned());
+        }
+        let answers: Vec<_> = self.urls.iter().map(|url| Box::pin(self.ask(url))).collect();
+        select_ok(answers).await.map(|(answer, _)| answer)
+    }
+
+    async fn ask<'a>(&self, url: &'a str) -> Result<(&'a str, PipelineReport), String> {
+        let report = ask(MANAGER_TIMEOUT, self.client.pipeline(url)).await;
+        Ok((url, report.map_err(|error| format!("{url} does not answer: {error}"))?))
+    }
+
+    async fn own_report(&self, reason: String) -> PipelineReport {
+        let StoredStages { mut leader, database, files, mails } = StoredStages::read(&self.web.database).await;
+        if self.web.leadership.current().leader.is_none() {
+            leader = leader.failed("no leader is known", LEADER_ADVICE);
+        }
+        let [site, scraper, queue, manager] =
+            [StageName::Site, StageName::Scraper, StageName::Queue, StageName::Manager].map(Stage::new);
+        let manager = match self.urls.is_empty() {
+            true => manager.unknown(reason, MANAGER_ADVICE),
+            false => manager.failed(reason, MANAGER_ADVICE),
+        };
+        let [site, scraper, queue, files, mails] = [site, scraper, queue, files, mails]
+            .map(|stage| stage.unknown("only a manager knows the state", "Start a manager."));
+        PipelineReport { stages: vec![site, scraper, queue, manager, leader, database, files, mails] }
+    }
+}

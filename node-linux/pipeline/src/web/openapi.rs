@@ -1,0 +1,21 @@
+//! Collects the descriptions of all routes of a web node.
+
+use std::sync::LazyLock;
+
+use symphony_cluster::election;
+use symphony_service::openapi;
+
+use super::{cluster, files, items};
+
+/// The OpenAPI document of a web node.
+pub(super) static OPENAPI: LazyLock<serde_json::Value> = LazyLock::new(|| {
+    let this_node = [cluster::describe(), election::probes::describe(), election::api::describe()];
+    let groups = vec![
+        ("Items", items::describe()),
+        ("Files", files::describe()),
+        ("Cluster", symphony_cluster::operate::describe()),
+        ("Members", election::members::describe()),
+        ("This node", this_node.into_iter().flatten().collect()),
+    ];
+    openapi::document("Symphony web node", "Every web node answers reads. Only the leader accepts writes.", groups)
+});

@@ -1,0 +1,164 @@
+//! HTML pages under `/app`. They work without scripts and load nothing from other sites.
+
+mod api;
+mod chart;
+mod cluster;
+mod console;
+mod fields;
+mod files;
+mod history;
+mod item;
+mod items;
+mod layout;
+mod live;
+mod login;
+mod overview;
+mod pipeline;
+mod problems;
+mod session;
+mod time;
+mod timeline;
+mod value;
+
+use std::sync::LazyLock;
+
+use axum::{
+    Extension, Router,
+    extract::State,
+    http::{HeaderMap, HeaderValue, StatusCode, Uri, header},
+    response::{IntoResponse, Redirect, Response},
+    routing::{get, post},
+};
+use maud::{Markup, html};
+use sha2::{Digest, Sha256};
+use symphony_adapters::database::DatabaseError;
+use tokio_util::sync::CancellationToken;
+
+pub(super) use self::console::Console;
+pub use self::console::DevControl;
+use self::{
+    layout::{Frame, Section},
+    live::LivePage,
+    overview::Overviews,
+};
+use super::WebState;
+
+/// Allows our own style sheet and icon, and nothing else. Each page adds what it needs.
+const CONTENT_SECURITY_POLICY: &str =
+    "default-src 'none'; style-src 'self'; img-src 'self'; base-uri 'none'; frame-ancestors 'none'";
+const STYLE: &str = concat!(include_str!("pages/style.css"), include_str!("pages/console.css"));
+static STYLE_URL: LazyLock<String> = LazyLock::new(|| versioned("/app/style.css", STYLE));
+const SCRIPT: &str = include_str!("pages/live.js");
+static SCRIPT_URL: LazyLock<String> = LazyLock::new(|| versioned("/app/live.js", SCRIPT));
+const ICON: &str = include_str!("pages/icon.svg");
+
+/// Returns the routes of the pages that need only the database, and a redirect from `/`.
+pub(super) fn routes() -> Router<WebState> {
+    Router::new()
+        .route("/", get(|| async { Redirect::temporary("/app/") }))
+        .route("/app", get(|| async { Redirect::temporary("/app/") }))
+        .route("/app/", get(items::page).layer(Extension(Overviews::default())))
+        .route("/app/items/{id}", get(item::page))
+        .route("/app/items/{id}/json", get(super::items::one))
+        .route("/app/files", get(files::page))
+        .route("/app/files/{sha256}", get(super::files::content))
+        .route("/app/style.css", get(|| async { asset("text/css; charset=utf-8", STYLE) }))
+        .merge(api::routes())
+        .route("/app/live.js", get(|| async { asset("text/javascript; charset=utf-8", SCRIPT) }))
+        .route("/app/icon.svg", get(|| async { asset("image/svg+xml", ICON) }))
+        .route("/app/{*other}", get(not_found))
+}
+
+/// Returns the routes of the pages for operators. Their event streams end with `stop`.
+pub(super) fn console_routes(console: Console, stop: &CancellationToken) -> Router {
+    Router::new()
+        .merge(LivePage::Cluster.routes(&console, stop))
+        .merge(LivePage::Pipeline.routes(&console, stop))
+        .route("/app/problems", get(problems::page))
+        .route("/app/problems/retry", post(problems::retry))
+        .route("/app/login", post(login::log_in))
+        .route("/app/logout", post(login::log_out))
+        .with_state(console)
+}
+
+/// An HTML response.
+struct Page {
+    status: StatusCode,
+    markup: Markup,
+    /// Only a live page may run a script. These are the other origins that it may call, separated by spaces.
+    live_origins: Option<String>,
+}
+
+impl Page {
+    fn ok(markup: Markup) -> Self {
+        Self { status: StatusCode::OK, markup, live_origins: None }
+    }
+
+    /// Builds an error page with a link to all items.
+    fn error(frame: &Frame, status: StatusCode, title: &str, advice: &str) -> Self {
+        let body = html! {
+            div.notice {
+                h1 { (title) }
+                p { (advice) }
+                p { a.button href="/app/" { "All items" } }
+            }
+        };
+        Self { status, ..Self::ok(layout::page(frame, title, &body)) }
+    }
+
+    fn database_error(frame: &Frame, error: &DatabaseError) -> Self {
+        match error {
+            DatabaseError::Invalid(detail) => Self::error(
+                frame,
+                StatusCode::BAD_REQUEST,
+                "This address is not valid",
+                &format!("The reason: {detail}."),
+            ),
+            error => {
+                tracing::warn!(%error, "cannot render a page");
+                Self::error(
+                    frame,
+                    StatusCode::SERVICE_UNAVAILABLE,
+                    "The database is not available",
+                    "No data is lost. Reload the page in a moment.",
+                )
+            }
+        }
+    }
+}
+
+impl IntoResponse for Page {
+    fn into_response(self) -> Response {
+        let mut headers = HeaderMap::new();
+        headers.insert(header::CONTENT_TYPE, HeaderValue::from_static("text/html; charset=utf-8"));
+        headers.insert(header::CACHE_CONTROL, HeaderValue::from_static("no-cache"));
+        let allowed = match self.live_origins {
+            Some(origins) => format!("script-src 'self'; connect-src 'self' {origins}; form-action 'self' {origins}"),
+            None => "form-action 'self'".to_owned(),
+        };
+        let policy = HeaderValue::try_from(format!("{CONTENT_SECURITY_POLICY}; {allowed}"));
+        headers.insert(
+            header::CONTENT_SECURITY_POLICY,
+            policy.unwrap_or(HeaderValue::from_static(CONTENT_SECURITY_POLICY)),
+        );
+        headers.insert(header::REFERRER_POLICY, HeaderValue::from_static("no-referrer"));
+        headers.insert(header::X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"));
+        (self.status, headers, self.markup.into_string()).into_response()
+    }
+}
+
+/// Returns the URL of an asset. It contains a hash, so that browsers fetch a new version at once.
+fn versioned(path: &str, content: &str) -> String {
+    let hash = hex::encode(Sha256::digest(content));
+    format!("{path}?{}", hash.get(..12).unwrap_or(&hash))
+}
+
+fn asset(media_type: &'static str, text: &'static str) -> impl IntoResponse {
+    ([(header::CONTENT_TYPE, media_type), (header::CACHE_CONTROL, "max-age=86400")], text)
+}
+
+async fn not_found(State(web): State<WebState>, uri: Uri) -> Page {
+    let frame = Frame::new(&web.leadership.current(), Section::Other);
+    let advice = format!("There is no page at {}.", uri.path());
+    Page::error(&frame, StatusCode::NOT_FOUND, "Page not found", &advice)
+}

@@ -1,0 +1,109 @@
+//! HTTP server of a web node: `/v1` for programs, `/app` for people.
+//!
+//! Every node answers reads. Only the promoted leader accepts writes. The others answer 421 with the leader that they
+//! know.
+
+use std::{io, time::Duration};
+
+use axum::{
+    Json, Router,
+    extract::DefaultBodyLimit,
+    routing::{get, post},
+};
+use symphony_adapters::{
+    database::Database,
+    http::{self, Dependency, Listener},
+    task,
+};
+use symphony_config::RetentionPolicy;
+use tokio::task::JoinHandle;
+use tokio_util::sync::CancellationToken;
+
+use super::{WebState, cluster, files, items, openapi::OPENAPI, pages, retention, ticks::every};
+use crate::gauge::as_gauge;
+
+/// Time between checks of the database.
+const PING_EVERY: Duration = Duration::from_secs(2);
+/// Time between counts of items and files.
+const COUNT_EVERY: Duration = Duration::from_secs(5);
+
+/// Serves the routes of the web role and those of `others` until `shutdown`. Then it finishes the requests in flight.
+///
+/// # Errors
+/// Errors of the listener.
+pub async fn serve(
+    listener: impl Into<Listener>,
+    web: WebState,
+    others: Router,
+    shutdown: CancellationToken,
+) -> io::Result<()> {
+    let policy = web.retention.clone().into();
+    serve_with(listener.into(), web, policy, others, shutdown).await
+}
+
+pub(super) async fn serve_with(
+    listener: Listener,
+    web: WebState,
+    policy: RetentionPolicy,
+    others: Router,
+    shutdown: CancellationToken,
+) -> io::Result<()> {
+    let dependency = web.health.dependency("database");
+    let watching = [
+        task::spawn(watch_database(web.database.clone(), dependency)),
+        task::spawn(count_rows(web.clone())),
+        task::spawn(retention::run(web.clone(), policy)),
+    ];
+    let served = http::serve(listener, router(web).merge(others), shutdown).await;
+    watching.iter().for_each(JoinHandle::abort);
+    served
+}
+
+/// Returns the routes of the web role.
+pub fn router(web: WebState) -> Router {
+    let operations = http::operations(&web.health);
+    let machines = Router::new()
+        .route(
+            "/v1/items",
+            get(items::list).merge(post(items::store).layer(DefaultBodyLimit::max(items::BODY_SIZE_MAX))),
+        )
+        .route("/v1/items/{id}", get(items::one))
+        .route(
+            "/v1/files",
+            get(files::list).merge(post(files::store).layer(DefaultBodyLimit::max(files::BODY_SIZE_MAX))),
+        )
+        .route("/v1/files/{sha256}", get(files::one))
+        .route("/v1/files/{sha256}/content", get(files::content))
+        .route("/openapi.json", get(|| async { Json(&*OPENAPI) }))
+        .route("/v1/status", get(cluster::status))
+        .route("/leader", get(cluster::leader).options(cluster::leader))
+        .route("/follower", get(cluster::follower).options(cluster::follower));
+    http::require_token_to_change(machines, web.bearer.clone()).merge(pages::routes()).with_state(web).merge(operations)
+}
+
+/// Checks the database, until dropped.
+async fn watch_database(database: Database, dependency: Dependency) {
+    let mut ticks = every(PING_EVERY);
+    loop {
+        ticks.tick().await;
+        match database.ping().await {
+            Ok(()) => dependency.up(),
+            Err(error) => dependency.down(error.to_string()),
+        }
+    }
+}
+
+/// Counts items and files for the metrics, until dropped.
+async fn count_rows(web: WebState) {
+    let node = web.leadership.current().me.to_string();
+    let items = metrics::gauge!("symphony_items", "node" => node.clone());
+    let files = metrics::gauge!("symphony_files", "node" => node);
+    let mut ticks = every(COUNT_EVERY);
+    loop {
+        ticks.tick().await;
+        if let Ok(counts) = web.database.counts().await {
+            items.set(as_gauge(counts.items));
+            files.set(as_gauge(counts.files));
+        }
+    }
+}

@@ -1,0 +1,5 @@
+//! Publishes items to the queue, and uploads the report of each run to the FTP server.
+
+pub(crate) mod publish;
+pub(crate) mod report;
+pub(crate) mod upload;

@@ -1,0 +1,72 @@
+//! Extracts items and links from the body of a page.
+
+mod automatic;
+mod compat;
+pub(crate) mod content;
+mod document;
+mod fields;
+mod items;
+mod links;
+mod obstacle;
+#[cfg(test)]
+mod tests;
+pub(crate) mod tracking;
+
+use std::time::Duration;
+
+use symphony_extract::html::{Deadline, Unreadable};
+use thiserror::Error;
+use url::Url;
+
+use crate::{extract::content::PageContent, fetch::client::FetchedPage, plan::SitePlan};
+use document::Document;
+pub use fields::as_text;
+pub(crate) use links::looks_like_a_product;
+
+/// Longest time to read a page. Some pages take time proportional to the square of their length.
+const READ_TIME_MAX: Duration = Duration::from_secs(20);
+
+/// A page, and what is wanted from it.
+pub(crate) struct Request<'a> {
+    pub(crate) plan: &'a SitePlan,
+    /// The URL that was fetched.
+    pub(crate) url: &'a Url,
+    /// The URL that identifies the page.
+    pub(crate) address: &'a Url,
+    /// Whether all links are wanted that may lead to products.
+    pub(crate) explore: bool,
+    /// Time of the items, in milliseconds since the Unix epoch.
+    pub(crate) scraped_at_ms: i64,
+}
+
+/// Why a page yields nothing.
+#[derive(Debug, Error)]
+pub(crate) enum ExtractError {
+    #[error(transparent)]
+    Limit(#[from] Unreadable),
+    #[error("the answer is not valid JSON: {0}")]
+    Json(#[from] serde_json::Error),
+    /// The media type.
+    #[error("{0} is not HTML")]
+    NoPage(String),
+}
+
+/// Extracts the content of a page.
+pub(crate) fn extract(request: &Request<'_>, page: &FetchedPage) -> Result<PageContent, ExtractError> {
+    let plan = request.plan;
+    let mut content = PageContent::default();
+    let document = Document::parse(request, page, Deadline::after(READ_TIME_MAX), &mut content)?;
+    if plan.items_on.as_ref().is_none_or(|pattern| pattern.matches(request.url)) {
+        content.matched.insert("items_on".to_owned());
+        items::take(request, &document, &mut content)?;
+    }
+    let has_values = content.items.iter().any(|found| !found.item.fields.is_empty());
+    if let Some(to) = links::refresh(request, &document, has_values) {
+        return Ok(PageContent { refresh: Some(to), explored: true, ..PageContent::default() });
+    }
+    links::take(request, &document, &mut content);
+    if !has_values && content.next.is_empty() {
+        content.obstacle = document.html.as_ref().and_then(obstacle::find);
+    }
+    Ok(content)
+}

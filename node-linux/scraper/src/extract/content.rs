@@ -1,0 +1,119 @@
+//! What a page yields.
+
+use std::collections::BTreeSet;
+
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+use symphony_adapters::item::Item;
+use url::Url;
+
+use crate::digest::Digest;
+
+/// Content of a page.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub(crate) struct PageContent {
+    pub(crate) items: Vec<Found>,
+    /// Links to follow, without duplicates, in the order of the page.
+    pub(crate) links: Vec<Url>,
+    /// Links to the next page.
+    pub(crate) next: Vec<Url>,
+    /// Whether `links` has all links that may lead to products.
+    pub(crate) explored: bool,
+    /// Target of a `meta` element that redirects. The page has no other content then.
+    pub(crate) refresh: Option<Url>,
+    /// Ids of the items that lack a required field.
+    pub(crate) incomplete: Vec<Digest>,
+    /// Number of items without their key.
+    pub(crate) keyless: u32,
+    /// Whether items or links were left out because of a limit.
+    pub(crate) cut: bool,
+    /// The settings that have found something on this page.
+    pub(crate) matched: BTreeSet<String>,
+    /// Sentences about values that may be wrong or are missing.
+    pub(crate) doubts: BTreeSet<String>,
+    /// Why the page has no item, if it shows a reason.
+    pub(crate) obstacle: Option<Obstacle>,
+}
+
+impl PageContent {
+    /// Returns whether the page has items of its own.
+    pub(crate) fn has_items(&self) -> bool {
+        self.items.iter().any(|found| found.standing != Standing::Mentioned)
+    }
+}
+
+/// An item on a page.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub(crate) struct Found {
+    pub(crate) id: Digest,
+    pub(crate) item: Item,
+    pub(crate) standing: Standing,
+    /// Other ids under which the item may have been published.
+    pub(crate) aliases: Vec<Digest>,
+    /// Its id by the canonical link of the page, if that names another page.
+    pub(crate) canonical: Option<Digest>,
+}
+
+impl Found {
+    /// Gives the item another id.
+    pub(crate) fn rename(&mut self, id: Digest) {
+        self.id = id;
+        self.item.id = id.to_string();
+    }
+
+    /// Returns the approximate size of the item in memory, in bytes.
+    pub(crate) fn size(&self) -> usize {
+        let Item { id, site, url, title, fields, .. } = &self.item;
+        let fields = fields.iter().map(|(name, value)| 100 + name.len() + size_of_value(value));
+        size_of::<Item>() + id.len() + site.len() + url.len() + title.len() + fields.sum::<usize>()
+    }
+
+    /// Returns the size that counts towards `items_max`. It leaves out the overhead of each field in memory.
+    pub(crate) fn stored_size(&self) -> usize {
+        self.size() - 100 * self.item.fields.len()
+    }
+}
+
+/// How an item belongs to its page.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum Standing {
+    /// The address of the page identifies it.
+    Page,
+    /// A key identifies it, and the page has no other item.
+    Keyed,
+    /// A key identifies it, and the page is a list.
+    Listed,
+    /// Only its position in a list identifies it.
+    Positional,
+    /// It has a page of its own, and the structured data of this page describe it.
+    Mentioned,
+}
+
+/// A reason why a page shows no item.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum Obstacle {
+    /// The page asks whether the visitor is a person.
+    Block,
+    /// The page is empty until its scripts run.
+    Script,
+}
+
+impl Obstacle {
+    pub(crate) fn explain(self) -> &'static str {
+        match self {
+            Self::Block => "the site blocks robots with a challenge: ask its owner for access, or for a price list",
+            Self::Script => {
+                "the page needs JavaScript, which Symphony does not run: if its data are JSON in a script element or \
+                 at another address, read them by JSONPath"
+            }
+        }
+    }
+}
+
+fn size_of_value(value: &Value) -> usize {
+    match value {
+        Value::String(text) => text.len(),
+        Value::Array(values) => values.iter().map(|value| size_of::<Value>() + size_of_value(value)).sum(),
+        _ => 100,
+    }
+}

@@ -1,0 +1,198 @@
+//! Finds the items of a page, and gives them ids and titles.
+
+use std::collections::BTreeMap;
+
+use serde_json::Value;
+use symphony_adapters::item::Item;
+use symphony_extract::{
+    html::Unreadable,
+    product::{self, Products},
+    text::TEXT_MAX,
+};
+use url::Url;
+
+use super::{
+    Request, automatic, compat,
+    document::{Document, Part},
+    fields::{FieldReader, as_text},
+};
+use crate::{
+    digest::Digest,
+    extract::{
+        content::{Found, PageContent, Standing},
+        tracking::without_tracking,
+    },
+    fetch::address::{is_same_site, moved_to},
+    plan::Mode,
+};
+
+/// Longest title, in bytes. It is short because every item of a page may have the title of the page.
+const TITLE_MAX: usize = 1024;
+
+/// Most bytes of items from one page. Nested items can have far more text than their page.
+pub(super) const ITEMS_SIZE_MAX: usize = 4 * 1024 * 1024;
+
+/// The values of an item, before it has an id.
+#[derive(Default)]
+pub(super) struct Draft {
+    pub(super) fields: BTreeMap<String, Value>,
+    /// What tells it from the other items of its page. It is appended to the address, if there is no key.
+    pub(super) suffix: String,
+    /// Whether it is the only variant, and so the same product that a list mentions without a suffix.
+    pub(super) is_only_variant: bool,
+    /// What release 0.1 may have read as its key.
+    pub(super) released_keys: Vec<String>,
+    /// Its own page, if that is another.
+    pub(super) page: Option<Url>,
+    pub(super) lacks_required: bool,
+    pub(super) doubts: Vec<String>,
+}
+
+/// Adds the items of a page to its content.
+pub(super) fn take(request: &Request<'_>, document: &Document, content: &mut PageContent) -> Result<(), Unreadable> {
+    let plan = request.plan;
+    let locale = document.locale(request);
+    let products = match &document.html {
+        Some(html) if plan.is_automatic() => product::read(html, request.url, &locale, document.deadline)?,
+        _ => Products { own: Vec::new(), listed: Vec::new() },
+    };
+    let mut page = PageItems { request, document, content, canonical: canonical(request, document), size: 0 };
+    if plan.mode == Mode::Automatic {
+        for draft in automatic::drafts(request, products) {
+            let standing = if draft.page.is_some() { Standing::Mentioned } else { Standing::Page };
+            if !page.add(draft, standing) {
+                break;
+            }
+        }
+        return Ok(());
+    }
+
+    let parts: Vec<Part<'_>> = match &plan.item {
+        Some(query) => document.select(query, None).collect(),
+        None => document.root().into_iter().collect(),
+    };
+    let standing = match (&plan.key, parts.len() > 1) {
+        (Some(_), true) => Standing::Listed,
+        (None, true) => Standing::Positional,
+        (_, false) => Standing::Page,
+    };
+    let mut reader = FieldReader { document, locale: &locale, doubts: std::mem::take(&mut page.content.doubts) };
+    for (index, &part) in parts.iter().enumerate() {
+        page.content.matched.insert("item".to_owned());
+        // Without a key, the order tells several items on one page apart.
+        let suffix = if index == 0 { String::new() } else { format!(" {}", index + 1) };
+        let mut draft = Draft { suffix, ..Draft::default() };
+        for field in &plan.fields {
+            match reader.read(field, part)? {
+                Some(value) => drop(draft.fields.insert(field.name.clone(), value)),
+                None => draft.lacks_required |= field.required,
+            }
+            if plan.key.as_ref() == Some(&field.name) {
+                draft.released_keys = compat::released_keys(&reader, field, part);
+            }
+        }
+        if plan.mode == Mode::Both {
+            automatic::complete(plan, &mut draft, &products, parts.len() == 1);
+        }
+        if !page.add(draft, standing) {
+            break;
+        }
+    }
+    page.content.doubts.append(&mut reader.doubts);
+    Ok(())
+}
+
+/// Collects the items of one page.
+struct PageItems<'a> {
+    request: &'a Request<'a>,
+    document: &'a Document,
+    content: &'a mut PageContent,
+    canonical: Option<Url>,
+    /// Bytes of the items.
+    size: usize,
+}
+
+impl PageItems<'_> {
+    /// Adds an item, or notes that it is incomplete. Returns false if the page has too many.
+    fn add(&mut self, draft: Draft, standing: Standing) -> bool {
+        let plan = self.request.plan;
+        let text = |name: &str| draft.fields.get(name).map(as_text).unwrap_or_default();
+        self.content.matched.extend(draft.fields.keys().map(|name| format!("fields.{name}")));
+        let address = draft.page.as_ref().unwrap_or(self.request.address);
+        let key = plan.key.as_deref().map_or_else(|| format!("{address}{}", draft.suffix), text);
+        if key.is_empty() {
+            self.content.keyless += 1;
+            return true;
+        }
+        let id = Digest::of_key(&plan.name, &key);
+        if draft.lacks_required {
+            self.content.incomplete.push(id);
+            return true;
+        }
+        let title = match (&plan.title, plan.mode) {
+            (Some(name), _) => text(name),
+            (None, Mode::Automatic) if draft.fields.contains_key("name") => text("name"),
+            (None, _) => cut_title(&self.document.title),
+        };
+        let former_keys = match (&plan.key, standing) {
+            (Some(_), _) => draft.released_keys,
+            (None, Standing::Mentioned) => Vec::new(),
+            (None, _) => {
+                let as_linked = format!("{}{}", self.request.url, draft.suffix);
+                draft.is_only_variant.then(|| address.to_string()).into_iter().chain([as_linked]).collect()
+            }
+        };
+        let standing = if plan.key.is_some() && standing == Standing::Page { Standing::Keyed } else { standing };
+        let canonical = self.canonical.as_ref().filter(|_| standing == Standing::Page);
+        let found = Found {
+            id,
+            standing,
+            aliases: former_keys.iter().filter(|old| **old != key).map(|old| Digest::of_key(&plan.name, old)).collect(),
+            canonical: canonical.map(|url| Digest::of_key(&plan.name, &format!("{url}{}", draft.suffix))),
+            item: Item {
+                id: id.to_string(),
+                site: plan.name.clone(),
+                url: address.to_string(),
+                title: cut_title(if title.is_empty() { &key } else { &title }),
+                fields: draft.fields,
+                scraped_at_ms: self.request.scraped_at_ms,
+            },
+        };
+        self.size += found.size();
+        if self.size > ITEMS_SIZE_MAX {
+            self.content.cut = true;
+            return false;
+        }
+        self.content.doubts.extend(draft.doubts.into_iter().chain(spoilt_texts(&found.item)));
+        self.content.items.push(found);
+        true
+    }
+}
+
+/// Returns the canonical address of the page, if that is another page of its site. A link to the home page is a common
+/// mistake of templates.
+fn canonical(request: &Request<'_>, document: &Document) -> Option<Url> {
+    let url = document.link(document.canonical.as_ref()?).filter(|url| is_same_site(url, request.address))?;
+    let url = moved_to(request.address, &without_tracking(&url));
+    let is_home = url.path() == "/" && url.query().is_none();
+    (url != *request.address && !is_home).then_some(url)
+}
+
+/// Returns a sentence for each text of an item that is garbled or cut.
+fn spoilt_texts(item: &Item) -> impl Iterator<Item = String> {
+    let is_cut = item.title.len() + char::MAX_LEN_UTF8 > TITLE_MAX;
+    let title = is_cut.then(|| format!("the title is cut at {TITLE_MAX} bytes"));
+    let fields = item.values().filter_map(|(name, value)| match value.as_str()? {
+        text if text.contains(char::REPLACEMENT_CHARACTER) => {
+            Some(format!("{name} has characters that are not valid in the encoding of the page"))
+        }
+        text if text.len() + char::MAX_LEN_UTF8 > TEXT_MAX => Some(format!("{name} is cut at {TEXT_MAX} bytes")),
+        _ => None,
+    });
+    fields.chain(title)
+}
+
+/// Copies the beginning of a title, so that the rest of its memory is freed.
+fn cut_title(title: &str) -> String {
+    title.get(..title.floor_char_boundary(TITLE_MAX)).unwrap_or_default().to_owned()
+}

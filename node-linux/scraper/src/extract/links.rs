@@ -1,0 +1,182 @@
+//! Finds the links of a page that the crawl follows.
+
+use std::collections::HashSet;
+
+use scraper::ElementRef;
+use serde_json::Value;
+use url::Url;
+
+use super::{
+    Request,
+    document::{Document, Part},
+};
+use crate::{
+    digest::Place,
+    extract::content::{PageContent, Standing},
+    fetch::address::{is_same_site, moved_to},
+};
+
+/// Most bytes of links from one page. With a long `base`, links are far longer than in the page.
+const LINKS_SIZE_MAX: usize = 2 * 1024 * 1024;
+
+/// Longest delay of a refresh that replaces a page with items, in seconds. After a longer one, people have read it.
+const REFRESH_DELAY_MAX: f64 = 1.0;
+
+/// Endings of files that are no pages.
+const FILES: &[&str] = &[
+    "avif", "css", "csv", "doc", "docx", "exe", "gif", "gz", "ico", "jpeg", "jpg", "js", "json", "mp3", "mp4", "pdf",
+    "png", "rss", "svg", "txt", "webm", "webp", "xls", "xlsx", "xml", "zip",
+];
+
+/// Segments of paths that belong to the visitor, and may act on a request.
+const PRIVATE_SEGMENTS: &[&str] = &[
+    "account",
+    "basket",
+    "cart",
+    "checkout",
+    "compare",
+    "customer",
+    "login",
+    "logoff",
+    "logout",
+    "my-account",
+    "panier",
+    "register",
+    "search",
+    "sign-in",
+    "sign-out",
+    "signin",
+    "signout",
+    "warenkorb",
+    "wishlist",
+];
+
+/// Prefixes of parameters that act, change the currency, or show a list in another order.
+const SKIPPED_PARAMETERS: &[&str] =
+    &["action", "add", "currency", "dir", "filter", "logout", "order", "remove", "replytocom", "share", "sort"];
+
+/// Segments of paths below which shops commonly keep their products.
+const PRODUCT_SEGMENTS: &[&str] =
+    &["artikel", "dp", "item", "p", "prodotto", "product", "producto", "products", "produit", "produkt", "produto"];
+
+/// Adds the links of a page to its content.
+pub(super) fn take(request: &Request<'_>, document: &Document, content: &mut PageContent) {
+    let plan = request.plan;
+    let mut room = LINKS_SIZE_MAX;
+    if let Some(next) = &plan.next {
+        let targets = document.select(next, None).filter_map(target).filter_map(|link| document.link(link));
+        content.next = distinct(targets, &mut room);
+    }
+    let anchors = document.html.iter().flat_map(|html| html.root_element().descendent_elements()).filter(is_anchor);
+    let url_of = |anchor: ElementRef<'_>| document.link(anchor.attr("href")?);
+    if let Some(follow) = &plan.follow {
+        let in_json = document.json.iter().flat_map(urls_in).filter_map(|link| document.link(link));
+        // A pattern with a host also means that host with `www.` or the other scheme.
+        let wanted = anchors.filter_map(url_of).chain(in_json).filter_map(|url| {
+            if follow.matches(&url) {
+                return Some(url);
+            }
+            let is_elsewhere = (url.scheme(), url.authority()) != (request.url.scheme(), request.url.authority());
+            let is_twin = is_elsewhere && is_same_site(&url, request.url);
+            is_twin.then(|| moved_to(request.url, &url)).filter(|url| follow.matches(url))
+        });
+        content.links = distinct(wanted, &mut room);
+    } else if plan.explores() {
+        let mentioned = content.items.iter().filter(|found| found.standing == Standing::Mentioned);
+        let mentioned = mentioned.filter_map(|found| Url::parse(&found.item.url).ok());
+        let anchors = anchors.filter(|anchor| !anchor.attr("rel").is_some_and(|rel| rel.contains("nofollow")));
+        let others = request.explore.then(|| anchors.filter_map(url_of)).into_iter().flatten();
+        let others = others.filter(|url| is_same_site(url, request.url) && may_lead_to_products(url));
+        // The menus of a product page are those of the lists. Only its links to other products are new.
+        let is_product = content.has_items();
+        let others =
+            others.filter(|url| !is_product || looks_like_a_product(url) || folder(url) == folder(request.url));
+        content.links = distinct(mentioned.chain(others), &mut room);
+    }
+    content.explored = request.explore;
+    content.cut |= room == 0;
+    for (setting, links) in [("next", &content.next), ("follow", &content.links)] {
+        if !links.is_empty() {
+            content.matched.insert(setting.to_owned());
+        }
+    }
+}
+
+/// Returns the page to which a `meta` element redirects.
+pub(super) fn refresh(request: &Request<'_>, document: &Document, has_values: bool) -> Option<Url> {
+    let (delay, rest) = document.refresh.as_ref()?.split_once([';', ','])?;
+    let link = match rest.split_once('=') {
+        Some((name, link)) if name.trim().eq_ignore_ascii_case("url") => link,
+        _ => rest,
+    };
+    let to = document.link(link.trim().trim_matches(['"', '\'']))?;
+    let is_at_once = delay.trim().parse::<f64>().ok()? <= REFRESH_DELAY_MAX;
+    (to != *request.url && (is_at_once || !has_values)).then_some(to)
+}
+
+/// Returns whether a URL is like that of a product. Such pages are visited first.
+pub(crate) fn looks_like_a_product(url: &Url) -> bool {
+    url.path()
+        .rsplit('/')
+        .filter(|segment| !segment.is_empty())
+        .skip(1)
+        .any(|folder| PRODUCT_SEGMENTS.contains(&folder))
+}
+
+/// Returns the link of a match: its own, the first in it, or the one around it.
+fn target(part: Part<'_>) -> Option<&str> {
+    match part {
+        Part::Element(element) => element.attr("href").or_else(|| {
+            let around = element.ancestors().filter_map(ElementRef::wrap);
+            element.descendent_elements().chain(around).filter(is_anchor).find_map(|anchor| anchor.attr("href"))
+        }),
+        Part::Json(value) => value.as_str(),
+    }
+}
+
+fn is_anchor(element: &ElementRef<'_>) -> bool {
+    matches!(element.value().name(), "a" | "area")
+}
+
+/// Returns the texts in a JSON value that are URLs or absolute paths.
+fn urls_in(root: &Value) -> Vec<&str> {
+    let (mut urls, mut rest) = (Vec::new(), vec![root]);
+    while let Some(value) = rest.pop() {
+        match value {
+            Value::String(text) if ["/", "http://", "https://"].iter().any(|start| text.starts_with(start)) => {
+                urls.push(text.as_str());
+            }
+            Value::Array(values) => rest.extend(values.iter().rev()),
+            Value::Object(members) => rest.extend(members.values().rev()),
+            _ => {}
+        }
+    }
+    urls
+}
+
+/// Returns the path without its last segment.
+fn folder(url: &Url) -> &str {
+    url.path().trim_end_matches('/').rsplit_once('/').map_or("", |(folder, _)| folder)
+}
+
+fn may_lead_to_products(url: &Url) -> bool {
+    let path = url.path().to_ascii_lowercase();
+    let is_file = path.rsplit_once('.').is_some_and(|(_, ending)| FILES.contains(&ending));
+    let is_private = path.split(['/', '.']).any(|segment| PRIVATE_SEGMENTS.contains(&segment));
+    let query = url.query().unwrap_or_default().to_ascii_lowercase();
+    let is_skipped = |pair: &str| {
+        SKIPPED_PARAMETERS.iter().any(|name| pair.starts_with(name))
+            || pair.split(['=', '/']).skip(1).any(|value| PRIVATE_SEGMENTS.contains(&value))
+    };
+    !is_file && !is_private && !query.split('&').any(is_skipped)
+}
+
+/// Returns the URLs without duplicates, as far as there is room.
+fn distinct(all: impl Iterator<Item = Url>, room: &mut usize) -> Vec<Url> {
+    let mut seen = HashSet::new();
+    let fits = |url: &Url| {
+        *room = room.saturating_sub(url.as_str().len());
+        *room > 0
+    };
+    all.filter(|url| seen.insert(Place::of(url))).take_while(fits).collect()
+}

@@ -1,0 +1,11 @@
+//! Gets pages: `crawl` chooses them, `robots` and `pace` decide whether and when, and `client` sends the requests.
+
+pub(crate) mod address;
+pub(crate) mod client;
+pub(crate) mod crawl;
+pub(crate) mod destinations;
+pub(crate) mod frontier;
+pub(crate) mod pace;
+pub(crate) mod robots;
+pub(crate) mod sitemap;
+pub(crate) mod visit;

@@ -1,0 +1,372 @@
+//! Fetches a URL, with validators, a limited body, backoff, and respect for Retry-After.
+
+mod compression;
+mod cookies;
+mod proxy;
+
+use std::{
+    sync::Arc,
+    time::{Duration, SystemTime},
+};
+
+use reqwest::{
+    Certificate, Client, ClientBuilder, RequestBuilder, Response, StatusCode,
+    header::{
+        ACCEPT, ACCEPT_ENCODING, CONTENT_ENCODING, CONTENT_TYPE, COOKIE, ETAG, HeaderMap, HeaderName,
+        IF_MODIFIED_SINCE, IF_NONE_MATCH, LAST_MODIFIED, LOCATION, RETRY_AFTER,
+    },
+    redirect,
+};
+use serde::{Deserialize, Serialize};
+use symphony_adapters::{backoff::Backoff, task, tls::Tls};
+use symphony_config::{self as config, SiteSettings};
+use url::Url;
+
+use super::{
+    address::{may_get_secrets, normalize},
+    destinations::{Destinations, NotPublic, is_public_host},
+    pace::{Pace, Paused},
+};
+use crate::{ScrapeError, plan::SitePlan};
+pub(crate) use compression::decompress;
+use cookies::Cookies;
+use proxy::Proxies;
+
+/// Name of this crawler in robots.txt.
+pub(crate) const AGENT: &str = "symphony";
+
+/// Largest page, in bytes.
+pub(crate) const PAGE_SIZE_MAX: usize = 8 * 1024 * 1024;
+
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
+const READ_TIMEOUT: Duration = Duration::from_secs(20);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
+const BACKOFF_FIRST: Duration = Duration::from_millis(500);
+const BACKOFF_LONGEST: Duration = Duration::from_secs(30);
+
+/// Default time between requests to a public host whose pages are found automatically.
+const POLITE_DELAY: Duration = Duration::from_secs(1);
+
+const ACCEPT_HTML: &str = "text/html,application/xhtml+xml;q=0.9,*/*;q=0.1";
+const ACCEPT_JSON: &str = "application/json,text/html;q=0.9,*/*;q=0.1";
+
+/// Validators of a page (RFC 9110, 8.8).
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Validators {
+    pub(crate) etag: Option<String>,
+    pub(crate) last_modified: Option<String>,
+}
+
+impl Validators {
+    pub(crate) fn is_empty(&self) -> bool {
+        self.etag.is_none() && self.last_modified.is_none()
+    }
+}
+
+/// Outcome of a request, after all attempts.
+#[derive(Debug)]
+pub(crate) enum FetchOutcome {
+    /// 2xx.
+    Page(FetchedPage),
+    /// 304.
+    NotModified,
+    /// 3xx with a valid Location.
+    Redirect(Redirect),
+    /// 4xx: another attempt would not help.
+    Refused(StatusCode),
+    /// The site or the network failed.
+    Failed(String),
+    /// No request was sent.
+    Paused(Paused),
+}
+
+/// A redirect.
+#[derive(Debug)]
+pub(crate) struct Redirect {
+    pub(crate) to: Url,
+    pub(crate) permanent: bool,
+    /// Whether it has changed a cookie, so that a page may answer differently now.
+    pub(crate) sets_cookie: bool,
+}
+
+/// A response with a body.
+#[derive(Debug)]
+pub(crate) struct FetchedPage {
+    pub(crate) body: Vec<u8>,
+    /// Whether the body was cut at the limit.
+    pub(crate) cut: bool,
+    /// Media type with its parameters.
+    pub(crate) content_type: Option<String>,
+    pub(crate) validators: Validators,
+}
+
+impl FetchedPage {
+    /// Returns whether this is HTML, or has no media type.
+    pub(crate) fn is_html(&self) -> bool {
+        let Some(content_type) = &self.content_type else { return true };
+        let essence = content_type.split(';').next().unwrap_or_default().trim();
+        ["text/html", "application/xhtml+xml"].iter().any(|html| essence.eq_ignore_ascii_case(html))
+    }
+}
+
+/// An outcome and its cost.
+pub(crate) struct Reply {
+    pub(crate) answer: FetchOutcome,
+    /// Attempts after the first.
+    pub(crate) retries: u32,
+    pub(crate) bytes: u64,
+}
+
+/// Fetches from one site.
+pub(crate) struct Fetcher {
+    /// Connects to the site itself.
+    direct: Client,
+    /// Connects to the proxies; none if there is no usable one.
+    proxied: Option<Client>,
+    proxies: Proxies,
+    destinations: Arc<Destinations>,
+    pub(crate) pace: Pace,
+    pub(crate) cookies: Cookies,
+    retries: u32,
+    accept: &'static str,
+    /// The configured headers, for the sites of `start`.
+    headers: HeaderMap,
+    start: Vec<Url>,
+}
+
+impl Fetcher {
+    /// Returns a fetcher that trusts the system's certificate authorities and those of `tls`.
+    ///
+    /// # Errors
+    /// [`ScrapeError::Configuration`], also if no TLS provider is installed or the system has no usable certificates.
+    pub(crate) fn new(site: &SiteSettings, plan: &SitePlan, tls: &Tls) -> Result<Self, ScrapeError> {
+        let wrong = |reason: String| ScrapeError::Configuration { site: site.name.clone(), reason };
+        let headers = site.headers.iter().map(|(name, value)| {
+            config::header(name, value.expose()).map_err(|reason| wrong(format!("headers.{name}: {reason}")))
+        });
+        let destinations = Arc::new(Destinations::new(&plan.start, site.private_network));
+        let is_polite = site.fields.is_none() && plan.start.iter().any(is_public_host);
+        let no_client = |error: reqwest::Error| wrong(format!("no HTTP client: {}", error.without_url()));
+        let direct = Client::builder().no_proxy().dns_resolver(Arc::clone(&destinations));
+        let proxies = Proxies::of(site);
+        let usable = proxies.usable().map_err(no_client)?;
+        // This client resolves only the name of a proxy, which may well have a private address.
+        let proxied = (!usable.is_empty()).then(|| usable.into_iter().fold(Client::builder(), ClientBuilder::proxy));
+        Ok(Self {
+            direct: client(direct, site, tls).map_err(no_client)?,
+            proxied: proxied.map(|builder| client(builder, site, tls)).transpose().map_err(no_client)?,
+            proxies,
+            destinations,
+            pace: Pace::new(site.delay.unwrap_or(if is_polite { POLITE_DELAY } else { Duration::ZERO })),
+            cookies: Cookies::default(),
+            retries: site.retries,
+            accept: if plan.reads_json_answers() { ACCEPT_JSON } else { ACCEPT_HTML },
+            headers: headers.collect::<Result<_, _>>()?,
+            start: plan.start.clone(),
+        })
+    }
+
+    /// Sends the request until it succeeds or the attempts are used up. Reads at most `size_max` bytes of the body.
+    pub(crate) async fn get(&self, url: &Url, validators: &Validators, size_max: usize) -> Reply {
+        let mut backoff = Backoff::new(BACKOFF_FIRST, BACKOFF_LONGEST);
+        let mut bytes = 0;
+        let mut retries = 0;
+        loop {
+            if let Err(paused) = self.pace.turn().await {
+                return Reply { answer: FetchOutcome::Paused(paused), retries, bytes };
+            }
+            let failure = match self.attempt(url, validators, size_max, &mut bytes).await {
+                Ok(answer) => return Reply { answer, retries, bytes },
+                Err(failure) => failure,
+            };
+            if let Some(rest) = failure.retry_after {
+                self.pace.rest(rest);
+            }
+            if let Err(paused) = self.pace.check() {
+                return Reply { answer: FetchOutcome::Paused(paused), retries, bytes };
+            }
+            if retries >= self.retries || failure.lasting {
+                return Reply { answer: FetchOutcome::Failed(failure.reason), retries, bytes };
+            }
+            retries += 1;
+            tracing::debug!(%url, reason = failure.reason, retries, "trying again");
+            if failure.retry_after.is_none() {
+                tokio::time::sleep(backoff.next_wait()).await;
+            }
+        }
+    }
+
+    async fn attempt(
+        &self,
+        url: &Url,
+        validators: &Validators,
+        size_max: usize,
+        bytes: &mut u64,
+    ) -> Result<FetchOutcome, Failure> {
+        let client = self.client_for(url).await?;
+        let mut response = self.request(client, url, validators).send().await.map_err(Failure::of)?;
+        let sets_cookie = self.cookies.store(url, response.headers());
+        let status = response.status();
+        if status == StatusCode::NOT_MODIFIED && !validators.is_empty() {
+            return Ok(FetchOutcome::NotModified);
+        }
+        if status.is_redirection() {
+            let to = location(response.headers()).and_then(|location| normalize(url, &location));
+            let to = to.ok_or_else(|| Failure::lasting(format!("{status} without a usable Location")))?;
+            let permanent = matches!(status, StatusCode::MOVED_PERMANENTLY | StatusCode::PERMANENT_REDIRECT);
+            return Ok(FetchOutcome::Redirect(Redirect { to, permanent, sets_cookie }));
+        }
+        let passing = matches!(status, StatusCode::REQUEST_TIMEOUT | StatusCode::TOO_MANY_REQUESTS);
+        if status.is_server_error() || passing {
+            let retry_after = retry_after(response.headers());
+            return Err(Failure { reason: status.to_string(), retry_after, lasting: false });
+        }
+        if !status.is_success() {
+            return Ok(FetchOutcome::Refused(status));
+        }
+        let (body, cut) = read_body(&mut response, size_max).await?;
+        let (body, cut) = match header(response.headers(), CONTENT_ENCODING) {
+            Some(codings) => {
+                let plain = task::blocking(move || decompress(&codings, body, size_max)).await;
+                let damaged = |error| Failure::lasting(format!("cannot decompress the answer: {error}"));
+                let (body, is_longer) = plain.flatten().map_err(damaged)?;
+                (body, cut || is_longer)
+            }
+            None => (body, cut),
+        };
+        *bytes += body.len() as u64;
+        Ok(FetchOutcome::Page(FetchedPage {
+            body,
+            cut,
+            content_type: header(response.headers(), CONTENT_TYPE),
+            validators: Validators {
+                etag: header(response.headers(), ETAG),
+                last_modified: header(response.headers(), LAST_MODIFIED),
+            },
+        }))
+    }
+
+    /// Returns the client that may request `url`. Refuses a private address, and a proxy that cannot be used.
+    async fn client_for(&self, url: &Url) -> Result<&Client, Failure> {
+        self.destinations.check(url).map_err(Failure::lasting)?;
+        let needs_proxy = self.proxies.applies_to(url).map_err(Failure::lasting)?;
+        let Some(proxied) = self.proxied.as_ref().filter(|_| needs_proxy) else { return Ok(&self.direct) };
+        self.destinations.check_name(url).await.map_err(Failure::lasting)?;
+        Ok(proxied)
+    }
+
+    fn request(&self, client: &Client, url: &Url, validators: &Validators) -> RequestBuilder {
+        let mut request = client.get(url.clone()).header(ACCEPT, self.accept);
+        request = request.header(ACCEPT_ENCODING, compression::CODINGS);
+        if let Some(etag) = &validators.etag {
+            request = request.header(IF_NONE_MATCH, etag);
+        }
+        if let Some(date) = &validators.last_modified {
+            request = request.header(IF_MODIFIED_SINCE, date);
+        }
+        let is_own = |start: &Url| may_get_secrets(start, url);
+        let mut headers = if self.start.iter().any(is_own) { self.headers.clone() } else { HeaderMap::new() };
+        if let Some(cookies) = self.cookies.header(url, headers.get(COOKIE)) {
+            headers.insert(COOKIE, cookies);
+        }
+        request.headers(headers)
+    }
+}
+
+fn client(builder: ClientBuilder, site: &SiteSettings, tls: &Tls) -> Result<Client, reqwest::Error> {
+    let authorities = tls.authorities().iter().map(|authority| Certificate::from_der(authority));
+    builder
+        .tls_certs_merge(authorities.collect::<Result<Vec<_>, _>>()?)
+        .user_agent(site.user_agent.clone().unwrap_or_else(|| format!("{AGENT}/{}", env!("CARGO_PKG_VERSION"))))
+        .no_gzip()
+        // The crawl follows redirects, because each target has its own robots.txt and is visited once.
+        .redirect(redirect::Policy::none())
+        .connect_timeout(CONNECT_TIMEOUT)
+        .read_timeout(READ_TIMEOUT)
+        .timeout(REQUEST_TIMEOUT)
+        .build()
+}
+
+/// A failed attempt.
+struct Failure {
+    reason: String,
+    retry_after: Option<Duration>,
+    /// Whether another attempt would also fail.
+    lasting: bool,
+}
+
+impl Failure {
+    fn lasting(reason: impl ToString) -> Self {
+        Self { reason: reason.to_string(), retry_after: None, lasting: true }
+    }
+
+    fn of(error: reqwest::Error) -> Self {
+        // The last error of the chain has the reason.
+        let error = error.without_url();
+        let causes = std::iter::successors(Some(&error as &dyn std::error::Error), |error| error.source());
+        let cause = causes.last();
+        Self {
+            reason: cause.map(ToString::to_string).unwrap_or_default(),
+            retry_after: None,
+            lasting: matches!(cause, Some(cause) if cause.is::<NotPublic>()),
+        }
+    }
+}
+
+async fn read_body(response: &mut Response, size_max: usize) -> Result<(Vec<u8>, bool), Failure> {
+    let mut body = Vec::new();
+    while let Some(chunk) = response.chunk().await.map_err(Failure::of)? {
+        let room = size_max.saturating_sub(body.len());
+        match chunk.get(..room) {
+            Some(part) if chunk.len() > room => {
+                body.extend_from_slice(part);
+                return Ok((body, true));
+            }
+            _ => body.extend_from_slice(&chunk),
+        }
+    }
+    Ok((body, false))
+}
+
+fn header(headers: &HeaderMap, name: HeaderName) -> Option<String> {
+    headers.get(name)?.to_str().ok().map(str::to_owned)
+}
+
+/// Returns the header Location. Bytes outside ASCII are percent-encoded, as browsers do.
+fn location(headers: &HeaderMap) -> Option<String> {
+    Some(percent_encoding::percent_encode(headers.get(LOCATION)?.as_bytes(), percent_encoding::CONTROLS).to_string())
+}
+
+/// Returns the delay of a Retry-After header: seconds or a date (RFC 9110, 10.2.3).
+fn retry_after(headers: &HeaderMap) -> Option<Duration> {
+    let value = header(headers, RETRY_AFTER)?;
+    if let Ok(seconds) = value.trim().parse() {
+        return Some(Duration::from_secs(seconds));
+    }
+    let date = httpdate::parse_http_date(value.trim()).ok()?;
+    Some(date.duration_since(SystemTime::now()).unwrap_or_default())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn page(content_type: Option<&str>, body: &[u8]) -> FetchedPage {
+        let content_type = content_type.map(str::to_owned);
+        FetchedPage { body: body.to_vec(), cut: false, content_type, validators: Validators::default() }
+    }
+
+    #[test]
+    fn only_html_is_read() {
+        for (content_type, expected) in [
+            (None, true),
+            (Some("text/html"), true),
+            (Some("TEXT/HTML;charset=utf-8"), true),
+            (Some("application/xhtml+xml"), true),
+            (Some("application/pdf"), false),
+            (Some("text/plain"), false),
+        ] {
+            assert_eq!(page(content_type, b"").is_html(), expected, "{content_type:?}");
+        }
+    }
+}

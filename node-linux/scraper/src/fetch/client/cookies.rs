@@ -1,0 +1,65 @@
+//! The cookies of one run.
+
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
+use cookie_store::CookieStore;
+use reqwest::header::{HeaderMap, HeaderValue, SET_COOKIE};
+use url::Url;
+
+/// Longest cookie, in bytes (RFC 6265, 6.1).
+const SIZE_MAX: usize = 4096;
+
+/// Most cookies. A site that sets more loses all, and can set those again that it needs.
+const COOKIES_MAX: usize = 300;
+
+/// The cookies that a site has set.
+#[derive(Default)]
+pub(crate) struct Cookies(Mutex<CookieStore>);
+
+impl Cookies {
+    /// Forgets all cookies.
+    pub(crate) fn clear(&self) {
+        self.lock().clear();
+    }
+
+    /// Stores the cookies of a response. Returns whether any has changed.
+    pub(super) fn store(&self, url: &Url, headers: &HeaderMap) -> bool {
+        if !headers.contains_key(SET_COOKIE) {
+            return false;
+        }
+        let mut store = self.lock();
+        let all = |store: &CookieStore| store.iter_unexpired().map(|cookie| cookie.stripped().to_string()).collect();
+        let mut before: Vec<String> = all(&store);
+        for line in headers.get_all(SET_COOKIE).iter().filter(|line| line.len() <= SIZE_MAX) {
+            if store.iter_any().count() >= COOKIES_MAX {
+                store.clear();
+            }
+            if let Err(error) = store.parse(&String::from_utf8_lossy(line.as_bytes()), url) {
+                tracing::debug!(%url, %error, "a cookie is ignored");
+            }
+        }
+        let mut after: Vec<String> = all(&store);
+        before.sort_unstable();
+        after.sort_unstable();
+        before != after
+    }
+
+    /// Returns the header Cookie for a request. The `configured` cookies win over the site's, so that a currency or a
+    /// login that the user has chosen stays.
+    pub(super) fn header(&self, url: &Url, configured: Option<&HeaderValue>) -> Option<HeaderValue> {
+        let configured = configured.map(|line| String::from_utf8_lossy(line.as_bytes())).unwrap_or_default();
+        let mut pairs: Vec<String> = configured.split(';').map(str::trim).map(str::to_owned).collect();
+        pairs.retain(|pair| !pair.is_empty());
+        let is_configured = |name: &str| configured.split(';').any(|pair| pair.trim().split('=').next() == Some(name));
+        let store = self.lock();
+        let of_site = store.get_request_values(url).filter(|(name, _)| !is_configured(name));
+        pairs.extend(of_site.map(|(name, value)| format!("{name}={value}")));
+        let mut header = HeaderValue::try_from(pairs.join("; ")).ok().filter(|header| !header.is_empty())?;
+        header.set_sensitive(true);
+        Some(header)
+    }
+
+    fn lock(&self) -> MutexGuard<'_, CookieStore> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}

@@ -1,0 +1,188 @@
+//! Finds the products of a site that is given only by its address: through its sitemaps, or else through links.
+
+use std::collections::{HashSet, VecDeque};
+
+use symphony_adapters::task;
+use url::Url;
+
+use super::Crawl;
+use crate::{
+    digest::Place,
+    extract::content::{Obstacle, PageContent},
+    fetch::{
+        address::normalize,
+        client::{FetchOutcome, Validators},
+        frontier::{Stop, Way},
+        sitemap::{self, Sitemap},
+    },
+    remember::routes::{HOPS_MAX, Reading},
+};
+
+/// Most sitemaps of a run.
+const SITEMAPS_MAX: usize = 1000;
+
+/// Most links that are kept in case the sitemaps lead to no product.
+const RESERVE_MAX: usize = 10_000;
+
+/// The search for products.
+#[derive(Default)]
+pub(super) struct Exploration {
+    /// Sitemaps that are not read yet, and whether the site has named each. They are read when no page waits, so that
+    /// the pages of only one are in memory.
+    sitemaps: VecDeque<(Url, bool)>,
+    sitemaps_known: usize,
+    /// Whether a sitemap has led to a product.
+    has_products: bool,
+    /// Whether links are followed, because the sitemaps have led to none.
+    follows_links: bool,
+    /// The links so far, each with its page.
+    reserve: Vec<(Url, Place)>,
+    reserved: HashSet<Place>,
+    /// The first reason that a page has shown for having no item.
+    pub(super) obstacle: Option<Obstacle>,
+}
+
+impl Crawl<'_> {
+    /// Returns the first sitemap that is not read yet, and the links that are followed if it leads to no product.
+    pub(crate) fn unexplored(&self) -> (Option<&Url>, impl Iterator<Item = &Url>) {
+        let Exploration { sitemaps, reserve, .. } = &self.exploration;
+        let links =
+            reserve.iter().map(|(url, _)| url).filter(|url| !self.frontier.routes.contains_key(&Place::of(url)));
+        (sitemaps.front().map(|(url, _)| url), links)
+    }
+
+    /// Returns whether all links of a page are wanted.
+    pub(super) fn explores(&self, stop: &Stop) -> bool {
+        self.tools.plan.explores() && (stop.way == Way::Start || !self.exploration.has_products)
+    }
+
+    /// Removes the links from a page that are not followed now. Returns whether the search goes on from this page.
+    pub(super) fn exploration_takes_links(&mut self, stop: &Stop, content: &mut PageContent) -> bool {
+        self.exploration.obstacle = self.exploration.obstacle.or(content.obstacle);
+        if !self.tools.plan.explores() {
+            return false;
+        }
+        if stop.way == Way::Start {
+            // The address of a product tracks that page, also while it shows an error.
+            if content.has_items() || self.past.item_pages.contains(&stop.place) {
+                content.links.clear();
+                return false;
+            }
+            let named = self.gate.sitemaps(&stop.url).iter().filter_map(|link| normalize(&stop.url, link));
+            let named: Vec<_> = named.collect();
+            let is_named = !named.is_empty();
+            let sitemaps = if is_named { named } else { normalize(&stop.url, "/sitemap.xml").into_iter().collect() };
+            self.add_sitemaps(sitemaps, is_named, stop.place);
+        } else if matches!(stop.way, Way::Sitemap(_)) {
+            self.exploration.has_products |= content.has_items();
+        }
+        if self.exploration.follows_links {
+            return false;
+        }
+        let has_links = !content.links.is_empty();
+        // The products that a list mentions are visited in any case.
+        let mentioned: HashSet<&str> = content.items.iter().map(|found| found.item.url.as_str()).collect();
+        let links = content.links.extract_if(.., |url| !mentioned.contains(url.as_str()));
+        let Exploration { reserve, reserved, has_products, .. } = &mut self.exploration;
+        for url in links {
+            let has_room = !*has_products && (stop.way == Way::Start || reserve.len() < RESERVE_MAX);
+            if has_room && reserved.insert(Place::of(&url)) {
+                reserve.push((url, stop.place));
+            }
+        }
+        has_links && stop.way == Way::Start
+    }
+
+    /// Reads a start page that is not HTML as a sitemap.
+    pub(super) fn start_at_sitemap(&mut self, url: Url, content_type: &str) {
+        self.start_failure.get_or_insert_with(|| format!("{url}: {content_type} is not HTML, and lists no page"));
+        self.pages_started = self.pages_started.saturating_sub(1);
+        self.exploration.sitemaps.push_back((url, true));
+    }
+
+    /// Queues more pages when none waits. Returns false if there are none, or if running visits must end first.
+    pub(super) async fn explore_further(&mut self) -> bool {
+        let has_room = self.pages_started < self.limits.pages_max;
+        if !self.exploration.sitemaps.is_empty() && !has_room {
+            self.cut("pages_max", self.pages_limit());
+            return false;
+        }
+        if let Some((url, is_named)) = self.exploration.sitemaps.pop_front() {
+            self.read_sitemap(&url, is_named).await;
+            return true;
+        }
+        let Exploration { has_products, follows_links, reserve, .. } = &mut self.exploration;
+        if *has_products || reserve.is_empty() || !self.visiting.is_empty() {
+            return false;
+        }
+        *follows_links = true;
+        for (url, parent) in std::mem::take(reserve) {
+            self.follow([(url, Way::Link)], parent);
+        }
+        true
+    }
+
+    fn add_sitemaps(&mut self, mut urls: Vec<Url>, is_named: bool, parent: Place) {
+        urls.sort_by_key(|url| !url.path().contains("produ"));
+        for url in urls {
+            if self.exploration.sitemaps_known >= SITEMAPS_MAX {
+                let sentence = format!("the run is incomplete: the site has more than {SITEMAPS_MAX} sitemaps");
+                return self.reach_limit("sitemaps", sentence, None);
+            }
+            if self.frontier.note(Place::of(&url), parent) {
+                self.exploration.sitemaps_known += 1;
+                self.exploration.sitemaps.push_back((url, is_named));
+            }
+        }
+    }
+
+    async fn read_sitemap(&mut self, url: &Url, is_named: bool) {
+        let Sitemap { mut pages, sitemaps, damage } = match self.fetch_sitemap(url).await {
+            Ok(Some(sitemap)) => sitemap,
+            Ok(None) if !is_named => return,
+            Ok(None) => return self.findings.warn("a sitemap is missing, or robots.txt excludes it", url),
+            Err(reason) => Sitemap { damage: Some(reason), ..Sitemap::default() },
+        };
+        let place = Place::of(url);
+        if let Some(damage) = damage {
+            self.statistics.errors += 1;
+            self.statistics.complete = false;
+            self.findings.warn(format!("a sitemap cannot be read completely: {damage}"), url);
+        }
+        let leads_on = !pages.is_empty() || !sitemaps.is_empty();
+        if is_named && !leads_on {
+            self.findings.warn("a sitemap lists no page", url);
+        }
+        self.frontier.record(place, Reading::Read { has_items: false, leads_on, keyless: 0 });
+        self.add_sitemaps(sitemaps, true, place);
+        // A run that a limit cuts has then read the pages that changed last.
+        pages.sort_by_key(|(_, modified_at_ms)| std::cmp::Reverse(*modified_at_ms));
+        let plan = self.plan();
+        pages.retain(|(url, _)| plan.items_on.as_ref().is_none_or(|pattern| pattern.matches(url)));
+        self.follow(pages.into_iter().map(|(url, modified_at_ms)| (url, Way::Sitemap(modified_at_ms))), place);
+    }
+
+    /// Returns none if there is no such sitemap, or if it may not be fetched.
+    async fn fetch_sitemap(&mut self, url: &Url) -> Result<Option<Sitemap>, String> {
+        let (fetcher, mut url) = (&self.tools.fetcher, url.clone());
+        for _ in 0..=HOPS_MAX {
+            if self.gate.check(fetcher, &url, &mut self.statistics).await.is_err() {
+                return Ok(None);
+            }
+            let reply = fetcher.get(&url, &Validators::default(), sitemap::SIZE_MAX).await;
+            self.statistics.retries += u64::from(reply.retries);
+            self.statistics.bytes += reply.bytes;
+            match reply.answer {
+                FetchOutcome::Page(page) => {
+                    let sitemap = task::blocking(move || Sitemap::parse(&url, page.body, page.cut)).await;
+                    return sitemap.map(Some).map_err(|error| error.to_string());
+                }
+                FetchOutcome::Redirect(redirect) => url = redirect.to,
+                FetchOutcome::Refused(_) | FetchOutcome::NotModified => return Ok(None),
+                FetchOutcome::Failed(reason) => return Err(reason),
+                FetchOutcome::Paused(paused) => return Err(paused.to_string()),
+            }
+        }
+        Err("too many redirects".to_owned())
+    }
+}

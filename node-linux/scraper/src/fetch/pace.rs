@@ -1,0 +1,117 @@
+//! Limits the rate of requests to a site.
+
+use std::{
+    fmt,
+    sync::{Mutex, MutexGuard, PoisonError},
+    time::Duration,
+};
+
+use tokio::time::Instant;
+
+/// Longest pause that a run waits for. After a longer one, the site is visited in a later run.
+const WAIT_MAX: Duration = Duration::from_secs(120);
+
+/// Longest pause. A longer one is probably a mistake.
+const PAUSE_MAX: Duration = Duration::from_secs(24 * 3600);
+
+/// Keeps a minimum time between the starts of requests, and the pauses that the site asks for.
+pub(crate) struct Pace {
+    state: Mutex<PaceState>,
+}
+
+struct PaceState {
+    distance: Duration,
+    /// Start of the last request.
+    last: Option<Instant>,
+    paused_until: Instant,
+}
+
+/// The site has asked for a pause that outlasts the run, with the time that is left of it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Paused(pub(crate) Duration);
+
+impl fmt::Display for Paused {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "the site asks for a pause of {} minutes (Retry-After)", self.0.as_secs().div_ceil(60))
+    }
+}
+
+impl Pace {
+    pub(crate) fn new(distance: Duration) -> Self {
+        Self { state: Mutex::new(PaceState { distance, last: None, paused_until: Instant::now() }) }
+    }
+
+    /// Waits until the next request may start. No turn is reserved, so a pause also holds requests that already wait.
+    pub(crate) async fn turn(&self) -> Result<(), Paused> {
+        loop {
+            self.check()?;
+            let wait = {
+                let (mut state, now) = (self.lock(), Instant::now());
+                let gap = state.last.map_or(Duration::ZERO, |last| state.distance.saturating_sub(now - last));
+                let wait = gap.max(state.paused_until.saturating_duration_since(now));
+                if wait.is_zero() {
+                    state.last = Some(now);
+                    return Ok(());
+                }
+                wait
+            };
+            tokio::time::sleep(wait).await;
+        }
+    }
+
+    /// Fails during a pause that is too long to wait for.
+    pub(crate) fn check(&self) -> Result<(), Paused> {
+        let left = self.lock().paused_until.saturating_duration_since(Instant::now());
+        if left > WAIT_MAX { Err(Paused(left)) } else { Ok(()) }
+    }
+
+    /// Raises the minimum time between requests.
+    pub(crate) fn widen(&self, distance: Duration) {
+        let mut state = self.lock();
+        state.distance = state.distance.max(distance);
+    }
+
+    /// Delays all requests, because the site asked for it.
+    pub(crate) fn rest(&self, duration: Duration) {
+        let mut state = self.lock();
+        state.paused_until = state.paused_until.max(Instant::now() + duration.min(PAUSE_MAX));
+    }
+
+    fn lock(&self) -> MutexGuard<'_, PaceState> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::time::timeout;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn requests_start_apart_and_rest_when_told() {
+        let pace = Pace::new(Duration::from_millis(20));
+        let start = Instant::now();
+        pace.turn().await.unwrap();
+        tokio::try_join!(pace.turn(), pace.turn()).unwrap();
+        assert!(start.elapsed() >= Duration::from_millis(40));
+        pace.rest(Duration::from_millis(60));
+        pace.turn().await.unwrap();
+        assert!(start.elapsed() >= Duration::from_millis(100));
+    }
+
+    #[tokio::test]
+    async fn a_pause_holds_a_request_that_already_waits() {
+        let pace = Pace::new(Duration::from_millis(20));
+        pace.turn().await.unwrap();
+        let pause = async { pace.rest(Duration::from_secs(u64::MAX)) };
+        let (turn, ()) = tokio::join!(biased; pace.turn(), pause);
+        assert!(turn.is_err_and(|Paused(left)| left <= PAUSE_MAX));
+    }
+
+    #[tokio::test]
+    async fn the_first_request_waits_for_nobody() {
+        let pace = Pace::new(Duration::from_secs(3600));
+        assert!(timeout(Duration::from_secs(60), pace.turn()).await.is_ok());
+    }
+}

@@ -1,0 +1,177 @@
+//! A visit to a page.
+
+use std::{
+    sync::{
+        Arc, LazyLock,
+        atomic::{AtomicBool, Ordering},
+    },
+    thread,
+};
+
+use symphony_adapters::{task, unix_time::now_ms};
+use tokio::sync::Semaphore;
+use url::Url;
+
+use super::{
+    client::{FetchOutcome, FetchedPage, Fetcher, PAGE_SIZE_MAX, Redirect},
+    frontier::{Stop, Way},
+    pace::Paused,
+};
+use crate::{
+    digest::Values,
+    extract::{ExtractError, Request, content::PageContent, extract},
+    plan::SitePlan,
+    remember::pages::{Pages, Remembered},
+};
+
+/// Pages that are read at once, over all sites: one for each processor, but at most four, because each may take 50 MB.
+static READERS: LazyLock<Semaphore> =
+    LazyLock::new(|| Semaphore::new(thread::available_parallelism().map_or(1, usize::from).min(4)));
+
+/// Shortest and longest time for which an unchanged `lastmod` replaces a request, in minutes. Each page has a time of
+/// its own in between, so that some pages soon show whether the sitemap can be trusted.
+const TRUST_MINUTES: (u32, u32) = (10, 24 * 60);
+
+/// Shared by all visits of a run.
+pub(crate) struct Tools {
+    pub(crate) plan: Arc<SitePlan>,
+    pub(crate) fetcher: Arc<Fetcher>,
+    pub(crate) pages: Option<Pages>,
+    /// Whether a page has changed although the sitemap said that it had not.
+    pub(crate) sitemap_is_stale: AtomicBool,
+}
+
+/// A page to visit, and how to read it.
+#[derive(Clone)]
+pub(crate) struct Errand {
+    pub(crate) stop: Stop,
+    /// The URL that identifies the page.
+    pub(crate) address: Url,
+    /// Whether all links are wanted that may lead to products.
+    pub(crate) explore: bool,
+}
+
+/// A completed visit.
+pub(crate) struct Visit {
+    pub(crate) stop: Stop,
+    pub(crate) outcome: VisitOutcome,
+    /// Attempts after the first.
+    pub(crate) retries: u32,
+    pub(crate) bytes: u64,
+}
+
+/// Outcome of a visit.
+pub(crate) enum VisitOutcome {
+    Fetched(PageContent),
+    /// The content from the cache.
+    Unchanged(PageContent),
+    Redirect(Redirect),
+    /// 404, 410.
+    Missing(u16),
+    /// Not HTML, with its media type.
+    NoPage(String),
+    Failed(String),
+    Paused(Paused),
+}
+
+/// Fetches a page unless it is unchanged, and extracts its content.
+pub(crate) async fn visit(tools: Arc<Tools>, errand: Errand) -> Visit {
+    let stop = errand.stop.clone();
+    let remembered = recall(&tools, &errand).await;
+    let remembered = match remembered {
+        Some(page) if is_vouched_for(&stop, &page) && is_trusted(&tools, &stop, &page) => {
+            return Visit { stop, outcome: unchanged(page.content), retries: 0, bytes: 0 };
+        }
+        other => other,
+    };
+    let validators = remembered.as_ref().map(|page| page.validators.clone()).unwrap_or_default();
+    let asked_at_ms = now_ms();
+    let reply = tools.fetcher.get(&stop.url, &validators, PAGE_SIZE_MAX).await;
+    let outcome = match (reply.answer, remembered) {
+        (FetchOutcome::NotModified, Some(page)) if modified_at_ms(&stop).is_none() => unchanged(page.content),
+        (FetchOutcome::NotModified, Some(page)) => {
+            let page = Remembered { modified_at_ms: modified_at_ms(&stop), fetched_at_ms: asked_at_ms, ..page };
+            in_background(move || unchanged(remember(&tools, &errand.stop, page))).await
+        }
+        (FetchOutcome::NotModified, None) => VisitOutcome::Failed("304 without having been asked".to_owned()),
+        (FetchOutcome::Page(page), _) if page.cut && !page.is_html() && !tools.plan.reads_json_answers() => {
+            VisitOutcome::NoPage(page.content_type.unwrap_or_default())
+        }
+        (FetchOutcome::Page(page), _) if page.cut => VisitOutcome::Failed(format!("longer than {PAGE_SIZE_MAX} bytes")),
+        (FetchOutcome::Page(page), before) => {
+            let _turn = READERS.acquire().await;
+            in_background(move || read(&tools, &errand, page, before, asked_at_ms)).await
+        }
+        (FetchOutcome::Redirect(redirect), _) => VisitOutcome::Redirect(redirect),
+        (FetchOutcome::Refused(status), _) => match status.as_u16() {
+            missing @ (404 | 410) => VisitOutcome::Missing(missing),
+            401 | 403 => VisitOutcome::Failed(format!("{status}: the site blocks this scraper, or wants a login")),
+            _ => VisitOutcome::Failed(status.to_string()),
+        },
+        (FetchOutcome::Failed(reason), _) => VisitOutcome::Failed(reason),
+        (FetchOutcome::Paused(paused), _) => VisitOutcome::Paused(paused),
+    };
+    Visit { stop, outcome, retries: reply.retries, bytes: reply.bytes }
+}
+
+async fn recall(tools: &Arc<Tools>, errand: &Errand) -> Option<Remembered> {
+    let (place, shared) = (errand.stop.place, Arc::clone(tools));
+    let line = tools.pages.as_ref()?.find(place)?;
+    let page = task::blocking(move || shared.pages.as_ref()?.recall(place, line)).await.ok()??;
+    (page.content.explored || !errand.explore).then_some(page)
+}
+
+/// Extracts the content of a page, and caches it. Blocks.
+fn read(tools: &Tools, errand: &Errand, page: FetchedPage, before: Option<Remembered>, at_ms: i64) -> VisitOutcome {
+    let Errand { stop, address, explore } = errand;
+    let request = Request { plan: &tools.plan, url: &stop.url, address, explore: *explore, scraped_at_ms: now_ms() };
+    let content = match extract(&request, &page) {
+        Ok(content) => content,
+        Err(ExtractError::NoPage(content_type)) => return VisitOutcome::NoPage(content_type),
+        Err(error) => return VisitOutcome::Failed(error.to_string()),
+    };
+    let values = |content: &PageContent| content.items.iter().map(|found| Values::of(&found.item)).collect::<Vec<_>>();
+    if before.is_some_and(|before| is_vouched_for(stop, &before) && values(&before.content) != values(&content)) {
+        tools.sitemap_is_stale.store(true, Ordering::Relaxed);
+    }
+    // A page without items may be a notice of maintenance, for which the sitemap's time says nothing.
+    let modified_at_ms = modified_at_ms(stop).filter(|_| content.has_items());
+    let page = Remembered { validators: page.validators, modified_at_ms, fetched_at_ms: at_ms, content };
+    VisitOutcome::Fetched(remember(tools, stop, page))
+}
+
+fn remember(tools: &Tools, stop: &Stop, page: Remembered) -> PageContent {
+    if let Some(Err(error)) = tools.pages.as_ref().map(|pages| pages.remember(stop.place, &page)) {
+        tracing::warn!(url = %stop.url, %error, "the page is not remembered and will be fetched again");
+    }
+    page.content
+}
+
+async fn in_background(work: impl FnOnce() -> VisitOutcome + Send + 'static) -> VisitOutcome {
+    let broke_off = |error| VisitOutcome::Failed(format!("reading the page broke off: {error}"));
+    task::blocking(work).await.unwrap_or_else(broke_off)
+}
+
+fn unchanged(mut content: PageContent) -> VisitOutcome {
+    let now_ms = now_ms();
+    for found in &mut content.items {
+        found.item.scraped_at_ms = now_ms;
+    }
+    VisitOutcome::Unchanged(content)
+}
+
+fn modified_at_ms(stop: &Stop) -> Option<i64> {
+    if let Way::Sitemap(at_ms) = stop.way { at_ms } else { None }
+}
+
+/// Returns whether the sitemap says that the page has not changed since it was fetched.
+fn is_vouched_for(stop: &Stop, page: &Remembered) -> bool {
+    modified_at_ms(stop).is_some_and(|at_ms| page.modified_at_ms == Some(at_ms) && at_ms <= page.fetched_at_ms)
+}
+
+fn is_trusted(tools: &Tools, stop: &Stop, page: &Remembered) -> bool {
+    let (shortest, longest) = TRUST_MINUTES;
+    let age_max_ms = i64::from(shortest + stop.place.lot(longest - shortest)) * 60_000;
+    let age_ms = now_ms().saturating_sub(page.fetched_at_ms);
+    (0..age_max_ms).contains(&age_ms) && !tools.sitemap_is_stale.load(Ordering::Relaxed)
+}

@@ -1,0 +1,242 @@
+//! The compiled configuration of a site.
+
+use regex::Regex;
+use symphony_config::{self as config, FieldKind, FieldSettings, Matcher, SiteSettings};
+use symphony_extract::{locale, product};
+use url::Url;
+
+use crate::{ScrapeError, digest::Digest, fetch::address::normalize};
+
+/// Version of the extraction. Raise it when pages are read differently, so that cached pages are read again.
+const READING: u32 = 3;
+
+/// How to find pages, items and fields of a site.
+pub(crate) struct SitePlan {
+    pub(crate) name: String,
+    /// The site's name as a file name.
+    pub(crate) slug: String,
+    pub(crate) start: Vec<Url>,
+    pub(crate) follow: Option<UrlPattern>,
+    pub(crate) next: Option<Query>,
+    pub(crate) item: Option<Query>,
+    pub(crate) items_on: Option<UrlPattern>,
+    pub(crate) script: Option<Query>,
+    pub(crate) key: Option<String>,
+    pub(crate) title: Option<String>,
+    pub(crate) fields: Vec<FieldPlan>,
+    pub(crate) mode: Mode,
+    pub(crate) locale: locale::Settings,
+    /// A hash that changes when the same page would be read differently.
+    pub(crate) fingerprint: Digest,
+}
+
+/// Where the fields of an item come from.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Mode {
+    Selectors,
+    /// Selectors, and the automatic fields that they leave out.
+    Both,
+    Automatic,
+}
+
+/// How to find a field of an item.
+pub(crate) struct FieldPlan {
+    pub(crate) name: String,
+    pub(crate) selector: Option<Query>,
+    pub(crate) attribute: Option<String>,
+    pub(crate) regex: Option<Regex>,
+    pub(crate) kind: FieldKind,
+    pub(crate) list: bool,
+    pub(crate) required: bool,
+    pub(crate) optional: bool,
+}
+
+/// A selector with its text.
+pub(crate) struct Query {
+    pub(crate) text: String,
+    pub(crate) matcher: Matcher,
+}
+
+/// A regular expression for URLs.
+pub(crate) struct UrlPattern(Regex);
+
+impl SitePlan {
+    /// Checks and compiles a site's configuration.
+    ///
+    /// # Errors
+    /// [`ScrapeError::Configuration`] with the site and the key.
+    pub(crate) fn compile(site: &SiteSettings) -> Result<Self, ScrapeError> {
+        Self::try_compile(site).map_err(|reason| ScrapeError::Configuration { site: site.name.clone(), reason })
+    }
+
+    /// Returns whether items get the automatic fields.
+    pub(crate) fn is_automatic(&self) -> bool {
+        self.mode != Mode::Selectors
+    }
+
+    /// Returns whether the crawl looks for products by itself, because no setting says which links to follow.
+    pub(crate) fn explores(&self) -> bool {
+        self.mode == Mode::Automatic && self.follow.is_none() && self.next.is_none()
+    }
+
+    /// Returns whether JSONPath reads whole answers, instead of a script element.
+    pub(crate) fn reads_json_answers(&self) -> bool {
+        let mut queries = self.fields.iter().flat_map(|field| &field.selector).chain(&self.item).chain(&self.next);
+        self.script.is_none() && queries.any(|query| matches!(query.matcher, Matcher::Json(_)))
+    }
+
+    /// Returns the field that a selector reads.
+    pub(crate) fn field(&self, name: &str) -> Option<&FieldPlan> {
+        self.fields.iter().find(|field| field.name == name)
+    }
+
+    fn try_compile(site: &SiteSettings) -> Result<Self, String> {
+        if site.start.is_empty() {
+            return Err("start: no URL to start from".to_owned());
+        }
+        let start = site.start.iter().map(|start| {
+            let url = Url::parse(start).map_err(|error| format!("start: {start:?}: {error}"))?;
+            normalize(&url, start).ok_or_else(|| format!("start: {start:?} is not an HTTP URL"))
+        });
+        let mode = match (&site.fields, site.is_automatic()) {
+            (None, _) => Mode::Automatic,
+            (Some(_), true) => Mode::Both,
+            (Some(_), false) => Mode::Selectors,
+        };
+        let fields = site.fields.iter().flatten().map(|(name, field)| FieldPlan::compile(name, field));
+        let currency = site.currency.as_deref().map(str::parse::<locale::Currency>).transpose();
+        let decimal = site.decimal.as_deref().map(config::decimal_separator).transpose();
+        let plan = Self {
+            name: site.name.clone(),
+            slug: slug(&site.name).ok_or("name: needs a letter or a digit, and at most 64 characters")?,
+            start: start.collect::<Result<_, _>>()?,
+            follow: regex("follow", site.follow.as_deref())?.map(UrlPattern),
+            next: query("next", site.next.as_deref())?,
+            item: query("item", site.item.as_deref())?,
+            items_on: regex("items_on", site.items_on.as_deref())?.map(UrlPattern),
+            script: query("script", site.script.as_deref())?,
+            key: site.key.clone(),
+            title: site.title.clone(),
+            fields: fields.collect::<Result<_, _>>()?,
+            mode,
+            locale: locale::Settings {
+                currency: currency.map_err(|error| format!("currency: {error}"))?,
+                decimal: decimal.map_err(|reason| format!("decimal: {reason}"))?,
+            },
+            fingerprint: fingerprint(site),
+        };
+        let exists =
+            |name: &str| plan.field(name).is_some() || (site.is_automatic() && product::FIELDS.contains(&name));
+        for (role, name) in [("key", &site.key), ("title", &site.title)] {
+            if let Some(name) = name.as_ref().filter(|name| !exists(name)) {
+                return Err(format!("{role}: there is no field {name:?}"));
+            }
+        }
+        Ok(plan)
+    }
+}
+
+impl FieldPlan {
+    /// Returns the name of the setting, with the selector if there is one.
+    pub(crate) fn setting(&self) -> String {
+        match &self.selector {
+            Some(selector) => format!("fields.{} ({:?})", self.name, selector.text),
+            None => format!("fields.{}", self.name),
+        }
+    }
+
+    fn compile(name: &str, field: &FieldSettings) -> Result<Self, String> {
+        Ok(Self {
+            name: name.to_owned(),
+            selector: query(&format!("fields.{name}.selector"), field.selector.as_deref())?,
+            attribute: field.attribute.clone(),
+            regex: regex(&format!("fields.{name}.regex"), field.regex.as_deref())?,
+            kind: field.kind,
+            list: field.list,
+            required: field.required,
+            optional: field.optional,
+        })
+    }
+}
+
+impl UrlPattern {
+    /// Returns whether the URL matches. A pattern with spaces or letters outside ASCII also matches their
+    /// percent-encoding.
+    pub(crate) fn matches(&self, url: &Url) -> bool {
+        let decodes = self.text().contains(|c: char| c == ' ' || !c.is_ascii());
+        self.0.is_match(url.as_str())
+            || (decodes && self.0.is_match(&percent_encoding::percent_decode_str(url.as_str()).decode_utf8_lossy()))
+    }
+
+    /// Returns whether the pattern leads to this URL on another origin. Only a pattern with a scheme (`://`) does.
+    pub(crate) fn leads_abroad(&self, url: &Url) -> bool {
+        self.text().contains("://") && self.matches(url)
+    }
+
+    pub(crate) fn text(&self) -> &str {
+        self.0.as_str()
+    }
+}
+
+fn regex(key: &str, pattern: Option<&str>) -> Result<Option<Regex>, String> {
+    pattern.map(Regex::new).transpose().map_err(|error| format!("{key}: {error}"))
+}
+
+fn query(key: &str, text: Option<&str>) -> Result<Option<Query>, String> {
+    let compile = |text: &str| {
+        let matcher = Matcher::parse(text).map_err(|reason| format!("{key}: {text:?}: {reason}"))?;
+        Ok(Query { text: text.to_owned(), matcher })
+    };
+    text.map(compile).transpose()
+}
+
+fn fingerprint(site: &SiteSettings) -> Digest {
+    let links = (&site.follow, &site.next);
+    let items = (&site.name, &site.item, &site.items_on, &site.script, &site.key, &site.title);
+    let fields = (&site.fields, site.is_automatic(), &site.currency, &site.decimal);
+    // Headers and the proxy can select another language or currency.
+    let headers: Vec<_> = site.headers.iter().map(|(name, value)| (name, value.expose())).collect();
+    let requests = (headers, &site.user_agent, site.proxy.as_ref().map(config::Secret::expose));
+    Digest::of(&(READING, links, items, fields, requests))
+}
+
+fn slug(name: &str) -> Option<String> {
+    let slug: String = name.chars().map(|c| if c.is_ascii_alphanumeric() || c == '_' { c } else { '-' }).collect();
+    let slug = slug.trim_matches('-').to_lowercase();
+    (!slug.is_empty() && slug.len() <= 64).then_some(slug)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn compile(toml: &str) -> Result<SitePlan, String> {
+        SitePlan::compile(&toml::from_str::<SiteSettings>(toml).unwrap()).map_err(|error| error.to_string())
+    }
+
+    #[test]
+    fn a_mistake_is_reported_with_site_and_key() {
+        let cases = [
+            ("name='x'\nstart=[]\nfields={}", "start: no URL"),
+            ("name='x'\nstart=['ftp://a/']\nfields={}", "is not an HTTP URL"),
+            ("name='x'\nstart=['nowhere']\nfields={}", "start: \"nowhere\""),
+            ("name='x'\nstart=['http://a/']\nfollow='('\nfields={}", "follow: "),
+            ("name='x'\nstart=['http://a/']\nnext='[['\nfields={}", "next: \"[[\""),
+            ("name='x'\nstart=['http://a/']\nkey='sku'\nfields={}", "key: there is no field \"sku\""),
+            ("name='x'\nstart=['http://a/']\nfields={price={selector='..'}}", "fields.price.selector: \"..\""),
+            ("name='--'\nstart=['http://a/']\nfields={}", "name: "),
+        ];
+        for (toml, expected) in cases {
+            let error = compile(toml).err().unwrap_or_default();
+            assert!(error.contains(expected), "{error:?} for {toml}");
+        }
+    }
+
+    #[test]
+    fn the_fingerprint_changes_with_what_is_read_only() {
+        let base = "name='x'\nstart=['http://a/']\nfields={a={}}";
+        let of = |toml: &str| compile(toml).map(|plan| plan.fingerprint).unwrap();
+        assert_eq!(of(base), of(&format!("{base}\npages_max=5\ndelay='1s'")));
+        assert_ne!(of(base), of("name='x'\nstart=['http://a/']\nfields={a={type='number'}}"));
+    }
+}

@@ -1,0 +1,120 @@
+//! Reads a site or a saved page as a run would, without state and without publishing.
+
+use std::{
+    collections::HashSet,
+    sync::{Arc, atomic::AtomicBool},
+};
+
+use symphony_adapters::{item::Item, tls::Tls, unix_time::now_ms};
+use symphony_config::SiteSettings;
+use tokio::sync::watch;
+use tokio_util::sync::CancellationToken;
+use url::Url;
+
+use crate::{
+    Progress, ScrapeError,
+    digest::Values,
+    extract::{Request, content::Standing, extract},
+    fetch::{
+        client::{FetchedPage, Fetcher, PAGE_SIZE_MAX, Validators},
+        crawl::{Crawl, CrawlLimits, Harvest},
+        visit::{Tools, Visit, VisitOutcome},
+    },
+    plan::SitePlan,
+    progress::{
+        Meter,
+        findings::{Finding, Severity},
+    },
+    remember::routes::Past,
+};
+pub use crate::{extract::as_text, fetch::address::may_get_secrets};
+
+/// Largest saved page, in bytes.
+pub const SAVED_SIZE_MAX: usize = PAGE_SIZE_MAX;
+
+/// What a site yields.
+pub struct Preview {
+    pub items: Vec<Item>,
+    /// The sitemap that a run would read next.
+    pub sitemap: Option<Url>,
+    /// The links that a run would follow next. With a sitemap, it does so only if that leads to no product.
+    pub links: Vec<Url>,
+    /// Selectors and patterns that have found nothing, as sentences.
+    pub idle: Vec<String>,
+    pub findings: Vec<Finding>,
+    /// Why there is no item, if there is none.
+    pub failure: Option<String>,
+}
+
+/// Visits the first pages of a site. A `saved` page stands for the first start page, and nothing is requested then.
+///
+/// # Errors
+/// [`ScrapeError::Configuration`].
+pub async fn run(
+    site: &SiteSettings,
+    tls: &Tls,
+    pages_max: usize,
+    saved: Option<Vec<u8>>,
+) -> Result<Preview, ScrapeError> {
+    let plan = Arc::new(SitePlan::compile(site)?);
+    let fetcher = Arc::new(Fetcher::new(site, &plan, tls)?);
+    let tools = Tools { plan: Arc::clone(&plan), fetcher, pages: None, sitemap_is_stale: AtomicBool::new(false) };
+    let (past, shutdown) = (Past::default(), CancellationToken::new());
+    let meter = Meter::new(&site.name, Arc::new(watch::Sender::new(Progress::default())));
+    let mut crawl = Crawl::new(Arc::new(tools), &past, CrawlLimits::of(site), &meter, &shutdown);
+    crawl.stop_after(pages_max);
+    let mut harvests = Vec::new();
+    match saved {
+        Some(body) => harvests.extend(read_saved(&plan, &mut crawl, body)),
+        None => {
+            while let Some(harvest) = crawl.next().await {
+                harvests.push(harvest);
+            }
+        }
+    }
+    let items = distinct(harvests, &mut crawl);
+    let failure = items.is_empty().then(|| crawl.failure().unwrap_or_else(|| crawl.no_items()));
+    let (sitemap, reserve) = crawl.unexplored();
+    let links = crawl.frontier.waiting().map(|stop| &stop.url).chain(reserve).cloned().collect();
+    let (sitemap, idle) = (sitemap.cloned(), if items.is_empty() { Vec::new() } else { crawl.idle_settings() });
+    let is_unreachable = crawl.failure().is_some();
+    let mut findings = crawl.findings.into_list();
+    // The failure repeats these.
+    findings.retain(|finding| !is_unreachable || finding.severity != Severity::Warning);
+    Ok(Preview { items, sitemap, links, idle, findings, failure })
+}
+
+fn read_saved(plan: &SitePlan, crawl: &mut Crawl<'_>, body: Vec<u8>) -> Option<Harvest> {
+    let stop = crawl.frontier.pop()?;
+    let address = crawl.frontier.address(plan, &stop.url);
+    let request =
+        Request { plan, url: &stop.url, address: &address, explore: plan.explores(), scraped_at_ms: now_ms() };
+    let page = FetchedPage { body, cut: false, content_type: None, validators: Validators::default() };
+    let outcome = match extract(&request, &page) {
+        Ok(content) => match &content.refresh {
+            Some(to) => VisitOutcome::Failed(format!("it only redirects to {to}")),
+            None => VisitOutcome::Fetched(content),
+        },
+        Err(error) => VisitOutcome::Failed(error.to_string()),
+    };
+    crawl.digest(Visit { stop, outcome, retries: 0, bytes: 0 })
+}
+
+/// Returns each item once. A product's own page wins over a list that mentions it.
+fn distinct(harvests: Vec<Harvest>, crawl: &mut Crawl<'_>) -> Vec<Item> {
+    let all = harvests.into_iter().flat_map(|harvest| harvest.items);
+    let (mut mentioned, mut own): (Vec<_>, Vec<_>) = all.partition(|found| found.standing == Standing::Mentioned);
+    let pages: HashSet<_> = own.iter().map(|found| found.item.url.clone()).collect();
+    mentioned.retain(|found| !pages.contains(&found.item.url));
+    own.append(&mut mentioned);
+    let (mut ids, mut contents) = (HashSet::new(), HashSet::new());
+    own.retain(|found| {
+        let is_repeated = !contents.insert((found.canonical.unwrap_or(found.id), Values::of(&found.item)));
+        let has_other_values = !is_repeated && !ids.insert(found.id);
+        if has_other_values && found.standing != Standing::Mentioned {
+            crawl.findings.conflict(&found.item);
+        }
+        !is_repeated && !has_other_values
+    });
+    own.into_iter().map(|found| found.item).collect()
+}

@@ -1,0 +1,65 @@
+//! `GET /v1/pipeline` of the scraper: the stages site and scraper.
+
+use std::{collections::VecDeque, time::Duration};
+
+use axum::{Json, Router, routing::get};
+use symphony_adapters::{
+    http::pipeline::{PipelineReport, Stage, StageName},
+    task,
+};
+use tokio::{sync::watch, time::interval};
+
+use crate::{Progress, Totals};
+
+/// The totals are sampled for a minute.
+const SAMPLE_EVERY: Duration = Duration::from_secs(1);
+const SAMPLES: usize = 60;
+
+const SITE_ADVICE: &str = "Open the site in a browser. If it works, check `start` and the selectors in \
+                           `[[scraper.sites]]`. The next run tries again.";
+const STATE_ADVICE: &str = "Check free space and permissions of the folder `scraper.state`.";
+const PUBLISH_ADVICE: &str =
+    "Check the broker and the scraper's `broker.url`. The scraper keeps the items and retries.";
+const UPLOAD_ADVICE: &str = "Check the FTP server and the scraper's `[ftp]`. The scraper keeps the files and retries.";
+
+/// Returns the route, and samples `progress` as long as the route exists.
+pub fn routes(progress: watch::Receiver<Progress>) -> Router {
+    let (sender, minute_ago) = watch::channel(Totals::default());
+    task::spawn(sample(progress.clone(), sender));
+    let show = move || async move { Json(report(&progress.borrow(), &minute_ago.borrow())) };
+    Router::new().route("/v1/pipeline", get(show))
+}
+
+async fn sample(progress: watch::Receiver<Progress>, minute_ago: watch::Sender<Totals>) {
+    let mut samples = VecDeque::from(vec![Totals::default(); SAMPLES]);
+    let mut ticks = interval(SAMPLE_EVERY);
+    while minute_ago.send(samples.pop_front().unwrap_or_default()).is_ok() {
+        samples.push_back(progress.borrow().totals);
+        ticks.tick().await;
+    }
+}
+
+fn report(progress: &Progress, minute_ago: &Totals) -> PipelineReport {
+    let pages = |totals: &Totals| totals.pages_fetched + totals.pages_unchanged;
+    let mut site = Stage {
+        per_minute: Some(pages(&progress.totals).saturating_sub(pages(minute_ago))),
+        backlog: Some(progress.current.values().map(|site| site.pages_waiting).sum()),
+        ..Stage::new(StageName::Site)
+    };
+    if !progress.site_errors.is_empty() {
+        site = site.failed(progress.site_errors.values().cloned().collect::<Vec<_>>().join("; "), SITE_ADVICE);
+    }
+    let mut scraper = Stage {
+        per_minute: Some(progress.totals.items_published.saturating_sub(minute_ago.items_published)),
+        backlog: Some(progress.current.values().map(|site| site.items_waiting).sum()),
+        ..Stage::new(StageName::Scraper)
+    };
+    if let Some(error) = progress.state_errors.values().next() {
+        scraper = scraper.failed(error, STATE_ADVICE);
+    } else if let Some(error) = &progress.publish_error {
+        scraper = scraper.failed(format!("cannot publish: {error}"), PUBLISH_ADVICE);
+    } else if let Some(error) = &progress.upload_error {
+        scraper = scraper.failed(format!("cannot upload {error}"), UPLOAD_ADVICE);
+    }
+    PipelineReport { stages: vec![site, scraper] }
+}

@@ -1,0 +1,112 @@
+//! Writes files so that a crash leaves the old or the new content, never a part.
+//!
+//! Uses the standard library, so all but `append` must run on a thread for blocking work. tokio writes in the
+//! background, and its sync does not report a failed write.
+
+use std::{
+    fs::{self, File},
+    io::{self, BufWriter, Write},
+    path::Path,
+    sync::Arc,
+};
+
+use symphony_adapters::task;
+
+use super::spool::BUFFER_SIZE;
+
+/// Suffix of files that are being written.
+const PART: &str = ".part";
+
+/// Replaces a file: writes a temporary file, syncs it, renames it, and syncs the folder.
+///
+/// # Errors
+/// Errors of the file system. The old content stays.
+pub(crate) fn replace(path: &Path, write: impl FnOnce(&mut dyn Write) -> io::Result<()>) -> io::Result<()> {
+    let temporary = path.with_added_extension("part");
+    if let Err(error) = write_whole(&temporary, write).and_then(|()| fs::rename(&temporary, path)) {
+        // Free the space on a full disk. Only the first error matters.
+        let _ = fs::remove_file(&temporary);
+        return Err(error);
+    }
+    path.parent().map_or(Ok(()), |folder| File::open(folder)?.sync_all())
+}
+
+/// Appends to a file. With `synced`, the data are on the disk when this returns.
+///
+/// # Errors
+/// Errors of the file system. A part may have been written.
+pub(crate) async fn append(file: &Arc<File>, content: Vec<u8>, synced: bool) -> io::Result<()> {
+    let file = Arc::clone(file);
+    task::blocking(move || {
+        (&*file).write_all(&content)?;
+        if synced { file.sync_data() } else { Ok(()) }
+    })
+    .await?
+}
+
+fn write_whole(path: &Path, write: impl FnOnce(&mut dyn Write) -> io::Result<()>) -> io::Result<()> {
+    let mut writer = BufWriter::with_capacity(BUFFER_SIZE, File::create(path)?);
+    write(&mut writer)?;
+    writer.into_inner()?.sync_all()
+}
+
+/// Returns the content of a file; none if there is no such file.
+///
+/// # Errors
+/// Errors of the file system.
+pub(crate) fn read(path: &Path) -> io::Result<Option<Vec<u8>>> {
+    match fs::read(path) {
+        Ok(content) => Ok(Some(content)),
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
+        Err(error) => Err(error),
+    }
+}
+
+/// A completely written file.
+#[derive(Debug)]
+pub(crate) struct FinishedFile {
+    pub(crate) name: String,
+    pub(crate) size: u64,
+}
+
+/// Returns the completely written files in a folder, sorted by name.
+///
+/// # Errors
+/// Errors of the file system.
+pub(crate) fn list(folder: &Path) -> io::Result<Vec<FinishedFile>> {
+    let mut files = Vec::new();
+    let entries = match fs::read_dir(folder) {
+        Ok(entries) => entries,
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(files),
+        Err(error) => return Err(error),
+    };
+    for entry in entries {
+        let entry = entry?;
+        if let Ok(name) = entry.file_name().into_string()
+            && !name.ends_with(PART)
+        {
+            let metadata = match entry.metadata() {
+                Ok(metadata) => metadata,
+                Err(error) if error.kind() == io::ErrorKind::NotFound => continue,
+                Err(error) => return Err(error),
+            };
+            files.push(FinishedFile { name, size: metadata.len() });
+        }
+    }
+    files.sort_by(|a, b| a.name.cmp(&b.name));
+    Ok(files)
+}
+
+/// Removes files that a crash left incomplete. No other task may write in the folder.
+///
+/// # Errors
+/// Errors of the file system.
+pub(crate) fn remove_parts(folder: &Path) -> io::Result<()> {
+    for entry in fs::read_dir(folder)? {
+        let entry = entry?;
+        if entry.file_name().to_string_lossy().ends_with(PART) {
+            fs::remove_file(entry.path())?;
+        }
+    }
+    Ok(())
+}

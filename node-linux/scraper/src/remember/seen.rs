@@ -1,0 +1,109 @@
+//! The items that a run has seen. They are in a file, which later runs read if a field vanishes.
+
+use std::{
+    collections::{BTreeMap, HashMap, HashSet},
+    fs::{self, File},
+    io,
+    path::{Path, PathBuf},
+};
+
+use symphony_adapters::item::Item;
+
+use super::{
+    ledger::Ledger,
+    spool::{self, Span, Spool},
+};
+use crate::{
+    deliver::report::Summary,
+    digest::{Digest, Values},
+};
+
+/// The last seen state of each known item, one on each line.
+const FILE: &str = "items.jsonl";
+
+/// The items of the current run. All functions block.
+pub(crate) struct Seen {
+    path: PathBuf,
+    spool: Spool,
+    items: BTreeMap<Digest, (Span, Values)>,
+    pub(crate) summary: Summary,
+}
+
+impl Seen {
+    pub(crate) fn create(folder: &Path) -> io::Result<Self> {
+        let path = folder.join(FILE);
+        let spool = Spool::create(&path.with_added_extension("part"))?;
+        Ok(Self { path, spool, items: BTreeMap::new(), summary: Summary::default() })
+    }
+
+    /// Returns the values of an item that was seen.
+    pub(crate) fn values(&self, id: Digest) -> Option<Values> {
+        self.items.get(&id).map(|(_, values)| *values)
+    }
+
+    pub(crate) fn add(&mut self, id: Digest, item: &Item, values: Values) -> io::Result<()> {
+        let span = self.spool.push(&item.to_message()?)?;
+        self.items.insert(id, (span, values));
+        self.summary.add(item);
+        Ok(())
+    }
+
+    /// Returns the ids in their order.
+    pub(crate) fn ids(&self) -> impl Iterator<Item = Digest> {
+        self.items.keys().copied()
+    }
+
+    /// Finds items as earlier runs have seen them.
+    pub(crate) fn earlier(&self, wanted: &HashSet<Digest>) -> io::Result<Earlier> {
+        let mut lines = HashMap::new();
+        if !wanted.is_empty() {
+            spool::scan(&self.path, |span, line| {
+                lines.extend(id_of(line).filter(|id| wanted.contains(id)).map(|id| (id, span)));
+                Ok(())
+            })?;
+        }
+        let file = if lines.is_empty() { None } else { Some(File::open(&self.path)?) };
+        Ok(Earlier { file, lines })
+    }
+
+    /// Replaces the file of earlier runs, and keeps its items that are still known. Returns the new file, with the lines
+    /// of this run's items sorted by id, and their summary.
+    pub(crate) fn finish(mut self, ledger: &Ledger) -> io::Result<(File, Vec<Span>, Summary)> {
+        let mut unreadable = 0_u64;
+        spool::scan(&self.path, |_, line| {
+            match id_of(line) {
+                Some(id) if !self.items.contains_key(&id) && ledger.published.contains_key(&id) => {
+                    self.spool.push(line)?;
+                }
+                Some(_) => {}
+                None => unreadable += 1,
+            }
+            Ok(())
+        })?;
+        if unreadable > 0 {
+            tracing::warn!(path = %self.path.display(), unreadable, "unreadable lines of this cache are left out");
+        }
+        let file = self.spool.flush()?.try_clone()?;
+        fs::rename(self.path.with_added_extension("part"), &self.path)?;
+        Ok((file, self.items.into_values().map(|(span, _)| span).collect(), self.summary))
+    }
+}
+
+/// Items as earlier runs have seen them.
+pub(crate) struct Earlier {
+    file: Option<File>,
+    lines: HashMap<Digest, Span>,
+}
+
+impl Earlier {
+    /// Returns an item if it has the published `content`. After a crash, the file may be older than the journal.
+    pub(crate) fn get(&self, id: Digest, content: Digest) -> Option<Item> {
+        let line = self.lines.get(&id)?.read(self.file.as_ref()?).ok()?;
+        serde_json::from_slice(&line).ok().filter(|item| Digest::of_content(item) == content)
+    }
+}
+
+/// Returns the id with which the JSON of an item starts.
+fn id_of(line: &[u8]) -> Option<Digest> {
+    str::from_utf8(line.strip_prefix(b"{\"id\":\"")?.get(..32)?).ok()?.parse().ok()
+}

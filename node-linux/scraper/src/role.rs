@@ -1,0 +1,98 @@
+//! Role `scraper`: connects the scraper to the queue, the FTP server and its own HTTP server.
+
+use std::sync::Arc;
+
+use async_trait::async_trait;
+use symphony_adapters::{
+    broker::{self, Broker, BrokerError},
+    ftp::{FtpClient, FtpSettings},
+    http::{Health, operations, serve},
+    task,
+    tls::Tls,
+};
+use symphony_config::{self as config, Config, SiteSettings};
+use symphony_service::{ServiceError, listen};
+use thiserror::Error;
+use tokio::{sync::watch, time};
+use tokio_util::sync::CancellationToken;
+
+use crate::{
+    Progress, ScrapeError, Upload, UploadError,
+    progress::{stages, terminal},
+    remember::trace,
+    run_sites,
+};
+
+/// Time between checks of the broker.
+const PROBE_INTERVAL: time::Duration = time::Duration::from_secs(1);
+
+/// An error that ended the role.
+#[derive(Debug, Error)]
+pub enum RoleError {
+    /// The process or its HTTP server failed.
+    #[error(transparent)]
+    Service(#[from] ServiceError),
+    /// The message queue failed.
+    #[error(transparent)]
+    Broker(#[from] BrokerError),
+    /// A site or the state folder cannot be used.
+    #[error(transparent)]
+    Scrape(#[from] ScrapeError),
+}
+
+/// Runs the role until `shutdown`, or until every site without an interval has had its run.
+pub async fn run(config: Config, sites: &[SiteSettings], shutdown: CancellationToken) -> Result<(), RoleError> {
+    let (listener, tls) = listen::open(config.scraper.operations, &config).await?;
+    let health = Health::new();
+    let broker = broker::open_with_tls(config.broker.url.expose(), &config.broker.queue, &tls).await?;
+    let probe = task::spawn(probe(broker.clone(), health.clone()));
+    let stopped = CancellationToken::new();
+    let (progress, seen) = watch::channel(Progress::default());
+    let router =
+        operations(&health).merge(trace::routes(config.scraper.state.clone())).merge(stages::routes(seen.clone()));
+    let operations = task::spawn(serve(listener, router, stopped.clone()));
+    let shown = task::spawn(terminal::show(seen));
+    let upload = Arc::new(FtpUpload::new(&config.ftp, &tls));
+    let result = run_sites(&config.scraper, sites, &tls, broker.clone(), upload, progress, shutdown).await;
+    health.set_draining();
+    probe.abort();
+    stopped.cancel();
+    listen::finish(operations).await?;
+    broker.close().await;
+    shown.await.map_err(ServiceError::Part)?;
+    Ok(result?)
+}
+
+async fn probe(broker: Arc<dyn Broker>, health: Health) {
+    let dependency = health.dependency("broker");
+    loop {
+        match broker.health() {
+            Ok(()) => dependency.up(),
+            Err(error) => dependency.down(error.to_string()),
+        }
+        time::sleep(PROBE_INTERVAL).await;
+    }
+}
+
+/// Uploads files to the FTP server.
+pub struct FtpUpload {
+    settings: FtpSettings,
+    folder: String,
+}
+
+impl FtpUpload {
+    pub fn new(ftp: &config::Ftp, tls: &Tls) -> Self {
+        Self { settings: config::ftp_client(ftp, tls), folder: ftp.folder.clone() }
+    }
+}
+
+#[async_trait]
+impl Upload for FtpUpload {
+    async fn upload(&self, name: &str, content: Vec<u8>) -> Result<(), UploadError> {
+        let failed = |error: symphony_adapters::ftp::FtpError| UploadError(error.to_string());
+        let mut client = FtpClient::connect(&self.settings).await.map_err(failed)?;
+        client.upload(&self.folder, name, &content).await.map_err(failed)?;
+        client.quit().await;
+        Ok(())
+    }
+}

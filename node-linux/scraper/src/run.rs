@@ -1,0 +1,284 @@
+//! One run over one site.
+
+use std::{
+    io,
+    path::{Path, PathBuf},
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering},
+    },
+    time::Instant,
+};
+
+use symphony_adapters::{broker::Broker, task, tls::Tls, unix_time::now_ms};
+use symphony_config::SiteSettings;
+use time::OffsetDateTime;
+use tokio::sync::{Notify, mpsc, watch};
+use tokio_util::sync::CancellationToken;
+
+use crate::{
+    LatestFindings, ScrapeError,
+    deliver::{
+        publish::{Publisher, QUEUE_MAX},
+        report::Report,
+        upload::Outgoing,
+    },
+    digest::Digest,
+    fetch::{
+        client::Fetcher,
+        crawl::{Crawl, CrawlLimits},
+        visit::Tools,
+    },
+    plan::SitePlan,
+    progress::{
+        Meter, Progress,
+        findings::{Finding, Findings, Severity},
+        statistics::Statistics,
+    },
+    remember::{
+        gone,
+        journal::{self, Journal},
+        ledger::Ledger,
+        pages::Pages,
+        routes::{Past, Routes},
+        sort::{Sorted, Sorter},
+    },
+};
+
+/// Pages between crawl and sorter. If they pile up, the crawl waits.
+const HARVESTS_MAX: usize = 8;
+
+/// A site, and what its runs need.
+pub(crate) struct SiteRunner {
+    plan: Arc<SitePlan>,
+    fetcher: Arc<Fetcher>,
+    limits: CrawlLimits,
+    folder: PathBuf,
+    meter: Meter,
+    around: Arc<Surroundings>,
+}
+
+/// Shared by all sites.
+pub(crate) struct Surroundings {
+    pub(crate) state: PathBuf,
+    pub(crate) tls: Tls,
+    pub(crate) broker: Arc<dyn Broker>,
+    pub(crate) progress: Arc<watch::Sender<Progress>>,
+    pub(crate) findings: watch::Sender<LatestFindings>,
+    pub(crate) arrived: Arc<Notify>,
+    pub(crate) shutdown: CancellationToken,
+}
+
+/// A crawl whose items are all published.
+struct Crawled {
+    sorted: Sorted,
+    tools: Arc<Tools>,
+    past: Past,
+    routes: Routes,
+    statistics: Statistics,
+    /// Why the run says nothing about the site: no page could be read, or no known item was found.
+    failure: Option<ScrapeError>,
+}
+
+impl SiteRunner {
+    /// # Errors
+    /// [`ScrapeError::Configuration`].
+    pub(crate) fn new(site: &SiteSettings, around: &Arc<Surroundings>) -> Result<Self, ScrapeError> {
+        let plan = SitePlan::compile(site)?;
+        Ok(Self {
+            fetcher: Arc::new(Fetcher::new(site, &plan, &around.tls)?),
+            limits: CrawlLimits::of(site),
+            folder: around.state.join(&plan.slug),
+            meter: Meter::new(&site.name, Arc::clone(&around.progress)),
+            around: Arc::clone(around),
+            plan: Arc::new(plan),
+        })
+    }
+
+    pub(crate) fn folder(&self) -> &Path {
+        &self.folder
+    }
+
+    /// Scrapes the site once.
+    ///
+    /// # Errors
+    /// [`ScrapeError::State`], [`ScrapeError::Unreachable`], [`ScrapeError::NoItems`].
+    pub(crate) async fn run(&self) -> Result<(), ScrapeError> {
+        self.meter.started();
+        let (findings, result) = match self.run_metered().await {
+            Ok((findings, failure)) => (findings.into_list(), failure.map_or(Ok(()), Err)),
+            Err(error) => (Vec::new(), Err(ScrapeError::State { folder: self.folder.clone(), error })),
+        };
+        for finding in &findings {
+            tracing::warn!(site = self.plan.name, "{finding}");
+        }
+        let broken = findings.first().filter(|finding| finding.severity == Severity::Broken).map(Finding::to_string);
+        self.around.findings.send_modify(|latest| drop(latest.insert(self.plan.name.clone(), findings)));
+        self.meter.finished(result.as_ref().err(), broken.as_deref());
+        result
+    }
+
+    async fn run_metered(&self) -> io::Result<(Findings, Option<ScrapeError>)> {
+        let started = (OffsetDateTime::now_utc(), Instant::now());
+        let Some(crawled) = self.crawl().await? else { return Ok((Findings::default(), None)) };
+        let (folder, arrived) = (self.folder.clone(), Arc::clone(&self.around.arrived));
+        task::blocking(move || crawled.settle(&folder, started, &arrived)).await?
+    }
+
+    /// Crawls the site, and publishes its news. Returns none after a shutdown.
+    async fn crawl(&self) -> io::Result<Option<Crawled>> {
+        let Surroundings { broker, shutdown, .. } = &*self.around;
+        let publisher = Publisher { broker, meter: &self.meter, shutdown, away: AtomicBool::new(false) };
+        let (folder, fingerprint) = (self.folder.clone(), self.plan.fingerprint);
+        let open = move || {
+            std::fs::create_dir_all(&folder)?;
+            // The journal comes first, because it refuses a folder of a later format.
+            io::Result::Ok((Journal::open(&folder)?, Pages::open(&folder.join("pages"), fingerprint)?))
+        };
+        let ((mut journal, mut ledger), pages) = task::blocking(open).await??;
+        if !self.send_pending(&publisher, &mut journal, &mut ledger).await? {
+            return Ok(None);
+        }
+        let (folder, plan, meter) = (self.folder.clone(), Arc::clone(&self.plan), self.meter.clone());
+        let prepare =
+            move || io::Result::Ok((Past::read(&folder, &ledger)?, Sorter::new(&folder, plan, ledger, meter)?));
+        let (past, mut sorter) = task::blocking(prepare).await??;
+        let tools = Arc::new(Tools {
+            plan: Arc::clone(&self.plan),
+            fetcher: Arc::clone(&self.fetcher),
+            pages: Some(pages),
+            sitemap_is_stale: AtomicBool::new(past.sitemap_is_stale),
+        });
+
+        // Each stage ends when the one before it has ended, or when the one after it has failed.
+        let mut crawl = Crawl::new(Arc::clone(&tools), &past, self.limits, &self.meter, shutdown);
+        let (harvests, mut harvested) = mpsc::channel(HARVESTS_MAX);
+        let (queue, queued) = mpsc::channel(QUEUE_MAX);
+        let crawling = async {
+            let harvests = harvests;
+            while let Some(harvest) = crawl.next().await
+                && harvests.send(Some(harvest)).await.is_ok()
+            {}
+            // Held items are released only at the end of a crawl that was not interrupted.
+            if !shutdown.is_cancelled() {
+                let _ = harvests.send(None).await;
+            }
+        };
+        let sorting = task::blocking(move || {
+            while let Some(harvest) = harvested.blocking_recv() {
+                match harvest {
+                    Some(harvest) => sorter.offer(harvest, &queue)?,
+                    None => sorter.release(&queue)?,
+                }
+            }
+            io::Result::Ok(sorter.sorted)
+        });
+        let ((), sorted, settled) = tokio::join!(crawling, sorting, publisher.drain(&mut journal, queued));
+        let settled = settled?;
+        if shutdown.is_cancelled() {
+            return Ok(None);
+        }
+        let mut sorted = sorted??;
+        settled.into_iter().for_each(|settled| sorted.ledger.settle(settled));
+
+        let failure = self.judge(&mut crawl, &mut sorted);
+        let Crawl { frontier, statistics, findings, .. } = crawl;
+        sorted.findings.append(findings);
+        Ok(Some(Crawled { sorted, tools, routes: frontier.routes, past, statistics, failure }))
+    }
+
+    /// Adds the findings about the whole crawl. Returns why it says nothing about the site, if that is so.
+    fn judge(&self, crawl: &mut Crawl<'_>, sorted: &mut Sorted) -> Option<ScrapeError> {
+        let site = self.plan.name.clone();
+        if let Some(reason) = crawl.failure() {
+            sorted.findings.add(Severity::Broken, format!("nothing could be fetched: {reason}"));
+            crawl.findings = Findings::default();
+            return Some(ScrapeError::Unreachable { site, reason });
+        }
+        if sorted.statistics.items_seen > 0 {
+            crawl.idle_settings().into_iter().for_each(|sentence| sorted.findings.add(Severity::Warning, sentence));
+            return None;
+        }
+        sorted.findings.add(Severity::Broken, crawl.no_items());
+        let known = sorted.ledger.present().count();
+        (known > 0).then(|| ScrapeError::NoItems { site, known, folder: self.folder.clone() })
+    }
+
+    /// Publishes items that an earlier run did not see confirmed. Returns false if the shutdown came first.
+    async fn send_pending(
+        &self,
+        publisher: &Publisher<'_>,
+        journal: &mut Journal,
+        ledger: &mut Ledger,
+    ) -> io::Result<bool> {
+        let pending: Vec<_> = ledger.pending.values().cloned().collect();
+        self.meter.waiting(pending.len());
+        for batch in pending.chunks(QUEUE_MAX) {
+            tracing::info!(site = self.plan.name, items = batch.len(), "sending what an earlier run left over");
+            let mut settled = Vec::new();
+            if !publisher.publish(journal, batch, &mut settled).await? {
+                return Ok(false);
+            }
+            settled.into_iter().for_each(|settled| ledger.settle(settled));
+        }
+        Ok(true)
+    }
+}
+
+impl Crawled {
+    /// Marks the items that are gone, and writes the state and the report. Blocks.
+    fn settle(
+        self,
+        folder: &Path,
+        (started_at, clock): (OffsetDateTime, Instant),
+        arrived: &Notify,
+    ) -> io::Result<(Findings, Option<ScrapeError>)> {
+        let Self { mut sorted, tools, past, routes, mut statistics, failure } = self;
+        let (plan, complete) = (&*tools.plan, statistics.complete && failure.is_none());
+        let (items_gone, items_unconfirmed) = gone::mark(&mut sorted, plan, (&past, &routes), complete, now_ms());
+        let Sorted { ledger, seen, mut findings, statistics: items, .. } = sorted;
+        let published = || seen.ids().filter_map(|id| ledger.published.get(&id));
+        statistics = Statistics {
+            complete: complete && items_unconfirmed == 0,
+            duration_ms: u64::try_from(clock.elapsed().as_millis()).unwrap_or(u64::MAX),
+            items_seen: items.items_seen,
+            items_new: items.items_new,
+            items_changed: items.items_changed,
+            items_unchanged: items.items_unchanged,
+            items_repeated: items.items_repeated,
+            items_conflicting: items.items_conflicting,
+            items_refused: published().filter(|published| published.refused.is_some()).count() as u64,
+            items_gone,
+            items_unconfirmed,
+            ..statistics
+        };
+        statistics.log(&plan.name);
+
+        let sitemap_is_stale = tools.sitemap_is_stale.load(Ordering::Relaxed);
+        if sitemap_is_stale && !past.sitemap_is_stale {
+            let sentence =
+                "a page has changed although its `lastmod` has not: from now on, every run asks for every page";
+            findings.add(Severity::Warning, sentence);
+        }
+        past.write(folder, &routes, &ledger, sitemap_is_stale)?;
+        journal::compact(folder, &ledger)?;
+        tools.pages.iter().try_for_each(|pages| pages.tidy(|place| routes.contains_key(&place), complete))?;
+
+        let data = Digest::of_members(["[", "]"], published().map(|published| format!("\"{}\"", published.content)));
+        let (file, items, summary) = seen.finish(&ledger)?;
+        let (site, finished_at) = (&plan.name, OffsetDateTime::now_utc());
+        let report = Report {
+            site,
+            started_at,
+            finished_at,
+            statistics: &statistics,
+            summary: &summary,
+            file: &file,
+            items: &items,
+        };
+        if failure.is_none() && Outgoing::new(folder).put(&plan.slug, &report, data, ledger.digest())? > 0 {
+            arrived.notify_one();
+        }
+        Ok((findings, failure))
+    }
+}

@@ -1,0 +1,52 @@
+//! The format of a request's body, which the header [`FORMAT_HEADER`] names.
+
+use axum::{
+    Json,
+    extract::{FromRequest, Request},
+    http::{HeaderMap, StatusCode},
+};
+use serde::de::DeserializeOwned;
+use symphony_adapters::http::{
+    Problem,
+    api::{FORMAT, FORMAT_HEADER},
+};
+
+use super::{LaterFormat, unknown::Parsed};
+
+/// Longest explanation of a refusal, in bytes. It may quote the body.
+const DETAIL_SIZE_MAX: usize = 8 * 1024;
+
+/// A body in JSON. Refuses a later format, and warns about unknown fields.
+pub struct JsonBody<T>(pub T);
+
+impl<T: DeserializeOwned + Send, S: Send + Sync> FromRequest<S> for JsonBody<T> {
+    type Rejection = Problem;
+
+    async fn from_request(request: Request, state: &S) -> Result<Self, Problem> {
+        let format = check(request.headers());
+        // Read even a refused body. If the connection were closed first, the client could miss the response.
+        let body = Json::<Parsed<T>>::from_request(request, state).await;
+        format?;
+        let Json(body) = body.map_err(|rejection| {
+            let mut detail = rejection.body_text();
+            detail.truncate(detail.floor_char_boundary(DETAIL_SIZE_MAX));
+            Problem::new(rejection.status()).with_detail(detail)
+        })?;
+        Ok(Self(body.accept("request")))
+    }
+}
+
+/// Refuses a request of a later format.
+pub fn check(headers: &HeaderMap) -> Result<(), Problem> {
+    headers.get_all(FORMAT_HEADER).iter().try_for_each(|header| {
+        let format = header.to_str().ok().and_then(|text| text.parse().ok()).filter(|format| *format > 0);
+        let format = format.ok_or_else(|| Problem::bad_request(format!("header {FORMAT_HEADER} is not a format")))?;
+        super::check(format, FORMAT.into()).map_err(|later| refusal(StatusCode::BAD_REQUEST, "the request", later))
+    })
+}
+
+/// Returns the problem that `what` has a later format.
+pub fn refusal(status: StatusCode, what: &str, later: LaterFormat) -> Problem {
+    let problem = Problem::new(status).with_detail(format!("{what} {later}; upgrade this process"));
+    Problem { kind: Problem::LATER_FORMAT.to_owned(), ..problem }.with("format_max", later.known)
+}

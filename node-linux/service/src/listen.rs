@@ -1,0 +1,69 @@
+//! The HTTP server of a role: its socket, and its health while the role starts.
+
+use std::{io, net::SocketAddr};
+
+use symphony_adapters::{
+    http::{Health, Listener, operations, serve},
+    task,
+    tls::Tls,
+};
+use symphony_config::Config;
+use tokio::{net::TcpListener, task::JoinHandle};
+use tokio_util::sync::CancellationToken;
+
+use crate::{ServiceError, systemd};
+
+/// Loads the certificates and listens: for HTTPS if this process has a certificate, and for HTTP otherwise. Tells
+/// systemd when the server answers.
+pub async fn open(address: SocketAddr, config: &Config) -> Result<(Listener, Tls), ServiceError> {
+    let tls = config.tls.load()?;
+    let socket = bind(address).await?;
+    task::spawn(systemd::notify(config.local_url(socket.local_addr().unwrap_or(address))));
+    Ok((with_hosts(Listener::new(socket, &tls), config), tls))
+}
+
+/// Opens a socket.
+pub async fn bind(address: SocketAddr) -> Result<TcpListener, ServiceError> {
+    TcpListener::bind(address).await.map_err(|source| ServiceError::Listen { address, source })
+}
+
+/// Returns the address of a listener.
+pub fn address(listener: &Listener) -> Result<SocketAddr, ServiceError> {
+    listener.local_addr().map_err(ServiceError::system("learn its own address"))
+}
+
+/// Lets a listener answer under the configured host names, and under any name if a request has the token.
+pub fn with_hosts(listener: Listener, config: &Config) -> Listener {
+    listener.with_hosts(config.hosts()).with_token(config.api.bearer().ok())
+}
+
+/// Serves health and metrics until `work` is done, and returns its result. Returns none if `shutdown` came first.
+pub async fn serve_meanwhile<T>(
+    work: impl Future<Output = T>,
+    health: &Health,
+    listener: Listener,
+    shutdown: &CancellationToken,
+) -> Result<Option<(T, Listener)>, ServiceError> {
+    // Both listeners share a socket, so no connection is refused when the role's own server takes over.
+    let (listener, preliminary) = listener.split().map_err(ServiceError::system("share a socket"))?;
+    let done = CancellationToken::new();
+    let server = serve_operations(preliminary, health, done.clone());
+    let result = shutdown.run_until_cancelled(work).await;
+    done.cancel();
+    finish(server).await?;
+    Ok(result.map(|result| (result, listener)))
+}
+
+/// Serves health and metrics for a role without an HTTP server of its own.
+pub fn serve_operations(
+    listener: Listener,
+    health: &Health,
+    shutdown: CancellationToken,
+) -> JoinHandle<io::Result<()>> {
+    task::spawn(serve(listener, operations(health), shutdown))
+}
+
+/// Waits until a server has stopped.
+pub async fn finish(server: JoinHandle<io::Result<()>>) -> Result<(), ServiceError> {
+    server.await.map_err(ServiceError::Part)?.map_err(ServiceError::system("serve HTTP"))
+}

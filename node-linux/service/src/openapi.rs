@@ -1,0 +1,204 @@
+//! Builds OpenAPI 3.1 documents.
+//!
+//! Each module with routes has a function `describe` beside them. Schemas and their descriptions are derived from the
+//! types that the handlers read and write. `tests/browser/api.py` fails if a route is missing or behaves differently.
+
+use schemars::{JsonSchema, SchemaGenerator, generate::SchemaSettings};
+use serde_json::{Map, Value, json};
+use symphony_adapters::http::{
+    Problem,
+    api::{FORMAT, FORMAT_HEADER},
+    health::Report,
+    pipeline::PipelineReport,
+    problem,
+};
+
+const JSON: &str = "application/json";
+
+/// Returns the document of a server with these groups of operations, and with those that all servers have.
+pub fn document(title: &str, description: &str, mut groups: Vec<(&str, Vec<Operation>)>) -> Value {
+    groups.push(("Monitoring", describe()));
+    let tags: Vec<_> = groups.iter().map(|(name, _)| json!({ "name": name })).collect();
+    let (mut paths, mut schemas) = (json!({}), Map::new());
+    for (tag, operations) in groups {
+        for mut operation in operations {
+            set(&mut operation.object, &["tags"], json!([tag]));
+            set(&mut operation.object, &["parameters"], operation.parameters.into());
+            set(&mut paths, &[&operation.path, operation.method], operation.object);
+            schemas.append(&mut operation.schemas.take_definitions(true));
+        }
+    }
+    json!({
+        "openapi": "3.1.0",
+        "info": { "title": title, "description": description, "version": env!("CARGO_PKG_VERSION") },
+        "tags": tags,
+        "paths": paths,
+        "components": {
+            "schemas": schemas,
+            "securitySchemes": { "token": { "type": "http", "scheme": "bearer", "description": "`api.token`" } },
+        },
+    })
+}
+
+/// One method of one path.
+pub struct Operation {
+    method: &'static str,
+    path: String,
+    object: Value,
+    parameters: Vec<Value>,
+    /// Collects the schemas that the operation refers to.
+    schemas: SchemaGenerator,
+}
+
+impl Operation {
+    /// Returns an operation that reads, and answers 200 with a `T`.
+    pub fn get<T: JsonSchema>(path: &str, summary: &str) -> Self {
+        Self::new("get", path, summary).returns::<T>(200, "Success.")
+    }
+
+    /// Returns an operation that needs the token, and answers 200 with a `T`.
+    pub fn change<T: JsonSchema>(method: &'static str, path: &str, summary: &str) -> Self {
+        Self::new(method, path, summary).needs_token().returns::<T>(200, "Success.")
+    }
+
+    /// Returns an operation with only the errors that every request can have.
+    pub fn new(method: &'static str, path: &str, summary: &str) -> Self {
+        let words = path.split(|letter: char| !letter.is_alphanumeric()).filter(|word| !word.is_empty());
+        let id = words.fold(method.to_owned(), |id, word| format!("{id}_{word}"));
+        let object = json!({ "operationId": id, "summary": summary });
+        Self { method, path: path.to_owned(), object, parameters: Vec::new(), schemas: generator() }
+            .fails(400, "The request is malformed.")
+            .fails(403, "The host name is not in `api.hosts`.")
+            .fails(503, "Try again later.")
+    }
+
+    pub fn needs_token(mut self) -> Self {
+        set(&mut self.object, &["security"], json!([{ "token": [] }]));
+        self.fails(401, "The token is missing or wrong.")
+    }
+
+    pub fn deprecated(mut self) -> Self {
+        set(&mut self.object, &["deprecated"], true.into());
+        self
+    }
+
+    /// Adds a parameter of the path.
+    pub fn segment<T: JsonSchema>(self, name: &str, description: &str) -> Self {
+        self.parameter::<T>("path", name, description).fails(404, "It does not exist.")
+    }
+
+    /// Adds a parameter. `place` is `path`, `header` or `query`. Only that of a query is optional.
+    pub fn parameter<T: JsonSchema>(mut self, place: &str, name: &str, description: &str) -> Self {
+        let schema = self.schema::<T>();
+        let required = place != "query";
+        let parameter =
+            json!({ "in": place, "name": name, "required": required, "description": description, "schema": schema });
+        self.parameters.push(parameter);
+        self
+    }
+
+    /// Adds the fields of `T` as parameters of the query.
+    pub fn query<T: JsonSchema>(mut self) -> Self {
+        let query = T::json_schema(&mut self.schemas).into();
+        for (name, field) in members(&query, "properties") {
+            let mut schema = field.as_object().cloned().unwrap_or_default();
+            let description = schema.remove("description").unwrap_or_else(|| "".into());
+            // A query cannot hold null.
+            schema.retain(|_, value| !value.is_null());
+            schema.extend(elements(field, "type").next().map(|kind| ("type".to_owned(), kind.clone())));
+            let required = elements(&query, "required").any(|required| required == name);
+            let parameter = json!({ "in": "query", "name": name, "required": required, "description": description, "schema": schema });
+            self.parameters.push(parameter);
+        }
+        self
+    }
+
+    /// Adds a request body in JSON.
+    pub fn takes<T: JsonSchema>(mut self) -> Self {
+        let schema = self.schema::<T>();
+        self.takes_media(JSON, schema)
+    }
+
+    pub fn takes_media(mut self, media_type: &str, schema: Value) -> Self {
+        set(&mut self.object, &["requestBody", "required"], true.into());
+        set(&mut self.object, &["requestBody", "content", media_type, "schema"], schema);
+        self.parameters.push(json!({
+            "in": "header",
+            "name": FORMAT_HEADER,
+            "required": false,
+            "description": "Format of the body; 1 if it is missing. Unknown fields are ignored with a warning.",
+            "schema": { "type": "integer", "minimum": 1, "maximum": FORMAT },
+        }));
+        self.fails(400, &format!("The request is malformed, or has a later format: type `{}`.", Problem::LATER_FORMAT))
+            .fails(413, "The body is too large.")
+            .fails(415, "The body has another media type.")
+            .fails(422, "A value in the body is invalid.")
+    }
+
+    /// Adds a response in JSON.
+    pub fn returns<T: JsonSchema>(mut self, status: u16, description: &str) -> Self {
+        let schema = self.schema::<T>();
+        self.answers(status, description).content(status, JSON, schema)
+    }
+
+    /// Adds the response 200 with a body that has no schema.
+    pub fn returns_media(self, media_type: &str) -> Self {
+        self.answers(200, "Success.").content(200, media_type, json!({}))
+    }
+
+    /// Adds a response with a [`Problem`].
+    pub fn fails(mut self, status: u16, description: &str) -> Self {
+        let schema = self.schema::<Problem>();
+        self.answers(status, description).content(status, problem::CONTENT_TYPE, schema)
+    }
+
+    /// Adds a response without a body.
+    pub fn answers(mut self, status: u16, description: &str) -> Self {
+        set(&mut self.object, &["responses", &status.to_string(), "description"], description.into());
+        self
+    }
+
+    fn content(mut self, status: u16, media_type: &str, schema: Value) -> Self {
+        set(&mut self.object, &["responses", &status.to_string(), "content", media_type, "schema"], schema);
+        self
+    }
+
+    /// Returns the schema of `T`, or a reference to it.
+    fn schema<T: JsonSchema>(&mut self) -> Value {
+        self.schemas.subschema_for::<T>().into()
+    }
+}
+
+/// Returns the members of the object `parent[name]`.
+pub fn members<'a>(parent: &'a Value, name: &str) -> impl Iterator<Item = (&'a String, &'a Value)> {
+    parent.get(name).and_then(Value::as_object).into_iter().flatten()
+}
+
+/// Returns the elements of the array `parent[name]`.
+pub fn elements<'a>(parent: &'a Value, name: &str) -> impl Iterator<Item = &'a Value> {
+    parent.get(name).and_then(Value::as_array).into_iter().flatten()
+}
+
+/// Describes the routes that web nodes and managers share.
+fn describe() -> Vec<Operation> {
+    vec![
+        Operation::get::<PipelineReport>("/v1/pipeline", "Report on each stage of the pipeline"),
+        Operation::get::<Report>("/readyz", "Check that the process accepts work")
+            .returns::<Report>(503, "It does not."),
+        Operation::new("get", "/healthz", "Check that the process runs").returns_media("text/plain"),
+        Operation::new("get", "/metrics", "Get the metrics for Prometheus").returns_media("text/plain"),
+        Operation::new("get", "/openapi.json", "Get this document").returns_media(JSON),
+    ]
+}
+
+fn generator() -> SchemaGenerator {
+    SchemaSettings::draft2020_12().with(|settings| settings.definitions_path = "/components/schemas".into()).into()
+}
+
+/// Sets a nested member, and creates the objects on the way to it.
+fn set(target: &mut Value, path: &[&str], value: Value) {
+    match (path.split_first(), target.as_object_mut()) {
+        (Some((name, rest)), Some(object)) => set(object.entry(*name).or_insert_with(|| json!({})), rest, value),
+        _ => *target = value,
+    }
+}

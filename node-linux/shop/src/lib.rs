@@ -1,0 +1,29 @@
+//! Role `shop`: a demonstration shop to scrape.
+//!
+//! This crate is a part of the program `symphony`. Only that is an interface: names here may change in any release.
+
+mod catalogue;
+mod conditional;
+mod image;
+mod json_ld;
+mod listing;
+mod page;
+mod price;
+mod product;
+mod server;
+mod sitemap;
+#[cfg(test)]
+mod tests;
+mod words;
+
+use symphony_config::Config;
+use symphony_service::{ServiceError, listen};
+use tokio_util::sync::CancellationToken;
+
+pub use server::{serve, site};
+
+/// Runs the role until `shutdown`.
+pub async fn run(config: Config, shutdown: CancellationToken) -> Result<(), ServiceError> {
+    let (listener, _) = listen::open(config.shop.listen, &config).await?;
+    serve(listener, config.shop, shutdown).await.map_err(ServiceError::system("serve HTTP"))
+}

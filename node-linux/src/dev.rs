@@ -1,0 +1,185 @@
+//! Role `dev`: runs the whole pipeline in one process, with three web nodes that elect a leader over UDP.
+
+mod buttons;
+mod control;
+mod data;
+mod error;
+mod nodes;
+mod once;
+pub(crate) mod plan;
+mod report;
+mod sites;
+mod stalls;
+
+use std::{future::Future, sync::Arc, time::Instant};
+
+use futures_util::TryFutureExt as _;
+use symphony_adapters::{
+    broker::{Broker as _, embedded::EmbeddedBroker},
+    database::Database,
+    http::{self, Health, Listener},
+    secret::create_private_files,
+};
+use symphony_cluster::election;
+use symphony_config::{Config, RetentionPolicy, SiteSettings};
+use symphony_pipeline::{
+    PipelineError,
+    manager::{ManagerRole, mailer},
+};
+use symphony_scraper::{self as scraper, LatestFindings, Progress, ScrapeError, Wiring, role::FtpUpload};
+use symphony_service::{ServiceError, listen};
+use symphony_shop as shop;
+use tokio::{net::TcpListener, sync::watch, task::JoinSet};
+use tokio_util::sync::CancellationToken;
+
+use crate::cli::roles::DevOptions;
+use error::DevError;
+use nodes::Nodes;
+use plan::Plan;
+
+pub(crate) async fn run(
+    options: &DevOptions,
+    config: Config,
+    sites: Vec<SiteSettings>,
+    policy: RetentionPolicy,
+    shutdown: CancellationToken,
+) -> Result<(), DevError> {
+    let started = Instant::now();
+    // Other users must not read the data.
+    create_private_files();
+    let mut plan = Plan::make(&options.data, config).await?;
+    sites::choose(&mut plan, &options.addresses, sites);
+    if options.once {
+        // A second run would count the same items again.
+        plan.config.scraper.every = None;
+        plan.sites.iter_mut().for_each(|site| site.every = None);
+        plan.config.manager.ftp_every = plan.config.manager.ftp_every.min(once::LISTING_INTERVAL);
+    }
+    if !options.json {
+        report::print_table(&plan);
+    }
+    let stop = CancellationToken::new();
+    let mut parts = JoinSet::new();
+    let pipeline = Arc::new(start(plan, policy, &mut parts, &stop).await?);
+    if !options.json {
+        spawn(&mut parts, report::print_events(pipeline.clone(), !options.once, stop.clone()));
+    }
+    let watch = data::Watch::start(&options.data)?;
+    let result = tokio::select! {
+        () = shutdown.cancelled() => Ok(()),
+        () = watch.until_lost() => Ok(()),
+        passed = once::pass(&pipeline, started, options) => passed,
+        ended = parts.join_next() => ended.map_or(Ok(()), |ended| ended.unwrap_or_else(|error| Err(part_failed(error)))),
+    };
+    // Stop the nodes last, so that the leader can store what is in flight.
+    stop.cancel();
+    // If the data were deleted, every other error follows from that.
+    let mut result = watch.check().and(result);
+    while let Some(ended) = parts.join_next().await {
+        result = result.and(ended.unwrap_or_else(|error| Err(part_failed(error))));
+    }
+    pipeline.nodes.stop_all().await;
+    pipeline.broker.close().await;
+    pipeline.database.close().await;
+    result
+}
+
+/// The running pipeline.
+struct Pipeline {
+    nodes: Arc<Nodes>,
+    broker: Arc<EmbeddedBroker>,
+    database: Database,
+    progress: watch::Receiver<Progress>,
+    findings: watch::Receiver<LatestFindings>,
+    /// Cancelled when a single run of the scraper has uploaded its files.
+    scraped: CancellationToken,
+    /// Health of the manager.
+    health: Health,
+}
+
+/// Starts every part as a task, until `stop`.
+async fn start(
+    plan: Plan,
+    policy: RetentionPolicy,
+    parts: &mut JoinSet<Result<(), DevError>>,
+    stop: &CancellationToken,
+) -> Result<Pipeline, DevError> {
+    // The parts talk over loopback without encryption. Sites may be on other machines.
+    let tls = plan.config.tls.client().map_err(ServiceError::from)?;
+    // Opening the queue and the database migrates them, so the checks that could refuse the start come first.
+    let mailer = mailer(&plan.config.mail, &tls)?;
+    for node in plan.nodes.values() {
+        election::prepare(&node.config.node).await?;
+    }
+    let broker = Arc::new(EmbeddedBroker::open(plan.config.broker.url.expose(), &plan.config.broker.queue).await?);
+    plan.write_token()?;
+    let Plan { config, sites, nodes, shop, ftp, manager, control, addresses, .. } = plan;
+    let database = Database::open_with_tls(config.database.url.expose(), &tls).await?;
+
+    let called = |socket: TcpListener| listen::with_hosts(Listener::from(socket), &config);
+    let manager = called(manager);
+    let shop = shop::serve(called(shop), config.shop.clone(), stop.clone());
+    spawn(parts, shop.map_err(ServiceError::system("serve the shop")));
+    let ftp_stop = stop.clone();
+    spawn::<DevError>(parts, async move {
+        ftp.serve(ftp_stop).await;
+        Ok(())
+    });
+    let bearer = config.api.bearer().map_err(PipelineError::from)?;
+    let nodes = Arc::new(Nodes::new(
+        nodes,
+        tls.clone(),
+        policy.clone(),
+        format!("http://{}", addresses.control),
+        buttons::csrf(&bearer),
+    ));
+    nodes.start_all().await?;
+    let (progress, seen) = watch::channel(Progress::default());
+    let routes = control::routes(nodes.clone(), bearer.clone())
+        .merge(buttons::routes(nodes.clone(), bearer.clone(), format!("http://{}/app/cluster", addresses.manager)))
+        .merge(scraper::progress::stages::routes(seen.clone()));
+    let control = http::serve(called(control), routes, stop.clone());
+    spawn(parts, control.map_err(ServiceError::system("serve the control")));
+
+    let upload = Arc::new(FtpUpload::new(&config.ftp, &tls));
+    let health = Health::new();
+    let role = ManagerRole {
+        settings: config.manager,
+        ftp: Some(config.ftp),
+        broker: broker.clone(),
+        database: database.clone(),
+        mailer,
+        bearer,
+        tls: tls.clone(),
+        health: health.clone(),
+        retention: config.retention,
+    };
+    spawn(parts, role.run_with(manager, policy, stop.clone()).map_err(PipelineError::from));
+
+    let (findings, told) = watch::channel(LatestFindings::new());
+    let wiring = Wiring { tls, broker: broker.clone(), upload, progress, findings, shutdown: stop.clone() };
+    let (stop, scraped) = (stop.clone(), CancellationToken::new());
+    let ended = scraped.clone();
+    spawn::<DevError>(parts, async move {
+        match scraper::run_wired(&config.scraper, &sites, wiring).await {
+            // The findings tell of a site that has failed, after the items of the others are stored.
+            Ok(()) | Err(ScrapeError::Unreachable { .. } | ScrapeError::NoItems { .. }) => ended.cancel(),
+            Err(error) => return Err(error.into()),
+        }
+        // The other parts still deliver what was scraped.
+        stop.cancelled().await;
+        Ok(())
+    });
+    Ok(Pipeline { nodes, broker, database, progress: seen, findings: told, scraped, health })
+}
+
+fn spawn<E: Into<DevError> + 'static>(
+    parts: &mut JoinSet<Result<(), DevError>>,
+    part: impl Future<Output = Result<(), E>> + Send + 'static,
+) {
+    parts.spawn(part.err_into());
+}
+
+fn part_failed(error: tokio::task::JoinError) -> DevError {
+    ServiceError::Part(error).into()
+}

@@ -1,0 +1,148 @@
+//! `dev --once`: waits for a full pass of the pipeline, and prints its figures.
+
+use std::{
+    fs,
+    time::{Duration, Instant},
+};
+
+use serde::Serialize;
+use symphony_adapters::{database::Counts, driver::Status, unix_time::now_ms};
+use symphony_scraper::Severity;
+
+use super::{Pipeline, report};
+use crate::{cli::roles::DevOptions, dev::DevError, output};
+
+/// Longest time after the scrape in which nothing arrives.
+const STALL_MAX: Duration = Duration::from_secs(300);
+
+/// Most files whose time of storing is checked.
+const FILES_CHECKED_MAX: u32 = 50;
+
+/// Time between checks.
+const LOOK_INTERVAL: Duration = Duration::from_millis(50);
+
+/// Time between listings of the FTP server. A file is fetched when two listings show it unchanged.
+pub(super) const LISTING_INTERVAL: Duration = Duration::from_millis(100);
+
+/// Figures of a full pass.
+#[derive(Debug, Serialize)]
+struct Pass {
+    /// Whether every page was read.
+    complete: bool,
+    leader: u16,
+    term: u64,
+    items_scraped: u64,
+    items_stored: u64,
+    files_delivered: u64,
+    mails: u64,
+    elapsed_ms: u128,
+    peak_rss_mb: u64,
+}
+
+/// Returns when the site is scraped, every item stored, the file delivered and the mail written; never without
+/// `--once`.
+pub(super) async fn pass(pipeline: &Pipeline, started: Instant, options: &DevOptions) -> Result<(), DevError> {
+    if !options.once {
+        return std::future::pending().await;
+    }
+    let started_at_ms = now_ms().saturating_sub_unsigned(started.elapsed().as_millis().try_into().unwrap_or(u64::MAX));
+    pipeline.scraped.cancelled().await;
+    for warning in report::findings(pipeline, |severity| severity == Severity::Warning) {
+        output::complain(format_args!("warning: {warning}"));
+    }
+    let fault = fault(pipeline);
+    if let (Some(fault), 0) = (&fault, pipeline.progress.borrow().totals.items_seen) {
+        return Err(DevError::Partial(fault.clone()));
+    }
+    let mut last = (Vec::new(), Instant::now());
+    let (leader, counts) = loop {
+        let leader = pipeline.nodes.leader();
+        let (mut missing, counts) = match look(pipeline, started_at_ms).await {
+            Ok((missing, counts)) => (missing, Some(counts)),
+            Err(error) => (vec![format!("the answer of queue or database ({error})")], None),
+        };
+        missing.extend(leader.is_none().then(|| "a leader".to_owned()));
+        if missing.is_empty()
+            && let (Some(leader), Some(counts)) = (leader, counts)
+        {
+            break (leader, counts);
+        }
+        if missing != last.0 {
+            last = (missing, Instant::now());
+        } else if last.1.elapsed() > STALL_MAX {
+            return Err(DevError::Incomplete { seconds: STALL_MAX.as_secs(), missing: missing.join(", ") });
+        }
+        tokio::time::sleep(LOOK_INTERVAL).await;
+    };
+    print(&figures(pipeline, &leader, &counts, started), options.json);
+    fault.map_or(Ok(()), |fault| Err(DevError::Partial(fault)))
+}
+
+/// Returns why a site is broken or was cut by a limit, if one is.
+fn fault(pipeline: &Pipeline) -> Option<String> {
+    let faults = report::findings(pipeline, |severity| severity != Severity::Warning);
+    (!faults.is_empty()).then(|| faults.join("; "))
+}
+
+/// Returns what has not arrived yet, for people, and the counts. Those include what earlier passes have stored.
+async fn look(pipeline: &Pipeline, started_at_ms: i64) -> Result<(Vec<String>, Counts), DevError> {
+    let totals = pipeline.progress.borrow().totals;
+    // Each step is read after the one that feeds it.
+    let unsettled = pipeline.broker.unsettled().await?;
+    let uploaded = totals.files_uploaded.min(FILES_CHECKED_MAX.into());
+    let latest = pipeline.database.files(None, Some(FILES_CHECKED_MAX)).await?.rows;
+    let delivered = latest.iter().filter(|file| file.stored_at_ms >= started_at_ms).count() as u64;
+    let counts = pipeline.database.counts().await?;
+    let scraped = totals.items_seen.saturating_sub(totals.items_refused);
+    let missing = [
+        ("items", unsettled.max(scraped.saturating_sub(counts.items))),
+        ("files", uploaded.saturating_sub(delivered).max(totals.files_uploaded.saturating_sub(counts.files))),
+        ("mails", counts.mails_waiting.max(u64::from(counts.mails_sent == 0))),
+    ];
+    let missing = missing.into_iter().filter(|(_, count)| *count > 0).map(|(what, count)| format!("{count} {what}"));
+    Ok((missing.collect(), counts))
+}
+
+fn figures(pipeline: &Pipeline, leader: &Status, counts: &Counts, started: Instant) -> Pass {
+    let totals = pipeline.progress.borrow().totals;
+    Pass {
+        complete: totals.errors == 0 && fault(pipeline).is_none(),
+        leader: leader.id.0,
+        term: leader.term,
+        items_scraped: totals.items_seen,
+        items_stored: counts.items,
+        files_delivered: counts.files,
+        mails: counts.mails_sent,
+        elapsed_ms: started.elapsed().as_millis(),
+        peak_rss_mb: peak_rss_mb().unwrap_or(0),
+    }
+}
+
+/// The figures are the result of the command, so they go to standard output.
+#[expect(clippy::print_stdout, reason = "the command's result")]
+fn print(pass: &Pass, json: bool) {
+    match serde_json::to_string(pass) {
+        Ok(text) if json => println!("{text}"),
+        _ => println!(
+            "\none {} pass in {:.1} s: {} items scraped, {} stored, {} files delivered, {} mails; leader {}, term {}, \
+             {} MB at most",
+            if pass.complete { "full" } else { "partial" },
+            f64::from(u32::try_from(pass.elapsed_ms).unwrap_or(u32::MAX)) / 1000.0,
+            pass.items_scraped,
+            pass.items_stored,
+            pass.files_delivered,
+            pass.mails,
+            pass.leader,
+            pass.term,
+            pass.peak_rss_mb,
+        ),
+    }
+}
+
+/// Returns the largest resident set of this process so far, in MB.
+fn peak_rss_mb() -> Option<u64> {
+    let status = fs::read_to_string("/proc/self/status").ok()?;
+    let line = status.lines().find_map(|line| line.strip_prefix("VmHWM:"))?;
+    let kilobytes: u64 = line.trim().trim_end_matches("kB").trim().parse().ok()?;
+    Some(kilobytes / 1024)
+}

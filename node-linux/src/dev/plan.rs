@@ -1,0 +1,261 @@
+//! Chooses the addresses of all parts: the default ports, or free ones if those are taken.
+
+use std::{
+    collections::BTreeMap,
+    fs,
+    io::{self, Write as _},
+    net::{Ipv4Addr, SocketAddr, UdpSocket},
+    os::unix::fs::OpenOptionsExt as _,
+    path::{Path, PathBuf},
+    time::Duration,
+};
+
+use symphony_adapters::ftp_server::FtpServer;
+use symphony_cluster::{election::ElectionError, keys};
+use symphony_config::{self as config, Config, Member, MemberKind, Secret, SiteSettings};
+use symphony_pipeline::PipelineError;
+use symphony_service::{ServiceError, listen};
+use tokio::net::{TcpListener, TcpSocket};
+
+use super::{DevError, data};
+
+/// Web nodes, by id.
+const NODES: [u16; 3] = [1, 2, 3];
+
+/// Time between checks of the FTP server. It is short, because somebody is watching.
+const FTP_EVERY: Duration = Duration::from_secs(1);
+
+/// File in the data folder with the API token of this run.
+pub(crate) const TOKEN_FILE: &str = "api.token";
+/// File in the data folder with the URLs of the web nodes, one on each line, for commands such as `symphony status`.
+pub(crate) const URLS_FILE: &str = "node-urls";
+
+/// Default time between price changes, which is short for the demonstration.
+const PRICE_CHANGE_EVERY: Duration = Duration::from_secs(20);
+
+/// Most ports that are tried for each address of a web node, and the distance between them. None is an ephemeral port,
+/// because the node must get it back after a stop.
+const PORTS_TRIED_MAX: u16 = 100;
+const PORTS_APART: u16 = 100;
+
+/// Configuration of a web node.
+pub(super) struct PlannedNode {
+    pub(super) config: Config,
+    pub(super) address: SocketAddr,
+    /// Reserves the address until the first start.
+    pub(super) listener: TcpListener,
+    pub(super) held: HeldPorts,
+}
+
+/// Reserves the ports of a stopped node against other `dev` processes. The ports themselves must stay closed, so that
+/// nothing answers there and the node can bind them again. Instead, every `dev` process binds the same port number in
+/// the other protocol (UDP for TCP, TCP for UDP).
+pub(super) struct HeldPorts {
+    _of_web: UdpSocket,
+    _of_election: TcpSocket,
+}
+
+/// The reserved sockets and the configuration.
+pub(super) struct Plan {
+    pub(super) data: PathBuf,
+    /// API token.
+    pub(super) token_file: PathBuf,
+    pub(super) config: Config,
+    /// The sites to scrape.
+    pub(super) sites: Vec<SiteSettings>,
+    pub(super) nodes: BTreeMap<u16, PlannedNode>,
+    pub(super) shop: TcpListener,
+    pub(super) ftp: FtpServer,
+    pub(super) manager: TcpListener,
+    pub(super) control: TcpListener,
+    pub(super) addresses: Addresses,
+}
+
+/// For people to read.
+pub(super) struct Addresses {
+    pub(super) shop: SocketAddr,
+    pub(super) ftp: SocketAddr,
+    pub(super) manager: SocketAddr,
+    pub(super) control: SocketAddr,
+}
+
+impl Plan {
+    /// Takes shop and manager from the configuration, and puts everything else on this machine.
+    pub(super) async fn make(data: &Path, mut config: Config) -> Result<Self, DevError> {
+        data::prepare(data)?;
+        let shop = take(8093).await?;
+        let manager = take(8000).await?;
+        let control = take(8099).await?;
+        let web = [hold_web(8081).await?, hold_web(8082).await?, hold_web(8083).await?];
+
+        config.broker.url = Secret::from(sqlite(data, "queue.db"));
+        config.database.url = Secret::from(sqlite(data, "symphony.db"));
+        config.mail.url = Some(Secret::from(format!("file:{}", data.join("mail").display())));
+        if config.mail.to.is_empty() {
+            config.mail.to = vec!["you@localhost".into()];
+        }
+
+        config.api.token = Secret::from(random_secret().map_err(ServiceError::system("get random bytes"))?);
+        config.ftp_server.password = Secret::from(random_secret().map_err(ServiceError::system("get random bytes"))?);
+        config.ftp_server.root = data.join("ftp");
+        (config.ftp_server.passive_port_min, config.ftp_server.passive_port_max) = (0, 0);
+        let ftp = bind_ftp(&mut config).await?;
+        config.ftp.address = ftp.local_address().to_string();
+        config.ftp.tls = config::FtpTls::None;
+        config.ftp.user.clone_from(&config.ftp_server.user);
+        config.ftp.password = config.ftp_server.password.clone();
+
+        let addresses = Addresses {
+            shop: address(&shop)?,
+            ftp: ftp.local_address(),
+            manager: address(&manager)?,
+            control: address(&control)?,
+        };
+        if config.shop.price_change_every == config::Shop::default().price_change_every {
+            config.shop.price_change_every = PRICE_CHANGE_EVERY;
+        }
+        config.scraper.state = data.join("scraper");
+        config.manager.ftp_every = config.manager.ftp_every.min(FTP_EVERY);
+        config.manager.scrapers = vec![format!("http://{}", addresses.control)];
+        config.manager.web.clear();
+        for (listener, _) in &web {
+            config.manager.web.push(format!("http://{}", address(listener)?));
+        }
+        config.web.managers = vec![format!("http://{}", addresses.manager)];
+        let nodes = plan_nodes(data, &mut config, web)?;
+        Ok(Self {
+            data: data.to_owned(),
+            config,
+            sites: Vec::new(),
+            nodes,
+            shop,
+            ftp,
+            manager,
+            control,
+            addresses,
+            token_file: data.join(TOKEN_FILE),
+        })
+    }
+
+    /// Writes the token and the URLs of this run. Call it when it is certain that no other process uses the data.
+    pub(super) fn write_token(&self) -> Result<(), DevError> {
+        let unusable = |source| DevError::Data { folder: self.data.clone(), source };
+        write_secret(&self.data.join(URLS_FILE), &self.config.manager.web.join("\n")).map_err(unusable)?;
+        write_secret(&self.token_file, self.config.api.token.expose()).map_err(unusable)
+    }
+}
+
+fn plan_nodes(
+    data: &Path,
+    config: &mut Config,
+    web: [(TcpListener, UdpSocket); NODES.len()],
+) -> Result<BTreeMap<u16, PlannedNode>, DevError> {
+    config.node.cluster = "dev".into();
+    config.node.keys = data.join("cluster.keys");
+    if !config.node.keys.exists() {
+        keys::generate(&config.node.keys).map_err(ElectionError::from)?;
+    }
+    config.node.members.clear();
+    let mut elections = Vec::new();
+    for (id, url) in NODES.into_iter().zip(&config.manager.web) {
+        let usual = 7400 + id;
+        let refused = |source| ServiceError::Listen { address: loopback(usual), source };
+        let (address, held) = hold_election(usual).map_err(refused)?;
+        config.node.members.push(Member {
+            id,
+            address: address.to_string(),
+            url: Some(url.clone()),
+            kind: MemberKind::Voter,
+            priority: 0,
+        });
+        elections.push((address, held));
+    }
+    let mut nodes = BTreeMap::new();
+    for ((id, (listener, of_web)), (election, of_election)) in NODES.into_iter().zip(web).zip(elections) {
+        let address = address(&listener)?;
+        let mut config = config.clone();
+        config.node.id = id;
+        config.node.listen = election;
+        config.node.state = data.join(format!("node-{id}.state"));
+        config.web.listen = address;
+        let held = HeldPorts { _of_web: of_web, _of_election: of_election };
+        nodes.insert(id, PlannedNode { config, address, listener, held });
+    }
+    Ok(nodes)
+}
+
+/// Returns the default port, or any free one.
+async fn take(port: u16) -> Result<TcpListener, ServiceError> {
+    match listen::bind(loopback(port)).await {
+        Ok(listener) => Ok(listener),
+        Err(_) => listen::bind(loopback(0)).await,
+    }
+}
+
+async fn bind_ftp(config: &mut Config) -> Result<FtpServer, PipelineError> {
+    config.ftp_server.listen = loopback(2121);
+    if let Ok(server) = FtpServer::bind(config::ftp_server(&config.ftp_server)).await {
+        return Ok(server);
+    }
+    config.ftp_server.listen = loopback(0);
+    Ok(FtpServer::bind(config::ftp_server(&config.ftp_server)).await?)
+}
+
+/// Binds the default port of a web node, or the next free one. Also returns its reservation.
+async fn hold_web(usual: u16) -> Result<(TcpListener, UdpSocket), DevError> {
+    let hold = async |port| {
+        let listener = listen::bind(loopback(port)).await?;
+        let address = loopback(port);
+        let of_web = UdpSocket::bind(address).map_err(|source| ServiceError::Listen { address, source })?;
+        Ok((listener, of_web))
+    };
+    let mut held = hold(usual).await;
+    for number in 1..PORTS_TRIED_MAX {
+        if held.is_ok() {
+            break;
+        }
+        held = hold(usual + number * PORTS_APART).await;
+    }
+    held
+}
+
+/// Returns the default UDP address of a node, or the next free one, with its reservation.
+fn hold_election(usual: u16) -> io::Result<(SocketAddr, TcpSocket)> {
+    let hold = |port| {
+        let held = TcpSocket::new_v4()?;
+        held.bind(loopback(port))?;
+        UdpSocket::bind(loopback(port))?;
+        Ok((loopback(port), held))
+    };
+    (1..PORTS_TRIED_MAX)
+        .fold(hold(usual), |held, number| held.or_else(|_: io::Error| hold(usual + number * PORTS_APART)))
+}
+
+fn address(listener: &TcpListener) -> Result<SocketAddr, ServiceError> {
+    listener.local_addr().map_err(ServiceError::system("learn its own address"))
+}
+
+fn loopback(port: u16) -> SocketAddr {
+    SocketAddr::from((Ipv4Addr::LOCALHOST, port))
+}
+
+fn sqlite(data: &Path, name: &str) -> String {
+    format!("sqlite:{}", data.join(name).display())
+}
+
+/// Writes a file that only its owner can read.
+fn write_secret(path: &Path, secret: &str) -> io::Result<()> {
+    // Delete it first: an existing file would keep its mode.
+    match fs::remove_file(path) {
+        Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
+        _ => {}
+    }
+    let mut file = fs::OpenOptions::new().write(true).create_new(true).mode(0o600).open(path)?;
+    file.write_all(secret.as_bytes())
+}
+
+fn random_secret() -> io::Result<String> {
+    let mut bytes = [0; 16];
+    getrandom::fill(&mut bytes).map_err(io::Error::other)?;
+    Ok(hex::encode(bytes))
+}

@@ -1,4 +1,0 @@
-//! What every role needs.
-
-pub(crate) mod error;
-pub(crate) mod listen;
