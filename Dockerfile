@@ -8,12 +8,13 @@ COPY .cargo .cargo
 COPY Cargo.toml Cargo.lock ./
 COPY core/Cargo.toml core/
 COPY core/compat/Cargo.toml core/compat/
+COPY model/Cargo.toml model/
 COPY adapters/Cargo.toml adapters/
 COPY node-linux/Cargo.toml node-linux/
 COPY node-linux/extract/Cargo.toml node-linux/extract/
 COPY tests/Cargo.toml tests/
 COPY tests/sim/Cargo.toml tests/sim/
-RUN for member in core core/compat adapters node-linux node-linux/extract tests tests/sim; do \
+RUN for member in core core/compat model adapters node-linux node-linux/extract tests tests/sim; do \
         mkdir $member/src && touch $member/src/lib.rs; done \
     && echo 'fn main() {}' | tee node-linux/src/main.rs tests/sim/src/main.rs \
     && sed -i '/^\[\[/,$d' adapters/Cargo.toml tests/Cargo.toml tests/sim/Cargo.toml
@@ -23,13 +24,14 @@ RUN --mount=type=cache,target=/usr/local/cargo/registry,sharing=locked \
 # Then the program. `touch` makes its sources newer than the empty ones. Packing the
 # relocations saves almost two megabytes.
 COPY core core
+COPY model model
 COPY adapters adapters
 COPY node-linux node-linux
 # For `symphony --version`: docker build --build-arg SYMPHONY_COMMIT=$(git rev-parse HEAD)
 ARG SYMPHONY_COMMIT
 RUN --mount=type=cache,target=/usr/local/cargo/registry,sharing=locked \
     --mount=type=cache,target=/build/target,sharing=locked \
-    find core adapters node-linux -name '*.rs' -exec touch {} + \
+    find core model adapters node-linux -name '*.rs' -exec touch {} + \
     && cargo rustc --locked --profile image -p symphony --bin symphony -- -C link-arg=-Wl,-z,pack-relative-relocs \
     && cp target/image/symphony /symphony
 

@@ -1,6 +1,5 @@
 //! HTTP servers, clients and the reverse proxy.
 
-pub mod api;
 pub mod bearer;
 pub mod client;
 mod connections;
@@ -9,11 +8,17 @@ pub mod health;
 mod hosts;
 pub mod listener;
 pub mod metrics;
-pub mod pipeline;
 pub mod problem;
 pub mod proxy;
 pub mod server;
 pub mod target;
+
+/// Headers and bodies of the HTTP API: see [`symphony_model::api`].
+pub mod api {
+    pub use symphony_model::api::*;
+
+    pub use crate::compat::names::api::*;
+}
 
 pub use crate::compat::names::bearer::*;
 pub use bearer::{Bearer, BearerError, require_token, require_token_to_change};
@@ -23,3 +28,4 @@ pub use listener::Listener;
 pub use problem::Problem;
 pub use proxy::{Proxy, ProxyError};
 pub use server::{operations, serve};
+pub use symphony_model::pipeline;

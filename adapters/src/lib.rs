@@ -1,7 +1,7 @@
 //! Adapters between Symphony and the outside world: one module per protocol.
 //!
-//! An adapter knows its own protocol and the core's types, and no other adapter. Roles in `node-linux` wire adapters
-//! together.
+//! An adapter knows its own protocol, the types of `symphony-raft` and `symphony-model`, and no other adapter. Roles
+//! in `node-linux` wire adapters together.
 //!
 //! Each protocol is a feature, and all are on by default. A program that only needs a leader switches the others off:
 //!
@@ -24,11 +24,7 @@ pub mod ftp;
 pub mod ftp_server;
 #[cfg(feature = "http")]
 pub mod http;
-#[cfg(any(feature = "http", feature = "sql"))]
-pub mod item;
 pub mod lease;
-#[cfg(any(feature = "http", feature = "sql"))]
-pub mod records;
 pub mod secret;
 #[cfg(feature = "smtp")]
 pub mod smtp;
@@ -40,3 +36,6 @@ pub mod tls;
 #[cfg(feature = "udp")]
 pub mod udp;
 pub mod unix_time;
+
+#[cfg(any(feature = "http", feature = "sql"))]
+pub use symphony_model::{item, records};

@@ -6,8 +6,19 @@ use std::{
 };
 
 /// Top-level folders of the repository. Inline code that begins with one of them is taken as a path.
-const FOLDERS: [&str; 10] =
-    [".ci/", "adapters/", "contrib/", "core/", "deploy/", "docs/", "node-linux/", "node-mcu/", "tests/", ".github/"];
+const FOLDERS: [&str; 11] = [
+    ".ci/",
+    "adapters/",
+    "contrib/",
+    "core/",
+    "deploy/",
+    "docs/",
+    "model/",
+    "node-linux/",
+    "node-mcu/",
+    "tests/",
+    ".github/",
+];
 
 /// A page, by its path in the repository.
 pub(crate) struct Page {

@@ -4,7 +4,6 @@
 
 use serde::{Deserialize, Serialize};
 
-pub use crate::compat::names::api::*;
 use crate::records::{Incoming, Outcome};
 
 /// Request header: the term for which the request is made. A web node in another term answers 421.
@@ -14,7 +13,7 @@ pub const TERM_HEADER: &str = "symphony-term";
 pub const IDEMPOTENCY_KEY_HEADER: &str = "idempotency-key";
 
 /// Request header: the format of the body; 1 if it is missing. A server refuses a later format than its own with
-/// [`super::Problem::LATER_FORMAT`]. Added fields that a server may ignore need no new format.
+/// the problem `urn:symphony:problem:later-format`. Added fields that a server may ignore need no new format.
 pub const FORMAT_HEADER: &str = "symphony-format";
 
 /// The value of [`FORMAT_HEADER`] that this version sends, and the highest that it accepts.
