@@ -16,9 +16,10 @@ use axum::http::StatusCode;
 use serde::de::DeserializeOwned;
 use symphony_adapters::{
     driver::{Commander, Driver, Status, Tenure},
-    http::{ClientError, Health, Problem, WebClient, api::MemberInfo},
+    http::{ClientError, Health, Problem, WebClient},
     task,
 };
+use symphony_model::api::MemberInfo;
 use tokio::{
     sync::{Mutex, watch},
     time::Instant,

@@ -2,11 +2,9 @@
 
 use std::{fmt::Display, time::Duration};
 
-use symphony_adapters::{
-    database::Database,
-    http::pipeline::{Stage, StageName},
-};
+use symphony_adapters::database::Database;
 use symphony_cluster::operate::root_cause;
+use symphony_model::pipeline::{Stage, StageName};
 use tokio::time::timeout;
 
 /// Longest wait for one source of the report. All sources are asked at the same time.

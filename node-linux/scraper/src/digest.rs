@@ -4,7 +4,7 @@ use std::{fmt, num::NonZeroU64, str::FromStr};
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de::Error as _};
 use sha2::{Digest as _, Sha256};
-use symphony_adapters::item::Item;
+use symphony_model::item::Item;
 use url::Url;
 
 /// The first half of the SHA-256 of a value's JSON. It is written as 32 hexadecimal digits.

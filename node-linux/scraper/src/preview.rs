@@ -5,8 +5,9 @@ use std::{
     sync::{Arc, atomic::AtomicBool},
 };
 
-use symphony_adapters::{item::Item, tls::Tls, unix_time::now_ms};
+use symphony_adapters::{tls::Tls, unix_time::now_ms};
 use symphony_config::SiteSettings;
+use symphony_model::item::Item;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 use url::Url;

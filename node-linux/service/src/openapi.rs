@@ -5,12 +5,10 @@
 
 use schemars::{JsonSchema, SchemaGenerator, generate::SchemaSettings};
 use serde_json::{Map, Value, json};
-use symphony_adapters::http::{
-    Problem,
+use symphony_adapters::http::{Problem, health::Report, problem};
+use symphony_model::{
     api::{FORMAT, FORMAT_HEADER},
-    health::Report,
     pipeline::PipelineReport,
-    problem,
 };
 
 const JSON: &str = "application/json";

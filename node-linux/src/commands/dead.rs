@@ -4,14 +4,12 @@ use std::process::ExitCode;
 
 use clap::{Args, Subcommand};
 use serde::{Serialize, de::DeserializeOwned};
-use symphony_adapters::{
-    database::{DeadFile, DeadMail},
-    http::{
-        WebClient,
-        api::{Changed, DeadKind, DeadLetterInfo, DeadList},
-    },
-};
+use symphony_adapters::http::WebClient;
 use symphony_config::Sources;
+use symphony_model::{
+    api::{Changed, DeadKind, DeadLetterInfo, DeadList},
+    records::{DeadFile, DeadMail},
+};
 use symphony_pipeline::compat::dead_api::{Files, Letters, Mails, Replayed, Retried};
 
 use super::manager::{self, ManagerTarget, format_time};
@@ -208,7 +206,7 @@ fn message_id(letter: &DeadLetterInfo) -> String {
 
 #[cfg(test)]
 mod tests {
-    use symphony_adapters::database::FileState;
+    use symphony_model::records::FileState;
 
     use super::*;
 

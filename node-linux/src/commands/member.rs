@@ -3,11 +3,9 @@
 use std::process::ExitCode;
 
 use clap::{Args, Subcommand, ValueEnum};
-use symphony_adapters::http::{
-    ClientError, WebClient,
-    api::{MemberInfo, Members},
-};
+use symphony_adapters::http::{ClientError, WebClient};
 use symphony_config::{self as config, Sources};
+use symphony_model::api::{MemberInfo, Members};
 use url::Url;
 
 use super::{

@@ -5,9 +5,10 @@ use std::{collections::BTreeSet, fs, path::Path, process::ExitCode, time::Durati
 use clap::Args;
 use futures_util::{StreamExt as _, stream::FuturesUnordered};
 use serde::de::IgnoredAny;
-use symphony_adapters::http::{Bearer, ClientError, WebClient, api::Members};
+use symphony_adapters::http::{Bearer, ClientError, WebClient};
 use symphony_cluster::election::leader_search::LeaderSearch;
 use symphony_config::{Config, Sources};
+use symphony_model::api::Members;
 use tokio::time::{Instant, sleep};
 use url::Url;
 

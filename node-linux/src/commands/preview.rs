@@ -3,8 +3,8 @@
 use std::{fmt::Write as _, fs::File, io::Read as _, num::NonZeroUsize, path::Path, process::ExitCode};
 
 use clap::Args;
-use symphony_adapters::item::Item;
 use symphony_config::{self as config, Loaded, SiteSettings, Sources};
+use symphony_model::item::Item;
 use symphony_scraper::preview::{self, Preview, SAVED_SIZE_MAX};
 use url::Url;
 

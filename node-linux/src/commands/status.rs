@@ -10,14 +10,12 @@ use std::{
 use serde::Serialize;
 use serde_json::json;
 use symphony_adapters::{
-    http::{
-        ClientError, WebClient,
-        pipeline::{PipelineReport, StageName, StageState},
-    },
+    http::{ClientError, WebClient},
     unix_time::now_ms,
 };
 use symphony_cluster::operate::{ClusterReport, MemberReport, MemberState, format_span};
 use symphony_config::Sources;
+use symphony_model::pipeline::{PipelineReport, StageName, StageState};
 
 use super::{
     manager::{RequestError, explain, format_time, print_answer},

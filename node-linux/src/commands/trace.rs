@@ -3,11 +3,9 @@
 use std::{fmt::Write as _, process::ExitCode};
 
 use clap::Args;
-use symphony_adapters::http::{
-    ClientError, WebClient,
-    api::{TraceResponse, TraceStepKind},
-};
+use symphony_adapters::http::{ClientError, WebClient};
 use symphony_config::Sources;
+use symphony_model::api::{TraceResponse, TraceStepKind};
 use url::Url;
 
 use super::manager::{self, ManagerTarget, format_time};
@@ -80,7 +78,8 @@ fn name(step: TraceStepKind) -> &'static str {
 
 #[cfg(test)]
 mod tests {
-    use symphony_adapters::http::{Problem, api::TraceStep};
+    use symphony_adapters::http::Problem;
+    use symphony_model::api::TraceStep;
 
     use super::*;
 

@@ -6,7 +6,8 @@ use std::{
 };
 
 use serde::Serialize;
-use symphony_adapters::{database::Counts, driver::Status, unix_time::now_ms};
+use symphony_adapters::{driver::Status, unix_time::now_ms};
+use symphony_model::records::Counts;
 use symphony_scraper::Severity;
 
 use super::{Pipeline, report};

@@ -8,7 +8,8 @@ use std::{
     time::{Duration, Instant},
 };
 
-use symphony_adapters::{broker::Broker as _, database::Counts};
+use symphony_adapters::broker::Broker as _;
+use symphony_model::records::Counts;
 use symphony_scraper::Severity;
 use time::{OffsetDateTime, macros::format_description};
 

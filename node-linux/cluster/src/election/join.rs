@@ -3,11 +3,9 @@
 use std::{collections::BTreeSet, time::Duration};
 
 use futures_util::future::join_all;
-use symphony_adapters::http::{
-    ClientError, WebClient,
-    api::{MemberInfo, Members},
-};
+use symphony_adapters::http::{ClientError, WebClient};
 use symphony_config as config;
+use symphony_model::api::{MemberInfo, Members};
 use thiserror::Error;
 use tokio::time::sleep;
 

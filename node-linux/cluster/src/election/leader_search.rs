@@ -2,7 +2,8 @@
 
 use std::collections::VecDeque;
 
-use symphony_adapters::http::{ClientError, WebClient, api::Members};
+use symphony_adapters::http::{ClientError, WebClient};
+use symphony_model::api::Members;
 
 /// Remembers the members of every answer, because the first node may stop or be removed.
 pub struct LeaderSearch<'a> {

@@ -13,12 +13,10 @@ use axum::{
 use serde::Deserialize;
 use symphony_adapters::{
     driver::{ClusterView, DriverError, VALUE_MAX},
-    http::{
-        Problem,
-        api::{LeaderInfo, MemberInfo, Members},
-    },
+    http::Problem,
 };
 use symphony_config as config;
+use symphony_model::api::{LeaderInfo, MemberInfo, Members};
 use symphony_raft::{ChangeError, DocumentVersion, Member, MemberChange, MemberKind, NodeId};
 use symphony_service::{
     format::request::{self, JsonBody},

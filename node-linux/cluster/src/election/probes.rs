@@ -14,9 +14,10 @@ use axum::{
 use serde::Deserialize;
 use symphony_adapters::{
     driver::Status,
-    http::{Problem, api::LeaderInfo},
+    http::Problem,
     lease::{BootTime, Lease},
 };
+use symphony_model::api::LeaderInfo;
 use symphony_service::openapi::Operation;
 use tokio::sync::watch;
 

@@ -6,10 +6,11 @@ use futures_util::future::join_all;
 use serde::{Deserialize, Serialize};
 use symphony_adapters::{
     driver::{PeerContact, Tenure},
-    http::{Problem, api::MemberInfo},
+    http::Problem,
     lease::Lease,
     unix_time::now_ms,
 };
+use symphony_model::api::MemberInfo;
 use symphony_raft::Role;
 
 use super::{Cluster, VERSION, micros, millis};

@@ -4,11 +4,11 @@ use regex::Regex;
 use reqwest::header::{HeaderName, HeaderValue};
 use scraper::Selector;
 use serde_json_path::JsonPath;
-use symphony_adapters::item::Item;
 use symphony_extract::{
     locale::{Currency, Separator},
     product,
 };
+use symphony_model::item::Item;
 
 use super::{Check, Path, text};
 use crate::{FieldSettings, SiteSettings};

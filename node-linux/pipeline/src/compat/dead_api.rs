@@ -2,9 +2,9 @@
 
 use schemars::JsonSchema;
 use serde::Serialize;
-use symphony_adapters::{
-    database::{DeadFile, DeadMail},
-    http::api::{Changed, DeadLetterInfo, DeadList},
+use symphony_model::{
+    api::{Changed, DeadLetterInfo, DeadList},
+    records::{DeadFile, DeadMail},
 };
 
 /// The route of release 0.0 for `/v1/dead-letters/retry`.

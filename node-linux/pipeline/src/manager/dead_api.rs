@@ -13,11 +13,12 @@ use axum::{
 use serde::Deserialize;
 use symphony_adapters::{
     broker::{Broker, DeadLetter},
-    database::{Database, Token},
-    http::{
-        Problem,
-        api::{Changed, DeadLetterInfo, DeadList},
-    },
+    database::Database,
+    http::Problem,
+};
+use symphony_model::{
+    api::{Changed, DeadLetterInfo, DeadList},
+    records::Token,
 };
 use symphony_service::openapi::Operation;
 

@@ -4,8 +4,9 @@ use std::time::Duration;
 
 use symphony_adapters::{
     backoff::Backoff,
-    database::{Database, DatabaseError, NewMail},
+    database::{Database, DatabaseError},
 };
+use symphony_model::records::NewMail;
 use tokio::{
     sync::mpsc,
     time::{sleep, timeout},

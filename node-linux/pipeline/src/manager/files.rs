@@ -12,13 +12,14 @@ use metrics::{counter, gauge};
 use sha2::{Digest as _, Sha256};
 use symphony_adapters::{
     backoff::Backoff,
-    database::{Database, DatabaseError, FileState},
+    database::{Database, DatabaseError},
     ftp::{FtpClient, FtpError, FtpSettings, RemoteFile},
     http::{ClientError, Dependency, WebClient},
     task,
     tls::Tls,
 };
 use symphony_config as config;
+use symphony_model::records::FileState;
 use thiserror::Error;
 use tokio::{
     sync::Notify,

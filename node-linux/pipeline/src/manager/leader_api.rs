@@ -7,9 +7,10 @@ use axum::{
     response::{IntoResponse as _, Response},
     routing::get,
 };
-use symphony_adapters::{
-    database::{Leader, Token},
-    http::{Problem, api::LeaderInfo},
+use symphony_adapters::http::Problem;
+use symphony_model::{
+    api::LeaderInfo,
+    records::{Leader, Token},
 };
 use symphony_service::{format::request::JsonBody, openapi::Operation};
 

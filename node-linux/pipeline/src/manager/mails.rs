@@ -8,11 +8,12 @@ use std::{future::Future, sync::Arc, time::Duration};
 use metrics::counter;
 use symphony_adapters::{
     backoff::Backoff,
-    database::{ClaimedDigest, ClaimedMail, Database, DatabaseError, MailOutcome, NewMail, Token},
+    database::{Database, DatabaseError},
     http::Dependency,
     lease::{BootTime, Lease},
     smtp::{MailError, Mailer, OutgoingMail},
 };
+use symphony_model::records::{ClaimedDigest, ClaimedMail, MailOutcome, NewMail, Token};
 use tokio::{
     sync::Notify,
     time::{sleep, timeout},

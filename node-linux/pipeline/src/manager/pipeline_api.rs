@@ -10,11 +10,9 @@ use futures_util::future::join_all;
 use symphony_adapters::{
     broker::Broker,
     database::Database,
-    http::{
-        Health, WebClient,
-        pipeline::{PipelineReport, Stage, StageName, StageState},
-    },
+    http::{Health, WebClient},
 };
+use symphony_model::pipeline::{PipelineReport, Stage, StageName, StageState};
 
 use super::route::Route;
 use crate::{

@@ -15,8 +15,8 @@ use futures_util::FutureExt as _;
 use symphony_adapters::{
     backoff::Backoff,
     broker::{Broker, BrokerError, Consumer, Delivery},
-    http::api::ItemsRequest,
 };
+use symphony_model::api::ItemsRequest;
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 

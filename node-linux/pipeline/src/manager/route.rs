@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
-use symphony_adapters::{
-    database::{Leader, Token},
-    http::api::LeaderInfo,
+use symphony_model::{
+    api::LeaderInfo,
+    records::{Leader, Token},
 };
 use thiserror::Error;
 use tokio::sync::{Notify, watch};

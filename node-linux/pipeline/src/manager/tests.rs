@@ -13,11 +13,12 @@ use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
 use symphony_adapters::{
     broker::{self, Broker, Depth},
-    database::{Database, Leader, MailOutcome, NewFile, Token},
+    database::Database,
     ftp_server::{FtpServer, FtpServerSettings},
     http::{ClientError, health::DependencyStatus, serve},
     smtp::MailSettings,
 };
+use symphony_model::records::{Leader, MailOutcome, NewFile, Token};
 use tempfile::TempDir;
 use tokio::{
     io::{AsyncReadExt as _, AsyncWriteExt as _},

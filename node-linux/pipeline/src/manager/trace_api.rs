@@ -10,12 +10,13 @@ use axum::{
 use serde::Deserialize;
 use symphony_adapters::{
     broker::{Broker, BrokerError, DeadLetter},
-    database::{Database, Trace, TracedFile, TracedMessage},
-    http::{
-        Problem,
-        api::{TraceResponse, TraceStep, TraceStepKind},
-    },
+    database::Database,
+    http::Problem,
+};
+use symphony_model::{
+    api::{TraceResponse, TraceStep, TraceStepKind},
     item::Item,
+    records::{Trace, TracedFile, TracedMessage},
 };
 use symphony_service::openapi::Operation;
 

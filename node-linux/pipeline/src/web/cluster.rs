@@ -7,8 +7,9 @@ use axum::{
     response::{IntoResponse, Response},
 };
 use serde::Serialize;
-use symphony_adapters::{database::Counts, http::health::Readiness};
+use symphony_adapters::http::health::Readiness;
 use symphony_cluster::election::probes::{self, Tenure};
+use symphony_model::records::Counts;
 use symphony_service::openapi::Operation;
 
 use super::{WebState, leadership::Leadership};
@@ -71,7 +72,7 @@ pub(super) fn describe() -> Vec<Operation> {
 #[cfg(test)]
 mod tests {
     use axum::http::StatusCode;
-    use symphony_adapters::database::Token;
+    use symphony_model::records::Token;
 
     use super::*;
 

@@ -3,10 +3,8 @@
 use std::time::Duration;
 
 use axum::http::StatusCode;
-use symphony_adapters::{
-    database::{DatabaseError, Token},
-    http::{Problem, api::LeaderInfo},
-};
+use symphony_adapters::{database::DatabaseError, http::Problem};
+use symphony_model::{api::LeaderInfo, records::Token};
 
 use super::{WebState, authority};
 

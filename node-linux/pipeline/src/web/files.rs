@@ -11,12 +11,10 @@ use axum::{
     response::{IntoResponse, Response},
 };
 use serde::Deserialize;
-use symphony_adapters::{
-    database::{DatabaseError, Outcome, Page, StoredFile},
-    http::{
-        Problem,
-        api::{FORMAT_HEADER, FileResponse},
-    },
+use symphony_adapters::{database::DatabaseError, http::Problem};
+use symphony_model::{
+    api::{FORMAT_HEADER, FileResponse},
+    records::{Outcome, Page, StoredFile},
 };
 use symphony_service::openapi::Operation;
 use tokio::sync::Semaphore;

@@ -5,12 +5,10 @@ use axum::{
     extract::{Path, Query, State},
     http::{HeaderMap, HeaderValue, header},
 };
-use symphony_adapters::{
-    database::{ItemQuery, Outcome, Page, StoredItem},
-    http::{
-        Problem,
-        api::{ItemResult, ItemsRequest, ItemsResponse},
-    },
+use symphony_adapters::http::Problem;
+use symphony_model::{
+    api::{ItemResult, ItemsRequest, ItemsResponse},
+    records::{ItemQuery, Outcome, Page, StoredItem},
 };
 use symphony_service::{format::request::JsonBody, openapi::Operation};
 use url::form_urlencoded::Serializer;

@@ -10,12 +10,16 @@ mod promotion;
 pub(crate) mod testing;
 
 use symphony_adapters::{
-    database::{Database, Leader, Token},
+    database::Database,
     driver::Status,
-    http::{Health, WebClient, api::LeaderInfo},
+    http::{Health, WebClient},
     lease::BootTime,
 };
 use symphony_cluster::election::probes::Tenure;
+use symphony_model::{
+    api::LeaderInfo,
+    records::{Leader, Token},
+};
 use tokio::{
     sync::{mpsc, watch},
     task::JoinHandle,

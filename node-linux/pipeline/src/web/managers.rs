@@ -4,10 +4,8 @@ use std::{sync::Arc, time::Duration};
 
 use axum::{Json, Router, routing::get};
 use futures_util::future::select_ok;
-use symphony_adapters::http::{
-    WebClient,
-    pipeline::{PipelineReport, Stage, StageName},
-};
+use symphony_adapters::http::WebClient;
+use symphony_model::pipeline::{PipelineReport, Stage, StageName};
 
 use super::WebState;
 use crate::{

@@ -3,11 +3,9 @@
 use std::time::Duration;
 
 use metrics::{counter, gauge};
-use symphony_adapters::{
-    database::{DatabaseError, Deleted, Token},
-    unix_time::now_ms,
-};
+use symphony_adapters::{database::DatabaseError, unix_time::now_ms};
 use symphony_config::RetentionPolicy;
+use symphony_model::records::{Deleted, Token};
 use tokio::time::{Instant, sleep};
 
 use super::{WebState, ticks::every};

@@ -13,9 +13,9 @@ use futures_util::{StreamExt as _, stream::FuturesUnordered};
 use symphony_adapters::{
     backoff::Backoff,
     broker::{Broker, BrokerError, Message},
-    item::Item,
     unix_time::now_ms,
 };
+use symphony_model::item::Item;
 use tokio::{io, sync::mpsc, time::timeout};
 use tokio_util::sync::CancellationToken;
 

@@ -9,7 +9,7 @@ use std::{
 };
 
 use serde::Serialize;
-use symphony_adapters::item::Item;
+use symphony_model::item::Item;
 use time::{OffsetDateTime, format_description::well_known::Rfc3339};
 
 use crate::{progress::statistics::Statistics, remember::spool::Span};

@@ -1,11 +1,11 @@
 //! Turns the products of a page into the fields of items.
 
 use serde_json::{Map, Value};
-use symphony_adapters::item::Item;
 use symphony_extract::{
     money::Doubt,
     product::{Product, Products},
 };
+use symphony_model::item::Item;
 use url::Url;
 
 use super::{Request, fields::url_value, items::Draft};

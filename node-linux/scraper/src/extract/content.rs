@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use symphony_adapters::item::Item;
+use symphony_model::item::Item;
 use url::Url;
 
 use crate::digest::Digest;

@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 
 use serde_json::Value;
-use symphony_adapters::item::Item;
 use symphony_extract::{
     html::Unreadable,
     product::{self, Products},
     text::TEXT_MAX,
 };
+use symphony_model::item::Item;
 use url::Url;
 
 use super::{

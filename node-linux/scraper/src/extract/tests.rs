@@ -1,8 +1,8 @@
 use std::collections::HashSet;
 
 use serde_json::{Value, json};
-use symphony_adapters::item::Item;
 use symphony_config::SiteSettings;
+use symphony_model::item::Item;
 
 use super::*;
 use crate::{

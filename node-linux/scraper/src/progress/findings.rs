@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, fmt};
 
-use symphony_adapters::item::Item;
+use symphony_model::item::Item;
 
 /// Most different sentences of a run. Some contain text from the site.
 const SENTENCES_MAX: usize = 50;

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use symphony_adapters::item::{Item, Money};
 use symphony_config::FieldKind;
+use symphony_model::item::{Item, Money};
 
 use super::ledger::Published;
 use crate::{

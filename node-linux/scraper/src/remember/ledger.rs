@@ -6,7 +6,7 @@ use std::{
 };
 
 use serde::{Deserialize, Serialize};
-use symphony_adapters::item::Item;
+use symphony_model::item::Item;
 
 use super::foreign::ForeignLines;
 use crate::{

@@ -7,7 +7,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use symphony_adapters::item::Item;
+use symphony_model::item::Item;
 
 use super::{
     ledger::Ledger,

@@ -12,13 +12,8 @@ use axum::{
     routing::get,
 };
 use serde::Deserialize;
-use symphony_adapters::{
-    http::{
-        Problem,
-        api::{TraceResponse, TraceStep, TraceStepKind},
-    },
-    task,
-};
+use symphony_adapters::{http::Problem, task};
+use symphony_model::api::{TraceResponse, TraceStep, TraceStepKind};
 use tokio::fs;
 
 use super::{

@@ -6,10 +6,8 @@ use axum::{
     http::{HeaderMap, StatusCode},
 };
 use serde::de::DeserializeOwned;
-use symphony_adapters::http::{
-    Problem,
-    api::{FORMAT, FORMAT_HEADER},
-};
+use symphony_adapters::http::Problem;
+use symphony_model::api::{FORMAT, FORMAT_HEADER};
 
 use super::{LaterFormat, unknown::Parsed};
 

@@ -11,10 +11,11 @@ use std::{
 use metrics::counter;
 use symphony_adapters::{
     backoff::Backoff,
-    database::{Database, DeadFile, FileState, LedgerEntry, Token},
+    database::Database,
     ftp::{FtpClient, FtpError, RemoteFile},
 };
 use symphony_config::RetentionPolicy;
+use symphony_model::records::{DeadFile, FileState, LedgerEntry, Token};
 
 use super::RoundError;
 

@@ -6,7 +6,8 @@ use std::{
     time::Duration,
 };
 
-use symphony_adapters::{backoff::Backoff, database::FileState, ftp::RemoteFile};
+use symphony_adapters::{backoff::Backoff, ftp::RemoteFile};
+use symphony_model::records::FileState;
 use tokio::time::Instant;
 
 use super::state;

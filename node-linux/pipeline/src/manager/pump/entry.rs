@@ -2,9 +2,9 @@
 
 use symphony_adapters::{
     broker::{Delivery, Message},
-    item::Item,
     unix_time::now_ms,
 };
+use symphony_model::item::Item;
 use symphony_service::format::unknown::Parsed;
 
 /// An unacknowledged message and its item.

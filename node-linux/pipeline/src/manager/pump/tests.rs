@@ -2,7 +2,8 @@
 
 use std::{sync::Arc, time::Duration};
 
-use symphony_adapters::{broker::Message, http::Health, item::Item};
+use symphony_adapters::{broker::Message, http::Health};
+use symphony_model::item::Item;
 use tokio::{task::JoinHandle, time::sleep};
 use tokio_util::sync::CancellationToken;
 

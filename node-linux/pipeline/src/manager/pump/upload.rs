@@ -5,11 +5,11 @@ use std::time::Duration;
 use futures_util::{StreamExt as _, stream};
 use symphony_adapters::{
     backoff::Backoff,
-    database::{Incoming, Leader, Outcome},
-    http::{
-        ClientError, Dependency, WebClient,
-        api::{ItemResult, ItemsRequest},
-    },
+    http::{ClientError, Dependency, WebClient},
+};
+use symphony_model::{
+    api::{ItemResult, ItemsRequest},
+    records::{Incoming, Leader, Outcome},
 };
 use tokio::time::{Instant, sleep, timeout_at};
 use tokio_util::sync::CancellationToken;

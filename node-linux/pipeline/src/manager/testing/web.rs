@@ -13,12 +13,10 @@ use axum::{
     response::{IntoResponse as _, Response},
     routing::{get, post},
 };
-use symphony_adapters::{
-    database::{Leader, Outcome, Token},
-    http::{
-        Problem,
-        api::{FileResponse, ItemResult, ItemsRequest, ItemsResponse, LeaderInfo, TERM_HEADER},
-    },
+use symphony_adapters::http::Problem;
+use symphony_model::{
+    api::{FileResponse, ItemResult, ItemsRequest, ItemsResponse, LeaderInfo, TERM_HEADER},
+    records::{Leader, Outcome, Token},
 };
 use tokio::{net::TcpListener, time::sleep};
 use tokio_util::task::AbortOnDropHandle;

@@ -1,8 +1,8 @@
 //! Listing and retrying dead letters, mails and files.
 
-use symphony_adapters::{
-    database::{DeadFile, DeadMail},
-    http::api::DeadKind,
+use symphony_model::{
+    api::DeadKind,
+    records::{DeadFile, DeadMail},
 };
 
 use super::*;

@@ -2,7 +2,8 @@
 
 use bytes::{Buf as _, Bytes};
 use futures_util::{Stream, stream};
-use symphony_adapters::database::{Database, DatabaseError, StoredFile};
+use symphony_adapters::database::{Database, DatabaseError};
+use symphony_model::records::StoredFile;
 use tokio::sync::{Semaphore, SemaphorePermit};
 
 /// Bytes of a download that are held in memory.

@@ -3,10 +3,8 @@
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use symphony_adapters::{
-    backoff::Backoff,
-    http::{WebClient, api::LeaderInfo},
-};
+use symphony_adapters::{backoff::Backoff, http::WebClient};
+use symphony_model::api::LeaderInfo;
 use tokio::time::sleep;
 use tracing::{info, warn};
 

@@ -5,10 +5,14 @@ use std::{future::pending, time::Duration};
 use async_trait::async_trait;
 use symphony_adapters::{
     backoff::Backoff,
-    database::{Database, DatabaseError, Leader, Token},
+    database::{Database, DatabaseError},
     driver::Status,
-    http::{Dependency, api::LeaderInfo},
+    http::Dependency,
     task,
+};
+use symphony_model::{
+    api::LeaderInfo,
+    records::{Leader, Token},
 };
 use tokio::{
     sync::{mpsc, watch},

@@ -1,7 +1,7 @@
 //! The chart of an item's price.
 
 use maud::{Markup, html};
-use symphony_adapters::{database::TracedMessage, item::Money};
+use symphony_model::{item::Money, records::TracedMessage};
 
 use super::{time, value};
 

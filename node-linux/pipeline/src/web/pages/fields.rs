@@ -2,7 +2,7 @@
 
 use maud::{Markup, html};
 use serde_json::Value;
-use symphony_adapters::item::{Item, Source};
+use symphony_model::item::{Item, Source};
 
 use super::value;
 

@@ -3,7 +3,7 @@
 use axum::extract::{Query, State};
 use maud::{Markup, html};
 use serde::Deserialize;
-use symphony_adapters::database::{Page as Rows, StoredFile};
+use symphony_model::records::{Page as Rows, StoredFile};
 use url::form_urlencoded::Serializer;
 
 use super::{

@@ -1,7 +1,7 @@
 //! The way of an item through the pipeline.
 
 use maud::{Markup, html};
-use symphony_adapters::database::Trace;
+use symphony_model::records::Trace;
 
 use super::time;
 

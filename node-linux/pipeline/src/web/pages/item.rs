@@ -8,7 +8,7 @@ use axum::{
 };
 use maud::{Markup, html};
 use serde_json::Value;
-use symphony_adapters::database::{ItemQuery, StoredItem, Trace};
+use symphony_model::records::{ItemQuery, StoredItem, Trace};
 use tokio::{sync::Semaphore, time::timeout};
 
 use super::{

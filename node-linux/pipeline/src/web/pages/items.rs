@@ -7,7 +7,7 @@ use axum::{
 use maud::{Markup, html};
 use serde::Deserialize;
 use serde_json::Value;
-use symphony_adapters::database::{ItemQuery, Page as Rows, StoredItem};
+use symphony_model::records::{ItemQuery, Page as Rows, StoredItem};
 use url::form_urlencoded::Serializer;
 
 use super::{

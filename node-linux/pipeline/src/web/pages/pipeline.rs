@@ -1,7 +1,7 @@
 //! The page `/app/pipeline`: rate, backlog and failures of each stage.
 
 use maud::{Markup, html};
-use symphony_adapters::http::pipeline::{PipelineReport, Stage, StageName, StageState};
+use symphony_model::pipeline::{PipelineReport, Stage, StageName, StageState};
 
 use super::value;
 

@@ -11,13 +11,11 @@ use axum::{
 };
 use maud::{Markup, html};
 use serde::{Deserialize, de::DeserializeOwned};
-use symphony_adapters::{
-    database::{DeadFile, DeadMail},
-    http::{
-        ClientError,
-        api::{DeadKind, DeadLetterInfo, DeadList},
-        pipeline::StageName,
-    },
+use symphony_adapters::http::ClientError;
+use symphony_model::{
+    api::{DeadKind, DeadLetterInfo, DeadList},
+    pipeline::StageName,
+    records::{DeadFile, DeadMail},
 };
 
 use super::{

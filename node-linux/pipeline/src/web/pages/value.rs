@@ -2,7 +2,7 @@
 
 use maud::{Markup, html};
 use serde_json::Value;
-use symphony_adapters::item::Money;
+use symphony_model::item::Money;
 use url::Url;
 
 /// Longest text in a list, in characters.

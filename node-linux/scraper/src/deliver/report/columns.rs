@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use serde_json::Value;
-use symphony_adapters::item::Item;
+use symphony_model::item::Item;
 use time::OffsetDateTime;
 
 use super::{Summary, rfc3339};

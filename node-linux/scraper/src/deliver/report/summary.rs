@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use serde::{Serialize, Serializer};
-use symphony_adapters::item::{Item, Money};
+use symphony_model::item::{Item, Money};
 
 /// The fields of a run, by name.
 #[derive(Debug, Default, Serialize)]
