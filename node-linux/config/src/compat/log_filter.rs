@@ -6,7 +6,8 @@ use tracing_subscriber::filter::{Directive, Targets};
 /// row.
 ///
 /// Append a row for each move, and change no other: a row also applies to the names that earlier rows have given. A
-/// module that was split has a row for each part.
+/// module that was split has a row for each part. A name that ends in `*` is the module without its submodules, which
+/// have their own rows.
 const MOVES: &[(&str, &str)] = &[
     // Names of release 0.0.
     ("symphony_core", "symphony_raft"),
@@ -24,6 +25,32 @@ const MOVES: &[(&str, &str)] = &[
     ("symphony::web", "symphony::roles::web"),
     // Names of release 0.1.
     ("symphony::roles::scraper::robots", "symphony::roles::scraper::gate"),
+    ("symphony::roles::dev", "symphony::dev"),
+    ("symphony::cluster", "symphony_cluster::operate"),
+    ("symphony::election", "symphony_cluster::election"),
+    ("symphony::keys", "symphony_cluster::keys"),
+    ("symphony::roles::exec", "symphony_cluster::exec"),
+    ("symphony::roles::node", "symphony_cluster::role"),
+    ("symphony::format", "symphony_service::format"),
+    ("symphony::shutdown", "symphony_service::shutdown"),
+    ("symphony::systemd", "symphony_service::systemd"),
+    ("symphony::roles::dependencies", "symphony_pipeline::database"),
+    ("symphony::roles::manager", "symphony_pipeline::manager"),
+    ("symphony::roles::web", "symphony_pipeline::web"),
+    ("symphony::roles::web::watchdog", "symphony_service::own_client"),
+    ("symphony::roles::shop", "symphony_shop"),
+    ("symphony::roles::scraper::*", "symphony_scraper"),
+    ("symphony::roles::scraper::crawl", "symphony_scraper::fetch::crawl"),
+    ("symphony::roles::scraper::deliver", "symphony_scraper::deliver::upload"),
+    ("symphony::roles::scraper::fetch", "symphony_scraper::fetch::client"),
+    ("symphony::roles::scraper::foreign", "symphony_scraper::remember::foreign"),
+    ("symphony::roles::scraper::gate", "symphony_scraper::fetch::robots::gate"),
+    ("symphony::roles::scraper::publish", "symphony_scraper::deliver::publish"),
+    ("symphony::roles::scraper::robots", "symphony_scraper::fetch::robots"),
+    ("symphony::roles::scraper::run", "symphony_scraper::run"),
+    ("symphony::roles::scraper::scrape", "symphony_scraper::schedule"),
+    ("symphony::roles::scraper::seen", "symphony_scraper::remember::seen"),
+    ("symphony::roles::scraper::visit", "symphony_scraper::fetch::visit"),
 ];
 
 /// Returns the directives that give moved modules the levels of their old names. Of two directives for one module the
@@ -81,6 +108,26 @@ mod tests {
             ("", &[]),
         ] {
             assert_eq!(new_names(target, &moves), expected, "{target}");
+        }
+    }
+
+    #[test]
+    fn an_old_name_selects_its_module_and_no_neighbour() {
+        let is_selected = |old, module: &str| new_names(old, MOVES).iter().any(|name| module.starts_with(name));
+        for (old, module, neighbour) in [
+            ("symphony::cluster", "symphony_cluster::operate::history", "symphony_cluster::election"),
+            ("symphony::roles", "symphony_cluster::exec", "symphony_cluster::keys"),
+            ("symphony::web::leadership", "symphony_pipeline::web::leadership", "symphony_pipeline::web::files"),
+            ("symphony::scraper", "symphony_scraper::fetch::client", "symphony_shop"),
+            ("symphony::scraper::fetch", "symphony_scraper::fetch::client", "symphony_scraper::fetch::crawl"),
+            (
+                "symphony::roles::scraper::deliver",
+                "symphony_scraper::deliver::upload",
+                "symphony_scraper::deliver::publish",
+            ),
+        ] {
+            assert!(is_selected(old, module), "{old} misses {module}");
+            assert!(!is_selected(old, neighbour), "{old} selects {neighbour}");
         }
     }
 }

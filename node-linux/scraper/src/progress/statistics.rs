@@ -53,7 +53,7 @@ pub(crate) struct Statistics {
 impl Statistics {
     pub(crate) fn log(&self, site: &str) {
         tracing::info!(
-            target: "symphony::roles::scraper::run",
+            target: "symphony_scraper::run",
             site,
             complete = self.complete,
             pages_fetched = self.pages_fetched,
