@@ -11,10 +11,16 @@ COPY core/compat/Cargo.toml core/compat/
 COPY model/Cargo.toml model/
 COPY adapters/Cargo.toml adapters/
 COPY node-linux/Cargo.toml node-linux/
+COPY node-linux/cluster/Cargo.toml node-linux/cluster/
+COPY node-linux/config/Cargo.toml node-linux/config/
 COPY node-linux/extract/Cargo.toml node-linux/extract/
+COPY node-linux/pipeline/Cargo.toml node-linux/pipeline/
+COPY node-linux/scraper/Cargo.toml node-linux/scraper/
+COPY node-linux/service/Cargo.toml node-linux/service/
+COPY node-linux/shop/Cargo.toml node-linux/shop/
 COPY tests/Cargo.toml tests/
 COPY tests/sim/Cargo.toml tests/sim/
-RUN for member in core core/compat model adapters node-linux node-linux/extract tests tests/sim; do \
+RUN for member in core core/compat model adapters node-linux/*/ node-linux tests tests/sim; do \
         mkdir $member/src && touch $member/src/lib.rs; done \
     && echo 'fn main() {}' | tee node-linux/src/main.rs tests/sim/src/main.rs \
     && sed -i '/^\[\[/,$d' adapters/Cargo.toml tests/Cargo.toml tests/sim/Cargo.toml
