@@ -1,6 +1,6 @@
 //! The library's interface: those items of the crates below `node-linux` that other programs may use.
 //!
-//! Every name here is a promise. Other public items of those crates are not.
+//! Every name here is a promise. Other public items of those crates are not, nor are members with `#[doc(hidden)]`.
 
 /// The configuration: a TOML file, environment variables and flags.
 pub mod config {

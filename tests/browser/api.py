@@ -8,7 +8,7 @@ from pathlib import Path
 from processes import REPOSITORY, Dev, get, wait_for
 
 # Roles other than web node and manager, and servers that only tests start.
-OTHER_SERVERS = re.compile(r"roles/(dev|shop|scraper)|test")
+OTHER_SERVERS = re.compile(r"^(src/dev|shop|scraper)|test")
 # These operations can leave the cluster without a leader, so they come last.
 DISRUPTIVE = r"^POST /v1/(cluster|election)"
 
@@ -46,7 +46,7 @@ parameters = {{ "path.id" = 9 }}
 
 
 def routes_in_the_code():
-    routes, sources = set(), REPOSITORY / "node-linux/src"
+    routes, sources = set(), REPOSITORY / "node-linux"
     for file in sources.rglob("*.rs"):
         if not OTHER_SERVERS.search(str(file.relative_to(sources))):
             code = file.read_text().split("mod tests {")[0]

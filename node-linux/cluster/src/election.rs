@@ -82,7 +82,9 @@ pub enum ElectionError {
 
 /// A node that takes part in the election.
 pub struct Started {
+    /// Runs the election.
     pub driver: Driver,
+    /// The keys in use.
     pub keys: LiveKeys,
     /// The digest of the first members of its cluster.
     pub(crate) origin: u32,

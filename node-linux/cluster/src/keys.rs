@@ -163,6 +163,7 @@ impl KeyFile {
         }
     }
 
+    /// Reads a key file.
     pub fn read(path: &Path) -> Result<Self, KeyFileError> {
         Self::read_with_owner(path).map(|(file, _)| file)
     }
@@ -233,6 +234,7 @@ impl KeyFile {
         keys(self).any(|key| keys(other).any(|theirs| theirs == key))
     }
 
+    /// Returns how far a rotation has come.
     pub fn stage(&self) -> Stage {
         match &self.receive {
             None => Stage::Settled,

@@ -7,10 +7,12 @@ use serde::{
     de::{Error, Visitor},
 };
 
+/// Reads a duration such as `"250ms"`.
 pub fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Duration, D::Error> {
     deserializer.deserialize_str(DurationVisitor)
 }
 
+/// Writes a duration such as `"250ms"`.
 pub fn serialize<S: Serializer>(duration: &Duration, serializer: S) -> Result<S::Ok, S::Error> {
     serializer.collect_str(&humantime::format_duration(*duration))
 }

@@ -105,11 +105,13 @@ impl Loaded {
     }
 
     /// Returns a sentence for each key that is accepted, but ignored or corrected.
+    #[doc(hidden)]
     pub fn warnings(&self) -> &[String] {
         &self.warnings
     }
 
     /// Returns all keys with their values, and placeholders for secrets.
+    #[doc(hidden)]
     pub fn shown(&self) -> Result<toml::Table, toml::ser::Error> {
         let mut shown = toml::Table::try_from(&self.config)?;
         if let Some(toml::Value::Table(scraper)) = shown.get_mut("scraper") {

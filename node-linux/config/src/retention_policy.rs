@@ -13,6 +13,7 @@ pub struct RetentionPolicy {
 }
 
 impl RetentionPolicy {
+    /// Returns the policy of a loaded configuration.
     pub fn new(loaded: &Loaded) -> Self {
         let all = loaded.config.retention.clone();
         let is_set = |key| loaded.is_set("retention", key);

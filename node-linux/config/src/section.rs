@@ -76,6 +76,7 @@ impl Config {
     }
 
     /// Returns the base URL at which this machine reaches the server that listens on `address`.
+    #[doc(hidden)]
     pub fn local_url(&self, address: SocketAddr) -> String {
         let scheme = if self.tls.certificate.is_some() { "https" } else { "http" };
         format!("{scheme}://{}", reachable(address))
@@ -369,6 +370,7 @@ pub struct Log {
 
 impl Log {
     /// Parses the filter. The error is the reason in words.
+    #[doc(hidden)]
     pub fn parse_filter(&self) -> Result<EnvFilter, String> {
         let given: Vec<_> =
             self.filter.split(',').map(str::trim).filter(|part| !log_filter::selects_nothing(part)).collect();

@@ -35,6 +35,7 @@ pub const SAVED_SIZE_MAX: usize = PAGE_SIZE_MAX;
 
 /// What a site yields.
 pub struct Preview {
+    /// The items, in the order in which they were found.
     pub items: Vec<Item>,
     /// The sitemap that a run would read next.
     pub sitemap: Option<Url>,
@@ -42,6 +43,7 @@ pub struct Preview {
     pub links: Vec<Url>,
     /// Selectors and patterns that have found nothing, as sentences.
     pub idle: Vec<String>,
+    /// What a run would tell its user.
     pub findings: Vec<Finding>,
     /// Why there is no item, if there is none.
     pub failure: Option<String>,

@@ -81,6 +81,7 @@ pub struct FtpUpload {
 }
 
 impl FtpUpload {
+    /// Returns an uploader for the server of the section `[ftp]`.
     pub fn new(ftp: &config::Ftp, tls: &Tls) -> Self {
         Self { settings: config::ftp_client(ftp, tls), folder: ftp.folder.clone() }
     }

@@ -49,11 +49,17 @@ pub type LatestFindings = BTreeMap<String, Vec<Finding>>;
 
 /// What a scraper works with.
 pub struct Wiring {
+    /// The authorities that sites are checked against.
     pub tls: Tls,
+    /// Receives the items.
     pub broker: Arc<dyn Broker>,
+    /// Receives the report of each run.
     pub upload: Arc<dyn Upload>,
+    /// Receives the progress.
     pub progress: watch::Sender<Progress>,
+    /// Receives the findings of each run.
     pub findings: watch::Sender<LatestFindings>,
+    /// Ends the scraper.
     pub shutdown: CancellationToken,
 }
 

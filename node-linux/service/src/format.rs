@@ -13,6 +13,7 @@ use thiserror::Error;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 #[error("was written by a later version of Symphony (format {found}; this program reads up to {known})")]
 pub struct LaterFormat {
+    /// The format of the data.
     pub found: u64,
     pub(crate) known: u64,
 }

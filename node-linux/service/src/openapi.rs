@@ -70,11 +70,13 @@ impl Operation {
             .fails(503, "Try again later.")
     }
 
+    /// Notes that the operation needs `api.token`.
     pub fn needs_token(mut self) -> Self {
         set(&mut self.object, &["security"], json!([{ "token": [] }]));
         self.fails(401, "The token is missing or wrong.")
     }
 
+    /// Marks the operation as deprecated.
     pub fn deprecated(mut self) -> Self {
         set(&mut self.object, &["deprecated"], true.into());
         self
@@ -117,6 +119,7 @@ impl Operation {
         self.takes_media(JSON, schema)
     }
 
+    /// Adds a request body of any media type.
     pub fn takes_media(mut self, media_type: &str, schema: Value) -> Self {
         set(&mut self.object, &["requestBody", "required"], true.into());
         set(&mut self.object, &["requestBody", "content", media_type, "schema"], schema);

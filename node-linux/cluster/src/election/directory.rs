@@ -22,8 +22,10 @@ const MARK: u8 = b'V';
 /// Why a node can neither read nor edit the value of the election.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 pub enum ValueError {
+    /// A later version has written it.
     #[error("the shared value {0}; upgrade this node")]
     Later(#[from] LaterFormat),
+    /// It cannot be parsed.
     #[error("the shared value is damaged, or another program has set it; `symphony value set` replaces it")]
     Damaged,
 }
@@ -31,6 +33,7 @@ pub enum ValueError {
 /// The value of the election.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Directory {
+    /// The addresses of each member, by id.
     pub addresses: BTreeMap<u16, Address>,
     /// The highest id that a member has ever had.
     pub highest_id: u16,

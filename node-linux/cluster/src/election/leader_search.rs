@@ -13,6 +13,7 @@ pub struct LeaderSearch<'a> {
 }
 
 impl<'a> LeaderSearch<'a> {
+    /// Returns a search that begins with the nodes at these base URLs.
     pub fn new(client: &'a WebClient, urls: impl IntoIterator<Item = String>) -> Self {
         Self { client, urls: urls.into_iter().collect() }
     }

@@ -31,6 +31,7 @@ pub struct Tenure {
 }
 
 impl Tenure {
+    /// Returns whether the node of `status` was elected long enough ago.
     pub fn is_reached(&self, status: &Status) -> bool {
         status.elected_at.map_or(Duration::ZERO, |elected| BootTime::now().saturating_since(elected)) >= self.min
     }

@@ -44,6 +44,7 @@ pub struct Node {
 
 impl Node {
     /// Returns whether this node asks other members before its first start.
+    #[doc(hidden)]
     pub fn may_join(&self) -> bool {
         self.join.is_some() || self.address.is_some()
     }

@@ -70,6 +70,7 @@ pub struct SiteSettings {
     pub private_network: bool,
     /// Whether this process serves the site itself, so that the proxy of the environment does not apply.
     #[serde(skip)]
+    #[doc(hidden)]
     pub is_in_process: bool,
 }
 
@@ -106,6 +107,7 @@ impl SiteSettings {
     }
 
     /// Returns a name for the site of an address: its host without `www.`.
+    #[doc(hidden)]
     pub fn name_for(url: &Url) -> String {
         let host = url.host_str().unwrap_or_default();
         let plain = |c: char| c.is_ascii_alphanumeric() || matches!(c, '.' | '-');
@@ -114,6 +116,7 @@ impl SiteSettings {
     }
 
     /// Returns whether items get the automatic fields.
+    #[doc(hidden)]
     pub fn is_automatic(&self) -> bool {
         self.auto.unwrap_or(self.fields.is_none())
     }

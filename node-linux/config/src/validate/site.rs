@@ -27,7 +27,9 @@ const OWN_HEADERS: [&str; 7] = [
 /// A compiled selector.
 #[derive(Clone, Debug)]
 pub enum Matcher {
+    /// Selects elements of HTML.
     Css(Selector),
+    /// Selects values of JSON.
     Json(JsonPath),
 }
 

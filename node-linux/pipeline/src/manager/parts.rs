@@ -83,6 +83,8 @@ impl ManagerRole {
         self.run_with(listener.into(), policy, shutdown).await
     }
 
+    /// As [`ManagerRole::run`], with a policy that knows which limits an operator has set.
+    #[doc(hidden)]
     pub async fn run_with(
         self,
         listener: Listener,

@@ -14,6 +14,7 @@ pub enum Severity {
     Broken,
     /// A limit has ended the run early.
     Cut,
+    /// A value may be wrong, or something was left out.
     Warning,
 }
 
