@@ -1,7 +1,6 @@
 //! The command line.
 
 pub(crate) mod exec;
-pub(crate) mod options;
 pub(crate) mod roles;
 
 use std::env;
@@ -9,21 +8,23 @@ use std::env;
 use clap::{Parser, Subcommand};
 use symphony_config::Sources;
 
-use crate::commands::{
-    cert::CertCommand,
-    config::ConfigCommand,
-    dead::{DlqCommand, FilesCommand, MailCommand},
-    generate::GenerateCommand,
-    health::HealthOptions,
-    init::InitOptions,
-    key::KeyCommand,
-    member::{self, MemberCommand, ValueCommand},
-    operate::OperateCommand,
-    packet::PacketCommand,
-    preview::{self, PreviewOptions},
-    trace::TraceOptions,
+use crate::{
+    commands::{
+        cert::CertCommand,
+        config::ConfigCommand,
+        dead::{DlqCommand, FilesCommand, MailCommand},
+        generate::GenerateCommand,
+        health::HealthOptions,
+        init::InitOptions,
+        key::KeyCommand,
+        member::{self, MemberCommand, ValueCommand},
+        operate::OperateCommand,
+        packet::PacketCommand,
+        preview::{self, PreviewOptions},
+        trace::TraceOptions,
+    },
+    options::Options,
 };
-use options::Options;
 use roles::RoleCommand;
 
 const EXAMPLES: &str = "\

@@ -6,6 +6,7 @@ mod data;
 mod error;
 mod nodes;
 mod once;
+pub(crate) mod options;
 pub(crate) mod plan;
 mod report;
 mod sites;
@@ -32,9 +33,9 @@ use symphony_shop as shop;
 use tokio::{net::TcpListener, sync::watch, task::JoinSet};
 use tokio_util::sync::CancellationToken;
 
-use crate::cli::roles::DevOptions;
 use error::DevError;
 use nodes::Nodes;
+use options::DevOptions;
 use plan::Plan;
 
 pub(crate) async fn run(

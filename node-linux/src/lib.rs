@@ -8,6 +8,7 @@ mod compat;
 mod dev;
 mod interface;
 pub mod logging;
+mod options;
 mod output;
 pub mod roles;
 

@@ -1,19 +1,16 @@
 //! Roles and their options.
 
-use std::{ffi::OsString, path::PathBuf};
+use std::ffi::OsString;
 
 use clap::{Args, Subcommand};
 use symphony_cluster::exec::Job;
-use symphony_config::{self as config, Role, Setting};
-use url::Url;
+use symphony_config::{Role, Setting};
 
-use super::{
-    exec,
+use super::exec;
+use crate::{
+    dev::options::DevOptions,
     options::{Options, setting},
 };
-
-/// The default data folder of `dev`.
-pub(crate) const DATA_FOLDER: &str = "symphony-data";
 
 const NODE_HELP: &str = "\
 Start a cluster of three on this machine:
@@ -165,24 +162,6 @@ impl ExecOptions {
     pub(crate) fn job(&self) -> Job {
         Job { command: self.command.clone(), no_cgroup: self.no_cgroup }
     }
-}
-
-#[derive(Debug, Args)]
-pub(crate) struct DevOptions {
-    #[command(flatten)]
-    options: Options,
-    /// Addresses of products or shops to track, instead of the configured sites or the demonstration shop
-    #[arg(value_name = "URL", value_parser = config::page_url)]
-    pub(crate) addresses: Vec<Url>,
-    /// Folder of all data
-    #[arg(long, value_name = "DIR", default_value = DATA_FOLDER)]
-    pub(crate) data: PathBuf,
-    /// Stop after one full pass; exit code 0, or 1 if a site was not read in full or something did not arrive
-    #[arg(long)]
-    pub(crate) once: bool,
-    /// Print the figures as JSON
-    #[arg(long, requires = "once")]
-    pub(crate) json: bool,
 }
 
 impl RoleCommand {

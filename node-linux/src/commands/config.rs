@@ -5,7 +5,7 @@ use std::{fmt::Write as _, process::ExitCode};
 use clap::{Args, Subcommand};
 use symphony_config::{Loaded, Role, Sources};
 
-use crate::{cli::options::Options, output};
+use crate::{options::Options, output};
 
 /// The configuration file with all keys and their defaults.
 const EXAMPLE: &str = include_str!("../../symphony.example.toml");

@@ -10,7 +10,7 @@ use thiserror::Error;
 use tokio::runtime;
 use url::Url;
 
-use crate::{cli::options::Options, output};
+use crate::{options::Options, output};
 
 /// Most bytes of an answer that are shown.
 const ANSWER_SIZE_MAX: usize = 4096;

@@ -16,7 +16,7 @@ use tokio::runtime;
 use url::Url;
 
 use crate::{
-    cli::options::Options,
+    options::Options,
     output::{self, one_line},
 };
 

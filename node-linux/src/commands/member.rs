@@ -13,7 +13,7 @@ use super::{
     recover::{self, RecoverOptions},
     table::{self, Cell},
 };
-use crate::cli::options::Options;
+use crate::options::Options;
 
 pub(crate) const EXAMPLES: &str = "\
 A new node needs the cluster's key and timeouts, but no node.members.

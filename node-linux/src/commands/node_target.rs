@@ -14,8 +14,11 @@ use url::Url;
 
 use super::manager::{RequestError, base_url, print_answer, with_config};
 use crate::{
-    cli::{options::Options, roles::DATA_FOLDER},
-    dev::plan::{TOKEN_FILE, URLS_FILE},
+    dev::{
+        options::DATA_FOLDER,
+        plan::{TOKEN_FILE, URLS_FILE},
+    },
+    options::Options,
     output::{complain, one_line},
 };
 

@@ -15,7 +15,7 @@ use super::{
     status,
     table::{self, Cell},
 };
-use crate::cli::options::Options;
+use crate::options::Options;
 
 const STATUS: &str = "\
 Examples:

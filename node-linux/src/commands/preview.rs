@@ -10,7 +10,7 @@ use url::Url;
 
 use super::table::{self, BOLD, Cell, WARNING};
 use crate::{
-    cli::options::Options,
+    options::Options,
     output::{self, one_line},
 };
 

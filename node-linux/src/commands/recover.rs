@@ -8,7 +8,7 @@ use symphony_cluster::election::directory::{Directory, ValueError};
 use symphony_config::{self as config, Sources};
 use thiserror::Error;
 
-use crate::{cli::options::Options, output};
+use crate::{options::Options, output};
 
 #[derive(Debug, Args)]
 pub(crate) struct RecoverOptions {

@@ -11,7 +11,10 @@ use symphony_model::records::Counts;
 use symphony_scraper::Severity;
 
 use super::{Pipeline, report};
-use crate::{cli::roles::DevOptions, dev::DevError, output};
+use crate::{
+    dev::{DevError, options::DevOptions},
+    output,
+};
 
 /// Longest time after the scrape in which nothing arrives.
 const STALL_MAX: Duration = Duration::from_secs(300);

@@ -10,7 +10,7 @@ use symphony_config::Setting;
 pub(crate) struct Options {
     /// Configuration file [default: symphony.toml in the working directory, if there is one]
     #[arg(short, long, value_name = "FILE")]
-    pub(super) config: Option<PathBuf>,
+    pub(crate) config: Option<PathBuf>,
     /// Set a key, such as node.id=2; lists and tables are written as in TOML
     #[arg(long = "set", value_name = "SECTION.KEY=VALUE", value_parser = parse_setting)]
     settings: Vec<Setting>,
@@ -21,14 +21,14 @@ pub(crate) struct Options {
 
 impl Options {
     /// Returns the configuration keys that the options set.
-    pub(super) fn settings(&self) -> impl Iterator<Item = Setting> {
+    pub(crate) fn settings(&self) -> impl Iterator<Item = Setting> {
         let format = setting("--log-format", "log.format", self.log_format.as_ref());
         self.settings.iter().cloned().chain(format)
     }
 }
 
 /// Returns the key that `flag` sets, if it was given.
-pub(super) fn setting(flag: &str, key: &str, value: Option<&String>) -> Option<Setting> {
+pub(crate) fn setting(flag: &str, key: &str, value: Option<&String>) -> Option<Setting> {
     value.map(|value| Setting { flag: flag.to_owned(), key: key.to_owned(), value: value.clone() })
 }
 

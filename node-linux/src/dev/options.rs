@@ -1,0 +1,29 @@
+//! Options of `dev`.
+
+use std::path::PathBuf;
+
+use clap::Args;
+use url::Url;
+
+use crate::options::Options;
+
+/// The default data folder of `dev`.
+pub(crate) const DATA_FOLDER: &str = "symphony-data";
+
+#[derive(Debug, Args)]
+pub(crate) struct DevOptions {
+    #[command(flatten)]
+    pub(crate) options: Options,
+    /// Addresses of products or shops to track, instead of the configured sites or the demonstration shop
+    #[arg(value_name = "URL", value_parser = symphony_config::page_url)]
+    pub(crate) addresses: Vec<Url>,
+    /// Folder of all data
+    #[arg(long, value_name = "DIR", default_value = DATA_FOLDER)]
+    pub(crate) data: PathBuf,
+    /// Stop after one full pass; exit code 0, or 1 if a site was not read in full or something did not arrive
+    #[arg(long)]
+    pub(crate) once: bool,
+    /// Print the figures as JSON
+    #[arg(long, requires = "once")]
+    pub(crate) json: bool,
+}
