@@ -3,6 +3,7 @@
 mod dev;
 mod formats;
 mod keys;
+mod layers;
 mod members;
 mod operate;
 mod recordings;
