@@ -15,14 +15,18 @@ pub struct RetentionPolicy {
 impl RetentionPolicy {
     /// Returns the policy of a loaded configuration.
     pub fn new(loaded: &Loaded) -> Self {
-        let all = loaded.config.retention.clone();
-        let is_set = |key| loaded.is_set("retention", key);
+        Self::with(loaded.config.retention.clone(), |key, _| loaded.is_set("retention", key))
+    }
+
+    /// `is_set` gets the key of each limit, and whether the limit differs from its default.
+    fn with(all: Retention, is_set: impl Fn(&str, bool) -> bool) -> Self {
+        let default = Retention::default();
         let set = Retention {
-            ftp: all.ftp.filter(|_| is_set("ftp")),
-            files: all.files.filter(|_| is_set("files")),
-            files_size: all.files_size.filter(|_| is_set("files_size")),
-            history: all.history.filter(|_| is_set("history")),
-            dead: all.dead.filter(|_| is_set("dead")),
+            ftp: all.ftp.filter(|_| is_set("ftp", all.ftp != default.ftp)),
+            files: all.files.filter(|_| is_set("files", all.files != default.files)),
+            files_size: all.files_size.filter(|_| is_set("files_size", all.files_size != default.files_size)),
+            history: all.history.filter(|_| is_set("history", all.history != default.history)),
+            dead: all.dead.filter(|_| is_set("dead", all.dead != default.dead)),
         };
         Self { all, set }
     }
@@ -41,14 +45,6 @@ impl RetentionPolicy {
 /// For settings whose origin is not known: a limit counts as set if it differs from its default.
 impl From<Retention> for RetentionPolicy {
     fn from(all: Retention) -> Self {
-        let default = Retention::default();
-        let set = Retention {
-            ftp: all.ftp.filter(|_| all.ftp != default.ftp),
-            files: all.files.filter(|_| all.files != default.files),
-            files_size: all.files_size.filter(|_| all.files_size != default.files_size),
-            history: all.history.filter(|_| all.history != default.history),
-            dead: all.dead.filter(|_| all.dead != default.dead),
-        };
-        Self { all, set }
+        Self::with(all, |_, differs| differs)
     }
 }
