@@ -32,8 +32,8 @@ pub use self::{error::DatabaseError, lock::Lock};
 pub use crate::compat::names::database::*;
 pub use crate::records::{
     ClaimedDigest, ClaimedMail, Counts, DeadFile, DeadMail, Deleted, Expired, FileState, Incoming, ItemQuery, Leader,
-    LedgerEntry, MailOutcome, NewFile, NewMail, Outcome, Page, Rates, Retention, StoredFile, StoredItem, Token, Trace,
-    TracedFile, TracedMessage,
+    LedgerEntry, MailOutcome, MailText, NewFile, NewMail, Outcome, Page, Rates, Retention, StoredFile, StoredItem,
+    Token, Trace, TracedFile, TracedMessage,
 };
 use crate::tls::Tls;
 
@@ -93,13 +93,13 @@ impl Database {
     /// Raises the fence to the token of a new leader. From then on, older leaders cannot write.
     ///
     /// A node must not act as leader before this returns. Repeating the call with the same token is harmless. The same
-    /// transaction adds a mail about the change of leader.
+    /// transaction adds `mail` to the outbox, once for each term.
     ///
     /// # Errors
     /// [`DatabaseError::Fenced`] if the fence has a higher term, or another holder in this term.
     /// [`DatabaseError::Foreign`] if the database belongs to another cluster.
-    pub async fn promote(&self, leader: &Leader) -> Result<(), DatabaseError> {
-        fence::promote(self, leader).await
+    pub async fn promote_with_mail(&self, leader: &Leader, mail: MailText) -> Result<(), DatabaseError> {
+        fence::promote(self, leader, mail).await
     }
 
     /// Returns the leader that may write.
@@ -142,12 +142,17 @@ impl Database {
         search::sites(self).await
     }
 
-    /// Stores a file, its ledger entry and a mail about it, in one transaction.
+    /// Stores a file and its ledger entry. If the content is new, the same transaction adds `mail` to the outbox.
     ///
     /// # Errors
     /// [`DatabaseError::Fenced`]: nothing was stored.
-    pub async fn store_file(&self, token: &Token, file: &NewFile) -> Result<Outcome, DatabaseError> {
-        files::store(self, token, file).await
+    pub async fn store_file_with_mail(
+        &self,
+        token: &Token,
+        file: &NewFile,
+        mail: MailText,
+    ) -> Result<Outcome, DatabaseError> {
+        files::store(self, token, file, mail).await
     }
 
     /// Returns whether a file that is now on the FTP server is stored already, by its path, size and modification time.
@@ -228,12 +233,19 @@ impl Database {
         retention::start_ms(self).await
     }
 
-    /// Records that a file can never be stored, and why. Adds a mail about it, once for each state of the file.
+    /// Records that a file can never be stored, and why. The same transaction adds `mail` to the outbox, once for
+    /// each state of the file.
     ///
     /// # Errors
     /// [`DatabaseError::Fenced`]: nothing was stored.
-    pub async fn give_up_file(&self, token: &Token, file: &FileState, reason: &str) -> Result<(), DatabaseError> {
-        dead_files::give_up(self, token, file, reason).await
+    pub async fn give_up_file_with_mail(
+        &self,
+        token: &Token,
+        file: &FileState,
+        reason: &str,
+        mail: MailText,
+    ) -> Result<(), DatabaseError> {
+        dead_files::give_up(self, token, file, reason, mail).await
     }
 
     /// Returns up to `limit` files that were given up, the oldest first, and the number of all.

@@ -172,6 +172,28 @@ pub struct DeadFile {
     pub given_up_at_ms: i64,
 }
 
+impl DeadFile {
+    /// Longest reason that is stored, in characters.
+    pub const REASON_LEN_MAX: usize = 1000;
+}
+
+/// The wording of a mail about a change in the database. The database chooses the key.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct MailText {
+    /// Subject, in one line.
+    pub subject: String,
+    /// Text.
+    pub body: String,
+}
+
+impl MailText {
+    /// Returns a mail with this wording and a [`NewMail::key`].
+    #[must_use]
+    pub fn with_key(self, key: String) -> NewMail {
+        NewMail { key, subject: self.subject, body: self.body }
+    }
+}
+
 /// A mail for the outbox.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NewMail {

@@ -3,19 +3,17 @@
 use sha2::{Digest, Sha256};
 use sqlx::AssertSqlSafe;
 
-use super::{Database, DatabaseError, DeadFile, FileState, NewMail, Token, mails, value, write::Write};
-
-/// Longest reason that is stored, in characters.
-const REASON_LEN_MAX: usize = 1000;
+use super::{Database, DatabaseError, DeadFile, FileState, MailText, Token, mails, value, write::Write};
 
 pub(super) async fn give_up(
     database: &Database,
     token: &Token,
     file: &FileState,
     reason: &str,
+    mail: MailText,
 ) -> Result<(), DatabaseError> {
     value::check_path(&file.path)?;
-    let reason: String = reason.chars().take(REASON_LEN_MAX).collect();
+    let reason: String = reason.chars().take(DeadFile::REASON_LEN_MAX).collect();
     let mut write = database.write(token).await?;
     let query = sqlx::query(
         "INSERT INTO dead_files (path, size, modified_at_ms, reason, given_up_at_ms, term) \
@@ -30,7 +28,7 @@ pub(super) async fn give_up(
     .bind(write.now_ms)
     .bind(write.term);
     write.session.execute(query).await?;
-    mails::insert(&mut write, &mail(file, &reason)).await?;
+    mails::insert(&mut write, &mail.with_key(mail_key(file))).await?;
     write.commit().await
 }
 
@@ -77,17 +75,7 @@ fn state((path, size, modified_at_ms): (String, i64, i64)) -> Result<FileState, 
     Ok(FileState { path, size: value::unsigned(size)?, modified_at_ms })
 }
 
-/// Returns the mail about a file. Its key is the same for the same state of the file, so there is one mail.
-fn mail(file: &FileState, reason: &str) -> NewMail {
-    let FileState { path, size, modified_at_ms } = file;
-    let name = path.rsplit('/').next().unwrap_or(path);
-    let identity = hex::encode(Sha256::digest(format!("{size} {modified_at_ms} {path}")));
-    NewMail {
-        key: format!("dead-file-{identity}"),
-        subject: format!("File {name} was given up"),
-        body: format!(
-            "A file cannot be stored. It is fetched again when it changes, or when you retry it.\n\
-             Path: {path}\nSize: {size} bytes\nReason: {reason}\n"
-        ),
-    }
+/// Returns the key of the mail about a file. It is the same for the same state of the file, so there is one mail.
+fn mail_key(FileState { path, size, modified_at_ms }: &FileState) -> String {
+    format!("dead-file-{}", hex::encode(Sha256::digest(format!("{size} {modified_at_ms} {path}"))))
 }

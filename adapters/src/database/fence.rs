@@ -4,13 +4,13 @@ use sqlx::AssertSqlSafe;
 use symphony_raft::Term;
 
 use super::{
-    Database, DatabaseError, Leader, NewMail, Token, mails,
+    Database, DatabaseError, Leader, MailText, mails,
     session::Session,
     value,
     write::{RESOURCE, Write, fenced},
 };
 
-pub(super) async fn promote(database: &Database, leader: &Leader) -> Result<(), DatabaseError> {
+pub(super) async fn promote(database: &Database, leader: &Leader, mail: MailText) -> Result<(), DatabaseError> {
     let term = value::integer(leader.token.term)?;
     let now_ms = database.dialect.now_ms;
     let mut session = database.session().await?;
@@ -45,7 +45,7 @@ pub(super) async fn promote(database: &Database, leader: &Leader) -> Result<(), 
         });
     }
     let mut write = Write::begin(session, database.dialect, &leader.token).await?;
-    mails::insert(&mut write, &mail(leader)).await?;
+    mails::insert(&mut write, &mail.with_key(format!("leader-{term}"))).await?;
     write.commit().await
 }
 
@@ -70,13 +70,4 @@ async fn other_cluster(session: &mut Session, own: &str) -> Result<Option<Owner>
         sqlx::query("SELECT cluster, term FROM fence WHERE resource = $1 AND cluster <> $2").bind(RESOURCE).bind(own);
     let row: Option<(String, i64)> = session.fetch_optional(query).await?;
     Ok(row.map(|(cluster, term)| Owner { cluster, term: Term(term.unsigned_abs()) }))
-}
-
-fn mail(leader: &Leader) -> NewMail {
-    let Leader { token: Token { term, holder }, url } = leader;
-    NewMail {
-        key: format!("leader-{term}"),
-        subject: format!("Node {holder} leads in term {term}"),
-        body: format!("Node {holder} was elected leader in term {term}.\nIts address is {url}\n"),
-    }
 }

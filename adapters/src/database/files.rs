@@ -4,7 +4,7 @@ use sha2::{Digest, Sha256};
 use sqlx::AssertSqlSafe;
 
 use super::{
-    Database, DatabaseError, NewFile, NewMail, Outcome, Page, StoredFile, Token,
+    Database, DatabaseError, MailText, NewFile, Outcome, Page, StoredFile, Token,
     cursor::{self, Cursor},
     dead_files, mails, value,
     write::Write,
@@ -19,7 +19,12 @@ const HASH_CHUNK_LEN: usize = 256 * 1024;
 
 type StoredFileRow = (String, String, i64, String, i64, i64, i64);
 
-pub(super) async fn store(database: &Database, token: &Token, file: &NewFile) -> Result<Outcome, DatabaseError> {
+pub(super) async fn store(
+    database: &Database,
+    token: &Token,
+    file: &NewFile,
+    mail: MailText,
+) -> Result<Outcome, DatabaseError> {
     value::check_path(&file.path)?;
     let size = value::integer(file.content.len() as u64)?;
     let sha256 = sha256(&file.content).await;
@@ -29,7 +34,7 @@ pub(super) async fn store(database: &Database, token: &Token, file: &NewFile) ->
     let mut write = database.write(token).await?;
     let outcome = insert(database, &mut write, file, size).await?;
     if outcome == Outcome::Stored {
-        mails::insert(&mut write, &mail(file)).await?;
+        mails::insert(&mut write, &mail.with_key(format!("file-{sha256}"))).await?;
     }
     let ledger = sqlx::query(
         "INSERT INTO file_ledger (path, size, modified_at_ms, sha256, stored_at_ms, term) \
@@ -148,17 +153,4 @@ async fn sha256(content: &[u8]) -> String {
         tokio::task::yield_now().await;
     }
     hex::encode(hasher.finalize())
-}
-
-fn mail(file: &NewFile) -> NewMail {
-    let NewFile { path, content_type, sha256, content, .. } = file;
-    let name = path.rsplit('/').next().unwrap_or(path);
-    NewMail {
-        key: format!("file-{sha256}"),
-        subject: format!("New file {name}"),
-        body: format!(
-            "A new file was stored.\nPath: {path}\nSize: {} bytes\nType: {content_type}\nSHA-256: {sha256}\n",
-            content.len()
-        ),
-    }
 }
