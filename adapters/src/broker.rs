@@ -95,10 +95,7 @@ pub enum BrokerError {
     },
 }
 
-/// The future of an operation on the queue.
-///
-/// The traits do not use `async_trait`. Its bounds make the compiler prove again in each method that the types of lapin
-/// and sqlx are `Send`, which took a third of this crate's build time.
+/// The future of an operation on the queue. It is boxed, because the traits are used as `dyn`.
 pub type BrokerFuture<'a, T> = BoxFuture<'a, Result<T, BrokerError>>;
 
 /// A durable queue with a dead-letter queue behind it.

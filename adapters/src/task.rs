@@ -2,10 +2,6 @@
 //!
 //! The compiler generates about 150 functions of tokio for each type of task, which came to a fifth of the program.
 //! These functions box their task, so that all tasks share that code.
-//!
-//! # Boxed futures
-//! An `async fn` is compiled again in every crate that awaits it. The largest futures of this crate are therefore
-//! returned in a box. The program then has about a tenth fewer functions to compile.
 
 use std::{io, pin::Pin};
 

@@ -5,7 +5,6 @@ use std::{
     time::Duration,
 };
 
-use futures_util::future::BoxFuture;
 use sqlx::{
     AnyConnection, AssertSqlSafe, Connection,
     any::{AnyConnectOptions, AnyPoolOptions},
@@ -36,42 +35,40 @@ const CONNECTIONS_MAX_POSTGRES: u32 = 10;
 /// Most connections to SQLite. One writes while the others read.
 const CONNECTIONS_MAX_SQLITE: u32 = 4;
 
-pub(super) fn open<'a>(url: &'a str, ca: Option<&'a Path>) -> BoxFuture<'a, Result<Database, DatabaseError>> {
-    Box::pin(async move {
-        sqlx::any::install_default_drivers();
-        // SQLite's errors do not name the file.
-        let file = url.strip_prefix("sqlite:");
-        let (dialect, migrations, connections_max, url) = if let Some(path) = file {
-            (&SQLITE, migrations::SQLITE, CONNECTIONS_MAX_SQLITE, sqlite_url(path).await?)
-        } else if url.starts_with("postgres://") || url.starts_with("postgresql://") {
-            (&POSTGRES, migrations::POSTGRES, CONNECTIONS_MAX_POSTGRES, postgres_url(url, ca)?)
-        } else {
-            return Err(DatabaseError::Invalid("the URL must start with sqlite: or postgres://".into()));
-        };
-        let options: AnyConnectOptions = url.parse().map_err(|error| error::on_open(&error))?;
+pub(super) async fn open(url: &str, ca: Option<&Path>) -> Result<Database, DatabaseError> {
+    sqlx::any::install_default_drivers();
+    // SQLite's errors do not name the file.
+    let file = url.strip_prefix("sqlite:");
+    let (dialect, migrations, connections_max, url) = if let Some(path) = file {
+        (&SQLITE, migrations::SQLITE, CONNECTIONS_MAX_SQLITE, sqlite_url(path).await?)
+    } else if url.starts_with("postgres://") || url.starts_with("postgresql://") {
+        (&POSTGRES, migrations::POSTGRES, CONNECTIONS_MAX_POSTGRES, postgres_url(url, ca)?)
+    } else {
+        return Err(DatabaseError::Invalid("the URL must start with sqlite: or postgres://".into()));
+    };
+    let options: AnyConnectOptions = url.parse().map_err(|error| error::on_open(&error))?;
 
-        let connection = connect(&options, dialect).await.map_err(|error| error.with_file(file))?;
-        match timeout(MIGRATE_TIMEOUT, migrate(connection, dialect, migrations)).await {
-            Ok(result) => result.map_err(|error| error.with_file(file))?,
-            Err(_) => {
-                return Err(DatabaseError::Unavailable(format!(
-                    "the migrations did not finish within {MIGRATE_TIMEOUT:?}"
-                )));
-            }
+    let connection = connect(&options, dialect).await.map_err(|error| error.with_file(file))?;
+    match timeout(MIGRATE_TIMEOUT, migrate(connection, dialect, migrations)).await {
+        Ok(result) => result.map_err(|error| error.with_file(file))?,
+        Err(_) => {
+            return Err(DatabaseError::Unavailable(format!(
+                "the migrations did not finish within {MIGRATE_TIMEOUT:?}"
+            )));
         }
+    }
 
-        let pool = AnyPoolOptions::new()
-            .max_connections(connections_max)
-            .acquire_timeout(CONNECT_TIMEOUT)
-            .after_connect(move |connection, _| {
-                Box::pin(async move {
-                    sqlx::raw_sql(AssertSqlSafe(dialect.connection_setup)).execute(connection).await?;
-                    Ok(())
-                })
+    let pool = AnyPoolOptions::new()
+        .max_connections(connections_max)
+        .acquire_timeout(CONNECT_TIMEOUT)
+        .after_connect(move |connection, _| {
+            Box::pin(async move {
+                sqlx::raw_sql(AssertSqlSafe(dialect.connection_setup)).execute(connection).await?;
+                Ok(())
             })
-            .connect_lazy_with(options);
-        Ok(Database { pool, dialect, cluster: String::new(), origin: 0 })
-    })
+        })
+        .connect_lazy_with(options);
+    Ok(Database { pool, dialect, cluster: String::new(), origin: 0 })
 }
 
 /// Opens the first connection outside the pool. Its error tells an invalid URL from a server that does not answer. The

@@ -2,7 +2,6 @@
 
 use std::{future::Future, time::Duration};
 
-use futures_util::future::BoxFuture;
 use sqlx::{
     Any, AssertSqlSafe,
     any::{AnyArguments, AnyRow},
@@ -26,14 +25,12 @@ pub(super) struct Session {
 }
 
 impl Database {
-    pub(super) fn session(&self) -> BoxFuture<'_, Result<Session, DatabaseError>> {
-        Box::pin(async move {
-            Ok(Session {
-                connection: self.pool.acquire().await?,
-                in_flight: false,
-                in_transaction: false,
-                closes_on_drop: false,
-            })
+    pub(super) async fn session(&self) -> Result<Session, DatabaseError> {
+        Ok(Session {
+            connection: self.pool.acquire().await?,
+            in_flight: false,
+            in_transaction: false,
+            closes_on_drop: false,
         })
     }
 }
@@ -63,23 +60,20 @@ impl Session {
     }
 
     /// Executes a statement, and returns the number of changed rows.
-    pub(super) fn execute<'a>(
-        &'a mut self,
-        query: Query<'a, Any, AnyArguments>,
-    ) -> BoxFuture<'a, Result<u64, DatabaseError>> {
-        Box::pin(async move {
-            self.in_flight = true;
-            let result = answer(query.execute(&mut *self.connection)).await?;
-            self.in_flight = false;
-            Ok(result.rows_affected())
-        })
+    pub(super) async fn execute(&mut self, query: Query<'_, Any, AnyArguments>) -> Result<u64, DatabaseError> {
+        self.in_flight = true;
+        let result = answer(query.execute(&mut *self.connection)).await?;
+        self.in_flight = false;
+        Ok(result.rows_affected())
     }
 
     pub(super) async fn fetch_all<T>(&mut self, query: Query<'_, Any, AnyArguments>) -> Result<Vec<T>, DatabaseError>
     where
         T: for<'r> sqlx::FromRow<'r, AnyRow>,
     {
-        let rows = self.rows(query).await?;
+        self.in_flight = true;
+        let rows = answer(query.fetch_all(&mut *self.connection)).await?;
+        self.in_flight = false;
         let mut decoded = Vec::with_capacity(rows.len());
         for row in rows {
             decoded.push(T::from_row(&row)?);
@@ -97,25 +91,11 @@ impl Session {
         Ok(self.fetch_all(query).await?.pop())
     }
 
-    fn rows<'a>(
-        &'a mut self,
-        query: Query<'a, Any, AnyArguments>,
-    ) -> BoxFuture<'a, Result<Vec<AnyRow>, DatabaseError>> {
-        Box::pin(async move {
-            self.in_flight = true;
-            let rows = answer(query.fetch_all(&mut *self.connection)).await?;
-            self.in_flight = false;
-            Ok(rows)
-        })
-    }
-
-    fn raw(&mut self, statement: &'static str) -> BoxFuture<'_, Result<(), DatabaseError>> {
-        Box::pin(async move {
-            self.in_flight = true;
-            answer(sqlx::raw_sql(AssertSqlSafe(statement)).execute(&mut *self.connection)).await?;
-            self.in_flight = false;
-            Ok(())
-        })
+    async fn raw(&mut self, statement: &'static str) -> Result<(), DatabaseError> {
+        self.in_flight = true;
+        answer(sqlx::raw_sql(AssertSqlSafe(statement)).execute(&mut *self.connection)).await?;
+        self.in_flight = false;
+        Ok(())
     }
 }
 

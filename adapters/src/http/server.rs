@@ -17,7 +17,6 @@ use axum::{
     response::Response,
     routing::get,
 };
-use futures_util::{FutureExt as _, future::BoxFuture};
 use hyper::{
     body::Incoming,
     server::conn::http1,
@@ -100,16 +99,7 @@ pub fn operations(health: &Health) -> Router {
 /// # Errors
 /// An error of the listening socket. Errors of single connections are logged.
 pub async fn serve(listener: impl Into<Listener>, router: Router, shutdown: CancellationToken) -> io::Result<()> {
-    boxed(listener.into(), router, shutdown).await
-}
-
-/// See "Boxed futures" in [`crate::task`].
-fn boxed(listener: Listener, router: Router, shutdown: CancellationToken) -> BoxFuture<'static, io::Result<()>> {
-    Box::pin(accept(listener, router, shutdown))
-}
-
-async fn accept(listener: Listener, router: Router, shutdown: CancellationToken) -> io::Result<()> {
-    let Listener { socket: listener, tls, hosts } = listener;
+    let Listener { socket: listener, tls, hosts } = listener.into();
     listener.local_addr()?;
     let tls = tls.map(TlsAcceptor::from);
     let service = TowerToHyperService::new(layered(router, hosts));
@@ -127,7 +117,7 @@ async fn accept(listener: Listener, router: Router, shutdown: CancellationToken)
                     }
                     let activity = Activity::new(remote);
                     let serving = serve_client(stream, remote, activity.clone(), tls.clone(), service.clone(), shutdown.clone());
-                    connections.insert(tasks.spawn(serving.boxed()).id(), activity);
+                    connections.insert(tasks.spawn(serving).id(), activity);
                 }
                 Err(error) if is_of_one_connection(&error) => debug!(%error, "a connection was closed before it was accepted"),
                 Err(error) => {
