@@ -1,36 +1,31 @@
-//! The `symphony` binary as a library: roles, configuration and command line.
+//! The program `symphony`: its command line, its commands and `dev`. The roles are in the crates below `node-linux`.
+//!
+//! The modules here let other programs load the configuration and run a role.
 
 mod cli;
-mod cluster;
 mod commands;
 mod compat;
-pub mod config;
-pub mod election;
-mod format;
-pub mod keys;
+mod dev;
+mod interface;
 pub mod logging;
-mod openapi;
 mod output;
 pub mod roles;
-pub mod shutdown;
-mod systemd;
 
 use std::{io, process::ExitCode, time::Duration};
 
 use clap::{CommandFactory as _, Parser as _};
+use symphony_config::{Loaded, RetentionPolicy};
+use symphony_service::{ServiceError, shutdown::Shutdown};
 
 use crate::{
     cli::{Cli, Command, roles::RoleCommand},
     commands::{health, init, key, packet, preview, trace},
-    config::{Loaded, RetentionPolicy},
-    roles::RunError,
-    shutdown::Shutdown,
 };
 
 pub use crate::{
     commands::cert,
     compat::names::ftp,
-    roles::{manager, scraper, shop, web},
+    interface::{config, election, keys, manager, scraper, shop, shutdown, web},
 };
 
 /// Longest wait for blocking work after the role has ended.
@@ -42,8 +37,8 @@ const RUNTIME_END_MAX: Duration = Duration::from_secs(5);
 /// configuration. A second signal ends the process at once, with 128 and the number of the signal.
 #[must_use]
 pub fn main() -> ExitCode {
-    if let Some(code) = roles::exec::guard::main() {
-        return code;
+    if let Some(ended) = symphony_cluster::exec::guard::main() {
+        return ended.unwrap_or_else(output::fail);
     }
     symphony_adapters::tls::install_provider();
     let cli = match Cli::try_parse() {
@@ -103,7 +98,7 @@ fn play(command: &RoleCommand, loaded: Loaded) -> ExitCode {
         Err(error) => return fail(&error),
     };
     let result = runtime.block_on(async {
-        let shutdown = Shutdown::on_signals().map_err(RunError::system("wait for signals"))?;
+        let shutdown = Shutdown::on_signals().map_err(ServiceError::system("wait for signals"))?;
         tracing::info!(role = %command.role(), version = env!("CARGO_PKG_VERSION"), "starting");
         Box::pin(roles::run(command, config, sites, policy, shutdown)).await
     });
@@ -113,7 +108,7 @@ fn play(command: &RoleCommand, loaded: Loaded) -> ExitCode {
             tracing::info!("stopped");
             ExitCode::SUCCESS
         }
-        Err(error) => fail(&error),
+        Err(error) => fail(error.as_ref()),
     }
 }
 
