@@ -4,6 +4,7 @@
 //! program watches a [`Status`] and sends [`Command`]s.
 
 mod clock;
+mod disk;
 mod event_loop;
 mod operator;
 mod recording;

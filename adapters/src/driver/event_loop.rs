@@ -2,9 +2,7 @@
 
 use std::{
     collections::BTreeMap,
-    future::{Future, pending},
     net::SocketAddr,
-    pin::Pin,
     time::{Duration, SystemTime},
 };
 
@@ -15,43 +13,28 @@ use symphony_raft::{
 use tokio::{
     net::UdpSocket,
     sync::{mpsc, watch},
-    task::{JoinError, spawn_blocking},
 };
 
 use super::{
-    ClusterView, Inspection, PEERS_MAX, PeerContact, Proposal, Recording, Request, Status, VALUE_MAX, clock::Clock,
-    recording::Parts, tally::Tally, tenure::Tenures, timer::Timer,
+    ClusterView, Inspection, PEERS_MAX, PeerContact, Proposal, Recording, Request, Status, VALUE_MAX,
+    clock::Clock,
+    disk::{Disk, SaveError},
+    recording::Parts,
+    tally::Tally,
+    tenure::Tenures,
+    timer::Timer,
 };
 use crate::{
-    backoff::Backoff,
     lease::BootTime,
-    store::{State, Store, StoreError},
+    store::{State, Store},
     udp::AddressBook,
 };
 
 /// How many datagrams are read before anything else gets its turn.
 const DATAGRAMS_PER_TURN: usize = 64;
 
-/// Backoff after a failed write.
-const RETRY_MIN: Duration = Duration::from_millis(100);
-const RETRY_MAX: Duration = Duration::from_secs(5);
-
-/// How often a leader tests its disk. It writes nothing while it leads, so it would not notice a dead disk, but could
-/// not take part in the next election.
-const DISK_TEST_INTERVAL: Duration = Duration::from_secs(2);
-
 /// How long the source of a datagram serves as the address of its sender.
 const SOURCE_LIFETIME: Duration = Duration::from_secs(10);
-
-type PendingSave = Pin<Box<dyn Future<Output = Result<(Store, State, Result<(), StoreError>), JoinError>> + Send>>;
-
-/// The store, which another thread has during a write.
-enum Disk {
-    Idle(Store),
-    Writing(PendingSave),
-    /// The thread that had the store has panicked.
-    Lost,
-}
 
 /// Whether this node can serve requests, as the program confirms with [`super::Commander::feed_watchdog`].
 #[derive(Clone, Copy)]
@@ -75,10 +58,6 @@ pub(super) struct EventLoop {
     status: watch::Sender<Status>,
     requests: mpsc::Receiver<Request>,
     disk: Disk,
-    /// No write starts before this time, because an earlier one has failed.
-    write_at: Instant,
-    backoff: Backoff,
-    test_disk_at: Instant,
     store_error: Option<String>,
     watchdog: Watchdog,
     /// What the program wants: [`Command::Pause`] or [`Command::Resume`]. It is carried out when disk and watchdog
@@ -116,10 +95,7 @@ impl EventLoop {
             sources: BTreeMap::new(),
             status,
             requests,
-            disk: Disk::Idle(store),
-            write_at: Instant::MIN,
-            backoff: Backoff::new(RETRY_MIN, RETRY_MAX),
-            test_disk_at: clock.now(),
+            disk: Disk::new(store),
             store_error: None,
             watchdog: Watchdog::Off,
             wanted: Command::Resume,
@@ -138,20 +114,14 @@ impl EventLoop {
         loop {
             self.check_watchdog();
             let wait = self.poll();
-            self.write_state();
+            self.disk.write_if_due(self.clock.now(), self.node.role() == Role::Leader);
             self.tenures.observe(self.clock.now(), &self.node);
             self.publish_status();
             self.parts.rotate(&mut self.node);
             let wait = Duration::from(wait.min(self.next_check()));
-            let written = async {
-                match &mut self.disk {
-                    Disk::Writing(write) => write.await,
-                    Disk::Idle(_) | Disk::Lost => pending().await,
-                }
-            };
             tokio::select! {
                 biased;
-                result = written => self.finish_write(result),
+                result = self.disk.written(|| self.clock.now()) => self.finish_write(result),
                 // This branch comes before the socket, because a flood keeps the socket readable.
                 request = self.requests.recv() => match request {
                     Some(request) => self.answer(request),
@@ -172,8 +142,7 @@ impl EventLoop {
         let mut buffer = [0; DATAGRAM_SIZE_MAX];
         loop {
             match self.node.poll(self.clock.now(), &mut buffer) {
-                // `write_state` looks at the node's state itself.
-                Output::Save(_) => {}
+                Output::Save(state) => self.disk.save(state),
                 Output::Send { to, datagram } => self.send(to, datagram),
                 Output::Event(Event::Alarm(alarm)) => self.tally.alarm(alarm),
                 Output::Event(Event::Committed { version }) => self.committed = Some(version),
@@ -185,12 +154,9 @@ impl EventLoop {
 
     /// Returns the time until the disk or the watchdog must be checked.
     fn next_check(&self) -> symphony_raft::Duration {
-        let test_disk_at = match self.disk {
-            Disk::Idle(_) if self.must_test_disk() => self.test_disk_at.max(self.write_at),
-            _ => Instant::MAX,
-        };
+        let write_at = self.disk.next_write(self.node.role() == Role::Leader);
         let watchdog_at = if let Watchdog::Fed { until } = self.watchdog { until } else { Instant::MAX };
-        test_disk_at.min(watchdog_at) - self.clock.now()
+        write_at.min(watchdog_at) - self.clock.now()
     }
 
     /// Sends a datagram, or drops it: the election repeats what matters.
@@ -221,60 +187,22 @@ impl EventLoop {
         }
     }
 
-    /// Starts to write the node's state if it waits for that, or to test the disk.
-    fn write_state(&mut self) {
-        let now = self.clock.now();
-        let is_due = self.node.stats().waits_for_save || self.must_test_disk() && self.test_disk_at <= now;
-        if !is_due || now < self.write_at {
-            return;
-        }
-        match std::mem::replace(&mut self.disk, Disk::Lost) {
-            Disk::Idle(mut store) => {
-                let state = self.node.state().clone();
-                self.disk = Disk::Writing(Box::pin(spawn_blocking(move || {
-                    let result = store.save(&state);
-                    (store, state, result)
-                })));
-            }
-            other => self.disk = other,
-        }
-    }
-
-    fn must_test_disk(&self) -> bool {
-        self.store_error.is_some() || self.node.role() == Role::Leader
-    }
-
-    fn finish_write(&mut self, result: Result<(Store, State, Result<(), StoreError>), JoinError>) {
-        let now = self.clock.now();
-        self.test_disk_at = now + DISK_TEST_INTERVAL.into();
+    fn finish_write(&mut self, result: Result<State, SaveError>) {
         match result {
-            Ok((store, state, Ok(()))) => {
-                self.disk = Disk::Idle(store);
-                self.backoff.reset();
-                self.node.handle_saved(now, &state);
+            Ok(state) => {
+                self.node.handle_saved(self.clock.now(), &state);
                 if self.store_error.take().is_some() {
                     tracing::info!("the state of the election can be saved again");
                     self.pause_or_resume().ok();
                 }
             }
-            Ok((store, _, Err(error))) => {
-                self.disk = Disk::Idle(store);
-                self.write_at = now + self.backoff.next_wait_without_jitter().into();
-                self.test_disk_at = self.write_at;
-                self.report_disk_error(error.to_string());
-            }
             Err(error) => {
-                self.disk = Disk::Lost;
-                self.report_disk_error(error.to_string());
+                tracing::error!(%error, "the state of the election cannot be saved: this node neither votes nor leads");
+                self.store_error = Some(error.to_string());
+                self.tenures.explain("could not write to its disk");
+                self.pause_or_resume().ok();
             }
         }
-    }
-
-    fn report_disk_error(&mut self, error: String) {
-        tracing::error!(%error, "the state of the election cannot be saved: this node neither votes nor leads");
-        self.store_error = Some(error);
-        self.tenures.explain("could not write to its disk");
-        self.pause_or_resume().ok();
     }
 
     fn check_watchdog(&mut self) {
