@@ -5,6 +5,7 @@
 
 mod clock;
 mod disk;
+mod end_code;
 mod event_loop;
 mod operator;
 mod recording;
@@ -33,9 +34,10 @@ use crate::{
     udp::AddressBook,
 };
 use clock::Clock;
+pub use end_code::EndCode;
 use event_loop::EventLoop;
 pub use operator::{Inspection, PeerContact, Recording};
-pub use tenure::{Takeover, Tenure, TenureEnd};
+pub use tenure::{Takeover, Tenure, TenureEnd, TenureReport};
 use timer::Timer;
 
 /// The election, as one node sees it.
@@ -195,7 +197,8 @@ impl Commander {
 enum Request {
     Inspect { answer: oneshot::Sender<Inspection> },
     Recording { answer: oneshot::Sender<Recording> },
-    Explain { motive: &'static str, answer: oneshot::Sender<()> },
+    Tenures { answer: oneshot::Sender<Vec<TenureReport>> },
+    Explain { code: EndCode, motive: &'static str, answer: oneshot::Sender<()> },
     SetPaused { is_paused: bool, answer: oneshot::Sender<Result<(), CommandError>> },
     Command { command: Command, answer: oneshot::Sender<Result<(), CommandError>> },
     Keys { keys: KeyRing, answer: oneshot::Sender<()> },
@@ -293,7 +296,7 @@ impl Driver {
     pub async fn resign(&self, patience: std::time::Duration) {
         let mut status = self.status();
         let handed_over = async {
-            self.commander().explain("was stopped by an operator").await;
+            self.commander().explain_as(EndCode::Stopped, "was stopped by an operator").await;
             if self.command(Command::Pause).await.is_ok() {
                 // An error means that the driver has ended.
                 let _ = status.wait_for(|status| !status.is_leader()).await;

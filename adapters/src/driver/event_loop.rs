@@ -16,7 +16,7 @@ use tokio::{
 };
 
 use super::{
-    ClusterView, Inspection, PEERS_MAX, PeerContact, Proposal, Recording, Request, Status, VALUE_MAX,
+    ClusterView, EndCode, Inspection, PEERS_MAX, PeerContact, Proposal, Recording, Request, Status, VALUE_MAX,
     clock::Clock,
     disk::{Disk, SaveError},
     recording::Parts,
@@ -199,7 +199,7 @@ impl EventLoop {
             Err(error) => {
                 tracing::error!(%error, "the state of the election cannot be saved: this node neither votes nor leads");
                 self.store_error = Some(error.to_string());
-                self.tenures.explain("could not write to its disk");
+                self.tenures.explain(EndCode::DiskFailed, "could not write to its disk");
                 self.pause_or_resume().ok();
             }
         }
@@ -211,7 +211,7 @@ impl EventLoop {
         {
             tracing::error!("this node does not serve requests, so it hands the leadership over");
             self.watchdog = Watchdog::Expired;
-            self.tenures.explain("no longer served requests");
+            self.tenures.explain(EndCode::Unresponsive, "no longer served requests");
             self.pause_or_resume().ok();
         }
     }
@@ -234,14 +234,16 @@ impl EventLoop {
             Request::Command { command: command @ (Command::Pause | Command::Resume), answer } => {
                 self.wanted = command;
                 if command == Command::Pause {
-                    self.tenures.explain("was told by its program not to lead");
+                    self.tenures.explain(EndCode::ProgramRequest, "was told by its program not to lead");
                 }
                 let _ = answer.send(self.pause_or_resume());
             }
             Request::Command { command, answer } => {
                 let result = self.node.handle_command(self.clock.now(), command);
                 match (command, result) {
-                    (Command::Transfer(_), Ok(())) => self.tenures.explain("was asked by an operator to hand over"),
+                    (Command::Transfer(_), Ok(())) => {
+                        self.tenures.explain(EndCode::Switchover, "was asked by an operator to hand over")
+                    }
                     (Command::Transfer(_), Err(_)) => self.tenures.forget_motive(),
                     _ => {}
                 }
@@ -250,12 +252,15 @@ impl EventLoop {
             Request::SetPaused { is_paused, answer } => {
                 let _ = answer.send(self.set_paused(is_paused));
             }
-            Request::Explain { motive, answer } => {
-                self.tenures.explain(motive);
+            Request::Explain { code, motive, answer } => {
+                self.tenures.explain(code, motive);
                 let _ = answer.send(());
             }
             Request::Inspect { answer } => {
                 let _ = answer.send(self.inspect());
+            }
+            Request::Tenures { answer } => {
+                let _ = answer.send(self.tenures.latest());
             }
             Request::Recording { answer } => {
                 let started = SystemTime::now() - Duration::from_micros(self.clock.now().as_micros());
@@ -308,14 +313,15 @@ impl EventLoop {
                 round_trip: contact.round_trip.map(Into::into),
             })
         });
-        Inspection { is_paused: self.is_paused, contacts: contacts.collect(), tenures: self.tenures.latest() }
+        let tenures = self.tenures.latest().into_iter().map(Into::into).collect();
+        Inspection { is_paused: self.is_paused, contacts: contacts.collect(), tenures }
     }
 
     fn set_paused(&mut self, is_paused: bool) -> Result<(), CommandError> {
         self.is_paused = is_paused;
         if is_paused {
             tracing::info!("this node is paused: it votes, but does not lead until it is resumed");
-            self.tenures.explain("was paused by an operator");
+            self.tenures.explain(EndCode::Paused, "was paused by an operator");
         } else {
             tracing::info!("this node is resumed");
         }

@@ -11,7 +11,7 @@ use std::{
 use symphony_raft::NodeId;
 use tokio::sync::oneshot;
 
-use super::{Commander, DriverError, Request, Tenure};
+use super::{Commander, DriverError, EndCode, Request, Tenure, TenureReport};
 use crate::{
     store::{self, State, Store},
     task,
@@ -24,7 +24,7 @@ pub struct Inspection {
     pub is_paused: bool,
     /// The peers that were heard since the start.
     pub contacts: Vec<PeerContact>,
-    /// The latest leaders since the start, the oldest first.
+    /// The latest leaders since the start, the oldest first. [`Commander::tenures`] returns them with codes.
     pub tenures: Vec<Tenure>,
 }
 
@@ -57,6 +57,14 @@ impl Commander {
         self.ask(|answer| Request::Inspect { answer }).await
     }
 
+    /// Returns the latest leaders since the start, the oldest first.
+    ///
+    /// # Errors
+    /// [`DriverError::Ended`].
+    pub async fn tenures(&self) -> Result<Vec<TenureReport>, DriverError> {
+        self.ask(|answer| Request::Tenures { answer }).await
+    }
+
     /// Returns the latest inputs of the node.
     ///
     /// # Errors
@@ -66,9 +74,15 @@ impl Commander {
     }
 
     /// Says why the program is about to end this node's leadership: see [`super::TenureEnd::reason`].
+    /// The code is [`EndCode::ProgramRequest`].
     pub async fn explain(&self, motive: &'static str) {
+        self.explain_as(EndCode::ProgramRequest, motive).await;
+    }
+
+    /// Says why the program is about to end this node's leadership, as a code and in words.
+    pub async fn explain_as(&self, code: EndCode, motive: &'static str) {
         // A node that has ended has no leadership to explain.
-        let _ = self.ask(|answer| Request::Explain { motive, answer }).await;
+        let _ = self.ask(|answer| Request::Explain { code, motive, answer }).await;
     }
 
     /// Keeps the node from leading, also after a restart, or ends that. A paused node still votes.

@@ -4,13 +4,35 @@ use std::collections::VecDeque;
 
 use symphony_raft::{Duration, Instant, Node, NodeId, Reason, Role, Verdict};
 
-use super::{PEERS_MAX, VALUE_MAX};
+use super::{EndCode, PEERS_MAX, VALUE_MAX};
 use crate::unix_time::now_ms;
 
 /// How many tenures the driver remembers. The program fetches them after every change.
 const TENURES_MAX: usize = 32;
 
 /// The leadership of one node in one term.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[cfg_attr(feature = "http", derive(serde::Serialize, serde::Deserialize, schemars::JsonSchema))]
+// In JSON it is a `Tenure` with one more field, so each of the two reads the other.
+#[cfg_attr(feature = "http", schemars(rename = "Tenure"))]
+#[non_exhaustive]
+pub struct TenureReport {
+    /// The term.
+    pub term: u64,
+    /// The leader.
+    pub leader: u16,
+    /// When the leader became known, in milliseconds since the Unix epoch.
+    pub began_ms: i64,
+    /// How it began. Only the leader knows.
+    pub takeover: Option<Takeover>,
+    /// How it ended. Only the leader knows, and not after a crash.
+    pub end: Option<TenureEnd>,
+    /// The reason of `end` as a code. Nodes of release 0.1 give none.
+    #[cfg_attr(feature = "http", serde(default, skip_serializing_if = "Option::is_none"))]
+    pub end_code: Option<EndCode>,
+}
+
+/// A [`TenureReport`] without the code of its end.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[cfg_attr(feature = "http", derive(serde::Serialize, serde::Deserialize, schemars::JsonSchema))]
 pub struct Tenure {
@@ -24,6 +46,12 @@ pub struct Tenure {
     pub takeover: Option<Takeover>,
     /// How it ended. Only the leader knows, and not after a crash.
     pub end: Option<TenureEnd>,
+}
+
+impl From<TenureReport> for Tenure {
+    fn from(TenureReport { term, leader, began_ms, takeover, end, end_code: _ }: TenureReport) -> Self {
+        Self { term, leader, began_ms, takeover, end }
+    }
 }
 
 /// How a node became leader. Its own monotonic clock measures the times.
@@ -51,9 +79,9 @@ pub struct TenureEnd {
 /// Watches a node after every poll.
 #[derive(Debug, Default)]
 pub(super) struct Tenures {
-    latest: VecDeque<Tenure>,
+    latest: VecDeque<TenureReport>,
     /// Why the program ends the present leadership.
-    motive: Option<&'static str>,
+    motive: Option<(EndCode, &'static str)>,
     /// The last sign of the previous leader.
     led_at: Option<Instant>,
     /// See [`Takeover::silent_ms`].
@@ -65,13 +93,13 @@ pub(super) struct Tenures {
 }
 
 impl Tenures {
-    pub(super) fn latest(&self) -> Vec<Tenure> {
+    pub(super) fn latest(&self) -> Vec<TenureReport> {
         self.latest.iter().cloned().collect()
     }
 
     /// Notes why the program ends the present leadership. The first reason counts.
-    pub(super) fn explain(&mut self, motive: &'static str) {
-        self.motive.get_or_insert(motive);
+    pub(super) fn explain(&mut self, code: EndCode, motive: &'static str) {
+        self.motive.get_or_insert((code, motive));
     }
 
     pub(super) fn forget_motive(&mut self) {
@@ -112,22 +140,24 @@ impl Tenures {
             return;
         }
         let priority = |id| node.document().members().find(|member| member.id == id).map(|member| member.priority);
-        let reason = match (self.motive, change) {
-            (Some(motive), Reason::HandingOver { .. } | Reason::Paused) => motive.to_owned(),
+        let (code, reason) = match (self.motive, change) {
+            (Some((code, motive)), Reason::HandingOver { .. } | Reason::Paused) => (code, motive.to_owned()),
             (_, Reason::HandingOver { to }) if priority(node.id()).is_some_and(|own| Some(own) < priority(to)) => {
-                format!("handed over, because node {} has a higher priority", to.0)
+                (EndCode::Priority, format!("handed over, because node {} has a higher priority", to.0))
             }
-            (_, Reason::HandingOver { .. }) => "handed over, because it is no longer a voter".to_owned(),
+            (_, Reason::HandingOver { .. }) => {
+                (EndCode::NotVoter, "handed over, because it is no longer a voter".to_owned())
+            }
             _ if self.longest_lease > Duration::ZERO && self.standstill > self.longest_lease => {
-                format!("was frozen or overloaded for {} ms", self.standstill.as_millis())
+                (EndCode::Frozen, format!("was frozen or overloaded for {} ms", self.standstill.as_millis()))
             }
-            (_, Reason::QuorumLost) => "lost contact with a quorum".to_owned(),
+            (_, Reason::QuorumLost) => (EndCode::QuorumLost, "lost contact with a quorum".to_owned()),
             (_, Reason::LeaderHeard { .. } | Reason::VotedFor { .. } | Reason::Campaigned { .. }) => {
-                "learned of a later term".to_owned()
+                (EndCode::LaterTerm, "learned of a later term".to_owned())
             }
-            (_, other) => format!("stepped down ({other})"),
+            (_, other) => (EndCode::Other, format!("stepped down ({other})")),
         };
-        own.end = Some(TenureEnd { at_ms: now_ms(), reason });
+        (own.end, own.end_code) = (Some(TenureEnd { at_ms: now_ms(), reason }), Some(code));
     }
 
     fn note_leader(&mut self, now: Instant, node: &Node<PEERS_MAX, VALUE_MAX>) {
@@ -143,6 +173,6 @@ impl Tenures {
             self.latest.pop_front();
         }
         let takeover = (leader == node.id().0).then_some(takeover);
-        self.latest.push_back(Tenure { term, leader, began_ms: now_ms(), takeover, end: None });
+        self.latest.push_back(TenureReport { term, leader, began_ms: now_ms(), takeover, end: None, end_code: None });
     }
 }

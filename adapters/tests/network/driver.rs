@@ -13,7 +13,7 @@ use std::{
 
 use rustix::fs::{self, MemfdFlags, SealFlags};
 use symphony_adapters::{
-    driver::{Driver, DriverError, Status},
+    driver::{Driver, DriverError, EndCode, Status},
     http::metrics,
     store::{self, Store, StoreError},
     udp,
@@ -87,6 +87,12 @@ impl DriverCluster {
     async fn see(&self, id: u16, condition: impl FnMut(&Status) -> bool) -> Status {
         let mut status = self.drivers[&id].status();
         timeout(PATIENCE, status.wait_for(condition)).await.unwrap().unwrap().clone()
+    }
+
+    /// Returns why the latest leadership of a node has ended.
+    async fn end_code(&self, id: u16) -> Option<EndCode> {
+        let tenures = self.drivers[&id].commander().tenures().await.unwrap();
+        tenures.iter().rfind(|tenure| tenure.leader == id)?.end_code
     }
 
     async fn stop(&mut self, id: u16) {
@@ -194,6 +200,7 @@ async fn a_leader_that_resigns_is_replaced_before_it_goes() {
     timeout(PATIENCE, status.wait_for(|status| status.lease.is_some())).await.unwrap().unwrap();
     cluster.drivers[&leader].resign(PATIENCE).await;
     assert!(!status.borrow().is_leader());
+    assert_eq!(cluster.end_code(leader).await, Some(EndCode::Stopped));
     timeout(PATIENCE, status.wait_for(|status| status.leader.is_some_and(|next| next.0 != leader)))
         .await
         .unwrap()
@@ -387,6 +394,7 @@ async fn with_a_dead_disk_no_command_makes_a_node_campaign_before_it_is_mended()
     let led = cluster.see(61, |status| status.lease.is_some()).await;
     disk.die();
     cluster.see(61, |status| status.store_error.is_some() && !status.is_leader()).await;
+    assert_eq!(cluster.end_code(61).await, Some(EndCode::DiskFailed));
     cluster.drivers[&61].command(Command::Resume).await.unwrap();
     let quiet = TIMING.election_timeout_max * 2;
     let campaign = timeout(
