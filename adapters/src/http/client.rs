@@ -4,9 +4,8 @@ mod dead;
 mod json;
 mod members;
 
-use std::{error::Error, time::Duration};
+use std::{error::Error, iter, time::Duration};
 
-use futures_util::future::BoxFuture;
 use reqwest::{
     Client, ClientBuilder, RequestBuilder, Response, StatusCode,
     header::{AUTHORIZATION, CONTENT_TYPE, HeaderMap, HeaderName},
@@ -26,7 +25,7 @@ use super::{
     pipeline::PipelineReport,
     problem::{self, Problem},
 };
-use crate::tls::{self, Tls};
+use crate::tls::{self, Refusal, Tls};
 
 /// Longest wait for a connection.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
@@ -75,6 +74,8 @@ pub enum ClientError {
         problem: Box<Problem>,
     },
     /// There was no response, or a temporary error. Try again.
+    ///
+    /// The text is for people: the cause, or the explanation of the server. It does not name the URL.
     #[error("unavailable: {0}")]
     Unavailable(String),
 }
@@ -260,8 +261,8 @@ fn join(base_url: &str, path: &str) -> String {
     format!("{}{path}", base_url.trim_end_matches('/'))
 }
 
-fn send(request: RequestBuilder) -> BoxFuture<'static, Result<Response, ClientError>> {
-    Box::pin(async move { request.send().await.map_err(|error| unavailable(&error)) })
+async fn send(request: RequestBuilder) -> Result<Response, ClientError> {
+    request.send().await.map_err(|error| unavailable(&error))
 }
 
 /// Returns a successful response, and converts others to the error that tells what to do next.
@@ -306,26 +307,35 @@ async fn read_problem(status: StatusCode, response: Response) -> Problem {
     serde_json::from_slice(&body).unwrap_or_else(|_| Problem::new(status))
 }
 
-fn read_body(mut response: Response, size_max: usize) -> BoxFuture<'static, Result<Vec<u8>, ClientError>> {
-    Box::pin(async move {
-        let mut body = Vec::new();
-        while let Some(chunk) = response.chunk().await.map_err(|error| unavailable(&error))? {
-            if body.len().saturating_add(chunk.len()) > size_max {
-                return Err(ClientError::Unavailable(format!("the response has more than {size_max} bytes")));
-            }
-            body.extend_from_slice(&chunk);
+async fn read_body(mut response: Response, size_max: usize) -> Result<Vec<u8>, ClientError> {
+    let mut body = Vec::new();
+    while let Some(chunk) = response.chunk().await.map_err(|error| unavailable(&error))? {
+        if body.len().saturating_add(chunk.len()) > size_max {
+            return Err(ClientError::Unavailable(format!("the response has more than {size_max} bytes")));
         }
-        Ok(body)
-    })
+        body.extend_from_slice(&chunk);
+    }
+    Ok(body)
 }
 
 fn describe(status: StatusCode, problem: &Problem) -> String {
-    format!("{status}: {}", problem.detail.as_deref().unwrap_or(&problem.title))
+    match &problem.detail {
+        // The name of the error already says what this status means.
+        Some(detail) if status == StatusCode::SERVICE_UNAVAILABLE => detail.clone(),
+        Some(detail) => format!("{status}: {detail}"),
+        None => status.to_string(),
+    }
 }
 
-/// Converts an error of reqwest, whose own message does not include the causes.
+/// Converts an error of reqwest to its root cause. The errors above that one only name the layers of the client.
 fn unavailable(error: &(dyn Error + 'static)) -> ClientError {
-    ClientError::Unavailable(tls::describe(error))
+    let root = iter::successors(Some(error), |&error| error.source()).last().unwrap_or(error);
+    ClientError::Unavailable(match Refusal::find(error) {
+        Some(refusal) => refusal.to_string(),
+        // Tokio calls this "deadline has elapsed".
+        None if root.is::<tokio::time::error::Elapsed>() => "operation timed out".to_owned(),
+        None => root.to_string(),
+    })
 }
 
 #[cfg(test)]
@@ -395,8 +405,16 @@ mod tests {
         let nobody = TcpListener::bind(("127.0.0.1", 0)).await.unwrap();
         let url = format!("http://{}", nobody.local_addr().unwrap());
         drop(nobody);
+        let refused = tokio::net::TcpStream::connect(url.trim_start_matches("http://")).await.unwrap_err();
         let error = client().leader(&url).await.unwrap_err();
-        assert!(error.to_string().contains("onnection refused"), "the cause is named: {error}");
+        assert!(matches!(&error, ClientError::Unavailable(cause) if *cause == refused.to_string()), "{error}");
+    }
+
+    #[tokio::test]
+    async fn a_temporary_error_has_the_explanation_of_the_server() {
+        let respond = async |status| respond_to_items(Problem::new(status).with_detail("no disk")).await.to_string();
+        assert_eq!(respond(StatusCode::SERVICE_UNAVAILABLE).await, "unavailable: no disk");
+        assert_eq!(respond(StatusCode::BAD_GATEWAY).await, "unavailable: 502 Bad Gateway: no disk");
     }
 
     #[tokio::test]
