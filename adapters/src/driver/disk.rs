@@ -123,7 +123,7 @@ mod tests {
     /// Returns a disk that is writing the state of `salt`.
     fn writing(folder: &tempfile::TempDir, salt: u8) -> Disk {
         let mut disk = Disk::new(Store::open(&folder.path().join("node.state")).unwrap().0);
-        disk.save(State::new([salt; 8]));
+        disk.save(State::with_value([salt; 8]));
         disk.write_if_due(NOW, false);
         disk
     }
@@ -132,8 +132,8 @@ mod tests {
     async fn a_state_that_is_repeated_during_its_write_is_written_once() {
         let folder = tempfile::tempdir().unwrap();
         let mut disk = writing(&folder, 1);
-        disk.save(State::new([1; 8]));
-        assert_eq!(disk.written(|| NOW).await.unwrap(), State::new([1; 8]));
+        disk.save(State::with_value([1; 8]));
+        assert_eq!(disk.written(|| NOW).await.unwrap(), State::with_value([1; 8]));
         assert_eq!(disk.next_write(false), Instant::MAX);
         assert_eq!(disk.next_write(true), NOW + TEST_INTERVAL.into());
     }
@@ -143,12 +143,12 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let mut disk = writing(&folder, 1);
         for salt in [2, 3] {
-            disk.save(State::new([salt; 8]));
+            disk.save(State::with_value([salt; 8]));
             disk.write_if_due(NOW, false);
         }
-        assert_eq!(disk.written(|| NOW).await.unwrap(), State::new([1; 8]));
+        assert_eq!(disk.written(|| NOW).await.unwrap(), State::with_value([1; 8]));
         assert!(disk.next_write(false) <= NOW);
         disk.write_if_due(NOW, false);
-        assert_eq!(disk.written(|| NOW).await.unwrap(), State::new([3; 8]));
+        assert_eq!(disk.written(|| NOW).await.unwrap(), State::with_value([3; 8]));
     }
 }
