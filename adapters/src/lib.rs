@@ -27,6 +27,8 @@ pub mod http;
 #[cfg(any(feature = "http", feature = "sql"))]
 pub mod item;
 pub mod lease;
+#[cfg(feature = "http")]
+mod metric_help;
 #[cfg(any(feature = "http", feature = "sql"))]
 pub mod records;
 pub mod secret;

@@ -240,7 +240,7 @@ pub(crate) mod metrics {
     pub type Handle = &'static Registry;
 
     impl Registry {
-        /// Does nothing, because histograms have a fixed size.
+        /// Does nothing, because the registry bounds the memory of its histograms by itself.
         #[deprecated(since = "0.2.0", note = "remove the call")]
         pub fn upkeep(&self) {}
     }

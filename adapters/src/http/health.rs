@@ -131,13 +131,16 @@ impl Report {
     #[must_use]
     pub fn metrics(&self) -> String {
         let number = |holds: bool| u8::from(holds);
-        let mut text = "# TYPE symphony_dependency_up gauge\n".to_owned();
+        let mut text = "# HELP symphony_dependency_up 1 if the dependency works, else 0.\n\
+                        # TYPE symphony_dependency_up gauge\n"
+            .to_owned();
         for DependencyReport { name, status, .. } in &self.dependencies {
             let up = number(*status == DependencyStatus::Up);
             // Writing to a string never fails.
             let _ = writeln!(text, "symphony_dependency_up{{dependency=\"{name}\"}} {up}");
         }
         let ready = number(self.status == Readiness::Ready);
+        let _ = writeln!(text, "# HELP symphony_ready 1 if the process is ready, else 0.");
         let _ = writeln!(text, "# TYPE symphony_ready gauge\nsymphony_ready {ready}");
         text
     }
