@@ -1,5 +1,6 @@
 //! TLS for all protocols, by rustls with *ring*.
 
+mod expiry;
 mod identity;
 mod refusal;
 
@@ -16,6 +17,7 @@ use rustls::{
 use thiserror::Error;
 
 pub use self::{
+    expiry::Expiry,
     identity::Identity,
     refusal::{Refusal, describe},
 };
@@ -181,7 +183,39 @@ fn read_certificates(path: &Path) -> Result<Vec<CertificateDer<'static>>, TlsErr
 
 #[cfg(test)]
 mod tests {
+    use rcgen::{CertificateParams, DistinguishedName, DnType, DnValue, Issuer, KeyPair};
+    use rustls::{CertificateError, ClientConnection, ServerConfig, ServerConnection, pki_types::PrivateKeyDer};
+
     use super::*;
+
+    /// Returns the error of a handshake, in memory, with a server whose certificate names an authority of Mozilla's
+    /// list as its issuer, but is signed by another key. Only a client that knows this authority checks the signature.
+    fn refusal_of_a_false_signature(tls: &Tls) -> rustls::Error {
+        let mut authority = CertificateParams::default();
+        authority.distinguished_name = DistinguishedName::new();
+        for (kind, value) in [
+            (DnType::CountryName, "US"),
+            (DnType::OrganizationName, "Internet Security Research Group"),
+            (DnType::CommonName, "ISRG Root X2"),
+        ] {
+            authority.distinguished_name.push(kind, DnValue::PrintableString(value.parse().unwrap()));
+        }
+        let issuer = Issuer::new(authority, KeyPair::generate_for(&rcgen::PKCS_ECDSA_P384_SHA384).unwrap());
+        let key = KeyPair::generate().unwrap();
+        let certificate = CertificateParams::new(["localhost".into()]).unwrap().signed_by(&key, &issuer).unwrap();
+        let key = PrivateKeyDer::Pkcs8(key.serialize_der().into());
+        install_provider();
+        let server = ServerConfig::builder().with_no_client_auth().with_single_cert(vec![certificate.into()], key);
+        let mut server = ServerConnection::new(Arc::new(server.unwrap())).unwrap();
+        let mut client = ClientConnection::new(tls.client(), "localhost".try_into().unwrap()).unwrap();
+        let (mut hello, mut reply) = (Vec::new(), Vec::new());
+        client.write_tls(&mut hello).unwrap();
+        server.read_tls(&mut hello.as_slice()).unwrap();
+        server.process_new_packets().unwrap();
+        server.write_tls(&mut reply).unwrap();
+        client.read_tls(&mut reply.as_slice()).unwrap();
+        client.process_new_packets().unwrap_err()
+    }
 
     #[test]
     fn installing_the_provider_twice_is_harmless() {
@@ -192,7 +226,16 @@ mod tests {
 
     #[test]
     fn without_a_file_mozillas_list_is_trusted() {
-        Tls::new(None).unwrap();
+        assert_eq!(refusal_of_a_false_signature(&Tls::new(None).unwrap()), CertificateError::BadSignature.into());
+    }
+
+    #[test]
+    fn a_file_replaces_mozillas_list() {
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join("ca.pem");
+        std::fs::write(&path, rcgen::generate_simple_self_signed(["ca".into()]).unwrap().cert.pem()).unwrap();
+        let refusal = refusal_of_a_false_signature(&Tls::new(Some(&path)).unwrap());
+        assert_eq!(refusal, CertificateError::UnknownIssuer.into());
     }
 
     #[test]

@@ -200,3 +200,24 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning }
             exp_annotations: { summary: "The scraper cannot put its files on the FTP server; it keeps them." }
+
+  - name: a certificate raises an alert from 30 days before it expires, and after that
+    interval: 1m
+    input_series:
+      # 30 days and 10 minutes, 825 days, and one minute.
+      - { series: 'symphony_certificate_expiry_timestamp_seconds{instance="web1:8080", certificate="own"}', values: 2592600x20 }
+      - { series: 'symphony_certificate_expiry_timestamp_seconds{instance="web1:8080", certificate="authority"}', values: 71280000x20 }
+      - { series: 'symphony_certificate_expiry_timestamp_seconds{instance="web2:8080", certificate="authority"}', values: 60x20 }
+    alert_rule_test:
+      - eval_time: 9m
+        alertname: CertificateExpires
+        exp_alerts:
+          - &expired
+            exp_labels: { severity: warning, instance: "web2:8080", certificate: authority }
+            exp_annotations: { summary: "A certificate of web2:8080 (authority) has at most 30 days left. Its log names the file." }
+      - eval_time: 11m
+        alertname: CertificateExpires
+        exp_alerts:
+          - *expired
+          - exp_labels: { severity: warning, instance: "web1:8080", certificate: own }
+            exp_annotations: { summary: "A certificate of web1:8080 (own) has at most 30 days left. Its log names the file." }

@@ -117,3 +117,8 @@ groups:
         expr: sum(increase(symphony_scraper_upload_failures_total[15m])) > 3
         labels: { severity: warning }
         annotations: { summary: "The scraper cannot put its files on the FTP server; it keeps them." }
+
+      - alert: CertificateExpires
+        expr: symphony_certificate_expiry_timestamp_seconds - time() <= 30 * 24 * 3600
+        labels: { severity: warning }
+        annotations: { summary: "A certificate of {{ $labels.instance }} ({{ $labels.certificate }}) has at most 30 days left. Its log names the file." }

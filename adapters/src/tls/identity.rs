@@ -26,7 +26,8 @@ const KEY_SIZE_MAX: u64 = 64 * 1024;
 #[derive(Clone, Debug)]
 pub struct Identity {
     http: Arc<ServerConfig>,
-    end_entity: Arc<CertificateDer<'static>>,
+    /// The certificate of this process, followed by those of intermediate authorities.
+    pub(super) chain: Arc<[CertificateDer<'static>]>,
     pub(crate) certificate_file: Arc<Path>,
     pub(crate) key_file: Arc<Path>,
 }
@@ -40,18 +41,17 @@ impl Identity {
     /// [`TlsError`], naming the file.
     pub fn read(certificate: &Path, key: &Path) -> Result<Self, TlsError> {
         let chain = read_certificates(certificate)?;
-        let end_entity = chain.first().cloned().ok_or_else(|| TlsError::Empty(certificate.to_owned()))?;
         let private = read_key(key)?;
         let config = ServerConfig::builder_with_provider(Arc::new(ring::default_provider()))
             .with_safe_default_protocol_versions()
             .map_err(TlsError::Versions)?;
-        let mut config = config.with_no_client_auth().with_single_cert(chain, private).map_err(|reason| {
+        let mut config = config.with_no_client_auth().with_single_cert(chain.clone(), private).map_err(|reason| {
             TlsError::Identity { certificate: certificate.to_owned(), key: key.to_owned(), reason }
         })?;
         config.alpn_protocols = vec![b"http/1.1".to_vec()];
         Ok(Self {
             http: Arc::new(config),
-            end_entity: Arc::new(end_entity),
+            chain: chain.into(),
             certificate_file: certificate.into(),
             key_file: key.into(),
         })
@@ -60,7 +60,8 @@ impl Identity {
     /// Returns whether the certificate is valid for a DNS name.
     #[must_use]
     pub fn is_valid_for(&self, name: &str) -> bool {
-        let (Ok(name), Ok(certificate)) = (ServerName::try_from(name), ParsedCertificate::try_from(&*self.end_entity))
+        let (Ok(name), Some(Ok(certificate))) =
+            (ServerName::try_from(name), self.chain.first().map(ParsedCertificate::try_from))
         else {
             return false;
         };

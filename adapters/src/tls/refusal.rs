@@ -142,7 +142,7 @@ fn bare(presented: &str) -> &str {
 }
 
 /// Formats seconds since the Unix epoch as a time in UTC.
-fn moment(seconds: u64) -> String {
+pub(super) fn moment(seconds: u64) -> String {
     humantime::format_rfc3339_seconds(UNIX_EPOCH + Duration::from_secs(seconds.min(END_OF_YEAR_9999))).to_string()
 }
 
