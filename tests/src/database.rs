@@ -59,7 +59,7 @@ macro_rules! promises {
 use promises;
 
 /// The time limit for every expected event.
-pub const SOON: Duration = Duration::from_secs(60);
+const SOON: Duration = Duration::from_secs(60);
 
 /// Runs a case to its end.
 pub fn run(case: impl Future<Output = ()>) {
@@ -86,7 +86,7 @@ pub async fn open_as_leader(url: &str) -> (Database, Token) {
 /// Promotes a leader. Retries, because an attempt times out after some seconds if other sessions block it.
 ///
 /// # Panics
-/// If the promotion is refused, or does not succeed within [`SOON`].
+/// If the promotion is refused, or does not succeed within a minute.
 pub async fn promote(database: &Database, leader: &Leader) {
     let start = Instant::now();
     while let Err(error) = database.promote(leader).await {
@@ -121,18 +121,6 @@ pub fn item(number: usize) -> Item {
         ]
         .into(),
         scraped_at_ms: 1_000,
-    }
-}
-
-/// Waits until a condition holds.
-///
-/// # Panics
-/// If it does not within [`SOON`].
-pub async fn eventually<F: Future<Output = bool>>(what: &str, mut condition: impl FnMut() -> F) {
-    let start = Instant::now();
-    while !condition().await {
-        assert!(start.elapsed() < SOON, "{what} does not come true");
-        tokio::time::sleep(Duration::from_millis(20)).await;
     }
 }
 

@@ -21,13 +21,9 @@ use symphony_adapters::{
 use symphony_raft::{
     ClusterId, Command, CommandError, Config, Key, KeyRing, Member, NodeId, Retirement, Role, Term, Timing,
 };
-use tokio::{
-    net::UdpSocket,
-    sync::watch,
-    time::{Instant, timeout},
-};
+use tokio::{net::UdpSocket, sync::watch, time::timeout};
 
-const PATIENCE: Duration = Duration::from_secs(60);
+use crate::{PATIENCE, until};
 
 /// Timeouts long enough for a leader to survive when the machine stalls for half a second.
 const TIMING: Timing = Timing {
@@ -101,19 +97,13 @@ impl DriverCluster {
 
     /// Waits until all running nodes agree that one of them leads. Returns its id and term.
     async fn leader(&self) -> (u16, u64) {
-        let deadline = Instant::now() + PATIENCE;
-        loop {
+        until("one leader for all", async || {
             let seen: Vec<Status> = self.drivers.values().map(|driver| driver.status().borrow().clone()).collect();
-            let first = seen[0].clone();
-            if let Some(leader) = first.leader
-                && self.drivers.contains_key(&leader.0)
-                && seen.iter().all(|status| (status.leader, status.term) == (first.leader, first.term))
-            {
-                return (leader.0, first.term);
-            }
-            assert!(Instant::now() < deadline, "no leader: {seen:?}");
-            tokio::time::sleep(Duration::from_millis(5)).await;
-        }
+            let (leader, term) = (seen[0].leader?, seen[0].term);
+            let is_agreed = seen.iter().all(|status| (status.leader, status.term) == (Some(leader), term));
+            (is_agreed && self.drivers.contains_key(&leader.0)).then_some((leader.0, term))
+        })
+        .await
     }
 }
 
@@ -150,15 +140,6 @@ impl MortalDisk {
 /// Returns the cluster key with this id.
 fn key(id: u8) -> Key {
     Key::new(id, [id; 32])
-}
-
-/// Polls `condition` until it holds.
-async fn until(what: &str, condition: impl Fn() -> bool) {
-    let deadline = Instant::now() + PATIENCE;
-    while !condition() {
-        assert!(Instant::now() < deadline, "{what}: not in time; {}", metrics::install().render());
-        tokio::time::sleep(Duration::from_millis(5)).await;
-    }
 }
 
 /// Returns a counter of the process-wide metrics recorder, or 0 if it does not exist.
@@ -247,7 +228,7 @@ async fn the_key_is_changed_under_a_leader_that_stays() {
             // The lease is extended only if heartbeat replies still arrive.
             let lease = cluster.see(before.0, |status| status.lease.is_some()).await.lease.unwrap();
             let status = cluster.drivers[&before.0].status();
-            until("a longer lease", || status.borrow().lease.is_some_and(|later| later != lease)).await;
+            until("a longer lease", async || status.borrow().lease.filter(|later| *later != lease)).await;
         }
     }
     assert_eq!(cluster.leader().await, before);
@@ -264,7 +245,7 @@ async fn a_node_that_lost_its_record_retires_for_good() {
     let retired = cluster.see(lost, |status| status.retirement().is_some()).await;
     assert!(matches!(retired.retirement(), Some(Retirement::IdTaken { .. })), "{retired:?}");
     // The status shows the retirement before it is saved.
-    until("the saved retirement", || store::read(&cluster.state(lost)).unwrap().is_retired()).await;
+    until("the saved retirement", async || store::read(&cluster.state(lost)).unwrap().is_retired().then_some(())).await;
 
     cluster.stop(lost).await;
     cluster.restart(lost).await;
@@ -289,7 +270,7 @@ async fn a_node_with_a_wrong_key_is_refused_counted_and_disturbs_nobody() {
     let socket = udp::bind(cluster.names[&NodeId(wrong)].parse().unwrap()).await.unwrap();
     let members: Vec<Member> = cluster.names.keys().map(|id| Member::voter(id.0)).collect();
     cluster.start_node_with(wrong, socket, &members, KeyRing::new(Key::new(1, [0xEE; 32])));
-    until("forged datagrams counted", || refused("forged") >= 3).await;
+    until("forged datagrams counted", async || (refused("forged") >= 3).then_some(())).await;
     let status = cluster.drivers[&wrong].status().borrow().clone();
     assert_eq!(status.leader, None, "the node with the wrong key knows a leader");
     cluster.see(before.0, |status| status.is_leader() && status.term == before.1).await;
@@ -368,13 +349,14 @@ async fn a_leader_whose_disk_dies_hands_over_and_follows_again_when_it_is_mended
     cluster.stop(mortal).await;
     let disk = MortalDisk::replace(&cluster.state(mortal));
     cluster.restart(mortal).await;
-    let deadline = Instant::now() + PATIENCE;
-    while !cluster.drivers[&mortal].status().borrow().is_leader() {
-        assert!(Instant::now() < deadline, "the transfer of leadership never succeeded");
+    until("the transfer of the leadership", async || {
         let leader = cluster.leader().await.0;
-        let _ = cluster.drivers[&leader].command(Command::Transfer(Some(NodeId(mortal)))).await;
-        tokio::time::sleep(Duration::from_millis(20)).await;
-    }
+        if leader != mortal {
+            let _ = cluster.drivers[&leader].command(Command::Transfer(Some(NodeId(mortal)))).await;
+        }
+        (leader == mortal).then_some(())
+    })
+    .await;
     disk.die();
     let broken = cluster.see(mortal, |status| status.store_error.is_some() && !status.is_leader()).await;
     let third = 6 - first - mortal;

@@ -331,13 +331,8 @@ async fn an_interrupted_upload_changes_nothing() {
     assert_eq!(control.ask("SIZE new").await, "550");
     assert_eq!(fs::read(server.path("old")).unwrap(), b"as it was");
     assert_eq!(fs::read(server.path("last")).unwrap(), b"whole");
-    timeout(PATIENCE, async {
-        while fs::read_dir(server.path(".uploads")).unwrap().count() > 0 {
-            tokio::time::sleep(Duration::from_millis(10)).await;
-        }
-    })
-    .await
-    .expect("incomplete uploads are deleted");
+    let is_empty = async || fs::read_dir(server.path(".uploads")).unwrap().next().is_none().then_some(());
+    crate::until("the deletion of incomplete uploads", is_empty).await;
 }
 
 #[tokio::test]

@@ -17,3 +17,20 @@ mod ftp_server;
 mod http_server;
 mod mailer;
 mod web_client;
+
+use std::time::{Duration, Instant};
+
+/// The time limit for an expected event.
+const PATIENCE: Duration = Duration::from_secs(60);
+
+/// Polls `look` until it returns a value, and returns that value.
+async fn until<T>(what: &str, mut look: impl AsyncFnMut() -> Option<T>) -> T {
+    let start = Instant::now();
+    loop {
+        if let Some(seen) = look().await {
+            return seen;
+        }
+        assert!(start.elapsed() < PATIENCE, "{what}: not within {PATIENCE:?}");
+        tokio::time::sleep(Duration::from_millis(5)).await;
+    }
+}

@@ -18,8 +18,10 @@ use symphony_adapters::{
 use tokio::{
     sync::Barrier,
     task::JoinSet,
-    time::{Instant, sleep, timeout},
+    time::{Instant, timeout},
 };
+
+use crate::symphony::until;
 
 /// The time limit for every expected event.
 pub const SOON: Duration = Duration::from_secs(180);
@@ -59,20 +61,8 @@ pub const PROMISES: &[(&str, Promise)] = &[
 /// If it cannot.
 pub async fn ready(url: &str, queue: &str) -> Arc<dyn Broker> {
     let broker = broker::open(url, queue).await.unwrap();
-    eventually("the broker is ready", async || broker.health().is_ok()).await;
+    until("a broker that is ready", async || broker.health().ok()).await;
     broker
-}
-
-/// Waits until a condition holds.
-///
-/// # Panics
-/// If it does not hold within [`SOON`].
-pub async fn eventually(what: &str, mut condition: impl AsyncFnMut() -> bool) {
-    let deadline = Instant::now() + SOON;
-    while !condition().await {
-        assert!(Instant::now() < deadline, "not within {SOON:?}: {what}");
-        sleep(Duration::from_millis(20)).await;
-    }
 }
 
 /// Returns a message with the body `body of ID`.
@@ -92,10 +82,10 @@ pub async fn next(consumer: &mut Box<dyn Consumer>) -> Delivery {
 /// Waits until the broker has these numbers of ready messages and dead letters.
 ///
 /// # Panics
-/// If it does not within [`SOON`].
+/// If it does not in time.
 pub async fn settles_at(broker: &Arc<dyn Broker>, ready: u64, dead: u64) {
     let expected = Depth { ready, dead };
-    eventually(&format!("{expected:?}"), async || broker.depth().await.is_ok_and(|depth| depth == expected)).await;
+    until(&format!("{expected:?}"), async || broker.depth().await.ok().filter(|depth| *depth == expected)).await;
 }
 
 async fn nothing_more(consumer: &mut Box<dyn Consumer>) {

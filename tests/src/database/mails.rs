@@ -4,7 +4,8 @@ use std::{collections::HashSet, time::Duration};
 
 use symphony_adapters::database::{ClaimedDigest, ClaimedMail, Counts, Database, MailOutcome, NewMail, Outcome, Token};
 
-use super::{eventually, leader, open_as_leader, promises};
+use super::{leader, open_as_leader, promises};
+use crate::symphony::until;
 
 promises![
     one_mail_per_occasion,
@@ -64,9 +65,9 @@ async fn two_claimers_at_once_share_nothing(url: String) {
 async fn a_claim_that_ran_out_is_claimed_again(url: String) {
     let (database, token) = filled(&url, 1).await;
     assert_eq!(database.claim_mails(&token, 1, Duration::from_millis(50)).await.unwrap().len(), 1);
-    eventually("a second claim", || async {
+    until("a second claim", || async {
         let claimed = database.claim_mails(&token, 1, LONG).await.unwrap();
-        claimed.first().is_some_and(|mail| mail.attempts == 0)
+        claimed.into_iter().next().filter(|mail| mail.attempts == 0)
     })
     .await;
 }

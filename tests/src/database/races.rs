@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use sqlx::{AnyConnection, AssertSqlSafe, Connection};
 use symphony_adapters::database::Database;
-use tokio::time::Instant;
 
-use super::{SOON, leader, promises, promote};
+use super::{leader, promises, promote};
+use crate::symphony::until;
 
 promises![without_the_guard_racy_checks_let_a_stale_write_through, the_guard_stops_what_racy_checks_let_through];
 
@@ -198,14 +198,13 @@ impl Races {
                 Stale | Refused => std::future::pending().await,
             };
         }
-        let mut operator = self.session().await;
-        let deadline = Instant::now() + SOON;
         let waiting = "SELECT COUNT(*) FROM pg_stat_activity \
                        WHERE datname = current_database() AND wait_event_type = 'Lock'";
-        while sqlx::query_scalar::<_, i64>(waiting).fetch_one(&mut operator).await.unwrap() == 0 {
-            assert!(Instant::now() < deadline, "the promotion neither returns nor waits");
-            tokio::time::sleep(Duration::from_millis(10)).await;
-        }
+        until("a promotion that waits", || async {
+            let count: i64 = sqlx::query_scalar(waiting).fetch_one(&mut self.session().await).await.unwrap();
+            (count > 0).then_some(())
+        })
+        .await;
     }
 }
 

@@ -7,10 +7,8 @@ use symphony_adapters::{
     item::Item,
 };
 
-use super::{
-    assert_fenced, dead_files::state, eventually, files::file, incoming, item, leader, message, open_as_leader,
-    promises,
-};
+use super::{assert_fenced, dead_files::state, files::file, incoming, item, leader, message, open_as_leader, promises};
+use crate::symphony::until;
 
 promises![
     what_is_past_its_limit_goes_and_what_is_newer_stays,
@@ -252,6 +250,6 @@ async fn settle(database: &Database, token: &Token, outcome: &MailOutcome) {
 /// Waits until the database's clock has advanced, and returns a time later than all existing rows.
 async fn a_moment(database: &Database) -> i64 {
     let before = database.now_ms().await.unwrap();
-    eventually("another millisecond", || async { database.now_ms().await.unwrap() > before }).await;
+    until("another millisecond", || async { (database.now_ms().await.unwrap() > before).then_some(()) }).await;
     before + 1
 }

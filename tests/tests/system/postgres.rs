@@ -9,7 +9,7 @@ use libtest_mimic::Trial;
 use sqlx::{Connection, PgConnection};
 use symphony_adapters::database::{Database, DatabaseError, ItemQuery, Outcome};
 use symphony_tests::{
-    database::{SOON, assert_fenced, cases, eventually, incoming, leader, open_as_leader, run},
+    database::{assert_fenced, cases, incoming, leader, open_as_leader, run},
     proxy::Proxy,
     servers::{
         self,
@@ -64,22 +64,16 @@ async fn hold_items(url: &str) -> PgConnection {
 
 /// Waits until this many of the database's sessions wait for a lock.
 async fn blocked(session: &mut PgConnection, count: i64) {
-    let deadline = Instant::now() + SOON;
-    loop {
-        let waiting: i64 = sqlx::query_scalar(
-            "SELECT COUNT(*) FROM pg_stat_activity WHERE datname = current_database() AND wait_event_type = 'Lock'",
-        )
-        .fetch_one(&mut *session)
-        .await
-        .unwrap();
-        if waiting == count {
-            return;
-        }
-        assert!(Instant::now() < deadline, "{waiting} sessions wait, not {count}");
-        tokio::time::sleep(Duration::from_millis(10)).await;
+    let waiting =
+        "SELECT COUNT(*) FROM pg_stat_activity WHERE datname = current_database() AND wait_event_type = 'Lock'";
+    let session = tokio::sync::Mutex::new(session);
+    until(&format!("{count} sessions that wait"), || async {
+        let session = &mut **session.lock().await;
         // The view is a snapshot for the length of a transaction.
         sqlx::query("SELECT pg_stat_clear_snapshot()").execute(&mut *session).await.unwrap();
-    }
+        (sqlx::query_scalar::<_, i64>(waiting).fetch_one(&mut *session).await.unwrap() == count).then_some(())
+    })
+    .await;
 }
 
 async fn a_turn_is_one_process_s_until_it_ends(url: String) {
@@ -92,7 +86,7 @@ async fn a_turn_is_one_process_s_until_it_ends(url: String) {
     assert!(!takes(&one).await, "the same process got the lock twice");
     assert!(other.try_lock("b").await.unwrap().is_some(), "locks with different names must be independent");
     drop(turn);
-    eventually("the second process gets the lock", || takes(&other)).await;
+    until("the second process's lock", async || takes(&other).await.then_some(())).await;
     let _turn = until("the first process's lock", || async { one.try_lock("a").await.unwrap() }).await;
 
     // A lock ends with its holder's connection. Spare the server's other databases, which belong to other trials.
@@ -100,7 +94,7 @@ async fn a_turn_is_one_process_s_until_it_ends(url: String) {
     let kill = "SELECT pg_terminate_backend(pid) FROM pg_locks WHERE locktype = 'advisory' \
                 AND database = (SELECT oid FROM pg_database WHERE datname = current_database())";
     sqlx::raw_sql(kill).execute(&mut session).await.unwrap();
-    eventually("the lock of a closed connection is released", || takes(&other)).await;
+    until("the lock of a closed connection", async || takes(&other).await.then_some(())).await;
 }
 
 async fn a_promotion_waits_for_an_open_write(url: String) {
@@ -250,7 +244,7 @@ async fn a_database_that_comes_back_is_used_again() {
     })
     .await
     .unwrap();
-    eventually("the return of the database", || async { database.ping().await.is_ok() }).await;
+    until("the return of the database", async || database.ping().await.ok()).await;
     assert_eq!(database.store_items(&token, &[incoming(1)]).await.unwrap(), [Outcome::Duplicate]);
     assert_eq!(database.store_items(&token, &[incoming(2)]).await.unwrap(), [Outcome::Stored]);
 }
@@ -287,12 +281,12 @@ async fn a_rare_word_costs_no_more_of_the_index_beside_a_common_one(url: String)
 /// Returns the number of page accesses to the text index so far. Waits for all other sessions to end first, because
 /// only then are their statistics certain to be flushed.
 async fn pages_of_the_index(session: &mut PgConnection) -> i64 {
-    let deadline = Instant::now() + SOON;
     let others = "SELECT COUNT(*) FROM pg_stat_activity WHERE datname = current_database() AND pid <> pg_backend_pid()";
-    while sqlx::query_scalar::<_, i64>(others).fetch_one(&mut *session).await.unwrap() > 0 {
-        assert!(Instant::now() < deadline, "a session does not end");
-        tokio::time::sleep(Duration::from_millis(20)).await;
-    }
+    let session = tokio::sync::Mutex::new(session);
+    until("the end of all other sessions", || async {
+        (sqlx::query_scalar::<_, i64>(others).fetch_one(&mut **session.lock().await).await.unwrap() == 0).then_some(())
+    })
+    .await;
     let looks = "SELECT idx_blks_read + idx_blks_hit FROM pg_statio_user_indexes WHERE indexrelname = 'items_by_text'";
-    sqlx::query_scalar(looks).fetch_one(session).await.unwrap()
+    sqlx::query_scalar(looks).fetch_one(session.into_inner()).await.unwrap()
 }

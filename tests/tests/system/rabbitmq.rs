@@ -6,7 +6,6 @@ use std::{
         Arc, OnceLock,
         atomic::{AtomicBool, AtomicUsize, Ordering},
     },
-    time::Duration,
 };
 
 use futures_util::future::join_all;
@@ -20,15 +19,16 @@ use symphony_adapters::broker::{self, Broker, BrokerError, Depth};
 use symphony_tests::{
     contract::{
         block_on,
-        broker::{PROMISES, SOON, eventually, message, next, ready, settles_at},
+        broker::{PROMISES, SOON, message, next, ready, settles_at},
     },
     proxy::Proxy,
     servers::{
         rabbitmq::{PROGRAMS, RabbitMq},
         trial,
     },
+    symphony::until,
 };
-use tokio::{net::TcpListener, time::sleep};
+use tokio::net::TcpListener;
 
 /// One node, shared by all trials that do not stop it. It stops when the last of them ends.
 type SharedNode = Arc<OnceLock<RabbitMq>>;
@@ -105,8 +105,13 @@ async fn late_reply(url: String) {
     broker.publish(&message("1")).await.unwrap();
     proxy.pause_at(CONSUME_OK);
     let mut consumer = broker.consume(1).await.unwrap();
-    // The adapter waits ten seconds for a reply.
-    sleep(Duration::from_secs(13)).await;
+    let (direct, _channel) = channel(&url).await;
+    until("a subscription that holds the message", async || {
+        look_at(&direct, queue).await.filter(|seen| *seen == (0, 1))
+    })
+    .await;
+    // The adapter gives up after ten seconds without a reply.
+    until("the return of the message", async || look_at(&direct, queue).await.filter(|seen| *seen == (1, 0))).await;
     proxy.resume();
     let delivery = next(&mut consumer).await;
     assert_eq!(delivery.message.id, "1");
@@ -198,8 +203,8 @@ async fn returned_in_batch(url: String) {
     let published = is_published.await.into_iter().filter(|is_published| *is_published).count();
     assert!(published < 50);
     let is_queued =
-        async || broker.depth().await.is_ok_and(|depth| depth.ready >= published as u64 && depth.dead == 50);
-    eventually("every published message is in the queue", is_queued).await;
+        async || broker.depth().await.ok().filter(|depth| depth.ready >= published as u64 && depth.dead == 50);
+    until("every published message is in the queue", is_queued).await;
     broker.close().await;
 }
 
@@ -212,7 +217,7 @@ async fn consumer_outlives_queue(url: String) {
     let (connection, channel) = channel(&url).await;
     delete(&channel, queue).await;
     // Publishing would redeclare the queue. If that happens at once, RabbitMQ loses messages for its old consumers.
-    eventually("the consumer has its queue back", async || exists(&connection, queue).await).await;
+    until("the consumer has its queue back", async || look_at(&connection, queue).await).await;
     broker.publish(&message("2")).await.unwrap();
     let delivery = next(&mut consumer).await;
     assert_eq!(delivery.message, message("2"));
@@ -220,11 +225,12 @@ async fn consumer_outlives_queue(url: String) {
     broker.close().await;
 }
 
-/// Returns whether a queue exists, without creating it.
-async fn exists(connection: &Connection, queue: &str) -> bool {
+/// Returns the numbers of ready messages and of consumers, if the queue exists. Does not create it.
+async fn look_at(connection: &Connection, queue: &str) -> Option<(u32, u32)> {
     let channel = connection.create_channel().await.unwrap();
     let passive = QueueDeclareOptions { passive: true, ..QueueDeclareOptions::durable() };
-    channel.queue_declare(queue.into(), passive, FieldTable::default()).await.is_ok()
+    let queue = channel.queue_declare(queue.into(), passive, FieldTable::default()).await.ok()?;
+    Some((queue.message_count(), queue.consumer_count()))
 }
 
 async fn declared_otherwise(url: String) {
@@ -232,11 +238,13 @@ async fn declared_otherwise(url: String) {
     let (_connection, channel) = channel(&url).await;
     channel.queue_declare(queue.into(), QueueDeclareOptions::durable(), Default::default()).await.unwrap();
     let broker = broker::open(&url, queue).await.unwrap();
-    let told =
-        async || matches!(broker.health(), Err(BrokerError::Disconnected(why)) if why.contains("PRECONDITION_FAILED"));
-    eventually("the reason is reported", told).await;
+    let told = async || {
+        matches!(broker.health(), Err(BrokerError::Disconnected(why)) if why.contains("PRECONDITION_FAILED"))
+            .then_some(())
+    };
+    until("the reason is reported", told).await;
     delete(&channel, queue).await;
-    eventually("the queue is declared", async || broker.health().is_ok()).await;
+    until("the queue is declared", async || broker.health().ok()).await;
     broker.close().await;
 }
 
@@ -266,7 +274,7 @@ fn restarts_lose_nothing() {
         let publishing = tokio::spawn(publish_until(broker.clone(), stop.clone(), count.clone()));
         let messages_flow = async || {
             let enough = count.load(Ordering::Relaxed) + 40;
-            eventually("messages flow", async || count.load(Ordering::Relaxed) >= enough).await;
+            until("messages flow", async || (count.load(Ordering::Relaxed) >= enough).then_some(())).await;
         };
         let consuming = tokio::spawn(async move {
             let mut seen = BTreeSet::new();
@@ -286,19 +294,19 @@ fn restarts_lose_nothing() {
         node = in_background(node, RabbitMq::start).await;
         messages_flow().await;
         node = in_background(node, RabbitMq::stop).await;
-        eventually("the loss is noticed", async || broker.health().is_err()).await;
+        until("the loss is noticed", async || broker.health().err()).await;
         assert!(matches!(broker.publish(&message("x")).await, Err(BrokerError::Disconnected(_))));
         node = in_background(node, RabbitMq::start).await;
         messages_flow().await;
         node = in_background(node, RabbitMq::crash).await;
-        eventually("the loss is noticed", async || broker.health().is_err()).await;
+        until("the loss is noticed", async || broker.health().err()).await;
         node = in_background(node, RabbitMq::start).await;
         messages_flow().await;
 
         stop.store(true, Ordering::Relaxed);
         let published = publishing.await.unwrap();
         settles_at(&broker, 0, 0).await;
-        eventually("the end is published", async || broker.publish(&message("last")).await.is_ok()).await;
+        until("the end is published", async || broker.publish(&message("last")).await.ok()).await;
         let seen = tokio::time::timeout(SOON, consuming).await.unwrap().unwrap();
         let lost: Vec<_> = published.difference(&seen).collect();
         assert!(lost.is_empty(), "lost of {}: {lost:?}", published.len());
@@ -313,9 +321,7 @@ async fn publish_until(broker: Arc<dyn Broker>, stop: Arc<AtomicBool>, count: Ar
     let mut published = BTreeSet::new();
     while !stop.load(Ordering::Relaxed) {
         let id = format!("{:06}", published.len());
-        while broker.publish(&message(&id)).await.is_err() {
-            sleep(Duration::from_millis(20)).await;
-        }
+        until("a confirm", async || broker.publish(&message(&id)).await.ok()).await;
         published.insert(id);
         count.store(published.len(), Ordering::Relaxed);
     }
