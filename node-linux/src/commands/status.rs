@@ -10,21 +10,17 @@ use std::{
 use serde::Serialize;
 use serde_json::json;
 use symphony_adapters::{
-    http::{
-        ClientError, WebClient,
-        pipeline::{PipelineReport, StageName, StageState},
-    },
+    http::{ClientError, WebClient},
     unix_time::now_ms,
 };
+use symphony_cluster::operate::{ClusterReport, MemberReport, MemberState, format_span};
+use symphony_config::Sources;
+use symphony_model::pipeline::{PipelineReport, StageName, StageState};
 
 use super::{
     manager::{RequestError, explain, format_time, print_answer},
     node_target::{NodeTarget, first_that_answers},
     table::{self, BAD, Cell, GOOD, IS_TERMINAL, WARNING},
-};
-use crate::{
-    cluster::{ClusterReport, MemberReport, MemberState, format_span},
-    config::Sources,
 };
 
 /// Longest wait for a report.
