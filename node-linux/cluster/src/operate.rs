@@ -150,18 +150,9 @@ fn relayed(member: &MemberInfo, error: ClientError) -> Problem {
     let url = member.url.as_deref().unwrap_or_default();
     match error {
         ClientError::Refused { status: 409, problem } => *problem,
-        ClientError::Unavailable(error) => unavailable(format!("no answer from {url}: {}", root_cause(&error))),
+        ClientError::Unavailable(cause) => unavailable(format!("no answer from {url}: {cause}")),
         error => unavailable(format!("{url}: {error}")),
     }
-}
-
-/// Leaves out the layers of the HTTP client through which an error has passed.
-pub fn root_cause(error: &str) -> &str {
-    let layers = ["tcp connect error: ", "client error (Connect): ", "): "];
-    let cause = error
-        .strip_prefix("error sending request")
-        .and_then(|rest| layers.iter().find_map(|layer| rest.split_once(layer)));
-    cause.map_or(error, |(_, cause)| cause)
 }
 
 fn unavailable(error: impl ToString) -> Problem {

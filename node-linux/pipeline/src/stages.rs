@@ -2,8 +2,7 @@
 
 use std::{fmt::Display, time::Duration};
 
-use symphony_adapters::database::Database;
-use symphony_cluster::operate::root_cause;
+use symphony_adapters::{database::Database, http::ClientError};
 use symphony_model::pipeline::{Stage, StageName};
 use tokio::time::timeout;
 
@@ -51,9 +50,19 @@ pub(crate) async fn ask<T, E: Display>(
     answer: impl Future<Output = Result<T, E>>,
 ) -> Result<T, String> {
     match timeout(limit, answer).await {
-        Ok(answer) => {
-            answer.map_err(|error| root_cause(error.to_string().trim_start_matches("unavailable: ")).to_owned())
-        }
+        Ok(answer) => answer.map_err(|error| error.to_string()),
         Err(_) => Err(format!("no answer within {} s", limit.as_secs())),
     }
+}
+
+/// Returns the answer of another process, or why there is none within `limit`, in words that follow "does not answer".
+pub(crate) async fn ask_process<T>(
+    limit: Duration,
+    answer: impl Future<Output = Result<T, ClientError>>,
+) -> Result<T, String> {
+    let reason = |error| match error {
+        ClientError::Unavailable(cause) => cause,
+        other => other.to_string(),
+    };
+    ask(limit, async { answer.await.map_err(reason) }).await
 }

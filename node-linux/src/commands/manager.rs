@@ -8,7 +8,6 @@ use symphony_adapters::{
     http::{ClientError, WebClient},
     tls::TlsError,
 };
-use symphony_cluster::operate::root_cause;
 use symphony_config::{Config, Sources};
 use thiserror::Error;
 use time::{OffsetDateTime, macros::format_description};
@@ -105,10 +104,6 @@ pub(super) fn explain(error: &ClientError) -> String {
             "refused with status 401: the API token is missing or wrong; add --set api.token_file=FILE".to_owned()
         }
         ClientError::Refused { status: 409, problem } => problem.detail.clone().unwrap_or_else(|| error.to_string()),
-        ClientError::Unavailable(why) => match why.strip_prefix("503 Service Unavailable: ") {
-            Some(detail) => detail.to_owned(),
-            None => format!("unavailable: {}", root_cause(why)),
-        },
         _ => error.to_string(),
     })
 }

@@ -28,7 +28,7 @@ impl<'a> LeaderSearch<'a> {
     }
 
     async fn ask(&mut self, mut url: String) -> Result<(String, Members), ClientError> {
-        let mut members = self.client.members(&url).await?;
+        let mut members = self.members(&url).await?;
         for url in members.members.iter().filter_map(|member| member.url.as_ref()) {
             if !self.urls.contains(url) {
                 self.urls.push_back(url.clone());
@@ -36,12 +36,20 @@ impl<'a> LeaderSearch<'a> {
         }
         if let Some(leader) = members.leader_url().filter(|_| members.leader != Some(members.node)) {
             leader.clone_into(&mut url);
-            members = self.client.members(&url).await?;
+            members = self.members(&url).await?;
         }
         match members.leader {
             Some(leader) if leader == members.node => Ok((url, members)),
             Some(leader) => Err(ClientError::Unavailable(format!("node {leader} leads, but it is not at {url}"))),
             None => Err(ClientError::Unavailable("there is no leader; a majority of the voters must run".into())),
         }
+    }
+
+    /// Asks one member. The error names it, because the caller does not know which one was asked.
+    async fn members(&self, url: &str) -> Result<Members, ClientError> {
+        self.client.members(url).await.map_err(|error| match error {
+            ClientError::Unavailable(cause) => ClientError::Unavailable(format!("{url}: {cause}")),
+            other => other,
+        })
     }
 }

@@ -264,7 +264,7 @@ impl Files {
                     self.route.follow_node(leader.clone());
                 }
                 self.route.doubt();
-                return Err(RoundError::Leader(error.to_string()));
+                return Err(RoundError::Leader(format!("{}: {error}", leader.url)));
             }
         }
         self.memory.finish(file);

@@ -17,7 +17,7 @@ use symphony_model::pipeline::{PipelineReport, Stage, StageName, StageState};
 use super::route::Route;
 use crate::{
     cached::Cached,
-    stages::{LEADER_ADVICE, SOURCE_TIMEOUT, StoredStages, ask},
+    stages::{LEADER_ADVICE, SOURCE_TIMEOUT, StoredStages, ask, ask_process},
 };
 
 const SCRAPER_ADVICE: &str = "Start the scraper, or correct its URL in `manager.scrapers`.";
@@ -90,7 +90,7 @@ impl PipelineSources {
     async fn check_leader(&self) -> Result<(), String> {
         let leader = self.route.current().ok_or("no leader is known")?;
         let node = leader.token.holder;
-        match ask(SOURCE_TIMEOUT, self.client.leader(&leader.url)).await {
+        match ask_process(SOURCE_TIMEOUT, self.client.leader(&leader.url)).await {
             Ok(Some(_)) => Ok(()),
             Ok(None) => Err(format!("node {node} does not lead any more, and no other node has taken over")),
             Err(error) => Err(format!("the last leader, node {node}, does not answer: {error}")),
@@ -122,7 +122,7 @@ impl PipelineSources {
     }
 
     async fn ask_scraper(&self, url: &str) -> PipelineReport {
-        ask(SOURCE_TIMEOUT, self.client.pipeline(url)).await.unwrap_or_else(|error| PipelineReport {
+        ask_process(SOURCE_TIMEOUT, self.client.pipeline(url)).await.unwrap_or_else(|error| PipelineReport {
             stages: vec![
                 Stage::new(StageName::Site).unknown("only the scraper knows the state of its sites", SCRAPER_ADVICE),
                 Stage::new(StageName::Scraper).failed(format!("{url} does not answer: {error}"), SCRAPER_ADVICE),

@@ -10,7 +10,7 @@ use symphony_model::pipeline::{PipelineReport, Stage, StageName};
 use super::WebState;
 use crate::{
     cached::Cached,
-    stages::{LEADER_ADVICE, StoredStages, ask},
+    stages::{LEADER_ADVICE, StoredStages, ask_process},
 };
 
 /// Longest wait for a manager, which waits for its own sources first.
@@ -60,7 +60,7 @@ impl Managers {
     }
 
     async fn ask<'a>(&self, url: &'a str) -> Result<(&'a str, PipelineReport), String> {
-        let report = ask(MANAGER_TIMEOUT, self.client.pipeline(url)).await;
+        let report = ask_process(MANAGER_TIMEOUT, self.client.pipeline(url)).await;
         Ok((url, report.map_err(|error| format!("{url} does not answer: {error}"))?))
     }
 

@@ -101,7 +101,7 @@ impl Uploader {
                     return;
                 }
                 Err(error) => {
-                    self.leader_health.down(error.to_string());
+                    self.leader_health.down(format!("{}: {error}", leader.url));
                     self.route.doubt();
                 }
             }
@@ -213,7 +213,7 @@ impl Uploader {
                 }
                 Err(error) => {
                     tracing::warn!(url = leader.url, %error, items = entries.len(), "items not stored yet");
-                    self.leader_health.down(error.to_string());
+                    self.leader_health.down(format!("{}: {error}", leader.url));
                     failures += 1;
                     if failures >= ATTEMPTS_MAX && self.is_healthy(&leader).await {
                         return Response::Failed(error.to_string());

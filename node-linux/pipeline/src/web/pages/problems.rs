@@ -128,7 +128,7 @@ async fn retry_at_manager(console: &Console, form: &RetryForm) -> Result<u64, (S
         Err(ClientError::Refused { status: 404, .. }) => {
             Err((StatusCode::NOT_FOUND, "the entry was already retried or deleted".to_owned()))
         }
-        Err(error) => Err((StatusCode::BAD_GATEWAY, error.to_string())),
+        Err(error) => Err((StatusCode::BAD_GATEWAY, format!("{manager}: {error}"))),
     }
 }
 
