@@ -24,7 +24,7 @@ use std::{
 use rustix::fs::{Access, access};
 use symphony_adapters::{
     backoff::Backoff,
-    driver::{Commander, Status},
+    driver::{Commander, EndCode, Status},
     lease::BootTime,
 };
 use symphony_config as config;
@@ -149,7 +149,7 @@ impl Program {
             };
             tracing::error!(term, error, "the program has failed, so this node hands the leadership over");
             failures.increment(1);
-            commander.explain("handed over, because its program failed").await;
+            commander.explain_as(EndCode::ProgramFailed, "handed over, because its program failed").await;
             if let Err(error) = commander.command(Command::Transfer(None)).await {
                 tracing::warn!(%error, "cannot hand over; the program starts again if this node still leads");
             }

@@ -7,6 +7,7 @@ mod actions;
 mod api;
 mod history;
 mod history_file;
+mod reason_code;
 mod records;
 mod report;
 
@@ -15,7 +16,7 @@ use std::{sync::Arc, time::Duration};
 use axum::http::StatusCode;
 use serde::de::DeserializeOwned;
 use symphony_adapters::{
-    driver::{Commander, Driver, Status, Tenure},
+    driver::{Commander, Driver, Status, TenureReport},
     http::{ClientError, Health, Problem, WebClient},
     task,
 };
@@ -30,6 +31,7 @@ pub use actions::{ACTION_TIMEOUT, NodeRecording, Pause, Switchover};
 pub use api::describe;
 pub use history::History;
 use history_file::HistoryFile;
+pub use reason_code::ReasonCode;
 pub use records::LeaderChange;
 use records::Records;
 pub use report::{ClusterReport, MemberReport, MemberState};
@@ -55,7 +57,7 @@ pub struct Cluster {
     /// The records in the history file.
     saved: Arc<Mutex<Records>>,
     /// This node's latest tenure, as it was last sent to the others.
-    announced: Arc<Mutex<Option<Tenure>>>,
+    announced: Arc<Mutex<Option<TenureReport>>>,
     reports: Arc<SharedRound<ClusterReport>>,
     histories: Arc<SharedRound<History>>,
 }

@@ -161,7 +161,7 @@ async fn a_damaged_history_is_set_aside() {
     fs::write(node.path("state.history"), "[{\"te").unwrap();
     node.start().await.stop(PATIENCE);
     assert_eq!(fs::read_to_string(node.path("state.history.damaged")).unwrap(), "[{\"te");
-    assert!(fs::read_to_string(node.path("state.history")).unwrap().contains("stopped"));
+    assert!(fs::read_to_string(node.path("state.history")).unwrap().contains(r#""end_code":"stopped""#));
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -33,10 +33,10 @@ async fn a_failover_is_shown_explained_and_replayed() {
     until("a first report", async || watch.output().contains('\n').then_some(())).await;
 
     cluster.process(old).kill();
-    let change = change_with(&cluster, rest[0], old, &format!("node {old} was silent for ")).await;
+    let change = change_with(&cluster, rest[0], old, ("reason_code", "silent")).await;
     assert!(change["gap_ms"].as_u64() >= Some(1000), "the gap includes the election timeout: {change}");
     let is_row =
-        |status: &Value| member(status, old)["state"] == "unreachable" && status["leader"]["reason"].is_string();
+        |status: &Value| member(status, old)["state"] == "unreachable" && status["leader"]["reason_code"] == "silent";
     until("reports from another node", async || {
         watch.output().lines().filter_map(|line| serde_json::from_str(line).ok()).find(is_row)
     })
@@ -90,10 +90,10 @@ async fn pauses_and_the_history_survive_restarts() {
 
     succeed(&cluster, 3, "switchover --to 2").await;
     assert_eq!(parse(&succeed(&cluster, 3, "switchover --to 1 --json").await)["to"], 1);
-    change_with(&cluster, 3, 2, "was asked by an operator to hand over").await;
+    change_with(&cluster, 3, 2, ("end_code", "switchover")).await;
     succeed(&cluster, 3, "pause 2").await;
     succeed(&cluster, 3, "pause 1").await;
-    change_with(&cluster, 3, 1, "was paused by an operator").await;
+    change_with(&cluster, 3, 1, ("end_code", "paused")).await;
     for (command, why) in [("switchover --to 1", "node 1 is paused"), ("switchover --to 9", "no node 9")] {
         let (code, output) = ask(&cluster, 1, command);
         assert!(code == 1 && output.contains(why), "{command}: {output}");
@@ -103,16 +103,18 @@ async fn pauses_and_the_history_survive_restarts() {
     cluster.process(3).stop(PATIENCE);
     for id in [1, 2] {
         let file = cluster.path(&format!("{id}.state.history"));
-        until("the saved history", async || fs::read_to_string(&file).ok().filter(|file| file.contains("stopped")))
-            .await;
+        until("the saved history", async || {
+            fs::read_to_string(&file).ok().filter(|file| file.contains(r#""end_code":"stopped""#))
+        })
+        .await;
         cluster.process(id).kill();
     }
     cluster.start(1);
     cluster.start(2);
     status_with(&cluster, 1, |status| text(&status["no_leader"]).matches("is paused").count() == 2).await;
     succeed(&cluster, 1, "resume 2").await;
-    assert_eq!(change_with(&cluster, 1, 3, "was stopped by an operator").await["to"], 2);
-    change_with(&cluster, 1, 1, "was paused by an operator").await;
+    assert_eq!(change_with(&cluster, 1, 3, ("end_code", "stopped")).await["to"], 2);
+    change_with(&cluster, 1, 1, ("end_code", "paused")).await;
 
     cluster.process(1).kill();
     cluster.process(2).kill();
@@ -129,9 +131,9 @@ async fn a_frozen_leader_adds_its_side_to_the_history() {
     let status = status_with(&cluster, 1, |status| status["leader"]["accepts_writes"] == true).await;
     let old = id(&status["leader"]["id"]);
     cluster.process(old).signal("STOP");
-    change_with(&cluster, others(old)[0], old, "was silent").await;
+    change_with(&cluster, others(old)[0], old, ("reason_code", "silent")).await;
     cluster.process(old).signal("CONT");
-    change_with(&cluster, others(old)[0], old, ": it was frozen or overloaded for ").await;
+    change_with(&cluster, others(old)[0], old, ("end_code", "frozen")).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -167,7 +169,10 @@ async fn beside_dev_the_commands_need_no_options() {
     let succeed = async |command| until(command, async || success(run(folder.path(), command))).await;
     let done = parse(&succeed("switchover --json").await);
     assert!(done["from"] != done["to"] && done["gap_ms"].as_u64() > Some(0), "{done}");
-    assert!(succeed("history").await.contains("asked by an operator"));
+    let history = parse(&succeed("history --json").await);
+    let change = list(&history["changes"]).find(|change| change["term"] == done["term"]).unwrap();
+    assert_eq!(change["end_code"], "switchover", "{history}");
+    assert!(succeed("history").await.contains(text(&change["reason"])));
     assert!(succeed("record --out dev.json").await.contains("3 of 3 nodes"));
     assert!(succeed("replay dev.json").await.contains("request to take over"));
     let is_idle = |status: &String| status.contains("Queue    0 waiting") && status.contains("letters 0, files 0");
@@ -230,13 +235,11 @@ async fn status_with(cluster: &NodeCluster, node: u16, is_wanted: impl Fn(&Value
     until("the status", async || get(cluster, node, "/v1/cluster").await.filter(&is_wanted)).await
 }
 
-/// Waits for a change of leadership with these words in its reason.
-async fn change_with(cluster: &NodeCluster, node: u16, from: u16, words: &str) -> Value {
-    until(words, async || {
+/// Waits for a change of leadership with this code in a field.
+async fn change_with(cluster: &NodeCluster, node: u16, from: u16, (field, code): (&str, &str)) -> Value {
+    until(code, async || {
         let history = get(cluster, node, "/v1/cluster/history").await?;
-        list(&history["changes"])
-            .rfind(|change| change["from"] == from && text(&change["reason"]).contains(words))
-            .cloned()
+        list(&history["changes"]).rfind(|change| change["from"] == from && change[field] == code).cloned()
     })
     .await
 }

@@ -10,7 +10,7 @@ use axum::{
 };
 use serde::Deserialize;
 use symphony_adapters::{
-    driver::Tenure,
+    driver::TenureReport,
     http::{Bearer, Problem, require_token},
 };
 use symphony_service::{format::request::JsonBody, openapi::Operation};
@@ -99,7 +99,7 @@ async fn recording(State(cluster): State<Cluster>, Path(id): Path<u16>) -> Answe
     cluster.recording(id).await.map(Json)
 }
 
-async fn learn(State(cluster): State<Cluster>, JsonBody(tenures): JsonBody<Vec<Tenure>>) -> Json<()> {
+async fn learn(State(cluster): State<Cluster>, JsonBody(tenures): JsonBody<Vec<TenureReport>>) -> Json<()> {
     cluster.learn(tenures);
     Json(())
 }
@@ -121,10 +121,10 @@ pub fn describe() -> Vec<Operation> {
         of_node(Operation::get::<NodeRecording>("/v1/cluster/nodes/{id}/recording", "Get a node's latest inputs"))
             .needs_token(),
         Operation::get::<NodeReport>("/v1/node", "Between members: report on this node"),
-        Operation::get::<Vec<Tenure>>("/v1/node/history", "Between members: list the known tenures"),
+        Operation::get::<Vec<TenureReport>>("/v1/node/history", "Between members: list the known tenures"),
         Operation::new("post", "/v1/node/history", "Between members: announce tenures")
             .needs_token()
-            .takes::<Vec<Tenure>>()
+            .takes::<Vec<TenureReport>>()
             .returns_media("application/json"),
     ]
 }

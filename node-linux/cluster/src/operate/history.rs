@@ -7,10 +7,7 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use serde::{Deserialize, Serialize};
-use symphony_adapters::{
-    driver::{Inspection, Tenure},
-    http::Problem,
-};
+use symphony_adapters::{driver::TenureReport, http::Problem};
 
 use super::{Cluster, LeaderChange, records::TENURES_MAX, unavailable};
 
@@ -73,20 +70,20 @@ impl Cluster {
         tokio::join!(catch_up, follow);
     }
 
-    pub(super) fn learn(&self, tenures: Vec<Tenure>) {
+    pub(super) fn learn(&self, tenures: Vec<TenureReport>) {
         self.records.send_if_modified(|records| records.merge(tenures));
     }
 
-    pub(super) async fn tenures(&self) -> Result<Vec<Tenure>, Problem> {
-        self.inspect().await?;
+    pub(super) async fn tenures(&self) -> Result<Vec<TenureReport>, Problem> {
+        self.learn_from_driver().await?;
         Ok(self.records.borrow().latest(TENURES_MAX))
     }
 
-    /// Inspects the node, and adds its tenures to the records.
-    pub(super) async fn inspect(&self) -> Result<Inspection, Problem> {
-        let inspection = self.commander.inspect().await.map_err(unavailable)?;
-        self.learn(inspection.tenures.clone());
-        Ok(inspection)
+    /// Adds the tenures that this node has seen since its start to the records, and returns them.
+    pub(super) async fn learn_from_driver(&self) -> Result<Vec<TenureReport>, Problem> {
+        let tenures = self.commander.tenures().await.map_err(unavailable)?;
+        self.learn(tenures.clone());
+        Ok(tenures)
     }
 
     async fn gather_history(&self) -> Result<History, Problem> {
@@ -101,16 +98,16 @@ impl Cluster {
                 Err(_) => missing.push(id),
             }
         }
-        self.inspect().await?;
+        self.learn_from_driver().await?;
         Ok(History { changes: self.known_history(), missing })
     }
 
     async fn update_history(&self) -> Result<(), Problem> {
-        let own = self.inspect().await?.tenures.into_iter().rfind(|tenure| tenure.leader == self.id);
+        let own = self.learn_from_driver().await?.into_iter().rfind(|tenure| tenure.leader == self.id);
         tokio::join!(self.announce(own), self.save_history()).0
     }
 
-    async fn announce(&self, own: Option<Tenure>) -> Result<(), Problem> {
+    async fn announce(&self, own: Option<TenureReport>) -> Result<(), Problem> {
         let mut announced = self.announced.lock().await;
         if *announced == own {
             return Ok(());

@@ -7,7 +7,7 @@ use std::{
 
 use serde::{Deserialize as _, Serialize};
 use serde_json::Value;
-use symphony_adapters::driver::Tenure;
+use symphony_adapters::driver::TenureReport;
 use symphony_service::format::{self, LaterFormat, unknown::Parsed};
 use thiserror::Error;
 
@@ -31,13 +31,13 @@ enum ReadError {
 struct Entry<'a> {
     format: u64,
     #[serde(flatten)]
-    tenure: &'a Tenure,
+    tenure: &'a TenureReport,
 }
 
 impl HistoryFile {
     /// Returns the file and its tenures. Renames a damaged file. Returns none, after a warning, for a file that must
     /// stay as it is: the election does not need it, and the other members have copies.
-    pub(super) fn open(path: PathBuf) -> Option<(Self, Vec<Tenure>)> {
+    pub(super) fn open(path: PathBuf) -> Option<(Self, Vec<TenureReport>)> {
         let damaged = path.with_added_extension("damaged");
         match read(&path) {
             Ok(tenures) => Some((Self(path), tenures)),
@@ -58,14 +58,14 @@ impl HistoryFile {
 
     /// Replaces the file. It is not synced, because a vote may be waiting for the same disk, and other nodes have
     /// copies.
-    pub(super) async fn save(&self, tenures: &[Tenure]) {
+    pub(super) async fn save(&self, tenures: &[TenureReport]) {
         if let Err(error) = write(&self.0, tenures).await {
             tracing::warn!(path = %self.0.display(), %error, "cannot save the history; the next change tries again");
         }
     }
 }
 
-fn read(path: &Path) -> Result<Vec<Tenure>, ReadError> {
+fn read(path: &Path) -> Result<Vec<TenureReport>, ReadError> {
     let mut json: Value = match fs::read(path) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
         bytes => serde_json::from_slice(&bytes?)?,
@@ -81,7 +81,7 @@ fn read(path: &Path) -> Result<Vec<Tenure>, ReadError> {
     Ok(Parsed::deserialize(json)?.accept("history file"))
 }
 
-async fn write(path: &Path, tenures: &[Tenure]) -> io::Result<()> {
+async fn write(path: &Path, tenures: &[TenureReport]) -> io::Result<()> {
     let entries: Vec<_> = tenures.iter().map(|tenure| Entry { format: FORMAT, tenure }).collect();
     let new = path.with_added_extension("new");
     tokio::fs::write(&new, serde_json::to_vec(&entries)?).await?;

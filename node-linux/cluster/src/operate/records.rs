@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
-use symphony_adapters::driver::Tenure;
+use symphony_adapters::driver::{EndCode, TenureReport};
 
-use super::format_span;
+use super::{ReasonCode, format_span};
 
 /// How many tenures are kept. Each takes about 200 bytes in the file.
 pub(super) const TENURES_MAX: usize = 500;
@@ -27,17 +27,28 @@ pub struct LeaderChange {
     pub gap_ms: Option<u64>,
     /// Why, in words.
     pub reason: String,
+    /// Why, as a code. Nodes of release 0.1 give none.
+    pub reason_code: Option<ReasonCode>,
+    /// Why the old leader's leadership ended, by its own report. None after a crash, and from a node of release 0.1.
+    pub end_code: Option<EndCode>,
 }
 
 /// The latest tenures by term, so that their order does not depend on clocks.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(super) struct Records(BTreeMap<u64, Tenure>);
+pub(super) struct Records(BTreeMap<u64, TenureReport>);
 
 impl Records {
-    /// Adds tenures, and returns whether there was news. A leader's own record wins over those of its followers.
-    pub(super) fn merge(&mut self, tenures: impl IntoIterator<Item = Tenure>) -> bool {
-        let rank =
-            |tenure: &Tenure| (tenure.end.is_some(), tenure.takeover.is_some(), std::cmp::Reverse(tenure.began_ms));
+    /// Adds tenures, and returns whether there was news. A leader's own record wins over those of its followers,
+    /// and over a copy without the code, which a node of release 0.1 has passed on.
+    pub(super) fn merge(&mut self, tenures: impl IntoIterator<Item = TenureReport>) -> bool {
+        let rank = |tenure: &TenureReport| {
+            (
+                tenure.end.is_some(),
+                tenure.end_code.is_some(),
+                tenure.takeover.is_some(),
+                std::cmp::Reverse(tenure.began_ms),
+            )
+        };
         let mut has_news = false;
         for mut tenure in tenures {
             if let Some(end) = &mut tenure.end {
@@ -55,7 +66,7 @@ impl Records {
     }
 
     /// Returns the latest tenures, the oldest first.
-    pub(super) fn latest(&self, count: usize) -> Vec<Tenure> {
+    pub(super) fn latest(&self, count: usize) -> Vec<TenureReport> {
         self.0.values().skip(self.0.len().saturating_sub(count)).cloned().collect()
     }
 
@@ -65,25 +76,106 @@ impl Records {
     }
 }
 
-fn change(old: Option<&Tenure>, new: &Tenure) -> LeaderChange {
+fn change(old: Option<&TenureReport>, new: &TenureReport) -> LeaderChange {
     // The new leader's measurements say nothing about a leader that it has never heard.
     let takeover = new.takeover.filter(|takeover| takeover.previous_term == old.map(|old| old.term));
     let end = old.and_then(|old| old.end.as_ref());
     let (from, to) = (old.map(|old| old.leader), new.leader);
     let silence = takeover.and_then(|takeover| takeover.silent_ms).map(format_span);
-    let reason = match (from, silence, end.map(|end| &end.reason)) {
-        (None, ..) if takeover.is_some() => "the cluster started".to_owned(),
-        (None, ..) => "the records begin here".to_owned(),
-        (Some(from), _, Some(end)) if from == to => format!("node {from} {end}, and was elected again"),
-        (Some(from), Some(silence), Some(end)) => format!("node {from} was silent for {silence}: it {end}"),
-        (Some(from), Some(silence), None) => format!("node {from} was silent for {silence}"),
-        (Some(from), None, Some(end)) => format!("node {from} {end}"),
-        (Some(from), None, None) if takeover.is_some() => format!("node {from} handed over"),
-        (Some(_), None, None) if new.takeover.is_none() => format!("node {to} has not reported why it campaigned"),
-        (Some(from), None, None) if from == to => format!("node {from} crashed or was killed, and was elected again"),
-        (Some(from), None, None) => format!("node {from} went silent while node {to} was down or cut off"),
+    let (code, reason) = match (from, silence, end.map(|end| &end.reason)) {
+        (None, ..) if takeover.is_some() => (ReasonCode::ClusterStarted, "the cluster started".to_owned()),
+        (None, ..) => (ReasonCode::HistoryBegins, "the records begin here".to_owned()),
+        (Some(from), _, Some(end)) if from == to => {
+            (ReasonCode::Reelected, format!("node {from} {end}, and was elected again"))
+        }
+        (Some(from), Some(silence), Some(end)) => {
+            (ReasonCode::Silent, format!("node {from} was silent for {silence}: it {end}"))
+        }
+        (Some(from), Some(silence), None) => (ReasonCode::Silent, format!("node {from} was silent for {silence}")),
+        (Some(from), None, Some(end)) => (ReasonCode::SteppedDown, format!("node {from} {end}")),
+        (Some(from), None, None) if takeover.is_some() => (ReasonCode::SteppedDown, format!("node {from} handed over")),
+        (Some(_), None, None) if new.takeover.is_none() => {
+            (ReasonCode::Unreported, format!("node {to} has not reported why it campaigned"))
+        }
+        (Some(from), None, None) if from == to => {
+            (ReasonCode::Restarted, format!("node {from} crashed or was killed, and was elected again"))
+        }
+        (Some(from), None, None) => {
+            (ReasonCode::SilentUnobserved, format!("node {from} went silent while node {to} was down or cut off"))
+        }
     };
     let by_wall_clocks = end.and_then(|end| u64::try_from(new.began_ms.saturating_sub(end.at_ms)).ok());
     let gap_ms = takeover.and_then(|takeover| takeover.gap_ms).or(by_wall_clocks);
-    LeaderChange { at_ms: new.began_ms, term: new.term, from, to, gap_ms, reason }
+    let end_code = old.and_then(|old| old.end_code);
+    LeaderChange { at_ms: new.began_ms, term: new.term, from, to, gap_ms, reason, reason_code: Some(code), end_code }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+    use symphony_adapters::driver::Tenure;
+
+    use super::*;
+
+    /// Returns a tenure as release 0.1 writes it, with further fields.
+    fn tenure(term: u64, leader: u16, fields: &[&Value]) -> TenureReport {
+        let mut tenure = json!({ "term": term, "leader": leader, "began_ms": 0, "takeover": null, "end": null });
+        tenure.as_object_mut().unwrap().extend(fields.iter().flat_map(|fields| fields.as_object().unwrap().clone()));
+        serde_json::from_value(tenure).unwrap()
+    }
+
+    fn ended() -> Value {
+        json!({ "end": { "at_ms": 1, "reason": "was stopped by an operator" } })
+    }
+
+    /// Returns the codes of the latest change, as they are in JSON.
+    fn codes(tenures: impl IntoIterator<Item = TenureReport>) -> [Value; 2] {
+        let mut records = Records::default();
+        records.merge(tenures);
+        let change = json!(records.changes().pop());
+        [change["reason_code"].clone(), change["end_code"].clone()]
+    }
+
+    #[test]
+    fn each_kind_of_change_has_its_code() {
+        let (nothing, ended) = (&json!({}), &ended());
+        let first = &json!({ "takeover": {} });
+        let asked = &json!({ "takeover": { "previous_term": 1 } });
+        let waited = &json!({ "takeover": { "previous_term": 1, "silent_ms": 400 } });
+        for (old, leader, new, code) in [
+            (None, 2, first, "cluster_started"),
+            (None, 2, nothing, "history_begins"),
+            (Some(nothing), 2, waited, "silent"),
+            (Some(ended), 2, waited, "silent"),
+            (Some(nothing), 2, first, "silent_unobserved"),
+            (Some(ended), 2, asked, "stepped_down"),
+            (Some(nothing), 2, asked, "stepped_down"),
+            (Some(ended), 1, asked, "reelected"),
+            (Some(nothing), 1, first, "restarted"),
+            (Some(nothing), 2, nothing, "unreported"),
+        ] {
+            let tenures = old.map(|old| tenure(1, 1, &[old])).into_iter().chain([tenure(2, leader, &[new])]);
+            assert_eq!(codes(tenures), [json!(code), Value::Null], "{old:?}, {new}");
+        }
+    }
+
+    #[test]
+    fn a_code_survives_the_copy_that_a_node_of_release_0_1_passes_on() {
+        let own = tenure(1, 1, &[&ended(), &json!({ "end_code": "stopped" })]);
+        let released: Tenure = serde_json::from_value(json!(own)).unwrap();
+        assert_eq!(released, own.clone().into());
+        let copy: TenureReport = serde_json::from_value(json!(released)).unwrap();
+        for [first, second] in [[own.clone(), copy.clone()], [copy, own]] {
+            assert_eq!(codes([first, second, tenure(2, 2, &[])]), ["stepped_down", "stopped"]);
+        }
+    }
+
+    #[test]
+    fn changes_of_earlier_and_later_versions_are_read() {
+        let mut change = json!({ "at_ms": 0, "term": 2, "to": 1, "reason": "node 2 was stopped by an operator" });
+        let read = |change: &Value| LeaderChange::deserialize(change).map(|read| (read.reason_code, read.end_code));
+        assert_eq!(read(&change).unwrap(), (None, None));
+        (change["reason_code"], change["end_code"]) = (json!("eclipse"), json!("sunrise"));
+        assert_eq!(read(&change).unwrap(), (Some(ReasonCode::Other), Some(EndCode::Other)));
+    }
 }

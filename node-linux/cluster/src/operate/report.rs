@@ -5,7 +5,7 @@ use std::{fmt, time::Duration};
 use futures_util::future::join_all;
 use serde::{Deserialize, Serialize};
 use symphony_adapters::{
-    driver::{PeerContact, Tenure},
+    driver::{EndCode, PeerContact, TenureReport},
     http::Problem,
     lease::Lease,
     unix_time::now_ms,
@@ -13,7 +13,7 @@ use symphony_adapters::{
 use symphony_model::api::MemberInfo;
 use symphony_raft::Role;
 
-use super::{Cluster, VERSION, micros, millis};
+use super::{Cluster, ReasonCode, VERSION, micros, millis, unavailable};
 
 /// Longest wait for a member. It is short, because a dead host must not hold up the news of the next leader.
 const REPORT_TIMEOUT: Duration = Duration::from_millis(500);
@@ -44,6 +44,10 @@ pub struct LeaderReport {
     pub since_ms: Option<i64>,
     /// Why there was an election.
     pub reason: Option<String>,
+    /// Why there was an election, as a code. Nodes of release 0.1 give none.
+    pub reason_code: Option<ReasonCode>,
+    /// Why the leadership before this one ended, by its leader's own report.
+    pub end_code: Option<EndCode>,
     /// Whether it has its lease and, in the role `web`, has raised the fence. Unknown if it does not answer over HTTP.
     pub accepts_writes: Option<bool>,
 }
@@ -112,7 +116,7 @@ pub(super) struct NodeReport {
     pub(super) alarms: Vec<String>,
     contacts: Vec<Contact>,
     /// The present tenure and the one before.
-    tenures: Vec<Tenure>,
+    tenures: Vec<TenureReport>,
 }
 
 #[derive(Debug, Serialize, Deserialize, schemars::JsonSchema)]
@@ -130,7 +134,8 @@ impl Cluster {
 
     pub(super) async fn own_report(&self) -> Result<NodeReport, Problem> {
         let status = self.status.borrow().clone();
-        let inspection = self.inspect().await?;
+        let inspection = self.commander.inspect().await.map_err(unavailable)?;
+        self.learn_from_driver().await?;
         let lease = status.lease.and_then(Lease::remaining);
         let is_promoted = (self.is_promoted)();
         let mut alarms: Vec<_> = status.alarms.iter().map(ToString::to_string).collect();
@@ -186,8 +191,14 @@ impl Cluster {
         let claim = claims.max().filter(|(_, id)| node(*id).is_none_or(|node| node.state == MemberState::Leader));
         let leader = claim.map(|(term, id)| {
             let change = self.known_history().into_iter().rfind(|change| change.term == term);
-            let (since_ms, reason) = change.map(|change| (change.at_ms, change.reason)).unzip();
-            LeaderReport { id, since_ms, reason, accepts_writes: node(id).map(|node| node.accepts_writes) }
+            LeaderReport {
+                id,
+                since_ms: change.as_ref().map(|change| change.at_ms),
+                reason_code: change.as_ref().and_then(|change| change.reason_code),
+                end_code: change.as_ref().and_then(|change| change.end_code),
+                reason: change.map(|change| change.reason),
+                accepts_writes: node(id).map(|node| node.accepts_writes),
+            }
         });
         let row = |(member, answer)| self.member_report(member, answer, &nodes, claim.map(|(_, id)| id));
         let members: Vec<_> = members.into_iter().zip(&answers).map(row).collect();
