@@ -93,6 +93,9 @@ fn play(command: &RoleCommand, loaded: Loaded) -> ExitCode {
     symphony_adapters::descriptors::raise_limit();
     // Metrics that are recorded earlier are lost.
     symphony_adapters::http::metrics::install();
+    symphony_cluster::metric_help::describe();
+    symphony_pipeline::metric_help::describe();
+    symphony_scraper::metric_help::describe();
     let runtime = match tokio::runtime::Builder::new_multi_thread().enable_all().build() {
         Ok(runtime) => runtime,
         Err(error) => return fail(&error),

@@ -40,7 +40,7 @@ def expressions():
 
 
 def metrics_of_the_sources():
-    sources = [path for part in ("adapters", "node-linux") for path in (ROOT / part / "src").rglob("*.rs")]
+    sources = [path for part in ("adapters", "node-linux") for path in (ROOT / part).glob("**/src/**/*.rs")]
     text = "".join(path.read_text() for path in sources)
     names = set(re.findall(r'(?:counter|gauge|histogram)!\(\s*"(symphony_[a-z_]+)"', text))
     return names | set(re.findall(r"# TYPE (symphony_[a-z_]+) ", text))

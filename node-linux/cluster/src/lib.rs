@@ -6,6 +6,7 @@ pub mod election;
 mod error;
 pub mod exec;
 pub mod keys;
+pub mod metric_help;
 pub mod operate;
 pub mod role;
 mod running_node;

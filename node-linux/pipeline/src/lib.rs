@@ -9,6 +9,7 @@ mod error;
 pub mod ftp;
 mod gauge;
 pub mod manager;
+pub mod metric_help;
 mod origin;
 mod stages;
 pub mod web;

@@ -10,6 +10,7 @@ mod digest;
 mod error;
 mod extract;
 mod fetch;
+pub mod metric_help;
 mod plan;
 pub mod preview;
 pub mod progress;

@@ -4,6 +4,7 @@ mod dev;
 mod formats;
 mod keys;
 mod members;
+mod metrics;
 mod operate;
 mod recordings;
 mod roles;
