@@ -19,6 +19,7 @@ use symphony_adapters::{
     driver::{Commander, Driver, Status, TenureReport},
     http::{ClientError, Health, Problem, WebClient},
     task,
+    tls::Expiry,
 };
 use symphony_model::api::MemberInfo;
 use tokio::{
@@ -48,6 +49,7 @@ pub struct Cluster {
     book: Arc<AddressBook>,
     client: WebClient,
     health: Health,
+    expiries: Arc<[Expiry]>,
     /// Returns whether this node would accept writes if it had the lease.
     is_promoted: Arc<dyn Fn() -> bool + Send + Sync>,
     election_timeout_max: Duration,
@@ -69,6 +71,7 @@ impl Cluster {
         book: AddressBook,
         client: WebClient,
         health: Health,
+        expiries: &[Expiry],
         is_promoted: impl Fn() -> bool + Send + Sync + 'static,
     ) -> Self {
         let (history_file, tenures) = HistoryFile::open(book.node.state.with_added_extension("history")).unzip();
@@ -84,6 +87,7 @@ impl Cluster {
             book: Arc::new(book),
             client,
             health,
+            expiries: expiries.into(),
             is_promoted: Arc::new(is_promoted),
             history_file: history_file.map(Arc::new),
             saved: Arc::new(Mutex::new(records.clone())),

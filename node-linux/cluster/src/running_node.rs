@@ -6,7 +6,7 @@ use axum::Router;
 use symphony_adapters::{
     driver::Driver,
     http::{Bearer, Health, Listener, WebClient},
-    tls::Tls,
+    tls::{Expiry, Tls},
 };
 use symphony_config::Config;
 use symphony_service::{ServiceError, listen};
@@ -35,6 +35,7 @@ pub struct RunningNode {
     bearer: Option<Bearer>,
     client: WebClient,
     health: Health,
+    expiries: Vec<Expiry>,
     membership: JoinHandle<()>,
 }
 
@@ -65,7 +66,8 @@ impl RunningNode {
         let Some((started, listener)) = launched else { return Ok(None) };
         let Started { driver, keys, origin } = started?;
         let membership = election::report_membership(driver.status(), health);
-        Ok(Some((Self { driver, keys, origin, book, bearer, client, health: health.clone(), membership }, listener)))
+        let (health, expiries) = (health.clone(), tls.expiries());
+        Ok(Some((Self { driver, keys, origin, book, bearer, client, health, expiries, membership }, listener)))
     }
 
     /// Returns the driver of the election.
@@ -87,8 +89,8 @@ impl RunningNode {
     ///
     /// `is_promoted` tells whether this node would accept writes if it had the lease.
     pub fn operate(&self, is_promoted: impl Fn() -> bool + Send + Sync + 'static) -> (Cluster, Router) {
-        let Self { driver, book, bearer, client, health, .. } = self;
-        let cluster = Cluster::start(driver, book.clone(), client.clone(), health.clone(), is_promoted);
+        let Self { driver, book, bearer, client, health, expiries, .. } = self;
+        let cluster = Cluster::start(driver, book.clone(), client.clone(), health.clone(), expiries, is_promoted);
         let election = election::api::routes(driver.commander(), driver.status(), book.clone(), bearer.clone());
         let routes = election.merge(cluster.routes(bearer.clone()));
         (cluster, routes)

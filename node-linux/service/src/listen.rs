@@ -14,12 +14,20 @@ use tokio_util::sync::CancellationToken;
 use crate::{ServiceError, systemd};
 
 /// Loads the certificates and listens: for HTTPS if this process has a certificate, and for HTTP otherwise. Tells
-/// systemd when the server answers.
+/// systemd when the server answers, and warns before a certificate expires.
 pub async fn open(address: SocketAddr, config: &Config) -> Result<(Listener, Tls), ServiceError> {
     let tls = config.tls.load()?;
     let socket = bind(address).await?;
+    watch_certificates(&tls);
     task::spawn(systemd::notify(config.local_url(socket.local_addr().unwrap_or(address))));
     Ok((with_hosts(Listener::new(socket, &tls), config), tls))
+}
+
+/// Reports in the log and as a metric when the certificates expire, for as long as the process runs.
+pub fn watch_certificates(tls: &Tls) {
+    for expiry in tls.expiries() {
+        task::spawn(expiry.watch());
+    }
 }
 
 /// Opens a socket.

@@ -74,6 +74,14 @@ impl Certificates {
         })
     }
 
+    /// Returns a certificate for `127.0.0.1` that expires this many seconds after the Unix epoch.
+    #[must_use]
+    pub fn expiring(&self, at: u64) -> Certificate {
+        self.sign("expiring", "127.0.0.1", |params| {
+            params.not_after = date_time_ymd(1970, 1, 1) + std::time::Duration::from_secs(at);
+        })
+    }
+
     fn at(&self, name: &str) -> Certificate {
         let file = |extension: &str| self.folder.path().join(format!("{name}.{extension}"));
         Certificate { certificate: file("pem"), key: file("key") }

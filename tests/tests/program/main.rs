@@ -1,5 +1,6 @@
 //! Tests that start the program `symphony` and need nothing else.
 
+mod certificates;
 mod dev;
 mod formats;
 mod keys;

@@ -1,6 +1,9 @@
 //! The report on a cluster: its leader, and the state of each member.
 
-use std::{fmt, time::Duration};
+use std::{
+    fmt,
+    time::{Duration, SystemTime},
+};
 
 use futures_util::future::join_all;
 use serde::{Deserialize, Serialize};
@@ -140,6 +143,7 @@ impl Cluster {
         let is_promoted = (self.is_promoted)();
         let mut alarms: Vec<_> = status.alarms.iter().map(ToString::to_string).collect();
         alarms.extend(status.store_error.iter().map(|error| format!("cannot save its state: {error}")));
+        alarms.extend(self.expiries.iter().filter_map(|expiry| expiry.alarm(SystemTime::now())));
         for dependency in self.health.report().dependencies {
             // The rest of the report covers these two.
             if !["leader", "membership"].contains(&dependency.name.as_str()) {
