@@ -12,6 +12,8 @@ pub mod manager;
 pub mod metric_help;
 mod origin;
 mod stages;
+#[cfg(test)]
+mod testing;
 pub mod web;
 
 pub use error::PipelineError;

@@ -32,11 +32,11 @@ use super::{
     testing::{
         self,
         broker::{RecordingBroker, message, raw_message},
-        eventually, wait_until,
         web::{Mood, StandIn},
     },
     *,
 };
+use crate::testing::eventually;
 use crate::web::{
     self, WebState,
     leadership::{self, PromotionConfig},
@@ -229,7 +229,7 @@ async fn readiness_names_what_is_missing() {
         down.map(|dependency| (dependency.name, dependency.detail)).collect::<BTreeMap<_, _>>()
     };
     let tried = |name: &str| down().get(name).is_some_and(|detail| *detail != Some("not yet reached".into()));
-    wait_until(|| down().len() == 2 && tried("ftp") && tried("leader")).await;
+    eventually(async || down().len() == 2 && tried("ftp") && tried("leader")).await;
     assert_eq!(down()["leader"].as_deref(), Some("no leader is known"));
     assert_eq!(running.get("/readyz").await.status(), 503);
     assert_eq!(running.get("/healthz").await.status(), 200);

@@ -14,10 +14,10 @@ use crate::manager::{
     testing::{
         self,
         broker::{RecordingBroker, message, raw_message},
-        wait_until,
         web::{Mood, StandIn},
     },
 };
+use crate::testing::eventually;
 
 /// Items in a full batch.
 const BATCH_LEN: usize = 8;
@@ -46,14 +46,17 @@ impl Running {
             timeouts,
         );
         let pump = Pump::new(Arc::new(broker.clone()), 2 * BATCH_LEN as u16, uploader, dead_letters);
-        let pump = tokio::spawn(pump.run(shutdown.clone()));
+        let mut pump = Box::pin(pump.run(shutdown.clone()));
+        // The broker never makes it wait, so after this poll the pump has done all that it does without a leader.
+        assert!(pump.as_mut().now_or_never().is_none());
+        let pump = tokio::spawn(pump);
         Self { broker: broker.clone(), route, health, mails, shutdown, pump }
     }
 
     /// Waits until `count` messages have left the queue, and no others are in hand.
     async fn finished(&self, count: usize) {
-        wait_until(|| self.broker.acked().len() + self.broker.rejected().len() >= count).await;
-        wait_until(|| self.broker.at_rest_and_in_hand() == (0, 0)).await;
+        eventually(async || self.broker.acked().len() + self.broker.rejected().len() >= count).await;
+        eventually(async || self.broker.at_rest_and_in_hand() == (0, 0)).await;
     }
 
     async fn stop(self) {
@@ -105,7 +108,7 @@ async fn items_that_arrive_during_an_upload_are_the_next_batch() {
     web.set(|script| script.otherwise = Mood::NotLeader(None));
     let running = Running::start(&broker, long());
     running.route.offer(web.leader(1)).unwrap();
-    wait_until(|| !web.posts().is_empty()).await;
+    eventually(async || !web.posts().is_empty()).await;
     for id in &ids(6)[1..] {
         broker.put(message(id));
     }
@@ -137,11 +140,11 @@ async fn a_batch_of_large_items_is_smaller() {
 async fn nothing_is_read_before_a_leader_is_known() {
     let broker = filled(3);
     let running = Running::start(&broker, long());
-    sleep(Duration::from_millis(50)).await;
-    assert_eq!(broker.at_rest_and_in_hand(), (3, 0));
+    assert_eq!((broker.subscriptions(), broker.at_rest_and_in_hand()), (0, (3, 0)));
     let web = StandIn::start(1, []).await;
     running.route.offer(web.leader(1)).unwrap();
     running.finished(3).await;
+    assert_eq!(broker.subscriptions(), 1);
     running.stop().await;
 }
 
@@ -166,7 +169,7 @@ async fn no_message_is_acked_before_a_2xx() {
         web.set(|script| script.otherwise = mood.clone());
         let running = Running::start(&broker, long());
         running.route.offer(web.leader(1)).unwrap();
-        wait_until(|| web.posts().len() >= 4).await;
+        eventually(async || web.posts().len() >= 4).await;
         assert_eq!((broker.acked(), broker.rejected().len()), (vec![], 0), "{mood:?}");
         assert!(!running.health.is_ready(), "{mood:?}");
         web.set(|script| script.otherwise = Mood::Store);
@@ -199,7 +202,7 @@ async fn a_change_of_leader_between_batches_loses_nothing() {
     old.set(|script| script.otherwise = Mood::NotLeader(None));
     let running = Running::start(&broker, long());
     running.route.offer(old.leader(1)).unwrap();
-    wait_until(|| old.posts().len() >= 2).await;
+    eventually(async || old.posts().len() >= 2).await;
     let acked = broker.acked();
     assert_eq!(sorted(acked), old.stored());
     running.route.offer(new.leader(2)).unwrap();
@@ -294,7 +297,7 @@ async fn an_item_that_the_leader_fails_to_store_is_a_dead_letter_after_its_last_
     web.set(|script| script.poison = vec![("m05".into(), Mood::Status(500))]);
     let running = Running::start(&broker, long());
     running.route.offer(web.leader(1)).unwrap();
-    wait_until(|| broker.acked().len() == 7).await;
+    eventually(async || broker.acked().len() == 7).await;
     // A failure counts only if the leader stores other items at the same time.
     for number in 8.. {
         if !broker.rejected().is_empty() {
@@ -321,7 +324,7 @@ async fn a_leader_that_stores_nothing_makes_no_dead_letters() {
         web.set(|script| script.otherwise = Mood::Status(503));
         let running = Running::start(&broker, Timeouts { upload, ..long() });
         running.route.offer(web.leader(1)).unwrap();
-        wait_until(|| broker.requeued().len() >= 4).await;
+        eventually(async || broker.requeued().len() >= 4).await;
         assert_eq!((broker.rejected().len(), broker.acked().len()), (0, 0));
         web.set(|script| script.otherwise = Mood::Store);
         running.finished(2).await;
@@ -356,7 +359,7 @@ async fn a_refused_item_does_not_make_a_failed_one_a_dead_letter() {
     web.set(|script| script.poison = vec![("m00".into(), Mood::Status(503)), ("m01".into(), Mood::Content)]);
     let running = Running::start(&broker, long());
     running.route.offer(web.leader(1)).unwrap();
-    wait_until(|| !broker.requeued().is_empty() && !broker.rejected().is_empty()).await;
+    eventually(async || !broker.requeued().is_empty() && !broker.rejected().is_empty()).await;
     assert_eq!(broker.rejected().keys().collect::<Vec<_>>(), ["m01"]);
     running.stop().await;
 }
@@ -368,7 +371,7 @@ async fn messages_stay_in_the_queue_while_the_leader_is_not_ready() {
     web.set(|script| (script.is_ready, script.otherwise) = (false, Mood::Status(503)));
     let running = Running::start(&broker, Timeouts { upload: Duration::from_millis(300), ..long() });
     running.route.offer(web.leader(1)).unwrap();
-    wait_until(|| web.looks() >= 5).await;
+    eventually(async || web.looks() >= 5).await;
     assert_eq!((broker.at_rest_and_in_hand(), web.posts().len()), ((3, 0), 0));
     assert!(!running.health.is_ready());
     web.set(|script| (script.is_ready, script.otherwise) = (true, Mood::Store));
@@ -377,14 +380,14 @@ async fn messages_stay_in_the_queue_while_the_leader_is_not_ready() {
     // If the leader stops being ready while the queue is read, a message is delivered once, however long that lasts.
     web.set(|script| (script.is_ready, script.otherwise) = (false, Mood::Status(503)));
     broker.put(message("late"));
-    wait_until(|| !broker.requeued().is_empty()).await;
+    eventually(async || !broker.requeued().is_empty()).await;
     let looks = web.looks();
-    wait_until(|| web.looks() >= looks + 4).await;
+    eventually(async || web.looks() >= looks + 4).await;
     assert_eq!(broker.requeued(), ["late"]);
     // The pump notices that the leader is ready even if another manager has emptied the queue.
     broker.take_all();
     web.set(|script| script.is_ready = true);
-    wait_until(|| running.health.is_ready()).await;
+    eventually(async || running.health.is_ready()).await;
     running.stop().await;
 }
 
@@ -395,7 +398,7 @@ async fn shutdown_finishes_the_request_in_flight_and_requeues_the_rest() {
     let web = StandIn::start(7, [Mood::Store, Mood::Hang]).await;
     let running = Running::start(&broker, Timeouts { drain: Duration::from_millis(200), ..long() });
     running.route.offer(web.leader(1)).unwrap();
-    wait_until(|| web.posts().len() == 2).await;
+    eventually(async || web.posts().len() == 2).await;
     running.stop().await;
     assert_eq!(broker.acked().len(), 8);
     assert_eq!(broker.at_rest_and_in_hand(), (4, 0));

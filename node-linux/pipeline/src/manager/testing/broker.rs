@@ -27,6 +27,7 @@ struct Shared {
 struct QueueState {
     ready: VecDeque<(Message, u64)>,
     in_hand: usize,
+    subscriptions: usize,
     acked: Vec<String>,
     rejected: BTreeMap<String, String>,
     dead: Vec<DeadLetter>,
@@ -61,6 +62,11 @@ impl RecordingBroker {
         self.with(|state| state.rejected.clone())
     }
 
+    /// Returns how often the queue was subscribed to.
+    pub(in crate::manager) fn subscriptions(&self) -> usize {
+        self.with(|state| state.subscriptions)
+    }
+
     /// Returns the numbers of ready and of unacknowledged messages.
     pub(in crate::manager) fn at_rest_and_in_hand(&self) -> (usize, usize) {
         self.with(|state| (state.ready.len(), state.in_hand))
@@ -80,6 +86,7 @@ impl Broker for RecordingBroker {
     }
 
     fn consume(&self, _prefetch: u16) -> BrokerFuture<'_, Box<dyn Consumer>> {
+        self.with(|state| state.subscriptions += 1);
         Box::pin(async move { Ok(Box::new(RecordingConsumer(self.clone())) as Box<dyn Consumer>) })
     }
 

@@ -62,6 +62,8 @@ pub(in crate::manager) struct Script {
     pub(in crate::manager) stored: Vec<String>,
     /// Paths of the received files.
     pub(in crate::manager) files: Vec<String>,
+    /// Number of files that were refused because this node does not lead.
+    pub(in crate::manager) misdirected_files: usize,
 }
 
 impl StandIn {
@@ -78,6 +80,7 @@ impl StandIn {
             posts: Vec::new(),
             stored: Vec::new(),
             files: Vec::new(),
+            misdirected_files: 0,
         }));
         let router = Router::new()
             .route("/v1/items", post(items))
@@ -184,7 +187,8 @@ async fn files(State((_, script)): State<SharedScript>, mut form: Multipart) -> 
         }
     }
     let mut script = script.lock().unwrap();
-    if let Mood::NotLeader(leader) = &script.otherwise {
+    if let Mood::NotLeader(leader) = script.otherwise.clone() {
+        script.misdirected_files += 1;
         return Problem::not_leader(script.term, leader.as_ref()).into_response();
     }
     script.files.push(path.clone());

@@ -14,12 +14,12 @@ async fn items_files_and_mails_reach_their_places_once() {
         running.broker.put(message(id));
     }
     running.broker.put(raw_message("bad", "no item"));
-    wait_until(|| !running.health.is_ready()).await;
+    eventually(async || !running.health.is_ready()).await;
     web_node(&running.folder, 1, vec![running.url.clone()], &stop).await;
 
-    wait_until(|| running.broker.acked().len() == 3 && running.broker.rejected().len() == 1).await;
+    eventually(async || running.broker.acked().len() == 3 && running.broker.rejected().len() == 1).await;
     eventually(async || running.database.counts().await.unwrap().mails_sent == 3).await;
-    wait_until(|| running.health.is_ready()).await;
+    eventually(async || running.health.is_ready()).await;
     let mut mails = running.mails();
     mails.sort();
     assert!(mails[0].contains("bad") && mails.iter().any(|mail| mail.contains("run.csv")), "{mails:?}");
@@ -82,8 +82,8 @@ async fn a_file_waits_for_a_leader_that_takes_it() {
     let other = StandIn::start(1, []).await;
     other.set(|script| script.otherwise = Mood::NotLeader(None));
     let running = RunningManager::start(With { ftp: Some(ftp), fence: Some(other.leader(9)), ..With::default() }).await;
-    tokio::time::sleep(Duration::from_millis(300)).await;
-    assert_eq!(running.database.counts().await.unwrap().files, 0);
+    // The second attempt shows that the manager has taken the first refusal, and kept the file.
+    eventually(async || other.set(|script| script.misdirected_files) >= 2).await;
     web_node(&running.folder, 2, Vec::new(), &stop).await;
     eventually(async || running.database.counts().await.unwrap().files == 1).await;
     running.stop().await;
@@ -113,7 +113,7 @@ async fn a_file_in_the_ledger_is_not_sent_again() {
     database.store_file(&web.leader(1).token, &file).await.unwrap();
     std::fs::write(ftp_root.path().join("new.csv"), "new").unwrap();
     let running = RunningManager::start_in(folder, With { ftp: Some(ftp), ..With::default() }).await;
-    wait_until(|| web.set(|script| script.files.contains(&"/new.csv".to_owned()))).await;
+    eventually(async || web.set(|script| script.files.contains(&"/new.csv".to_owned()))).await;
     assert_eq!(web.set(|script| script.files.clone()), ["/new.csv"]);
     running.stop().await;
     stop.cancel();

@@ -43,7 +43,7 @@ async fn dead_letters_are_replayed_by_name_or_all_in_so_many_words() {
     let running = RunningManager::start(With { fence: Some(web.leader(1)), ..With::default() }).await;
     running.broker.put(raw_message("bad", "no item"));
     running.broker.put(raw_message("a b&c=\u{fc}", "no item"));
-    wait_until(|| running.broker.rejected().len() == 2).await;
+    eventually(async || running.broker.rejected().len() == 2).await;
     let replay = async |query: &str| {
         let post = browser().post(format!("{}/v1/dead-letters/retry{query}", running.url));
         post.header(AUTHORIZATION, testing::bearer().header()).send().await.unwrap().status().as_u16()
@@ -94,7 +94,7 @@ async fn a_file_that_no_leader_takes_is_shown_left_alone_and_tried_again_when_as
         client.list_dead::<DeadFile>(&running.url, DeadKind::Files, 50).await.is_ok_and(|dead| dead.total == 2)
     })
     .await;
-    wait_until(|| web.set(|script| script.files.contains(&"/good.csv".to_owned()))).await;
+    eventually(async || web.set(|script| script.files.contains(&"/good.csv".to_owned()))).await;
     let reasons: BTreeMap<_, _> = {
         let dead = client.list_dead::<DeadFile>(&running.url, DeadKind::Files, 50).await.unwrap().entries;
         dead.into_iter().map(|dead| (dead.file.path, (dead.file.size, dead.reason))).collect()
@@ -110,7 +110,7 @@ async fn a_file_that_no_leader_takes_is_shown_left_alone_and_tried_again_when_as
     // The order within the first round is unknown, but the second round begins after it.
     for name in ["next.csv", "last.csv"] {
         std::fs::write(ftp_root.path().join(name), name).unwrap();
-        wait_until(|| web.set(|script| script.files.contains(&format!("/{name}")))).await;
+        eventually(async || web.set(|script| script.files.contains(&format!("/{name}")))).await;
     }
     let times = |path: &str| web.set(|script| script.files.iter().filter(|sent| *sent == path).count());
     assert_eq!((times("/bad.csv"), times("/large.csv")), (1, 0));
@@ -123,7 +123,7 @@ async fn a_file_that_no_leader_takes_is_shown_left_alone_and_tried_again_when_as
 
     web.set(|script| script.poison.clear());
     assert_eq!(client.retry_dead(&running.url, DeadKind::Files, Some("/bad.csv")).await.unwrap().changed, 1);
-    wait_until(|| times("/bad.csv") == 2).await;
+    eventually(async || times("/bad.csv") == 2).await;
     // A file that still cannot be stored is given up again, without another mail.
     assert_eq!(client.retry_dead(&running.url, DeadKind::Files, None).await.unwrap().changed, 1);
     eventually(async || running.database.dead_files(9).await.unwrap().1 == 1).await;

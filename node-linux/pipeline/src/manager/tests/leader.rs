@@ -85,15 +85,15 @@ async fn a_leader_that_nobody_announces_is_found() {
     for id in ["a", "b", "c"] {
         running.broker.put(message(id));
     }
-    wait_until(|| !old.posts().is_empty()).await;
+    eventually(async || !old.posts().is_empty()).await;
     running.database.promote(&new.leader(2)).await.unwrap();
-    wait_until(|| running.broker.acked().len() == 3).await;
+    eventually(async || running.broker.acked().len() == 3).await;
     assert_eq!(new.stored(), ["a", "b", "c"]);
     running.stop().await;
 
     // Without a fence row, the nodes themselves are asked.
     let running = RunningManager::start(With { web: vec![new.url.clone()], ..With::default() }).await;
     running.broker.put(message("d"));
-    wait_until(|| running.broker.acked() == ["d"]).await;
+    eventually(async || running.broker.acked() == ["d"]).await;
     running.stop().await;
 }

@@ -77,7 +77,7 @@ async fn the_proxy_fetches_for_the_user_and_says_when_it_cannot() {
     let direct = browser().get(format!("{node}/app/")).send().await.unwrap().text().await.unwrap();
     assert!(!through.is_empty() && through == direct);
     stop.cancel();
-    wait_until(|| std::net::TcpStream::connect(node.trim_start_matches("http://")).is_err()).await;
+    eventually(async || std::net::TcpStream::connect(node.trim_start_matches("http://")).is_err()).await;
     let gone = running.get("/app/").await;
     assert_eq!((gone.status().as_u16(), &gone.headers()["retry-after"]), (502, &"1".parse().unwrap()));
     running.stop().await;

@@ -10,7 +10,10 @@ use symphony_adapters::{
 use tokio::sync::Semaphore;
 
 use super::*;
-use crate::web::leadership::testing::{LEASE, status};
+use crate::{
+    testing::eventually,
+    web::leadership::testing::{LEASE, status},
+};
 
 const PATIENCE: Duration = Duration::from_secs(10);
 
@@ -86,16 +89,7 @@ fn token(term: u64) -> Option<Token> {
 }
 
 async fn promoted_becomes(node: &TestNode, expected: Option<Token>) {
-    eventually(|| node.handle.current().promoted == expected).await;
-}
-
-async fn eventually(condition: impl Fn() -> bool) {
-    let reached = async {
-        while !condition() {
-            sleep(Duration::from_millis(5)).await;
-        }
-    };
-    timeout(PATIENCE, reached).await.expect("the condition did not become true");
+    eventually(async || node.handle.current().promoted == expected).await;
 }
 
 #[tokio::test]
@@ -227,7 +221,7 @@ async fn a_node_at_another_clusters_database_is_not_ready_and_raises_nothing() {
     let mut node = start_with(Foreign(Arc::clone(&foreign)));
     assert!(node.health.is_ready());
     node.election.send_replace(won(4));
-    eventually(|| !node.health.is_ready()).await;
+    eventually(async || !node.health.is_ready()).await;
     let why = node.health.report().dependencies.remove(0).detail.unwrap();
     assert!(why.contains("north"), "{why}");
     assert_eq!((node.handle.current().promoted, node.raised.try_recv().ok()), (None, None));
@@ -242,7 +236,7 @@ async fn a_follower_learns_where_the_leader_is() {
     let node = start_with(door.clone());
     node.election.send_replace(status(7, Some(2)));
     door.at.send_replace(Some(Leader { token: Token { term: 7, holder: 2 }, url: "http://two".into() }));
-    eventually(|| node.handle.current().leader_url.as_deref() == Some("http://two")).await;
+    eventually(async || node.handle.current().leader_url.as_deref() == Some("http://two")).await;
     assert_eq!(node.handle.current().promoted, None);
 }
 
