@@ -7,6 +7,7 @@ mod actions;
 mod api;
 mod history;
 mod history_file;
+mod reason_code;
 mod records;
 mod report;
 
@@ -15,9 +16,10 @@ use std::{sync::Arc, time::Duration};
 use axum::http::StatusCode;
 use serde::de::DeserializeOwned;
 use symphony_adapters::{
-    driver::{Commander, Driver, Status, Tenure},
+    driver::{Commander, Driver, Status, TenureReport},
     http::{ClientError, Health, Problem, WebClient},
     task,
+    tls::Expiry,
 };
 use symphony_model::api::MemberInfo;
 use tokio::{
@@ -30,6 +32,7 @@ pub use actions::{ACTION_TIMEOUT, NodeRecording, Pause, Switchover};
 pub use api::describe;
 pub use history::History;
 use history_file::HistoryFile;
+pub use reason_code::ReasonCode;
 pub use records::LeaderChange;
 use records::Records;
 pub use report::{ClusterReport, MemberReport, MemberState};
@@ -46,6 +49,7 @@ pub struct Cluster {
     book: Arc<AddressBook>,
     client: WebClient,
     health: Health,
+    expiries: Arc<[Expiry]>,
     /// Returns whether this node would accept writes if it had the lease.
     is_promoted: Arc<dyn Fn() -> bool + Send + Sync>,
     election_timeout_max: Duration,
@@ -55,7 +59,7 @@ pub struct Cluster {
     /// The records in the history file.
     saved: Arc<Mutex<Records>>,
     /// This node's latest tenure, as it was last sent to the others.
-    announced: Arc<Mutex<Option<Tenure>>>,
+    announced: Arc<Mutex<Option<TenureReport>>>,
     reports: Arc<SharedRound<ClusterReport>>,
     histories: Arc<SharedRound<History>>,
 }
@@ -67,6 +71,7 @@ impl Cluster {
         book: AddressBook,
         client: WebClient,
         health: Health,
+        expiries: &[Expiry],
         is_promoted: impl Fn() -> bool + Send + Sync + 'static,
     ) -> Self {
         let (history_file, tenures) = HistoryFile::open(book.node.state.with_added_extension("history")).unzip();
@@ -82,6 +87,7 @@ impl Cluster {
             book: Arc::new(book),
             client,
             health,
+            expiries: expiries.into(),
             is_promoted: Arc::new(is_promoted),
             history_file: history_file.map(Arc::new),
             saved: Arc::new(Mutex::new(records.clone())),
@@ -150,18 +156,9 @@ fn relayed(member: &MemberInfo, error: ClientError) -> Problem {
     let url = member.url.as_deref().unwrap_or_default();
     match error {
         ClientError::Refused { status: 409, problem } => *problem,
-        ClientError::Unavailable(error) => unavailable(format!("no answer from {url}: {}", root_cause(&error))),
+        ClientError::Unavailable(cause) => unavailable(format!("no answer from {url}: {cause}")),
         error => unavailable(format!("{url}: {error}")),
     }
-}
-
-/// Leaves out the layers of the HTTP client through which an error has passed.
-pub fn root_cause(error: &str) -> &str {
-    let layers = ["tcp connect error: ", "client error (Connect): ", "): "];
-    let cause = error
-        .strip_prefix("error sending request")
-        .and_then(|rest| layers.iter().find_map(|layer| rest.split_once(layer)));
-    cause.map_or(error, |(_, cause)| cause)
 }
 
 fn unavailable(error: impl ToString) -> Problem {

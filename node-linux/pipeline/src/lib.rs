@@ -9,8 +9,11 @@ mod error;
 pub mod ftp;
 mod gauge;
 pub mod manager;
+pub mod metric_help;
 mod origin;
 mod stages;
+#[cfg(test)]
+mod testing;
 pub mod web;
 
 pub use error::PipelineError;

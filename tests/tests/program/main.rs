@@ -1,10 +1,12 @@
 //! Tests that start the program `symphony` and need nothing else.
 
+mod certificates;
 mod dev;
 mod formats;
 mod keys;
 mod layers;
 mod members;
+mod metrics;
 mod operate;
 mod recordings;
 mod roles;
