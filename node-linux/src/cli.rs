@@ -55,7 +55,7 @@ To read a value such as a secret from another file, add _file to its key:
 Exit codes: 0 success, 1 failure, 2 invalid command line, 78 invalid
 configuration, 130 or 143 after a second signal.";
 
-/// Keeps exactly one leader among a set of machines, and runs a data pipeline that only the leader can write to.
+/// Keeps at most one leader among a set of machines, and runs a data pipeline that only the leader can write to.
 #[derive(Debug, Parser)]
 #[command(name = "symphony", version = env!("SYMPHONY_VERSION"), subcommand_required = true)]
 #[command(after_long_help = format!("{}\n\n{EXAMPLES}", exec::FIRST_CLUSTER))]
