@@ -1,5 +1,6 @@
 //! Checks the documentation: its commands run, its links resolve, and the files and functions that it names exist.
 
+mod limits;
 mod markdown;
 mod reader;
 
@@ -26,29 +27,26 @@ use Runner::{Board, Here, Reads, Scripts};
 
 /// Page, section title (`""` for the whole page), and the runner of its commands.
 const RUNNERS: &[(&str, &str, Runner)] = &[
-    ("README.md", "Install", Scripts(&[".ci/steps/install"])),
+    ("README.md", "Install, run and test", Scripts(&[".ci/steps/install"])),
     ("README.md", "Try it", Here(&["curl"], reader::tries_it)),
     ("README.md", "Track a price", Here(&["curl"], reader::tracks_prices)),
     ("README.md", "Run the tests", Scripts(&[".ci/steps/test"])),
     ("README.md", "With Docker Compose", Reads("tests/compose/run")),
     ("CONTRIBUTING.md", "", Scripts(&[".ci/steps/dev", ".ci/steps/test", ".ci/steps/format", ".ci/steps/lint"])),
+    ("docs/cluster.md", "", Here(&["openssl"], reader::founds_a_cluster)),
     ("docs/compose.md", "", Reads("tests/compose/run")),
     ("docs/configuration.md", "", Here(&["curl", "openssl"], reader::configures)),
     (
         "docs/development.md",
         "",
-        Scripts(&[
-            ".ci/run",
-            ".ci/steps/chaos",
-            ".ci/steps/simulate",
-            ".ci/steps/soak",
-            ".ci/steps/throughput",
-            ".github/workflows/ci.yml",
-        ]),
+        Scripts(&[".ci/run", ".ci/steps/chaos", ".ci/steps/simulate", ".ci/steps/soak", ".github/workflows/ci.yml"]),
     ),
     ("docs/firmware.md", "Watch it in the browser", Scripts(&["tests/firmware/simulator.py"])),
     ("docs/firmware.md", "Three nodes in C", Scripts(&["tests/firmware/c-library"])),
     ("docs/firmware.md", "Try it without a board", Board(reader::emulates_a_board)),
+    ("docs/hook.md", "", Here(&[], reader::runs_a_hook)),
+    ("docs/messages.md", "", Here(&[], reader::reads_a_report)),
+    ("docs/performance.md", "", Scripts(&[".ci/steps/throughput", ".ci/steps/board"])),
     ("docs/scraping.md", "", Here(&["curl"], reader::tracks_prices)),
     ("docs/debian.md", "", Scripts(&["tests/debian/boot", "tests/debian/package"])),
     // The test `exec` runs this example of `--help`.
@@ -85,6 +83,8 @@ pub(crate) fn trials() -> Vec<Trial> {
         check("every link leads somewhere", every_link_leads_somewhere),
         check("every file that is named exists", every_file_that_is_named_exists),
         check("every function of a walk exists", every_function_of_a_walk_exists),
+        check("every limit is that of the source", limits::every_limit_is_that_of_the_source),
+        check("the program of the library's page is the example", the_program_of_the_librarys_page_is_the_example),
     ];
     for (page, title, runner) in RUNNERS {
         let board_programs;
@@ -198,6 +198,13 @@ fn every_function_of_a_walk_exists() {
         let is_there = ["(", "<"].iter().any(|after| text.contains(&format!("fn {function}{after}")));
         assert!(is_there, "{file} has no function {function}");
     }
+}
+
+/// `cargo test` compiles the example.
+fn the_program_of_the_librarys_page_is_the_example() {
+    let example = read("adapters/examples/leader.rs");
+    let (_comment, code) = example.split_once("\n\n").unwrap();
+    assert_eq!(Page::read("docs/library.md").block("rust"), code);
 }
 
 fn read(file: &str) -> String {

@@ -44,7 +44,7 @@ impl Page {
     /// Returns all pages but the changelog, which describes earlier versions.
     pub(crate) fn all() -> Vec<Self> {
         let mut names = Vec::new();
-        for folder in ["", "docs"] {
+        for folder in ["", "core", "docs"] {
             for entry in repository().join(folder).read_dir().unwrap().flatten() {
                 let path = entry.path();
                 if path.extension().is_some_and(|extension| extension == "md") && !path.ends_with("CHANGELOG.md") {
@@ -99,6 +99,18 @@ impl Page {
     /// Returns inline code.
     pub(crate) fn code(&self) -> Vec<&str> {
         self.prose().flat_map(|line| line.split('`').skip(1).step_by(2)).collect()
+    }
+
+    /// Returns the first block in this language.
+    pub(crate) fn block(&self, language: &str) -> &str {
+        let block = self.text.split_once(&format!("```{language}\n")).and_then(|(_, rest)| rest.split_once("```"));
+        block.unwrap_or_else(|| panic!("{}: no block of {language}", self.name)).0
+    }
+
+    /// Returns the cells of the page's only table, without its head.
+    pub(crate) fn rows(&self) -> Vec<Vec<&str>> {
+        let rows = self.prose().filter_map(|line| line.strip_prefix("| ")?.strip_suffix(" |"));
+        rows.skip(1).map(|row| row.split(" | ").collect()).collect()
     }
 
     pub(crate) fn links(&self) -> Vec<String> {

@@ -6,6 +6,7 @@ use symphony::config;
 use symphony_adapters::{
     broker::{self, Message},
     database::{Database, Leader, Token},
+    item::Item,
 };
 use symphony_tests::{
     board,
@@ -14,7 +15,7 @@ use symphony_tests::{
     symphony::{PATIENCE, Stand, Symphony, Visitor, until},
 };
 
-use super::markdown::{Section, repository};
+use super::markdown::{Page, Section, repository};
 
 /// PostgreSQL's server, and the commands of the page.
 pub(crate) const BACKUP_PROGRAMS: &[&str] =
@@ -116,9 +117,7 @@ pub(crate) fn tracks_prices(sections: &[Section]) {
         text.replace("https://shop.example", &shop).replace("cargo run --", "symphony")
     };
     place.run(&format!("{CURL}curl {} > saved.html", product.trim()));
-    let page = fs::read_to_string(repository().join("docs/scraping.md")).unwrap();
-    let (settings, _) = page.split_once("```toml\n").unwrap().1.split_once("```").unwrap();
-    fs::write(place.path("symphony.toml"), fill(settings)).unwrap();
+    fs::write(place.path("symphony.toml"), fill(Page::read("docs/scraping.md").block("toml"))).unwrap();
     for command in sections.iter().flat_map(|section| &section.commands).map(|command| fill(command)) {
         if command.starts_with("symphony dev") {
             let _ports = crate::DEFAULT_PORTS.lock();
@@ -147,6 +146,63 @@ pub(crate) fn configures(sections: &[Section]) {
     let variables = [("SYMPHONY_WEB__LISTEN", address()), ("SYMPHONY_NODE__LISTEN", address())];
     let script: String = sections.iter().flat_map(|section| section.blocks.clone()).collect();
     place.run_with(&format!("{ROLES}{script}"), &variables);
+}
+
+/// Gives each of three machines a copy of the folder and a loopback address. Another node must follow the first leader.
+pub(crate) fn founds_a_cluster(sections: &[Section]) {
+    const NETWORK: &str = "127.0.75.";
+    let [files, nodes] = sections else { panic!("{} sections", sections.len()) };
+    let [start, status] = nodes.commands.as_slice() else { panic!("{:?}", nodes.commands) };
+    let (place, udp, tcp) = (Place::new(), free_port(), free_port());
+    place.run(&files.blocks.concat());
+    let settings = Page::read("docs/cluster.md").block("toml").replace("10.0.0.", NETWORK);
+    fs::write(place.path("cluster/symphony.toml"), settings.replace(":7400", &format!(":{udp}"))).unwrap();
+    let machine = |id: u64| {
+        [
+            ("SYMPHONY_NODE__LISTEN", format!("{NETWORK}{id}:{udp}")),
+            ("SYMPHONY_NODE__OPERATIONS", format!("{NETWORK}{id}:{tcp}")),
+        ]
+    };
+    let mut nodes = [1, 2, 3].map(|id| {
+        place.run(&format!("cp -rp cluster {id}"));
+        let script = format!("cd {id}; exec {}", start.replace('1', &id.to_string()));
+        place.start(&format!("node{id}"), &script, &machine(id))
+    });
+    let leader_at = |id: u64| {
+        let script = format!("cd {id}; until {status} --json > ../status; do sleep 0.2; done");
+        place.run_with(&script, &machine(id));
+        let status: serde_json::Value = serde_json::from_slice(&fs::read(place.path("status")).unwrap()).unwrap();
+        status["leader"]["id"].as_u64().unwrap_or_else(|| panic!("{status}"))
+    };
+    let first = leader_at(1);
+    nodes[usize::try_from(first).unwrap() - 1].stop(PATIENCE);
+    assert_ne!(leader_at(first % 3 + 1), first);
+}
+
+/// Waits until the hook has printed what the page shows.
+pub(crate) fn runs_a_hook(sections: &[Section]) {
+    let place = Place::new();
+    let address = || format!("127.0.0.1:{}", free_port());
+    let variables = [("SYMPHONY_NODE__LISTEN", address()), ("SYMPHONY_NODE__OPERATIONS", address())];
+    let script = sections[0].blocks.concat().replace("symphony node", "exec symphony node");
+    let node = place.start("node", &script, &variables);
+    let page = Page::read("docs/hook.md");
+    assert!(wait_until(PATIENCE, || node.output().contains(page.block("text"))), "{}{}", node.output(), node.log());
+}
+
+/// The page must name every member of a real report, and the manager must be able to read its item.
+pub(crate) fn reads_a_report(sections: &[Section]) {
+    let place = Place::new();
+    let _ports = crate::DEFAULT_PORTS.lock();
+    place.run(&sections[0].blocks.concat());
+    let report: serde_json::Value = serde_json::from_str(&place.run("cat symphony-data/ftp/*.json")).unwrap();
+    let names = |object: &serde_json::Value| object.as_object().unwrap().keys().cloned().collect::<Vec<_>>();
+    let page = Page::read("docs/messages.md");
+    for name in [&report, &report["statistics"], &report["items"][0]].into_iter().flat_map(names) {
+        assert!(page.code().contains(&name.as_str()), "the page does not name {name}");
+    }
+    assert!(page.code().contains(&Item::CONTENT_TYPE));
+    Item::from_message(Item::CONTENT_TYPE, page.block("json").as_bytes()).unwrap();
 }
 
 pub(crate) fn creates_secrets(sections: &[Section]) {

@@ -1,0 +1,68 @@
+//! Compares the table of docs/limits.md with the constants of the source and the defaults of the settings.
+
+use std::{fs, path::Path};
+
+use super::{
+    markdown::{Page, repository},
+    reader::Place,
+};
+
+/// The folders whose constants the table may name.
+const SOURCES: [&str; 6] = ["adapters", "core", "model", "node-linux", "node-mcu/ffi", "node-mcu/src"];
+
+/// Several files may have a constant of one name. One of them must have the table's value.
+pub(crate) fn every_limit_is_that_of_the_source() {
+    let source: String = SOURCES.iter().map(|folder| rust_below(&repository().join(folder))).collect();
+    let settings = Place::new().run("symphony config example");
+    let page = Page::read("docs/limits.md");
+    let rows = page.rows();
+    assert!(rows.len() > 30, "{rows:?}");
+    for row in rows {
+        let [_, what, limit, name, _] = row.as_slice() else { panic!("{row:?}") };
+        let name = name.trim_matches('`');
+        let definitions = match name.rsplit_once('.') {
+            Some((_, key)) => definitions(&settings, &format!("{key} = "), "\n"),
+            None => definitions(&source, &format!("const {name}:"), ";"),
+        };
+        let agrees = definitions.iter().any(|definition| evaluate(definition) == quantity(limit));
+        assert!(agrees, "{what}: the page says {limit}, but {name} is one of {definitions:?}");
+    }
+}
+
+fn rust_below(path: &Path) -> String {
+    if path.is_dir() && !path.ends_with("target") {
+        path.read_dir().unwrap().map(|entry| rust_below(&entry.unwrap().path())).collect()
+    } else if path.extension().is_some_and(|extension| extension == "rs") {
+        fs::read_to_string(path).unwrap()
+    } else {
+        String::new()
+    }
+}
+
+/// Returns each text between `start` and `end`, without a type before the equals sign.
+fn definitions<'a>(text: &'a str, start: &str, end: &str) -> Vec<&'a str> {
+    text.split(start).skip(1).filter_map(|rest| rest.split(end).next()?.rsplit('=').next()).collect()
+}
+
+/// Returns the value of `1,200 bytes` or `8 MiB`. Times keep the unit that they have in the source.
+fn quantity(text: &str) -> u64 {
+    let (number, unit) = text.split_once(' ').unwrap_or((text, ""));
+    let factor = match unit {
+        "" | "bytes" | "s" | "days" => 1,
+        "KiB" => 1 << 10,
+        "MiB" => 1 << 20,
+        "GiB" => 1 << 30,
+        _ => panic!("unknown unit: {text}"),
+    };
+    number.replace(',', "").parse::<u64>().unwrap() * factor
+}
+
+/// Returns the value of `8 << 20`, or else the product of all numbers, as in `8 * 1024` and `Duration::from_secs(30)`.
+fn evaluate(expression: &str) -> u64 {
+    if let Some((number, bits)) = expression.split_once("<<") {
+        return evaluate(number) << evaluate(bits);
+    }
+    let digits = expression.replace('_', "");
+    let numbers = digits.split(|letter: char| !letter.is_ascii_alphanumeric()).filter_map(|word| word.parse().ok());
+    numbers.reduce(u64::saturating_mul).unwrap_or_default()
+}
