@@ -1,0 +1,210 @@
+#!/usr/bin/env python3
+"""Measures failover and idle cost of three `symphony node` processes, and of three etcd servers with the same timing.
+
+A trial kills the leader with SIGKILL, and asks the others over HTTP until one of them leads. All runs on loopback.
+"""
+
+import argparse
+import http.client
+import json
+import random
+import secrets
+import socket
+import statistics
+import subprocess
+import tempfile
+import time
+from abc import ABC, abstractmethod
+from collections.abc import Callable
+from pathlib import Path
+
+NODES = (1, 2, 3)
+PATIENCE_S = 60
+POLL_S = 0.002
+IDLE_S = 10
+
+
+def free_ports(count: int) -> list[int]:
+    """Returns different TCP ports that are free."""
+    probes = [socket.create_server(("127.0.0.1", 0)) for _ in range(count)]
+    ports = [probe.getsockname()[1] for probe in probes]
+    for probe in probes:
+        probe.close()
+    return ports
+
+
+def until(what: str, condition: Callable[[], bool]) -> None:
+    deadline = time.monotonic() + PATIENCE_S
+    while not condition():
+        if time.monotonic() > deadline:
+            raise TimeoutError(f"{what}: not within {PATIENCE_S} s")
+        time.sleep(POLL_S)
+
+
+class Cluster(ABC):
+    """Three processes in one folder. The election timeout is between `timeout_ms` and twice that."""
+
+    def __init__(self, program: Path, folder: Path, timeout_ms: int) -> None:
+        self.program, self.folder, self.timeout_ms = program.resolve(), folder, timeout_ms
+        # etcd refuses a longer interval.
+        self.heartbeat_ms = timeout_ms // 5
+        ports = free_ports(2 * len(NODES))
+        self.http = {node: ports.pop() for node in NODES}
+        self.peer = {node: ports.pop() for node in NODES}
+        self.processes: dict[int, subprocess.Popen[bytes]] = {}
+
+    @abstractmethod
+    def arguments(self, node: int) -> list[str]:
+        """Returns the command line of a node, without the program."""
+
+    @abstractmethod
+    def leads(self, node: int) -> bool:
+        """Returns whether a node says that it is the leader."""
+
+    @abstractmethod
+    def knows_leader(self, node: int) -> bool:
+        """Returns whether a node leads or follows."""
+
+    def ask(self, node: int, method: str, path: str) -> bytes | None:
+        """Returns the body of an answer with status 200."""
+        connection = http.client.HTTPConnection("127.0.0.1", self.http[node], timeout=1)
+        try:
+            connection.request(method, path, "{}" if method == "POST" else None)
+            answer = connection.getresponse()
+            body = answer.read()
+            return body if answer.status == http.HTTPStatus.OK else None
+        except (OSError, http.client.HTTPException):
+            return None
+        finally:
+            connection.close()
+
+    def start(self, node: int) -> None:
+        command = [str(self.program), *self.arguments(node)]
+        with (self.folder / f"{node}.log").open("ab") as log:
+            self.processes[node] = subprocess.Popen(command, cwd=self.folder, env={}, stdout=log, stderr=log)
+
+    def kill(self, node: int) -> None:
+        process = self.processes.pop(node)
+        process.kill()
+        process.wait()
+
+    def settle(self) -> None:
+        """Waits for a leader and for the timers of a restarted node, until a random moment between heartbeats."""
+        until("a leader that all know", lambda: all(map(self.knows_leader, NODES)))
+        time.sleep((2 * self.timeout_ms + random.uniform(0, self.heartbeat_ms)) / 1000)
+
+    def failover_ms(self) -> float:
+        self.settle()
+        leader = next(filter(self.leads, NODES))
+        killed = time.monotonic()
+        self.kill(leader)
+        until("a new leader", lambda: any(map(self.leads, self.processes)))
+        elapsed = time.monotonic() - killed
+        self.start(leader)
+        return elapsed * 1000
+
+    def processor_ms(self) -> float:
+        """Returns the processor time of a node so far, as the mean of all nodes."""
+        threads = [path for it in self.processes.values() for path in Path(f"/proc/{it.pid}/task").iterdir()]
+        return sum(int((thread / "schedstat").read_text().split()[0]) for thread in threads) / 1e6 / len(NODES)
+
+    def memory_mib(self, key: str) -> float:
+        """Returns a figure of /proc/PID/status, as the mean of all nodes."""
+        texts = [Path(f"/proc/{it.pid}/status").read_text() for it in self.processes.values()]
+        return statistics.mean(int(text.split(f"{key}:")[1].split()[0]) for text in texts) / 1024
+
+
+class Symphony(Cluster):
+    def __init__(self, program: Path, folder: Path, timeout_ms: int) -> None:
+        super().__init__(program, folder, timeout_ms)
+        subprocess.run([self.program, "key", "gen", "cluster.keys"], cwd=folder, check=True, capture_output=True)
+        members = ", ".join(
+            f'{{ id = {node}, address = "127.0.0.1:{self.peer[node]}", url = "http://127.0.0.1:{self.http[node]}" }}'
+            for node in NODES
+        )
+        (folder / "symphony.toml").write_text(f"""
+            api.token = "{secrets.token_hex()}"
+            [node]
+            keys = "cluster.keys"
+            members = [{members}]
+            heartbeat = "{self.heartbeat_ms}ms"
+            election_timeout_min = "{timeout_ms}ms"
+            election_timeout_max = "{2 * timeout_ms}ms"
+        """)
+
+    def arguments(self, node: int) -> list[str]:
+        return [
+            "node",
+            f"--id={node}",
+            f"--listen=127.0.0.1:{self.peer[node]}",
+            f"--set=node.operations=127.0.0.1:{self.http[node]}",
+            f"--set=node.state={node}.state",
+        ]
+
+    def leads(self, node: int) -> bool:
+        return self.ask(node, "GET", "/leader") is not None
+
+    def knows_leader(self, node: int) -> bool:
+        return self.leads(node) or self.ask(node, "GET", "/follower") is not None
+
+
+class Etcd(Cluster):
+    def arguments(self, node: int) -> list[str]:
+        peers = {node: f"http://127.0.0.1:{port}" for node, port in self.peer.items()}
+        client = f"http://127.0.0.1:{self.http[node]}"
+        return [
+            f"--name={node}",
+            f"--listen-peer-urls={peers[node]}",
+            f"--initial-advertise-peer-urls={peers[node]}",
+            f"--listen-client-urls={client}",
+            f"--advertise-client-urls={client}",
+            "--initial-cluster=" + ",".join(f"{name}={url}" for name, url in peers.items()),
+            f"--heartbeat-interval={self.heartbeat_ms}",
+            f"--election-timeout={self.timeout_ms}",
+            "--pre-vote=true",
+        ]
+
+    def status(self, node: int) -> dict:
+        return json.loads(self.ask(node, "POST", "/v3/maintenance/status") or b"{}")
+
+    def leads(self, node: int) -> bool:
+        status = self.status(node)
+        return "leader" in status and status["leader"] == status["header"]["member_id"]
+
+    def knows_leader(self, node: int) -> bool:
+        return "leader" in self.status(node)
+
+
+def measure(cluster: Cluster, trials: int) -> None:
+    try:
+        for node in NODES:
+            cluster.start(node)
+        cluster.settle()
+        before = cluster.processor_ms()
+        time.sleep(IDLE_S)
+        processor = (cluster.processor_ms() - before) / IDLE_S
+        resident, anonymous = cluster.memory_mib("VmRSS"), cluster.memory_mib("RssAnon")
+        times = [cluster.failover_ms() for _ in range(trials)]
+    finally:
+        for node in list(cluster.processes):
+            cluster.kill(node)
+    print(type(cluster).__name__)
+    print(f"  failover   {statistics.median(times):.0f} ms median, {max(times):.0f} ms longest of {trials}")
+    print(f"  idle node  {resident:.1f} MiB resident, {anonymous:.1f} MiB anonymous, {processor:.1f} ms/s of a core")
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("symphony", type=Path, help="the program symphony")
+    parser.add_argument("--etcd", type=Path, help="the program etcd; without it, only Symphony is measured")
+    parser.add_argument("--trials", type=int, default=50, help="leaders to kill (default: 50)")
+    parser.add_argument("--timeout-ms", type=int, default=250, help="shortest election timeout (default: 250)")
+    options = parser.parse_args()
+    for kind, program in ((Symphony, options.symphony), (Etcd, options.etcd)):
+        if program:
+            with tempfile.TemporaryDirectory() as folder:
+                measure(kind(program, Path(folder), options.timeout_ms), options.trials)
+
+
+if __name__ == "__main__":
+    main()
