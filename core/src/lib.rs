@@ -56,17 +56,9 @@
 //!
 //! # On a microcontroller
 //!
-//! Any target with 64-bit integers will do, down to Cortex-M0. `PEERS_MAX` is the number of members minus one. Memory
-//! on a 32-bit target, in bytes:
-//!
-//! | `PEERS_MAX` | [`Node`] | state |
-//! |---|---|---|
-//! | 1 | 808 | 86 |
-//! | 2 | 1040 | 108 |
-//! | 4 | 1520 | 152 |
-//! | 8 | 2480 | 240 |
-//!
-//! Add a buffer of [`Node::BUFFER_SIZE_MIN`] bytes, and at most 2 KiB of stack.
+//! Any target with 64-bit integers will do, down to Cortex-M0. The size of a [`Node`] grows with `PEERS_MAX`, the
+//! number of members minus one. Add a buffer of [`Node::BUFFER_SIZE_MIN`] bytes, and at most 2 KiB of stack. The
+//! measured sizes are in `docs/performance.md` in the repository.
 //!
 //! # Members and a shared value
 //!

@@ -17,11 +17,8 @@ pub use table::Table;
 
 const NODE_MCU: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../node-mcu");
 
-/// Pages with a table of the memory of a node.
-const FRONT_PAGES: [&str; 2] = [
-    concat!(env!("CARGO_MANIFEST_DIR"), "/../core/src/lib.rs"),
-    concat!(env!("CARGO_MANIFEST_DIR"), "/../core/README.md"),
-];
+/// The page with the table of the memory of a node.
+const PAGE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/performance.md");
 
 /// A processor, with the programs and the emulated machine for it.
 struct MeasuredBoard {
@@ -192,9 +189,9 @@ fn measure_board(board: &MeasuredBoard) -> Result<Measurement, Box<dyn Error>> {
     }
     let Run { memory, stack, build: built, handle, refuse } = run(board, &folder.join("footprint-measure"))?;
     let rows = memory.map(|[peers_max, node, state]| format!("| {peers_max} | {node} | {state} |"));
-    let pages: Vec<String> = FRONT_PAGES.iter().map(fs::read_to_string).collect::<Result<_, _>>()?;
-    if !rows.iter().all(|row| pages.iter().all(|page| page.contains(row))) {
-        return Err(format!("core/src/lib.rs and core/README.md should have these rows:\n{}", rows.join("\n")).into());
+    let page = fs::read_to_string(PAGE)?;
+    if !rows.iter().all(|row| page.contains(row)) {
+        return Err(format!("docs/performance.md should have these rows:\n{}", rows.join("\n")).into());
     }
     let [_, _, [4, node, state], _] = memory else { return Err("a node with 4 peers is not measured".into()) };
     let (archive, c_run) = measure_c_library(board)?;

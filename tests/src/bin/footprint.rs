@@ -5,7 +5,7 @@ use std::{error::Error, fs, path::PathBuf, process::ExitCode};
 use clap::Parser;
 use symphony_tests::footprint::{Measurement, Table, measure};
 
-/// Measures what the core needs on a microcontroller, and prints the table of docs/firmware.md.
+/// Measures what the core needs on a microcontroller, and prints the table of docs/performance.md.
 ///
 /// Fails if a limit is exceeded, or if the core contains a function that panics or allocates. Needs Rust (see
 /// node-mcu/build), gcc and QEMU for Cortex-M and RISC-V: .ci/steps/packages lists them.

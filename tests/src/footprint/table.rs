@@ -1,4 +1,4 @@
-//! The table of measurements in `docs/firmware.md`.
+//! The table of measurements in `docs/performance.md`.
 
 use std::{error::Error, fmt};
 

@@ -46,7 +46,7 @@ const RUNNERS: &[(&str, &str, Runner)] = &[
     ("docs/firmware.md", "Try it without a board", Board(reader::emulates_a_board)),
     ("docs/hook.md", "", Here(&[], reader::runs_a_hook)),
     ("docs/messages.md", "", Here(&[], reader::reads_a_report)),
-    ("docs/performance.md", "", Scripts(&[".ci/steps/throughput", ".ci/steps/board"])),
+    ("docs/performance.md", "", Scripts(&[".ci/steps/throughput"])),
     ("docs/scraping.md", "", Here(&["curl"], reader::tracks_prices)),
     ("docs/debian.md", "", Scripts(&["tests/debian/boot", "tests/debian/package"])),
     // The test `exec` runs this example of `--help`.
@@ -146,7 +146,7 @@ fn every_command_is_run_by_something() {
 
 /// Removes flags that may differ between a page and CI, which locks dependencies and optimises only for measurements.
 fn plain(text: &str) -> String {
-    text.replace(" --locked", "").replace(" --release", "")
+    text.replace(" --locked", "").replace(" --release", "").replace("target/release/", "target/debug/")
 }
 
 fn every_command_of_symphony_exists() {
