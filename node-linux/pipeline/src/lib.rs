@@ -12,5 +12,6 @@ pub mod manager;
 mod origin;
 mod stages;
 pub mod web;
+mod wording;
 
 pub use error::PipelineError;

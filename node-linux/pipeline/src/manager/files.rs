@@ -29,7 +29,7 @@ use tokio_util::sync::CancellationToken;
 
 use self::{cleanup::Cleanup, memory::Memory};
 use super::{pipeline_api::Backlog, route::Route};
-use crate::gauge::as_gauge;
+use crate::{gauge::as_gauge, wording};
 
 /// Largest file that the leader accepts, in bytes.
 const FILE_SIZE_MAX: u64 = 64 * 1024 * 1024;
@@ -275,7 +275,8 @@ impl Files {
     async fn give_up(&mut self, file: &RemoteFile, reason: &str) -> Result<(), RoundError> {
         let leader = self.route.current().ok_or_else(|| RoundError::Leader("none is known".into()))?;
         let state = state(file);
-        match self.database.give_up_file(&leader.token, &state, reason).await {
+        let mail = wording::dead_file(&state, reason);
+        match self.database.give_up_file_with_mail(&leader.token, &state, reason, mail).await {
             Ok(()) => drop(self.memory.dead.insert(state)),
             Err(DatabaseError::Fenced(leader)) => {
                 self.route.follow_fence(leader);

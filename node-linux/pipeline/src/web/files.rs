@@ -20,6 +20,7 @@ use symphony_service::openapi::Operation;
 use tokio::sync::Semaphore;
 
 use super::{WebState, authority::Authorized, failure, items};
+use crate::wording;
 
 /// Largest content, in bytes.
 const CONTENT_SIZE_MAX: usize = 64 * 1024 * 1024;
@@ -36,7 +37,7 @@ pub(super) async fn store(
 ) -> Result<Response, Problem> {
     let _permit = UPLOADS.acquire().await;
     let file = upload::read(form, headers.contains_key(FORMAT_HEADER)).await?;
-    let outcome = web.database.store_file(&token, &file).await;
+    let outcome = web.database.store_file_with_mail(&token, &file, wording::new_file(&file)).await;
     if let Err(error @ DatabaseError::Invalid(_)) = &outcome {
         return Err(upload::wrong_hash(file).await.unwrap_or_else(|| failure::of_write(&web, &token, error)));
     }

@@ -23,6 +23,7 @@ use tokio_util::sync::CancellationToken;
 use tracing::{error, info, warn};
 
 use super::{LeadershipHandle, announce::Announcer};
+use crate::wording;
 
 /// Longest request to the database.
 const FENCE_TIMEOUT: Duration = Duration::from_secs(5);
@@ -35,7 +36,7 @@ const REPORTS_MAX: usize = 1;
 /// The fence: the latest leader that may write.
 #[async_trait]
 pub(super) trait Fence: Send + Sync + 'static {
-    /// See [`Database::promote`].
+    /// See [`Database::promote_with_mail`].
     async fn promote(&self, leader: &Leader) -> Result<(), DatabaseError>;
     /// See [`Database::leader`].
     async fn leader(&self) -> Result<Option<Leader>, DatabaseError>;
@@ -44,7 +45,7 @@ pub(super) trait Fence: Send + Sync + 'static {
 #[async_trait]
 impl Fence for Database {
     async fn promote(&self, leader: &Leader) -> Result<(), DatabaseError> {
-        Self::promote(self, leader).await
+        self.promote_with_mail(leader, wording::new_leader(leader)).await
     }
 
     async fn leader(&self) -> Result<Option<Leader>, DatabaseError> {
