@@ -30,7 +30,7 @@ pub(crate) async fn run(
         RoleCommand::Ftp(_) => symphony_pipeline::ftp::run(config, shutdown).await?,
         RoleCommand::Node(_) => symphony_cluster::role::run(&config, None, shutdown).await?,
         RoleCommand::Exec(options) => symphony_cluster::role::run(&config, Some(options.job()), shutdown).await?,
-        RoleCommand::Dev(options) => dev::run(options, config, sites, policy, shutdown).await?,
+        RoleCommand::Dev(options) => Box::pin(dev::run(options, config, sites, policy, shutdown)).await?,
     }
     Ok(())
 }

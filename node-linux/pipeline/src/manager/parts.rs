@@ -3,7 +3,7 @@
 use std::{io, sync::Arc};
 
 use axum::{Json, Router, routing::get};
-use futures_util::{FutureExt as _, future::BoxFuture};
+use futures_util::FutureExt as _;
 use symphony_adapters::{
     broker::Broker,
     database::Database,
@@ -120,7 +120,6 @@ impl ManagerRole {
         let route = Route::new();
         let (dead_letters, dead_letter_mails) = dead_letters::channel();
         let mut parts = JoinSet::new();
-        let mut spawn = |part: BoxFuture<'static, ()>| parts.spawn(part.map(Ok).boxed());
 
         let finder = Finder {
             route: route.clone(),
@@ -129,7 +128,7 @@ impl ManagerRole {
             web: settings.web.clone(),
             health: health.dependency("leader"),
         };
-        spawn(Box::pin(finder.run(stop.clone())));
+        parts.spawn(finder.run(stop.clone()).map(Ok));
 
         let uploader = Uploader::new(
             client.clone(),
@@ -150,8 +149,8 @@ impl ManagerRole {
             items: pump.backlog.clone(),
             files: None,
         };
-        spawn(Box::pin(pump.run(stop.clone())));
-        spawn(Box::pin(dead_letter_mails.run(database.clone(), route.clone(), stop.clone())));
+        parts.spawn(pump.run(stop.clone()).map(Ok));
+        parts.spawn(dead_letter_mails.run(database.clone(), route.clone(), stop.clone()).map(Ok));
 
         let mut wake = Arc::default();
         if let Some(ftp) = ftp {
@@ -167,10 +166,11 @@ impl ManagerRole {
             );
             pipeline.files = Some(files.backlog.clone());
             wake = Arc::clone(&files.delivered);
-            spawn(Box::pin(files.run(stop.clone())));
+            parts.spawn(files.run(stop.clone()).map(Ok));
         }
         let mailer = mailer.map(Arc::new);
-        spawn(Box::pin(retention::run(Arc::clone(&broker), mailer.clone(), database.clone(), policy, stop.clone())));
+        parts
+            .spawn(retention::run(Arc::clone(&broker), mailer.clone(), database.clone(), policy, stop.clone()).map(Ok));
         if let Some(mailer) = mailer {
             let mails = Mails {
                 database: database.clone(),
@@ -179,12 +179,12 @@ impl ManagerRole {
                 health: health.dependency("mail"),
                 wake,
             };
-            spawn(Box::pin(mails.run(stop.clone())));
+            parts.spawn(mails.run(stop.clone()).map(Ok));
         }
         let inquiries = dead_api::routes(Arc::clone(&broker), database.clone(), route.clone())
             .merge(trace_api::routes(database.clone(), Arc::clone(&broker)));
         let (broker, database) = ((broker, health.dependency("broker")), (database, health.dependency("database")));
-        spawn(Box::pin(probe::run(broker, database, stop.clone())));
+        parts.spawn(probe::run(broker, database, stop.clone()).map(Ok));
 
         let traffic =
             Traffic { route: route.clone(), way: settings.route, proxy: Proxy::with_tls(&tls, listener.scheme())? };
@@ -199,7 +199,7 @@ impl ManagerRole {
             .merge(traffic.routes())
             .merge(live.routes(stop));
         let stop = stop.clone();
-        parts.spawn(async move { Ok(serve(listener, router, stop).await?) }.boxed());
+        parts.spawn(async move { Ok(serve(listener, router, stop).await?) });
         Ok(parts)
     }
 }

@@ -47,7 +47,7 @@ impl Managers {
                 Err(reason) => self.own_report(reason).await,
             }
         };
-        self.latest.get(Box::pin(read)).await
+        self.latest.get(read).await
     }
 
     /// Returns base URL and report of the manager that answers first, or why none does.

@@ -35,7 +35,7 @@ impl LivePage {
     pub(super) fn routes(self, console: &Console, stop: &CancellationToken) -> Router<Console> {
         let (_, _, path) = self.place();
         let console = console.clone();
-        let feed = Feed::start(stop, move |feed| Box::pin(self.publish(console.clone(), feed)));
+        let feed = Feed::start(stop, move |feed| self.publish(console.clone(), feed));
         Router::new()
             .route(path, get(move |State(console), headers| self.page(console, headers)))
             .route(&format!("{path}/events"), get(move || async move { feed.subscribe() }))

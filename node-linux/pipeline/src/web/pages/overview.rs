@@ -23,6 +23,6 @@ impl Overviews {
             let (sites, counts) = tokio::try_join!(database.sites(), database.counts())?;
             Ok(Arc::new(Overview { sites, items: counts.items }))
         };
-        self.0.try_get(Box::pin(read)).await
+        self.0.try_get(read).await
     }
 }

@@ -73,7 +73,7 @@ pub(super) async fn page(
             p.banner.good role="status" { "Retried " (value::count(retried)) ". Entries that fail again come back here." }
         }
     };
-    ([(header::CACHE_CONTROL, "no-store")], Box::pin(render(&console, &headers, banner)).await)
+    ([(header::CACHE_CONTROL, "no-store")], render(&console, &headers, banner).await)
 }
 
 #[derive(Deserialize)]
@@ -116,7 +116,7 @@ pub(super) async fn refuse(console: &Console, headers: &HeaderMap, reason: &str)
 /// Returns the page with an error at its top.
 async fn failure(console: &Console, headers: &HeaderMap, status: StatusCode, reason: &str) -> Page {
     let banner = html! { p.banner.bad role="alert" { (reason) } };
-    Page { status, ..Box::pin(render(console, headers, banner)).await }
+    Page { status, ..render(console, headers, banner).await }
 }
 
 async fn retry_at_manager(console: &Console, form: &RetryForm) -> Result<u64, (StatusCode, String)> {
