@@ -25,6 +25,8 @@ pub mod ftp_server;
 #[cfg(feature = "http")]
 pub mod http;
 pub mod lease;
+#[cfg(feature = "http")]
+mod metric_help;
 pub mod secret;
 #[cfg(feature = "smtp")]
 pub mod smtp;

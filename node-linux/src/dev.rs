@@ -6,6 +6,7 @@ mod data;
 mod error;
 mod nodes;
 mod once;
+pub(crate) mod options;
 pub(crate) mod plan;
 mod report;
 mod sites;
@@ -32,9 +33,9 @@ use symphony_shop as shop;
 use tokio::{net::TcpListener, sync::watch, task::JoinSet};
 use tokio_util::sync::CancellationToken;
 
-use crate::cli::roles::DevOptions;
 use error::DevError;
 use nodes::Nodes;
+use options::DevOptions;
 use plan::Plan;
 
 pub(crate) async fn run(
@@ -106,6 +107,7 @@ async fn start(
 ) -> Result<Pipeline, DevError> {
     // The parts talk over loopback without encryption. Sites may be on other machines.
     let tls = plan.config.tls.client().map_err(ServiceError::from)?;
+    symphony_service::listen::watch_certificates(&tls);
     // Opening the queue and the database migrates them, so the checks that could refuse the start come first.
     let mailer = mailer(&plan.config.mail, &tls)?;
     for node in plan.nodes.values() {
