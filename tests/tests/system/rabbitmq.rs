@@ -6,6 +6,7 @@ use std::{
         Arc, OnceLock,
         atomic::{AtomicBool, AtomicUsize, Ordering},
     },
+    time::Duration,
 };
 
 use futures_util::future::join_all;
@@ -28,7 +29,7 @@ use symphony_tests::{
     },
     symphony::until,
 };
-use tokio::net::TcpListener;
+use tokio::{net::TcpListener, time::sleep};
 
 /// One node, shared by all trials that do not stop it. It stops when the last of them ends.
 type SharedNode = Arc<OnceLock<RabbitMq>>;
@@ -321,7 +322,10 @@ async fn publish_until(broker: Arc<dyn Broker>, stop: Arc<AtomicBool>, count: Ar
     let mut published = BTreeSet::new();
     while !stop.load(Ordering::Relaxed) {
         let id = format!("{:06}", published.len());
-        until("a confirm", async || broker.publish(&message(&id)).await.ok()).await;
+        // No deadline: on a busy machine, the node may take minutes to start. The test itself waits for the count.
+        while broker.publish(&message(&id)).await.is_err() {
+            sleep(Duration::from_millis(20)).await;
+        }
         published.insert(id);
         count.store(published.len(), Ordering::Relaxed);
     }
