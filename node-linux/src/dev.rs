@@ -106,7 +106,7 @@ async fn start(
 ) -> Result<Pipeline, DevError> {
     // The parts talk over loopback without encryption. Sites may be on other machines.
     let tls = plan.config.tls.client().map_err(ServiceError::from)?;
-    symphony_service::listen::watch_certificates(&tls);
+    listen::watch_certificates(&tls);
     // Opening the queue and the database migrates them, so the checks that could refuse the start come first.
     let mailer = mailer(&plan.config.mail, &tls)?;
     for node in plan.nodes.values() {
