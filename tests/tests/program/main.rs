@@ -4,6 +4,7 @@ mod certificates;
 mod dev;
 mod formats;
 mod keys;
+mod layers;
 mod members;
 mod metrics;
 mod operate;
