@@ -2,6 +2,9 @@
 
 #![allow(clippy::indexing_slicing, clippy::unwrap_used, reason = "a test fails by panicking")]
 
+#[path = "support/poll.rs"]
+mod poll;
+
 use std::{fs, path::Path, process::Stdio, time::Duration};
 
 use reqwest::{Client, Method, RequestBuilder};
@@ -10,7 +13,7 @@ use tempfile::TempDir;
 use tokio::{
     io::{AsyncBufReadExt as _, BufReader},
     process::{Child, Command},
-    time::{sleep, timeout},
+    time::timeout,
 };
 
 /// Longest wait for an expected event.
@@ -69,9 +72,8 @@ impl Dev {
             }
             // The token is written before the manager answers.
             client().get(format!("{}/healthz", dev.manager)).send().await.unwrap();
-            while dev.request(Method::GET, "/v1/leader").send().await.unwrap().status() != 200 {
-                sleep(Duration::from_millis(20)).await;
-            }
+            let ask = || dev.request(Method::GET, "/v1/leader").send();
+            poll::until("a leader", async || ask().await.unwrap().status() == 200).await;
         };
         timeout(PATIENCE, started).await.unwrap();
         dev

@@ -11,6 +11,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::{
     PATIENCE, item,
+    poll::until,
     recorder::{Folder, Recorder},
     scrape, settings,
     site::Site,
@@ -42,13 +43,7 @@ async fn a_crash_in_mid_run_loses_nothing_and_repeats_only_the_same_message() {
         let shutdown = CancellationToken::new();
         let running =
             tokio::spawn(start(settings(&site.url()), None, state.path(), &broker, &folder, sender, shutdown));
-        tokio::time::timeout(PATIENCE, async {
-            while broker.count() <= usize::try_from(crash_after).unwrap() {
-                tokio::time::sleep(Duration::from_millis(5)).await;
-            }
-        })
-        .await
-        .unwrap();
+        until("enough messages", async || broker.count() > usize::try_from(crash_after).unwrap()).await;
         running.abort();
         assert!(running.await.unwrap_err().is_cancelled());
         // A page that was fetched and not published may be a 304 next time.
@@ -80,13 +75,7 @@ async fn what_was_sent_and_not_confirmed_is_sent_again_even_if_the_site_has_chan
         sender,
         CancellationToken::new(),
     ));
-    tokio::time::timeout(PATIENCE, async {
-        while broker.count() < 2 {
-            tokio::time::sleep(Duration::from_millis(5)).await;
-        }
-    })
-    .await
-    .unwrap();
+    until("two messages", async || broker.count() >= 2).await;
     running.abort();
     let _ = running.await;
     broker.silent_after.store(0, SeqCst);

@@ -9,6 +9,8 @@ mod gone;
 mod hostile;
 mod identity;
 mod layout;
+#[path = "../support/poll.rs"]
+mod poll;
 mod preview;
 mod proxy;
 mod recorder;

@@ -4,6 +4,8 @@
 mod fields;
 mod formats;
 mod large_files;
+#[path = "../support/poll.rs"]
+mod poll;
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -34,9 +36,11 @@ use tokio::{
     io::{AsyncReadExt, AsyncWriteExt},
     net::{TcpListener, TcpStream},
     sync::{mpsc, watch},
-    time::{sleep, timeout},
+    time::timeout,
 };
 use tokio_util::sync::{CancellationToken, DropGuard};
+
+use poll::until;
 
 /// The API token for write requests.
 const TOKEN: &str = "token-of-the-tests";
@@ -85,12 +89,7 @@ impl Node {
 
     async fn win(&self, id: u16, term: u64) {
         self.election.send_replace(status(id, term, Some(id)));
-        let promoted = async {
-            while self.leadership.current().promoted.is_none() {
-                sleep(Duration::from_millis(5)).await;
-            }
-        };
-        timeout(DEADLINE, promoted).await.expect("not promoted in time");
+        until("the promotion", async || self.leadership.current().promoted.is_some()).await;
     }
 
     fn follow(&self, leader: u16, term: u64) {
@@ -179,15 +178,6 @@ fn item(number: u32) -> Incoming {
         scraped_at_ms: 1_800_000_000_000,
     };
     Incoming::new(format!("message-{number}"), item)
-}
-
-async fn until(what: &str, mut condition: impl AsyncFnMut() -> bool) {
-    let reached = async {
-        while !condition().await {
-            sleep(Duration::from_millis(20)).await;
-        }
-    };
-    timeout(DEADLINE, reached).await.unwrap_or_else(|_| panic!("timed out: {what}"));
 }
 
 #[tokio::test]
