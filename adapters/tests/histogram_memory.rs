@@ -1,6 +1,7 @@
 //! The memory of histograms. The test has a process of its own, because it measures the whole process.
 
-#![cfg(all(test, feature = "http"))]
+#![cfg(feature = "http")]
+#![allow(clippy::unwrap_used, reason = "a test that goes wrong may panic")]
 
 use symphony_adapters::http::metrics::install;
 

@@ -242,7 +242,7 @@ impl EventLoop {
                 let result = self.node.handle_command(self.clock.now(), command);
                 match (command, result) {
                     (Command::Transfer(_), Ok(())) => {
-                        self.tenures.explain(EndCode::Switchover, "was asked by an operator to hand over")
+                        self.tenures.explain(EndCode::Switchover, "was asked by an operator to hand over");
                     }
                     (Command::Transfer(_), Err(_)) => self.tenures.forget_motive(),
                     _ => {}

@@ -58,7 +58,7 @@ impl PipelineSources {
     /// Returns the route.
     pub(super) fn routes(self) -> Router {
         let (sources, latest) = (Arc::new(self), Cached::default());
-        let report = move || async move { Json(latest.get(sources.report()).await) };
+        let report = move || async move { Json(latest.get(Box::pin(sources.report())).await) };
         Router::new().route("/v1/pipeline", get(report))
     }
 
