@@ -15,5 +15,6 @@ mod stages;
 #[cfg(test)]
 mod testing;
 pub mod web;
+mod wording;
 
 pub use error::PipelineError;
