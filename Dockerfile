@@ -27,8 +27,8 @@ RUN for member in core core/compat model adapters node-linux/*/ node-linux tests
 RUN --mount=type=cache,target=/usr/local/cargo/registry,sharing=locked \
     --mount=type=cache,target=/build/target,sharing=locked \
     cargo build --locked --profile image -p symphony
-# Then the program. `touch` makes its sources newer than the empty ones. Packing the
-# relocations saves almost two megabytes.
+# Then the program. `touch` makes its sources newer than the empty ones. Packing the relocations saves almost two
+# megabytes. Folding identical functions saves 0.35 MB; it needs lld, which is Rust's linker only on x86-64.
 COPY core core
 COPY model model
 COPY adapters adapters
@@ -38,7 +38,8 @@ ARG SYMPHONY_COMMIT
 RUN --mount=type=cache,target=/usr/local/cargo/registry,sharing=locked \
     --mount=type=cache,target=/build/target,sharing=locked \
     find core model adapters node-linux -name '*.rs' -exec touch {} + \
-    && cargo rustc --locked --profile image -p symphony --bin symphony -- -C link-arg=-Wl,-z,pack-relative-relocs \
+    && if [ "$(uname -m)" = x86_64 ]; then fold=,--icf=all; fi \
+    && cargo rustc --locked --profile image -p symphony --bin symphony -- -C link-arg=-Wl,-z,pack-relative-relocs$fold \
     && cp target/image/symphony /symphony
 
 FROM debian:trixie-slim
