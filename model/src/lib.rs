@@ -6,3 +6,4 @@ pub mod api;
 pub mod item;
 pub mod pipeline;
 pub mod records;
+pub mod schema;

@@ -4,6 +4,7 @@
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[cfg_attr(feature = "http", derive(serde::Serialize, serde::Deserialize, schemars::JsonSchema))]
 #[cfg_attr(feature = "http", serde(rename_all = "snake_case"))]
+#[cfg_attr(feature = "http", schemars(transform = symphony_model::schema::open_enum))]
 #[non_exhaustive]
 pub enum EndCode {
     /// An operator stopped the node.

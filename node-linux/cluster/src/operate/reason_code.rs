@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize};
 /// How a change of leadership came about. Later versions may add codes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(rename_all = "snake_case")]
+#[schemars(transform = symphony_model::schema::open_enum)]
 pub enum ReasonCode {
     /// The cluster started, and this is its first leader.
     ClusterStarted,
