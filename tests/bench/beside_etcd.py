@@ -5,6 +5,7 @@ A trial kills the leader with SIGKILL, and asks the others over HTTP until one o
 """
 
 import argparse
+import contextlib
 import http.client
 import json
 import random
@@ -33,12 +34,14 @@ def free_ports(count: int) -> list[int]:
     return ports
 
 
-def until(what: str, condition: Callable[[], bool]) -> None:
+def until(what: str, look: Callable[[], int | None]) -> int:
+    """Returns the first true result of `look`."""
     deadline = time.monotonic() + PATIENCE_S
-    while not condition():
+    while not (seen := look()):
         if time.monotonic() > deadline:
             raise TimeoutError(f"{what}: not within {PATIENCE_S} s")
         time.sleep(POLL_S)
+    return seen
 
 
 class Cluster(ABC):
@@ -95,7 +98,7 @@ class Cluster(ABC):
 
     def failover_ms(self) -> float:
         self.settle()
-        leader = next(filter(self.leads, NODES))
+        leader = until("a leader", lambda: next(filter(self.leads, NODES), None))
         killed = time.monotonic()
         self.kill(leader)
         until("a new leader", lambda: any(map(self.leads, self.processes)))
@@ -106,7 +109,12 @@ class Cluster(ABC):
     def processor_ms(self) -> float:
         """Returns the processor time of a node so far, as the mean of all nodes."""
         threads = [path for it in self.processes.values() for path in Path(f"/proc/{it.pid}/task").iterdir()]
-        return sum(int((thread / "schedstat").read_text().split()[0]) for thread in threads) / 1e6 / len(NODES)
+        nanoseconds = 0
+        for thread in threads:
+            # A thread may have ended meanwhile.
+            with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+                nanoseconds += int((thread / "schedstat").read_text().split()[0])
+        return nanoseconds / 1e6 / len(NODES)
 
     def memory_mib(self, key: str) -> float:
         """Returns a figure of /proc/PID/status, as the mean of all nodes."""
