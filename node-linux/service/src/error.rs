@@ -12,7 +12,7 @@ pub enum ServiceError {
     /// The operating system refused something.
     #[error("cannot {action}")]
     System {
-        /// What it refused, as a verb and its object.
+        /// The refused action, such as "serve HTTP".
         action: &'static str,
         /// Error of the system.
         source: io::Error,
@@ -34,7 +34,7 @@ pub enum ServiceError {
 }
 
 impl ServiceError {
-    /// Returns a function that adds what was refused to an error of the system.
+    /// Returns a function that adds the refused action to an I/O error.
     pub fn system(action: &'static str) -> impl Fn(io::Error) -> Self {
         move |source| Self::System { action, source }
     }

@@ -18,7 +18,7 @@ static WARNED: Mutex<BTreeSet<(&str, String)>> = Mutex::new(BTreeSet::new());
 
 /// A value, and the fields that were skipped while it was read.
 pub struct Parsed<T> {
-    /// What was understood.
+    /// The value, without the unknown fields.
     pub value: T,
     /// Names such as `items.item.colour`.
     pub unknown: BTreeSet<String>,

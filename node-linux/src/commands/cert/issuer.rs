@@ -1,4 +1,4 @@
-//! Reads a certificate authority, and checks that clients would accept what it signs.
+//! Reads a certificate authority for signing. Checks that its key matches, and that rcgen can reproduce its name.
 
 use std::collections::HashSet;
 
