@@ -5,6 +5,8 @@
 
 #[cfg(feature = "amqp")]
 pub mod amqp;
+#[doc(hidden)]
+pub mod check;
 #[cfg(feature = "sql")]
 pub mod embedded;
 mod telemetry;

@@ -5,6 +5,8 @@
 //!
 //! Both databases run the same statements, through `sqlx::Any`. The few differences are in `dialect`.
 
+#[doc(hidden)]
+pub mod check;
 mod cursor;
 mod dead_files;
 mod dialect;

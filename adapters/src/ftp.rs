@@ -3,6 +3,8 @@
 //! An upload is written to `.{name}.part` and renamed when its size is right, so nobody fetches an incomplete file.
 //! Downloads have a size limit. Interrupted transfers start again from the beginning.
 
+#[doc(hidden)]
+pub mod check;
 mod listing;
 mod name;
 mod session;

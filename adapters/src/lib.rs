@@ -18,6 +18,8 @@ pub mod database;
 pub mod descriptors;
 #[cfg(feature = "udp")]
 pub mod driver;
+#[doc(hidden)]
+pub mod finding;
 #[cfg(feature = "ftp")]
 pub mod ftp;
 #[cfg(feature = "ftp")]

@@ -22,7 +22,7 @@ use symphony_adapters::{
     secret::create_private_files,
 };
 use symphony_cluster::election;
-use symphony_config::{Config, RetentionPolicy, SiteSettings};
+use symphony_config::{Additions, Config, RetentionPolicy, SiteSettings};
 use symphony_pipeline::{
     PipelineError,
     manager::{ManagerRole, mailer},
@@ -41,6 +41,7 @@ use plan::Plan;
 pub(crate) async fn run(
     options: &DevOptions,
     config: Config,
+    additions: Additions,
     sites: Vec<SiteSettings>,
     policy: RetentionPolicy,
     shutdown: CancellationToken,
@@ -61,7 +62,7 @@ pub(crate) async fn run(
     }
     let stop = CancellationToken::new();
     let mut parts = JoinSet::new();
-    let pipeline = Arc::new(start(plan, policy, &mut parts, &stop).await?);
+    let pipeline = Arc::new(start(plan, additions, policy, &mut parts, &stop).await?);
     if !options.json {
         spawn(&mut parts, report::print_events(pipeline.clone(), !options.once, stop.clone()));
     }
@@ -101,6 +102,7 @@ struct Pipeline {
 /// Starts every part as a task, until `stop`.
 async fn start(
     plan: Plan,
+    additions: Additions,
     policy: RetentionPolicy,
     parts: &mut JoinSet<Result<(), DevError>>,
     stop: &CancellationToken,
@@ -156,7 +158,7 @@ async fn start(
         health: health.clone(),
         retention: config.retention,
     };
-    spawn(parts, role.run_with(manager, policy, stop.clone()).map_err(PipelineError::from));
+    spawn(parts, role.run_with(manager, additions, policy, stop.clone()).map_err(PipelineError::from));
 
     let (findings, told) = watch::channel(LatestFindings::new());
     let wiring = Wiring { tls, broker: broker.clone(), upload, progress, findings, shutdown: stop.clone() };

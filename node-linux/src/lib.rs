@@ -78,6 +78,7 @@ fn play(command: &RoleCommand, loaded: Loaded) -> ExitCode {
     let is_log_set = loaded.is_set("log", "filter");
     let sites = loaded.sites().to_vec();
     let policy = RetentionPolicy::new(&loaded);
+    let additions = loaded.additions().clone();
     let mut warnings = loaded.warnings().to_vec();
     let mut config = loaded.config;
     if matches!(command, RoleCommand::Dev(_)) && !is_log_set {
@@ -104,7 +105,7 @@ fn play(command: &RoleCommand, loaded: Loaded) -> ExitCode {
     let result = runtime.block_on(async {
         let shutdown = Shutdown::on_signals().map_err(ServiceError::system("wait for signals"))?;
         tracing::info!(role = %command.role(), version = env!("CARGO_PKG_VERSION"), "starting");
-        Box::pin(roles::run(command, config, sites, policy, shutdown)).await
+        Box::pin(roles::run(command, config, additions, sites, policy, shutdown)).await
     });
     runtime.shutdown_timeout(RUNTIME_END_MAX);
     match result {

@@ -2,7 +2,7 @@
 
 use std::error::Error;
 
-use symphony_config::{Config, RetentionPolicy, SiteSettings};
+use symphony_config::{Additions, Config, RetentionPolicy, SiteSettings};
 use symphony_service::shutdown::Shutdown;
 
 #[expect(deprecated, reason = "programs of earlier releases name it")]
@@ -14,6 +14,7 @@ use crate::{cli::roles::RoleCommand, dev};
 pub(crate) async fn run(
     command: &RoleCommand,
     config: Config,
+    additions: Additions,
     mut sites: Vec<SiteSettings>,
     policy: RetentionPolicy,
     shutdown: Shutdown,
@@ -21,7 +22,7 @@ pub(crate) async fn run(
     let shutdown = shutdown.token().clone();
     match command {
         RoleCommand::Web(_) => symphony_pipeline::web::run(&config, policy, shutdown).await?,
-        RoleCommand::Manager(_) => symphony_pipeline::manager::run(config, policy, shutdown).await?,
+        RoleCommand::Manager(_) => symphony_pipeline::manager::run(config, additions, policy, shutdown).await?,
         RoleCommand::Scraper(options) => {
             sites.iter_mut().filter(|_| options.once).for_each(|site| site.every = None);
             symphony_scraper::role::run(config, &sites, shutdown).await?;
@@ -30,7 +31,7 @@ pub(crate) async fn run(
         RoleCommand::Ftp(_) => symphony_pipeline::ftp::run(config, shutdown).await?,
         RoleCommand::Node(_) => symphony_cluster::role::run(&config, None, shutdown).await?,
         RoleCommand::Exec(options) => symphony_cluster::role::run(&config, Some(options.job()), shutdown).await?,
-        RoleCommand::Dev(options) => Box::pin(dev::run(options, config, sites, policy, shutdown)).await?,
+        RoleCommand::Dev(options) => Box::pin(dev::run(options, config, additions, sites, policy, shutdown)).await?,
     }
     Ok(())
 }

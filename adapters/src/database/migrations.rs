@@ -46,6 +46,10 @@ pub(super) const SQLITE: &[Embedded] = &[
     (12, "counts", include_str!("../../migrations/sqlite/0012_counts.sql")),
     (14, "price", include_str!("../../migrations/sqlite/0014_price.sql")),
     (15, "retention start", include_str!("../../migrations/sqlite/0015_retention_start.sql")),
+    (16, "files", include_str!("../../migrations/sqlite/0016_files.sql")),
+    (17, "dead letters", include_str!("../../migrations/sqlite/0017_dead_letters.sql")),
+    (18, "identity", include_str!("../../migrations/sqlite/0018_identity.sql")),
+    (19, "recipients", include_str!("../../migrations/sqlite/0019_recipients.sql")),
 ];
 
 pub(super) const POSTGRES: &[Embedded] = &[
@@ -61,6 +65,10 @@ pub(super) const POSTGRES: &[Embedded] = &[
     (12, "counts", include_str!("../../migrations/postgres/0012_counts.sql")),
     (14, "price", include_str!("../../migrations/postgres/0014_price.sql")),
     (15, "retention start", include_str!("../../migrations/postgres/0015_retention_start.sql")),
+    (16, "files", include_str!("../../migrations/postgres/0016_files.sql")),
+    (17, "dead letters", include_str!("../../migrations/postgres/0017_dead_letters.sql")),
+    (18, "identity", include_str!("../../migrations/postgres/0018_identity.sql")),
+    (19, "recipients", include_str!("../../migrations/postgres/0019_recipients.sql")),
 ];
 
 /// Runs the migrations that are missing. The caller holds the lock and a transaction.

@@ -24,7 +24,14 @@ pub struct Health(Arc<HealthState>);
 #[derive(Debug, Default)]
 struct HealthState {
     draining: AtomicBool,
-    dependencies: Mutex<Vec<DependencyReport>>,
+    dependencies: Mutex<Vec<Watched>>,
+}
+
+#[derive(Debug)]
+struct Watched {
+    report: DependencyReport,
+    /// Whether the process is ready without it.
+    is_side_task: bool,
 }
 
 impl Health {
@@ -38,14 +45,25 @@ impl Health {
     /// dependency.
     #[must_use]
     pub fn dependency(&self, name: &str) -> Dependency {
+        self.add(name, false)
+    }
+
+    /// Adds a dependency that the main work does not need. It is reported, but the process is ready while it is down.
+    #[must_use]
+    pub fn side_task(&self, name: &str) -> Dependency {
+        self.add(name, true)
+    }
+
+    fn add(&self, name: &str, is_side_task: bool) -> Dependency {
         let mut dependencies = self.lock();
-        if !dependencies.iter().any(|dependency| dependency.name == name) {
-            dependencies.push(DependencyReport {
+        if !dependencies.iter().any(|watched| watched.report.name == name) {
+            let report = DependencyReport {
                 name: name.to_owned(),
                 status: DependencyStatus::Down,
                 detail: Some("not yet reached".to_owned()),
                 since_ms: now_ms(),
-            });
+            };
+            dependencies.push(Watched { report, is_side_task });
         }
         drop(dependencies);
         Dependency { health: self.clone(), name: name.into() }
@@ -56,7 +74,7 @@ impl Health {
         self.0.draining.store(true, Ordering::Relaxed);
     }
 
-    /// Returns whether all dependencies are up and the process is not shutting down.
+    /// Returns whether all dependencies except side tasks are up, and the process is not shutting down.
     #[must_use]
     pub fn is_ready(&self) -> bool {
         self.report().status == Readiness::Ready
@@ -65,24 +83,25 @@ impl Health {
     /// Returns the response of `/readyz`.
     #[must_use]
     pub fn report(&self) -> Report {
-        let dependencies = self.lock().clone();
+        let watched = self.lock();
         let status = if self.0.draining.load(Ordering::Relaxed) {
             Readiness::Draining
-        } else if dependencies.iter().all(|dependency| dependency.status == DependencyStatus::Up) {
+        } else if watched.iter().all(|watched| watched.is_side_task || watched.report.status == DependencyStatus::Up) {
             Readiness::Ready
         } else {
             Readiness::NotReady
         };
-        Report { status, dependencies }
+        Report { status, dependencies: watched.iter().map(|watched| watched.report.clone()).collect() }
     }
 
-    fn lock(&self) -> MutexGuard<'_, Vec<DependencyReport>> {
+    fn lock(&self) -> MutexGuard<'_, Vec<Watched>> {
         self.0.dependencies.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn set(&self, name: &str, status: DependencyStatus, detail: Option<String>) {
         let mut dependencies = self.lock();
-        let Some(dependency) = dependencies.iter_mut().find(|dependency| dependency.name == name) else { return };
+        let mut reports = dependencies.iter_mut().map(|watched| &mut watched.report);
+        let Some(dependency) = reports.find(|dependency| dependency.name == name) else { return };
         dependency.detail = detail;
         if dependency.status == status {
             return;
@@ -152,7 +171,7 @@ impl Report {
 pub enum Readiness {
     /// It accepts work.
     Ready,
-    /// A dependency is down.
+    /// A dependency of its main work is down.
     NotReady,
     /// The process is shutting down.
     Draining,
@@ -210,6 +229,14 @@ mod tests {
         assert_eq!(report.status, Readiness::NotReady);
         assert_eq!(report.dependencies[0].detail.as_deref(), Some("connection refused"));
         assert_eq!(report.into_response().status(), StatusCode::SERVICE_UNAVAILABLE);
+    }
+
+    #[test]
+    fn a_side_task_that_is_down_is_reported_by_a_ready_process() {
+        let health = Health::new();
+        health.side_task("mail").down("greylisted");
+        let report = health.report();
+        assert_eq!((report.status, report.dependencies[0].status), (Readiness::Ready, DependencyStatus::Down));
     }
 
     #[test]

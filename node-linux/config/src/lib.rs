@@ -11,6 +11,7 @@
 //!
 //! This crate is a part of the program `symphony`. Only that is an interface: names here may change in any release.
 
+mod additions;
 mod compat;
 mod deserialize;
 pub mod duration;
@@ -34,6 +35,7 @@ mod text_file;
 mod tree;
 mod validate;
 
+pub use additions::{Additions, FtpAdditions};
 pub use error::ConfigError;
 pub use ftp::{ftp_client, ftp_server};
 pub use load::{Loaded, Setting, Sources};

@@ -5,7 +5,9 @@ use std::{ffi::OsString, io, path::PathBuf, sync::Arc};
 use toml::de::DeTable;
 
 use crate::{
-    Config, ConfigError, Role, Site, SiteSettings, compat, deserialize, environment,
+    Additions, Config, ConfigError, Role, Site, SiteSettings, compat,
+    deserialize::{self, ValueError},
+    environment,
     error::Problem,
     known,
     origin::{Origin, Place, Source},
@@ -50,6 +52,7 @@ pub struct Setting {
 pub struct Loaded {
     /// The configuration.
     pub config: Config,
+    additions: Additions,
     sites: Vec<SiteSettings>,
     tree: Table,
     warnings: Vec<String>,
@@ -73,10 +76,10 @@ impl Sources {
             tree::merge(&mut tree, layer);
         }
         ConfigError::check(problems)?;
-        let (mut config, sites) = convert(tree.clone())?;
+        let (mut config, additions, sites) = convert(tree.clone())?;
         warnings.extend(compat::widen_election_timeouts(&mut config.node, &tree));
         ConfigError::check(validate::problems(&config, &sites, &tree, self.role))?;
-        Ok(Loaded { config, sites, tree, warnings })
+        Ok(Loaded { config, additions, sites, tree, warnings })
     }
 
     /// Reads the configuration file, if there is one.
@@ -104,6 +107,12 @@ impl Loaded {
         &self.sites
     }
 
+    /// Returns the keys that [`Config`] cannot hold.
+    #[doc(hidden)]
+    pub fn additions(&self) -> &Additions {
+        &self.additions
+    }
+
     /// Returns a sentence for each key that is accepted, but ignored or corrected.
     #[doc(hidden)]
     pub fn warnings(&self) -> &[String] {
@@ -116,6 +125,11 @@ impl Loaded {
         let mut shown = toml::Table::try_from(&self.config)?;
         if let Some(toml::Value::Table(scraper)) = shown.get_mut("scraper") {
             scraper.insert("sites".to_owned(), toml::Value::try_from(&self.sites)?);
+        }
+        for (name, added) in toml::Table::try_from(&self.additions)? {
+            if let (Some(toml::Value::Table(section)), toml::Value::Table(added)) = (shown.get_mut(&name), added) {
+                section.extend(added);
+            }
         }
         Ok(shown)
     }
@@ -145,12 +159,30 @@ impl Loaded {
     }
 }
 
-/// Converts a tree. The sites are converted by themselves, because [`Config`] cannot hold all their settings.
-fn convert(mut tree: Table) -> Result<(Config, Vec<SiteSettings>), Problem> {
+/// Converts a tree. Sites and added keys are converted by themselves, because [`Config`] cannot hold them.
+fn convert(mut tree: Table) -> Result<(Config, Additions, Vec<SiteSettings>), Problem> {
+    let additions = take_additions(&mut tree)?;
     let sites = sites::take(&mut tree)?;
     let mut config: Config = deserialize::from_table(tree)?;
     config.scraper.sites = sites.iter().filter_map(Site::of).collect();
-    Ok((config, sites))
+    Ok((config, additions, sites))
+}
+
+/// Removes the added keys from a tree, and converts them. Refuses unknown keys, with all keys as alternatives.
+fn take_additions(root: &mut Table) -> Result<Additions, Problem> {
+    let mut added = Table::new();
+    for (name, section) in root {
+        let (Value::Table(keys), added_keys @ [_, ..]) = (&mut section.node.value, known::added_keys(name)) else {
+            continue;
+        };
+        if let Some((key, entry)) = keys.iter().find(|(key, _)| !known::keys(name).contains(&key.as_str())) {
+            return Err(ValueError::unknown_key(name, key, &entry.key, known::keys(name)).into());
+        }
+        for (key, entry) in added_keys.iter().filter_map(|key| keys.remove_entry(*key)) {
+            tree::set(&mut added, name, &key, entry);
+        }
+    }
+    Ok(deserialize::from_table(added)?)
 }
 
 fn parse(source: &Arc<Source>) -> Result<Table, ConfigError> {

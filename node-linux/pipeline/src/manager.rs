@@ -29,7 +29,7 @@ use symphony_adapters::{
     smtp::{MailSettings, Mailer},
     tls::Tls,
 };
-use symphony_config::{self as config, Config, RetentionPolicy};
+use symphony_config::{self as config, Additions, Config, RetentionPolicy};
 use symphony_service::listen;
 use tokio_util::sync::CancellationToken;
 
@@ -48,7 +48,12 @@ pub(crate) static OPENAPI: LazyLock<serde_json::Value> = LazyLock::new(|| {
 });
 
 /// Runs the role until `shutdown`.
-pub async fn run(config: Config, policy: RetentionPolicy, shutdown: CancellationToken) -> Result<(), PipelineError> {
+pub async fn run(
+    config: Config,
+    additions: Additions,
+    policy: RetentionPolicy,
+    shutdown: CancellationToken,
+) -> Result<(), PipelineError> {
     let (listener, tls) = listen::open(config.manager.listen, &config).await?;
     let health = Health::new();
     let mailer = mailer(&config.mail, &tls)?;
@@ -67,7 +72,7 @@ pub async fn run(config: Config, policy: RetentionPolicy, shutdown: Cancellation
         health,
         retention: config.retention,
     };
-    let result = manager.run_with(listener, policy, shutdown).await;
+    let result = manager.run_with(listener, additions, policy, shutdown).await;
     broker.close().await;
     database.close().await;
     Ok(result?)

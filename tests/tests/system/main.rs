@@ -14,6 +14,10 @@ mod journal;
 mod lost_states;
 mod mail;
 mod manual;
+mod other_ftp;
+mod other_mail;
+mod other_postgres;
+mod other_rabbitmq;
 mod outbox;
 mod pages;
 mod pipeline;
@@ -60,6 +64,10 @@ fn main() -> ExitCode {
         lost_states::trials(),
         mail::trials(),
         manual::trials(),
+        other_ftp::trials(),
+        other_mail::trials(),
+        other_postgres::trials(),
+        other_rabbitmq::trials(),
         outbox::trials(),
         pages::trials(),
         pipeline::trials(),

@@ -83,7 +83,7 @@ enum RoundError {
 
 impl Files {
     pub(super) fn new(
-        (server, tls): (&config::Ftp, &Tls),
+        (server, _additions, tls): (&config::Ftp, &config::Additions, &Tls),
         every: Duration,
         policy: config::RetentionPolicy,
         database: Database,

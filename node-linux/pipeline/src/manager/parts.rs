@@ -14,7 +14,7 @@ use symphony_adapters::{
     smtp::Mailer,
     tls::Tls,
 };
-use symphony_config::{self as config, RetentionPolicy};
+use symphony_config::{self as config, Additions, RetentionPolicy};
 use thiserror::Error;
 use tokio::task::{JoinError, JoinSet};
 use tokio_util::sync::CancellationToken;
@@ -51,7 +51,7 @@ pub struct ManagerRole {
     pub bearer: Bearer,
     /// Certificates.
     pub tls: Tls,
-    /// Reports the dependencies `broker`, `database`, `leader`, `ftp` and `mail`.
+    /// Reports the dependencies `broker`, `database` and `leader`, and the side tasks `ftp` and `mail`.
     pub health: Health,
     /// How long files, dead letters and mails are kept.
     pub retention: config::Retention,
@@ -80,21 +80,22 @@ impl ManagerRole {
     /// [`ManagerError`]. An unavailable dependency is not an error.
     pub async fn run(self, listener: impl Into<Listener>, shutdown: CancellationToken) -> Result<(), ManagerError> {
         let policy = self.retention.clone().into();
-        self.run_with(listener.into(), policy, shutdown).await
+        self.run_with(listener.into(), Additions::default(), policy, shutdown).await
     }
 
-    /// As [`ManagerRole::run`], with a policy that knows which limits an operator has set.
+    /// As [`ManagerRole::run`], with the added keys, and a policy that knows which limits an operator has set.
     #[doc(hidden)]
     pub async fn run_with(
         self,
         listener: Listener,
+        additions: Additions,
         policy: RetentionPolicy,
         shutdown: CancellationToken,
     ) -> Result<(), ManagerError> {
         // Stop the parts on `shutdown`, and also if one of them fails.
         let stop = CancellationToken::new();
         let health = self.health.clone();
-        let mut parts = self.start(listener, policy, &stop)?;
+        let mut parts = self.start(listener, additions, policy, &stop)?;
         let result = tokio::select! {
             biased;
             () = shutdown.cancelled() => Ok(()),
@@ -114,6 +115,7 @@ impl ManagerRole {
     fn start(
         self,
         listener: Listener,
+        additions: Additions,
         policy: RetentionPolicy,
         stop: &CancellationToken,
     ) -> Result<JoinSet<Result<(), ManagerError>>, ManagerError> {
@@ -156,9 +158,9 @@ impl ManagerRole {
 
         let mut wake = Arc::default();
         if let Some(ftp) = ftp {
-            let ftp_health = health.dependency("ftp");
+            let ftp_health = health.side_task("ftp");
             let files = Files::new(
-                (&ftp, &tls),
+                (&ftp, &additions, &tls),
                 settings.ftp_every,
                 policy.clone(),
                 database.clone(),
@@ -178,7 +180,7 @@ impl ManagerRole {
                 database: database.clone(),
                 mailer,
                 route: route.clone(),
-                health: health.dependency("mail"),
+                health: health.side_task("mail"),
                 wake,
             };
             parts.spawn(mails.run(stop.clone()).map(Ok));

@@ -1,0 +1,40 @@
+//! What a trial of a server has found, for `symphony config check --connect`.
+
+/// One thing that was tried on a server. Its texts never contain a password.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Finding {
+    /// It works. The text says what was tried, such as `logged in as symphony`.
+    Works(String),
+    /// The role runs, but something is unsafe, slow or could not be tried.
+    Warning(Flaw),
+    /// The role cannot do its work.
+    Fault(Flaw),
+}
+
+/// What is wrong, and what to change.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Flaw {
+    /// What is wrong, with the server's own words.
+    pub reason: String,
+    /// What an operator can do, in whole sentences.
+    pub remedy: String,
+}
+
+impl Finding {
+    /// Returns [`Finding::Works`].
+    pub fn works(what: impl Into<String>) -> Self {
+        Self::Works(what.into())
+    }
+
+    /// Returns a [`Finding::Warning`].
+    pub fn warning(reason: impl Into<String>, remedy: impl Into<String>) -> Self {
+        Self::Warning(Flaw { reason: reason.into(), remedy: remedy.into() })
+    }
+
+    /// Returns a [`Finding::Fault`].
+    pub fn fault(reason: impl Into<String>, remedy: impl Into<String>) -> Self {
+        Self::Fault(Flaw { reason: reason.into(), remedy: remedy.into() })
+    }
+}

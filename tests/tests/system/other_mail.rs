@@ -1,0 +1,7 @@
+//! Mail servers as other people set it up.
+
+use libtest_mimic::Trial;
+
+pub(crate) fn trials() -> Vec<Trial> {
+    Vec::new()
+}
