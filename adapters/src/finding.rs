@@ -2,7 +2,6 @@
 
 /// One thing that was tried on a server. Its texts never contain a password.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Finding {
     /// It works. The text says what was tried, such as `logged in as symphony`.
     Works(String),

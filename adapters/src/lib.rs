@@ -16,6 +16,8 @@ mod compat;
 #[cfg(feature = "sql")]
 pub mod database;
 pub mod descriptors;
+#[doc(hidden)]
+pub mod direction;
 #[cfg(feature = "udp")]
 pub mod driver;
 #[doc(hidden)]

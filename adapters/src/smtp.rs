@@ -3,8 +3,12 @@
 //! Delivery is at least once: after a timeout, the server may have accepted the mail. A mail that is sent again has the
 //! same Message-ID, so receivers can drop the second copy.
 
+#[doc(hidden)]
+pub mod check;
 mod compose;
 mod folder;
+mod receipt;
+mod refusal;
 mod replies;
 mod route;
 mod server;
@@ -17,10 +21,12 @@ use std::{
 };
 
 use futures_util::future::BoxFuture;
-use lettre::{AsyncFileTransport, AsyncTransport as _, Tokio1Executor, message::Mailbox};
+use lettre::{AsyncFileTransport, AsyncTransport as _, Tokio1Executor, address::Envelope, message::Mailbox};
 use thiserror::Error;
 use tokio::time;
 
+#[doc(hidden)]
+pub use self::receipt::Receipt;
 use self::{route::Route, server::SmtpServer};
 use crate::{
     task,
@@ -39,6 +45,9 @@ pub struct MailSettings {
     /// - `smtp://user:password@host:port?tls=none`: no encryption, not even of the password. The default port is 25. On
     ///   the same machine and without a password, `?tls=none` can be left out.
     /// - `file:FOLDER`: writes each mail to a file `*.eml`. The folder is created.
+    ///
+    /// `ehlo=NAME` sets the name by which this client introduces itself. The default is the host name if that is a full
+    /// domain, or else the address.
     ///
     /// User and password are percent-encoded. `tls=opportunistic` is refused, because an attacker on the network could
     /// remove the server's offer of STARTTLS.
@@ -99,6 +108,7 @@ pub struct OutgoingMail {
     /// Subject. Control characters become spaces, and it is cut after 200 characters.
     pub subject: String,
     /// Text, which is sent both as plain text and as HTML. Control characters except tabs and line feeds are removed.
+    /// Direction marks are removed from both.
     pub text: String,
 }
 
@@ -106,7 +116,7 @@ pub struct OutgoingMail {
 #[derive(Debug, Error)]
 #[non_exhaustive]
 pub enum MailError {
-    /// A temporary error of the network, the server or its configuration. Try again.
+    /// A temporary error of the network, the server, the account or the configuration. Try again.
     #[error("the mail could not be sent yet: {0}")]
     Transient(String),
     /// The server refuses this mail permanently.
@@ -120,6 +130,14 @@ pub enum MailError {
     /// The mail is invalid.
     #[error("invalid mail: {0}")]
     Invalid(String),
+}
+
+impl MailError {
+    fn reason(&self) -> &str {
+        match self {
+            Self::Transient(reason) | Self::Permanent { message: reason, .. } | Self::Invalid(reason) => reason,
+        }
+    }
 }
 
 /// Sends mails. Each uses a connection of its own, so no late reply can be mistaken for the reply to another mail.
@@ -162,11 +180,7 @@ impl Mailer {
     /// # Errors
     /// [`MailSettingsError`].
     pub fn with_tls(settings: &MailSettings, tls: &Tls) -> Result<Self, MailSettingsError> {
-        let from = compose::mailbox(&settings.from)?;
-        let to = settings.to.iter().map(|address| compose::mailbox(address)).collect::<Result<Vec<_>, _>>()?;
-        if to.is_empty() {
-            return Err(MailSettingsError::NoRecipient);
-        }
+        let (from, to) = compose::parties(settings)?;
         let transport = match Route::parse(&settings.url, tls)? {
             Route::Smtp(server) => Transport::Smtp { server, timeout: settings.timeout },
             Route::Files(folder) => {
@@ -180,20 +194,39 @@ impl Mailer {
 
     /// Sends a mail to all recipients. Returns when the server has accepted it.
     ///
-    /// If the server refuses one recipient permanently, nobody gets the mail.
+    /// If the server refuses some recipients, the others get the mail, and the error names those that did not.
     ///
     /// # Errors
     /// [`MailError`].
     pub fn send<'a>(&'a self, mail: &'a OutgoingMail) -> BoxFuture<'a, Result<(), MailError>> {
+        Box::pin(async move { self.send_except(mail, &[]).await?.result() })
+    }
+
+    /// Sends a mail to all recipients except those with the `served` addresses.
+    ///
+    /// # Errors
+    /// [`MailError`] if nobody got the mail, and the recipients are not the reason.
+    #[doc(hidden)]
+    pub fn send_except<'a>(
+        &'a self,
+        mail: &'a OutgoingMail,
+        served: &'a [String],
+    ) -> BoxFuture<'a, Result<Receipt, MailError>> {
         Box::pin(async move {
             let message = compose::message(&self.from, &self.to, mail)?;
+            let lacking = self.to.iter().map(|to| to.email.clone()).filter(|to| !served.contains(&to.to_string()));
+            // An envelope needs a recipient.
+            let Ok(envelope) = Envelope::new(Some(self.from.email.clone()), lacking.collect()) else {
+                return Ok(Receipt::default());
+            };
             match &self.transport {
-                Transport::Smtp { server, timeout } => match time::timeout(*timeout, server.deliver(&message)).await {
-                    Ok(result) => result,
-                    Err(_) => Err(MailError::Transient(format!("no answer within {timeout:?}"))),
-                },
+                Transport::Smtp { server, timeout } => {
+                    time::timeout(*timeout, server.deliver(&envelope, &message.formatted()))
+                        .await
+                        .unwrap_or_else(|_| Err(MailError::Transient(format!("no answer within {timeout:?}"))))
+                }
                 Transport::Files(files, _) => match files.send(message).await {
-                    Ok(_) => Ok(()),
+                    Ok(_) => Ok(Receipt::default()),
                     Err(error) => Err(MailError::Transient(explain(&error))),
                 },
             }

@@ -9,6 +9,37 @@ use super::{
     write::Write,
 };
 
+/// Mails that only some of their recipients have got.
+#[doc(hidden)]
+impl Database {
+    /// Returns the addresses for which the server has accepted a mail, or the digest that begins with it.
+    pub async fn mail_accepted_for(&self, id: i64) -> Result<Vec<String>, DatabaseError> {
+        let query = sqlx::query("SELECT accepted_for FROM mails WHERE id = $1 AND accepted_for IS NOT NULL").bind(id);
+        let row: Option<(String,)> = self.session().await?.fetch_optional(query).await?;
+        Ok(row.iter().flat_map(|(addresses,)| addresses.lines()).map(str::to_owned).collect())
+    }
+
+    /// Sets these addresses for a mail, and for all others of its digest if it was sent `as_digest`.
+    pub async fn set_mail_accepted_for(
+        &self,
+        id: i64,
+        as_digest: bool,
+        addresses: &[String],
+    ) -> Result<(), DatabaseError> {
+        let mut write = self.write_for_current_leader().await?;
+        let column = if as_digest { "digest" } else { "id" };
+        let update = format!("UPDATE mails SET accepted_for = $2 WHERE {column} = $1 AND state = 'waiting'");
+        write.session.execute(sqlx::query(AssertSqlSafe(update)).bind(id).bind(addresses.join("\n"))).await?;
+        write.commit().await
+    }
+
+    /// Returns whether a mail waits for another attempt.
+    pub async fn has_delayed_mails(&self) -> Result<bool, DatabaseError> {
+        let query = sqlx::query("SELECT id FROM mails WHERE state = 'waiting' AND attempts > 0 LIMIT 1");
+        Ok(self.session().await?.fetch_optional::<(i64,)>(query).await?.is_some())
+    }
+}
+
 /// Adds a mail to the outbox as part of a write, once for each key.
 pub(super) async fn insert(write: &mut Write, mail: &NewMail) -> Result<Outcome, DatabaseError> {
     value::check_key("key of the mail", &mail.key)?;
@@ -43,7 +74,7 @@ pub(super) async fn claim(
     let mut write = database.write(token).await?;
     // MATERIALIZED: without it, the planner may select the rows several times and exceed the limit.
     let claim = format!(
-        "WITH due AS MATERIALIZED ({DUE} LIMIT $2 {}) \
+        "WITH due AS MATERIALIZED ({DUE} ORDER BY due_at_ms, id LIMIT $2 {}) \
          UPDATE mails SET claimed_until_ms = $3 WHERE id IN (SELECT id FROM due) RETURNING {COLUMNS}",
         database.dialect.for_update_skip_locked
     );
@@ -76,8 +107,9 @@ pub(super) async fn claim_digest(
     let query = sqlx::query(AssertSqlSafe(claim)).bind(write.now_ms).bind(claim_until_ms);
     let mut rows: Vec<ClaimedMailRow> = write.session.fetch_all(query).await?;
     if rows.is_empty() {
+        // All mails of a digest go to the same recipients.
         let claim = format!(
-            "WITH due AS MATERIALIZED ({DUE} LIMIT $2 {}) \
+            "WITH due AS MATERIALIZED ({DUE} AND accepted_for IS NULL ORDER BY due_at_ms, id LIMIT $2 {}) \
              UPDATE mails SET claimed_until_ms = $3, digest = (SELECT MIN(id) FROM due) \
              WHERE id IN (SELECT id FROM due) AND (SELECT COUNT(*) FROM due) >= $4 RETURNING {COLUMNS}",
             database.dialect.for_update_skip_locked
@@ -94,9 +126,9 @@ pub(super) async fn claim_digest(
     Ok(Some(ClaimedDigest { id, mails: claimed(rows)?, claim }))
 }
 
-/// Selects mails that are due at the time `$1`, not claimed and not in a digest, the earliest first.
+/// Selects mails that are due at the time `$1`, not claimed and not in a digest.
 const DUE: &str = "SELECT id FROM mails WHERE state = 'waiting' AND due_at_ms <= $1 AND claimed_until_ms <= $1 \
-                   AND digest IS NULL ORDER BY due_at_ms, id";
+                   AND digest IS NULL";
 
 const COLUMNS: &str = "id, key, subject, body, attempts, digest, claimed_until_ms";
 

@@ -128,6 +128,13 @@ impl Dependency {
         self.health.set(&self.name, DependencyStatus::Up, None);
     }
 
+    /// Returns whether the last report was that it works.
+    #[must_use]
+    pub fn is_up(&self) -> bool {
+        let is_own = |watched: &&Watched| *watched.report.name == *self.name;
+        self.health.lock().iter().find(is_own).is_some_and(|watched| watched.report.status == DependencyStatus::Up)
+    }
+
     /// Reports that the dependency does not work, and why.
     pub fn down(&self, reason: impl Into<String>) {
         self.health.set(&self.name, DependencyStatus::Down, Some(reason.into()));

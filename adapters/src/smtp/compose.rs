@@ -6,29 +6,37 @@ use lettre::{
 };
 use sha2::{Digest as _, Sha256};
 
-use super::{MailError, MailSettingsError, OutgoingMail};
+use super::{MailError, MailSettings, MailSettingsError, OutgoingMail};
+use crate::direction::is_mark;
 
 /// Longest subject, in characters.
 const SUBJECT_LEN_MAX: usize = 200;
 /// Longest [`OutgoingMail::id`], in characters.
 const ID_LEN_MAX: usize = 64;
 
-/// Replaces control characters by spaces, and cuts the text after `len_max` characters.
+/// Replaces control characters by spaces, removes direction marks, and cuts the text after `len_max` characters.
 ///
 /// lettre 0.11.23 panics on a line break in a header.
 pub(super) fn line(text: &str, len_max: usize) -> String {
-    let spaced = text.chars().map(|char| if char.is_control() { ' ' } else { char });
+    let spaced = text.chars().filter(|char| !is_mark(*char)).map(|char| if char.is_control() { ' ' } else { char });
     spaced.take(len_max).collect::<String>().trim().to_owned()
 }
 
-/// Converts line breaks to `\n`, and removes other control characters except tabs.
+/// Converts line breaks to `\n`, and removes direction marks and other control characters except tabs.
 fn text(text: &str) -> String {
     let unix = text.replace("\r\n", "\n").replace('\r', "\n");
-    unix.chars().filter(|char| !char.is_control() || matches!(char, '\n' | '\t')).collect()
+    unix.chars().filter(|char| !(char.is_control() || is_mark(*char)) || matches!(char, '\n' | '\t')).collect()
+}
+
+/// Returns sender and recipients.
+pub(super) fn parties(settings: &MailSettings) -> Result<(Mailbox, Vec<Mailbox>), MailSettingsError> {
+    let from = mailbox(&settings.from)?;
+    let to = settings.to.iter().map(|address| mailbox(address)).collect::<Result<Vec<_>, _>>()?;
+    if to.is_empty() { Err(MailSettingsError::NoRecipient) } else { Ok((from, to)) }
 }
 
 /// Reads `name@example.org` or `Name <name@example.org>`.
-pub(super) fn mailbox(address: &str) -> Result<Mailbox, MailSettingsError> {
+fn mailbox(address: &str) -> Result<Mailbox, MailSettingsError> {
     let wrong = || MailSettingsError::Address(address.to_owned());
     let Mailbox { name, email } = line(address, usize::MAX).parse().map_err(|_| wrong())?;
     let name = name.map(|name| line(&name, usize::MAX)).filter(|name| !name.is_empty());
@@ -98,6 +106,13 @@ mod tests {
         let email: lettre::Address = "symphony@example.org".parse().unwrap();
         let from = Mailbox::new(Some(line(name, usize::MAX)), email.clone());
         message(&from, &[Mailbox::new(None, email)], mail).unwrap().formatted()
+    }
+
+    #[test]
+    fn direction_marks_do_not_reach_the_reader() {
+        let marked = mail("1", "File a\u{202e}vsc.exe", "a\u{2067}b\u{200f}");
+        let message = String::from_utf8(formatted("", &marked)).unwrap();
+        assert!(message.contains("Subject: File avsc.exe\r\n") && message.contains("\r\n\r\nab\r\n"), "{message}");
     }
 
     fn header_names(message: &[u8]) -> Vec<String> {

@@ -4,6 +4,7 @@ use lettre::transport::smtp::{
     Error as SmtpError,
     authentication::Credentials,
     client::{Certificate, CertificateStore, TlsParameters},
+    extension::ClientId,
 };
 use percent_encoding::percent_decode_str;
 use rustls::pki_types::{CertificateDer, ServerName};
@@ -13,7 +14,7 @@ use url::Url;
 
 use super::{
     MailSettingsError,
-    server::{SmtpServer, TlsMode},
+    server::{SmtpServer, TlsMode, is_full_domain},
 };
 use crate::tls::Tls;
 
@@ -50,7 +51,7 @@ fn smtp(text: &str, tls: &Tls) -> Result<Route, MailSettingsError> {
     let host = url.host_str().filter(|host| !host.is_empty()).ok_or_else(|| invalid("the host is missing"))?;
     let credentials = credentials(&url)?;
     if !matches!(url.path(), "" | "/") {
-        return Err(invalid("only ?tls= may follow the host and port"));
+        return Err(invalid("only ?tls= and ?ehlo= may follow the host and port"));
     }
 
     let encryption = encryption(&url, host)?;
@@ -70,7 +71,16 @@ fn smtp(text: &str, tls: &Tls) -> Result<Route, MailSettingsError> {
         }
     };
     let port = url.port().unwrap_or(default_port);
-    Ok(Route::Smtp(Box::new(SmtpServer { host, port, tls, credentials })))
+    Ok(Route::Smtp(Box::new(SmtpServer { host, port, tls, credentials, own_name: own_name(&url)? })))
+}
+
+fn own_name(url: &Url) -> Result<Option<ClientId>, MailSettingsError> {
+    let mut names = url.query_pairs().filter(|(key, _)| key == "ehlo").map(|(_, name)| name);
+    match (names.next(), names.next()) {
+        (None, _) => Ok(None),
+        (Some(name), None) if is_full_domain(&name) => Ok(Some(ClientId::Domain(name.into_owned()))),
+        _ => Err(invalid("ehlo= must be one full host name, such as ehlo=box.example.org")),
+    }
 }
 
 fn credentials(url: &Url) -> Result<Option<Credentials>, MailSettingsError> {
@@ -99,7 +109,7 @@ enum Encryption {
 /// password.
 fn encryption(url: &Url, host: &str) -> Result<Encryption, MailSettingsError> {
     let mut tls = None;
-    for (key, value) in url.query_pairs() {
+    for (key, value) in url.query_pairs().filter(|(key, _)| key != "ehlo") {
         match (&*key, tls) {
             ("tls", None) => tls = Some(value.into_owned()),
             _ => return Err(invalid(format!("{key:?} is unknown or set twice"))),
@@ -158,6 +168,7 @@ mod tests {
             "smtp://user:pass@mail.example.org:587?tls=required",
             "smtp://mail.example.org?tls=required",
             "smtp://localhost:2525",
+            "smtp://mail.example.org?ehlo=box.example.org&tls=none",
             "smtp://user:pass@localhost:2525?tls=none",
         ] {
             assert!(matches!(parse(url), Ok(Route::Smtp(_))), "{url}");
@@ -202,6 +213,8 @@ mod tests {
             "smtp://user:hunter2@mail.example.org?tls=maybe",
             "smtp://user:hunter2@mail.example.org?tls=none&tls=required",
             "smtp://mail.example.org?timeout=1",
+            "smtp://mail.example.org?ehlo=box",
+            "smtp://mail.example.org?ehlo=a.org%0D%0AQUIT",
             "smtp://user:hunter2@mail.example.org/inbox",
             "smtp://user:hunter2%ff@mail.example.org",
             "smtps://user:hunter2@mail.example.org?tls=none",

@@ -1,24 +1,30 @@
 //! Sending a mail to an SMTP server.
 
-use std::{io, time::Duration};
+use std::{io, net::IpAddr, time::Duration};
 
 use lettre::{
-    Message,
+    address::Envelope,
     transport::smtp::{
         Error as SmtpError,
         authentication::{Credentials, DEFAULT_MECHANISMS},
-        client::{AsyncSmtpConnection, TlsParameters},
-        extension::ClientId,
+        client::{AsyncSmtpConnection, AsyncTokioStream, TlsParameters},
+        commands::{Data, Mail, Rcpt},
+        extension::{ClientId, Extension, MailBodyParameter, MailParameter},
     },
 };
-use rustls::pki_types::ServerName;
+use rustls::pki_types::{DnsName, ServerName};
 use tokio::{
     net::{TcpStream, lookup_host},
     time,
 };
 use tokio_rustls::TlsConnector;
 
-use super::{MailError, explain, replies::BoundedReplies};
+use super::{
+    MailError, explain,
+    receipt::{Receipt, RefusedRecipient},
+    refusal::{Step, classify},
+    replies::BoundedReplies,
+};
 use crate::task;
 
 /// Longest wait for a connection to one address.
@@ -33,6 +39,8 @@ pub(super) struct SmtpServer {
     pub(super) port: u16,
     pub(super) tls: TlsMode,
     pub(super) credentials: Option<Credentials>,
+    /// The name for EHLO, if the URL has one.
+    pub(super) own_name: Option<ClientId>,
 }
 
 /// How a connection is encrypted.
@@ -45,47 +53,84 @@ pub(super) enum TlsMode {
 }
 
 impl SmtpServer {
-    /// Sends a mail over a new connection. Returns when the server has accepted it.
+    /// Sends a mail over a new connection, to those recipients of `envelope` that the server accepts.
     ///
     /// # Errors
-    /// [`MailError`].
-    pub(super) async fn deliver(&self, message: &Message) -> Result<(), MailError> {
-        let mut connection = self.log_in().await?;
-        connection.send(message.envelope(), &message.formatted()).await.map_err(|error| failure(&error))?;
-        // The mail has been accepted, so the caller does not wait for the reply to QUIT.
-        task::spawn(async move {
-            let _ = time::timeout(QUIT_TIMEOUT, connection.quit()).await;
-        });
-        Ok(())
+    /// [`MailError`] if nobody got the mail, and the recipients are not the reason.
+    pub(super) async fn deliver(&self, envelope: &Envelope, mail: &[u8]) -> Result<Receipt, MailError> {
+        let (mut connection, _) = self.greet().await?;
+        self.log_in(&mut connection).await?;
+        let receipt = Self::address(&mut connection, envelope, mail.is_ascii()).await?;
+        if !receipt.accepted.is_empty() {
+            // Some servers check the client only now. The reply to DATA still says nothing of the content.
+            connection.command(Data).await.map_err(|error| classify(Step::Recipient, &error))?;
+            connection.message(mail).await.map_err(|error| classify(Step::Content, &error))?;
+        }
+        quit(connection);
+        Ok(receipt)
     }
 
-    async fn log_in(&self) -> Result<AsyncSmtpConnection, MailError> {
-        let refused = |error: SmtpError| failure(&error);
+    /// Connects and encrypts. Also returns the name that this client has given in EHLO.
+    pub(super) async fn greet(&self) -> Result<(AsyncSmtpConnection, ClientId), MailError> {
         let unavailable = |error: io::Error| {
             let Self { host, port, .. } = self;
             MailError::Transient(format!("mail server {host}, port {port}: {}", explain(&error)))
         };
         let stream = self.connect().await.map_err(unavailable)?;
         let peer = stream.peer_addr().map_err(unavailable)?;
-        let name = ClientId::default();
-        let mut connection = match &self.tls {
+        let local = stream.local_addr().map_err(unavailable)?;
+        let name = self.own_name.clone().unwrap_or_else(|| own_name(ClientId::default(), local.ip()));
+        let stream: Box<dyn AsyncTokioStream> = match &self.tls {
             TlsMode::Implicit(connector, server) => {
                 let encrypted = connector.connect(server.clone(), stream).await.map_err(unavailable)?;
-                let stream = BoundedReplies::new(encrypted, peer);
-                AsyncSmtpConnection::connect_with_transport(Box::new(stream), &name).await.map_err(refused)?
+                Box::new(BoundedReplies::new(encrypted, peer))
             }
-            TlsMode::None | TlsMode::StartTls(_) => {
-                let stream = BoundedReplies::new(stream, peer);
-                AsyncSmtpConnection::connect_with_transport(Box::new(stream), &name).await.map_err(refused)?
-            }
+            TlsMode::None | TlsMode::StartTls(_) => Box::new(BoundedReplies::new(stream, peer)),
         };
+        let mut connection = AsyncSmtpConnection::connect_with_transport(stream, &name).await.map_err(of_session)?;
         if let TlsMode::StartTls(parameters) = &self.tls {
-            connection.starttls(parameters.clone(), &name).await.map_err(refused)?;
+            connection.starttls(parameters.clone(), &name).await.map_err(of_session)?;
         }
+        Ok((connection, name))
+    }
+
+    pub(super) async fn log_in(&self, connection: &mut AsyncSmtpConnection) -> Result<(), MailError> {
         if let Some(credentials) = &self.credentials {
-            connection.auth(DEFAULT_MECHANISMS, credentials).await.map_err(refused)?;
+            connection.auth(DEFAULT_MECHANISMS, credentials).await.map_err(of_session)?;
         }
-        Ok(connection)
+        Ok(())
+    }
+
+    /// Names sender and recipients. lettre's own `send` gives up at the first recipient that is refused.
+    pub(super) async fn address(
+        connection: &mut AsyncSmtpConnection,
+        envelope: &Envelope,
+        is_ascii: bool,
+    ) -> Result<Receipt, MailError> {
+        let offers = |extension| connection.server_info().supports_feature(extension);
+        let is_international =
+            envelope.from().into_iter().chain(envelope.to()).any(|to| !to.user().is_ascii() || !to.domain().is_ascii());
+        // A server without these extensions refuses what it cannot take.
+        let parameters = [
+            (is_international && offers(Extension::SmtpUtfEight)).then_some(MailParameter::SmtpUtfEight),
+            (!is_ascii && offers(Extension::EightBitMime))
+                .then_some(MailParameter::Body(MailBodyParameter::EightBitMime)),
+        ];
+        let sender = Mail::new(envelope.from().cloned(), parameters.into_iter().flatten().collect());
+        connection.command(sender).await.map_err(of_session)?;
+        let mut receipt = Receipt::default();
+        for to in envelope.to() {
+            match connection.command(Rcpt::new(to.clone(), Vec::new())).await {
+                Ok(_) => receipt.accepted.push(to.to_string()),
+                Err(error) => {
+                    let (status, error) = (error.status().map(u16::from), classify(Step::Recipient, &error));
+                    // Without a reply, and after 421, the connection is gone.
+                    let Some(code) = status.filter(|code| *code != 421) else { return Err(error) };
+                    receipt.refused.push(RefusedRecipient { address: to.to_string(), code, error });
+                }
+            }
+        }
+        Ok(receipt)
     }
 
     /// Connects to the first address of the host that answers.
@@ -102,14 +147,45 @@ impl SmtpServer {
     }
 }
 
-fn failure(error: &SmtpError) -> MailError {
-    let code = error.status().map(u16::from);
-    match code {
-        // The server refuses the credentials, or requires TLS or a login (RFC 4954, section 6; RFC 3207, section 4).
-        // These errors are permanent for SMTP, but an operator can correct the settings, and then the same mail can be
-        // sent.
-        Some(530 | 534 | 535 | 538) | None => MailError::Transient(explain(error)),
-        Some(code) if error.is_permanent() => MailError::Permanent { code, message: explain(error) },
-        Some(_) => MailError::Transient(explain(error)),
+/// Ends a session. The caller does not wait for the reply.
+pub(super) fn quit(mut connection: AsyncSmtpConnection) {
+    task::spawn(async move {
+        let _ = time::timeout(QUIT_TIMEOUT, connection.quit()).await;
+    });
+}
+
+/// Returns whether EHLO may give this name: a domain with at least two labels (RFC 5321, section 2.3.5).
+pub(super) fn is_full_domain(name: &str) -> bool {
+    let is_plain = name.chars().all(|char| char.is_ascii_alphanumeric() || matches!(char, '-' | '.'));
+    is_plain && name.contains('.') && !name.ends_with('.') && DnsName::try_from(name).is_ok()
+}
+
+/// Returns the host name if it is a full domain, or else the address of the connection (RFC 5321, section 4.1.4).
+fn own_name(host: ClientId, local: IpAddr) -> ClientId {
+    match (host, local.to_canonical()) {
+        (ClientId::Domain(name), _) if is_full_domain(&name) => ClientId::Domain(name),
+        (_, IpAddr::V4(address)) => ClientId::Ipv4(address),
+        (_, IpAddr::V6(address)) => ClientId::Ipv6(address),
+    }
+}
+
+fn of_session(error: SmtpError) -> MailError {
+    classify(Step::Session, &error)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn ehlo_gives_a_full_domain_or_an_address() {
+        for (host, local, expected) in [
+            ("box.example.org", "192.0.2.1", "box.example.org"),
+            ("box", "192.0.2.1", "[192.0.2.1]"),
+            ("my_box.local", "::ffff:192.0.2.1", "[192.0.2.1]"),
+            ("192.0.2.7", "2001:db8::1", "[IPv6:2001:db8::1]"),
+        ] {
+            assert_eq!(own_name(ClientId::Domain(host.into()), local.parse().unwrap()).to_string(), expected);
+        }
     }
 }

@@ -23,12 +23,7 @@ mod unavailable;
 
 use std::sync::LazyLock;
 
-use symphony_adapters::{
-    broker,
-    http::Health,
-    smtp::{MailSettings, Mailer},
-    tls::Tls,
-};
+use symphony_adapters::{broker, http::Health, smtp::Mailer, tls::Tls};
 use symphony_config::{self as config, Additions, Config, RetentionPolicy};
 use symphony_service::listen;
 use tokio_util::sync::CancellationToken;
@@ -80,12 +75,5 @@ pub async fn run(
 
 /// Returns the mailer, if `mail.url` is set.
 pub fn mailer(mail: &config::Mail, tls: &Tls) -> Result<Option<Mailer>, PipelineError> {
-    let Some(url) = &mail.url else { return Ok(None) };
-    let settings = MailSettings {
-        url: url.expose().to_owned(),
-        from: mail.from.clone(),
-        to: mail.to.clone(),
-        timeout: MailSettings::TIMEOUT,
-    };
-    Ok(Some(Mailer::with_tls(&settings, tls)?))
+    Ok(config::mail_client(mail).map(|settings| Mailer::with_tls(&settings, tls)).transpose()?)
 }

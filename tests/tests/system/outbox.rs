@@ -6,7 +6,7 @@ use libtest_mimic::Trial;
 use symphony::{config, manager::ManagerRole};
 use symphony_adapters::{
     broker,
-    database::{Counts, Database, MailOutcome, NewMail},
+    database::{ClaimedMail, Counts, Database, MailOutcome, NewMail},
     http::{Bearer, Health},
     smtp::{MailSettings, Mailer},
     tls::Tls,
@@ -38,7 +38,7 @@ fn run(test: impl Future<Output = ()>) {
 
 async fn a_burst_leaves_as_one_digest() {
     let smtp = tokio::task::spawn_blocking(SmtpServer::start).await.unwrap();
-    let outbox = Outbox::start(&smtp, "ops@example.org").await;
+    let outbox = Outbox::start(format!("smtp://{}", smtp.address()), &["ops@example.org"]).await;
     outbox.settles_at(Counts { mails_sent: 7, ..Counts::default() }).await;
     let received = smtp.received();
     assert_eq!(received.len(), 1, "{received:?}");
@@ -52,7 +52,7 @@ async fn a_burst_leaves_as_one_digest() {
 
 async fn dead_mails() {
     let smtp = tokio::task::spawn_blocking(SmtpServer::start).await.unwrap();
-    let outbox = Outbox::start(&smtp, "data-554@example.org").await;
+    let outbox = Outbox::start(format!("smtp://{}", smtp.address()), &["data-554@example.org"]).await;
     outbox.settles_at(Counts { mails_dead: 7, ..Counts::default() }).await;
     assert!(smtp.received().is_empty());
     outbox.stop().await;
@@ -60,13 +60,8 @@ async fn dead_mails() {
 
 async fn waiting_mails() {
     let smtp = tokio::task::spawn_blocking(SmtpServer::start).await.unwrap();
-    let outbox = Outbox::start(&smtp, "data-451@example.org").await;
-    until("trouble with the mail server", || async {
-        let dependencies = outbox.health.report().dependencies;
-        let mail = dependencies.into_iter().find(|dependency| dependency.name == "mail")?;
-        mail.detail.is_some_and(|detail| detail.contains("451")).then_some(())
-    })
-    .await;
+    let outbox = Outbox::start(format!("smtp://{}", smtp.address()), &["data-451@example.org"]).await;
+    until("trouble with the mail server", async || outbox.trouble().filter(|detail| detail.contains("451"))).await;
     assert_eq!(outbox.database.counts().await.unwrap(), Counts { mails_waiting: 7, ..Counts::default() });
     let (database, _folder) = outbox.stop().await;
     // Act as another manager whose server accepts the mails. It must get the same digest.
@@ -81,8 +76,8 @@ async fn waiting_mails() {
 }
 
 /// A manager that only sends mails.
-struct Outbox {
-    database: Database,
+pub(crate) struct Outbox {
+    pub(crate) database: Database,
     health: Health,
     shutdown: CancellationToken,
     manager: JoinHandle<()>,
@@ -90,10 +85,9 @@ struct Outbox {
 }
 
 impl Outbox {
-    async fn start(smtp: &SmtpServer, to: &str) -> Self {
+    pub(crate) async fn start(url: String, to: &[&str]) -> Self {
         let folder = tempfile::tempdir().unwrap();
-        let url = |name: &str| format!("sqlite:{}", folder.path().join(name).display());
-        let database = Database::open(&url("symphony.db")).await.unwrap();
+        let database = Database::open(&sqlite(&folder, "symphony.db")).await.unwrap();
         let leader = leader(1, 1);
         database.promote(&leader).await.unwrap();
         for number in 0..MAILS {
@@ -101,17 +95,22 @@ impl Outbox {
             let mail = NewMail { key, subject, body: format!("Text {number}\n") };
             database.enqueue_mail(&leader.token, &mail).await.unwrap();
         }
+        Self::resume(database, folder, url, to).await
+    }
+
+    /// Starts a manager on an outbox that exists.
+    pub(crate) async fn resume(database: Database, folder: TempDir, url: String, to: &[&str]) -> Self {
         let mailer = Mailer::new(&MailSettings {
-            url: format!("smtp://{}", smtp.address()),
+            url,
             from: "symphony@example.org".into(),
-            to: vec![to.into()],
+            to: to.iter().map(|to| (*to).to_owned()).collect(),
             timeout: MailSettings::TIMEOUT,
         });
         let (health, shutdown) = (Health::new(), CancellationToken::new());
         let manager = ManagerRole {
             settings: config::Manager::default(),
             ftp: None,
-            broker: broker::open(&url("queue.db"), "items").await.unwrap(),
+            broker: broker::open(&sqlite(&folder, "queue.db"), "items").await.unwrap(),
             database: database.clone(),
             mailer: Some(mailer.unwrap()),
             bearer: Bearer::new("token-of-the-outbox").unwrap(),
@@ -125,16 +124,30 @@ impl Outbox {
         Self { database, health, shutdown, manager, folder }
     }
 
-    async fn settles_at(&self, expected: Counts) {
+    /// Returns what the manager reports of the mail server.
+    pub(crate) fn trouble(&self) -> Option<String> {
+        self.health.report().dependencies.into_iter().find(|dependency| dependency.name == "mail")?.detail
+    }
+
+    pub(crate) async fn mark_as_sent(&self, id: i64) {
+        let mail = NewMail { key: String::new(), subject: String::new(), body: String::new() };
+        self.database.settle_mail(&ClaimedMail { id, mail, attempts: 0, claim: 0 }, &MailOutcome::Sent).await.unwrap();
+    }
+
+    pub(crate) async fn settles_at(&self, expected: Counts) {
         until("the mails to be settled", || async {
             (self.database.counts().await.unwrap() == expected).then_some(())
         })
         .await;
     }
 
-    async fn stop(self) -> (Database, TempDir) {
+    pub(crate) async fn stop(self) -> (Database, TempDir) {
         self.shutdown.cancel();
         self.manager.await.unwrap();
         (self.database, self.folder)
     }
+}
+
+fn sqlite(folder: &TempDir, name: &str) -> String {
+    format!("sqlite:{}", folder.path().join(name).display())
 }

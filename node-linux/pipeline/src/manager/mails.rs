@@ -1,7 +1,8 @@
 //! Sends the mails in the outbox.
 //!
 //! A mail is sent only after its row is claimed with the leader's token. Its Message-ID contains the id of the row, so
-//! a mail that is sent twice can be recognised. A burst of mails is sent as one digest.
+//! a mail that is sent twice can be recognised. A burst of mails is sent as one digest. If the server refuses some
+//! recipients, the row notes the others, and later attempts leave them out.
 
 use std::{future::Future, sync::Arc, time::Duration};
 
@@ -65,6 +66,21 @@ enum Claimed {
     Digest(ClaimedDigest),
 }
 
+/// The end of an attempt to send.
+#[derive(Debug, PartialEq, Eq)]
+struct Attempt {
+    outcome: MailOutcome,
+    /// Whether the server has answered for each recipient. If so, neither it nor the content is at fault.
+    has_receipt: bool,
+}
+
+impl Attempt {
+    /// Returns whether other mails would fail too.
+    fn is_trouble(&self) -> bool {
+        !self.has_receipt && matches!(self.outcome, MailOutcome::Retry { .. })
+    }
+}
+
 /// Why the task pauses.
 enum PauseReason {
     /// No mail is due, or no leader is known.
@@ -120,7 +136,10 @@ impl Mails {
                 Err(_) => return PauseReason::Trouble,
             };
             match claimed {
-                Claimed::Nothing => return PauseReason::Idle,
+                Claimed::Nothing => {
+                    self.end_trouble().await;
+                    return PauseReason::Idle;
+                }
                 Claimed::Mail(mail) => {
                     if !self.send_and_settle(&mail, claim).await {
                         return PauseReason::Trouble;
@@ -140,17 +159,26 @@ impl Mails {
         Ok(mail.map_or(Claimed::Nothing, Claimed::Mail))
     }
 
-    /// Returns whether the mail was sent or given up.
-    async fn send_and_settle(&self, mail: &ClaimedMail, claim: Lease) -> bool {
-        let Some(outcome) = self.send(mail, claim).await else { return false };
-        self.settle(mail.id, || self.database.settle_mail(mail, &outcome)).await;
-        !matches!(outcome, MailOutcome::Retry { .. })
+    /// Reports the server as available if no mail is delayed. Another manager may have sent the mail that failed here.
+    async fn end_trouble(&self) {
+        if !self.health.is_up()
+            && matches!(timeout(DATABASE_TIMEOUT, self.database.has_delayed_mails()).await, Ok(Ok(false)))
+        {
+            self.health.up();
+        }
     }
 
-    /// Sends several mails as a digest. If the mail server refuses it permanently, each mail is sent alone.
+    /// Returns whether the next mail can follow at once.
+    async fn send_and_settle(&self, mail: &ClaimedMail, claim: Lease) -> bool {
+        let Some(attempt) = self.send(mail, false, claim).await else { return false };
+        self.settle(mail.id, || self.database.settle_mail(mail, &attempt.outcome)).await;
+        !attempt.is_trouble()
+    }
+
+    /// Sends several mails as a digest. If the mail server refuses its content permanently, each mail is sent alone.
     async fn send_digest(&self, digest: &ClaimedDigest, claim: Lease, shutdown: &CancellationToken) -> PauseReason {
-        let Some(outcome) = self.send(&as_one(digest), claim).await else { return PauseReason::Trouble };
-        if matches!(outcome, MailOutcome::Dead { .. }) {
+        let Some(attempt) = self.send(&as_one(digest), true, claim).await else { return PauseReason::Trouble };
+        if matches!(attempt, Attempt { outcome: MailOutcome::Dead { .. }, has_receipt: false }) {
             for mail in &digest.mails {
                 if shutdown.is_cancelled() || !self.send_and_settle(mail, claim).await {
                     return PauseReason::Trouble;
@@ -158,22 +186,30 @@ impl Mails {
             }
             return PauseReason::Digest;
         }
-        self.settle(digest.id, || self.database.settle_digest(digest, &outcome)).await;
-        if matches!(outcome, MailOutcome::Sent) { PauseReason::Digest } else { PauseReason::Trouble }
+        self.settle(digest.id, || self.database.settle_digest(digest, &attempt.outcome)).await;
+        if attempt.is_trouble() { PauseReason::Trouble } else { PauseReason::Digest }
     }
 
-    /// Sends a mail and returns the outcome; none if the claim was almost over.
-    async fn send(&self, claimed: &ClaimedMail, claim: Lease) -> Option<MailOutcome> {
+    /// Sends a mail to those who lack it. Returns none if the database does not tell who, or the claim is almost over.
+    async fn send(&self, claimed: &ClaimedMail, as_digest: bool, claim: Lease) -> Option<Attempt> {
         let ClaimedMail { id, mail, attempts, .. } = claimed;
-        if claim.remaining().is_none() {
-            tracing::info!(key = mail.key, "the claim is almost over; another manager will send this mail");
+        let served = timeout(DATABASE_TIMEOUT, self.database.mail_accepted_for(*id)).await;
+        let (Ok(Ok(mut served)), Some(_)) = (served, claim.remaining()) else {
+            tracing::info!(key = mail.key, "cannot send this mail within its claim; it is sent when the claim ends");
             return None;
-        }
-        let outgoing = OutgoingMail { id: format!("row-{id}"), subject: mail.subject.clone(), text: mail.body.clone() };
-        let outcome = match self.mailer.send(&outgoing).await {
-            Ok(()) => MailOutcome::Sent,
-            Err(error) => after_failure(&error, *attempts),
         };
+        let outgoing = OutgoingMail { id: format!("row-{id}"), subject: mail.subject.clone(), text: mail.body.clone() };
+        let sent = self.mailer.send_except(&outgoing, &served).await;
+        let has_receipt = sent.is_ok();
+        let (result, accepted) = match sent {
+            Ok(receipt) => (receipt.result(), receipt.accepted),
+            Err(error) => (Err(error), Vec::new()),
+        };
+        if result.is_err() && !accepted.is_empty() {
+            served.extend(accepted);
+            self.settle(*id, || self.database.set_mail_accepted_for(*id, as_digest, &served)).await;
+        }
+        let outcome = result.map_or_else(|error| after_failure(&error, *attempts, &served), |()| MailOutcome::Sent);
         match &outcome {
             MailOutcome::Sent => {
                 self.health.up();
@@ -190,7 +226,7 @@ impl Mails {
                 count("dead");
             }
         }
-        Some(outcome)
+        Some(Attempt { outcome, has_receipt })
     }
 
     async fn settle<S: Future<Output = Result<(), DatabaseError>>>(&self, id: i64, settlement: impl Fn() -> S) {
@@ -232,8 +268,8 @@ fn as_one(digest: &ClaimedDigest) -> ClaimedMail {
     }
 }
 
-fn after_failure(error: &MailError, attempts_before: u32) -> MailOutcome {
-    let text = error.to_string();
+fn after_failure(error: &MailError, attempts_before: u32, served: &[String]) -> MailOutcome {
+    let text = if served.is_empty() { error.to_string() } else { format!("{error}; sent to {}", served.join(", ")) };
     match error {
         MailError::Permanent { .. } | MailError::Invalid(_) => MailOutcome::Dead { error: text },
         _ if attempts_before.saturating_add(1) >= SEND_ATTEMPTS_MAX => MailOutcome::Dead { error: text },
@@ -264,10 +300,12 @@ mod tests {
     #[test]
     fn what_passes_is_tried_again_and_what_does_not_is_dead() {
         let passing = MailError::Transient("busy".into());
-        assert!(matches!(after_failure(&passing, 0), MailOutcome::Retry { .. }));
-        assert!(matches!(after_failure(&passing, SEND_ATTEMPTS_MAX), MailOutcome::Dead { .. }));
+        assert!(matches!(after_failure(&passing, 0, &[]), MailOutcome::Retry { .. }));
+        assert!(matches!(after_failure(&passing, SEND_ATTEMPTS_MAX, &[]), MailOutcome::Dead { .. }));
         let refused = MailError::Permanent { code: 550, message: "no such user".into() };
-        assert!(matches!(after_failure(&refused, 0), MailOutcome::Dead { error } if error.contains("no such user")));
+        assert!(
+            matches!(after_failure(&refused, 0, &[]), MailOutcome::Dead { error } if error.contains("no such user"))
+        );
     }
 
     #[test]
@@ -312,9 +350,9 @@ mod tests {
         let mail = ClaimedMail { id: 1, mail, attempts: 0, claim: 9 };
         let sent = || std::fs::read_dir(folder.path().join("mails")).unwrap().count();
         let now = BootTime::now();
-        assert_eq!((mails.send(&mail, Lease::new(now, Duration::ZERO)).await, sent()), (None, 0));
+        assert_eq!((mails.send(&mail, false, Lease::new(now, Duration::ZERO)).await, sent()), (None, 0));
         let claim = Lease::new(now, SEND_WITHIN);
-        assert_eq!((mails.send(&mail, claim).await, sent()), (Some(MailOutcome::Sent), 1));
+        assert_eq!((mails.send(&mail, false, claim).await.unwrap().outcome, sent()), (MailOutcome::Sent, 1));
     }
 
     #[test]

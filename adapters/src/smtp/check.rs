@@ -1,0 +1,91 @@
+//! Tries a mail server as the manager would, and sends no mail.
+
+use std::{path::Path, time::Duration};
+
+use lettre::{Address, address::Envelope};
+use rustix::fs::{Access, access};
+use tokio::time::timeout;
+
+use super::{
+    MailError, MailSettings, MailSettingsError, compose,
+    receipt::RefusedRecipient,
+    route::Route,
+    server::{SmtpServer, TlsMode, quit},
+};
+use crate::{finding::Finding, tls::Tls};
+
+/// Longest trial.
+const TIMEOUT: Duration = Duration::from_secs(30);
+
+/// Tries login, sender and each recipient.
+pub async fn check(settings: &MailSettings, tls: &Tls) -> Vec<Finding> {
+    let read = || Ok::<_, MailSettingsError>((Route::parse(&settings.url, tls)?, compose::parties(settings)?));
+    let (server, from, to) = match read() {
+        Ok((Route::Smtp(server), (from, to))) => (server, from.email, to.into_iter().map(|to| to.email).collect()),
+        Ok((Route::Files(folder), _)) => return vec![folder_finding(Path::new(&folder))],
+        Err(error) => return vec![Finding::fault(error.to_string(), "Correct the section `[mail]`.")],
+    };
+    let mut findings = Vec::new();
+    let fault = match timeout(TIMEOUT, converse(&server, from, to, &mut findings)).await {
+        Ok(result) => result.err(),
+        Err(_) => Some(Finding::fault(
+            format!("no answer within {} s", TIMEOUT.as_secs()),
+            "Check the port in `mail.url`. A server that expects TLS from the first byte, as on port 465, needs `smtps://`.",
+        )),
+    };
+    findings.extend(fault);
+    findings
+}
+
+/// Adds what works to `findings`. Returns the fault that ends the trial.
+async fn converse(
+    server: &SmtpServer,
+    from: Address,
+    to: Vec<Address>,
+    findings: &mut Vec<Finding>,
+) -> Result<(), Finding> {
+    let fault = |remedy: &'static str| move |error: MailError| Finding::fault(error.reason(), remedy);
+    let (mut connection, name) = server.greet().await.map_err(fault(
+        "Check host, port and encryption in `mail.url`. A private certificate authority belongs into `tls.ca`.",
+    ))?;
+    let encryption = if matches!(server.tls, TlsMode::None) { "without" } else { "with" };
+    findings.push(Finding::works(format!(
+        "connected to {}, port {}, {encryption} TLS, as {name}",
+        server.host, server.port
+    )));
+    server.log_in(&mut connection).await.map_err(fault(
+        "Check user and password in `mail.url`, and percent-encode them. The server must offer the login PLAIN or LOGIN.",
+    ))?;
+    findings.extend(server.credentials.as_ref().map(|_| Finding::works("logged in")));
+
+    let envelope = Envelope::new(Some(from.clone()), to);
+    let envelope = envelope.map_err(|error| Finding::fault(error.to_string(), "Correct `mail.to`."))?;
+    let receipt = SmtpServer::address(&mut connection, &envelope, true).await.map_err(fault(
+        "Set `mail.from` to an address that this account may use, or add user and password to `mail.url`.",
+    ))?;
+    quit(connection);
+    findings.extend(receipt.accepted.iter().map(|to| Finding::works(format!("{from} may write to {to}"))));
+    findings.extend(receipt.refused.iter().map(|RefusedRecipient { address, code, error }| {
+        let reason = format!("{address}: {}", error.reason());
+        match error {
+            _ if *code < 500 => Finding::warning(reason, "The manager retries such mails. Try again in some minutes."),
+            MailError::Transient(_) => Finding::fault(
+                reason,
+                "The server refuses this client or account. Check `mail.from`, and the login in `mail.url`. If it \
+                 refuses the HELO name, add `?ehlo=` and this machine's full name to the URL.",
+            ),
+            _ => Finding::fault(reason, "Correct or remove this address in `mail.to`."),
+        }
+    }));
+    Ok(())
+}
+
+fn folder_finding(folder: &Path) -> Finding {
+    let existing = folder.ancestors().find(|folder| folder.exists()).unwrap_or(Path::new("."));
+    if existing.is_dir() && access(existing, Access::WRITE_OK).is_ok() {
+        Finding::works(format!("mails can be written to {}", folder.display()))
+    } else {
+        let reason = format!("{} is no folder that this user can write to", existing.display());
+        Finding::fault(reason, "Name another folder in `mail.url`, or change its rights.")
+    }
+}

@@ -1,0 +1,90 @@
+//! Whether a refused mail is worth another attempt.
+//!
+//! SMTP calls every 5xx reply permanent. But many concern the account or the client: a daily limit, a sender that is not
+//! allowed, a missing login. They end when a day passes or an operator changes a setting, and then the same mail can be
+//! sent.
+
+use lettre::transport::smtp::Error as SmtpError;
+
+use super::{MailError, explain};
+
+/// Words with which servers refuse an account or a client, where the status code does not tell.
+const ACCOUNT_WORDS: [&str; 13] = [
+    "authenticat",
+    "credits",
+    "helo",
+    "limit",
+    "not verified",
+    "paused",
+    "quota",
+    "relay",
+    "sender",
+    "sendas",
+    "suspended",
+    "throttl",
+    "too many",
+];
+
+/// What the client had sent when the server refused.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Step {
+    /// Greeting, login or sender. The server knows nothing of the mail yet.
+    Session,
+    Recipient,
+    Content,
+}
+
+/// Returns the error for a failed step.
+pub(super) fn classify(step: Step, error: &SmtpError) -> MailError {
+    let message = explain(error);
+    match error.status().map(u16::from) {
+        Some(code) if error.is_permanent() && is_final(step, code, &message) => MailError::Permanent { code, message },
+        _ => MailError::Transient(message),
+    }
+}
+
+/// Returns whether a 5xx reply concerns the mail or its recipient.
+fn is_final(step: Step, code: u16, message: &str) -> bool {
+    // The server requires TLS or a login (RFC 4954, section 6; RFC 3207, section 4).
+    if step == Step::Session || matches!(code, 530 | 534 | 535 | 538) {
+        return false;
+    }
+    // Addresses may contain any word.
+    let words: Vec<_> = message.split_whitespace().filter(|word| !word.contains('@')).collect();
+    let text = words.join(" ").to_lowercase();
+    // Subject and detail of the enhanced status code (RFC 3463, section 3).
+    match words.iter().find_map(|word| word.strip_prefix("5.")?.split_once('.')) {
+        // A bad address, a closed mailbox, too large a mail, or bad content.
+        Some(("1", "1" | "2" | "3" | "6" | "10") | ("2", "1" | "3") | ("3", "4") | ("6", _)) => true,
+        // A bad sender, or congestion.
+        Some(("1", "7" | "8") | ("4", "5")) => false,
+        // A policy, before the server has seen the content.
+        Some(("7", _)) if step == Step::Recipient => false,
+        _ => text.contains("size") || !ACCOUNT_WORDS.iter().any(|word| text.contains(word)),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_refusal_of_the_mail_or_its_recipient_is_final() {
+        for (step, code, message, expected) in [
+            (Step::Session, 554, "no service for you", false),
+            (Step::Recipient, 504, "5.5.2 <box>: Helo command rejected", false),
+            (Step::Recipient, 554, "5.7.1 <a@example.org>: Access denied", false),
+            (Step::Recipient, 550, "5.1.8 Access denied", false),
+            (Step::Recipient, 550, "relay not permitted", false),
+            (Step::Recipient, 550, "5.1.1 <a@example.org>: unknown in relay recipient table", true),
+            (Step::Recipient, 550, "<sender@limit.example> is unknown", true),
+            (Step::Content, 550, "5.4.5 enough for today", false),
+            (Step::Content, 554, "5.2.0 SubmissionQuotaExceeded", false),
+            (Step::Content, 550, "Daily LIMIT reached", false),
+            (Step::Content, 552, "message size is over the limit", true),
+            (Step::Content, 554, "5.7.1 this looks like spam", true),
+        ] {
+            assert_eq!(is_final(step, code, message), expected, "{message}");
+        }
+    }
+}
