@@ -1,5 +1,7 @@
 //! Storing items. A message that is delivered several times changes its item once.
 
+mod order;
+
 use std::collections::{BTreeMap, HashMap, HashSet};
 
 use serde::Serialize;
@@ -26,10 +28,13 @@ pub(super) async fn store(
             inbox.outcome(entry, first)
         })
         .collect();
-    for (kind, selected) in [(MessageKind::New, Outcome::Stored), (MessageKind::Repeated, Outcome::Duplicate)] {
-        let entries = entries.iter().zip(&outcomes).filter(|(_, outcome)| **outcome == selected);
-        upsert(database, &mut write, kind, entries.map(|(entry, _)| &entry.incoming.item)).await?;
-    }
+    let with = |selected| entries.iter().zip(&outcomes).filter(move |(_, outcome)| **outcome == selected);
+    let new: Vec<_> = with(Outcome::Stored).map(|(entry, _)| &entry.incoming.item).collect();
+    let repeated = with(Outcome::Duplicate).filter(|(entry, _)| !inbox.is_redelivery(entry));
+    let repeated: Vec<_> = repeated.map(|(entry, _)| &entry.incoming.item).collect();
+    order::warn_of_future(new.iter().copied(), write.now_ms);
+    upsert(database, &mut write, MessageKind::New, &new).await?;
+    upsert(database, &mut write, MessageKind::Repeated, &repeated).await?;
     write.commit().await?;
     Ok(outcomes)
 }
@@ -66,8 +71,8 @@ fn body_hash(item: &Item) -> Result<String, DatabaseError> {
 struct Inbox {
     /// Ids of messages that were received for the first time.
     new: HashSet<String>,
-    /// The hash that each message had when it was first received.
-    hashes: HashMap<String, String>,
+    /// The hash and the time of scraping that each message had when it was first received.
+    first: HashMap<String, (String, Option<i64>)>,
 }
 
 #[derive(Serialize)]
@@ -119,28 +124,37 @@ impl Inbox {
         let new: Vec<(String,)> = write.session.fetch_all(query).await?;
         let mut inbox = Self {
             new: new.into_iter().map(|row| row.0).collect(),
-            hashes: first.iter().map(|(id, entry)| ((*id).to_owned(), entry.body_hash.clone())).collect(),
+            first: rows
+                .iter()
+                .map(|row| (row.message_id.to_owned(), (row.body_hash.to_owned(), Some(row.scraped_at_ms))))
+                .collect(),
         };
         if inbox.new.len() < rows.len() {
             let select = format!(
-                "SELECT message_id, body_hash FROM inbox \
+                "SELECT message_id, body_hash, scraped_at_ms FROM inbox \
                  WHERE message_id IN (SELECT value ->> 'message_id' FROM {})",
                 database.dialect.rows
             );
             let query = sqlx::query(AssertSqlSafe(select)).bind(json);
-            inbox.hashes.extend(write.session.fetch_all::<(String, String)>(query).await?);
+            let stored: Vec<(String, String, Option<i64>)> = write.session.fetch_all(query).await?;
+            inbox.first.extend(stored.into_iter().map(|(id, hash, scraped_at_ms)| (id, (hash, scraped_at_ms))));
         }
         Ok(inbox)
     }
 
     fn outcome(&self, entry: &InboxEntry<'_>, first_in_batch: bool) -> Outcome {
-        if self.hashes.get(&entry.message_id) != Some(&entry.body_hash) {
+        if self.first.get(&entry.message_id).map(|(hash, _)| hash) != Some(&entry.body_hash) {
             Outcome::Conflict
         } else if first_in_batch && self.new.contains(&entry.message_id) {
             Outcome::Stored
         } else {
             Outcome::Duplicate
         }
+    }
+
+    /// Returns whether a message has the same time as when it was first received.
+    fn is_redelivery(&self, entry: &InboxEntry<'_>) -> bool {
+        self.first.get(&entry.message_id).is_some_and(|(_, at_ms)| *at_ms == Some(entry.incoming.item.scraped_at_ms))
     }
 }
 
@@ -161,9 +175,9 @@ struct ItemRow<'a> {
 enum MessageKind {
     /// It replaces an older state of its item.
     New,
-    /// It changes nothing, with one exception. The id of a message is derived from its item's content and the message
-    /// before. A scraper that has lost its state can therefore reuse an old id when an item returns to an earlier
-    /// state. Such a message was scraped later than the stored item and differs from it.
+    /// It has an old id, but another time. The id of a message is derived from its item's content and the message
+    /// before, so a scraper that has lost its state uses old ids again. If the item has returned to an earlier state,
+    /// the message replaces the stored one. Otherwise it confirms the stored one.
     Repeated,
 }
 
@@ -174,33 +188,32 @@ const DIFFERS: &str = "(items.site <> excluded.site OR items.url <> excluded.url
 impl MessageKind {
     /// Returns the condition under which a message replaces the stored state of its item.
     fn replaces(self) -> String {
-        match self {
+        let is_later = order::is_later_than_stored();
+        let replaces = match self {
             // Retention deletes old ids, so a message that looks new may have been stored before. It then has the same
             // time and content as its item.
-            Self::New => format!(
-                "items.scraped_at_ms < excluded.scraped_at_ms \
-                 OR (items.scraped_at_ms = excluded.scraped_at_ms AND {DIFFERS})"
-            ),
-            Self::Repeated => format!("items.scraped_at_ms < excluded.scraped_at_ms AND {DIFFERS}"),
-        }
+            Self::New => format!("{is_later} OR (items.scraped_at_ms = excluded.scraped_at_ms AND {DIFFERS})"),
+            Self::Repeated => format!("{is_later} AND {DIFFERS}"),
+        };
+        format!("(items.confirmed_at_ms IS NULL OR items.confirmed_at_ms <= excluded.scraped_at_ms) AND ({replaces})")
     }
 }
 
 /// Stores the latest state of each item. Messages may arrive out of order, so an older state never replaces a newer
 /// one.
-async fn upsert<'a>(
+async fn upsert(
     database: &Database,
     write: &mut Write,
     kind: MessageKind,
-    items: impl Iterator<Item = &'a Item>,
+    items: &[&Item],
 ) -> Result<(), DatabaseError> {
     // One statement cannot change a row twice, so only the latest state of each item is sent.
     let mut latest: BTreeMap<&str, (&Item, u64)> = BTreeMap::new();
-    for item in items {
+    for &item in items {
         let (kept, revisions) = latest.entry(&item.id).or_insert((item, 0));
         // Each new message is a revision.
         *revisions += u64::from(kind == MessageKind::New);
-        if item.scraped_at_ms >= kept.scraped_at_ms {
+        if order::is_later(item, kept, write.now_ms) {
             *kept = item;
         }
     }
@@ -233,8 +246,26 @@ async fn upsert<'a>(
         database.dialect.rows,
         kind.replaces()
     );
-    let query = sqlx::query(AssertSqlSafe(upsert)).bind(value::rows(&rows)?).bind(write.now_ms).bind(write.term);
+    let rows = value::rows(&rows)?;
+    let query = sqlx::query(AssertSqlSafe(upsert)).bind(rows.as_str()).bind(write.now_ms).bind(write.term);
     write.session.execute(query).await?;
+    if kind == MessageKind::Repeated {
+        confirm(database, write, &rows).await?;
+    }
+    Ok(())
+}
+
+/// Notes when the stored states were last seen, so that a delayed message from before does not replace them. A time in
+/// the future counts as now.
+async fn confirm(database: &Database, write: &mut Write, rows: &str) -> Result<(), DatabaseError> {
+    let confirm = format!(
+        "UPDATE items SET confirmed_at_ms = CASE WHEN seen.at_ms < $2 THEN seen.at_ms ELSE $2 END \
+         FROM (SELECT value ->> 'id' AS id, CAST(value ->> 'scraped_at_ms' AS BIGINT) AS at_ms FROM {}) AS seen \
+         WHERE items.id = seen.id AND items.scraped_at_ms < seen.at_ms \
+         AND (items.confirmed_at_ms IS NULL OR items.confirmed_at_ms < seen.at_ms)",
+        database.dialect.rows
+    );
+    write.session.execute(sqlx::query(AssertSqlSafe(confirm)).bind(rows).bind(write.now_ms)).await?;
     Ok(())
 }
 

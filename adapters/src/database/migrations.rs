@@ -50,6 +50,7 @@ pub(super) const SQLITE: &[Embedded] = &[
     (17, "dead letters", include_str!("../../migrations/sqlite/0017_dead_letters.sql")),
     (18, "identity", include_str!("../../migrations/sqlite/0018_identity.sql")),
     (19, "recipients", include_str!("../../migrations/sqlite/0019_recipients.sql")),
+    (20, "confirmed", include_str!("../../migrations/sqlite/0020_confirmed.sql")),
 ];
 
 pub(super) const POSTGRES: &[Embedded] = &[
@@ -69,6 +70,7 @@ pub(super) const POSTGRES: &[Embedded] = &[
     (17, "dead letters", include_str!("../../migrations/postgres/0017_dead_letters.sql")),
     (18, "identity", include_str!("../../migrations/postgres/0018_identity.sql")),
     (19, "recipients", include_str!("../../migrations/postgres/0019_recipients.sql")),
+    (20, "confirmed", include_str!("../../migrations/postgres/0020_confirmed.sql")),
 ];
 
 /// Runs the migrations that are missing. The caller holds the lock and a transaction.

@@ -2,8 +2,9 @@
 
 use serde_json::json;
 use symphony_adapters::{
-    database::{Database, Outcome},
+    database::{Database, Outcome, Token},
     item::Item,
+    unix_time::now_ms,
 };
 
 use super::{assert_invalid, incoming, item, leader, message, open_as_leader, promises};
@@ -16,6 +17,9 @@ promises![
     a_new_state_of_an_item_is_its_next_revision,
     an_old_state_never_replaces_a_younger_one,
     a_state_that_has_come_back_under_its_first_message_is_the_items_state,
+    a_state_that_was_seen_again_outlasts_a_delayed_message,
+    a_time_in_the_future_does_not_freeze_an_item,
+    a_clock_that_is_ahead_keeps_its_own_order,
     several_states_of_one_item_in_a_batch_leave_the_latest,
     an_item_comes_back_as_it_went_in,
     text_that_postgres_cannot_hold_is_stored_all_the_same,
@@ -132,6 +136,44 @@ async fn a_state_that_has_come_back_under_its_first_message_is_the_items_state(u
     // A later timestamp with the same content changes nothing.
     database.store_items(&token, &[message("first", at(10, 4_000))]).await.unwrap();
     assert_eq!(database.item(&item(1).id).await.unwrap().unwrap().item, at(10, 3_000));
+}
+
+/// Stores batches of messages, each with a title, which is also its id, and a time. Returns the item's title.
+async fn title_after(database: &Database, token: &Token, batches: &[&[(&str, i64)]]) -> String {
+    for batch in batches {
+        let state = |&(title, scraped_at_ms): &(&str, i64)| {
+            message(title, Item { title: title.into(), scraped_at_ms, ..item(1) })
+        };
+        database.store_items(token, &batch.iter().map(state).collect::<Vec<_>>()).await.unwrap();
+    }
+    database.item(&item(1).id).await.unwrap().unwrap().item.title
+}
+
+async fn a_state_that_was_seen_again_outlasts_a_delayed_message(url: String) {
+    let (database, token) = open_as_leader(&url).await;
+    assert_eq!(title_after(&database, &token, &[&[("a", 1_000)], &[("a", 3_000)], &[("delayed", 2_000)]]).await, "a");
+    assert_eq!(title_after(&database, &token, &[&[("next", 4_000)]]).await, "next");
+}
+
+async fn a_time_in_the_future_does_not_freeze_an_item(url: String) {
+    let (database, token) = open_as_leader(&url).await;
+    let after = async |batches: &[&[(&str, i64)]]| title_after(&database, &token, batches).await;
+    let (minute, start) = (60_000, now_ms());
+    assert_eq!(after(&[&[("never", i64::MAX)], &[("year", start + 525_600 * minute)]]).await, "year");
+    assert_eq!(
+        after(&[&[("hour", start + 60 * minute)], &[("old", start - minute), ("oldest", i64::MIN)]]).await,
+        "hour"
+    );
+    assert_eq!(after(&[&[("right", now_ms())]]).await, "right");
+    assert_eq!(after(&[&[("hour", start + 60 * minute)]]).await, "right", "a redelivery changes nothing");
+    assert_eq!(after(&[&[("ahead", now_ms() + 10 * minute), ("same batch", now_ms())]]).await, "same batch");
+}
+
+async fn a_clock_that_is_ahead_keeps_its_own_order(url: String) {
+    let (database, token) = open_as_leader(&url).await;
+    let ahead = now_ms() + 3_600_000;
+    let batches: [&[_]; 2] = [&[("third", ahead), ("second", ahead - 30_000)], &[("first", ahead - 60_000)]];
+    assert_eq!(title_after(&database, &token, &batches).await, "third");
 }
 
 async fn several_states_of_one_item_in_a_batch_leave_the_latest(url: String) {
