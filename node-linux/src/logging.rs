@@ -2,10 +2,11 @@
 
 use std::{
     env,
-    io::{self, IsTerminal as _},
+    io::{self, IsTerminal as _, Write},
     panic,
 };
 
+use symphony_adapters::direction::escape_marks;
 use symphony_config::{Log, LogFormat};
 use thiserror::Error;
 use tracing_subscriber::{
@@ -43,7 +44,7 @@ fn without_secrets() -> Targets {
 /// [`LoggingError`]
 pub fn init(log: &Log) -> Result<(), LoggingError> {
     let filter = log.parse_filter().map_err(LoggingError::Filter)?.and(without_secrets());
-    let lines = fmt::layer().with_writer(io::stderr);
+    let lines = fmt::layer().with_writer(|| EscapedStderr);
     match log.format {
         LogFormat::Text => {
             let plain = env::var_os("NO_COLOR").is_some_and(|value| !value.is_empty());
@@ -61,4 +62,18 @@ pub fn init(log: &Log) -> Result<(), LoggingError> {
         }
     }
     Ok(())
+}
+
+/// Standard error, without direction marks. Each write is a whole event.
+struct EscapedStderr;
+
+impl Write for EscapedStderr {
+    fn write(&mut self, event: &[u8]) -> io::Result<usize> {
+        io::stderr().write_all(escape_marks(&String::from_utf8_lossy(event)).as_bytes())?;
+        Ok(event.len())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        io::stderr().flush()
+    }
 }

@@ -6,6 +6,7 @@ use std::{
     process::ExitCode,
 };
 
+use symphony_adapters::direction::escape_marks;
 use symphony_config::ConfigError;
 
 /// Exit code for an invalid configuration (`EX_CONFIG` of sysexits.h).
@@ -13,7 +14,7 @@ const EXIT_CONFIG: u8 = 78;
 
 /// Prints the result of a command. A closed pipe, such as that of `head`, is not a failure.
 pub(crate) fn print(text: &str) -> ExitCode {
-    match io::stdout().write_all(text.as_bytes()) {
+    match io::stdout().write_all(escape_marks(text).as_bytes()) {
         Err(error) if error.kind() != io::ErrorKind::BrokenPipe => ExitCode::FAILURE,
         _ => ExitCode::SUCCESS,
     }
@@ -22,7 +23,7 @@ pub(crate) fn print(text: &str) -> ExitCode {
 /// Prints a message to standard error.
 pub(crate) fn complain(message: impl Display) {
     // Nothing can be done about an error here.
-    let _ = writeln!(io::stderr(), "{message}");
+    let _ = writeln!(io::stderr(), "{}", escape_marks(&message.to_string()));
 }
 
 /// Prints a warning to standard error.
@@ -42,7 +43,8 @@ pub(crate) fn refuse(error: &ConfigError) -> ExitCode {
     ExitCode::from(EXIT_CONFIG)
 }
 
-/// Replaces control characters, so that text from outside stays on its line and cannot control the terminal.
+/// Replaces control characters and direction marks, so that text from outside stays on its line and cannot control the
+/// terminal.
 pub(crate) fn one_line(text: &str) -> String {
-    text.chars().map(|c| if c.is_control() { '\u{fffd}' } else { c }).collect()
+    escape_marks(text).chars().map(|c| if c.is_control() { '\u{fffd}' } else { c }).collect()
 }

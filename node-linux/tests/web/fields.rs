@@ -97,3 +97,10 @@ async fn a_list_is_shown_value_by_value() {
     assert_eq!(texts(&item, ".fields li"), values);
     assert_eq!(texts(&item, ".fields li a[href]"), ["https://shop.example/1.jpg"]);
 }
+
+#[tokio::test]
+async fn a_direction_mark_does_not_reverse_the_text_around_it() {
+    let Pages { list, item } = pages(json!({"note": "a\u{202e}b\u{2067}c"})).await;
+    assert_eq!(texts(&list, ".facts li"), ["Note abc"]);
+    assert_eq!(texts(&item, ".fields .value"), ["abc"]);
+}

@@ -143,7 +143,7 @@ impl IntoResponse for Page {
         );
         headers.insert(header::REFERRER_POLICY, HeaderValue::from_static("no-referrer"));
         headers.insert(header::X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"));
-        (self.status, headers, self.markup.into_string()).into_response()
+        (self.status, headers, layout::without_marks(self.markup)).into_response()
     }
 }
 

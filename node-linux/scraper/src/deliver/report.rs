@@ -106,6 +106,8 @@ impl Report<'_> {
     /// Writes a line for each item.
     pub(crate) fn write_csv(&self, part: &Part<'_>, output: &mut dyn Write) -> io::Result<()> {
         let columns = columns::columns(self.summary);
+        // Without a byte order mark, Excel reads the file in the system's code page.
+        output.write_all("\u{feff}".as_bytes())?;
         let mut writer = csv::Writer::from_writer(output);
         writer.write_record(columns.iter().map(columns::Column::heading))?;
         for span in part.items {
@@ -167,7 +169,7 @@ mod tests {
         let csv = files(&items(), &Statistics::default()).remove(0).1;
         assert_eq!(
             csv,
-            "id,title,url,scraped_at,note,price,price_currency,stars,field_title\n\
+            "\u{feff}id,title,url,scraped_at,note,price,price_currency,stars,field_title\n\
              a,'=1+1,http://h.example/a,1994-11-06T08:49:37Z,,-5.00,EUR,-1.5,x\n\
              b,\"Tea, \"\"green\"\"\",http://h.example/b,1994-11-06T08:49:37Z,,8.00,EUR,4,\n\
              c,'@home,http://h.example/c,1994-11-06T08:49:37Z,'-,3.00,GBP,,\n"

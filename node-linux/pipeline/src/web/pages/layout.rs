@@ -1,6 +1,7 @@
 //! The frame of every page: HTML head, and a header with the state of the cluster.
 
 use maud::{DOCTYPE, Markup, html};
+use symphony_adapters::direction::is_mark;
 
 use crate::web::leadership::Leadership;
 
@@ -71,6 +72,17 @@ pub(super) fn page(frame: &Frame, title: &str, main: &Markup) -> Markup {
             }
         }
     }
+}
+
+/// Returns HTML whose text has no direction marks. Attributes keep theirs, because forms send names back.
+pub(super) fn without_marks(markup: Markup) -> String {
+    let (mut html, mut is_in_tag) = (markup.into_string(), false);
+    // maud escapes angle brackets in text and in attributes.
+    html.retain(|char| {
+        is_in_tag = char == '<' || (is_in_tag && char != '>');
+        is_in_tag || !is_mark(char)
+    });
+    html
 }
 
 fn link(frame: &Frame, section: Section, target: &str, text: &str) -> Markup {

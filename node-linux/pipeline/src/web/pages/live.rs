@@ -99,7 +99,8 @@ impl LivePage {
         let mut pause = SETTLED_AFTER;
         loop {
             let content = self.content(console).await;
-            feed.publish(&html! { (layout::cluster(&console.frame(Section::Other))) (content) }.into_string());
+            let content = html! { (layout::cluster(&console.frame(Section::Other))) (content) };
+            feed.publish(&layout::without_marks(content));
             sleep(pause).await;
             pause = feed.interval();
         }

@@ -83,7 +83,36 @@ pub(super) fn columns(summary: &Summary) -> Vec<Column> {
     columns
 }
 
-/// Marks a text that a spreadsheet would read as a formula.
+/// Puts an apostrophe before each part of a text that a spreadsheet would read as a formula.
+///
+/// A spreadsheet that expects another separator than the comma does not see the quotes around a cell. It starts a new
+/// cell after each such separator and each line break.
 fn inert(text: &str) -> String {
-    if text.starts_with(['=', '+', '-', '@', '\t', '\r']) { format!("'{text}") } else { text.to_owned() }
+    let mut marked = String::with_capacity(text.len());
+    for part in text.split_inclusive([';', '\t', '\r', '\n']) {
+        let start = part.trim_start_matches(|char: char| char == '"' || char.is_whitespace());
+        if start.starts_with(['=', '+', '-', '@', '＝', '＋', '－', '＠']) {
+            marked.push('\'');
+        }
+        marked.push_str(part);
+    }
+    marked
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn no_separator_starts_a_formula() {
+        for (text, expected) in [
+            ("a;=2+2;b", "a;'=2+2;b"),
+            ("a;\"=2+2\"", "a;'\"=2+2\""),
+            (" =1\t@2\r\n+3; -4", "' =1\t'@2\r\n'+3;' -4"),
+            ("＝1", "'＝1"),
+            ("red; green, 2+2=4;", "red; green, 2+2=4;"),
+        ] {
+            assert_eq!(inert(text), expected);
+        }
+    }
 }
