@@ -140,7 +140,7 @@ impl Cli {
     pub(crate) fn sources(&self) -> Sources {
         let (inner, role, own) = match &self.command {
             Command::Role(command) => (Some(command.options()), Some(command.role()), command.settings()),
-            Command::Config { command: ConfigCommand::Check(inspect) | ConfigCommand::Show(inspect) } => {
+            Command::Config { command: ConfigCommand::Check { inspect, .. } | ConfigCommand::Show(inspect) } => {
                 (Some(&inspect.options), inspect.role, Vec::new())
             }
             Command::Config { command: ConfigCommand::Example }

@@ -9,6 +9,7 @@ mod once;
 pub(crate) mod options;
 pub(crate) mod plan;
 mod report;
+pub(crate) mod running;
 mod sites;
 mod stalls;
 

@@ -1,5 +1,7 @@
 //! `symphony config`: checks and shows the configuration.
 
+mod connect;
+
 use std::{fmt::Write as _, process::ExitCode};
 
 use clap::{Args, Subcommand};
@@ -13,7 +15,13 @@ const EXAMPLE: &str = include_str!("../../symphony.example.toml");
 #[derive(Debug, Subcommand)]
 pub(crate) enum ConfigCommand {
     /// Check the configuration, and print the source of each key; exit code 78 with all errors
-    Check(InspectOptions),
+    Check {
+        #[command(flatten)]
+        inspect: InspectOptions,
+        /// Also try the role's servers, or else all configured ones, and leave nothing there; exit code 1 with what to change
+        #[arg(long)]
+        connect: bool,
+    },
     /// Print the effective configuration, without its secrets
     Show(InspectOptions),
     /// Print a configuration file with all keys and their defaults
@@ -43,7 +51,11 @@ pub(crate) fn run(command: &ConfigCommand, sources: &Sources) -> ExitCode {
             Ok(text) => output::print(&text),
             Err(error) => output::fail(error),
         },
-        ConfigCommand::Check(_) | ConfigCommand::Example => output::print(&summary(&loaded)),
+        ConfigCommand::Check { inspect, connect: true } => {
+            output::print(&summary(&loaded));
+            connect::run(&loaded, inspect.role)
+        }
+        ConfigCommand::Check { .. } | ConfigCommand::Example => output::print(&summary(&loaded)),
     }
 }
 

@@ -15,6 +15,7 @@ use tokio::runtime;
 use url::Url;
 
 use crate::{
+    dev::running::RunningDev,
     options::Options,
     output::{self, one_line},
 };
@@ -24,7 +25,7 @@ use crate::{
 pub(crate) struct ManagerTarget {
     #[command(flatten)]
     pub(crate) options: Options,
-    /// Base URL of the manager [default: this machine, at manager.listen]
+    /// Base URL of the manager [default: `symphony dev` in this folder, or this machine at manager.listen]
     #[arg(long, value_name = "URL")]
     url: Option<Url>,
     /// Print the answer as JSON
@@ -62,9 +63,11 @@ pub(super) fn run<T: Serialize>(
     text: impl FnOnce(&T) -> String,
 ) -> ExitCode {
     with_config(sources, async |config| {
-        let url = options.url.as_ref().map_or_else(|| config.local_url(config.manager.listen), base_url);
+        let dev = RunningDev::find(config);
+        let url = options.url.as_ref().map(base_url).or_else(|| dev.as_ref()?.manager.clone());
+        let url = url.unwrap_or_else(|| config.local_url(config.manager.listen));
         // Without a token, the manager answers that it needs one.
-        let client = WebClient::with_tls(&config.tls.client()?, config.api.bearer().ok())?;
+        let client = WebClient::with_tls(&config.tls.client()?, RunningDev::bearer_for(&url, dev, config))?;
         print_answer(options.json, &request(&client, &url).await.map_err(RequestError::at(&url))?, text)
     })
 }
@@ -130,5 +133,6 @@ mod tests {
     #[test]
     fn text_from_outside_cannot_control_the_terminal() {
         assert_eq!(one_line("a\u{1b}[2Jb\nc"), "a\u{fffd}[2Jb\u{fffd}c");
+        assert_eq!(one_line("a\u{202e}b"), "a\\u202eb");
     }
 }

@@ -1,11 +1,11 @@
 //! Requests to any node of a cluster, and through it to the leader.
 
-use std::{collections::BTreeSet, fs, path::Path, process::ExitCode, time::Duration};
+use std::{collections::BTreeSet, process::ExitCode, time::Duration};
 
 use clap::Args;
 use futures_util::{StreamExt as _, stream::FuturesUnordered};
 use serde::de::IgnoredAny;
-use symphony_adapters::http::{Bearer, ClientError, WebClient};
+use symphony_adapters::http::{ClientError, WebClient};
 use symphony_cluster::election::leader_search::LeaderSearch;
 use symphony_config::{Config, Sources};
 use symphony_model::api::Members;
@@ -14,10 +14,7 @@ use url::Url;
 
 use super::manager::{RequestError, base_url, print_answer, with_config};
 use crate::{
-    dev::{
-        options::DATA_FOLDER,
-        plan::{TOKEN_FILE, URLS_FILE},
-    },
+    dev::running::RunningDev,
     options::Options,
     output::{complain, one_line},
 };
@@ -65,17 +62,13 @@ impl NodeTarget {
         command: impl AsyncFnOnce(&WebClient, &str) -> Result<ExitCode, RequestError>,
     ) -> ExitCode {
         with_config(sources, async |config| {
-            let (tls, bearer) = (config.tls.client()?, config.api.bearer().ok());
-            // A command that is configured for a cluster must never reach `dev` instead.
-            let (dev_urls, dev_bearer) =
-                find_dev().filter(|_| bearer.is_none() && config.node.members.is_empty()).unzip();
-            let dev_urls = dev_urls.unwrap_or_default();
+            let (tls, dev) = (config.tls.client()?, RunningDev::find(config));
+            let dev_urls = dev.as_ref().map(|dev| dev.nodes.as_slice()).unwrap_or_default();
             let url = match &self.url {
                 Some(url) => base_url(url),
-                None => find_node(&WebClient::with_tls(&tls, None)?, config, &dev_urls).await?,
+                None => find_node(&WebClient::with_tls(&tls, None)?, config, dev_urls).await?,
             };
-            let bearer = if dev_urls.contains(&url) { dev_bearer } else { bearer };
-            command(&WebClient::with_tls(&tls, bearer)?, &url).await
+            command(&WebClient::with_tls(&tls, RunningDev::bearer_for(&url, dev, config))?, &url).await
         })
     }
 }
@@ -104,12 +97,6 @@ async fn find_node(client: &WebClient, config: &Config, dev_urls: &[String]) -> 
         }
     }
     Err(RequestError::NoNode(tried))
-}
-
-/// Returns the URLs and the token of the latest `symphony dev` in the working directory.
-fn find_dev() -> Option<(Vec<String>, Bearer)> {
-    let read = |name| fs::read_to_string(Path::new(DATA_FOLDER).join(name)).ok();
-    Some((read(URLS_FILE)?.lines().map(str::to_owned).collect(), Bearer::new(&read(TOKEN_FILE)?).ok()?))
 }
 
 /// Returns the leader's list of members, or else the list of the node that was asked.

@@ -10,8 +10,8 @@ use std::{
 use super::DevError;
 
 /// Prefixes of the names that `dev` uses in the folder.
-const OWN_NAMES: [&str; 8] =
-    ["api.token", "cluster.keys", "ftp", "mail", "node-", "queue.db", "scraper", "symphony.db"];
+const OWN_NAMES: [&str; 9] =
+    ["api.token", "cluster.keys", "ftp", "mail", "manager-url", "node-", "queue.db", "scraper", "symphony.db"];
 /// The databases. If one is deleted, everything written to it is lost.
 const DATABASES: [&str; 2] = ["symphony.db", "queue.db"];
 /// Time between checks.

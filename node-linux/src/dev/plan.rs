@@ -26,9 +26,11 @@ const NODES: [u16; 3] = [1, 2, 3];
 const FTP_EVERY: Duration = Duration::from_secs(1);
 
 /// File in the data folder with the API token of this run.
-pub(crate) const TOKEN_FILE: &str = "api.token";
+pub(super) const TOKEN_FILE: &str = "api.token";
 /// File in the data folder with the URLs of the web nodes, one on each line, for commands such as `symphony status`.
-pub(crate) const URLS_FILE: &str = "node-urls";
+pub(super) const URLS_FILE: &str = "node-urls";
+/// File in the data folder with the base URL of the manager.
+pub(super) const MANAGER_FILE: &str = "manager-url";
 
 /// Default time between price changes, which is short for the demonstration.
 const PRICE_CHANGE_EVERY: Duration = Duration::from_secs(20);
@@ -141,6 +143,7 @@ impl Plan {
     pub(super) fn write_token(&self) -> Result<(), DevError> {
         let unusable = |source| DevError::Data { folder: self.data.clone(), source };
         write_secret(&self.data.join(URLS_FILE), &self.config.manager.web.join("\n")).map_err(unusable)?;
+        write_secret(&self.data.join(MANAGER_FILE), &format!("http://{}", self.addresses.manager)).map_err(unusable)?;
         write_secret(&self.token_file, self.config.api.token.expose()).map_err(unusable)
     }
 }

@@ -175,6 +175,9 @@ async fn beside_dev_the_commands_need_no_options() {
     assert!(succeed("history").await.contains(text(&change["reason"])));
     assert!(succeed("record --out dev.json").await.contains("3 of 3 nodes"));
     assert!(succeed("replay dev.json").await.contains("request to take over"));
+    for command in ["dlq ls", "mail ls", "files ls"] {
+        succeed(command).await;
+    }
     let is_idle = |status: &String| status.contains("Queue    0 waiting") && status.contains("letters 0, files 0");
     until("the pipeline", async || success(run(folder.path(), "status")).filter(is_idle)).await;
 
