@@ -10,8 +10,6 @@ spec:
   ordinals: { start: 1 }
   # Start all pods together, because an election needs a majority. Updates still replace one pod at a time.
   podManagementPolicy: Parallel
-  # Lets an updated pod hear from the leader before the next pod stops.
-  minReadySeconds: 10
   selector: { matchLabels: { app: web } }
   template:
     metadata: { labels: { app: web, symphony: role } }
@@ -50,7 +48,13 @@ spec:
             - { name: http, containerPort: 8080 }
             - { name: election, containerPort: 7400, protocol: UDP }
           livenessProbe: { httpGet: { path: /healthz, port: http, scheme: HTTPS }, periodSeconds: 10, timeoutSeconds: 5 }
-          readinessProbe: { httpGet: { path: /readyz, port: http, scheme: HTTPS }, periodSeconds: 3, timeoutSeconds: 3 }
+          readinessProbe:
+            httpGet: { path: /readyz, port: http, scheme: HTTPS }
+            periodSeconds: 3
+            timeoutSeconds: 3
+            # A new pod has a new address. The other voters miss it until the cluster's DNS cache expires (30 s) and they
+            # look again. Updates and drains must not stop the next voter before that. The pod works meanwhile.
+            initialDelaySeconds: 40
           resources: { requests: { cpu: 100m, memory: 64Mi }, limits: { memory: 192Mi } }
           securityContext:
             allowPrivilegeEscalation: false

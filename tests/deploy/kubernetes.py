@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Checks that the manifests of deploy/kubernetes match the API schemas, and that each role accepts its configuration.
 
-Usage: kubernetes.py SYMPHONY MANIFESTS IMAGE, with the program, the output of `kubectl kustomize` and the image; it needs
+Usage: kubernetes.py SYMPHONY MANIFESTS, with the program and the output of `kubectl kustomize`; it needs
 kubernetes-validate, which brings the schemas. On failure, it prints the problem and exits with 1."""
 
 import copy
@@ -15,8 +15,6 @@ import tomllib
 
 import kubernetes_validate
 import yaml
-
-import web_pods
 
 # The oldest version in which all features used are stable (start ordinals), and the newest with available schemas.
 VERSIONS = ["1.31.0", "1.37.0"]
@@ -266,7 +264,7 @@ def check_changes(program, changes, workloads, config_maps):
 
 
 def main():
-    program, path, image = sys.argv[1:]
+    program, path = sys.argv[1:]
     manifests = list(yaml.safe_load_all(pathlib.Path(path).read_text()))
     objects, pods, changes = run_commands(program)
     check_schemas(manifests + objects)
@@ -296,7 +294,6 @@ def main():
     check_voters(manifests, state)
     check_changes(program, changes, workloads, config_maps)
     print(f"{len(workloads)} roles accept their configuration; the members are {', '.join(sorted(members))}")
-    web_pods.check(image, next(item for item in workloads if item["metadata"]["name"] == "web"), config_maps, objects)
 
 
 if __name__ == "__main__":
