@@ -221,3 +221,17 @@ tests:
           - *expired
           - exp_labels: { severity: warning, instance: "web1:8080", certificate: own }
             exp_annotations: { summary: "A certificate of web1:8080 (own) has at most 30 days left. Its log names the file." }
+
+  - name: a ready manager fails at its mail server
+    interval: 1m
+    input_series:
+      - { series: 'symphony_ready{instance="manager:8000"}', values: 1x30 }
+      - { series: 'symphony_dependency_up{instance="manager:8000", dependency="mail"}', values: 1 0x29 }
+      - { series: 'symphony_dependency_up{instance="manager:8000", dependency="ftp"}', values: 0x5 1x24 }
+    alert_rule_test:
+      - { eval_time: 15m, alertname: SideTaskFails }
+      - eval_time: 17m
+        alertname: SideTaskFails
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: "manager:8000", dependency: mail }
+            exp_annotations: { summary: "manager:8000 fails at its mail server. Its /readyz says why." }

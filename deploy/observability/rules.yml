@@ -101,6 +101,12 @@ groups:
         labels: { severity: warning }
         annotations: { summary: "A file can never be stored: symphony files ls." }
 
+      - alert: SideTaskFails
+        expr: symphony_dependency_up{dependency=~"ftp|mail"} == 0 and on (instance) symphony_ready == 1
+        for: 15m
+        labels: { severity: warning }
+        annotations: { summary: "{{ $labels.instance }} fails at its {{ $labels.dependency }} server. Its /readyz says why." }
+
       - alert: MailsDead
         # increase() would miss the first event, because the counter does not exist before it.
         expr: sum(symphony_manager_mails_total{outcome="dead"}) - (sum(symphony_manager_mails_total{outcome="dead"} offset 1h) or vector(0)) > 0

@@ -48,6 +48,7 @@ const RUNNERS: &[(&str, &str, Runner)] = &[
     ("docs/messages.md", "", Here(&[], reader::reads_a_report)),
     ("docs/performance.md", "", Scripts(&[".ci/steps/throughput"])),
     ("docs/scraping.md", "", Here(&["curl"], reader::tracks_prices)),
+    ("docs/servers.md", "", Here(&[], reader::tries_servers)),
     ("docs/debian.md", "", Scripts(&["tests/debian/boot", "tests/debian/package"])),
     // The test `exec` runs this example of `--help`.
     ("docs/exec.md", "", Scripts(&["node-linux/src/cli/exec.rs"])),

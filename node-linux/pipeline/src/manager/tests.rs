@@ -3,6 +3,7 @@
 mod flow;
 mod given_up;
 mod leader;
+mod side_tasks;
 mod traffic;
 
 use std::{collections::BTreeMap, io, net::SocketAddr, path::PathBuf, sync::Arc, time::Duration};

@@ -106,6 +106,19 @@ pub(crate) fn tries_it(sections: &[Section]) {
     });
 }
 
+/// Runs the command with files in the place of servers. It must try each, and create none.
+pub(crate) fn tries_servers(sections: &[Section]) {
+    let place = Place::new();
+    let settings = "broker.url = 'sqlite:data/queue.db'\ndatabase.url = 'sqlite:data/symphony.db'\n\
+                    mail = { url = 'file:data/mails', to = ['ann@example.org'] }";
+    fs::write(place.path("symphony.toml"), settings).unwrap();
+    let printed = place.run(&sections[0].commands.join("\n"));
+    for section in ["[broker]", "[database]", "[mail]"] {
+        assert!(printed.contains(&format!("\n{section}\n  ")), "{printed}");
+    }
+    assert!(!printed.contains("[ftp]") && !place.path("data").exists(), "{printed}");
+}
+
 /// Runs the commands with the demonstration shop in the place of `shop.example`. Each `dev` must store a price.
 pub(crate) fn tracks_prices(sections: &[Section]) {
     let (place, port) = (Place::new(), free_port());
