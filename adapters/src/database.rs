@@ -7,6 +7,8 @@
 
 #[doc(hidden)]
 pub mod check;
+mod connection;
+mod connector;
 mod cursor;
 mod dead_files;
 mod dialect;
@@ -18,18 +20,29 @@ mod ledger;
 mod lock;
 mod mails;
 mod migrations;
+mod obstacle;
 mod open;
+mod pool;
+mod postgres;
 mod retention;
 mod search;
 mod session;
+mod sqlite;
 mod status;
 mod trace;
 mod value;
+mod writable;
 mod write;
 
-use std::{fmt, time::Duration};
+use std::{
+    fmt,
+    sync::{Arc, atomic::AtomicBool},
+    time::Duration,
+};
 
-use self::dialect::Dialect;
+#[doc(hidden)]
+pub use self::postgres::PostgresUrl;
+use self::{dialect::Dialect, pool::Pool};
 pub use self::{error::DatabaseError, lock::Lock};
 pub use crate::compat::names::database::*;
 pub use crate::records::{
@@ -42,8 +55,10 @@ use crate::tls::Tls;
 /// A pool of connections to the shared database. Cheap to clone.
 #[derive(Clone)]
 pub struct Database {
-    pool: sqlx::AnyPool,
+    pool: Arc<Pool>,
     dialect: &'static Dialect,
+    /// Whether commits waited for a standby at the latest health check.
+    commits_wait: Arc<AtomicBool>,
     /// Name of the cluster whose leaders write.
     cluster: String,
     /// Digest of the members that it began with.
@@ -60,6 +75,8 @@ impl fmt::Debug for Database {
 impl Database {
     /// Opens a database (`sqlite:PATH` or `postgres://…`) and updates its schema.
     ///
+    /// A URL of PostgreSQL has the forms of libpq. Of several hosts, the one that accepts writes is used.
+    ///
     /// # Errors
     /// [`DatabaseError::Unavailable`] if the server does not answer: try again. [`DatabaseError::Invalid`] for a URL or
     /// a schema that cannot be used.
@@ -67,8 +84,8 @@ impl Database {
         open::open(url, None).await
     }
 
-    /// As [`Database::open`]. If the URL has `sslmode=verify-full` or `verify-ca`, but no `sslrootcert`, the
-    /// certificate authorities of `tls` are trusted in addition to Mozilla's.
+    /// As [`Database::open`]. If the URL has `sslmode=verify-full`, `verify-ca` or `require`, but no `sslrootcert`, the
+    /// server needs a certificate from an authority that `tls` names.
     ///
     /// # Errors
     /// As [`Database::open`].
@@ -89,7 +106,14 @@ impl Database {
     /// # Errors
     /// [`DatabaseError::Unavailable`].
     pub async fn ping(&self) -> Result<(), DatabaseError> {
-        status::ping(self).await
+        self.why_unwritable().await.map(drop)
+    }
+
+    /// Returns whether the database is a SQLite file.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn is_sqlite(&self) -> bool {
+        self.dialect.is_sqlite()
     }
 
     /// Raises the fence to the token of a new leader. From then on, older leaders cannot write.

@@ -7,6 +7,10 @@ pub(super) struct Dialect {
     pub(super) connection_setup: &'static str,
     /// Settings of the connection that runs migrations.
     pub(super) migration_setup: &'static str,
+    /// Returns a row if the table `$1` exists where a migration would create it.
+    pub(super) has_table: &'static str,
+    /// Replaces the pulse by a random value.
+    pub(super) renew_pulse: &'static str,
     /// Begins a transaction that may write.
     pub(super) begin: &'static str,
     /// Adds the token of term `$2` and holder `$3` to the transaction, and locks the fence of resource `$1` until the
@@ -49,6 +53,10 @@ pub(super) enum TextIndex {
 }
 
 impl Dialect {
+    pub(super) fn is_sqlite(&self) -> bool {
+        std::ptr::eq(self, &SQLITE)
+    }
+
     /// Returns the condition that an item has a field. `field` is the placeholder of its name.
     pub(super) fn has_field(&self, field: &str) -> String {
         self.has_field.replace("$FIELD", field)
@@ -66,6 +74,8 @@ pub(super) static SQLITE: Dialect = Dialect {
     connection_setup: "PRAGMA busy_timeout = 5000; PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL; \
                        PRAGMA foreign_keys = ON; PRAGMA temp_store = MEMORY",
     migration_setup: "PRAGMA busy_timeout = 30000",
+    has_table: "SELECT 1 FROM sqlite_schema WHERE type = 'table' AND name = $1",
+    renew_pulse: "UPDATE _sqlx_pulse SET pulse = hex(randomblob(16))",
     // IMMEDIATE takes the write lock at once, so that nothing changes between a check and the commit.
     begin: "BEGIN IMMEDIATE",
     take_token: "INSERT INTO token (term, holder) SELECT term, holder FROM fence \
@@ -98,12 +108,16 @@ pub(super) static POSTGRES: Dialect = Dialect {
     // - TCP keepalives free the locks of a machine that has lost its network after half a minute. Linux's default is
     //   two hours.
     // - `force_custom_plan`: the best plan of a search depends on its words.
+    // - `standard_conforming_strings`: a backslash in a literal is a backslash, as in SQLite.
     connection_setup: "SET idle_in_transaction_session_timeout = '5s'; SET lock_timeout = '10s'; \
                        SET statement_timeout = '15s'; SET default_transaction_isolation = 'read committed'; \
                        SET tcp_keepalives_idle = 15; SET tcp_keepalives_interval = 5; SET tcp_keepalives_count = 3; \
                        SELECT set_config(name, '20s', false) FROM pg_settings WHERE name = 'transaction_timeout'; \
-                       SET plan_cache_mode = force_custom_plan",
-    migration_setup: "SET lock_timeout = '30s'; SET statement_timeout = 0; SET client_min_messages = 'warning'",
+                       SET plan_cache_mode = force_custom_plan; SET standard_conforming_strings = on",
+    migration_setup: "SET lock_timeout = '30s'; SET statement_timeout = 0; SET client_min_messages = 'warning'; \
+                      SELECT set_config(name, '0', false) FROM pg_settings WHERE name = 'transaction_timeout'",
+    has_table: "SELECT 1::bigint FROM pg_tables WHERE schemaname = current_schema() AND tablename = $1",
+    renew_pulse: "UPDATE _sqlx_pulse SET pulse = gen_random_uuid()",
     begin: "BEGIN",
     // FOR SHARE blocks promotions until the transaction ends. FOR KEY SHARE would not, because they change no key.
     take_token: "SELECT CAST(EXTRACT(EPOCH FROM clock_timestamp()) * 1000 AS BIGINT) \

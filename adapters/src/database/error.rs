@@ -3,7 +3,7 @@
 use sqlx::{migrate::MigrateError, postgres::PgDatabaseError, sqlite::SqliteError};
 use thiserror::Error;
 
-use super::Leader;
+use super::{Leader, obstacle::Obstacle, postgres::requirements};
 use crate::tls::Refusal;
 
 /// An error of the database.
@@ -24,17 +24,6 @@ pub enum DatabaseError {
     Invalid(String),
 }
 
-impl DatabaseError {
-    /// Adds the path of a SQLite file to the message.
-    pub(super) fn with_file(self, file: Option<&str>) -> Self {
-        match (self, file) {
-            (Self::Unavailable(reason), Some(file)) => Self::Unavailable(format!("{file}: {reason}")),
-            (Self::Invalid(reason), Some(file)) => Self::Invalid(format!("{file}: {reason}")),
-            (error, _) => error,
-        }
-    }
-}
-
 fn successor(leader: Option<&Leader>) -> String {
     leader.map_or_else(String::new, |Leader { token, .. }| format!(" by node {} in term {}", token.holder, token.term))
 }
@@ -50,26 +39,66 @@ impl From<sqlx::Error> for DatabaseError {
     }
 }
 
-/// Converts an error of opening the database, which may have an invalid URL.
-pub(super) fn on_open(error: &sqlx::Error) -> DatabaseError {
-    match cause(error) {
-        Cause::Request | Cause::Setup => DatabaseError::Invalid(message(error)),
-        Cause::Temporary => DatabaseError::Unavailable(message(error)),
+impl From<sqlx::Error> for Obstacle {
+    fn from(error: sqlx::Error) -> Self {
+        on_open(&error)
     }
 }
 
-/// Converts an error of the migrations.
-pub(super) fn on_migrate(error: &MigrateError) -> DatabaseError {
-    match error {
-        MigrateError::Execute(cause) | MigrateError::ExecuteMigration(cause, _) => match on_open(cause) {
-            DatabaseError::Unavailable(_) => DatabaseError::Unavailable(error.to_string()),
-            _ => DatabaseError::Invalid(error.to_string()),
-        },
-        MigrateError::VersionMissing(version) => DatabaseError::Invalid(format!(
-            "a later version of Symphony has changed this database (migration {version}): run that version"
-        )),
-        _ => DatabaseError::Invalid(error.to_string()),
+impl From<MigrateError> for Obstacle {
+    fn from(error: MigrateError) -> Self {
+        match &error {
+            MigrateError::Execute(cause) => on_open(cause),
+            MigrateError::ExecuteMigration(cause, version) => on_open(cause).at(format_args!("migration {version}")),
+            MigrateError::VersionMissing(version) => {
+                Self::lasting(format!("a later version of Symphony has changed this database (migration {version})"))
+                    .with_remedy("run that version, or use another database if this one belongs to another program")
+            }
+            MigrateError::VersionMismatch(_) => Self::lasting(error.to_string())
+                .with_remedy("use another database or schema if this one belongs to another program"),
+            _ => Self::lasting(error.to_string()),
+        }
     }
+}
+
+/// Converts an error of a migration, and says which right or extension of PostgreSQL is missing.
+pub(super) fn on_migration(error: MigrateError) -> Obstacle {
+    let (code, version) = match &error {
+        MigrateError::Execute(cause) => (sqlstate(cause), None),
+        MigrateError::ExecuteMigration(cause, version) => (sqlstate(cause), Some(*version)),
+        _ => (None, None),
+    };
+    let remedy = match (code, version) {
+        // Hosted servers refuse extensions with various codes. 58P01: its file is missing. P0001: a trigger objects.
+        (Some(code), Some(requirements::TEXT_INDEX_MIGRATION))
+            if matches!(code, "58P01" | "P0001") || !matches!(postgres(code), Cause::Temporary) =>
+        {
+            requirements::TEXT_INDEX_REMEDY
+        }
+        // Insufficient privilege, and no schema to create in.
+        (Some("42501" | "3F000"), _) => requirements::MIGRATION_REMEDY,
+        _ => return error.into(),
+    };
+    Obstacle::lasting(Obstacle::from(error).problem).at("cannot update the schema").with_remedy(remedy)
+}
+
+/// Converts an error of opening the database, which may have an invalid URL.
+fn on_open(error: &sqlx::Error) -> Obstacle {
+    let remedy = match sqlstate(error) {
+        Some("28000" | "28P01") => {
+            Some("check the user and the password in database.url, and the server's pg_hba.conf")
+        }
+        Some("3D000") => Some("create the database, or correct its name in database.url"),
+        Some("42501") => Some("grant this account that right"),
+        _ => None,
+    };
+    let is_temporary = matches!(cause(error), Cause::Temporary);
+    Obstacle { problem: message(error), remedy: remedy.map(str::to_owned), is_temporary }
+}
+
+/// Returns the code of an error of PostgreSQL.
+fn sqlstate(error: &sqlx::Error) -> Option<&str> {
+    Some(error.as_database_error()?.try_downcast_ref::<PgDatabaseError>()?.code())
 }
 
 /// Returns the message. For a refused certificate, it says what to do.
@@ -170,7 +199,7 @@ mod tests {
     fn lost_access_is_invalid_at_the_start_and_temporary_later() {
         assert!(matches!(postgres("28P01"), Cause::Setup));
         assert!(matches!(postgres("42P01"), Cause::Setup));
-        assert!(matches!(on_open(&sqlx::Error::Configuration("scheme".into())), DatabaseError::Invalid(_)));
+        assert!(matches!(on_open(&sqlx::Error::Configuration("scheme".into())).into(), DatabaseError::Invalid(_)));
         assert!(matches!(sqlx::Error::PoolTimedOut.into(), DatabaseError::Unavailable(_)));
     }
 }

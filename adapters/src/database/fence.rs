@@ -13,6 +13,7 @@ use super::{
 pub(super) async fn promote(database: &Database, leader: &Leader, mail: MailText) -> Result<(), DatabaseError> {
     let term = value::integer(leader.token.term)?;
     let now_ms = database.dialect.now_ms;
+    database.refuse_if_commits_wait().await?;
     let mut session = database.session().await?;
     session.begin(database.dialect.begin).await?;
     let own = format!("{}/{:08x}", database.cluster, database.origin);

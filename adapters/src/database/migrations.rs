@@ -14,11 +14,14 @@
 use std::borrow::Cow;
 
 use sqlx::{
-    AnyConnection, AssertSqlSafe, SqlSafeStr as _,
-    migrate::{Migrate as _, MigrateError, Migration, MigrationType, Migrator},
+    AssertSqlSafe, SqlSafeStr as _,
+    migrate::{AppliedMigration, MigrateError, Migration, MigrationType},
 };
 
-use super::dialect::Dialect;
+use super::{connection::Connection, dialect::Dialect, error, obstacle::Obstacle, postgres::requirements};
+
+/// The table in which sqlx notes migrations.
+const BASE_TABLE: &str = "_sqlx_migrations";
 
 /// The last migration that is noted in sqlx's own table.
 const BASE_LAST: i64 = 14;
@@ -71,43 +74,109 @@ pub(super) const POSTGRES: &[Embedded] = &[
     (19, "recipients", include_str!("../../migrations/postgres/0019_recipients.sql")),
 ];
 
-/// Runs the migrations that are missing. The caller holds the lock and a transaction.
-pub(super) async fn run(
-    migrations: &[Embedded],
-    dialect: &Dialect,
-    connection: &mut AnyConnection,
-) -> Result<(), MigrateError> {
-    let mut base = migrator(migrations.iter().filter(|(version, ..)| *version <= BASE_LAST));
-    let mut additions = migrator(migrations.iter().filter(|(version, ..)| *version > BASE_LAST));
-    additions.dangerous_set_table_name(ADDITIONS_TABLE);
-    additions.set_ignore_missing(true);
+/// The migrations that a database lacks.
+pub(super) struct Plan {
+    pub(super) missing: Vec<Migration>,
+    /// The last migration in [`BASE_TABLE`].
+    base_last: Option<i64>,
+}
 
-    connection.ensure_migrations_table(&base.table_name).await?;
-    let applied = connection.list_applied_migrations(&base.table_name).await?;
-    let predates_retention = applied.iter().map(|applied| applied.version).max().is_some_and(|last| last < RETENTION);
-    for migrator in [&mut base, &mut additions] {
-        migrator.set_locking(false).run_direct(None, connection, false).await?;
+impl Plan {
+    /// Compares the database with the `embedded` migrations. It only reads, unlike sqlx's `Migrator`, which needs the
+    /// right to create tables even if there is nothing to do.
+    pub(super) async fn read(
+        connection: &mut Connection,
+        dialect: &Dialect,
+        embedded: &[Embedded],
+    ) -> Result<Self, Obstacle> {
+        let base = applied(connection, dialect, BASE_TABLE).await?;
+        let additions = applied(connection, dialect, ADDITIONS_TABLE).await?;
+        let is_known = |version| version <= BASE_LAST && embedded.iter().any(|known| known.0 == version);
+        if let Some(unknown) = base.iter().find(|applied| !is_known(applied.version)) {
+            return Err(MigrateError::VersionMissing(unknown.version).into());
+        }
+        let mut missing = Vec::new();
+        for migration in embedded.iter().map(migration) {
+            match base.iter().chain(&additions).find(|applied| applied.version == migration.version) {
+                Some(applied) if applied.checksum == migration.checksum => {}
+                Some(_) => return Err(MigrateError::VersionMismatch(migration.version).into()),
+                None => missing.push(migration),
+            }
+        }
+        Ok(Self { missing, base_last: base.iter().map(|applied| applied.version).max() })
     }
-    if predates_retention {
+
+    /// Returns whether no migration has run on the database.
+    pub(super) fn is_new(&self) -> bool {
+        self.base_last.is_none()
+    }
+}
+
+/// Begins a transaction, and runs the missing migrations in it. Only one process does so at a time: on PostgreSQL by
+/// sqlx's advisory lock, which ends with the connection, and on SQLite by the transaction.
+pub(super) async fn run_uncommitted(
+    connection: &mut Connection,
+    dialect: &Dialect,
+    embedded: &[Embedded],
+) -> Result<(), Obstacle> {
+    connection.script(dialect.migration_setup).await?;
+    connection.migrator()?.lock().await?;
+    connection.begin(dialect.begin).await?;
+    // Another process may have run them meanwhile.
+    let plan = Plan::read(connection, dialect, embedded).await?;
+    for migration in &plan.missing {
+        let table = if migration.version <= BASE_LAST { BASE_TABLE } else { ADDITIONS_TABLE };
+        connection.migrator()?.ensure_migrations_table(table).await.map_err(error::on_migration)?;
+        if !dialect.is_sqlite() && migration.version == requirements::TEXT_INDEX_MIGRATION {
+            connection.script(requirements::FIND_TEXT_INDEX).await?;
+        }
+        connection.migrator()?.apply(table, migration).await.map_err(error::on_migration)?;
+    }
+    if plan.base_last.is_some_and(|last| last < RETENTION) {
         let insert = format!("INSERT INTO _sqlx_retention_start (at_ms) SELECT {}", dialect.now_ms);
-        sqlx::raw_sql(AssertSqlSafe(insert)).execute(connection).await?;
+        connection.query(sqlx::query(AssertSqlSafe(insert))).await?;
     }
     Ok(())
 }
 
-fn migrator<'a>(migrations: impl IntoIterator<Item = &'a Embedded>) -> Migrator {
-    let migrations = migrations.into_iter().map(|(version, description, statements)| {
-        let (description, statements) = (Cow::Borrowed(*description), statements.into_sql_str());
-        Migration::new(*version, description, MigrationType::Simple, statements, false)
-    });
-    Migrator::with_migrations(migrations.collect())
+/// Returns the names of all tables that the migrations create.
+pub(super) fn tables(embedded: &[Embedded]) -> impl Iterator<Item = &'static str> {
+    let definitions = embedded.iter().flat_map(|(_, _, statements)| statements.split("CREATE TABLE ").skip(1));
+    let names = definitions.filter_map(|text| text.trim_start_matches("IF NOT EXISTS ").split([' ', '(', '\n']).next());
+    names.chain([BASE_TABLE, ADDITIONS_TABLE])
+}
+
+/// Returns the migrations that a table notes; none if the table does not exist.
+async fn applied(
+    connection: &mut Connection,
+    dialect: &Dialect,
+    table: &'static str,
+) -> Result<Vec<AppliedMigration>, Obstacle> {
+    if !connection.query(sqlx::query(dialect.has_table).bind(table)).await?.has_rows() {
+        return Ok(Vec::new());
+    }
+    let migrator = connection.migrator()?;
+    match migrator.dirty_version(table).await? {
+        Some(version) => Err(MigrateError::Dirty(version).into()),
+        None => Ok(migrator.list_applied_migrations(table).await?),
+    }
+}
+
+fn migration(&(version, description, statements): &Embedded) -> Migration {
+    Migration::new(version, Cow::Borrowed(description), MigrationType::Simple, statements.into_sql_str(), false)
 }
 
 #[cfg(test)]
 mod tests {
     use std::path::Path;
 
+    use sqlx::migrate::Migrator;
+
     use super::*;
+
+    fn migrator(embedded: &[Embedded]) -> Migrator {
+        Migrator::with_migrations(embedded.iter().map(migration).collect())
+    }
 
     fn identities(migrator: &Migrator) -> Vec<(i64, String, String)> {
         let identity = |migration: &Migration| {

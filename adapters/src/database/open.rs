@@ -1,174 +1,107 @@
 //! Opening a database: reads the URL, runs the migrations and makes the pool of connections.
 
-use std::{
-    path::{Path, PathBuf},
-    time::Duration,
-};
+use std::{path::Path, sync::Arc, time::Duration};
 
-use sqlx::{
-    AnyConnection, AssertSqlSafe, Connection,
-    any::{AnyConnectOptions, AnyPoolOptions},
-    migrate::Migrate as _,
-};
 use tokio::time::{Instant, sleep, timeout};
-use url::Url;
 
 use super::{
     Database, DatabaseError,
-    dialect::{Dialect, POSTGRES, SQLITE},
-    error,
-    migrations::{self, Embedded},
+    connection::Connection,
+    connector::Connector,
+    migrations::{self, Plan},
+    obstacle::Obstacle,
+    pool::Pool,
+    postgres::requirements,
 };
 
-/// Longest wait for a connection.
-const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
+/// Longest wait for each step before and after the migrations.
+const STEP_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// Longest wait for the migrations, including those that other nodes run at the same time.
-const MIGRATE_TIMEOUT: Duration = Duration::from_secs(120);
+/// Time between two reports on migrations that are still running.
+const PROGRESS_EVERY: Duration = Duration::from_secs(10);
 
-/// Pause between two attempts to open a SQLite file that another connection is creating.
-const BUSY_PAUSE: Duration = Duration::from_millis(20);
+/// Longest time without a sign that the server still runs the migrations.
+const SILENCE_MAX: Duration = Duration::from_secs(120);
 
-/// Most connections to PostgreSQL. Three web nodes stay far below the server's default limit of 100.
-const CONNECTIONS_MAX_POSTGRES: u32 = 10;
-
-/// Most connections to SQLite. One writes while the others read.
-const CONNECTIONS_MAX_SQLITE: u32 = 4;
+/// Longest time for the migrations. An index of a large table takes hours, and a second attempt is no faster.
+const MIGRATE_TIMEOUT: Duration = Duration::from_secs(24 * 60 * 60);
 
 pub(super) async fn open(url: &str, ca: Option<&Path>) -> Result<Database, DatabaseError> {
+    // Programs that open an `AnyConnection` beside this adapter rely on it.
     sqlx::any::install_default_drivers();
-    // SQLite's errors do not name the file.
-    let file = url.strip_prefix("sqlite:");
-    let (dialect, migrations, connections_max, url) = if let Some(path) = file {
-        (&SQLITE, migrations::SQLITE, CONNECTIONS_MAX_SQLITE, sqlite_url(path).await?)
-    } else if url.starts_with("postgres://") || url.starts_with("postgresql://") {
-        (&POSTGRES, migrations::POSTGRES, CONNECTIONS_MAX_POSTGRES, postgres_url(url, ca)?)
-    } else {
-        return Err(DatabaseError::Invalid("the URL must start with sqlite: or postgres://".into()));
-    };
-    let options: AnyConnectOptions = url.parse().map_err(|error| error::on_open(&error))?;
-
-    let connection = connect(&options, dialect).await.map_err(|error| error.with_file(file))?;
-    match timeout(MIGRATE_TIMEOUT, migrate(connection, dialect, migrations)).await {
-        Ok(result) => result.map_err(|error| error.with_file(file))?,
-        Err(_) => {
-            return Err(DatabaseError::Unavailable(format!(
-                "the migrations did not finish within {MIGRATE_TIMEOUT:?}"
-            )));
+    let connector = Connector::new(url, ca)?;
+    match &connector {
+        Connector::Sqlite(file) => file.create_folder().await?,
+        Connector::Postgres(servers) => {
+            for parameter in &servers.url.ignored {
+                tracing::warn!(parameter, "this parameter of database.url has no effect");
+            }
         }
     }
-
-    let pool = AnyPoolOptions::new()
-        .max_connections(connections_max)
-        .acquire_timeout(CONNECT_TIMEOUT)
-        .after_connect(move |connection, _| {
-            Box::pin(async move {
-                sqlx::raw_sql(AssertSqlSafe(dialect.connection_setup)).execute(connection).await?;
-                Ok(())
-            })
-        })
-        .connect_lazy_with(options);
-    Ok(Database { pool, dialect, cluster: String::new(), origin: 0 })
+    let (mut connection, _) = Box::pin(connector.connect()).await?;
+    let (dialect, commits_wait) = (connector.dialect(), Arc::default());
+    let database = Database { pool: Pool::new(connector), dialect, commits_wait, cluster: String::new(), origin: 0 };
+    let prepared = Box::pin(prepare(&database, &mut connection)).await;
+    // After the timeout, the socket is closed without a word to the server.
+    let _ = timeout(STEP_TIMEOUT, connection.close()).await;
+    match (prepared, &database.pool.connector) {
+        (Ok(()), _) => Ok(database),
+        // SQLite's errors do not name the file.
+        (Err(obstacle), Connector::Sqlite(file)) => Err(obstacle.at(file.path.display()).into()),
+        (Err(obstacle), Connector::Postgres(_)) => Err(obstacle.into()),
+    }
 }
 
-/// Opens the first connection outside the pool. Its error tells an invalid URL from a server that does not answer. The
-/// pool would only report a timeout.
-async fn connect(options: &AnyConnectOptions, dialect: &Dialect) -> Result<AnyConnection, DatabaseError> {
-    let deadline = Instant::now() + CONNECT_TIMEOUT;
-    let attempt = async || {
-        let mut connection = AnyConnection::connect_with(options).await?;
-        sqlx::raw_sql(AssertSqlSafe(dialect.connection_setup)).execute(&mut connection).await?;
-        Ok(connection)
-    };
-    loop {
-        let error = match tokio::time::timeout_at(deadline, attempt()).await {
-            Ok(Ok(connection)) => return Ok(connection),
-            Ok(Err(error)) => error::on_open(&error),
-            Err(_) => return Err(DatabaseError::Unavailable(format!("no connection within {CONNECT_TIMEOUT:?}"))),
-        };
-        // SQLite ignores its busy timeout while another connection changes the journal mode.
-        let busy = matches!(error, DatabaseError::Unavailable(_)) && std::ptr::eq(dialect, &SQLITE);
-        if !busy || Instant::now() + BUSY_PAUSE > deadline {
-            return Err(error);
+/// Checks that the database is usable, and updates its schema. An up-to-date schema is only read.
+async fn prepare(database: &Database, connection: &mut Connection) -> Result<(), Obstacle> {
+    let (dialect, embedded) = (database.dialect, database.pool.connector.migrations());
+    let inspect = async {
+        if database.is_sqlite() {
+            return Ok((Plan::read(connection, dialect, embedded).await?, None));
         }
-        sleep(BUSY_PAUSE).await;
-    }
-}
-
-/// Runs the migrations in one transaction, so that a failure leaves a database that the earlier release can open. Only
-/// one process does so at a time: on PostgreSQL by sqlx's advisory lock, on SQLite by the transaction.
-async fn migrate(
-    mut connection: AnyConnection,
-    dialect: &Dialect,
-    migrations: &[Embedded],
-) -> Result<(), DatabaseError> {
-    let (on_open, on_migrate) = (|error| error::on_open(&error), |error| error::on_migrate(&error));
-    sqlx::raw_sql(AssertSqlSafe(dialect.migration_setup)).execute(&mut connection).await.map_err(on_open)?;
-    // The lock ends with the connection.
-    connection.lock().await.map_err(on_migrate)?;
-    let mut transaction = connection.begin_with(dialect.begin).await.map_err(on_open)?;
-    migrations::run(migrations, dialect, &mut transaction).await.map_err(on_migrate)?;
-    transaction.commit().await.map_err(on_open)?;
-    if let Err(error) = connection.close().await {
-        tracing::debug!(%error, "cannot close the connection of the migrations");
-    }
-    Ok(())
-}
-
-/// Adds the file of the trusted certificate authorities to a URL that names none.
-fn postgres_url(url: &str, ca: Option<&Path>) -> Result<String, DatabaseError> {
-    const NAMES: [&str; 3] = ["sslrootcert", "ssl-root-cert", "ssl-ca"];
-    let Some(ca) = ca else { return Ok(url.to_owned()) };
-    let mut url = Url::parse(url).map_err(|error| DatabaseError::Invalid(format!("URL: {error}")))?;
-    if !url.query_pairs().any(|(name, _)| NAMES.contains(&&*name)) {
-        let ca = ca.to_str().ok_or_else(|| DatabaseError::Invalid("the path of tls.ca is not UTF-8".into()))?;
-        url.query_pairs_mut().append_pair("sslrootcert", ca);
-    }
-    Ok(url.into())
-}
-
-/// Creates the folder of a SQLite file, and returns a URL with the percent-encoded path.
-async fn sqlite_url(path: &str) -> Result<String, DatabaseError> {
-    let path = Path::new(path.strip_prefix("//").unwrap_or(path));
-    let (Some(name), Some(folder)) = (path.file_name().and_then(|name| name.to_str()), path.parent()) else {
-        return Err(DatabaseError::Invalid("sqlite: must be followed by the path of a file".into()));
-    };
-    if name.starts_with(':') || name.contains('?') {
-        return Err(DatabaseError::Invalid(
-            "sqlite: must be followed by the path of a file, without parameters".into(),
-        ));
-    }
-    let path = match absolute(folder).await {
-        Ok(folder) => folder.join(name),
-        Err(error) => {
-            let text = format!("folder {}: {error}", folder.display());
-            return Err(match error.kind() {
-                std::io::ErrorKind::StorageFull => DatabaseError::Unavailable(text),
-                _ => DatabaseError::Invalid(text),
-            });
+        requirements::require_row_rights(connection).await?;
+        let plan = Plan::read(connection, dialect, embedded).await?;
+        match requirements::narrow_encoding(connection).await? {
+            Some(obstacle) if plan.is_new() => return Err(obstacle),
+            Some(obstacle) => tracing::warn!("{obstacle}"),
+            None => {}
         }
+        let (process,): (i64,) = connection.script("SELECT pg_backend_pid()::bigint").await?.one()?;
+        Ok((plan, Some(process)))
     };
-    Ok(format!("sqlite:{}?mode=rwc", percent_encoded(&path.to_string_lossy())))
+    let late = |_| Obstacle::temporary(format!("no answer within {STEP_TIMEOUT:?}"));
+    let (plan, process) = timeout(STEP_TIMEOUT, inspect).await.map_err(late)??;
+    if plan.missing.is_empty() {
+        return Ok(());
+    }
+    // One transaction, so that a failure leaves a database that the earlier release can open.
+    let migrate = async {
+        migrations::run_uncommitted(connection, dialect, embedded).await?;
+        Ok(connection.commit().await?)
+    };
+    tokio::select! {
+        migrated = migrate => migrated,
+        obstacle = until_abandoned(database, process) => Err(obstacle),
+    }
 }
 
-async fn absolute(folder: &Path) -> std::io::Result<PathBuf> {
-    let folder = if folder.as_os_str().is_empty() { Path::new(".") } else { folder };
-    tokio::fs::create_dir_all(folder).await?;
-    tokio::fs::canonicalize(folder).await
-}
-
-fn percent_encoded(path: &str) -> String {
-    use std::fmt::Write as _;
-    let mut out = String::with_capacity(path.len());
-    for byte in path.bytes() {
-        if byte.is_ascii_alphanumeric() || b"/-_.".contains(&byte) {
-            out.push(char::from(byte));
-        } else {
-            // Writing to a string cannot fail.
-            let _ = write!(out, "%{byte:02X}");
+/// Logs that the migrations are running. Returns when they take too long, or PostgreSQL's `process` is gone: a lost
+/// connection looks like a slow statement.
+async fn until_abandoned(database: &Database, process: Option<i64>) -> Obstacle {
+    let (begun, mut seen) = (Instant::now(), Instant::now());
+    while begun.elapsed() < MIGRATE_TIMEOUT {
+        sleep(PROGRESS_EVERY).await;
+        tracing::info!(seconds = begun.elapsed().as_secs(), "the schema of the database is still being updated");
+        let Some(process) = process else { continue };
+        // Every transaction holds a lock on its own id.
+        let query = sqlx::query("SELECT 1::bigint FROM pg_locks WHERE pid = $1 LIMIT 1").bind(process);
+        if let Ok(Some(_)) = async { database.session().await?.fetch_optional::<(i64,)>(query).await }.await {
+            seen = Instant::now();
+        } else if seen.elapsed() > SILENCE_MAX {
+            return Obstacle::temporary(format!("no sign of the migrations on the server for {SILENCE_MAX:?}"));
         }
     }
-    out
+    Obstacle::temporary(format!("the migrations did not finish within {MIGRATE_TIMEOUT:?}"))
 }
 
 #[cfg(test)]
@@ -201,18 +134,6 @@ mod tests {
         assert!(matches!(error, DatabaseError::Unavailable(_)), "{error}");
         assert!(!format!("{error} {error:?}").contains("hunter2"));
         assert!(start.elapsed() < Duration::from_secs(20));
-    }
-
-    #[test]
-    fn a_url_without_certificate_authorities_gets_ours() {
-        let ca = Some(Path::new("/etc/a b.pem"));
-        let url = |url: &str| postgres_url(url, ca).unwrap();
-        assert_eq!(
-            url("postgres://u:p%40@h/d?sslmode=verify-full"),
-            "postgres://u:p%40@h/d?sslmode=verify-full&sslrootcert=%2Fetc%2Fa+b.pem"
-        );
-        assert_eq!(url("postgres://h/d?sslrootcert=/own.pem"), "postgres://h/d?sslrootcert=/own.pem");
-        assert_eq!(postgres_url("postgres://h/d", None).unwrap(), "postgres://h/d");
     }
 
     #[tokio::test]

@@ -3,13 +3,12 @@
 use std::{future::Future, time::Duration};
 
 use sqlx::{
-    Any, AssertSqlSafe,
+    Any,
     any::{AnyArguments, AnyRow},
-    pool::PoolConnection,
     query::Query,
 };
 
-use super::{Database, DatabaseError};
+use super::{Database, DatabaseError, connection::Answer, pool::Pooled};
 
 /// Longest wait for an answer. PostgreSQL's own `statement_timeout` is shorter, so this one means that the network has
 /// failed.
@@ -18,7 +17,7 @@ const ANSWER_TIMEOUT: Duration = Duration::from_secs(20);
 /// A connection from the pool. If it is dropped during a statement or a transaction, it is closed and not used again.
 /// The database then rolls the transaction back.
 pub(super) struct Session {
-    connection: PoolConnection<Any>,
+    connection: Pooled,
     in_flight: bool,
     in_transaction: bool,
     closes_on_drop: bool,
@@ -61,24 +60,14 @@ impl Session {
 
     /// Executes a statement, and returns the number of changed rows.
     pub(super) async fn execute(&mut self, query: Query<'_, Any, AnyArguments>) -> Result<u64, DatabaseError> {
-        self.in_flight = true;
-        let result = answer(query.execute(&mut *self.connection)).await?;
-        self.in_flight = false;
-        Ok(result.rows_affected())
+        Ok(self.query(query).await?.rows_changed)
     }
 
     pub(super) async fn fetch_all<T>(&mut self, query: Query<'_, Any, AnyArguments>) -> Result<Vec<T>, DatabaseError>
     where
         T: for<'r> sqlx::FromRow<'r, AnyRow>,
     {
-        self.in_flight = true;
-        let rows = answer(query.fetch_all(&mut *self.connection)).await?;
-        self.in_flight = false;
-        let mut decoded = Vec::with_capacity(rows.len());
-        for row in rows {
-            decoded.push(T::from_row(&row)?);
-        }
-        Ok(decoded)
+        Ok(self.query(query).await?.all()?)
     }
 
     pub(super) async fn fetch_optional<T>(
@@ -91,9 +80,16 @@ impl Session {
         Ok(self.fetch_all(query).await?.pop())
     }
 
+    async fn query(&mut self, query: Query<'_, Any, AnyArguments>) -> Result<Answer, DatabaseError> {
+        self.in_flight = true;
+        let answer = answer(self.connection.connection()?.query(query)).await?;
+        self.in_flight = false;
+        Ok(answer)
+    }
+
     async fn raw(&mut self, statement: &'static str) -> Result<(), DatabaseError> {
         self.in_flight = true;
-        answer(sqlx::raw_sql(AssertSqlSafe(statement)).execute(&mut *self.connection)).await?;
+        answer(self.connection.connection()?.script(statement)).await?;
         self.in_flight = false;
         Ok(())
     }
@@ -102,7 +98,7 @@ impl Session {
 impl Drop for Session {
     fn drop(&mut self) {
         if self.in_flight || self.in_transaction || self.closes_on_drop {
-            self.connection.close_on_drop();
+            self.connection.is_reusable = false;
         }
     }
 }

@@ -1,13 +1,8 @@
-//! Health check and numbers of rows.
-
-use std::time::Duration;
+//! Numbers of rows.
 
 use sqlx::AssertSqlSafe;
 
 use super::{Counts, Database, DatabaseError, Rates, dialect::Dialect, value};
-
-/// Longest health check, including the wait for a connection.
-const PING_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Most rows that are counted. More are estimated.
 const COUNTED_MAX: i64 = 10_000;
@@ -16,17 +11,6 @@ const MINUTE_MS: i64 = 60_000;
 
 /// Counts and estimates, in the order of the columns of the query.
 type CountsRow = (i64, i64, i64, i64, i64, i64, i64, i64);
-
-pub(super) async fn ping(database: &Database) -> Result<(), DatabaseError> {
-    let ping = async {
-        let mut session = database.session().await?;
-        session.fetch_all::<(i64,)>(sqlx::query("SELECT CAST(1 AS BIGINT)")).await
-    };
-    match tokio::time::timeout(PING_TIMEOUT, ping).await {
-        Ok(result) => result.map(|_| ()),
-        Err(_) => Err(DatabaseError::Unavailable(format!("no answer within {PING_TIMEOUT:?}"))),
-    }
-}
 
 /// Counts rows in constant time.
 pub(super) async fn counts(database: &Database) -> Result<Counts, DatabaseError> {

@@ -44,6 +44,7 @@ impl Write {
 impl Database {
     /// Begins a transaction for the leader with this token.
     pub(super) async fn write(&self, token: &Token) -> Result<Write, DatabaseError> {
+        self.refuse_if_commits_wait().await?;
         let mut session = self.session().await?;
         session.begin(self.dialect.begin).await?;
         Write::begin(session, self.dialect, token).await

@@ -1,0 +1,123 @@
+//! Tries the servers of a PostgreSQL URL.
+
+use futures_util::future::join_all;
+use sqlx::postgres::PgSslMode;
+
+use super::{fault, in_time, schema, warning};
+use crate::{
+    database::{
+        connection::Connection,
+        dialect::POSTGRES,
+        migrations::{self, Plan},
+        obstacle::Obstacle,
+        postgres::{Server, Servers, requirements, state},
+    },
+    finding::Finding,
+};
+
+/// The oldest version with `idle_session_timeout`, as in `server_version_num`.
+const VERSION_MIN: i64 = 140_000;
+
+/// Returns the account, the database, and the version as text and as a number.
+const LOGIN: &str = "SELECT current_user::text, current_database()::text, \
+                     split_part(current_setting('server_version'), ' ', 1), current_setting('server_version_num')::bigint";
+
+/// Returns the settings with which a crash loses confirmed commits.
+const NOT_DURABLE: &str =
+    "SELECT name FROM pg_settings WHERE name IN ('fsync', 'synchronous_commit') AND setting = 'off'";
+
+/// Returns a row if commits would wait for a standby, and none is connected.
+const NO_STANDBY: &str = "SELECT 1::bigint WHERE current_setting('synchronous_standby_names') <> '' \
+                          AND current_setting('synchronous_commit') NOT IN ('off', 'local') \
+                          AND NOT EXISTS (SELECT FROM pg_stat_replication)";
+
+pub(super) async fn check(servers: &Servers, findings: &mut Vec<Finding>) -> Result<(), Obstacle> {
+    for name in &servers.url.ignored {
+        findings
+            .push(Finding::warning(format!("the parameter {name:?} has no effect"), "Remove it from database.url."));
+    }
+    let attempts = join_all(servers.all.iter().map(|server| servers.connect_to(server))).await;
+    let has_primary = attempts.iter().any(|attempt| matches!(attempt, Ok((_, None))));
+    let mut primary = None;
+    for (server, attempt) in servers.all.iter().zip(attempts) {
+        let host = &server.host;
+        match attempt {
+            Ok((connection, read_only)) => {
+                findings.push(encryption(servers, server)?);
+                match read_only {
+                    Some(obstacle) if has_primary => findings.push(Finding::works(obstacle.at(host).problem)),
+                    Some(obstacle) => findings.push(fault(obstacle.at(host))),
+                    None => primary = primary.or(Some(connection)),
+                }
+            }
+            Err(obstacle) if has_primary => findings.push(warning(obstacle.at(host))),
+            Err(obstacle) => findings.push(fault(obstacle.at(host))),
+        }
+    }
+    let Some(mut connection) = primary else { return Ok(()) };
+    in_time(async {
+        let tried = match settings(&mut connection, findings).await {
+            Ok(()) => tables(&mut connection, findings).await,
+            error => error,
+        };
+        connection.close().await;
+        tried
+    })
+    .await
+}
+
+/// Describes the connection to a server that has accepted it.
+fn encryption(servers: &Servers, server: &Server) -> Result<Finding, Obstacle> {
+    let connected = format!("connected to {}", server.host);
+    Ok(match servers.ssl_mode(&servers.url.options(&server.host)?) {
+        PgSslMode::VerifyFull => Finding::works(format!("{connected} by TLS; authority and name are verified")),
+        PgSslMode::VerifyCa => {
+            Finding::works(format!("{connected} by TLS; the authority is verified, the name is not"))
+        }
+        _ if server.host.is_local() => Finding::works(connected),
+        _ => Finding::warning(
+            format!("{connected} without verifying a certificate"),
+            "Add sslmode=verify-full to database.url, and set tls.ca if the server has a private authority.",
+        ),
+    })
+}
+
+async fn settings(connection: &mut Connection, findings: &mut Vec<Finding>) -> Result<(), Obstacle> {
+    let (account, database, version, number): (String, String, String, i64) = connection.script(LOGIN).await?.one()?;
+    findings.push(Finding::works(format!("logged in as {account} to the database {database} on PostgreSQL {version}")));
+    if number < VERSION_MIN {
+        return Err(Obstacle::lasting("this version is too old").with_remedy("upgrade to PostgreSQL 14 or later"));
+    }
+    for (name,) in connection.script(NOT_DURABLE).await?.all::<(String,)>()? {
+        let reason = format!("{name} is off, so a crash of the server loses items that the queue has deleted");
+        findings.push(Finding::warning(reason, format!("Set {name} = on.")));
+    }
+    for query in [state::COMMIT_WAITS, NO_STANDBY] {
+        // An account that may not read these views still has a working database.
+        if connection.script(query).await.is_ok_and(|answer| answer.has_rows()) {
+            findings.push(fault(state::missing_standby()));
+            break;
+        }
+    }
+    Ok(())
+}
+
+async fn tables(connection: &mut Connection, findings: &mut Vec<Finding>) -> Result<(), Obstacle> {
+    requirements::require_row_rights(connection).await?;
+    let plan = Plan::read(connection, &POSTGRES, migrations::POSTGRES).await?;
+    match requirements::narrow_encoding(connection).await? {
+        Some(obstacle) if plan.is_new() => return Err(obstacle),
+        obstacle => findings.extend(obstacle.map(warning)),
+    }
+    let described = schema(&plan);
+    if plan.is_new() {
+        // The transaction is never committed. On tables in use, this trial would block the running roles.
+        migrations::run_uncommitted(connection, &POSTGRES, migrations::POSTGRES).await?;
+        connection.script("ROLLBACK").await?;
+    } else if !plan.missing.is_empty() && !requirements::may_migrate(connection).await? {
+        let obstacle = Obstacle::lasting("the schema needs an update, which this account may not make");
+        return Err(obstacle.with_remedy(requirements::MIGRATION_REMEDY));
+    }
+    findings.extend([described, Finding::works("the account has the rights that the roles need")]);
+    Ok(())
+}

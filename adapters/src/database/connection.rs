@@ -1,0 +1,91 @@
+//! One connection to SQLite or PostgreSQL.
+//!
+//! `sqlx::AnyConnection` can only be opened from a URL, which cannot express all that PostgreSQL's poolers and TLS
+//! need. This type runs the same queries on a connection of either driver.
+
+use futures_util::TryStreamExt as _;
+use sqlx::{
+    Any, Either, Execute, FromRow, SqlSafeStr as _, SqlStr,
+    any::{AnyArguments, AnyRow},
+    migrate::Migrate,
+    query::Query,
+};
+use sqlx_core::any::AnyConnectionBackend;
+
+/// An open connection. Its methods have no timeout.
+pub(super) struct Connection(Box<dyn AnyConnectionBackend>);
+
+/// The answer to a statement.
+#[derive(Default)]
+pub(super) struct Answer {
+    pub(super) rows_changed: u64,
+    rows: Vec<AnyRow>,
+}
+
+impl Connection {
+    pub(super) fn new(connection: impl AnyConnectionBackend) -> Self {
+        Self(Box::new(connection))
+    }
+
+    /// Runs a prepared statement.
+    pub(super) async fn query(&mut self, mut query: Query<'_, Any, AnyArguments>) -> sqlx::Result<Answer> {
+        let arguments = query.take_arguments().map_err(sqlx::Error::Encode)?;
+        let is_cached = Execute::persistent(&query);
+        self.run(query.sql(), is_cached, arguments).await
+    }
+
+    /// Runs statements without parameters. They leave no prepared statement on the server.
+    pub(super) async fn script(&mut self, statements: &'static str) -> sqlx::Result<Answer> {
+        self.run(statements.into_sql_str(), false, None).await
+    }
+
+    /// Begins a transaction that the driver knows of, so that it runs each migration in a savepoint.
+    pub(super) async fn begin(&mut self, statement: &'static str) -> sqlx::Result<()> {
+        self.0.begin(Some(statement.into_sql_str())).await
+    }
+
+    pub(super) async fn commit(&mut self) -> sqlx::Result<()> {
+        self.0.commit().await
+    }
+
+    pub(super) fn migrator(&mut self) -> sqlx::Result<&mut (dyn Migrate + Send + 'static)> {
+        self.0.as_migrate()
+    }
+
+    pub(super) async fn ping(&mut self) -> sqlx::Result<()> {
+        self.0.ping().await
+    }
+
+    /// Closes the connection. The database rolls an open transaction back.
+    pub(super) async fn close(self) {
+        if let Err(error) = self.0.close().await {
+            tracing::debug!(%error, "cannot close a connection to the database");
+        }
+    }
+
+    async fn run(&mut self, sql: SqlStr, is_cached: bool, arguments: Option<AnyArguments>) -> sqlx::Result<Answer> {
+        let mut answer = Answer::default();
+        let mut parts = self.0.fetch_many(sql, is_cached, arguments);
+        while let Some(part) = parts.try_next().await? {
+            match part {
+                Either::Left(done) => answer.rows_changed += done.rows_affected(),
+                Either::Right(row) => answer.rows.push(row),
+            }
+        }
+        Ok(answer)
+    }
+}
+
+impl Answer {
+    pub(super) fn all<T: for<'r> FromRow<'r, AnyRow>>(self) -> sqlx::Result<Vec<T>> {
+        self.rows.into_iter().map(|row| T::from_row(&row)).collect()
+    }
+
+    pub(super) fn one<T: for<'r> FromRow<'r, AnyRow>>(self) -> sqlx::Result<T> {
+        T::from_row(self.rows.first().ok_or(sqlx::Error::RowNotFound)?)
+    }
+
+    pub(super) fn has_rows(&self) -> bool {
+        !self.rows.is_empty()
+    }
+}

@@ -1,0 +1,138 @@
+//! Connects to PostgreSQL: finds the server that accepts writes among those of the URL.
+
+mod pooler;
+pub(super) mod requirements;
+pub(super) mod state;
+mod tunnel;
+mod url;
+mod verifier;
+
+use std::{
+    env,
+    path::{Path, PathBuf},
+    sync::atomic::{AtomicBool, AtomicUsize, Ordering},
+};
+
+use sqlx::{
+    ConnectOptions as _,
+    postgres::{PgConnectOptions, PgSslMode},
+};
+use tokio::time::timeout;
+
+pub use self::url::PostgresUrl;
+use self::{url::Host, verifier::TlsFiles};
+use super::{connection::Connection, dialect::POSTGRES, obstacle::Obstacle};
+
+/// The servers of a URL.
+pub(super) struct Servers {
+    pub(super) url: PostgresUrl,
+    pub(super) all: Vec<Server>,
+    /// The file of the only certificate authorities that are trusted. Without one, Mozilla's list is.
+    ca: Option<PathBuf>,
+    /// Position of the server that accepted writes last. The search begins there, so that a former primary that
+    /// returns does not take the place of its successor.
+    latest: AtomicUsize,
+}
+
+/// One server of a URL.
+pub(super) struct Server {
+    pub(super) host: Host,
+    /// Whether it is known to give each client a session of its own.
+    has_sessions: AtomicBool,
+}
+
+impl Servers {
+    /// `ca` is used if the URL has no `sslrootcert`.
+    pub(super) fn new(url: PostgresUrl, ca: Option<&Path>) -> Self {
+        let named = url.parameter("sslrootcert").map(Path::new).or(ca).map(Path::to_owned);
+        let ca = named.or_else(|| env::var_os("PGSSLROOTCERT").map(PathBuf::from));
+        let ca = ca.filter(|file| !file.as_os_str().is_empty() && file != Path::new(url::SYSTEM_AUTHORITIES));
+        let all = url.hosts.iter().map(|host| Server { host: host.clone(), has_sessions: false.into() }).collect();
+        Self { url, all, ca, latest: AtomicUsize::new(0) }
+    }
+
+    /// Returns a connection to the first server that accepts writes, and its position. If there is none, a read-only
+    /// server is used, unless `target_session_attrs` forbids that.
+    pub(super) async fn connect(&self) -> Result<(Connection, usize), Obstacle> {
+        let latest = self.latest.load(Ordering::Relaxed);
+        let (mut read_only, mut obstacles) = (None, Vec::new());
+        for (position, server) in self.all.iter().enumerate().cycle().skip(latest).take(self.all.len()) {
+            match self.connect_to(server).await {
+                Ok((connection, None)) => {
+                    if self.latest.swap(position, Ordering::Relaxed) != position {
+                        tracing::info!(server = %server.host, "using this server of the database");
+                    }
+                    return Ok((connection, position));
+                }
+                Ok((_, Some(obstacle))) if self.url.needs_primary => obstacles.push(obstacle.at(&server.host)),
+                Ok((connection, Some(_))) => read_only = read_only.or(Some((connection, position))),
+                Err(obstacle) => obstacles.push(obstacle.at(&server.host)),
+            }
+        }
+        read_only.ok_or_else(|| {
+            let joined = obstacles.into_iter().reduce(|first, next| Obstacle {
+                problem: format!("{first}; {}", next.problem),
+                remedy: next.remedy,
+                is_temporary: first.is_temporary || next.is_temporary,
+            });
+            joined.unwrap_or_else(|| Obstacle::lasting("the URL names no server"))
+        })
+    }
+
+    /// Returns a connection with the dialect's settings, and why the server is read-only, if it is.
+    pub(super) async fn connect_to(&self, server: &Server) -> Result<(Connection, Option<Obstacle>), Obstacle> {
+        let mut connection = self.in_time(self.log_in(&server.host)).await?;
+        // This comes before the first setting, which would otherwise stay on a connection of another client.
+        if !server.has_sessions.load(Ordering::Relaxed) {
+            let mut other = self.in_time(self.log_in(&server.host)).await?;
+            self.in_time(pooler::require_sessions(&mut connection, &mut other)).await?;
+            server.has_sessions.store(true, Ordering::Relaxed);
+            other.close().await;
+        }
+        let read_only = self.in_time(async {
+            connection.script(POSTGRES.connection_setup).await?;
+            Ok(state::read_only(connection.script(state::READ_ONLY).await?.one()?))
+        });
+        let read_only = read_only.await?;
+        Ok((connection, read_only))
+    }
+
+    /// Returns the mode of TLS for a host. Like libpq, it verifies the authority whenever one is named and TLS is
+    /// required, and uses no TLS on a Unix socket.
+    pub(super) fn ssl_mode(&self, options: &PgConnectOptions) -> PgSslMode {
+        match options.get_ssl_mode() {
+            _ if url::is_socket(options) => PgSslMode::Disable,
+            PgSslMode::Require if self.ca.is_some() => PgSslMode::VerifyCa,
+            mode => mode,
+        }
+    }
+
+    async fn log_in(&self, host: &Host) -> Result<Connection, Obstacle> {
+        // By default, PgBouncer refuses clients that send `extra_float_digits`.
+        let options = self.url.options(host)?.extra_float_digits(None);
+        let mode = self.ssl_mode(&options);
+        let name = options.get_host().to_owned();
+        let address = host.address.clone().unwrap_or_else(|| name.clone());
+        let connection = match (mode, &self.ca) {
+            (PgSslMode::VerifyCa | PgSslMode::VerifyFull, Some(ca)) => {
+                let file = |key, variable| self.url.parameter(key).map(Into::into).or_else(|| env::var_os(variable));
+                let files = TlsFiles { ca, certificate: file("sslcert", "PGSSLCERT"), key: file("sslkey", "PGSSLKEY") };
+                let tls = files.client(matches!(mode, PgSslMode::VerifyFull)).await?;
+                Box::pin(tunnel::connect(options, &address, tls)).await?
+            }
+            // The driver verifies the name that it connects to.
+            (PgSslMode::VerifyFull, None) if address != name => {
+                let obstacle = Obstacle::lasting("hostaddr with sslmode=verify-full needs a file of authorities");
+                return Err(obstacle.with_remedy("set sslrootcert or tls.ca, or remove hostaddr"));
+            }
+            _ => Box::pin(options.host(&address).ssl_mode(mode).connect()).await?,
+        };
+        Ok(Connection::new(connection))
+    }
+
+    async fn in_time<T>(&self, step: impl Future<Output = Result<T, Obstacle>>) -> Result<T, Obstacle> {
+        let limit = self.url.connect_timeout;
+        let late = |_| Obstacle::temporary(format!("no connection within {limit:?}"));
+        timeout(limit, Box::pin(step)).await.map_err(late)?
+    }
+}
