@@ -100,6 +100,11 @@ impl Cluster {
         cluster
     }
 
+    /// Reads a public resource of the member with this id.
+    pub async fn fetch_from<T: DeserializeOwned>(&self, id: u16, path: &str, timeout: Duration) -> Result<T, Problem> {
+        self.fetch(&self.member(id).await?, path, timeout).await
+    }
+
     async fn members(&self) -> Result<Vec<MemberInfo>, Problem> {
         Ok(members::info(&self.commander.view().await.map_err(unavailable)?, &self.book).members)
     }

@@ -13,6 +13,7 @@ pub(crate) const LEADER_ADVICE: &str = "A leader needs a majority of the members
                                         page or `symphony status`. Items wait in the queue.";
 const DATABASE_ADVICE: &str =
     "Check that the database runs and has disk space, and check `database.url`. Items wait in the queue.";
+const UNWRITABLE_ADVICE: &str = "The database answers, but stores nothing. Items wait in the queue.";
 
 /// The stages whose figures are in the database. They include the work of all managers and leaders.
 pub(crate) struct StoredStages {
@@ -26,11 +27,15 @@ impl StoredStages {
     pub(crate) async fn read(source: &Database) -> Self {
         let [leader, database, files, mails] =
             [StageName::Leader, StageName::Database, StageName::Files, StageName::Mails].map(Stage::new);
-        let figures = async { tokio::try_join!(source.rates(), source.counts(), source.dead_files(1)) };
+        let figures =
+            async { tokio::try_join!(source.rates(), source.counts(), source.dead_files(1), source.why_unwritable()) };
         match ask(SOURCE_TIMEOUT, Box::pin(figures)).await {
-            Ok((rates, counts, (_, dead_files))) => Self {
+            Ok((rates, counts, (_, dead_files), why_unwritable)) => Self {
                 leader: Stage { per_minute: Some(rates.messages), ..leader },
-                database: Stage { per_minute: Some(rates.items), ..database },
+                database: match (Stage { per_minute: Some(rates.items), ..database }, why_unwritable) {
+                    (database, Some(reason)) => database.failed(reason, UNWRITABLE_ADVICE),
+                    (database, None) => database,
+                },
                 files: Stage { per_minute: Some(rates.files), dead: Some(dead_files), ..files },
                 mails: Stage {
                     per_minute: Some(rates.mails),

@@ -2,6 +2,7 @@
 
 mod authority;
 mod cluster;
+mod database_health;
 mod failure;
 mod files;
 mod items;
@@ -11,6 +12,7 @@ mod openapi;
 mod pages;
 mod retention;
 mod server;
+mod shared_database;
 mod state;
 mod ticks;
 mod watchdog;
@@ -74,6 +76,7 @@ impl WebNode {
         let prepared = election::prepare(&config.node).await.map_err(NodeError::from)?;
         let opened = open_database(&config.database, tls, &health, listener, shutdown).await?;
         let Some((database, listener)) = opened else { return Ok(None) };
+        shared_database::warn_of_separate_files(&database, &config.node);
         let started = RunningNode::start(prepared, config, config.web.url.as_deref(), tls, &health, listener, shutdown);
         let Some((node, listener)) = started.await? else { return Ok(None) };
         let database = database.of_cluster(&config.node.cluster, node.origin());
@@ -111,7 +114,10 @@ impl WebNode {
         let stop = CancellationToken::new();
         let (leadership, promoter) = leadership::start(promotion, status.clone(), stop.clone());
         let state = WebState { database: database.clone(), leadership: leadership.clone(), bearer, health, retention };
-        let (cluster, routes) = node.operate(move || leadership.current().promoted.is_some());
+        let health = state.health.clone();
+        let (cluster, routes) =
+            node.operate(move || leadership.current().promoted.is_some() && database_health::is_up(&health));
+        let comparison = stop.run_until_cancelled(Box::pin(shared_database::watch(state.clone(), cluster.clone())));
         let managers = Managers::new(&manager_urls, node.client().clone(), state.clone());
         let console = Console { web: state.clone(), cluster: cluster.clone(), managers: managers.clone(), dev, scheme };
         let routes = routes.merge(managers.routes()).merge(pages::console_routes(console, &stop));
@@ -131,7 +137,7 @@ impl WebNode {
                 watchdog::run(&own_url, &commander, watchdog::Timing::default()).await;
             }
         });
-        let (served, (), (), _) = tokio::join!(server, election, raise_terms(raises, &commander), watchdog);
+        let (served, ..) = tokio::join!(server, election, raise_terms(raises, &commander), watchdog, comparison);
         promoter.await.map_err(ServiceError::Part)?;
         node.stop().await?;
         database.close().await;

@@ -51,7 +51,8 @@ pub struct LeaderReport {
     pub reason_code: Option<ReasonCode>,
     /// Why the leadership before this one ended, by its leader's own report.
     pub end_code: Option<EndCode>,
-    /// Whether it has its lease and, in the role `web`, has raised the fence. Unknown if it does not answer over HTTP.
+    /// Whether it has its lease and, in the role `web`, has raised the fence in a database that stores writes. Unknown
+    /// if it does not answer over HTTP.
     pub accepts_writes: Option<bool>,
 }
 

@@ -46,12 +46,15 @@ struct Status {
     readiness: Readiness,
     /// None while the database is unavailable.
     counts: Option<Counts>,
+    /// A random value in this node's database, which the leader keeps changing. Nodes that share a database read the
+    /// same one. None while the database is unavailable.
+    pulse: Option<String>,
 }
 
 /// `GET /v1/status`: the cluster as this node sees it.
 pub(super) async fn status(State(web): State<WebState>) -> Response {
     let leadership = web.leadership.current();
-    let counts = web.database.counts().await.ok();
+    let (counts, pulse) = tokio::join!(web.database.counts(), web.database.pulse());
     let status = Status {
         node: leadership.me,
         term: leadership.term,
@@ -59,7 +62,8 @@ pub(super) async fn status(State(web): State<WebState>) -> Response {
         leader_url: leadership.leader_url,
         promoted: leadership.promoted.is_some(),
         readiness: web.health.report().status,
-        counts,
+        counts: counts.ok(),
+        pulse: pulse.ok(),
     };
     (NO_STORE, Json(status)).into_response()
 }

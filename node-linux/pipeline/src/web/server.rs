@@ -11,19 +11,16 @@ use axum::{
     routing::{get, post},
 };
 use symphony_adapters::{
-    database::Database,
-    http::{self, Dependency, Listener},
+    http::{self, Listener},
     task,
 };
 use symphony_config::RetentionPolicy;
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 
-use super::{WebState, cluster, files, items, openapi::OPENAPI, pages, retention, ticks::every};
+use super::{WebState, cluster, database_health, files, items, openapi::OPENAPI, pages, retention, ticks::every};
 use crate::gauge::as_gauge;
 
-/// Time between checks of the database.
-const PING_EVERY: Duration = Duration::from_secs(2);
 /// Time between counts of items and files.
 const COUNT_EVERY: Duration = Duration::from_secs(5);
 
@@ -48,9 +45,9 @@ pub(super) async fn serve_with(
     others: Router,
     shutdown: CancellationToken,
 ) -> io::Result<()> {
-    let dependency = web.health.dependency("database");
+    let dependency = web.health.dependency(database_health::DEPENDENCY);
     let watching = [
-        task::spawn(watch_database(web.database.clone(), dependency)),
+        task::spawn(database_health::watch(web.clone(), dependency)),
         task::spawn(count_rows(web.clone())),
         task::spawn(retention::run(web.clone(), policy)),
     ];
@@ -79,18 +76,6 @@ pub fn router(web: WebState) -> Router {
         .route("/leader", get(cluster::leader).options(cluster::leader))
         .route("/follower", get(cluster::follower).options(cluster::follower));
     http::require_token_to_change(machines, web.bearer.clone()).merge(pages::routes()).with_state(web).merge(operations)
-}
-
-/// Checks the database, until dropped.
-async fn watch_database(database: Database, dependency: Dependency) {
-    let mut ticks = every(PING_EVERY);
-    loop {
-        ticks.tick().await;
-        match database.ping().await {
-            Ok(()) => dependency.up(),
-            Err(error) => dependency.down(error.to_string()),
-        }
-    }
 }
 
 /// Counts items and files for the metrics, until dropped.
