@@ -41,6 +41,13 @@ pub(super) struct Server {
     has_sessions: AtomicBool,
 }
 
+/// The result of a search through the servers.
+struct Found {
+    connection: Connection,
+    position: usize,
+    is_writable: bool,
+}
+
 impl Servers {
     /// `ca` is used if the URL has no `sslrootcert`.
     pub(super) fn new(url: PostgresUrl, ca: Option<&Path>) -> Self {
@@ -54,18 +61,33 @@ impl Servers {
     /// Returns a connection to the first server that accepts writes, and its position. If there is none, a read-only
     /// server is used, unless `target_session_attrs` forbids that.
     pub(super) async fn connect(&self) -> Result<(Connection, usize), Obstacle> {
-        let latest = self.latest.load(Ordering::Relaxed);
-        let (mut read_only, mut obstacles) = (None, Vec::new());
-        for (position, server) in self.all.iter().enumerate().cycle().skip(latest).take(self.all.len()) {
-            match self.connect_to(server).await {
-                Ok((connection, None)) => {
-                    if self.latest.swap(position, Ordering::Relaxed) != position {
-                        tracing::info!(server = %server.host, "using this server of the database");
-                    }
-                    return Ok((connection, position));
+        loop {
+            let first = self.latest.load(Ordering::Relaxed);
+            let Found { connection, position, is_writable } = self.search(first).await?;
+            let next = if is_writable { position } else { first };
+            match self.latest.compare_exchange(first, next, Ordering::Relaxed, Ordering::Relaxed) {
+                // Another search has moved on meanwhile. This one may have waited for a former primary to wake up.
+                Err(latest) if latest != position => continue,
+                Ok(_) if next != first => {
+                    let server = self.all.get(position).map(|server| server.host.to_string());
+                    tracing::info!(server, "using another server of the database");
                 }
+                Ok(_) | Err(_) => {}
+            }
+            return Ok((connection, position));
+        }
+    }
+
+    /// Tries each server once, from position `first` on.
+    async fn search(&self, first: usize) -> Result<Found, Obstacle> {
+        let (mut read_only, mut obstacles) = (None, Vec::new());
+        for (position, server) in self.all.iter().enumerate().cycle().skip(first).take(self.all.len()) {
+            match self.connect_to(server).await {
+                Ok((connection, None)) => return Ok(Found { connection, position, is_writable: true }),
                 Ok((_, Some(obstacle))) if self.url.needs_primary => obstacles.push(obstacle.at(&server.host)),
-                Ok((connection, Some(_))) => read_only = read_only.or(Some((connection, position))),
+                Ok((connection, Some(_))) => {
+                    read_only = read_only.or(Some(Found { connection, position, is_writable: false }))
+                }
                 Err(obstacle) => obstacles.push(obstacle.at(&server.host)),
             }
         }

@@ -20,7 +20,7 @@ const VERSION_MIN: i64 = 140_000;
 
 /// Returns the account, the database, and the version as text and as a number.
 const LOGIN: &str = "SELECT current_user::text, current_database()::text, \
-                     split_part(current_setting('server_version'), ' ', 1), current_setting('server_version_num')::bigint";
+     split_part(current_setting('server_version'), ' ', 1), current_setting('server_version_num')::bigint";
 
 /// Returns the settings with which a crash loses confirmed commits.
 const NOT_DURABLE: &str =

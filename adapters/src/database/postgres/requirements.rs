@@ -12,7 +12,7 @@ pub(in crate::database) const MIGRATION_REMEDY: &str = "start one role with the 
      tables, which needs USAGE and CREATE on the first schema of its search_path; afterwards, an account with SELECT, \
      INSERT, UPDATE and DELETE on all tables is enough";
 
-pub(in crate::database) const ENCODING_REMEDY: &str =
+const ENCODING_REMEDY: &str =
     "use a database made by CREATE DATABASE … ENCODING 'UTF8' TEMPLATE template0; pg_dump and pg_restore move the data";
 
 /// Appends the schema of `pg_trgm` to the search path until the transaction ends, because its migration names none.
