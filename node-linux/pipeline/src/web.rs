@@ -117,7 +117,8 @@ impl WebNode {
         let health = state.health.clone();
         let (cluster, routes) =
             node.operate(move || leadership.current().promoted.is_some() && database_health::is_up(&health));
-        let comparison = stop.run_until_cancelled(Box::pin(shared_database::watch(state.clone(), cluster.clone())));
+        let comparison = shared_database::watch(state.clone(), cluster.clone(), node.client().without_token());
+        let comparison = stop.run_until_cancelled(Box::pin(comparison));
         let managers = Managers::new(&manager_urls, node.client().clone(), state.clone());
         let console = Console { web: state.clone(), cluster: cluster.clone(), managers: managers.clone(), dev, scheme };
         let routes = routes.merge(managers.routes()).merge(pages::console_routes(console, &stop));

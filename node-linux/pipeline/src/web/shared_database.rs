@@ -1,12 +1,13 @@
 //! Raises an alarm on a follower that could not continue its leader's work, because it has another database or a
 //! read-only one.
 //!
-//! The follower compares the [pulse](Database::pulse) in its database with the one that the leader reads.
+//! The follower compares the [pulse](Database::pulse) in its database with the one that the leader reads. If the
+//! leader does not tell, the follower must at least find that leader at the fence.
 
 use std::{collections::BTreeSet, net::IpAddr, time::Duration};
 
 use serde::Deserialize;
-use symphony_adapters::database::Database;
+use symphony_adapters::{database::Database, http::WebClient};
 use symphony_cluster::operate::Cluster;
 use symphony_config::{self as config, MemberKind};
 use symphony_model::records::Token;
@@ -18,44 +19,47 @@ use super::WebState;
 const COMPARE_EVERY: Duration = Duration::from_secs(10);
 /// Time until the next comparison after one that is unclear or not confirmed.
 const REPEAT_AFTER: Duration = Duration::from_secs(1);
-/// Differences in a row that raise the alarm. One can come from an election, or from a failover of the database.
-const DIFFERENCES_MIN: u32 = 3;
+/// Differences of the pulse in a row that raise the alarm. One can come from a failover of the database.
+const PULSE_DIFFERENCES_MIN: u32 = 3;
+/// The same for the fence, which a new leader may need many seconds to raise.
+const FENCE_DIFFERENCES_MIN: u32 = 15;
 /// Longest wait for the leader.
 const LEADER_TIMEOUT: Duration = Duration::from_secs(5);
+
+const ADVICE: &str =
+    "give all web nodes and managers the same database.url, on PostgreSQL if they run on several machines";
 
 /// What the leader answers to `GET /v1/status`.
 #[derive(Deserialize)]
 struct LeaderStatus {
     node: u16,
-    term: u64,
-    promoted: bool,
     /// Earlier releases have none.
     pulse: Option<String>,
 }
 
 enum Comparison {
     Same,
-    /// The text of the alarm.
-    Different(String),
+    /// The text of the alarm, and how many differences in a row raise it.
+    Different(String, u32),
 }
 
 /// Compares the databases, until dropped. The node stays ready, because nothing tells which database is the right one.
-pub(super) async fn watch(web: WebState, cluster: Cluster) {
+pub(super) async fn watch(web: WebState, cluster: Cluster, client: WebClient) {
     let alarm = web.health.side_task("shared_database");
     alarm.up();
     let mut differences = 0;
     loop {
-        let pause = match compare(&web, &cluster).await {
+        let pause = match compare(&web, &cluster, &client).await {
             Some(Comparison::Same) => {
                 differences = 0;
                 alarm.up();
                 COMPARE_EVERY
             }
-            Some(Comparison::Different(reason)) if differences + 1 >= DIFFERENCES_MIN => {
+            Some(Comparison::Different(reason, needed)) if differences + 1 >= needed => {
                 alarm.down(reason);
                 COMPARE_EVERY
             }
-            Some(Comparison::Different(_)) => {
+            Some(Comparison::Different(..)) => {
                 differences += 1;
                 REPEAT_AFTER
             }
@@ -80,33 +84,44 @@ pub(super) fn warn_of_separate_files(database: &Database, node: &config::Node) {
     }
 }
 
-/// Returns none if there is no leader, or it or the database does not answer.
-async fn compare(web: &WebState, cluster: &Cluster) -> Option<Comparison> {
+/// Returns none if there is no leader, or the database does not answer.
+async fn compare(web: &WebState, cluster: &Cluster, client: &WebClient) -> Option<Comparison> {
     let (leadership, database) = (web.leadership.current(), &web.database);
     let leader = leadership.leader?;
     if leader == leadership.me {
         return Some(Comparison::Same);
     }
     if let Some(reason) = database.why_unwritable().await.ok()? {
-        return Some(Comparison::Different(format!("as leader, this node could not write: {reason}")));
+        let reason = format!("as leader, this node could not write: {reason}");
+        return Some(Comparison::Different(reason, PULSE_DIFFERENCES_MIN));
     }
     let before = database.pulse().await.ok()?;
-    let status: LeaderStatus = cluster.fetch_from(leader, "/v1/status", LEADER_TIMEOUT).await.ok()?;
-    let is_same = match status.pulse {
-        _ if status.node != leader => return None,
-        Some(pulse) => pulse == before || pulse == database.pulse().await.ok()?,
-        None if status.promoted => {
-            let token = Token { term: status.term, holder: leader };
-            database.leader().await.ok()?.is_some_and(|fence| fence.token == token)
+    if let Some(pulse) = pulse_of(leader, leadership.leader_url.as_deref(), cluster, client).await {
+        if pulse == before || pulse == database.pulse().await.ok()? {
+            return Some(Comparison::Same);
         }
-        None => return None,
-    };
-    Some(if is_same {
-        Comparison::Same
-    } else {
-        Comparison::Different(format!(
-            "this node and its leader, node {leader}, use different databases, so items vanish at a failover; give all \
-             web nodes and managers the same database.url, on PostgreSQL if they run on several machines"
-        ))
-    })
+        let reason = format!(
+            "this node and its leader, node {leader}, use different databases, so items vanish at a failover; {ADVICE}"
+        );
+        return Some(Comparison::Different(reason, PULSE_DIFFERENCES_MIN));
+    }
+    let token = Token { term: leadership.term, holder: leader };
+    if database.leader().await.ok()?.is_some_and(|fence| fence.token == token) {
+        return Some(Comparison::Same);
+    }
+    let reason = format!(
+        "the leader, node {leader}, has not written to this node's database: it cannot write, or the two use different \
+         databases, and items vanish at a failover; {ADVICE}"
+    );
+    Some(Comparison::Different(reason, FENCE_DIFFERENCES_MIN))
+}
+
+/// Asks the leader at its URL among the members, and then at its URL in the fence. Either may be a wrong guess.
+async fn pulse_of(leader: u16, fence_url: Option<&str>, cluster: &Cluster, client: &WebClient) -> Option<String> {
+    const PATH: &str = "/v1/status";
+    let is_leader = |status: &LeaderStatus| status.node == leader;
+    if let Some(status) = cluster.fetch_from(leader, PATH, LEADER_TIMEOUT).await.ok().filter(is_leader) {
+        return status.pulse;
+    }
+    client.get_json(fence_url?, PATH, LEADER_TIMEOUT).await.ok().filter(is_leader)?.pulse
 }
