@@ -3,6 +3,7 @@
 pub mod certificates;
 pub mod disk;
 pub mod files;
+pub mod pgbouncer;
 pub mod postgres;
 pub mod process;
 pub mod rabbitmq;

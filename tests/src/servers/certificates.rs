@@ -6,7 +6,9 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use rcgen::{CertificateParams, KeyPair, date_time_ymd};
+use rcgen::{
+    BasicConstraints, CertificateParams, DistinguishedName, DnType, DnValue, IsCa, Issuer, KeyPair, date_time_ymd,
+};
 use symphony::cert::{CertName, issuer, make};
 use symphony_adapters::tls::{Identity, Tls};
 use tempfile::TempDir;
@@ -82,6 +84,33 @@ impl Certificates {
         })
     }
 
+    /// Returns a certificate for `localhost` that is its own authority, as `openssl req -x509` makes it.
+    #[must_use]
+    pub fn self_signed(&self) -> Certificate {
+        let mut params = CertificateParams::new(["localhost".to_owned()]).expect("a name");
+        params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
+        let key = KeyPair::generate().expect("a key");
+        self.save("self-signed", &params.self_signed(&key).expect("a certificate"), &key)
+    }
+
+    /// Returns a certificate whose issuer has the name of an authority in Mozilla's list, but another key. A client
+    /// that trusts the list finds a bad signature. Any other finds an unknown authority.
+    #[must_use]
+    pub fn named_after_a_public_authority(&self) -> Certificate {
+        let mut authority = CertificateParams::default();
+        authority.distinguished_name = DistinguishedName::new();
+        for (kind, value) in [
+            (DnType::CountryName, "US"),
+            (DnType::OrganizationName, "Internet Security Research Group"),
+            (DnType::CommonName, "ISRG Root X2"),
+        ] {
+            authority.distinguished_name.push(kind, DnValue::PrintableString(value.parse().expect("plain letters")));
+        }
+        let issuer = Issuer::new(authority, KeyPair::generate_for(&rcgen::PKCS_ECDSA_P384_SHA384).expect("a key"));
+        let (params, key) = (CertificateParams::new(["localhost".to_owned()]), KeyPair::generate().expect("a key"));
+        self.save("public", &params.expect("a name").signed_by(&key, &issuer).expect("a certificate"), &key)
+    }
+
     fn at(&self, name: &str) -> Certificate {
         let file = |extension: &str| self.folder.path().join(format!("{name}.{extension}"));
         Certificate { certificate: file("pem"), key: file("key") }
@@ -93,7 +122,10 @@ impl Certificates {
         let mut params = CertificateParams::new([name.to_owned()]).expect("a name");
         change(&mut params);
         let key = KeyPair::generate().expect("a key");
-        let signed = params.signed_by(&key, &issuer).expect("a certificate");
+        self.save(file, &params.signed_by(&key, &issuer).expect("a certificate"), &key)
+    }
+
+    fn save(&self, file: &str, signed: &rcgen::Certificate, key: &KeyPair) -> Certificate {
         let made = self.at(file);
         fs::write(&made.certificate, signed.pem()).expect("a file");
         fs::write(&made.key, key.serialize_pem()).expect("a file");

@@ -6,7 +6,7 @@ use std::{
         fs::{MetadataExt, chown},
         process::CommandExt as _,
     },
-    path::PathBuf,
+    path::{Path, PathBuf},
     process::{Child, Command, Stdio},
     sync::atomic::{AtomicU32, Ordering},
     time::Duration,
@@ -14,13 +14,16 @@ use std::{
 
 use tempfile::TempDir;
 
-use super::{certificates::Certificate, find_program, free_port, process::Guard, wait_until};
+use super::{certificates::Certificate, find_program, free_port, postgresql_folders, process::Guard, wait_until};
 
 /// Programs that [`Postgres`] needs.
 pub const PROGRAMS: &[&str] = &["initdb", "postgres", "pg_isready", "createdb"];
 
 /// Password of the account of every URL.
 pub const PASSWORD: &str = "correct-horse";
+
+/// Where CI installs a recent version beside Debian's.
+const RECENT_FOLDER: &str = "/opt/postgresql-18/bin";
 
 const START_TIME_MAX: Duration = Duration::from_secs(300);
 const STOP_TIME_MAX: Duration = Duration::from_secs(120);
@@ -29,6 +32,8 @@ const STOP_TIME_MAX: Duration = Duration::from_secs(120);
 #[derive(Debug)]
 pub struct Postgres {
     folder: TempDir,
+    /// The folder of its programs, unless they are the default ones.
+    programs: Option<PathBuf>,
     account: Option<SystemUser>,
     port: u16,
     settings: Vec<String>,
@@ -53,27 +58,32 @@ impl Postgres {
     /// Starts a server with an empty data folder and further settings, each as `name=value`.
     #[must_use]
     pub fn start_with(settings: &[&str]) -> Self {
-        let folder = TempDir::with_prefix("symphony-postgres-").expect("a temporary folder");
-        let account = SystemUser::find();
-        if let Some(SystemUser { uid, gid }) = account {
-            chown(folder.path(), Some(uid), Some(gid)).expect("root may give its folder away");
-        }
-        let password = folder.path().join("password");
-        fs::write(&password, PASSWORD).expect("the temporary folder is writable");
-        if let Some(SystemUser { uid, gid }) = account {
-            chown(&password, Some(uid), Some(gid)).expect("root may give its file away");
-        }
-        let settings = settings.iter().map(|setting| (*setting).to_owned()).collect();
-        let (port, databases) = (free_port(), AtomicU32::new(0));
-        let mut postgres = Self { folder, account, port, settings, server: None, databases };
-        let mut initdb = postgres.command("initdb");
-        // SCRAM is slow in a build without optimisation, so only servers with a certificate ask for it.
-        initdb.args(["--username=symphony", "--auth=password", "--encoding=UTF8", "--locale=C", "--no-sync"]);
-        initdb.arg("--pwfile").arg(password).arg("--pgdata").arg(postgres.data());
-        let output = initdb.output().expect("initdb runs");
-        assert!(output.status.success(), "initdb: {}", String::from_utf8_lossy(&output.stderr));
-        postgres.resume();
-        postgres
+        Self::new(None, settings).initialize()
+    }
+
+    /// Starts a server with the programs of this folder. See [`recent_programs`].
+    #[must_use]
+    pub fn start_from(programs: &Path) -> Self {
+        Self::new(Some(programs.to_owned()), &[]).initialize()
+    }
+
+    /// Starts a standby that streams from this server. It needs the program `pg_basebackup`.
+    #[must_use]
+    pub fn start_standby(&self) -> Self {
+        let mut standby = Self::new(self.programs.clone(), &[]);
+        let mut backup = standby.command("pg_basebackup");
+        backup.env("PGPASSWORD", PASSWORD).args(["--host=127.0.0.1", &format!("--port={}", self.port)]);
+        backup.args([
+            "--username=symphony",
+            "--write-recovery-conf",
+            "--checkpoint=fast",
+            "--no-sync",
+            "--no-manifest",
+        ]);
+        let output = backup.arg("--pgdata").arg(standby.data()).output().expect("pg_basebackup runs");
+        assert!(output.status.success(), "pg_basebackup: {}", String::from_utf8_lossy(&output.stderr));
+        standby.resume();
+        standby
     }
 
     /// Makes an empty database.
@@ -112,6 +122,34 @@ impl Postgres {
         self.port
     }
 
+    /// Returns the folder of its Unix socket.
+    #[must_use]
+    pub fn socket_folder(&self) -> &Path {
+        self.folder.path()
+    }
+
+    /// Returns what the server has logged since its latest start.
+    #[must_use]
+    pub fn log(&self) -> String {
+        fs::read_to_string(self.folder.path().join("log")).unwrap_or_default()
+    }
+
+    /// Restarts the server as a standby without a primary.
+    pub fn demote(&mut self) {
+        self.crash();
+        self.write("data/standby.signal", "");
+        self.resume();
+    }
+
+    /// Restarts a server with a certificate, so that clients need one from this authority.
+    pub fn require_client_certificates(&mut self, ca: &Path) {
+        self.crash();
+        self.write("data/clients.crt", &fs::read_to_string(ca).expect("an authority"));
+        self.write("data/postgresql.auto.conf", "ssl = on\nssl_ca_file = 'clients.crt'\n");
+        self.write("data/pg_hba.conf", "hostssl all all 127.0.0.1/32 password clientcert=verify-ca\n");
+        self.resume();
+    }
+
     /// Stops the server at once, as a crash would; the data stay.
     pub fn crash(&mut self) {
         if let Some((mut server, _guard)) = self.server.take() {
@@ -142,8 +180,38 @@ impl Postgres {
             is_ready.args(["--quiet", "--host=127.0.0.1", &format!("--port={}", self.port)]);
             is_ready.status().is_ok_and(|status| status.success())
         });
-        let log = fs::read_to_string(self.folder.path().join("log")).unwrap_or_default();
-        assert!(ready, "postgres does not start: {log}");
+        assert!(ready, "postgres does not start: {}", self.log());
+    }
+
+    fn new(programs: Option<PathBuf>, settings: &[&str]) -> Self {
+        let folder = TempDir::with_prefix("symphony-postgres-").expect("a temporary folder");
+        let account = SystemUser::find();
+        if let Some(SystemUser { uid, gid }) = account {
+            chown(folder.path(), Some(uid), Some(gid)).expect("root may give its folder away");
+        }
+        let settings = settings.iter().map(|setting| (*setting).to_owned()).collect();
+        Self { folder, programs, account, port: free_port(), settings, server: None, databases: AtomicU32::new(0) }
+    }
+
+    fn initialize(mut self) -> Self {
+        let mut initdb = self.command("initdb");
+        // SCRAM is slow in a build without optimisation, so only servers with a certificate ask for it.
+        initdb.args(["--username=symphony", "--auth=password", "--encoding=UTF8", "--locale=C", "--no-sync"]);
+        initdb.arg("--pwfile").arg(self.write("password", PASSWORD)).arg("--pgdata").arg(self.data());
+        let output = initdb.output().expect("initdb runs");
+        assert!(output.status.success(), "initdb: {}", String::from_utf8_lossy(&output.stderr));
+        self.resume();
+        self
+    }
+
+    /// Writes a file for the server into its folder, and returns the path.
+    fn write(&self, name: &str, text: &str) -> PathBuf {
+        let path = self.folder.path().join(name);
+        fs::write(&path, text).expect("the temporary folder is writable");
+        if let Some(SystemUser { uid, gid }) = self.account {
+            chown(&path, Some(uid), Some(gid)).expect("root may give its file away");
+        }
+        path
     }
 
     fn data(&self) -> PathBuf {
@@ -151,16 +219,8 @@ impl Postgres {
     }
 
     fn command(&self, program: &str) -> Command {
-        let program = find_program(program).unwrap_or_else(|| program.into());
-        let mut command = match self.account {
-            None => Command::new(program),
-            Some(SystemUser { uid, gid }) => {
-                let mut command = Command::new("setpriv");
-                command.args([&format!("--reuid={uid}"), &format!("--regid={gid}"), "--clear-groups", "--"]);
-                command.arg(program);
-                command
-            }
-        };
+        let own = self.programs.as_ref().map(|folder| folder.join(program));
+        let mut command = unprivileged(&own.or_else(|| find_program(program)).unwrap_or_else(|| program.into()));
         command.current_dir(self.folder.path()).env("LC_ALL", "C");
         command
     }
@@ -170,6 +230,22 @@ impl Drop for Postgres {
     fn drop(&mut self) {
         self.crash();
     }
+}
+
+/// Returns the folder of the programs of PostgreSQL 17 or later, if they are installed.
+#[must_use]
+pub fn recent_programs() -> Option<PathBuf> {
+    let version = |folder: &Path| folder.parent()?.file_name()?.to_str()?.parse::<u32>().ok();
+    let debians = postgresql_folders().into_iter().filter(|folder| version(folder) >= Some(17));
+    debians.chain([RECENT_FOLDER.into()]).find(|folder| folder.join("initdb").exists())
+}
+
+/// Returns a command that does not run as root.
+pub(super) fn unprivileged(program: &Path) -> Command {
+    let Some(SystemUser { uid, gid }) = SystemUser::find() else { return Command::new(program) };
+    let mut command = Command::new("setpriv");
+    command.args([&format!("--reuid={uid}"), &format!("--regid={gid}"), "--clear-groups", "--"]).arg(program);
+    command
 }
 
 impl SystemUser {
