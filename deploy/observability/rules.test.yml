@@ -91,6 +91,7 @@ tests:
     interval: 5s
     input_series:
       - { series: 'symphony_ready{role="manager", instance="manager:8000"}', values: 1 0x200 }
+      - { series: 'symphony_dependency_up{dependency="shared_database", instance="web2:8080"}', values: 1 0x200 }
       - { series: 'symphony_alarm{node="1", kind="retired"}', values: 0 1x200 }
       - { series: 'symphony_alarm{node="2", kind="impostor"}', values: 0 1x200 }
       - { series: 'symphony_alarm{node="3", kind="members_differ"}', values: 0 1x200 }
@@ -106,6 +107,11 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, role: manager, instance: "manager:8000" }
             exp_annotations: { summary: "manager at manager:8000 is not ready. Its /readyz says why." }
+      - eval_time: 70s
+        alertname: DatabaseNotShared
+        exp_alerts:
+          - exp_labels: { severity: critical, dependency: shared_database, instance: "web2:8080" }
+            exp_annotations: { summary: "web2:8080 could not continue its leader's work. Its /readyz says why." }
       - eval_time: 5s
         alertname: Retired
         exp_alerts:

@@ -35,6 +35,12 @@ groups:
         labels: { severity: warning }
         annotations: { summary: "{{ $labels.role }} at {{ $labels.instance }} is not ready. Its /readyz says why." }
 
+      - alert: DatabaseNotShared
+        expr: symphony_dependency_up{dependency="shared_database"} == 0
+        for: 1m
+        labels: { severity: critical }
+        annotations: { summary: "{{ $labels.instance }} could not continue its leader's work. Its /readyz says why." }
+
       - alert: Retired
         expr: symphony_alarm{kind="retired"} == 1
         labels: { severity: critical }

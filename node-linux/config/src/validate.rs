@@ -85,7 +85,7 @@ fn queue_and_database(check: &mut Check<'_>, config: &Config) {
     let fits = !queue.is_empty() && queue.len() <= QUEUE_NAME_SIZE_MAX && !queue.starts_with("amq.");
     let message = format!("expected 1 to {QUEUE_NAME_SIZE_MAX} bytes that do not begin with \"amq.\"");
     check.require(fits, &Path::new("broker", "queue"), message);
-    if let Err(message) = text::url(config.database.url.expose(), &["postgres", "postgresql"], &["sqlite"]) {
+    if let Err(message) = text::database_url(config.database.url.expose()) {
         check.secret_problem(&Path::new("database", "url"), message);
     }
 }

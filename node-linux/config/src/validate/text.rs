@@ -1,5 +1,6 @@
 //! Checks URLs and addresses.
 
+use symphony_adapters::database::PostgresUrl;
 use url::Url;
 
 /// Checks a URL with one of `schemes` and a host, or one of `path_schemes` and a path. Error messages do not contain
@@ -18,13 +19,14 @@ pub(super) fn url(text: &str, schemes: &[&str], path_schemes: &[&str]) -> Result
     if url.host_str().is_none_or(str::is_empty) { Err("the URL names no host".into()) } else { Ok(()) }
 }
 
+/// Checks the URL of a database. Error messages do not contain the text.
+pub(super) fn database_url(text: &str) -> Result<(), String> {
+    if text.starts_with("sqlite:") { url(text, &[], &["sqlite"]) } else { PostgresUrl::parse(text).map(drop) }
+}
+
 /// Returns whether this PostgreSQL server on another machine decides about encryption. Without `sslmode`, it does.
 pub(super) fn leaves_encryption_open(text: &str) -> bool {
-    let Ok(url) = Url::parse(text) else { return false };
-    let mode = url.query_pairs().find(|(key, _)| matches!(&**key, "sslmode" | "ssl-mode")).map(|(_, mode)| mode);
-    matches!(url.scheme(), "postgres" | "postgresql")
-        && !is_loopback(url.host_str().unwrap_or_default())
-        && mode.is_none_or(|mode| matches!(&*mode, "allow" | "prefer"))
+    PostgresUrl::parse(text).is_ok_and(|url| url.leaves_encryption_open())
 }
 
 /// Returns whether `host` is this machine.
