@@ -39,20 +39,44 @@ impl Item {
 
     /// Reads an item from the body of a message.
     ///
+    /// The media type is [`Item::CONTENT_TYPE`] or `application/json`, in any case and with any parameters.
+    ///
     /// # Errors
     /// Why the body is not an item, in words for the dead-letter queue. They begin with `later-format:` if the item
     /// has a later version.
     pub fn from_message(content_type: &str, body: &[u8]) -> Result<Self, String> {
-        if let Some(version) = later_version(content_type) {
+        serde_json::from_slice(Self::json_of(content_type, body)?).map_err(|error| format!("not an item: {error}"))
+    }
+
+    /// Returns the JSON in the body of a message, if its media type is that of an item.
+    ///
+    /// # Errors
+    /// As [`Item::from_message`].
+    #[doc(hidden)]
+    pub fn json_of<'a>(content_type: &str, body: &'a [u8]) -> Result<&'a [u8], String> {
+        // RFC 9110, section 8.3.1.
+        let lower_case = content_type.to_ascii_lowercase();
+        let mut parts = lower_case.split(';').map(str::trim);
+        let media_type = parts.next().unwrap_or_default();
+        if let Some(version) = later_version(media_type) {
             return Err(format!(
                 "later-format: the item has version {version}, but this program reads version 1; upgrade the manager, \
                  then run `symphony dlq replay`"
             ));
         }
-        if content_type != Self::CONTENT_TYPE {
-            return Err(format!("the content type is {content_type}, not {}", Self::CONTENT_TYPE));
+        if media_type != Self::CONTENT_TYPE && media_type != "application/json" {
+            return Err(format!("the content type is {content_type}, not {} or application/json", Self::CONTENT_TYPE));
         }
-        serde_json::from_slice(body).map_err(|error| format!("not an item: {error}"))
+        // Bytes of another character set may be valid UTF-8 too, with another meaning.
+        let charset = parts.filter_map(|part| part.split_once('=')).find(|(name, _)| name.trim() == "charset");
+        if let Some(charset) = charset.map(|(_, value)| value.trim().trim_matches('"'))
+            && !matches!(charset, "utf-8" | "utf8")
+            && !body.is_ascii()
+        {
+            return Err(format!("the character set is {charset}, not UTF-8"));
+        }
+        // A parser may ignore a byte order mark (RFC 8259, section 8.1).
+        Ok(body.strip_prefix("\u{feff}".as_bytes()).unwrap_or(body))
     }
 
     /// Returns names and values of the fields, without [`Item::SOURCES`].
@@ -162,6 +186,23 @@ mod tests {
     fn the_sources_are_no_price_but_a_text_of_their_name_is_a_value() {
         assert_eq!(item(json!({"_sources": {"amount": "selector", "currency": "selector"}})).price(), None);
         assert_eq!(item(json!({"_sources": "Wikipedia"})).values().count(), 1);
+    }
+
+    #[test]
+    fn other_programs_may_write_the_media_type_in_their_own_way() {
+        let read = |content_type, start: &str, title: &str| {
+            let item = Item { title: title.into(), ..item(json!({})) };
+            Item::from_message(content_type, &[start.as_bytes(), &item.to_message().unwrap()].concat())
+        };
+        for content_type in
+            ["application/json", "Application/JSON ; Charset=\"UTF-8\"", "application/vnd.symphony.item+json;a=b"]
+        {
+            assert_eq!(read(content_type, "\u{feff}", "ä").unwrap().title, "ä", "{content_type}");
+        }
+        assert!(read("application/json; charset=iso-8859-1", "", "a").is_ok());
+        assert!(read("application/json; charset=iso-8859-1", "", "ä").is_err());
+        assert!(read("application/json-seq", "", "a").is_err());
+        assert!(read("application/vnd.symphony.item.v2+json; a=b", "", "a").unwrap_err().starts_with("later-format:"));
     }
 
     #[test]

@@ -44,9 +44,7 @@ fn parse(message: &Message) -> Result<Item, String> {
     if message.body.len() > Message::BODY_LEN_MAX {
         return Err(format!("the body has {} bytes, more than {}", message.body.len(), Message::BODY_LEN_MAX));
     }
-    if message.content_type == Item::CONTENT_TYPE
-        && let Ok(item) = serde_json::from_slice::<Parsed<Item>>(&message.body)
-    {
+    if let Ok(item) = serde_json::from_slice::<Parsed<Item>>(Item::json_of(&message.content_type, &message.body)?) {
         return Ok(item.accept("message in the queue"));
     }
     // This explains why it is no item of this version.
