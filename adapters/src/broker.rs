@@ -9,6 +9,8 @@ pub mod amqp;
 pub mod check;
 #[cfg(feature = "sql")]
 pub mod embedded;
+#[doc(hidden)]
+pub mod server;
 mod telemetry;
 
 use std::{path::PathBuf, sync::Arc};
@@ -127,7 +129,8 @@ pub trait Broker: Send + Sync + 'static {
     /// Returns the dead letters with this id, or all, the oldest first: up to `limit`, or fewer if they are large
     /// ([`DeadLetter::SIZE_MAX`]).
     ///
-    /// They stay in the dead-letter queue. With RabbitMQ, no other process can see them during the call.
+    /// They stay in the dead-letter queue. With RabbitMQ, no other process can see them during the call, and each call
+    /// counts against the `delivery-limit` of a policy. A manager therefore moves RabbitMQ's letters to the database.
     ///
     /// # Errors
     /// [`BrokerError::Disconnected`].
@@ -174,6 +177,12 @@ pub trait Broker: Send + Sync + 'static {
     /// # Errors
     /// [`BrokerError::Disconnected`] with the reason.
     fn health(&self) -> Result<(), BrokerError>;
+
+    /// Returns the server of the queue; none if the queue belongs to this process.
+    #[doc(hidden)]
+    fn server(&self) -> Option<&dyn server::QueueServer> {
+        None
+    }
 
     /// Closes the connections. Unsettled messages go back to the queue.
     fn close(&self) -> BoxFuture<'_, ()>;
@@ -263,7 +272,7 @@ impl Delivery {
     /// Moves the message to the dead-letter queue, with the reason.
     ///
     /// # Errors
-    /// [`BrokerError::Disconnected`]. The message will be delivered again.
+    /// [`BrokerError::Disconnected`]. The message will be delivered again, or moved when the broker accepts it.
     pub async fn reject(self, reason: &str) -> Result<(), BrokerError> {
         self.settle.reject(&self.message, reason).await
     }
@@ -305,19 +314,28 @@ pub async fn open(url: &str, queue: &str) -> Result<Arc<dyn Broker>, BrokerError
 /// [`BrokerError::Configuration`] for a URL or a name that cannot be used.
 #[cfg_attr(not(feature = "amqp"), expect(unused_variables, reason = "only the connection to RabbitMQ uses TLS"))]
 pub async fn open_with_tls(url: &str, queue: &str, tls: &Tls) -> Result<Arc<dyn Broker>, BrokerError> {
-    if queue.is_empty() || queue.len() > QUEUE_NAME_LEN_MAX || queue.starts_with("amq.") {
-        return Err(BrokerError::Configuration(format!(
-            "the queue name {queue:?} must have 1 to {QUEUE_NAME_LEN_MAX} bytes and not start with amq."
-        )));
-    }
+    check_queue_name(queue)?;
     // Errors never show the URL, because it may hold a password.
     match url.split_once(':').map(|(scheme, _)| scheme) {
         #[cfg(feature = "amqp")]
         Some("amqp" | "amqps") => Ok(Arc::new(amqp::AmqpBroker::open(url, queue, tls.clone())?)),
         #[cfg(feature = "sql")]
         Some("sqlite") => Ok(Arc::new(embedded::EmbeddedBroker::open(url, queue).await?)),
-        _ => Err(BrokerError::Configuration("the URL must start with amqp://, amqps:// or sqlite:".into())),
+        _ => Err(unknown_scheme()),
     }
+}
+
+fn check_queue_name(queue: &str) -> Result<(), BrokerError> {
+    if queue.is_empty() || queue.len() > QUEUE_NAME_LEN_MAX || queue.starts_with("amq.") {
+        return Err(BrokerError::Configuration(format!(
+            "the queue name {queue:?} must have 1 to {QUEUE_NAME_LEN_MAX} bytes and not start with amq."
+        )));
+    }
+    Ok(())
+}
+
+fn unknown_scheme() -> BrokerError {
+    BrokerError::Configuration("the URL must start with amqp://, amqps:// or sqlite:".into())
 }
 
 /// Longest name of a queue, in bytes. With `.dead`, it fits into one of AMQP's short strings.

@@ -4,22 +4,26 @@
 //! confirmed. To reject a message, the consumer copies it to the dead-letter queue, with the reason and the time in
 //! headers, and then acknowledges it.
 //!
-//! Publishing and consuming use separate connections. Each reconnects for ever, with backoff. Without a connection,
-//! [`Broker::publish`] fails at once.
+//! Publishing and consuming use separate connections. Each reconnects for ever, with backoff, and tries the hosts of
+//! the URL in turn. Without a connection, [`Broker::publish`] fails at once.
 
+mod address;
+pub(super) mod check;
 mod confirms;
 mod consumer;
 mod dead;
 mod dial;
 mod headers;
+mod incoming;
 mod link;
+mod mark;
+mod mend;
 mod publisher;
 mod reactor;
 mod topology;
 mod unsettled;
 
 use std::{
-    net::Ipv6Addr,
     sync::{Arc, OnceLock},
     time::Duration,
 };
@@ -27,15 +31,13 @@ use std::{
 use futures_util::future::BoxFuture;
 use lapin::uri::AMQPUri;
 use tokio::time::timeout;
-use url::{Host, Url};
 
-use self::{
-    consumer::AmqpConsumer,
-    link::Link,
-    publisher::Publisher,
-    topology::{Topology, explain},
+use self::{consumer::AmqpConsumer, link::Link, publisher::Publisher, topology::Topology};
+use super::{
+    Broker, BrokerError, BrokerFuture, Consumer, DeadLetter, Delivery, Depth, Message,
+    server::{QueueServer, TakenLetters},
+    telemetry,
 };
-use super::{Broker, BrokerError, BrokerFuture, Consumer, DeadLetter, Depth, Message};
 use crate::tls::Tls;
 
 /// Label of this broker in metrics.
@@ -49,17 +51,9 @@ const BACKOFF_MAX: Duration = Duration::from_secs(10);
 /// Longest wait for the answer to one request. RabbitMQ may take seconds to elect the leader of a new queue.
 const REPLY_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Heartbeat in seconds, unless the URL sets `heartbeat`. A connection counts as lost after twice that time without
-/// data.
-const HEARTBEAT_S: u16 = 10;
-
-/// Largest frame in bytes; RabbitMQ's own default. lapin allocates 32 frames of the negotiated size for each direction,
-/// and the process aborts if that fails.
-const FRAME_SIZE_MAX: u32 = 128 << 10;
-
 /// One queue in RabbitMQ, with its dead-letter queue.
 pub struct AmqpBroker {
-    uri: AMQPUri,
+    uris: Vec<AMQPUri>,
     topology: Topology,
     tls: Tls,
     publisher: Arc<Publisher>,
@@ -68,7 +62,8 @@ pub struct AmqpBroker {
 }
 
 impl AmqpBroker {
-    /// Starts to connect to `amqp[s]://USER:PASSWORD@HOST:PORT/VHOST`, and returns at once.
+    /// Starts to connect to `amqp[s]://USER:PASSWORD@HOST:PORT/VHOST`, and returns at once. Commas separate the
+    /// hosts of a cluster: `HOST:PORT,HOST:PORT`.
     ///
     /// With `amqps`, the server needs a certificate that `tls` trusts. Without a virtual host, `/` is used, which can
     /// also be written as `%2f`. Needs a tokio runtime.
@@ -76,11 +71,16 @@ impl AmqpBroker {
     /// # Errors
     /// [`BrokerError::Configuration`] for a URL or a queue name that cannot be used.
     pub fn open(url: &str, queue: &str, tls: Tls) -> Result<Self, BrokerError> {
-        let uri = parse(url)?;
+        let uris = address::parse(url)?;
         let topology = Topology::new(queue)?;
-        let link = Link::spawn(uri.clone(), topology.clone(), tls.clone(), "publish");
+        let link = Link::spawn(uris.clone(), topology.clone(), tls.clone(), "publish");
         let publisher = Arc::new(Publisher::new(link, topology.clone()));
-        Ok(Self { uri, topology, tls, publisher, consuming: OnceLock::new() })
+        Ok(Self { uris, topology, tls, publisher, consuming: OnceLock::new() })
+    }
+
+    fn consuming(&self) -> &Arc<Link> {
+        let spawn = || Link::spawn(self.uris.clone(), self.topology.clone(), self.tls.clone(), "consume");
+        self.consuming.get_or_init(|| Arc::new(spawn()))
     }
 }
 
@@ -94,12 +94,7 @@ impl Broker for AmqpBroker {
             if prefetch == 0 {
                 return Err(BrokerError::Configuration("a prefetch of 0 would be unlimited".into()));
             }
-            let link = self
-                .consuming
-                .get_or_init(|| {
-                    Arc::new(Link::spawn(self.uri.clone(), self.topology.clone(), self.tls.clone(), "consume"))
-                })
-                .clone();
+            let link = self.consuming().clone();
             Ok(Box::new(AmqpConsumer::spawn(link, self.topology.clone(), self.publisher.clone(), prefetch))
                 as Box<dyn Consumer>)
         })
@@ -107,12 +102,10 @@ impl Broker for AmqpBroker {
 
     fn depth(&self) -> BrokerFuture<'_, Depth> {
         Box::pin(async move {
-            let connection = self.publisher.link.connection()?;
-            match timeout(REPLY_TIMEOUT, async { self.topology.declare(&connection.open_channel().await?).await }).await
-            {
-                Ok(depth) => depth.map_err(|error| BrokerError::Disconnected(explain(&error))),
-                Err(_) => Err(BrokerError::Disconnected("the broker did not answer in time".into())),
-            }
+            // RabbitMQ never blocks the consumers' connection.
+            let consuming = self.consuming.get().and_then(|link| link.connection().ok());
+            let connection = consuming.map_or_else(|| self.publisher.link.connection(), Ok)?;
+            in_time(self.publisher.depth(&connection)).await
         })
     }
 
@@ -145,6 +138,10 @@ impl Broker for AmqpBroker {
         self.consuming.get().map_or(Ok(()), |link| link.health())
     }
 
+    fn server(&self) -> Option<&dyn QueueServer> {
+        Some(self)
+    }
+
     fn close(&self) -> BoxFuture<'_, ()> {
         Box::pin(async move {
             // The consumers' connection first, because rejecting a message publishes it on the other.
@@ -156,52 +153,47 @@ impl Broker for AmqpBroker {
     }
 }
 
-fn parse(url: &str) -> Result<AMQPUri, BrokerError> {
-    let configuration = |error: String| BrokerError::Configuration(format!("AMQP URL: {error}"));
-    let mut uri: AMQPUri = url.parse().map_err(configuration)?;
-    let parsed = Url::parse(url).map_err(|error| configuration(error.to_string()))?;
-    // lapin's parser reads an IPv6 address as a missing host, and a missing host as localhost.
-    match parsed.host() {
-        Some(Host::Ipv6(address)) => uri.authority.host = Ipv6Addr::to_string(&address),
-        Some(_) => {}
-        None => return Err(configuration("no host".into())),
+impl QueueServer for AmqpBroker {
+    fn take_dead_letters(&self) -> BrokerFuture<'_, TakenLetters> {
+        Box::pin(dead::take(self.consuming(), &self.topology))
     }
-    if uri.vhost.is_empty() {
-        uri.vhost = "/".into();
+
+    fn ack_dead(&self, delivery: Delivery) -> BrokerFuture<'_, ()> {
+        Box::pin(async move { delivery.ack().await.inspect(|()| telemetry::rejected(NAME)) })
     }
-    uri.query.heartbeat.get_or_insert(HEARTBEAT_S);
-    // Without a value, or with 0, the broker would set the limit.
-    let frame_size = uri.query.frame_max.filter(|size| *size > 0).unwrap_or(FRAME_SIZE_MAX);
-    uri.query.frame_max = Some(frame_size.min(FRAME_SIZE_MAX));
-    Ok(uri)
+
+    fn publish_letter<'a>(&'a self, message: &'a Message) -> BrokerFuture<'a, ()> {
+        Box::pin(self.publisher.publish_unchecked(message))
+    }
+
+    fn set_mark<'a>(&'a self, mark: &'a str) -> BrokerFuture<'a, ()> {
+        Box::pin(in_time(async move {
+            let connection = self.publisher.link.connection()?;
+            connection.check_blocked()?;
+            // This declares a missing queue. If that fails, so does the mark.
+            let _ = self.publisher.depth(&connection).await;
+            mark::set(&connection, &self.topology, mark).await
+        }))
+    }
+
+    fn has_mark<'a>(&'a self, mark: &'a str) -> BrokerFuture<'a, bool> {
+        Box::pin(in_time(async move {
+            let connection = self.publisher.link.connection()?;
+            connection.check_blocked()?;
+            mark::exists(&connection, &self.topology, mark).await
+        }))
+    }
+}
+
+/// Waits up to [`REPLY_TIMEOUT`] for the broker.
+async fn in_time<T>(request: impl Future<Output = Result<T, BrokerError>>) -> Result<T, BrokerError> {
+    let late = |_| Err(BrokerError::Disconnected("the broker did not answer in time".into()));
+    timeout(REPLY_TIMEOUT, request).await.unwrap_or_else(late)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn a_url_names_host_port_and_virtual_host() {
-        let uri = parse("amqp://me:p%40ss@broker:5673/%2f").unwrap();
-        assert_eq!((uri.authority.host.as_str(), uri.authority.port, uri.vhost.as_str()), ("broker", 5673, "/"));
-        assert_eq!(uri.authority.userinfo.password, "p@ss");
-        assert_eq!(uri.query.heartbeat, Some(HEARTBEAT_S));
-        assert_eq!(parse("amqp://broker/").unwrap().vhost, "/");
-        assert_eq!(parse("amqp://broker").unwrap().vhost, "/");
-        assert_eq!(parse("amqps://broker/orders?heartbeat=30").unwrap().query.heartbeat, Some(30));
-    }
-
-    #[test]
-    fn an_ipv6_address_is_not_taken_for_localhost() {
-        assert_eq!(parse("amqp://[2001:db8::1]:5672").unwrap().authority.host, "2001:db8::1");
-    }
-
-    #[test]
-    fn a_url_without_a_host_is_refused() {
-        for url in ["amqp:", "amqp://", "amqp:///vhost", "http://broker"] {
-            assert!(matches!(parse(url), Err(BrokerError::Configuration(_))), "{url}");
-        }
-    }
 
     #[tokio::test]
     async fn open_returns_without_a_broker_and_reports_it() {

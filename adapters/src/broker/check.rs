@@ -1,8 +1,20 @@
 //! Tries a broker as a role would, and leaves nothing behind.
 
+use super::{BrokerError, check_queue_name, unknown_scheme};
 use crate::{finding::Finding, tls::Tls};
 
 /// Tries the broker of `url`. Every role publishes; a manager also `consumes`.
-pub async fn check(_url: &str, _queue: &str, _tls: &Tls, _consumes: bool) -> Vec<Finding> {
-    Vec::new()
+#[cfg_attr(not(feature = "amqp"), expect(unused_variables, reason = "only RabbitMQ has TLS and rights"))]
+pub async fn check(url: &str, queue: &str, tls: &Tls, consumes: bool) -> Vec<Finding> {
+    if let Err(error) = check_queue_name(queue) {
+        return vec![Finding::fault(error.to_string(), "Correct `broker.queue`.")];
+    }
+    let findings: Result<_, BrokerError> = match url.split_once(':').map(|(scheme, _)| scheme) {
+        #[cfg(feature = "amqp")]
+        Some("amqp" | "amqps") => super::amqp::check::check(url, queue, tls, consumes).await,
+        #[cfg(feature = "sql")]
+        Some("sqlite") => super::embedded::check::check(url).await,
+        _ => Err(unknown_scheme()),
+    };
+    findings.unwrap_or_else(|error| vec![Finding::fault(error.to_string(), "Correct `broker.url`.")])
 }

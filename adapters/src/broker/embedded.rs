@@ -4,6 +4,7 @@
 //! acknowledgements share one commit. A lock file keeps other processes from opening the file. Brokers of one process
 //! share it. Messages that the previous process did not settle are delivered again.
 
+pub(super) mod check;
 mod consumer;
 mod format;
 #[cfg(test)]

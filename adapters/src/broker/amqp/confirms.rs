@@ -93,7 +93,10 @@ async fn publish_batches(connection: Weak<Connection>, waiting: Arc<Mutex<mpsc::
     }
 }
 
-/// Returns the confirms in the order of the batch. The channel is kept in `idle` only if none is outstanding.
+/// Returns the confirms in the order of the batch. The channel is kept in `idle` only if all are positive.
+///
+/// A channel of RabbitMQ 3.10 that first publishes while the queue elects a leader remembers the node that is down, and
+/// refuses every message from then on.
 async fn publish_batch(
     connection: &Connection,
     idle: &mut Option<Channel>,
@@ -108,7 +111,7 @@ async fn publish_batch(
         }
     };
     let confirms = try_join_all(batch.iter().map(|unconfirmed| publish(&channel, &unconfirmed.publication))).await?;
-    *idle = Some(channel);
+    *idle = confirms.iter().all(Confirmation::is_ack).then_some(channel);
     Ok(confirms)
 }
 

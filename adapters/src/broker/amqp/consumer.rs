@@ -11,11 +11,15 @@ use lapin::{
 };
 use tokio::{
     sync::mpsc,
+    task::JoinHandle,
     time::{Instant, sleep, timeout},
 };
+use tokio_util::sync::CancellationToken;
 
 use super::{
-    BACKOFF_MAX, BACKOFF_MIN, NAME, REPLY_TIMEOUT, headers,
+    BACKOFF_MAX, BACKOFF_MIN, NAME, REPLY_TIMEOUT,
+    confirms::CONFIRM_TIMEOUT,
+    headers,
     link::{Link, OpenConnection},
     publisher::Publisher,
     topology::{DELETION_GRACE, Topology, explain},
@@ -27,21 +31,28 @@ use crate::{
     task,
 };
 
-/// How often RabbitMQ has delivered a message before. Quorum queues alone count.
-const DELIVERY_COUNT_HEADER: &str = "x-delivery-count";
+/// Longest wait for a rejection: for a connection, and for the confirm. It goes on in the background after that.
+const REJECT_TIMEOUT: Duration = CONFIRM_TIMEOUT.saturating_mul(2);
 
 /// See [`crate::broker::Broker::consume`]. A task subscribes to the queue. This end only receives from it, so a
 /// cancelled [`Consumer::next`] loses no message.
 pub(super) struct AmqpConsumer {
     deliveries: mpsc::Receiver<ReceivedMessage>,
+    dropped: CancellationToken,
 }
 
 impl AmqpConsumer {
     pub(super) fn spawn(link: Arc<Link>, topology: Topology, publisher: Arc<Publisher>, prefetch: u16) -> Self {
         // Room for the whole prefetch, so that the receiver finds everything that the broker has sent without waiting.
         let (sender, deliveries) = mpsc::channel(usize::from(prefetch.max(1)));
-        task::spawn(Subscriber { link, topology, publisher, prefetch, deliveries: sender }.run());
-        Self { deliveries }
+        let dropped = CancellationToken::new();
+        let subscriber =
+            Subscriber { link, topology, publisher, prefetch, deliveries: sender, dropped: dropped.clone() };
+        task::spawn(async move {
+            subscriber.run().await;
+            subscriber.link.refusal.send_replace(None);
+        });
+        Self { deliveries, dropped }
     }
 }
 
@@ -66,6 +77,7 @@ impl Consumer for AmqpConsumer {
 
 impl Drop for AmqpConsumer {
     fn drop(&mut self) {
+        self.dropped.cancel();
         self.deliveries.close();
         while let Ok(received) = self.deliveries.try_recv() {
             received.settler.unsettled.return_unseen(received.settler.tag);
@@ -91,11 +103,26 @@ struct AmqpSettler {
 impl AmqpSettler {
     /// Publishes a copy to the dead-letter queue, and then acknowledges the original. After a crash in between, the
     /// message is in both queues, but it is never lost. RabbitMQ's own dead-lettering would not keep the reason.
-    async fn reject(&self, id: &str, body: &[u8], reason: &str) -> Result<(), BrokerError> {
-        self.publisher.publish_dead_letter(id, body, &self.properties, reason).await?;
-        self.unsettled.ack(self.tag).await?;
-        telemetry::rejected(NAME);
-        Ok(())
+    ///
+    /// A task keeps the delivery until RabbitMQ accepts the copy, for example after a disk alarm. If it returned to the
+    /// queue, it would come again at once, until RabbitMQ rejects it without our reason.
+    fn start_rejection(self, message: &Message, reason: &str) -> JoinHandle<Result<(), BrokerError>> {
+        let letter = self.publisher.letter(&message.id, message.body.clone(), &self.properties, reason);
+        task::spawn(async move {
+            let (mut backoff, mut is_first) = (Backoff::new(BACKOFF_MIN, BACKOFF_MAX), true);
+            while let Err(error) = self.publisher.publish_dead_letter(&letter).await {
+                if std::mem::take(&mut is_first) {
+                    tracing::warn!(message_id = letter.id, %error, "cannot reject a message yet: keeping it");
+                }
+                sleep(backoff.next_wait()).await;
+                if !self.unsettled.is_open() {
+                    return Err(error);
+                }
+            }
+            self.unsettled.ack(self.tag).await?;
+            telemetry::rejected(NAME);
+            Ok(())
+        })
     }
 }
 
@@ -109,7 +136,11 @@ impl Settle for AmqpSettler {
     }
 
     fn reject<'a>(self: Box<Self>, message: &'a Message, reason: &'a str) -> BrokerFuture<'a, ()> {
-        Box::pin(async move { AmqpSettler::reject(&self, &message.id, &message.body, reason).await })
+        Box::pin(async move {
+            let rejected = timeout(REJECT_TIMEOUT, self.start_rejection(message, reason)).await;
+            let late = || Err(BrokerError::Disconnected("the broker does not accept the dead letter yet".into()));
+            rejected.ok().and_then(Result::ok).unwrap_or_else(late)
+        })
     }
 }
 
@@ -126,6 +157,7 @@ struct Subscriber {
     publisher: Arc<Publisher>,
     prefetch: u16,
     deliveries: mpsc::Sender<ReceivedMessage>,
+    dropped: CancellationToken,
 }
 
 struct Subscription {
@@ -145,7 +177,7 @@ enum End {
 }
 
 impl Subscriber {
-    async fn run(self) {
+    async fn run(&self) {
         let mut backoff = Backoff::new(BACKOFF_MIN, BACKOFF_MAX);
         loop {
             let connection = tokio::select! {
@@ -154,7 +186,9 @@ impl Subscriber {
             };
             let since = Instant::now();
             let mut wait_min = Duration::ZERO;
-            let reason = match self.subscribe(&connection).await {
+            let subscription = self.subscribe(&connection).await;
+            self.link.refusal.send_replace(subscription.as_ref().err().cloned());
+            let reason = match subscription {
                 Ok(mut subscription) => match self.forward(&mut subscription).await {
                     End::Dropped => return subscription.cancel().await,
                     End::Cancelled if !connection.is_open() => "the connection was closed".into(),
@@ -178,12 +212,15 @@ impl Subscriber {
         }
     }
 
-    /// Subscribes to the queue on a new channel. The error is the reason in words.
+    /// Declares the queue, because it may have been deleted, and subscribes to it on a new channel. The error is the
+    /// reason in words.
     async fn subscribe(&self, connection: &OpenConnection) -> Result<Subscription, String> {
+        reply(self.topology.declare(&connection.connection).map(Ok)).await??;
         let channel = reply(connection.open_channel()).await?;
         match reply(self.consume(&channel)).await {
             Ok(consumer) => {
-                Ok(Subscription { unsettled: Arc::new(Unsettled::new(channel.clone())), channel, consumer })
+                let unsettled = Arc::new(Unsettled::new(channel.clone(), self.dropped.clone()));
+                Ok(Subscription { unsettled, channel, consumer })
             }
             Err(reason) => {
                 // After a timeout the broker may still accept the subscription, and send messages that nobody reads.
@@ -194,10 +231,8 @@ impl Subscriber {
         }
     }
 
-    /// Declares the queue, because it may have been deleted, and starts to consume.
     async fn consume(&self, channel: &Channel) -> Result<lapin::Consumer, lapin::Error> {
         channel.basic_qos(self.prefetch, BasicQosOptions { global: false }).await?;
-        self.topology.declare(channel).await?;
         let queue = self.topology.queue().clone();
         channel.basic_consume(queue, "".into(), BasicConsumeOptions::default(), FieldTable::default()).await
     }
@@ -211,7 +246,7 @@ impl Subscriber {
             };
             match received {
                 Some(Ok(received)) => {
-                    if let Some(received) = self.check(received, &subscription.unsettled).await
+                    if let Some(received) = self.check(received, &subscription.unsettled)
                         && self.deliveries.send(received).await.is_err()
                     {
                         return End::Dropped;
@@ -224,7 +259,7 @@ impl Subscriber {
     }
 
     /// Rejects a message without an id, because its duplicates could not be recognised.
-    async fn check(&self, received: Received, unsettled: &Arc<Unsettled>) -> Option<ReceivedMessage> {
+    fn check(&self, received: Received, unsettled: &Arc<Unsettled>) -> Option<ReceivedMessage> {
         let Received { properties, data, delivery_tag, redelivered, .. } = received;
         unsettled.insert(delivery_tag);
         let redeliveries = redeliveries(&properties, redelivered);
@@ -236,9 +271,7 @@ impl Subscriber {
             publisher: self.publisher.clone(),
         };
         if message.id.is_empty() {
-            if let Err(error) = settler.reject("", &message.body, "the message has no message_id").await {
-                tracing::warn!(%error, "cannot reject a message without message_id yet");
-            }
+            settler.start_rejection(&message, "the message has no message_id");
             return None;
         }
         Some(ReceivedMessage { message, redeliveries, settler })
@@ -259,6 +292,12 @@ impl Subscription {
     }
 }
 
+impl Drop for Subscription {
+    fn drop(&mut self) {
+        self.unsettled.unsubscribed();
+    }
+}
+
 /// Waits up to [`REPLY_TIMEOUT`] for the broker. The error is the reason in words.
 async fn reply<T>(request: impl Future<Output = Result<T, lapin::Error>>) -> Result<T, String> {
     match timeout(REPLY_TIMEOUT, request).await {
@@ -269,7 +308,7 @@ async fn reply<T>(request: impl Future<Output = Result<T, lapin::Error>>) -> Res
 
 /// Returns how often a message was delivered before. Without RabbitMQ's count, the flag tells at least whether it was.
 fn redeliveries(properties: &BasicProperties, redelivered: bool) -> u64 {
-    let count = match headers::get(properties, DELIVERY_COUNT_HEADER) {
+    let count = match headers::get(properties, headers::DELIVERY_COUNT) {
         Some(AMQPValue::LongLongInt(count)) => u64::try_from(*count).ok(),
         Some(AMQPValue::LongInt(count)) => u64::try_from(*count).ok(),
         Some(AMQPValue::ShortInt(count)) => u64::try_from(*count).ok(),
@@ -288,7 +327,7 @@ mod tests {
 
     fn counted(count: AMQPValue) -> BasicProperties {
         let mut headers = FieldTable::default();
-        headers.insert(DELIVERY_COUNT_HEADER.into(), count);
+        headers.insert(headers::DELIVERY_COUNT.into(), count);
         BasicProperties::default().with_headers(headers)
     }
 

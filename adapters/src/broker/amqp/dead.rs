@@ -13,17 +13,19 @@ use lapin::{
 use tokio::time::timeout;
 
 use super::{
-    headers,
+    headers, in_time,
+    link::Link,
     publisher::Publisher,
     topology::{Topology, explain},
 };
-use crate::broker::{BrokerError, DeadLetter};
+use crate::broker::{
+    BrokerError, DeadLetter,
+    server::{TakenLetter, TakenLetters},
+};
 
-/// Why RabbitMQ itself moved a message to the dead-letter queue.
-const FIRST_DEATH_HEADER: &str = "x-first-death-reason";
-
-/// When RabbitMQ did so, among other things.
-const DEATHS_HEADER: &str = "x-death";
+/// Most letters that [`take`] returns, and the size of their bodies at which it ends, in bytes.
+const TAKEN_MAX: usize = 100;
+const TAKEN_SIZE_MAX: usize = 4 * 1024 * 1024;
 
 /// Letters that one call of [`expire`] reads and keeps.
 const KEPT_MAX: u32 = 20;
@@ -93,6 +95,29 @@ pub(super) async fn expire(
     .await
 }
 
+/// See [`crate::broker::server::QueueServer::take_dead_letters`].
+pub(super) async fn take(link: &Link, topology: &Topology) -> Result<TakenLetters, BrokerError> {
+    let channel = in_time(async { link.connected().await.open_channel().await.map_err(lost) }).await?;
+    let (mut letters, mut size, mut last_tag) = (Vec::new(), 0, None);
+    while letters.len() < TAKEN_MAX && size < TAKEN_SIZE_MAX {
+        let get = channel.basic_get(topology.dead().clone(), BasicGetOptions { no_ack: false });
+        let Some(got) = in_time(async { get.await.map_err(lost) }).await? else { break };
+        let (properties, body) = (&got.delivery.properties, got.delivery.data);
+        let is_over_delivery_limit = headers::get(properties, headers::REASON).is_none()
+            && headers::text(properties, headers::FIRST_DEATH).is_some_and(|reason| reason == "delivery_limit");
+        size += body.len();
+        last_tag = Some(got.delivery.delivery_tag);
+        letters.push(TakenLetter { letter: letter(properties, body), is_over_delivery_limit });
+    }
+    let ack = async move {
+        if let Some(tag) = last_tag {
+            channel.basic_ack(tag, BasicAckOptions { multiple: true }).await.map_err(lost)?;
+        }
+        channel.close(200, "done".into()).await.map_err(lost)
+    };
+    Ok(TakenLetters { letters, ack: Box::pin(async { in_time(ack).await }) })
+}
+
 /// What to do with a letter.
 enum Choice {
     /// Publish it again, and remove it.
@@ -147,8 +172,9 @@ struct Reader<'a> {
 
 impl<'a> Reader<'a> {
     async fn open(publisher: &Publisher, topology: &'a Topology) -> Result<Self, BrokerError> {
-        let channel = publisher.link.connection()?.open_channel().await.map_err(lost)?;
-        let left = topology.declare(&channel).await.map_err(lost)?.dead;
+        let connection = publisher.link.connection()?;
+        let left = publisher.depth(&connection).await?.dead;
+        let channel = connection.open_channel().await.map_err(lost)?;
         Ok(Self { channel, topology, left })
     }
 
@@ -175,7 +201,7 @@ impl<'a> Reader<'a> {
 
 fn letter(properties: &BasicProperties, body: Vec<u8>) -> DeadLetter {
     let by_broker = || {
-        let reason = headers::text(properties, FIRST_DEATH_HEADER)?;
+        let reason = headers::text(properties, headers::FIRST_DEATH)?;
         Some(format!("rejected by the broker itself: {reason}"))
     };
     let reason = headers::text(properties, headers::REASON).or_else(by_broker);
@@ -186,7 +212,7 @@ fn letter(properties: &BasicProperties, body: Vec<u8>) -> DeadLetter {
 
 /// Returns when RabbitMQ itself rejected a message. The latest entry of its list is the first.
 fn died_at_ms(properties: &BasicProperties) -> Option<i64> {
-    let AMQPValue::FieldArray(deaths) = headers::get(properties, DEATHS_HEADER)? else { return None };
+    let AMQPValue::FieldArray(deaths) = headers::get(properties, headers::DEATHS)? else { return None };
     let AMQPValue::FieldTable(death) = deaths.as_slice().first()? else { return None };
     let AMQPValue::Timestamp(seconds) = death.inner().get("time")? else { return None };
     i64::try_from(*seconds).ok()?.checked_mul(1000)
@@ -211,8 +237,8 @@ mod tests {
             }
             letter(&BasicProperties::default().with_headers(headers), Vec::new()).reason
         };
-        assert_eq!(with(&[(FIRST_DEATH_HEADER, "x"), (headers::REASON, "not an item")]), "not an item");
-        assert_eq!(with(&[(FIRST_DEATH_HEADER, "delivery_limit")]), "rejected by the broker itself: delivery_limit");
+        assert_eq!(with(&[(headers::FIRST_DEATH, "x"), (headers::REASON, "not an item")]), "not an item");
+        assert_eq!(with(&[(headers::FIRST_DEATH, "delivery_limit")]), "rejected by the broker itself: delivery_limit");
         assert_eq!(with(&[]), "no reason was given");
     }
 }

@@ -22,7 +22,10 @@ use tokio::{net::TcpStream, time::timeout};
 use tokio_rustls::TlsConnector;
 use tokio_util::{compat::TokioAsyncReadCompatExt as _, either::Either};
 
-use super::reactor::{self, BrokerStream};
+use super::{
+    incoming::MendedStream,
+    reactor::{self, BrokerStream},
+};
 use crate::tls::Tls;
 
 /// Longest wait for a connection, from the first packet to the end of AMQP's handshake.
@@ -66,5 +69,5 @@ async fn open(uri: &AMQPUri, tls: &Tls) -> io::Result<(BrokerStream, SocketGuard
             Either::Right(Box::new(TlsConnector::from(tls.client()).connect(name, socket).await?))
         }
     };
-    Ok((stream.compat(), guard))
+    Ok((MendedStream::new(stream.compat()), guard))
 }

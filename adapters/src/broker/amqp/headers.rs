@@ -1,5 +1,7 @@
 //! Messages as AMQP properties and headers.
 
+use std::sync::atomic::{AtomicI64, Ordering};
+
 use lapin::{
     BasicProperties,
     types::{AMQPValue, FieldTable, ShortString},
@@ -18,6 +20,18 @@ pub(super) const REJECTED_AT: &str = "x-symphony-rejected-at-ms";
 
 /// When it was published, in milliseconds since the Unix epoch. AMQP's own timestamp counts seconds.
 pub(super) const PUBLISHED_AT: &str = "x-symphony-published-at-ms";
+
+/// How often RabbitMQ has delivered a message before. Quorum queues alone count.
+pub(super) const DELIVERY_COUNT: &str = "x-delivery-count";
+
+/// Why RabbitMQ itself moved a message to the dead-letter queue.
+pub(super) const FIRST_DEATH: &str = "x-first-death-reason";
+
+/// When RabbitMQ did so, among other things.
+pub(super) const DEATHS: &str = "x-death";
+
+/// The headers that reach lapin. [`super::mend`] removes all others.
+pub(super) const KNOWN: [&str; 6] = [REASON, REJECTED_AT, PUBLISHED_AT, DELIVERY_COUNT, FIRST_DEATH, DEATHS];
 
 /// Delivery mode of a message that survives a restart of the broker.
 const PERSISTENT: u8 = 2;
@@ -52,7 +66,8 @@ pub(super) fn of_dead_letter(original: &BasicProperties, reason: &str) -> BasicP
         headers.insert(PUBLISHED_AT.into(), AMQPValue::LongLongInt(published_at_ms));
     }
     headers.insert(REASON.into(), AMQPValue::LongString(clip(reason).into()));
-    headers.insert(REJECTED_AT.into(), AMQPValue::LongLongInt(now_ms()));
+    let has_id = original.message_id().as_ref().is_some_and(|id| !id.as_str().is_empty());
+    headers.insert(REJECTED_AT.into(), AMQPValue::LongLongInt(if has_id { now_ms() } else { distinct_now_ms() }));
     let mut properties = BasicProperties::default().with_headers(headers).with_delivery_mode(PERSISTENT);
     if let Some(message_id) = original.message_id() {
         properties = properties.with_message_id(message_id.clone());
@@ -61,6 +76,14 @@ pub(super) fn of_dead_letter(original: &BasicProperties, reason: &str) -> BasicP
         properties = properties.with_content_type(content_type.clone());
     }
     properties
+}
+
+/// Returns a time that no earlier call has returned. Only their times tell two equal letters without an id from two
+/// copies of one letter.
+fn distinct_now_ms() -> i64 {
+    static LATEST_MS: AtomicI64 = AtomicI64::new(0);
+    LATEST_MS.fetch_max(now_ms(), Ordering::Relaxed);
+    LATEST_MS.fetch_add(1, Ordering::Relaxed)
 }
 
 /// Reads a message. Its id is empty if the publisher set none.

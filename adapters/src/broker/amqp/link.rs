@@ -11,7 +11,7 @@ use tokio::{
 use tokio_util::sync::{CancellationToken, DropGuard};
 
 use super::{
-    BACKOFF_MAX, BACKOFF_MIN, NAME, REPLY_TIMEOUT,
+    BACKOFF_MAX, BACKOFF_MIN, NAME, REPLY_TIMEOUT, address,
     confirms::Confirms,
     dial::{self, SocketGuard},
     topology::{Topology, explain},
@@ -24,13 +24,15 @@ const CHECK_INTERVAL: Duration = Duration::from_millis(500);
 /// A connection that a background task opens, watches and reopens. Dropping it ends the task.
 pub(super) struct Link {
     state: watch::Receiver<LinkState>,
+    /// Why a consumer cannot subscribe although there is a connection.
+    pub(super) refusal: watch::Sender<Option<String>>,
     stop: CancellationToken,
     _stop_on_drop: DropGuard,
 }
 
 /// One connection, from handshake to loss.
 pub(super) struct OpenConnection {
-    connection: Arc<Connection>,
+    pub(super) connection: Arc<Connection>,
     pub(super) messages: Confirms,
     /// Separate, so that a missing or stalled queue does not affect the other.
     pub(super) dead_letters: Confirms,
@@ -45,12 +47,12 @@ enum LinkState {
 
 impl Link {
     /// Starts to connect and returns at once. RabbitMQ shows `purpose` in its list of connections.
-    pub(super) fn spawn(uri: AMQPUri, topology: Topology, tls: Tls, purpose: &'static str) -> Self {
+    pub(super) fn spawn(uris: Vec<AMQPUri>, topology: Topology, tls: Tls, purpose: &'static str) -> Self {
         let (sender, state) = watch::channel(LinkState::Down("connecting".into()));
         let stop = CancellationToken::new();
-        let supervisor = Supervisor { uri, topology, tls, purpose, state: sender, stop: stop.clone() };
+        let supervisor = Supervisor { uris, topology, tls, purpose, state: sender, stop: stop.clone() };
         task::spawn(supervisor.run());
-        Self { state, _stop_on_drop: stop.clone().drop_guard(), stop }
+        Self { state, refusal: watch::Sender::default(), _stop_on_drop: stop.clone().drop_guard(), stop }
     }
 
     /// Returns the connection if it is open now.
@@ -81,9 +83,10 @@ impl Link {
         }
     }
 
-    /// Returns an error while there is no connection, and while RabbitMQ blocks publishers.
+    /// Returns an error while there is no connection, and while RabbitMQ blocks publishers or refuses consumers.
     pub(super) fn health(&self) -> Result<(), BrokerError> {
-        self.connection()?.check_blocked()
+        self.connection()?.check_blocked()?;
+        self.refusal.borrow().clone().map_or(Ok(()), |reason| Err(BrokerError::Disconnected(reason)))
     }
 
     /// Closes the connection, and returns when it is closed or after twice [`REPLY_TIMEOUT`].
@@ -119,7 +122,7 @@ impl OpenConnection {
 
 /// The background task of a [`Link`].
 struct Supervisor {
-    uri: AMQPUri,
+    uris: Vec<AMQPUri>,
     topology: Topology,
     tls: Tls,
     purpose: &'static str,
@@ -130,11 +133,10 @@ struct Supervisor {
 impl Supervisor {
     async fn run(self) {
         let mut backoff = Backoff::new(BACKOFF_MIN, BACKOFF_MAX);
-        let mut is_first = true;
-        while let Some(attempt) = self.stop.run_until_cancelled(self.connect()).await {
+        let (mut is_first, mut turn) = (true, 0);
+        while let Some(attempt) = self.stop.run_until_cancelled(self.connect_to_any(&mut turn)).await {
             let reason = match attempt {
                 Ok(connection) => {
-                    tracing::info!(purpose = self.purpose, "connected to the broker");
                     if !std::mem::replace(&mut is_first, false) {
                         metrics::counter!("symphony_broker_reconnects_total", "broker" => NAME).increment(1);
                     }
@@ -162,16 +164,32 @@ impl Supervisor {
         self.state.send_replace(LinkState::Closed);
     }
 
+    /// Tries each host once, from the one whose `turn` it is. After a lost connection, that is the next host.
+    async fn connect_to_any(&self, turn: &mut usize) -> Result<OpenConnection, String> {
+        let mut reasons = Vec::new();
+        for (index, uri) in self.uris.iter().enumerate().cycle().skip(*turn).take(self.uris.len()) {
+            *turn = index + 1;
+            let host = address::host_and_port(uri);
+            match self.connect(uri).await {
+                Ok(connection) => {
+                    reasons.iter().for_each(|reason| tracing::warn!(reason, "a host of the broker cannot be used"));
+                    tracing::info!(purpose = self.purpose, host, "connected to the broker");
+                    return Ok(connection);
+                }
+                Err(reason) if self.uris.len() == 1 => return Err(reason),
+                Err(reason) => reasons.push(format!("{host}: {reason}")),
+            }
+        }
+        Err(reasons.join("; "))
+    }
+
     /// Connects and declares the queues. The error is the reason in words.
-    async fn connect(&self) -> Result<OpenConnection, String> {
+    async fn connect(&self, uri: &AMQPUri) -> Result<OpenConnection, String> {
         let name = format!("symphony {} {}", self.topology.queue(), self.purpose);
-        let (connection, socket) = dial::connect(&self.uri, &name, &self.tls).await.map_err(|error| explain(&error))?;
-        let declared = timeout(REPLY_TIMEOUT, async {
-            let channel = connection.create_channel().await?;
-            self.topology.declare(&channel).await
-        });
+        let (connection, socket) = dial::connect(uri, &name, &self.tls).await.map_err(|error| explain(&error))?;
+        let declared = timeout(REPLY_TIMEOUT, self.topology.declare(&connection));
         let reason = match declared.await {
-            Ok(Ok(_)) => {
+            Ok(Ok(())) => {
                 let connection = Arc::new(connection);
                 return Ok(OpenConnection {
                     messages: Confirms::spawn(&connection),
@@ -180,7 +198,7 @@ impl Supervisor {
                     _socket: socket,
                 });
             }
-            Ok(Err(error)) => explain(&error),
+            Ok(Err(reason)) => reason,
             Err(_) => "the broker did not declare the queues in time".into(),
         };
         close(&connection).await;
@@ -197,7 +215,8 @@ async fn lost(connection: &OpenConnection) -> String {
     while connection.is_open() {
         tokio::select! {
             event = events.next() => match event {
-                Some(Event::Error(error)) => reason = explain(&error),
+                // A soft error ends only its channel.
+                Some(Event::Error(error)) if !error.is_amqp_soft_error() => reason = explain(&error),
                 Some(Event::ConnectionBlocked(why)) => tracing::warn!(why, "the broker blocks publishers"),
                 Some(Event::ConnectionUnblocked) => tracing::info!("the broker accepts messages again"),
                 Some(_) => {}
@@ -209,7 +228,7 @@ async fn lost(connection: &OpenConnection) -> String {
     reason
 }
 
-async fn close(connection: &Connection) {
+pub(super) async fn close(connection: &Connection) {
     match timeout(REPLY_TIMEOUT, connection.close(200, "closed".into())).await {
         Ok(Ok(())) => tracing::debug!("closed the connection to the broker"),
         Ok(Err(error)) => tracing::debug!(%error, "the connection to the broker was lost before it was closed"),

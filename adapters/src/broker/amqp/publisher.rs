@@ -12,9 +12,9 @@ use super::{
     confirms::{CONFIRM_TIMEOUT, Publication},
     headers,
     link::{Link, OpenConnection},
-    topology::{DELETION_GRACE, Topology, explain},
+    topology::{DELETION_GRACE, NOT_FOUND, Topology, code, explain},
 };
-use crate::broker::{BrokerError, Message, telemetry};
+use crate::broker::{BrokerError, Depth, Message, telemetry};
 
 /// Publishes to the queue and to the dead-letter queue.
 pub(super) struct Publisher {
@@ -22,14 +22,15 @@ pub(super) struct Publisher {
     /// publish, and acknowledgements must still get through.
     pub(super) link: Link,
     topology: Topology,
-    declaring: Mutex<()>,
+    /// The result of declaring the queues again. It is locked meanwhile.
+    declaring: Mutex<Result<(), String>>,
     /// Allows one reader of the dead-letter queue at a time. A second reader could find the queue empty.
     pub(super) reading_dead_letters: Mutex<()>,
 }
 
 impl Publisher {
     pub(super) fn new(link: Link, topology: Topology) -> Self {
-        Self { link, topology, declaring: Mutex::default(), reading_dead_letters: Mutex::default() }
+        Self { link, topology, declaring: Mutex::new(Ok(())), reading_dead_letters: Mutex::default() }
     }
 
     /// See [`crate::broker::Broker::publish`].
@@ -50,34 +51,39 @@ impl Publisher {
 
     /// See [`crate::broker::Broker::bury`].
     pub(super) async fn bury(&self, message: &Message, reason: &str) -> Result<(), BrokerError> {
-        self.publish_dead_letter(&message.id, message.head(), &headers::identity(message)?, reason).await?;
+        let body = Bytes::copy_from_slice(message.head());
+        self.publish_dead_letter(&self.letter(&message.id, body, &headers::identity(message)?, reason)).await?;
         telemetry::rejected(NAME);
         Ok(())
     }
 
-    /// Publishes a message to the dead-letter queue. Waits up to [`CONFIRM_TIMEOUT`] for a connection.
-    pub(super) async fn publish_dead_letter(
-        &self,
-        id: &str,
-        body: &[u8],
-        original: &BasicProperties,
-        reason: &str,
-    ) -> Result<(), BrokerError> {
+    /// Returns the dead letter of a message that is rejected now.
+    pub(super) fn letter(&self, id: &str, body: Bytes, original: &BasicProperties, reason: &str) -> Publication {
+        let properties = headers::of_dead_letter(original, reason);
+        Publication { queue: self.topology.dead().clone(), id: id.to_owned(), body, properties }
+    }
+
+    /// Publishes a dead letter. Waits up to [`CONFIRM_TIMEOUT`] for a connection.
+    pub(super) async fn publish_dead_letter(&self, letter: &Publication) -> Result<(), BrokerError> {
         let connection = timeout(CONFIRM_TIMEOUT, self.link.connected())
             .await
             .map_err(|_| BrokerError::Disconnected("no connection to publish the dead letter on".into()))?;
-        let letter = Publication {
-            queue: self.topology.dead().clone(),
-            id: id.to_owned(),
-            body: Bytes::copy_from_slice(body),
-            properties: headers::of_dead_letter(original, reason),
-        };
         let sent = self.send(&connection, letter.clone()).await;
         if let Err(BrokerError::Unroutable(_)) = sent {
             // `send` has declared the missing queue.
-            return self.send(&connection, letter).await;
+            return self.send(&connection, letter.clone()).await;
         }
         sent
+    }
+
+    /// Returns how many messages the queues hold. Declares a missing one.
+    pub(super) async fn depth(&self, connection: &OpenConnection) -> Result<Depth, BrokerError> {
+        let mut depth = self.topology.depth(&connection.connection).await;
+        if depth.as_ref().is_err_and(|error| code(error) == Some(NOT_FOUND)) {
+            self.declare_again(connection).await.map_err(BrokerError::Disconnected)?;
+            depth = self.topology.depth(&connection.connection).await;
+        }
+        depth.map_err(|error| BrokerError::Disconnected(explain(&error)))
     }
 
     async fn send(&self, connection: &OpenConnection, publication: Publication) -> Result<(), BrokerError> {
@@ -86,25 +92,23 @@ impl Publisher {
         let confirms = if is_dead { &connection.dead_letters } else { &connection.messages };
         let sent = confirms.publish(publication).await;
         if let Err(BrokerError::Unroutable(_)) = sent {
-            self.declare_again(connection).await;
+            self.declare_again(connection).await.map_err(BrokerError::Disconnected)?;
         }
         sent
     }
 
-    /// Declares the queues again after one was deleted, so that the next attempt succeeds.
-    async fn declare_again(&self, connection: &OpenConnection) {
-        let Ok(_guard) = self.declaring.try_lock() else {
-            // Another message has found the queue missing: wait until that one has declared it.
-            drop(self.declaring.lock().await);
-            return;
+    /// Declares the queues again after one was deleted, so that the next attempt succeeds. The error is the reason in
+    /// words.
+    async fn declare_again(&self, connection: &OpenConnection) -> Result<(), String> {
+        let Ok(mut declared) = self.declaring.try_lock() else {
+            // Another request has found the queue missing: wait until that one has declared it.
+            return self.declaring.lock().await.clone();
         };
         tracing::error!(queue = %self.topology.queue(), "a queue is missing: declaring it again");
+        *declared = Ok(());
         sleep(DELETION_GRACE).await;
-        let declared = timeout(REPLY_TIMEOUT, async { self.topology.declare(&connection.open_channel().await?).await });
-        match declared.await {
-            Ok(Ok(_)) => {}
-            Ok(Err(error)) => tracing::error!(reason = explain(&error), "cannot declare the queues"),
-            Err(_) => tracing::error!("cannot declare the queues: the broker did not answer in time"),
-        }
+        let answer = timeout(REPLY_TIMEOUT, self.topology.declare(&connection.connection)).await;
+        *declared = answer.unwrap_or_else(|_| Err("the broker did not declare the queues in time".into()));
+        declared.clone().inspect_err(|reason| tracing::error!(reason, "cannot declare the queues"))
     }
 }

@@ -16,8 +16,10 @@ use tokio::{net::TcpStream, time::Sleep};
 use tokio_rustls::client::TlsStream;
 use tokio_util::{compat::Compat, either::Either};
 
+use super::incoming::MendedStream;
+
 /// A connection without or with TLS.
-pub(super) type BrokerStream = Compat<Either<TcpStream, Box<TlsStream<TcpStream>>>>;
+pub(super) type BrokerStream = MendedStream<Compat<Either<TcpStream, Box<TlsStream<TcpStream>>>>>;
 
 /// Returns the current tokio runtime, for connections of the type [`BrokerStream`].
 pub(super) fn runtime() -> Runtime<RuntimeParts<Tokio, BrokerReactor>> {

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use lapin::{
-    Channel, ErrorKind,
+    Channel, Connection, ErrorKind,
     options::QueueDeclareOptions,
     types::{AMQPValue, FieldTable, ShortString},
 };
@@ -29,6 +29,19 @@ const DEAD_DELIVERY_LIMIT: i64 = i32::MAX as i64;
 /// If a quorum queue is declared again at once, RabbitMQ (seen with 3.10) keeps its consumers, but their messages get
 /// lost. After a pause, RabbitMQ cancels the consumers, and they subscribe to the new queue.
 pub(super) const DELETION_GRACE: Duration = Duration::from_secs(1);
+
+/// Reply codes of AMQP.
+pub(super) const ACCESS_REFUSED: u16 = 403;
+pub(super) const NOT_FOUND: u16 = 404;
+pub(super) const PRECONDITION_FAILED: u16 = 406;
+
+/// What to do about a missing queue that the account may not declare.
+pub(super) const MISSING_REMEDY: &str = "create the queue as docs/servers.md shows, or give the account the \
+                                         permissions configure and read for it, and write for amq.default";
+
+/// What to do about a queue with other arguments.
+pub(super) const MISMATCH_REMEDY: &str = "set broker.queue to another name, delete the queue once it is empty, or take \
+                                          the permission configure from the account to use the queue as it is";
 
 /// The names of the queue and its dead-letter queue.
 #[derive(Clone, Debug)]
@@ -56,12 +69,42 @@ impl Topology {
         &self.dead
     }
 
-    /// Declares both queues, and returns how many messages they hold. Fails if a queue exists with other arguments.
-    pub(super) async fn declare(&self, channel: &Channel) -> Result<Depth, lapin::Error> {
-        let dead =
-            channel.queue_declare(self.dead.clone(), QueueDeclareOptions::durable(), Self::dead_arguments()).await?;
-        let queue = channel.queue_declare(self.queue.clone(), QueueDeclareOptions::durable(), self.arguments()).await?;
-        Ok(Depth { ready: queue.message_count().into(), dead: dead.message_count().into() })
+    /// Returns names and arguments of both queues, in the order in which they are declared.
+    pub(super) fn queues(&self) -> [(&ShortString, FieldTable); 2] {
+        [(&self.dead, Self::dead_arguments()), (&self.queue, self.arguments())]
+    }
+
+    /// Declares both queues. A queue that the account may not declare is used as it is.
+    ///
+    /// # Errors
+    /// The reason in words, with the remedy if a queue has other arguments, or is missing and may not be declared.
+    pub(super) async fn declare(&self, connection: &Connection) -> Result<(), String> {
+        for (name, arguments) in self.queues() {
+            let Err(error) = declare_one(connection, name, QueueDeclareOptions::durable(), arguments).await else {
+                continue;
+            };
+            match code(&error) {
+                Some(ACCESS_REFUSED) => {}
+                Some(PRECONDITION_FAILED) => return Err(format!("{}; {MISMATCH_REMEDY}", explain(&error))),
+                _ => return Err(explain(&error)),
+            }
+            let Err(unseen) = async { count(&connection.create_channel().await?, name).await }.await else { continue };
+            match code(&unseen) {
+                // Since 4.2.6, RabbitMQ shows a queue only to accounts with a permission for it. Publishers need none.
+                Some(ACCESS_REFUSED) => {}
+                Some(NOT_FOUND) => {
+                    return Err(format!("the queue {name} is missing: {}; {MISSING_REMEDY}", explain(&error)));
+                }
+                _ => return Err(explain(&unseen)),
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns how many messages the queues hold. Fails with [`NOT_FOUND`] if one is missing.
+    pub(super) async fn depth(&self, connection: &Connection) -> Result<Depth, lapin::Error> {
+        let channel = connection.create_channel().await?;
+        Ok(Depth { ready: count(&channel, &self.queue).await?, dead: count(&channel, &self.dead).await? })
     }
 
     fn dead_arguments() -> FieldTable {
@@ -79,6 +122,30 @@ impl Topology {
             ("x-overflow", text("reject-publish")),
             ("x-delivery-limit", AMQPValue::LongLongInt(DELIVERY_LIMIT)),
         ])
+    }
+}
+
+/// Declares a queue on a channel of its own, because a refusal closes the channel.
+pub(super) async fn declare_one(
+    connection: &Connection,
+    name: &ShortString,
+    options: QueueDeclareOptions,
+    arguments: FieldTable,
+) -> Result<(), lapin::Error> {
+    connection.create_channel().await?.queue_declare(name.clone(), options, arguments).await.map(drop)
+}
+
+/// Returns the number of ready messages in a queue, without creating it.
+pub(super) async fn count(channel: &Channel, name: &ShortString) -> Result<u64, lapin::Error> {
+    let passive = QueueDeclareOptions { passive: true, ..QueueDeclareOptions::default() };
+    Ok(channel.queue_declare(name.clone(), passive, FieldTable::default()).await?.message_count().into())
+}
+
+/// Returns the reply code, if the broker has refused a request.
+pub(super) fn code(error: &lapin::Error) -> Option<u16> {
+    match error.kind() {
+        ErrorKind::ProtocolError(error) => Some(error.get_id()),
+        _ => None,
     }
 }
 

@@ -15,6 +15,7 @@ use lapin::{
     types::DeliveryTag,
 };
 use tokio::task::yield_now;
+use tokio_util::sync::CancellationToken;
 
 use super::topology::explain;
 use crate::broker::BrokerError;
@@ -24,11 +25,16 @@ pub(super) struct Unsettled {
     channel: Channel,
     /// Whether each delivery is to be acknowledged, in the order of delivery.
     deliveries: Mutex<BTreeMap<DeliveryTag, bool>>,
+    /// Cancelled when the consumer is dropped.
+    dropped: CancellationToken,
+    /// Deliveries that return to the queue when the subscription has ended, and whether each was seen; none afterwards.
+    /// RabbitMQ would otherwise deliver them to the dropped consumer once more, and count that.
+    deferred: Mutex<Option<BTreeMap<DeliveryTag, bool>>>,
 }
 
 impl Unsettled {
-    pub(super) fn new(channel: Channel) -> Self {
-        Self { channel, deliveries: Mutex::default() }
+    pub(super) fn new(channel: Channel, dropped: CancellationToken) -> Self {
+        Self { channel, deliveries: Mutex::default(), dropped, deferred: Mutex::new(Some(BTreeMap::new())) }
     }
 
     pub(super) fn insert(&self, tag: DeliveryTag) {
@@ -58,6 +64,9 @@ impl Unsettled {
     /// Returns a delivery to the queue, unless it is settled. Every version of RabbitMQ counts `basic.reject` as a
     /// delivery. Since 4.3, `basic.nack` does not count.
     pub(super) fn requeue(&self, tag: DeliveryTag) -> Result<(), BrokerError> {
+        if self.defer(tag, true) {
+            return Ok(());
+        }
         let mut deliveries = self.deliveries();
         let Some(_) = deliveries.remove(&tag) else { return Ok(()) };
         sent(self.channel.basic_reject(tag, BasicRejectOptions { requeue: true }))
@@ -65,10 +74,34 @@ impl Unsettled {
 
     /// Returns a delivery that nobody has seen to the queue.
     pub(super) fn return_unseen(&self, tag: DeliveryTag) {
+        if self.defer(tag, false) {
+            return;
+        }
         let mut deliveries = self.deliveries();
         deliveries.remove(&tag);
         // If this is lost, the end of the channel returns the message.
         let _ = sent(self.channel.basic_nack(tag, BasicNackOptions { requeue: true, multiple: false }));
+    }
+
+    /// Returns the deliveries that have waited for the end of the subscription.
+    pub(super) fn unsubscribed(&self) {
+        let deferred = self.deferred.lock().unwrap_or_else(PoisonError::into_inner).take();
+        for (tag, is_seen) in deferred.unwrap_or_default() {
+            if is_seen {
+                // If this is lost, the end of the channel returns the message.
+                let _ = self.requeue(tag);
+            } else {
+                self.return_unseen(tag);
+            }
+        }
+    }
+
+    /// Notes a delivery that must wait for the end of the subscription. Returns false if it need not.
+    fn defer(&self, tag: DeliveryTag, is_seen: bool) -> bool {
+        let mut deferred = self.deferred.lock().unwrap_or_else(PoisonError::into_inner);
+        let Some(deferred) = deferred.as_mut().filter(|_| self.dropped.is_cancelled()) else { return false };
+        deferred.entry(tag).or_insert(is_seen);
+        true
     }
 
     /// Frames are sent under this lock, because RabbitMQ closes a channel that settles a delivery twice.

@@ -107,10 +107,7 @@ impl ClaimedMessage {
 impl QueueFile {
     /// Opens the file that `url` names, or returns it if this process has it open.
     pub(super) async fn open(url: &str) -> Result<Arc<Self>, BrokerError> {
-        let options = SqliteConnectOptions::from_str(url).map_err(configuration)?;
-        if url.contains(":memory:") || url.contains("mode=memory") {
-            return Err(BrokerError::Configuration("a queue in memory would lose messages; use a file".into()));
-        }
+        let options = options(url)?;
         let path = resolve(options.get_filename())?;
         let mut open = OPEN.lock().await;
         if let Some(store) = open.get(&path).and_then(Weak::upgrade) {
@@ -418,6 +415,16 @@ fn check_held(rows: u64) -> Result<(), BrokerError> {
         return Err(BrokerError::Disconnected("the message was returned to the queue".into()));
     }
     Ok(())
+}
+
+/// Reads a URL that names a file.
+pub(super) fn options(url: &str) -> Result<SqliteConnectOptions, BrokerError> {
+    let options = SqliteConnectOptions::from_str(url).map_err(configuration)?;
+    if url.contains(":memory:") || url.contains("mode=memory") {
+        return Err(configuration("a queue in memory would lose messages; use a file"));
+    }
+    options.get_filename().file_name().ok_or_else(|| configuration("the URL names no file"))?;
+    Ok(options)
 }
 
 /// Returns the absolute path, so that each file has one. Creates its folder.

@@ -1,0 +1,189 @@
+//! Tries RabbitMQ as a role would.
+//!
+//! RabbitMQ checks the rights for a request before its arguments. So a request with an invalid argument shows whether
+//! the account has a right, and has no effect.
+
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use lapin::{
+    BasicProperties, Connection,
+    options::{
+        BasicConsumeOptions, BasicPublishOptions, ConfirmSelectOptions, ExchangeDeleteOptions, QueueDeclareOptions,
+    },
+    types::{AMQPValue, FieldTable, ShortString},
+    uri::{AMQPScheme, AMQPUri},
+};
+use tokio::time::{sleep, timeout};
+
+use super::{
+    REPLY_TIMEOUT, address, dial,
+    link::close,
+    mark,
+    topology::{ACCESS_REFUSED, MISMATCH_REMEDY, MISSING_REMEDY, NOT_FOUND, PRECONDITION_FAILED, Topology},
+    topology::{code, count, declare_one, explain},
+};
+use crate::{broker::BrokerError, finding::Finding, tls::Tls};
+
+/// Longest time for all requests after the login.
+const TIMEOUT: Duration = Duration::from_secs(20);
+
+/// Time between checks whether RabbitMQ blocks the connection.
+const BLOCKED_INTERVAL: Duration = Duration::from_millis(50);
+
+/// Reply code for a virtual host that is missing, or closed to the account.
+const NOT_ALLOWED: u16 = 530;
+
+const HEALTH_REMEDY: &str = "Check that most nodes of RabbitMQ run, and read their logs.";
+
+/// See [`crate::broker::check::check`].
+///
+/// # Errors
+/// [`BrokerError::Configuration`] for a URL or a name that cannot be used.
+pub(in crate::broker) async fn check(
+    url: &str,
+    queue: &str,
+    tls: &Tls,
+    consumes: bool,
+) -> Result<Vec<Finding>, BrokerError> {
+    let (uris, topology) = (address::parse(url)?, Topology::new(queue)?);
+    let attempts = join_all(uris.iter().map(|uri| dial::connect(uri, "symphony check", tls))).await;
+    let first = attempts.iter().flatten().next();
+    let mut findings: Vec<_> =
+        uris.iter().zip(&attempts).map(|(uri, attempt)| login(uri, attempt.as_ref().err(), first.is_some())).collect();
+    if let Some((connection, _)) = first
+        && timeout(TIMEOUT, rights(connection, &topology, consumes, &mut findings)).await.is_err()
+    {
+        findings.push(Finding::fault("the broker did not answer in time", HEALTH_REMEDY));
+    }
+    // A blocked connection would not answer. Its socket is shut down when it is dropped.
+    let open = attempts.iter().flatten().filter(|(connection, _)| !connection.status().blocked());
+    join_all(open.map(|(connection, _)| close(connection))).await;
+    Ok(findings)
+}
+
+/// Returns the finding about one host. A role needs only one host that works.
+fn login(uri: &AMQPUri, error: Option<&lapin::Error>, any_works: bool) -> Finding {
+    let (host, user) = (address::host_and_port(uri), &uri.authority.userinfo.username);
+    let Some(error) = error else {
+        let way = if uri.scheme == AMQPScheme::AMQPS { "with TLS" } else { "without TLS" };
+        return Finding::works(format!("logged in to {host} as {user}, {way}"));
+    };
+    let remedy = match code(error) {
+        Some(ACCESS_REFUSED) => "Correct user and password in `broker.url`. The user guest works only on localhost.",
+        Some(NOT_ALLOWED) => "Correct the virtual host in `broker.url`, or give the account permissions in it.",
+        _ => "Check that RabbitMQ runs, and check scheme, host and port in `broker.url`. For amqps, check `tls.ca`.",
+    };
+    let reason = format!("{host}: {}", explain(error));
+    if any_works { Finding::warning(reason, remedy) } else { Finding::fault(reason, remedy) }
+}
+
+async fn rights(connection: &Connection, topology: &Topology, consumes: bool, findings: &mut Vec<Finding>) {
+    for (name, arguments) in topology.queues() {
+        findings.push(queue(connection, name, arguments).await);
+        if consumes {
+            findings.push(reading(connection, name).await);
+        }
+    }
+    if !consumes {
+        findings.extend(marking(connection, topology).await);
+    }
+    // This comes last, because RabbitMQ may block the connection for it.
+    findings.push(publishing(connection).await);
+}
+
+async fn queue(connection: &Connection, name: &ShortString, arguments: FieldTable) -> Finding {
+    let exists = match async { count(&connection.create_channel().await?, name).await }.await {
+        Ok(_) => true,
+        Err(error) if code(&error) == Some(NOT_FOUND) => false,
+        Err(error) if code(&error) == Some(ACCESS_REFUSED) => {
+            let remedy = "Give the account a permission for this queue, so that Symphony can see its length.";
+            return Finding::warning(format!("cannot tell whether {name} exists: {}", explain(&error)), remedy);
+        }
+        Err(error) => return Finding::fault(explain(&error), HEALTH_REMEDY),
+    };
+    // A quorum queue cannot be auto-delete, so a missing queue is not created.
+    let options = QueueDeclareOptions { auto_delete: !exists, ..QueueDeclareOptions::durable() };
+    let Err(error) = declare_one(connection, name, options, arguments).await else {
+        return Finding::works(format!("the queue {name} exists, with the right arguments"));
+    };
+    match (exists, code(&error)) {
+        (true, Some(ACCESS_REFUSED)) => {
+            Finding::works(format!("the queue {name} exists; the account may not configure it, so it is used as it is"))
+        }
+        (true, Some(PRECONDITION_FAILED)) => Finding::fault(explain(&error), sentence(MISMATCH_REMEDY)),
+        (false, Some(PRECONDITION_FAILED)) => Finding::works(format!("the queue {name} can be created")),
+        (false, Some(ACCESS_REFUSED)) => {
+            Finding::fault(format!("the queue {name} is missing: {}", explain(&error)), sentence(MISSING_REMEDY))
+        }
+        _ => Finding::fault(explain(&error), HEALTH_REMEDY),
+    }
+}
+
+async fn reading(connection: &Connection, name: &ShortString) -> Finding {
+    let mut arguments = FieldTable::default();
+    // A priority must be a number, so no message is delivered.
+    arguments.insert("x-priority".into(), AMQPValue::LongString("check".into()));
+    let consumed = async {
+        let channel = connection.create_channel().await?;
+        channel.basic_consume(name.clone(), "".into(), BasicConsumeOptions::default(), arguments).await
+    };
+    match consumed.await.err().filter(|error| !matches!(code(error), Some(PRECONDITION_FAILED | NOT_FOUND))) {
+        None => Finding::works(format!("the account may read {name}")),
+        Some(error) => refusal(&error, &format!("Give the account the permission read for {name}.")),
+    }
+}
+
+/// Deletes a mark that no scraper uses, which needs the same permission as setting one.
+async fn marking(connection: &Connection, topology: &Topology) -> Option<Finding> {
+    let name = mark::exchange(topology, "check").ok()?;
+    let deleted =
+        async { connection.create_channel().await?.exchange_delete(name, ExchangeDeleteOptions::default()).await };
+    let error = deleted.await.err()?;
+    let remedy = format!(
+        "List this scraper in `manager.scrapers`. Or give the account the permissions configure and read for names \
+         that begin with {0}.mark., and write for {0}.",
+        topology.queue()
+    );
+    Some(Finding::warning(format!("the scraper cannot notice a deleted queue: {}", explain(&error)), remedy))
+}
+
+/// Publishes a message that reaches no queue, because no queue has the empty name.
+async fn publishing(connection: &Connection) -> Finding {
+    let confirmed = async {
+        let channel = connection.create_channel().await?;
+        channel.confirm_select(ConfirmSelectOptions::default()).await?;
+        let options = BasicPublishOptions::default();
+        let confirmed = channel.basic_publish("".into(), "".into(), options, b"-", BasicProperties::default()).await?;
+        confirmed.await?;
+        // RabbitMQ may confirm the message before it says that it blocks the connection.
+        channel.close(200, "done".into()).await
+    };
+    let blocked = async {
+        while !connection.status().blocked() {
+            sleep(BLOCKED_INTERVAL).await;
+        }
+    };
+    tokio::select! {
+        confirmed = timeout(REPLY_TIMEOUT, confirmed) => match confirmed {
+            Ok(Ok(())) => Finding::works("the account may publish"),
+            Ok(Err(error)) => refusal(&error, "Give the account the permission write for amq.default."),
+            Err(_) => Finding::fault("the broker did not confirm a message in time", HEALTH_REMEDY),
+        },
+        () = blocked => Finding::fault(
+            "the broker blocks publishers: it is short of memory or disk",
+            "Free memory or disk space on the nodes that `rabbitmq-diagnostics alarms` names.",
+        ),
+    }
+}
+
+/// Returns the fault for a request that failed. `remedy` applies if the account lacks a right.
+fn refusal(error: &lapin::Error, remedy: &str) -> Finding {
+    Finding::fault(explain(error), if code(error) == Some(ACCESS_REFUSED) { remedy } else { HEALTH_REMEDY })
+}
+
+/// Turns the end of an error message into a sentence.
+fn sentence(clause: &str) -> String {
+    let (first, rest) = clause.split_at_checked(1).unwrap_or_default();
+    format!("{}{rest}.", first.to_uppercase())
+}

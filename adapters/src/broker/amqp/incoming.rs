@@ -1,0 +1,145 @@
+//! Passes the frames from RabbitMQ to lapin, after mending what lapin cannot read.
+//!
+//! RabbitMQ forwards the properties and the routing key of a message as its publisher wrote them. lapin ends the
+//! connection at a short string that is not UTF-8 and at a header frame above `frame_max`, and it reads nested tables
+//! by recursion. The message would return to the queue, and end the next connection too.
+
+use std::{
+    io,
+    pin::Pin,
+    task::{Context, Poll, ready},
+};
+
+use bytes::{Buf as _, BufMut as _, BytesMut};
+use futures_util::{AsyncRead, AsyncWrite};
+
+use super::mend;
+
+/// Types of frames (AMQP 0-9-1, section 4.2.3).
+const METHOD: u8 = 1;
+const CONTENT_HEADER: u8 = 2;
+
+/// Bytes before the payload of a frame: type, channel and size. One byte follows the payload.
+const HEAD_LEN: usize = 7;
+
+/// Most bytes of a content header that are read. A message whose id comes later counts as one without an id.
+const CONTENT_HEADER_LEN_MAX: usize = 1024 * 1024;
+
+/// Longest method that delivers a message, in bytes. It has three short strings.
+const DELIVERY_LEN_MAX: usize = 1024;
+
+/// A stream to RabbitMQ whose incoming frames are mended.
+pub(super) struct MendedStream<S> {
+    stream: S,
+    frames: Frames,
+}
+
+impl<S> MendedStream<S> {
+    pub(super) fn new(stream: S) -> Self {
+        Self { stream, frames: Frames::default() }
+    }
+}
+
+impl<S: AsyncRead + Unpin> AsyncRead for MendedStream<S> {
+    fn poll_read(mut self: Pin<&mut Self>, context: &mut Context<'_>, buffer: &mut [u8]) -> Poll<io::Result<usize>> {
+        while self.frames.output.is_empty() {
+            let len = ready!(Pin::new(&mut self.stream).poll_read(context, buffer))?;
+            if len == 0 {
+                return Poll::Ready(Ok(0));
+            }
+            self.frames.push(buffer.split_at(len).0);
+        }
+        let len = buffer.len().min(self.frames.output.len());
+        self.frames.output.copy_to_slice(buffer.split_at_mut(len).0);
+        Poll::Ready(Ok(len))
+    }
+}
+
+impl<S: AsyncWrite + Unpin> AsyncWrite for MendedStream<S> {
+    fn poll_write(mut self: Pin<&mut Self>, context: &mut Context<'_>, buffer: &[u8]) -> Poll<io::Result<usize>> {
+        Pin::new(&mut self.stream).poll_write(context, buffer)
+    }
+
+    fn poll_flush(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Pin::new(&mut self.stream).poll_flush(context)
+    }
+
+    fn poll_close(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Pin::new(&mut self.stream).poll_close(context)
+    }
+}
+
+/// Splits bytes into frames, and mends them.
+#[derive(Default)]
+struct Frames {
+    input: BytesMut,
+    output: BytesMut,
+    /// Bytes of the current frame that are left out.
+    to_skip: usize,
+    /// Bytes after those that pass unchanged.
+    to_pass: usize,
+}
+
+impl Frames {
+    fn push(&mut self, bytes: &[u8]) {
+        self.input.put_slice(bytes);
+        while self.finish_frame() && self.begin_frame() {}
+    }
+
+    /// Handles the rest of the current frame. Returns false if more must arrive.
+    fn finish_frame(&mut self) -> bool {
+        let skipped = self.to_skip.min(self.input.len());
+        self.input.advance(skipped);
+        self.to_skip -= skipped;
+        let passed = self.to_pass.min(self.input.len());
+        self.output.put_slice(&self.input.split_to(passed));
+        self.to_pass -= passed;
+        self.to_pass == 0
+    }
+
+    /// Handles the beginning of the next frame. Returns false if more must arrive.
+    fn begin_frame(&mut self) -> bool {
+        let Some(&[kind, channel_high, channel_low, size @ ..]) = self.input.first_chunk::<HEAD_LEN>() else {
+            return false;
+        };
+        let size = usize::try_from(u32::from_be_bytes(size)).unwrap_or(usize::MAX);
+        let len = match kind {
+            CONTENT_HEADER => size.min(CONTENT_HEADER_LEN_MAX),
+            METHOD if size <= DELIVERY_LEN_MAX => size,
+            _ => {
+                self.to_pass = size.saturating_add(HEAD_LEN + 1);
+                return true;
+            }
+        };
+        let Some(payload) = self.input.get(HEAD_LEN..HEAD_LEN + len) else { return false };
+        let payload = if kind == METHOD { mend::method(payload) } else { mend::content_header(payload) };
+        self.output.put_slice(&[kind, channel_high, channel_low]);
+        mend::put_long(&mut self.output, &payload);
+        self.input.advance(HEAD_LEN + len);
+        (self.to_skip, self.to_pass) = (size - len, 1);
+        true
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn frame(kind: u8, payload: &[u8]) -> Vec<u8> {
+        [&[kind, 0, 1][..], &u32::try_from(payload.len()).unwrap().to_be_bytes(), payload, &[0xce]].concat()
+    }
+
+    #[test]
+    fn frames_are_mended_wherever_their_bytes_are_split() {
+        let header = |properties: &[u8]| frame(CONTENT_HEADER, &[&[0, 60, 0, 0][..], &[0; 8], properties].concat());
+        let (method, body) = (frame(METHOD, &[0, 20, 0, 11, 0, 0, 0, 0]), frame(3, &[2; 9]));
+        let huge = [&[0x20, 0x80, 0, 0x20, 0, 0][..], &vec![0; 0x20_0000], b"\x01a"].concat();
+        let input = [method.clone(), header(b"\x04\x80\x01\xff\x01a"), body.clone(), header(&huge), body.clone()];
+        let expected = [method, header(b"\x00\x80\x01a"), body.clone(), header(&[0, 0]), body].concat();
+        for len in [3, 8, 4096, usize::MAX] {
+            let mut frames = Frames::default();
+            input.concat().chunks(len).for_each(|chunk| frames.push(chunk));
+            assert_eq!(frames.output, expected, "{len}");
+        }
+    }
+}
