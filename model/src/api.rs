@@ -2,6 +2,9 @@
 //!
 //! Times ending in `_ms` are milliseconds since the Unix epoch.
 
+#[doc(hidden)]
+pub mod published;
+
 use serde::{Deserialize, Serialize};
 
 use crate::records::{Incoming, Outcome};

@@ -200,7 +200,7 @@ fn fingerprint(site: &SiteSettings) -> Digest {
     Digest::of(&(READING, links, items, fields, requests))
 }
 
-fn slug(name: &str) -> Option<String> {
+pub(crate) fn slug(name: &str) -> Option<String> {
     let slug: String = name.chars().map(|c| if c.is_ascii_alphanumeric() || c == '_' { c } else { '-' }).collect();
     let slug = slug.trim_matches('-').to_lowercase();
     (!slug.is_empty() && slug.len() <= 64).then_some(slug)

@@ -18,6 +18,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::{
     Progress, ScrapeError, Upload, UploadError,
+    deliver::published_api,
     progress::{stages, terminal},
     remember::trace,
     run_sites,
@@ -48,8 +49,10 @@ pub async fn run(config: Config, sites: &[SiteSettings], shutdown: CancellationT
     let probe = task::spawn(probe(broker.clone(), health.clone()));
     let stopped = CancellationToken::new();
     let (progress, seen) = watch::channel(Progress::default());
-    let router =
-        operations(&health).merge(trace::routes(config.scraper.state.clone())).merge(stages::routes(seen.clone()));
+    let router = operations(&health)
+        .merge(trace::routes(config.scraper.state.clone()))
+        .merge(stages::routes(seen.clone()))
+        .merge(published_api::routes(&config.scraper.state, sites, broker.clone()));
     let operations = task::spawn(serve(listener, router, stopped.clone()));
     let shown = task::spawn(terminal::show(seen));
     let upload = Arc::new(FtpUpload::new(&config.ftp, &tls));

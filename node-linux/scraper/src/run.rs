@@ -19,6 +19,7 @@ use tokio_util::sync::CancellationToken;
 use crate::{
     LatestFindings, ScrapeError,
     deliver::{
+        again::SiteFolder,
         publish::{Publisher, QUEUE_MAX},
         report::Report,
         upload::Outgoing,
@@ -55,6 +56,8 @@ pub(crate) struct SiteRunner {
     limits: CrawlLimits,
     folder: PathBuf,
     meter: Meter,
+    /// Whether a run has ended, and no other has begun.
+    is_resting: watch::Sender<bool>,
     around: Arc<Surroundings>,
 }
 
@@ -90,6 +93,7 @@ impl SiteRunner {
             limits: CrawlLimits::of(site),
             folder: around.state.join(&plan.slug),
             meter: Meter::new(&site.name, Arc::clone(&around.progress)),
+            is_resting: watch::Sender::default(),
             around: Arc::clone(around),
             plan: Arc::new(plan),
         })
@@ -99,12 +103,26 @@ impl SiteRunner {
         &self.folder
     }
 
+    pub(crate) fn site_folder(&self) -> SiteFolder {
+        SiteFolder { name: self.plan.name.clone(), path: self.folder.clone() }
+    }
+
+    /// Waits for the end of the current run, or of the first. The next may have begun when this returns.
+    pub(crate) async fn rested(&self) {
+        let mut is_resting = self.is_resting.subscribe();
+        if !*is_resting.borrow_and_update() {
+            // `self` keeps the channel open.
+            let _ = is_resting.changed().await;
+        }
+    }
+
     /// Scrapes the site once.
     ///
     /// # Errors
     /// [`ScrapeError::State`], [`ScrapeError::Unreachable`], [`ScrapeError::NoItems`].
     pub(crate) async fn run(&self) -> Result<(), ScrapeError> {
         self.meter.started();
+        self.is_resting.send_if_modified(std::mem::take);
         let (findings, result) = match self.run_metered().await {
             Ok((findings, failure)) => (findings.into_list(), failure.map_or(Ok(()), Err)),
             Err(error) => (Vec::new(), Err(ScrapeError::State { folder: self.folder.clone(), error })),
@@ -115,6 +133,10 @@ impl SiteRunner {
         let broken = findings.first().filter(|finding| finding.severity == Severity::Broken).map(Finding::to_string);
         self.around.findings.send_modify(|latest| drop(latest.insert(self.plan.name.clone(), findings)));
         self.meter.finished(result.as_ref().err(), broken.as_deref());
+        // An interrupted run has not written its items.
+        if !self.around.shutdown.is_cancelled() {
+            self.is_resting.send_replace(true);
+        }
         result
     }
 

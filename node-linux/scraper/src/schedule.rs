@@ -11,6 +11,8 @@
 //! - `outgoing/`: files that wait for their upload, and `delivered.json`: the last uploaded data. If a run finds the
 //!   same items, nothing is uploaded;
 //! - `mark`: a part of the file names that distinguishes this scraper from others.
+//!
+//! Beside these folders, the file `queue-mark` identifies the queue in RabbitMQ that has confirmed the items.
 
 use std::{
     collections::{BTreeMap, HashSet},
@@ -28,7 +30,10 @@ use tokio::sync::{Notify, Semaphore, watch};
 use tokio_util::sync::CancellationToken;
 
 use crate::{
-    deliver::upload::{Delivery, Outgoing, Upload},
+    deliver::{
+        queue_watch::QueueWatch,
+        upload::{Delivery, Outgoing, Upload},
+    },
     error::ScrapeError,
     progress::{Progress, findings::Finding},
     remember::journal,
@@ -128,10 +133,13 @@ pub async fn run_wired(settings: &config::Scraper, sites: &[SiteSettings], wirin
     let turns = Semaphore::new(SITES_AT_ONCE);
     let rounds = join_all(schedules.map(|(every, sites)| repeat(every, sites, &turns, &around)));
     let rounds = async { rounds.await.into_iter().collect() };
+    let mut queue = QueueWatch { around: &around, sites: &runners, is_refused: false };
     let result = tokio::select! {
         result = rounds => result,
         () = delivery.keep_on() => Ok(()),
+        () = queue.keep_on() => Ok(()),
     };
+    shutdown.run_until_cancelled(queue.finish()).await;
     let delivered = tokio::select! {
         delivered = delivery.finish(UPLOAD_ATTEMPTS) => delivered,
         () = async { shutdown.cancelled().await; tokio::time::sleep(SHUTDOWN_GRACE).await } => Ok(()),

@@ -8,6 +8,7 @@
 //! The first line names the format of the site's whole folder: `{"format":1}`. Without that line, the format is 1.
 
 use std::{
+    collections::BTreeMap,
     fs::File,
     io::{self, BufRead as _, BufReader, Write},
     path::Path,
@@ -21,6 +22,7 @@ use super::{
     files,
     foreign::ForeignLines,
     ledger::{Ledger, Publication, Published, Settled, Trail},
+    seen::id_of,
     spool,
 };
 use crate::digest::Digest;
@@ -109,6 +111,44 @@ pub(crate) fn read_item(folder: &Path, id: Digest) -> io::Result<Ledger> {
         Ok(())
     })?;
     Ok(ledger)
+}
+
+/// Items whose last message the broker has confirmed.
+pub(crate) struct Confirmed {
+    /// In the order of their ids.
+    pub(crate) items: Vec<(Digest, Published)>,
+    /// The last id that was read, if more may follow.
+    pub(crate) next: Option<Digest>,
+}
+
+/// Reads the first `limit` items that are `wanted`, from a journal that another task may be writing. Blocks.
+///
+/// # Errors
+/// Errors of the file system.
+pub(crate) fn read_confirmed(folder: &Path, wanted: &dyn Fn(Digest) -> bool, limit: usize) -> io::Result<Confirmed> {
+    check_format(folder).map_err(invalid)?;
+    let mut lines = BTreeMap::new();
+    spool::scan(&folder.join(FILE), |_, line| {
+        let id = line.strip_prefix(b"{\"sent\":").and_then(id_of).filter(|id| wanted(*id));
+        let has_room = |id: &Digest| lines.len() < limit || lines.last_key_value().is_some_and(|(last, _)| id <= last);
+        if let Some(id) = id.filter(has_room) {
+            lines.insert(id, line.to_vec());
+        }
+        if lines.len() > limit {
+            lines.pop_last();
+        }
+        Ok(())
+    })?;
+    let next = lines.last_key_value().map(|(id, _)| *id).filter(|_| lines.len() == limit);
+    let mut ledger = Ledger::default();
+    lines.values().try_for_each(|line| apply(&mut ledger, line).map(drop))?;
+    Ok(Confirmed { items: ledger.published.into_iter().filter(|(_, it)| it.refused.is_none()).collect(), next })
+}
+
+/// Returns a text that changes with the journal. Blocks.
+pub(crate) fn version(folder: &Path) -> String {
+    let metadata = folder.join(FILE).metadata().ok();
+    Digest::of(&metadata.map(|metadata| (metadata.len(), metadata.modified().ok()))).to_string()
 }
 
 /// A line of the journal.
@@ -253,6 +293,25 @@ mod tests {
         let (_, ledger) = Journal::open(folder).unwrap();
         assert_eq!((ledger.published.len(), ledger.pending.len()), (2, 1));
         assert_eq!(ledger.pending[&id("a")].item.title, "2");
+    }
+
+    #[tokio::test]
+    async fn pages_have_the_last_confirmed_message_of_each_item_once() {
+        let folder = tempfile::tempdir().unwrap();
+        let (mut journal, mut ledger) = Journal::open(folder.path()).unwrap();
+        let mut expected = BTreeMap::new();
+        for (key, title) in (0..14).map(|number| ((number % 7).to_string(), number.to_string())) {
+            let publication = publication(&mut ledger, item(&key, &title, 0));
+            journal.sent(&confirmed(&publication)).await.unwrap();
+            expected.insert(publication.id(), publication.message_id);
+        }
+        let [waiting, large] = ["waiting", "large"].map(|key| publication(&mut ledger, item(key, "1", 0)));
+        journal.sending(&[waiting]).await.unwrap();
+        journal.sent(&[(&large, Settled { id: large.id(), queued_at_ms: Err("too long".into()) })]).await.unwrap();
+        let page = |after| read_confirmed(folder.path(), &|id| Some(id) > after, 3).unwrap();
+        let pages = std::iter::successors(Some(page(None)), |before| Some(page(Some(before.next?))));
+        let read: Vec<_> = pages.flat_map(|page| page.items).map(|(id, it)| (id, it.message_id)).collect();
+        assert_eq!(read, Vec::from_iter(expected));
     }
 
     #[tokio::test]

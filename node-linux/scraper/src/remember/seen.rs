@@ -55,15 +55,7 @@ impl Seen {
 
     /// Finds items as earlier runs have seen them.
     pub(crate) fn earlier(&self, wanted: &HashSet<Digest>) -> io::Result<Earlier> {
-        let mut lines = HashMap::new();
-        if !wanted.is_empty() {
-            spool::scan(&self.path, |span, line| {
-                lines.extend(id_of(line).filter(|id| wanted.contains(id)).map(|id| (id, span)));
-                Ok(())
-            })?;
-        }
-        let file = if lines.is_empty() { None } else { Some(File::open(&self.path)?) };
-        Ok(Earlier { file, lines })
+        Earlier::scan(&self.path, wanted)
     }
 
     /// Replaces the file of earlier runs, and keeps its items that are still known. Returns the new file, with the lines
@@ -96,6 +88,24 @@ pub(crate) struct Earlier {
 }
 
 impl Earlier {
+    /// Finds items in a site's folder. Blocks.
+    pub(crate) fn find(folder: &Path, wanted: &HashSet<Digest>) -> io::Result<Self> {
+        Self::scan(&folder.join(FILE), wanted)
+    }
+
+    fn scan(path: &Path, wanted: &HashSet<Digest>) -> io::Result<Self> {
+        let mut lines = HashMap::new();
+        // A run may replace the file meanwhile, so the positions and the lines come from the same open file.
+        let file = if wanted.is_empty() { None } else { spool::open(path)? };
+        if let Some(file) = &file {
+            spool::scan_file(file, |span, line| {
+                lines.extend(id_of(line).filter(|id| wanted.contains(id)).map(|id| (id, span)));
+                Ok(())
+            })?;
+        }
+        Ok(Self { file, lines })
+    }
+
     /// Returns an item if it has the published `content`. After a crash, the file may be older than the journal.
     pub(crate) fn get(&self, id: Digest, content: Digest) -> Option<Item> {
         let line = self.lines.get(&id)?.read(self.file.as_ref()?).ok()?;
@@ -103,7 +113,7 @@ impl Earlier {
     }
 }
 
-/// Returns the id with which the JSON of an item starts.
-fn id_of(line: &[u8]) -> Option<Digest> {
+/// Returns the id with which a JSON object starts.
+pub(super) fn id_of(line: &[u8]) -> Option<Digest> {
     str::from_utf8(line.strip_prefix(b"{\"id\":\"")?.get(..32)?).ok()?.parse().ok()
 }

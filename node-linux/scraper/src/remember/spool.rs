@@ -55,12 +55,21 @@ impl Spool {
 }
 
 /// Calls `visit` for each line of a file that is not empty. A missing file has none.
-pub(crate) fn scan(path: &Path, mut visit: impl FnMut(Span, &[u8]) -> io::Result<()>) -> io::Result<()> {
-    let mut reader = match File::open(path) {
-        Ok(file) => BufReader::with_capacity(BUFFER_SIZE, file),
-        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
-        Err(error) => return Err(error),
-    };
+pub(crate) fn scan(path: &Path, visit: impl FnMut(Span, &[u8]) -> io::Result<()>) -> io::Result<()> {
+    open(path)?.map_or(Ok(()), |file| scan_file(&file, visit))
+}
+
+/// Opens a file for reading, if it exists.
+pub(crate) fn open(path: &Path) -> io::Result<Option<File>> {
+    match File::open(path) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
+        other => other.map(Some),
+    }
+}
+
+/// Works like [`scan`], on a file that was just opened.
+pub(crate) fn scan_file(file: &File, mut visit: impl FnMut(Span, &[u8]) -> io::Result<()>) -> io::Result<()> {
+    let mut reader = BufReader::with_capacity(BUFFER_SIZE, file);
     let (mut line, mut offset) = (Vec::new(), 0);
     while reader.read_until(b'\n', &mut line)? > 0 {
         let text = line.strip_suffix(b"\n").unwrap_or(&line);
