@@ -3,7 +3,7 @@
 //! `GET` returns the oldest, up to `limit=N`. `POST` to `…/retry` or `…/discard` takes `id=…` or `all=true`. The id
 //! of a file is its path.
 
-use std::{fmt::Debug, sync::Arc};
+use std::fmt::Debug;
 
 use axum::{
     Json, Router,
@@ -11,29 +11,25 @@ use axum::{
     routing::{get, post},
 };
 use serde::Deserialize;
-use symphony_adapters::{
-    broker::{Broker, DeadLetter},
-    database::Database,
-    http::Problem,
-};
+use symphony_adapters::{database::Database, http::Problem};
 use symphony_model::{
     api::{Changed, DeadLetterInfo, DeadList},
     records::Token,
 };
 use symphony_service::openapi::Operation;
 
-use super::{leader_api::no_leader, route::Route, unavailable::unavailable};
+use super::{dead_letters::LetterStore, leader_api::no_leader, route::Route, unavailable::unavailable};
 use crate::compat::dead_api::{Files, Letters, Mails, REPLAY_PATH, Replayed, Retried};
 
 /// Returns the routes.
-pub(super) fn routes(broker: Arc<dyn Broker>, database: Database, route: Route) -> Router {
+pub(super) fn routes(store: LetterStore, database: Database, route: Route) -> Router {
     let letters = Router::new()
         .route("/v1/dead-letters", get(list_letters))
         .route("/v1/dead-letter", get(show_letter))
         .route("/v1/dead-letters/retry", post(retry_letters))
         .route(REPLAY_PATH, post(retry_letters))
         .route("/v1/dead-letters/discard", post(discard_letters))
-        .with_state(broker);
+        .with_state(store);
     let rows = Router::new()
         .route("/v1/dead-mails", get(list_mails))
         .route("/v1/dead-mails/retry", post(retry_mails))
@@ -44,14 +40,11 @@ pub(super) fn routes(broker: Arc<dyn Broker>, database: Database, route: Route) 
     letters.merge(rows)
 }
 
-type Queue = State<Arc<dyn Broker>>;
+type Store = State<LetterStore>;
 type JsonResult<T> = Result<Json<T>, Problem>;
 
-async fn list_letters(State(broker): Queue, Query(limit): Query<Limit>) -> JsonResult<Letters> {
-    let limit = limit.get()?;
-    let total = broker.depth().await.map_err(unavailable)?.dead;
-    let letters = broker.dead_letters(None, limit.into()).await.map_err(unavailable)?;
-    Ok(Json(DeadList { total, entries: letters.iter().map(letter_info).collect() }.into()))
+async fn list_letters(State(store): Store, Query(limit): Query<Limit>) -> JsonResult<Letters> {
+    Ok(Json(store.list(limit.get()?).await.map_err(unavailable)?.into()))
 }
 
 #[derive(Deserialize, schemars::JsonSchema)]
@@ -61,36 +54,19 @@ struct LetterQuery {
     id: String,
 }
 
-async fn show_letter(
-    State(broker): Queue,
-    Query(LetterQuery { id }): Query<LetterQuery>,
-) -> JsonResult<DeadLetterInfo> {
-    let letters = broker.dead_letters(Some(&id), 1).await.map_err(unavailable)?;
-    let letter = letters.first().ok_or_else(|| unknown("dead letter", &id))?;
-    let body = String::from_utf8_lossy(&letter.message.body).into_owned();
-    Ok(Json(DeadLetterInfo { body: Some(body), ..letter_info(letter) }))
+async fn show_letter(State(store): Store, Query(LetterQuery { id }): Query<LetterQuery>) -> JsonResult<DeadLetterInfo> {
+    store.show(&id).await.map_err(unavailable)?.map(Json).ok_or_else(|| unknown("dead letter", &id))
 }
 
-fn letter_info(DeadLetter { message, reason, rejected_at_ms }: &DeadLetter) -> DeadLetterInfo {
-    DeadLetterInfo {
-        message_id: message.id.clone(),
-        reason: reason.clone(),
-        rejected_at_ms: *rejected_at_ms,
-        content_type: message.content_type.clone(),
-        size: message.body.len() as u64,
-        body: None,
-    }
-}
-
-async fn retry_letters(State(broker): Queue, Query(selection): Query<Selection<String>>) -> JsonResult<Replayed> {
+async fn retry_letters(State(store): Store, Query(selection): Query<Selection<String>>) -> JsonResult<Replayed> {
     let id = selection.id()?;
-    let changed = broker.replay(id.as_deref()).await.map_err(unavailable)?;
+    let changed = store.replay(id.as_deref()).await.map_err(unavailable)?;
     confirm("retried", "dead letter", id.as_ref(), changed)
 }
 
-async fn discard_letters(State(broker): Queue, Query(selection): Query<Selection<String>>) -> JsonResult<Changed> {
+async fn discard_letters(State(store): Store, Query(selection): Query<Selection<String>>) -> JsonResult<Changed> {
     let id = selection.id()?;
-    let changed = broker.discard(id.as_deref()).await.map_err(unavailable)?;
+    let changed = store.discard(id.as_deref()).await.map_err(unavailable)?;
     confirm("discarded", "dead letter", id.as_ref(), changed)
 }
 

@@ -1,9 +1,13 @@
-//! Puts mails about dead letters into the outbox, without delaying the deliveries.
+//! Makes messages dead letters, and puts mails about them into the outbox without delaying the deliveries.
+
+mod collector;
+mod store;
 
 use std::time::Duration;
 
 use symphony_adapters::{
     backoff::Backoff,
+    broker::{BrokerError, Delivery},
     database::{Database, DatabaseError},
 };
 use symphony_model::records::NewMail;
@@ -13,6 +17,7 @@ use tokio::{
 };
 use tokio_util::sync::CancellationToken;
 
+pub(super) use self::store::LetterStore;
 use super::route::Route;
 
 /// Most mails that wait for the database. Further ones are only logged.
@@ -32,9 +37,11 @@ const DRAIN_TIMEOUT: Duration = Duration::from_secs(9);
 /// Backoff between attempts.
 const WAIT: (Duration, Duration) = (Duration::from_millis(200), Duration::from_secs(30));
 
-/// Sends mails about dead letters. Cheap to clone.
-#[derive(Clone, Debug)]
+/// Makes dead letters, and sends mails about them. Cheap to clone.
+#[derive(Clone)]
 pub(super) struct DeadLetters {
+    /// Without one, the broker keeps the letters.
+    store: Option<LetterStore>,
     mails: mpsc::Sender<NewMail>,
 }
 
@@ -46,10 +53,22 @@ pub(super) struct DeadLetterMails {
 /// Returns both ends of a channel for mails.
 pub(super) fn channel() -> (DeadLetters, DeadLetterMails) {
     let (sender, receiver) = mpsc::channel(WAITING_MAX);
-    (DeadLetters { mails: sender }, DeadLetterMails { mails: receiver })
+    (DeadLetters { store: None, mails: sender }, DeadLetterMails { mails: receiver })
 }
 
 impl DeadLetters {
+    pub(super) fn kept_in(self, store: LetterStore) -> Self {
+        Self { store: Some(store), ..self }
+    }
+
+    /// Makes a message a dead letter.
+    pub(super) async fn reject(&self, delivery: Delivery, reason: &str) -> Result<(), BrokerError> {
+        match &self.store {
+            Some(store) => Box::pin(store.reject(delivery, reason)).await,
+            None => delivery.reject(reason).await,
+        }
+    }
+
     /// Requests a mail about a message, without waiting.
     pub(super) fn announce(&self, message_id: &str, reason: &str) {
         if self.mails.try_send(mail(message_id, reason)).is_err() {

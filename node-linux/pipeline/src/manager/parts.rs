@@ -16,11 +16,16 @@ use symphony_adapters::{
 };
 use symphony_config::{self as config, Additions, RetentionPolicy};
 use thiserror::Error;
-use tokio::task::{JoinError, JoinSet};
+use tokio::{
+    sync::watch,
+    task::{JoinError, JoinSet},
+};
 use tokio_util::sync::CancellationToken;
 
 use super::{
-    dead_api, dead_letters,
+    audit::Audit,
+    dead_api,
+    dead_letters::{self, LetterStore},
     files::Files,
     finder::Finder,
     leader_api,
@@ -33,6 +38,7 @@ use super::{
     route::Route,
     trace_api,
     traffic::Traffic,
+    write_check::WriteCheck,
 };
 
 /// The manager and its dependencies. It does not close the broker and the database, because others may use them.
@@ -125,6 +131,11 @@ impl ManagerRole {
         let (dead_letters, dead_letter_mails) = dead_letters::channel();
         let mut parts = JoinSet::new();
 
+        let check = WriteCheck { client: client.clone(), route: route.clone(), database: Some(database.clone()) };
+        let (letters, collector) = LetterStore::new(Arc::clone(&broker), database.clone(), check.clone());
+        let dead_letters = dead_letters.kept_in(letters.clone());
+        parts.spawn(collector.run(stop.clone()).map(Ok));
+
         let finder = Finder {
             route: route.clone(),
             database: database.clone(),
@@ -135,18 +146,27 @@ impl ManagerRole {
         parts.spawn(finder.run(stop.clone()).map(Ok));
 
         let uploader = Uploader::new(
-            client.clone(),
-            route.clone(),
+            check.clone(),
             dead_letters.clone(),
             health.dependency("leader"),
             settings.deliveries_max,
             Timeouts::default(),
         );
         let pump = Pump::new(Arc::clone(&broker), settings.prefetch, uploader, dead_letters);
+        let audit = Audit {
+            scrapers: settings.scrapers.clone(),
+            client: client.without_token(),
+            broker: Arc::clone(&broker),
+            database: database.clone(),
+            check,
+            backlog: pump.backlog.clone(),
+            lost: watch::Sender::default(),
+        };
         let mut pipeline = PipelineSources {
             scrapers: settings.scrapers,
             client: client.without_token(),
-            broker: Arc::clone(&broker),
+            letters: letters.clone(),
+            lost: audit.lost.subscribe(),
             database: database.clone(),
             route: route.clone(),
             health: health.clone(),
@@ -154,6 +174,7 @@ impl ManagerRole {
             files: None,
         };
         parts.spawn(pump.run(stop.clone()).map(Ok));
+        parts.spawn(audit.run(stop.clone()).map(Ok));
         parts.spawn(dead_letter_mails.run(database.clone(), route.clone(), stop.clone()).map(Ok));
 
         let mut wake = Arc::default();
@@ -173,8 +194,7 @@ impl ManagerRole {
             parts.spawn(files.run(stop.clone()).map(Ok));
         }
         let mailer = mailer.map(Arc::new);
-        parts
-            .spawn(retention::run(Arc::clone(&broker), mailer.clone(), database.clone(), policy, stop.clone()).map(Ok));
+        parts.spawn(retention::run(letters.clone(), mailer.clone(), database.clone(), policy, stop.clone()).map(Ok));
         if let Some(mailer) = mailer {
             let mails = Mails {
                 database: database.clone(),
@@ -185,10 +205,10 @@ impl ManagerRole {
             };
             parts.spawn(mails.run(stop.clone()).map(Ok));
         }
-        let inquiries = dead_api::routes(Arc::clone(&broker), database.clone(), route.clone())
-            .merge(trace_api::routes(database.clone(), Arc::clone(&broker)));
+        let inquiries = dead_api::routes(letters.clone(), database.clone(), route.clone())
+            .merge(trace_api::routes(database.clone(), letters.clone()));
         let (broker, database) = ((broker, health.dependency("broker")), (database, health.dependency("database")));
-        parts.spawn(probe::run(broker, database, stop.clone()).map(Ok));
+        parts.spawn(probe::run(broker, database, letters, stop.clone()).map(Ok));
 
         let traffic =
             Traffic { route: route.clone(), way: settings.route, proxy: Proxy::with_tls(&tls, listener.scheme())? };

@@ -8,13 +8,13 @@ use std::sync::{
 use axum::{Json, Router, routing::get};
 use futures_util::future::join_all;
 use symphony_adapters::{
-    broker::Broker,
     database::Database,
     http::{Health, WebClient},
 };
 use symphony_model::pipeline::{PipelineReport, Stage, StageName, StageState};
+use tokio::sync::watch;
 
-use super::route::Route;
+use super::{dead_letters::LetterStore, route::Route};
 use crate::{
     cached::Cached,
     stages::{LEADER_ADVICE, SOURCE_TIMEOUT, StoredStages, ask, ask_process},
@@ -23,6 +23,8 @@ use crate::{
 const SCRAPER_ADVICE: &str = "Start the scraper, or correct its URL in `manager.scrapers`.";
 const QUEUE_ADVICE: &str = "Check that the broker runs and has disk space, and check `broker.url`. The scraper keeps \
                             new items until the queue is back.";
+const LOST_ADVICE: &str = "The manager has the scraper publish them again. Find out whether the queue was deleted or \
+                           purged, has a policy that drops messages, or has another consumer.";
 const FILES_ADVICE: &str = "Check that the FTP server runs, and check address and password in `[ftp]`. The scraper \
                             keeps new files until the server is back.";
 const MAILS_ADVICE: &str = "Check the mail server and `mail.url`. Mails are retried for about two days.";
@@ -36,7 +38,7 @@ impl Backlog {
         self.0.store(len as u64, Ordering::Relaxed);
     }
 
-    fn get(&self) -> u64 {
+    pub(super) fn get(&self) -> u64 {
         self.0.load(Ordering::Relaxed)
     }
 }
@@ -46,7 +48,9 @@ pub(super) struct PipelineSources {
     /// Base URLs of the scrapers.
     pub(super) scrapers: Vec<String>,
     pub(super) client: WebClient,
-    pub(super) broker: Arc<dyn Broker>,
+    pub(super) letters: LetterStore,
+    /// The number of items that the queue has lost.
+    pub(super) lost: watch::Receiver<usize>,
     pub(super) database: Database,
     pub(super) route: Route,
     pub(super) health: Health,
@@ -65,15 +69,21 @@ impl PipelineSources {
     async fn report(&self) -> PipelineReport {
         let ([site, scraper], depth, leads, StoredStages { leader, database, files, mails }) = tokio::join!(
             self.scraping(),
-            ask(SOURCE_TIMEOUT, self.broker.depth()),
+            ask(SOURCE_TIMEOUT, self.letters.depth()),
             self.check_leader(),
             StoredStages::read(&self.database),
         );
         // A message leaves the queue and the manager when the leader has stored it.
         let passed = |name| Stage { per_minute: leader.per_minute, ..Stage::new(name) };
         let queue = match depth {
-            Ok(depth) => Stage { backlog: Some(depth.ready), dead: Some(depth.dead), ..passed(StageName::Queue) },
+            Ok((ready, dead)) => Stage { backlog: Some(ready), dead, ..passed(StageName::Queue) },
             Err(reason) => passed(StageName::Queue).failed(reason, QUEUE_ADVICE),
+        };
+        let queue = match *self.lost.borrow() {
+            lost if lost > 0 && queue.state == StageState::Working => {
+                queue.failed(format!("the database lacks {lost} items that the queue had confirmed"), LOST_ADVICE)
+            }
+            _ => queue,
         };
         let manager = Stage { backlog: Some(self.items.get()), ..passed(StageName::Manager) };
         let leader = match leads {

@@ -7,6 +7,7 @@ use symphony_adapters::{broker::Broker, database::Database, http::Dependency};
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
+use super::dead_letters::LetterStore;
 use crate::gauge::as_gauge;
 
 /// Time between checks.
@@ -20,6 +21,7 @@ const MEASURE_EVERY: Duration = Duration::from_secs(5);
 pub(super) async fn run(
     (broker, broker_health): (Arc<dyn Broker>, Dependency),
     (database, database_health): (Database, Dependency),
+    letters: LetterStore,
     shutdown: CancellationToken,
 ) {
     let ask = async {
@@ -39,17 +41,19 @@ pub(super) async fn run(
     tokio::select! {
         () = shutdown.cancelled() => {}
         () = ask => {}
-        () = measure(&*broker) => {}
+        () = measure(&letters) => {}
     }
 }
 
 /// Measures the length of the queue until dropped. While the broker is unavailable, the values stay.
-async fn measure(broker: &dyn Broker) {
+async fn measure(letters: &LetterStore) {
     loop {
-        match timeout(TIMEOUT, broker.depth()).await {
-            Ok(Ok(depth)) => {
-                gauge!("symphony_queue_messages").set(as_gauge(depth.ready));
-                gauge!("symphony_dead_letters").set(as_gauge(depth.dead));
+        match timeout(TIMEOUT, letters.depth()).await {
+            Ok(Ok((ready, dead))) => {
+                gauge!("symphony_queue_messages").set(as_gauge(ready));
+                if let Some(dead) = dead {
+                    gauge!("symphony_dead_letters").set(as_gauge(dead));
+                }
             }
             Ok(Err(error)) => tracing::debug!(%error, "cannot measure the queue"),
             Err(_) => tracing::debug!("cannot measure the queue: the broker does not answer"),

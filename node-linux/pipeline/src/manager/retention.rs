@@ -1,4 +1,4 @@
-//! Deletes old data outside the database: dead letters, and mails in files.
+//! Deletes the old data of the manager: dead letters, and mails in files.
 
 use std::{
     sync::Arc,
@@ -6,10 +6,12 @@ use std::{
 };
 
 use metrics::counter;
-use symphony_adapters::{broker::Broker, database::Database, smtp::Mailer};
+use symphony_adapters::{database::Database, smtp::Mailer};
 use symphony_config::{Retention, RetentionPolicy};
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
+
+use super::dead_letters::LetterStore;
 
 /// Time between checks.
 const LOOK_EVERY: Duration = Duration::from_secs(60);
@@ -20,7 +22,7 @@ const MAIL_FILES_MAX: usize = 10_000;
 
 /// Deletes old data until `shutdown`.
 pub(super) async fn run(
-    broker: Arc<dyn Broker>,
+    letters: LetterStore,
     mailer: Option<Arc<Mailer>>,
     database: Database,
     policy: RetentionPolicy,
@@ -31,7 +33,7 @@ pub(super) async fn run(
             match database.retention_start_ms().await {
                 Ok(start_ms) => {
                     for (limits, since_ms) in policy.periods(start_ms) {
-                        delete(&*broker, mailer.as_deref(), limits, since_ms).await;
+                        delete(&letters, mailer.as_deref(), limits, since_ms).await;
                     }
                 }
                 Err(error) => tracing::debug!(%error, "cannot tell which data may be deleted; trying again"),
@@ -46,9 +48,9 @@ pub(super) async fn run(
 }
 
 /// Deletes what was written since `since_ms` and is past its limit.
-async fn delete(broker: &dyn Broker, mailer: Option<&Mailer>, limits: &Retention, since_ms: i64) {
+async fn delete(letters: &LetterStore, mailer: Option<&Mailer>, limits: &Retention, since_ms: i64) {
     if let Some(before) = before(limits.dead) {
-        dead_letters(broker, since_ms, before).await;
+        dead_letters(letters, since_ms, before).await;
     }
     if let (Some(mailer), Some(before)) = (mailer, before(limits.history)) {
         let since = UNIX_EPOCH + Duration::from_millis(u64::try_from(since_ms).unwrap_or(0));
@@ -59,19 +61,10 @@ async fn delete(broker: &dyn Broker, mailer: Option<&Mailer>, limits: &Retention
     }
 }
 
-async fn dead_letters(broker: &dyn Broker, since_ms: i64, before: SystemTime) {
-    // Listing dead letters hides them from others for a moment.
-    if !broker.depth().await.is_ok_and(|depth| depth.dead > 0) {
-        return;
-    }
+async fn dead_letters(letters: &LetterStore, since_ms: i64, before: SystemTime) {
     let before_ms = before.duration_since(UNIX_EPOCH).unwrap_or_default().as_millis();
     let before_ms = i64::try_from(before_ms).unwrap_or(i64::MAX);
-    // A broker from another crate may implement only `expire`.
-    let expiry = match since_ms {
-        i64::MIN => broker.expire(before_ms, LETTERS_MAX),
-        _ => broker.expire_since(since_ms, before_ms, LETTERS_MAX),
-    };
-    match expiry.await {
+    match letters.expire(since_ms, before_ms, LETTERS_MAX).await {
         Ok(0) => {}
         Ok(deleted) => {
             tracing::warn!(deleted, "deleted old dead letters");

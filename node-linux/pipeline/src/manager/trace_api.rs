@@ -1,33 +1,23 @@
 //! `GET /v1/trace?item=…`: the steps of an item, from the database and the dead letters.
 
-use std::sync::Arc;
-
 use axum::{
     Json, Router,
     extract::{Query, State},
     routing::get,
 };
 use serde::Deserialize;
-use symphony_adapters::{
-    broker::{Broker, BrokerError, DeadLetter},
-    database::Database,
-    http::Problem,
-};
+use symphony_adapters::{database::Database, http::Problem};
 use symphony_model::{
     api::{TraceResponse, TraceStep, TraceStepKind},
-    item::Item,
     records::{Trace, TracedFile, TracedMessage},
 };
 use symphony_service::openapi::Operation;
 
-use super::unavailable::unavailable;
-
-/// Most dead letters that are searched.
-const LETTERS_MAX: usize = 1000;
+use super::{dead_letters::LetterStore, unavailable::unavailable};
 
 /// Returns the route.
-pub(super) fn routes(database: Database, broker: Arc<dyn Broker>) -> Router {
-    Router::new().route("/v1/trace", get(trace)).with_state((database, broker))
+pub(super) fn routes(database: Database, letters: LetterStore) -> Router {
+    Router::new().route("/v1/trace", get(trace)).with_state((database, letters))
 }
 
 #[derive(Deserialize, schemars::JsonSchema)]
@@ -38,14 +28,14 @@ struct TraceQuery {
 }
 
 async fn trace(
-    State((database, broker)): State<(Database, Arc<dyn Broker>)>,
+    State((database, letters)): State<(Database, LetterStore)>,
     Query(TraceQuery { item }): Query<TraceQuery>,
 ) -> Result<Json<TraceResponse>, Problem> {
     let stored = database.trace(&item).await.map_err(unavailable)?;
-    let dead = dead_letters(&*broker, &item).await.map_err(unavailable)?;
+    let dead = letters.of_item(&item).await.map_err(unavailable)?;
     let mut steps = stored.map(steps).unwrap_or_default();
     steps.extend(dead.into_iter().map(|letter| {
-        let detail = format!("message {}: {}", letter.message.id, letter.reason);
+        let detail = format!("message {}: {}", letter.message_id, letter.reason);
         TraceStep { step: TraceStepKind::Dead, at_ms: letter.rejected_at_ms, detail }
     }));
     if steps.is_empty() {
@@ -54,18 +44,6 @@ async fn trace(
     let mut trace = TraceResponse { item, steps };
     trace.sort();
     Ok(Json(trace))
-}
-
-/// Returns the dead letters with this item, or with its id as their message id.
-async fn dead_letters(broker: &dyn Broker, item: &str) -> Result<Vec<DeadLetter>, BrokerError> {
-    if broker.depth().await?.dead == 0 {
-        return Ok(Vec::new());
-    }
-    let mut letters = broker.dead_letters(None, LETTERS_MAX).await?;
-    letters.retain(|DeadLetter { message, .. }| {
-        message.id == item || Item::from_message(&message.content_type, &message.body).is_ok_and(|it| it.id == item)
-    });
-    Ok(letters)
 }
 
 fn steps(trace: Trace) -> Vec<TraceStep> {

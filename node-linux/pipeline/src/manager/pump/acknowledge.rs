@@ -2,6 +2,7 @@
 
 use std::{future::Future, time::Duration};
 
+use futures_util::{StreamExt as _, stream};
 use metrics::counter;
 use symphony_adapters::broker::{BrokerError, Delivery};
 use tokio::time::timeout;
@@ -12,23 +13,29 @@ use crate::manager::dead_letters::DeadLetters;
 /// this limit came first, the next delivery would make another copy.
 const ACKNOWLEDGE_TIMEOUT: Duration = Duration::from_secs(45);
 
+/// Messages returned to the queue at once.
+const REQUEUES_MAX: usize = 16;
+
 /// Removes a message from the queue, because its item is stored.
 pub(super) async fn ack(delivery: Delivery) {
     let id = delivery.message.id.clone();
     finish("acked", &id, delivery.ack()).await;
 }
 
-/// Returns a message to the queue.
-pub(super) async fn requeue(delivery: Delivery) {
-    let id = delivery.message.id.clone();
-    finish("requeued", &id, delivery.requeue()).await;
+/// Returns messages to the queue.
+pub(super) async fn requeue_all(deliveries: Vec<Delivery>) {
+    let requeue = |delivery: Delivery| async move {
+        let id = delivery.message.id.clone();
+        finish("requeued", &id, delivery.requeue()).await;
+    };
+    stream::iter(deliveries).for_each_concurrent(REQUEUES_MAX, requeue).await;
 }
 
-/// Moves a message that can never be stored to the dead-letter queue, and sends a mail about it.
+/// Makes a message that can never be stored a dead letter, and sends a mail about it.
 pub(super) async fn reject(delivery: Delivery, reason: &str, dead_letters: &DeadLetters) {
     let id = delivery.message.id.clone();
     tracing::warn!(message_id = id, reason, "dead letter");
-    if finish("rejected", &id, delivery.reject(reason)).await {
+    if finish("rejected", &id, dead_letters.reject(delivery, reason)).await {
         dead_letters.announce(&id, reason);
     }
 }

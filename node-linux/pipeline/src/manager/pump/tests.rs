@@ -2,7 +2,7 @@
 
 use std::{sync::Arc, time::Duration};
 
-use symphony_adapters::{broker::Message, http::Health};
+use symphony_adapters::{broker::Message, database::Database, http::Health};
 use symphony_model::item::Item;
 use tokio::{task::JoinHandle, time::sleep};
 use tokio_util::sync::CancellationToken;
@@ -16,6 +16,7 @@ use crate::manager::{
         broker::{RecordingBroker, message, raw_message},
         web::{Mood, StandIn},
     },
+    write_check::WriteCheck,
 };
 use crate::testing::eventually;
 
@@ -35,11 +36,14 @@ struct Running {
 
 impl Running {
     fn start(broker: &RecordingBroker, timeouts: Timeouts) -> Self {
+        Self::start_with(broker, timeouts, None)
+    }
+
+    fn start_with(broker: &RecordingBroker, timeouts: Timeouts, database: Option<Database>) -> Self {
         let (route, health, shutdown) = (Route::new(), Health::new(), CancellationToken::new());
         let (dead_letters, mails) = dead_letters::channel();
         let uploader = Uploader::new(
-            testing::client(),
-            route.clone(),
+            WriteCheck { client: testing::client(), route: route.clone(), database },
             dead_letters.clone(),
             health.dependency("leader"),
             DELIVERIES_MAX,
@@ -308,12 +312,30 @@ async fn an_item_that_the_leader_fails_to_store_is_a_dead_letter_after_its_last_
     }
     let rejected = broker.rejected();
     assert!(rejected["m05"].contains("not stored in") && rejected["m05"].contains("500"), "{rejected:?}");
-    assert!(broker.requeued().iter().filter(|id| *id == "m05").count() >= 2);
+    assert_eq!(broker.requeued(), Vec::<String>::new());
     running.stop().await;
 }
 
 #[tokio::test]
-async fn a_leader_that_stores_nothing_makes_no_dead_letters() {
+async fn deliveries_during_an_outage_do_not_count_against_an_item() {
+    let broker = RecordingBroker::default();
+    for id in ids(2) {
+        broker.put_redelivered(message(&id), 99);
+    }
+    let web = StandIn::start(7, []).await;
+    web.set(|script| script.poison = vec![("m01".into(), Mood::Status(503))]);
+    let running = Running::start(&broker, long());
+    running.route.offer(web.leader(1)).unwrap();
+    let attempts = || web.posts().iter().filter(|(_, ids)| ids == &["m01"]).count();
+    eventually(async || attempts() > 6 || !broker.rejected().is_empty()).await;
+    web.set(|script| script.poison.clear());
+    running.finished(2).await;
+    assert_eq!(sorted(broker.acked()), ids(2));
+    running.stop().await;
+}
+
+#[tokio::test]
+async fn a_leader_that_stores_nothing_causes_no_dead_letter_and_no_delivery() {
     // With and without time to try each item alone.
     for upload in [Duration::from_secs(20), Duration::from_millis(300)] {
         let broker = RecordingBroker::default();
@@ -324,13 +346,27 @@ async fn a_leader_that_stores_nothing_makes_no_dead_letters() {
         web.set(|script| script.otherwise = Mood::Status(503));
         let running = Running::start(&broker, Timeouts { upload, ..long() });
         running.route.offer(web.leader(1)).unwrap();
-        eventually(async || broker.requeued().len() >= 4).await;
-        assert_eq!((broker.rejected().len(), broker.acked().len()), (0, 0));
+        eventually(async || web.posts().len() >= 12).await;
+        assert_eq!((broker.rejected().len(), broker.acked().len(), broker.requeued().len()), (0, 0, 0));
         web.set(|script| script.otherwise = Mood::Store);
         running.finished(2).await;
         assert_eq!(sorted(broker.acked()), ids(2));
         running.stop().await;
     }
+}
+
+#[tokio::test]
+async fn no_item_is_suspected_while_the_database_does_not_commit() {
+    let folder = tempfile::tempdir().unwrap();
+    let database = Database::open(&format!("sqlite:{}", folder.path().join("symphony.db").display())).await.unwrap();
+    database.close().await;
+    let broker = filled(4);
+    let web = StandIn::start(7, vec![Mood::Status(503); 4]).await;
+    let running = Running::start_with(&broker, long(), Some(database));
+    running.route.offer(web.leader(1)).unwrap();
+    running.finished(4).await;
+    assert_eq!(web.posts(), vec![(7, ids(4)); 5]);
+    running.stop().await;
 }
 
 #[tokio::test]
@@ -359,7 +395,7 @@ async fn a_refused_item_does_not_make_a_failed_one_a_dead_letter() {
     web.set(|script| script.poison = vec![("m00".into(), Mood::Status(503)), ("m01".into(), Mood::Content)]);
     let running = Running::start(&broker, long());
     running.route.offer(web.leader(1)).unwrap();
-    eventually(async || !broker.requeued().is_empty() && !broker.rejected().is_empty()).await;
+    eventually(async || web.posts().len() > 12).await;
     assert_eq!(broker.rejected().keys().collect::<Vec<_>>(), ["m01"]);
     running.stop().await;
 }

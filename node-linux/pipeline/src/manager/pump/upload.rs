@@ -1,6 +1,6 @@
 //! Uploads a batch to the leader. If a request fails because of one item, the others are stored all the same.
 
-use std::time::Duration;
+use std::{collections::HashMap, time::Duration};
 
 use futures_util::{StreamExt as _, stream};
 use symphony_adapters::{
@@ -15,7 +15,7 @@ use tokio::time::{Instant, sleep, timeout_at};
 use tokio_util::sync::CancellationToken;
 
 use super::{acknowledge, entry::Entry};
-use crate::manager::{dead_letters::DeadLetters, route::Route};
+use crate::manager::{dead_letters::DeadLetters, route::Route, write_check::WriteCheck};
 
 /// Attempts at one request to a healthy leader before its items are suspected.
 const ATTEMPTS_MAX: u32 = 3;
@@ -23,13 +23,13 @@ const ATTEMPTS_MAX: u32 = 3;
 const RETRY_BACKOFF: (Duration, Duration) = (Duration::from_millis(100), Duration::from_secs(3));
 /// Backoff between readiness checks.
 const READINESS_BACKOFF: (Duration, Duration) = (Duration::from_millis(100), Duration::from_secs(2));
-/// Messages returned to the queue at once.
-const REQUEUES_MAX: usize = 16;
+/// Most messages whose failures are counted. Beyond that, the counts begin again.
+const SUSPECTS_MAX: usize = 100_000;
 
 /// How long the uploader keeps messages when something is wrong.
 #[derive(Clone, Copy, Debug)]
 pub(in crate::manager) struct Timeouts {
-    /// Time to find a leader that stores a batch. Then its messages return to the queue.
+    /// Time to find a leader that stores a batch. Then its messages return to the queue, unless a leader is ready.
     pub(in crate::manager) upload: Duration,
     /// Time for the request in flight when the manager stops.
     pub(in crate::manager) drain: Duration,
@@ -45,20 +45,23 @@ impl Default for Timeouts {
 pub(in crate::manager) struct Uploader {
     client: WebClient,
     route: Route,
+    check: WriteCheck,
     dead_letters: DeadLetters,
     leader_health: Dependency,
     deliveries_max: u64,
+    /// How often each message has failed while others were stored, by id. The broker's count includes outages.
+    suspects: HashMap<String, u64>,
     timeouts: Timeouts,
 }
 
 /// Outcome of a batch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Uploaded {
-    /// The leader stores items. Messages that are back in the queue are there because of their own item.
+    /// The leader stores items. A message that is left has failed because of its own item.
     Done,
-    /// No leader stored anything: the messages are back in the queue.
+    /// No leader stores the items in time.
     Nothing,
-    /// The manager stops: messages without an outcome are back in the queue.
+    /// The manager stops.
     Stopped,
 }
 
@@ -68,7 +71,7 @@ enum Response {
     Results(Vec<ItemResult>),
     /// The leader refuses the content.
     Refused(String),
-    /// The leader is healthy, but the request fails.
+    /// The leader is ready and the database commits, but the request fails.
     Failed(String),
     /// There was no response in time.
     None(Uploaded),
@@ -76,14 +79,19 @@ enum Response {
 
 impl Uploader {
     pub(in crate::manager) fn new(
-        client: WebClient,
-        route: Route,
+        check: WriteCheck,
         dead_letters: DeadLetters,
         leader_health: Dependency,
         deliveries_max: u64,
         timeouts: Timeouts,
     ) -> Self {
-        Self { client, route, dead_letters, leader_health, deliveries_max, timeouts }
+        let (client, route, suspects) = (check.client.clone(), check.route.clone(), HashMap::new());
+        Self { client, route, check, dead_letters, leader_health, deliveries_max, suspects, timeouts }
+    }
+
+    /// Returns whether a leader is ready now.
+    pub(super) async fn has_leader(&self) -> bool {
+        self.check.has_ready_leader().await
     }
 
     /// Waits until a leader is known and ready, which includes its database.
@@ -112,68 +120,62 @@ impl Uploader {
         }
     }
 
-    /// Uploads entries and acknowledges their messages.
+    /// Uploads each of `parts` in a request, the last first, and acknowledges the messages. What is not stored is left
+    /// in `parts`, with those that have failed at the beginning.
     ///
     /// A request that is refused or fails is split in halves until the bad item is alone. If the leader refuses an item,
-    /// its message is a dead letter. If the leader fails to store it, that may be the leader's fault: the item is tried once
-    /// more after others were stored. If it fails again, its message returns to the queue, and is a dead letter after
-    /// `deliveries_max` deliveries.
-    pub(super) async fn upload(&self, entries: Vec<Entry>, shutdown: &CancellationToken) -> Uploaded {
+    /// its message is a dead letter. If the leader fails to store it, that may be the leader's fault. So a failure
+    /// counts only after others were stored, and the message is a dead letter after `deliveries_max` such failures.
+    pub(super) async fn upload(&mut self, parts: &mut Vec<Vec<Entry>>, shutdown: &CancellationToken) -> Uploaded {
         let give_up = Instant::now() + self.timeouts.upload;
-        let mut pending = vec![entries];
-        let mut failed = Vec::new();
-        let (mut stored, mut refused) = (false, false);
-        let mut outcome = Uploaded::Done;
-        while let Some(mut part) = pending.pop() {
+        let (mut failed, mut stored) = (Vec::new(), false);
+        let mut outcome = Uploaded::Nothing;
+        while let Some(mut part) = parts.pop() {
             match self.post(&part, give_up, shutdown).await {
                 Response::Results(results) => {
-                    stored = true;
+                    // Items that have failed so far are tried once more, after all others.
+                    if !std::mem::replace(&mut stored, true) {
+                        parts.splice(..0, failed.drain(..));
+                    }
+                    outcome = Uploaded::Done;
                     self.acknowledge(part, results).await;
                 }
                 Response::Refused(reason) | Response::Failed(reason) if part.len() > 1 => {
-                    tracing::info!(items = part.len(), reason, "splitting a batch to find the bad item");
+                    tracing::info!(items = part.len(), reason, "a batch is not stored: trying its halves");
                     let second = part.split_off(part.len() / 2);
-                    pending.extend([second, part]);
+                    parts.extend([second, part]);
                 }
                 Response::Refused(reason) => {
-                    refused = true;
+                    outcome = Uploaded::Done;
                     self.reject(part, &reason).await;
+                }
+                Response::Failed(reason) if stored && self.count_failure(&part) => {
+                    let max = self.deliveries_max;
+                    self.reject(part, &format!("not stored in {max} deliveries; the last error: {reason}")).await;
                 }
                 Response::Failed(_) => failed.push(part),
                 Response::None(why) => {
-                    pending.push(part);
+                    failed.push(part);
                     outcome = why;
                     break;
                 }
             }
         }
-        if outcome == Uploaded::Done && !stored && !refused {
-            outcome = Uploaded::Nothing;
-        }
-        if outcome == Uploaded::Done && stored {
-            for part in failed {
-                self.retry(part, give_up, shutdown).await;
-            }
-        } else {
-            pending.extend(failed);
-        }
-        requeue(pending.into_iter().flatten()).await;
+        parts.splice(..0, failed);
         outcome
     }
 
-    /// Tries an item again that the leader failed to store before it stored others.
-    async fn retry(&self, entries: Vec<Entry>, give_up: Instant, shutdown: &CancellationToken) {
-        match self.post(&entries, give_up, shutdown).await {
-            Response::Results(results) => self.acknowledge(entries, results).await,
-            Response::Refused(reason) => self.reject(entries, &reason).await,
-            Response::Failed(reason) => {
-                let max = self.deliveries_max;
-                let (dead, again) = entries.into_iter().partition(|entry| entry.delivery.redeliveries + 1 >= max);
-                self.reject(dead, &format!("not stored in {max} deliveries; the last error: {reason}")).await;
-                requeue(again).await;
-            }
-            Response::None(_) => requeue(entries).await,
+    /// Counts a failure of the only entry in `part`. Returns whether that was its last.
+    fn count_failure(&mut self, part: &[Entry]) -> bool {
+        let Some(id) = part.first().map(Entry::message_id) else { return false };
+        let failures = self.suspects.remove(id).unwrap_or(0) + 1;
+        if self.suspects.len() >= SUSPECTS_MAX {
+            self.suspects.clear();
         }
+        if failures < self.deliveries_max {
+            self.suspects.insert(id.to_owned(), failures);
+        }
+        failures >= self.deliveries_max
     }
 
     /// Posts entries until there is a response about their content.
@@ -215,7 +217,9 @@ impl Uploader {
                     tracing::warn!(url = leader.url, %error, items = entries.len(), "items not stored yet");
                     self.leader_health.down(format!("{}: {error}", leader.url));
                     failures += 1;
-                    if failures >= ATTEMPTS_MAX && self.is_healthy(&leader).await {
+                    if failures >= ATTEMPTS_MAX
+                        && shutdown.run_until_cancelled(self.is_healthy(&leader)).await == Some(true)
+                    {
                         return Response::Failed(error.to_string());
                     }
                 }
@@ -240,11 +244,8 @@ impl Uploader {
         sleep(self.timeouts.drain).await;
     }
 
-    /// Returns whether the node still leads this term and is ready.
     async fn is_healthy(&self, leader: &Leader) -> bool {
-        let info = self.client.leader(&leader.url).await;
-        matches!(info, Ok(Some(info)) if info.term == leader.token.term)
-            && self.client.readiness(&leader.url).await.is_ok()
+        self.check.is_ready(leader).await && self.check.commits().await
     }
 
     /// Acknowledges all entries at the same time, so that RabbitMQ receives one acknowledgement for many messages.
@@ -267,10 +268,6 @@ impl Uploader {
             acknowledge::reject(entry.delivery, reason, &self.dead_letters).await;
         }
     }
-}
-
-async fn requeue(entries: impl IntoIterator<Item = Entry>) {
-    stream::iter(entries).for_each_concurrent(REQUEUES_MAX, |entry| acknowledge::requeue(entry.delivery)).await;
 }
 
 fn request(entries: &[Entry]) -> ItemsRequest {

@@ -61,7 +61,7 @@ async fn dead_letters_are_replayed_by_name_or_all_in_so_many_words() {
         let answer = get.header(AUTHORIZATION, testing::bearer().header()).send().await.unwrap();
         assert_eq!(answer.status(), 400, "{query}");
     }
-    // Listing dead letters hides them from other clients for a moment, and reveals their content.
+    // A list of dead letters reveals their content.
     for path in ["/v1/dead-letters", "/v1/dead-letter?id=bad", "/v1/trace?item=bad"] {
         assert_eq!(running.get(path).await.status(), 401, "{path}");
     }
