@@ -1,10 +1,12 @@
-//! A RabbitMQ node with a port mapper of its own.
+//! A RabbitMQ node with a port mapper of its own, or a cluster of nodes that share one.
 
 use std::{
+    env,
     fs::{self, File},
-    net::{Ipv4Addr, SocketAddr, TcpStream},
-    os::unix::process::CommandExt as _,
-    path::Path,
+    io::Write as _,
+    net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, TcpListener, TcpStream},
+    os::unix::{fs::OpenOptionsExt as _, process::CommandExt as _},
+    path::{Path, PathBuf},
     process::{Child, Command, Stdio},
     time::Duration,
 };
@@ -16,8 +18,9 @@ use super::{certificates::Certificate, find_program, free_port, process::Guard, 
 /// The programs without which a node cannot run.
 pub const PROGRAMS: &[&str] = &["rabbitmq-server", "epmd"];
 
-/// Debian's wrapper on the path requires the user `rabbitmq`. This script runs as any user.
-const SCRIPT: &str = "/usr/lib/rabbitmq/bin/rabbitmq-server";
+/// Debian's wrappers on the path require the user `rabbitmq`. The scripts in this folder run as any user. The variable
+/// `RABBITMQ_BIN` names another folder, to test another version.
+const SCRIPTS: &str = "/usr/lib/rabbitmq/bin";
 
 /// The password of the account `guest`.
 pub const PASSWORD: &str = "battery-staple";
@@ -31,6 +34,7 @@ pub struct RabbitMq {
     server: Option<(Child, Guard)>,
     port_mapper: (Child, Guard),
     folder: TempDir,
+    address: IpAddr,
     port: u16,
     tls_port: Option<u16>,
     distribution_port: u16,
@@ -62,6 +66,7 @@ impl RabbitMq {
             server: None,
             port_mapper,
             folder,
+            address: Ipv4Addr::LOCALHOST.into(),
             port: free_port(),
             tls_port: None,
             distribution_port: free_port(),
@@ -80,10 +85,79 @@ impl RabbitMq {
         node
     }
 
+    /// Creates and starts the nodes of a cluster. All but the first listen on IPv6, if the machine has it.
+    ///
+    /// # Panics
+    /// If one does not start.
+    #[must_use]
+    pub fn cluster(size: usize) -> Vec<Self> {
+        let mut nodes: Vec<_> = (0..size).map(|_| Self::new()).collect();
+        let Some((seed, port_mapper_port)) = nodes.first().map(|first| (first.name(), first.port_mapper_port)) else {
+            return nodes;
+        };
+        let has_ipv6 = TcpListener::bind((Ipv6Addr::LOCALHOST, 0)).is_ok();
+        for node in &mut nodes {
+            node.port_mapper_port = port_mapper_port;
+            let path = node.folder.path().join(".erlang.cookie");
+            let cookie = File::options().write(true).create_new(true).mode(0o400).open(path);
+            cookie.and_then(|mut cookie| cookie.write_all(PASSWORD.as_bytes())).expect("a cookie");
+            if node.name() != seed {
+                node.configure(&format!(
+                    "cluster_formation.peer_discovery_backend = classic_config\n\
+                     cluster_formation.classic_config.nodes.1 = {seed}\n\
+                     cluster_formation.classic_config.nodes.2 = {}\n",
+                    node.name()
+                ));
+                node.address = if has_ipv6 { Ipv6Addr::LOCALHOST.into() } else { node.address };
+            }
+            node.start();
+        }
+        nodes
+    }
+
+    /// Sets the users, virtual hosts, queues and policies for when the node is started next, in the format of
+    /// RabbitMQ's definitions. They replace the account `guest`.
+    ///
+    /// # Panics
+    /// If they cannot be written.
+    pub fn define(&mut self, definitions: &serde_json::Value) {
+        let path = self.folder.path().join("definitions.json");
+        fs::write(&path, definitions.to_string()).expect("a file of definitions");
+        self.configure(&format!("load_definitions = {}\n", path.display()));
+    }
+
+    /// Runs `rabbitmqctl`.
+    ///
+    /// # Panics
+    /// If it fails.
+    pub fn control(&self, arguments: &[&str]) {
+        let mut command = self.command("rabbitmqctl");
+        let output = command.args(["--timeout", "60"]).args(arguments).output().expect("rabbitmqctl runs");
+        assert!(output.status.success(), "{output:?}");
+    }
+
+    /// Returns the port for clients.
+    #[must_use]
+    pub fn port(&self) -> u16 {
+        self.port
+    }
+
+    /// Returns the address for clients, as in a URL.
+    #[must_use]
+    pub fn address(&self) -> String {
+        SocketAddr::new(self.address, self.port).to_string()
+    }
+
+    /// Returns the URL for a user with [`PASSWORD`], and a virtual host.
+    #[must_use]
+    pub fn url_of(&self, user: &str, vhost: &str) -> String {
+        format!("amqp://{user}:{PASSWORD}@{}/{vhost}", self.address())
+    }
+
     /// Returns the URL for clients.
     #[must_use]
     pub fn url(&self) -> String {
-        format!("amqp://guest:{PASSWORD}@127.0.0.1:{}/%2f", self.port)
+        self.url_of("guest", "%2f")
     }
 
     /// Chooses a port for TLS, and this certificate for when the node is started next.
@@ -97,7 +171,7 @@ impl RabbitMq {
             "listeners.ssl.1 = 127.0.0.1:{port}\nssl_options.cacertfile = {pem}\nssl_options.certfile = {pem}\n\
              ssl_options.keyfile = {key}\nssl_options.verify = verify_none\n"
         );
-        fs::write(self.folder.path().join("settings.conf"), settings(&more)).expect("a file of settings");
+        self.configure(&more);
     }
 
     /// Returns the URL for TLS clients, with `host` as the name of this machine.
@@ -114,36 +188,18 @@ impl RabbitMq {
     /// # Panics
     /// If it does not start. The message includes its log.
     pub fn start(&mut self) {
-        let folder = self.folder.path();
-        let log = folder.join("output.log");
+        let log = self.folder.path().join("output.log");
         let output = File::options().create(true).append(true).open(&log).expect("a log file");
         let errors = output.try_clone().expect("a second handle of the log file");
-        let program = match Path::new(SCRIPT) {
-            script if script.is_file() => script.to_owned(),
-            _ => find_program("rabbitmq-server").expect("RabbitMQ is installed"),
-        };
-        let mut server = Command::new(program)
+        let mut server = self
+            .command("rabbitmq-server")
             .process_group(0)
-            .env("HOME", folder)
-            .env("ERL_EPMD_ADDRESS", "127.0.0.1")
-            .env("ERL_EPMD_PORT", self.port_mapper_port.to_string())
-            .env("RABBITMQ_NODENAME", format!("symphony-{}@localhost", self.port))
-            .env("RABBITMQ_NODE_IP_ADDRESS", "127.0.0.1")
-            .env("RABBITMQ_NODE_PORT", self.port.to_string())
-            .env("RABBITMQ_DIST_PORT", self.distribution_port.to_string())
-            .env("RABBITMQ_MNESIA_BASE", folder.join("data"))
-            .env("RABBITMQ_LOG_BASE", folder.join("log"))
-            .env("RABBITMQ_CONFIG_FILE", folder.join("settings"))
-            .env("RABBITMQ_CONF_ENV_FILE", folder.join("none.conf"))
-            .env("RABBITMQ_ENABLED_PLUGINS_FILE", folder.join("plugins"))
-            .env("RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS", "-kernel inet_dist_use_interface {127,0,0,1}")
-            .stdin(Stdio::null())
             .stdout(output)
             .stderr(errors)
             .spawn()
             .expect("RabbitMQ runs");
         let guard = Guard::over(&server);
-        let address = SocketAddr::from((Ipv4Addr::LOCALHOST, self.port));
+        let address = SocketAddr::new(self.address, self.port);
         let listens = wait_until(START_DEADLINE, || {
             TcpStream::connect(address).is_ok() || server.try_wait().is_ok_and(|status| status.is_some())
         }) && TcpStream::connect(address).is_ok();
@@ -173,6 +229,37 @@ impl RabbitMq {
             drop(guard);
             let _ = server.wait();
         }
+    }
+
+    fn name(&self) -> String {
+        format!("symphony-{}@localhost", self.port)
+    }
+
+    fn configure(&self, more: &str) {
+        fs::write(self.folder.path().join("settings.conf"), settings(more)).expect("a file of settings");
+    }
+
+    /// Returns the command for a script of RabbitMQ, with the settings of this node.
+    fn command(&self, script: &str) -> Command {
+        let scripts = env::var_os("RABBITMQ_BIN").map_or_else(|| SCRIPTS.into(), PathBuf::from);
+        let program = Some(scripts.join(script)).filter(|program| program.is_file()).or_else(|| find_program(script));
+        let (mut command, folder) = (Command::new(program.expect("RabbitMQ is installed")), self.folder.path());
+        command
+            .env("HOME", folder)
+            .env("ERL_EPMD_ADDRESS", "127.0.0.1")
+            .env("ERL_EPMD_PORT", self.port_mapper_port.to_string())
+            .env("RABBITMQ_NODENAME", self.name())
+            .env("RABBITMQ_NODE_IP_ADDRESS", self.address.to_string())
+            .env("RABBITMQ_NODE_PORT", self.port.to_string())
+            .env("RABBITMQ_DIST_PORT", self.distribution_port.to_string())
+            .env("RABBITMQ_MNESIA_BASE", folder.join("data"))
+            .env("RABBITMQ_LOG_BASE", folder.join("log"))
+            .env("RABBITMQ_CONFIG_FILE", folder.join("settings"))
+            .env("RABBITMQ_CONF_ENV_FILE", folder.join("none.conf"))
+            .env("RABBITMQ_ENABLED_PLUGINS_FILE", folder.join("plugins"))
+            .env("RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS", "-kernel inet_dist_use_interface {127,0,0,1}")
+            .stdin(Stdio::null());
+        command
     }
 
     fn output(&self, log: &Path) -> String {

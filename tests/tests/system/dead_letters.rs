@@ -93,7 +93,7 @@ async fn bad_messages_among_items(url: &str) {
     })
     .await;
 
-    // The command line agrees, once the previous listing has returned the letters to their queue.
+    // The command line agrees.
     let listed = until("the same letters", async || {
         let listed: DeadList<DeadLetterInfo> = serde_json::from_str(&dlq(&cluster, &["ls", "--json"])?).unwrap();
         (listed == letters).then_some(listed)
@@ -143,7 +143,6 @@ async fn bad_messages_among_items(url: &str) {
         if letters.entries.iter().all(is_new) {
             return Some(());
         }
-        // The replay misses letters that the listing has not returned to their queue yet. The next attempt gets them.
         let all: Changed = serde_json::from_str(&dlq(&cluster, &["replay", "--all", "--json"])?).unwrap();
         assert!(all.changed <= bad.len() as u64, "{all:?}");
         None

@@ -1,0 +1,37 @@
+//! A node that blocks publishers, because its disk is full.
+
+use symphony_adapters::{broker::check::check, finding::Finding, tls::Tls};
+use symphony_tests::contract::broker::ready;
+
+use super::*;
+
+pub(super) fn run() {
+    let node = RabbitMq::started();
+    let url = node.url();
+    block_on(async {
+        ready(&url, QUEUE).await.close().await;
+        let (connection, channel) = channel(&url).await;
+        for message in [bad("bad"), bad(""), bad(""), good(1)] {
+            publish(&channel, &message).await;
+        }
+        connection.close(200, "done".into()).await.unwrap();
+    });
+    node.control(&["set_disk_free_limit", "1000000GB"]);
+    let roles = Roles::new(&url);
+    let manager = block_on(async {
+        let tls = Tls::new(None).unwrap();
+        let is_blocked = |it: &Finding| matches!(it, Finding::Fault(flaw) if flaw.reason.contains("blocks publishers"));
+        until("the alarm", async || check(&url, QUEUE, &tls, true).await.into_iter().find(is_blocked)).await;
+        let manager = roles.start_manager();
+        roles.stores(1).await;
+        assert!(roles.letters(1).await[0].reason.starts_with("not an item"));
+        manager
+    });
+    node.control(&["set_disk_free_limit", "1MB"]);
+    block_on(async {
+        let letters = roles.letters(3).await;
+        assert!(letters[1..].iter().all(|letter| letter.reason.contains("message_id")), "{letters:?}");
+        let delivered = roles.counter(&roles.cluster.manager, "symphony_broker_delivered_total").await;
+        assert_eq!(delivered, 2, "{}", manager.log());
+    });
+}
