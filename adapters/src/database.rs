@@ -9,11 +9,14 @@
 pub mod check;
 mod cursor;
 mod dead_files;
+#[doc(hidden)]
+pub mod dead_letters;
 mod dialect;
 mod error;
 mod fence;
 mod files;
 mod items;
+mod lacking;
 mod ledger;
 mod lock;
 mod mails;

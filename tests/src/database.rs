@@ -1,5 +1,6 @@
 //! Contract tests for the shared database. They run on SQLite and on PostgreSQL.
 mod dead_files;
+mod dead_letters;
 mod fence;
 mod files;
 mod guard;
@@ -42,6 +43,7 @@ pub fn cases() -> Vec<Case> {
         pages::cases(),
         files::cases(),
         dead_files::cases(),
+        dead_letters::cases(),
         mails::cases(),
         traces::cases(),
     ]

@@ -178,6 +178,7 @@ fn addresses_have_their_form() {
         ("database.url", "postgres://"),
         ("database.url", "sqlite:"),
         ("broker.url", "http://a"),
+        ("broker.url", "amqp://a:1,,b:2"),
         ("mail.url", "smtp:host"),
         ("log.filter", "a=b=c"),
         ("log.filter", "symphony[request=debug"),
@@ -191,6 +192,7 @@ fn addresses_have_their_form() {
         ("database.url", "postgres://u:p@h/d"),
         ("database.url", "sqlite::memory:"),
         ("broker.url", "amqps://u:p@h:5671/%2f"),
+        ("broker.url", "amqp://u:p@a:1,[::1]:2,b/%2f"),
     ] {
         config(&set(key, value));
     }

@@ -78,7 +78,7 @@ impl Check<'_> {
 }
 
 fn queue_and_database(check: &mut Check<'_>, config: &Config) {
-    if let Err(message) = text::url(config.broker.url.expose(), &["amqp", "amqps"], &["sqlite"]) {
+    if let Err(message) = text::broker_url(config.broker.url.expose()) {
         check.secret_problem(&Path::new("broker", "url"), message);
     }
     let queue = &config.broker.queue;

@@ -1,5 +1,6 @@
 //! Role `manager`: delivers items from the queue and files from the FTP server to the leader, and leads users there.
 
+mod audit;
 mod dead_api;
 mod dead_letters;
 mod files;
@@ -20,6 +21,7 @@ mod tests;
 mod trace_api;
 mod traffic;
 mod unavailable;
+mod write_check;
 
 use std::sync::LazyLock;
 

@@ -18,7 +18,7 @@ pub fn describe() {
     describe_gauge!("symphony_files_bytes", "Size of the files in the database after the leader's latest cleanup.");
     describe_counter!("symphony_deleted_total", "Old entries and files that retention has deleted.");
     describe_gauge!("symphony_queue_messages", "Messages that wait in the queue.");
-    describe_gauge!("symphony_dead_letters", "Dead letters in the queue.");
+    describe_gauge!("symphony_dead_letters", "Dead letters, in the queue and in the database.");
     describe_counter!("symphony_manager_messages_total", "Messages that the manager has finished with.");
     describe_counter!(
         "symphony_manager_files_total",

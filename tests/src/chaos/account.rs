@@ -10,7 +10,7 @@ use std::{
 use serde::Serialize;
 use serde_json::Value;
 use sqlx::{Connection as _, PgConnection};
-use symphony_adapters::{broker::DeadLetter, item::Item};
+use symphony_adapters::item::Item;
 
 /// Time limit for claiming a due mail. It exceeds the manager's longest backoff.
 const MAIL_WAIT_MAX: Duration = Duration::from_secs(120);
@@ -223,8 +223,8 @@ pub struct Account {
 
 impl Account {
     /// Adds the comparison of the dead letters with the published bad messages.
-    pub(super) fn with_letters(self, bad: &BTreeSet<String>, dead: &[DeadLetter]) -> Self {
-        let ids: BTreeSet<_> = dead.iter().map(|letter| letter.message.id.clone()).collect();
+    pub(super) fn with_letters(self, bad: &BTreeSet<String>, dead: &[String]) -> Self {
+        let ids: BTreeSet<_> = dead.iter().cloned().collect();
         Self {
             bad: bad.len() as u64,
             dead: ids.intersection(bad).count() as u64,

@@ -13,7 +13,7 @@ use reqwest::StatusCode;
 use symphony::{config, shop};
 use symphony_adapters::{
     broker::{self, Broker, Message},
-    database::Database,
+    database::{Database, DatabaseError, dead_letters::LetterFilter},
     http::api::LeaderInfo,
     item::Item,
 };
@@ -274,8 +274,9 @@ impl World {
             let stored = self.stored().await;
             let depth = self.broker.depth().await;
             let all = stored.messages >= scraped.published.len() as u64 && stored.files >= scraped.files;
+            let dead = self.patiently("the dead letters", async || self.kept_letters().await).await.len();
             // `ready` includes messages that wait for redelivery.
-            let settled = depth.is_ok_and(|depth| depth.dead >= self.bad.len() as u64 && depth.ready == 0);
+            let settled = depth.is_ok_and(|depth| dead >= self.bad.len() && depth.dead == 0 && depth.ready == 0);
             if (all && settled) || begun.elapsed() > SETTLE_TIME_MAX {
                 break;
             }
@@ -287,7 +288,7 @@ impl World {
         let difference = difference(&self.database, &scraped.published).await.expect("the database");
         let received = self.smtp.received().iter().flat_map(|mail| subjects(mail)).collect();
         let mails = account::mails(&self.database, &received).await.expect("the database");
-        let letters = self.patiently("the dead letters", async || self.broker.dead_letters(None, 10_000).await).await;
+        let letters = self.patiently("the dead letters", async || self.kept_letters().await).await;
         let depth = self.patiently("the depth", async || self.broker.depth().await).await;
         self.latest = Account {
             scraped: scraped.published.len() as u64,
@@ -308,6 +309,14 @@ impl World {
         self.start_manager();
         self.ready().await;
         self.latest.clone()
+    }
+
+    /// Returns the message ids of the dead letters in the database.
+    async fn kept_letters(&self) -> Result<Vec<String>, DatabaseError> {
+        let database = Database::open(&self.database).await?;
+        let letters = database.letters(LetterFilter::Message(None), 0, 10_000).await;
+        database.close().await;
+        Ok(letters?.into_iter().map(|letter| letter.info.message_id).collect())
     }
 
     async fn patiently<T, E, F: Future<Output = Result<T, E>>>(&self, what: &str, mut ask: impl FnMut() -> F) -> T {

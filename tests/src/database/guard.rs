@@ -3,7 +3,7 @@
 use sqlx::{AnyConnection, AssertSqlSafe, Connection};
 use symphony_adapters::database::{Counts, Database, Outcome};
 
-use super::{dead_files::state, files::file, incoming, leader, promises};
+use super::{dead_files::state, dead_letters::letter, files::file, incoming, leader, promises};
 
 promises![
     no_data_changes_without_a_token,
@@ -15,7 +15,7 @@ promises![
 ];
 
 /// One statement of each kind for each table of data; the updates and deletions find a row.
-const WRITES: [&str; 18] = [
+const WRITES: [&str; 19] = [
     "INSERT INTO inbox (message_id, body_hash, term, stored_at_ms) VALUES ('m', 'h', 5, 0)",
     "UPDATE inbox SET body_hash = 'x'",
     "DELETE FROM inbox",
@@ -34,6 +34,7 @@ const WRITES: [&str; 18] = [
     "INSERT INTO dead_files (path, size, modified_at_ms, reason, given_up_at_ms, term) VALUES ('/c', 1, 1, 'r', 0, 5)",
     "UPDATE dead_files SET reason = 'x'",
     "DELETE FROM dead_files",
+    "DELETE FROM dead_letters",
     "INSERT INTO mails (key, subject, body, due_at_ms, created_at_ms, term) VALUES ('k', 's', 'b', 0, 0, 5)",
     "UPDATE mails SET subject = 'x'",
     "DELETE FROM mails",
@@ -77,7 +78,7 @@ async fn the_current_token_lets_writes_pass_and_ends_with_its_transaction(url: S
         execute(&mut session, "DELETE FROM token").await.unwrap();
     }
     execute(&mut session, "COMMIT").await.unwrap();
-    assert_eq!(all_rows(&mut session).await, Vec::<i64>::from([0; 6]));
+    assert_eq!(all_rows(&mut session).await, Vec::<i64>::from([0; 7]));
     assert_refused(&mut session, WRITES[0]).await;
 }
 
@@ -175,6 +176,7 @@ async fn filled(url: &str) -> (Database, AnyConnection) {
     database.store_items(&leader.token, &[incoming(1)]).await.unwrap();
     database.store_file(&leader.token, &file("/a", b"content")).await.unwrap();
     database.give_up_file(&leader.token, &state("/b", 1), "too large").await.unwrap();
+    database.keep_letters(&[letter("m", None)]).await.unwrap();
     (database, AnyConnection::connect(url).await.unwrap())
 }
 
@@ -203,7 +205,7 @@ async fn assert_refused(session: &mut AnyConnection, write: &str) {
 
 async fn all_rows(session: &mut AnyConnection) -> Vec<i64> {
     let mut counts = Vec::new();
-    for table in ["inbox", "items", "files", "file_ledger", "dead_files", "mails"] {
+    for table in ["inbox", "items", "files", "file_ledger", "dead_files", "dead_letters", "mails"] {
         let count = AssertSqlSafe(format!("SELECT COUNT(*) FROM {table}"));
         counts.push(sqlx::query_scalar(count).fetch_one(&mut *session).await.unwrap());
     }

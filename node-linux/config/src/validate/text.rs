@@ -33,6 +33,15 @@ pub(super) fn is_loopback(host: &str) -> bool {
     host == "localhost" || address.parse::<std::net::IpAddr>().is_ok_and(|address| address.is_loopback())
 }
 
+/// Checks the URL of a broker, in which commas may separate several hosts.
+pub(super) fn broker_url(text: &str) -> Result<(), String> {
+    let check = |text: &str| url(text, &["amqp", "amqps"], &["sqlite"]);
+    let Some((scheme @ ("amqp" | "amqps"), rest)) = text.split_once("://") else { return check(text) };
+    let authority = rest.split(['/', '?', '#']).next().unwrap_or_default();
+    let hosts = authority.rsplit('@').next().unwrap_or_default();
+    hosts.split(',').try_for_each(|host| check(&format!("{scheme}://{host}")))
+}
+
 /// Checks a base URL: `http` or `https`, without query and fragment.
 pub fn http_url(text: &str) -> Result<(), String> {
     let url = page_url(text)?;
