@@ -11,11 +11,14 @@ mod connection;
 mod connector;
 mod cursor;
 mod dead_files;
+#[doc(hidden)]
+pub mod dead_letters;
 mod dialect;
 mod error;
 mod fence;
 mod files;
 mod items;
+mod lacking;
 mod ledger;
 mod lock;
 mod mails;
