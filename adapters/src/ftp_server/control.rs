@@ -1,6 +1,6 @@
 //! The control connection, which carries commands and replies.
 
-use std::{borrow::Cow, io, time::Duration};
+use std::{collections::VecDeque, io, time::Duration};
 
 use tokio::{
     io::{AsyncReadExt as _, AsyncWriteExt as _},
@@ -12,6 +12,8 @@ use tokio_util::either::Either;
 
 /// Longest command line, in bytes.
 const LINE_LEN_MAX: usize = 4096;
+/// Most commands that are read during a transfer.
+const POSTPONED_MAX: usize = 64;
 /// Longest wait for a client to receive a reply.
 const REPLY_TIMEOUT: Duration = Duration::from_secs(30);
 
@@ -22,20 +24,26 @@ pub(super) type ClientStream = Either<TcpStream, Box<TlsStream<TcpStream>>>;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Reply {
     code: u16,
-    text: Cow<'static, str>,
+    text: Vec<u8>,
 }
 
 impl Reply {
-    pub(super) fn new(code: u16, text: impl Into<Cow<'static, str>>) -> Self {
+    pub(super) fn new(code: u16, text: impl Into<Vec<u8>>) -> Self {
         Self { code, text: text.into() }
     }
 
-    fn encode(&self) -> String {
-        let Self { code, text } = self;
-        match text.rsplit_once('\n') {
-            None => format!("{code} {text}\r\n"),
-            Some((lines, last)) => format!("{code}-{}\r\n{code} {last}\r\n", lines.replace('\n', "\r\n")),
+    fn encode(&self) -> Vec<u8> {
+        let mut encoded = Vec::new();
+        let mut lines = self.text.split(|byte| *byte == b'\n').peekable();
+        while let Some(line) = lines.next() {
+            if lines.peek().is_none() {
+                encoded.extend(format!("{} ", self.code).bytes());
+            } else if encoded.is_empty() {
+                encoded.extend(format!("{}-", self.code).bytes());
+            }
+            encoded.extend(line.iter().chain(b"\r\n"));
         }
+        encoded
     }
 }
 
@@ -55,13 +63,17 @@ pub(super) struct Control {
     stream: Option<ClientStream>,
     /// Received bytes after the last command line.
     received: Vec<u8>,
-    /// A command that arrived during a transfer.
-    postponed: Option<String>,
+    /// Commands that arrived during a transfer.
+    postponed: VecDeque<Vec<u8>>,
 }
 
 impl Control {
     pub(super) fn new(stream: TcpStream) -> Self {
-        Self { stream: Some(Either::Left(stream)), received: Vec::with_capacity(LINE_LEN_MAX), postponed: None }
+        Self {
+            stream: Some(Either::Left(stream)),
+            received: Vec::with_capacity(LINE_LEN_MAX),
+            postponed: VecDeque::new(),
+        }
     }
 
     pub(super) fn is_encrypted(&self) -> bool {
@@ -83,19 +95,22 @@ impl Control {
 
     /// Returns the next command line without its line break. Fails at the end of the connection, and for a line of more
     /// than 4 KiB. Cancel safe.
-    pub(super) async fn next_line(&mut self) -> io::Result<String> {
-        if let Some(line) = self.postponed.take() {
-            return Ok(line);
+    pub(super) async fn next_line(&mut self) -> io::Result<Vec<u8>> {
+        match self.postponed.pop_front() {
+            Some(line) => Ok(line),
+            None => self.read_line().await,
         }
+    }
+
+    async fn read_line(&mut self) -> io::Result<Vec<u8>> {
         loop {
             while let Some(end) = self.line_end() {
-                let line: Vec<u8> = self.received.drain(..=end).collect();
-                let line = String::from_utf8_lossy(&line);
                 // Telnet signals may precede ABOR.
-                let line =
-                    line.trim_end_matches(['\r', '\n']).trim_start_matches(|char: char| !char.is_ascii_alphabetic());
+                let mut line: Vec<u8> =
+                    self.received.drain(..=end).skip_while(|byte| !byte.is_ascii_alphabetic()).collect();
+                while line.pop_if(|byte| matches!(byte, b'\r' | b'\n')).is_some() {}
                 if !line.is_empty() {
-                    return Ok(line.to_owned());
+                    return Ok(without_doubled_iac(&line));
                 }
             }
             let room = LINE_LEN_MAX.saturating_sub(self.received.len());
@@ -117,25 +132,41 @@ impl Control {
         end.or_else(|| self.received.ends_with(b"ABOR\r").then(|| self.received.len() - 1))
     }
 
-    /// Waits until the client interrupts a running transfer. Keeps another command until the transfer has finished.
+    /// Waits until the client interrupts a running transfer. Keeps other commands until the transfer has finished.
     pub(super) async fn interruption(&mut self) -> Interruption {
-        match self.next_line().await {
-            Ok(line) if line.eq_ignore_ascii_case("ABOR") => Interruption::Abort,
-            Ok(line) => {
-                self.postponed = Some(line);
-                std::future::pending().await
+        // After QUIT, a client may close its side and still expect the transfer to finish (RFC 959, section 4.1.1).
+        while self.postponed.len() < POSTPONED_MAX
+            && !self.postponed.iter().any(|line| line.eq_ignore_ascii_case(b"QUIT"))
+        {
+            match self.read_line().await {
+                Ok(line) if line.eq_ignore_ascii_case(b"ABOR") => return Interruption::Abort,
+                Ok(line) => self.postponed.push_back(line),
+                Err(_) => return Interruption::Disconnect,
             }
-            Err(_) => Interruption::Disconnect,
         }
+        std::future::pending().await
     }
 
     pub(super) async fn reply(&mut self, reply: &Reply) -> io::Result<()> {
         let stream = self.stream.as_mut().ok_or(io::ErrorKind::NotConnected)?;
         let text = reply.encode();
         let write = async {
-            stream.write_all(text.as_bytes()).await?;
+            stream.write_all(&text).await?;
             stream.flush().await
         };
         timeout(REPLY_TIMEOUT, write).await?
     }
+}
+
+/// Undoes Telnet's doubling of the byte 0xFF (RFC 854). A single one stays, because many clients do not double it.
+fn without_doubled_iac(line: &[u8]) -> Vec<u8> {
+    const IAC: u8 = 0xFF;
+    let (mut bytes, mut result) = (line.iter().copied().peekable(), Vec::with_capacity(line.len()));
+    while let Some(byte) = bytes.next() {
+        if byte == IAC {
+            bytes.next_if_eq(&IAC);
+        }
+        result.push(byte);
+    }
+    result
 }

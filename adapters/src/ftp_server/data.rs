@@ -84,7 +84,8 @@ pub(super) async fn send_file(mut stream: ClientStream, mut file: File) -> Resul
     }
 }
 
-pub(super) async fn send_listing(mut stream: ClientStream, mut listing: Listing) -> Result<(), TransferError> {
+/// Sends a listing, and returns the number of entries that it leaves out.
+pub(super) async fn send_listing(mut stream: ClientStream, mut listing: Listing) -> Result<usize, TransferError> {
     loop {
         let chunk;
         (listing, chunk) = on_disk(move || {
@@ -94,9 +95,10 @@ pub(super) async fn send_listing(mut stream: ClientStream, mut listing: Listing)
         .await
         .map_err(TransferError::Disk)?;
         if chunk.is_empty() {
-            return close(stream).await;
+            close(stream).await?;
+            return Ok(listing.left_out);
         }
-        within(STALL_TIMEOUT, stream.write_all(chunk.as_bytes())).await?;
+        within(STALL_TIMEOUT, stream.write_all(&chunk)).await?;
     }
 }
 

@@ -108,15 +108,15 @@ impl Folder {
         Ok(fs::unlinkat(folder, name, AtFlags::REMOVEDIR)?)
     }
 
-    fn parent<'a>(&self, path: &'a FtpPath) -> io::Result<(OwnedFd, &'a str)> {
+    fn parent<'a>(&self, path: &'a FtpPath) -> io::Result<(OwnedFd, &'a [u8])> {
         let (folders, name) = path.split().ok_or(Errno::ISDIR)?;
         Ok((self.enter(folders)?, name))
     }
 
-    fn enter(&self, names: &[String]) -> io::Result<OwnedFd> {
+    fn enter(&self, names: &[Vec<u8>]) -> io::Result<OwnedFd> {
         let mut folder = open_folder(&self.root, ".", OFlags::NOFOLLOW)?;
         for name in names {
-            folder = open_folder(&folder, name.as_str(), OFlags::NOFOLLOW)?;
+            folder = open_folder(&folder, name.as_slice(), OFlags::NOFOLLOW)?;
         }
         Ok(folder)
     }
@@ -133,7 +133,7 @@ pub(super) fn status(folder: impl std::os::fd::AsFd, name: impl rustix::path::Ar
     Ok(FileStatus { is_folder, size: u64::try_from(stat.st_size).unwrap_or(0), modified_at: stat.st_mtime })
 }
 
-fn open_file(folder: &OwnedFd, name: &str) -> io::Result<File> {
+fn open_file(folder: &OwnedFd, name: &[u8]) -> io::Result<File> {
     // NONBLOCK: opening a named pipe would wait for its writer.
     let flags = OFlags::RDONLY | OFlags::NOFOLLOW | OFlags::NONBLOCK | OFlags::CLOEXEC;
     let file = File::from(fs::openat(folder, name, flags, Mode::empty())?);

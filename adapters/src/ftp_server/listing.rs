@@ -1,13 +1,16 @@
 //! Listings of a folder in the formats of MLSD, LIST and NLST.
 
-use std::{fmt::Write as _, io};
+use std::{
+    fmt::Write as _,
+    io::{self, Write as _},
+};
 
-use rustix::fs::Dir;
+use rustix::fs::{Dir, FileType};
 use time::{OffsetDateTime, UtcDateTime};
 
 use super::{
-    folder::{FileStatus, status},
-    path,
+    folder::{FileStatus, Folder, status},
+    path::{self, FtpPath},
 };
 
 /// A listing is sent in parts of this many bytes, so its memory does not depend on the number of files.
@@ -19,64 +22,111 @@ const RECENT_S: i64 = 180 * 24 * 3600;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Format {
     /// Machine-readable facts (RFC 3659, section 7).
-    Mlsd,
+    Mlsd(Facts),
     /// The output of `ls -l`.
     List,
     /// Names only.
     Nlst,
 }
 
+/// The facts that a client wants in MLSD and MLST (RFC 3659, section 7.9).
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Facts {
+    kind: bool,
+    size: bool,
+    modify: bool,
+}
+
+impl Facts {
+    pub(super) const ALL: Self = Self { kind: true, size: true, modify: true };
+
+    /// Reads the list of `OPTS MLST`. Ignores facts that this server does not have.
+    pub(super) fn parse(list: &str) -> Self {
+        let has = |name: &str| list.split(';').any(|fact| fact.trim().eq_ignore_ascii_case(name));
+        Self { kind: has("type"), size: has("size"), modify: has("modify") }
+    }
+
+    /// Returns the name of each fact, and whether it is wanted.
+    pub(super) fn names(self) -> [(&'static str, bool); 3] {
+        [("type", self.kind), ("size", self.size), ("modify", self.modify)]
+    }
+
+    /// Returns the wanted facts of one file (RFC 3659, section 7.5).
+    pub(super) fn of(self, status: FileStatus) -> String {
+        let mut facts = String::new();
+        if self.kind {
+            facts.push_str(if status.is_folder { "type=dir;" } else { "type=file;" });
+        }
+        if self.size && !status.is_folder {
+            let _ = write!(facts, "size={};", status.size);
+        }
+        if self.modify {
+            let _ = write!(facts, "modify={};", timestamp(status.modified_at));
+        }
+        facts
+    }
+}
+
 /// A listing that is being sent.
 pub(super) struct Listing {
-    folder: Dir,
+    /// None for the listing of one file.
+    folder: Option<Dir>,
+    /// Lines that are not returned yet.
+    lines: Vec<u8>,
     format: Format,
     now: i64,
+    /// Entries so far that clients cannot use: links, special files, and names with control characters.
+    pub(super) left_out: usize,
 }
 
 impl Listing {
-    pub(super) fn new(folder: Dir, format: Format) -> Self {
-        Self { folder, format, now: OffsetDateTime::now_utc().unix_timestamp() }
+    /// Begins the listing of a folder, or of one file, which has the name `shown` in it. Blocks.
+    pub(super) fn open(root: &Folder, path: &FtpPath, shown: &[u8], format: Format) -> io::Result<Self> {
+        let now = OffsetDateTime::now_utc().unix_timestamp();
+        let mut listing = Self { folder: None, lines: Vec::new(), format, now, left_out: 0 };
+        match root.status(path)? {
+            FileStatus { is_folder: true, .. } => listing.folder = Some(root.read_folder(path)?),
+            status => write_entry(&mut listing.lines, format, shown, status, now),
+        }
+        Ok(listing)
     }
 
-    /// Returns the next lines, or an empty string at the end. Blocks.
-    pub(super) fn next_chunk(&mut self) -> io::Result<String> {
-        let mut chunk = String::with_capacity(CHUNK_LEN + 1024);
-        while chunk.len() < CHUNK_LEN {
-            let Some(entry) = self.folder.read() else { break };
-            let entry = entry?;
-            let Ok(name) = entry.file_name().to_str() else { continue };
-            if matches!(name, "." | "..") || !path::is_valid(name) {
+    pub(super) fn is_of_folder(&self) -> bool {
+        self.folder.is_some()
+    }
+
+    /// Returns the next lines, or nothing at the end. Blocks.
+    pub(super) fn next_chunk(&mut self) -> io::Result<Vec<u8>> {
+        while let Some(folder) = self.folder.as_mut().filter(|_| self.lines.len() < CHUNK_LEN) {
+            let Some(entry) = folder.read().transpose()? else { break };
+            let name = entry.file_name().to_bytes();
+            if matches!(name, b"." | b"..") {
                 continue;
             }
-            // Skip an entry that was deleted meanwhile, and one that is neither file nor folder.
-            let Ok(status) = status(self.folder.fd()?, entry.file_name()) else { continue };
-            write_entry(&mut chunk, self.format, name, status, self.now);
+            let is_plain = matches!(entry.file_type(), FileType::RegularFile | FileType::Directory | FileType::Unknown);
+            if !is_plain || !path::is_valid(name) {
+                self.left_out += usize::from(!name.starts_with(b"."));
+            } else if let Ok(status) = status(folder.fd()?, name) {
+                // Otherwise the entry was deleted meanwhile.
+                write_entry(&mut self.lines, self.format, name, status, self.now);
+            }
         }
-        Ok(chunk)
+        Ok(std::mem::take(&mut self.lines))
     }
-}
-
-/// Returns the facts of one file (RFC 3659, section 7.5).
-pub(super) fn facts(status: FileStatus) -> String {
-    let mut facts = String::new();
-    write_facts(&mut facts, status);
-    facts
 }
 
 /// Formats a time for MDTM and MLSD: `YYYYMMDDHHMMSS` in UTC.
 pub(super) fn timestamp(seconds: i64) -> String {
-    let mut text = String::new();
-    write_timestamp(&mut text, seconds);
-    text
+    let time = utc(seconds);
+    let (year, month, day) = (time.year(), u8::from(time.month()), time.day());
+    let (hour, minute, second) = (time.hour(), time.minute(), time.second());
+    format!("{year:04}{month:02}{day:02}{hour:02}{minute:02}{second:02}")
 }
 
-// Writing to a string never fails.
-fn write_entry(line: &mut String, format: Format, name: &str, status: FileStatus, now: i64) {
+// Writing to memory never fails.
+fn write_entry(line: &mut Vec<u8>, format: Format, name: &[u8], status: FileStatus, now: i64) {
     match format {
-        Format::Mlsd => {
-            write_facts(line, status);
-            line.push(' ');
-        }
+        Format::Mlsd(facts) => drop(write!(line, "{} ", facts.of(status))),
         Format::List => {
             let mode = if status.is_folder { "drwxr-xr-x" } else { "-rw-r--r--" };
             let time = utc(status.modified_at);
@@ -90,24 +140,7 @@ fn write_entry(line: &mut String, format: Format, name: &str, status: FileStatus
         }
         Format::Nlst => {}
     }
-    line.push_str(name);
-    line.push_str("\r\n");
-}
-
-fn write_facts(line: &mut String, status: FileStatus) {
-    let _ = match status.is_folder {
-        true => write!(line, "type=dir;modify="),
-        false => write!(line, "type=file;size={};modify=", status.size),
-    };
-    write_timestamp(line, status.modified_at);
-    line.push(';');
-}
-
-fn write_timestamp(line: &mut String, seconds: i64) {
-    let time = utc(seconds);
-    let (year, month, day) = (time.year(), u8::from(time.month()), time.day());
-    let (hour, minute, second) = (time.hour(), time.minute(), time.second());
-    let _ = write!(line, "{year:04}{month:02}{day:02}{hour:02}{minute:02}{second:02}");
+    line.extend(name.iter().chain(b"\r\n"));
 }
 
 fn utc(seconds: i64) -> UtcDateTime {
@@ -119,17 +152,17 @@ mod tests {
     use super::*;
 
     fn line(format: Format, status: FileStatus) -> String {
-        let mut line = String::new();
-        write_entry(&mut line, format, "a b", status, 1_795_457_100 + 60);
-        line
+        let mut line = Vec::new();
+        write_entry(&mut line, format, b"a b", status, 1_795_457_100 + 60);
+        String::from_utf8(line).unwrap()
     }
 
     #[test]
     fn lines_have_the_format_that_clients_expect() {
         let file = FileStatus { is_folder: false, size: 12, modified_at: 1_795_457_100 };
         let folder = FileStatus { is_folder: true, size: 4096, modified_at: 1_763_856_000 };
-        assert_eq!(line(Format::Mlsd, file), "type=file;size=12;modify=20261123180500; a b\r\n");
-        assert_eq!(line(Format::Mlsd, folder), "type=dir;modify=20251123000000; a b\r\n");
+        assert_eq!(line(Format::Mlsd(Facts::ALL), file), "type=file;size=12;modify=20261123180500; a b\r\n");
+        assert_eq!(line(Format::Mlsd(Facts::ALL), folder), "type=dir;modify=20251123000000; a b\r\n");
         assert_eq!(line(Format::List, file), "-rw-r--r-- 1 ftp ftp            12 Nov 23 18:05 a b\r\n");
         assert_eq!(line(Format::List, folder), "drwxr-xr-x 1 ftp ftp          4096 Nov 23  2025 a b\r\n");
         assert_eq!(line(Format::Nlst, file), "a b\r\n");

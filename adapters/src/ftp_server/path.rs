@@ -13,7 +13,8 @@ pub(super) const UPLOADS: &str = ".uploads";
 /// An absolute path without `.` and `..`. Its root is the folder that clients may use.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct FtpPath {
-    names: Vec<String>,
+    /// Bytes, because names need not be UTF-8 (RFC 2640, section 3.1).
+    names: Vec<Vec<u8>>,
 }
 
 /// The path has a name that is not allowed, or too many names.
@@ -22,12 +23,12 @@ pub(super) struct InvalidPath;
 
 impl FtpPath {
     /// Resolves a path relative to this one. `..` never leads above the root.
-    pub(super) fn join(&self, argument: &str) -> Result<Self, InvalidPath> {
-        let mut names = if argument.starts_with('/') { Vec::new() } else { self.names.clone() };
-        for name in argument.split('/') {
+    pub(super) fn join(&self, argument: &[u8]) -> Result<Self, InvalidPath> {
+        let mut names = if argument.starts_with(b"/") { Vec::new() } else { self.names.clone() };
+        for name in argument.split(|byte| *byte == b'/') {
             match name {
-                "" | "." => {}
-                ".." => drop(names.pop()),
+                b"" | b"." => {}
+                b".." => drop(names.pop()),
                 _ if is_valid(name) && names.len() < DEPTH_MAX => names.push(name.to_owned()),
                 _ => return Err(InvalidPath),
             }
@@ -36,30 +37,31 @@ impl FtpPath {
     }
 
     /// Returns all names, the outermost first.
-    pub(super) fn names(&self) -> &[String] {
+    pub(super) fn names(&self) -> &[Vec<u8>] {
         &self.names
     }
 
     /// Returns the names of the parent folders, and the last name. Returns none for the root.
-    pub(super) fn split(&self) -> Option<(&[String], &str)> {
-        self.names.split_last().map(|(name, folders)| (folders, name.as_str()))
+    pub(super) fn split(&self) -> Option<(&[Vec<u8>], &[u8])> {
+        self.names.split_last().map(|(name, folders)| (folders, name.as_slice()))
+    }
+
+    /// Returns the path as clients send it.
+    pub(super) fn to_bytes(&self) -> Vec<u8> {
+        [b"/".to_vec(), self.names.join(&b'/')].concat()
     }
 }
 
 impl fmt::Display for FtpPath {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self.names.as_slice() {
-            [] => f.write_str("/"),
-            names => names.iter().try_for_each(|name| write!(f, "/{name}")),
-        }
+        f.write_str(&String::from_utf8_lossy(&self.to_bytes()))
     }
 }
 
-/// Returns whether clients may see and use a name. A line break could forge a line of a listing, and U+FFFD replaces
-/// bytes that are not UTF-8.
-pub(super) fn is_valid(name: &str) -> bool {
-    let is_bad = |char: char| char.is_control() || char == char::REPLACEMENT_CHARACTER;
-    name.len() <= NAME_LEN_MAX && name != UPLOADS && !name.chars().any(is_bad)
+/// Returns whether clients may see and use a name. A line break could forge a line of a listing.
+pub(super) fn is_valid(name: &[u8]) -> bool {
+    let has_control = String::from_utf8_lossy(name).contains(char::is_control);
+    name.len() <= NAME_LEN_MAX && name != UPLOADS.as_bytes() && !has_control
 }
 
 #[cfg(test)]
@@ -67,7 +69,7 @@ mod tests {
     use super::*;
 
     fn joined(folder: &str, argument: &str) -> String {
-        FtpPath::default().join(folder).unwrap().join(argument).unwrap().to_string()
+        FtpPath::default().join(folder.as_bytes()).unwrap().join(argument.as_bytes()).unwrap().to_string()
     }
 
     #[test]
@@ -83,10 +85,10 @@ mod tests {
     #[test]
     fn invalid_names_and_long_paths_are_refused() {
         let root = FtpPath::default();
-        assert_eq!(root.join("a\nb"), Err(InvalidPath));
-        assert_eq!(root.join("a\0"), Err(InvalidPath));
-        assert_eq!(root.join("/.uploads/1"), Err(InvalidPath));
-        assert_eq!(root.join(&"x".repeat(256)), Err(InvalidPath));
-        assert_eq!(root.join(&"x/".repeat(DEPTH_MAX + 1)), Err(InvalidPath));
+        assert_eq!(root.join(b"a\nb"), Err(InvalidPath));
+        assert_eq!(root.join(b"a\0"), Err(InvalidPath));
+        assert_eq!(root.join(b"/.uploads/1"), Err(InvalidPath));
+        assert_eq!(root.join(&b"x".repeat(256)), Err(InvalidPath));
+        assert_eq!(root.join(&b"x/".repeat(DEPTH_MAX + 1)), Err(InvalidPath));
     }
 }

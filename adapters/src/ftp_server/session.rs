@@ -13,13 +13,13 @@ use tokio::{
 use tokio_util::sync::CancellationToken;
 use tracing::debug;
 
-use self::files::{quoted, without_options};
+use self::files::{quoted, split_word, without_options};
 use super::{
     ServerContext,
     control::{Control, Reply},
     data::PassivePort,
     folder::Placement,
-    listing::Format,
+    listing::{Facts, Format},
     path::FtpPath,
 };
 
@@ -27,9 +27,6 @@ use super::{
 const LOGIN_TIMEOUT: Duration = Duration::from_secs(10);
 /// Longest wait for a client to receive the last reply.
 const GOODBYE_TIMEOUT: Duration = Duration::from_secs(1);
-
-const FEATURES: &str = "Features:\n AUTH TLS\n EPSV\n MDTM\n MLSD\n MLST type*;size*;modify*;\n PBSZ\n PROT\n \
-                        REST STREAM\n SIZE\n TVFS\n UTF8\nEnd";
 
 const HELP: &str = "Commands:\n ABOR ALLO APPE AUTH CDUP CWD DELE EPSV FEAT HELP LIST MDTM MKD MLSD MLST MODE NLST\n \
                     NOOP OPTS PASS PASV PBSZ PROT PWD QUIT REST RETR RMD RNFR RNTO SIZE STAT STOR STOU STRU\n \
@@ -54,6 +51,7 @@ pub(super) struct ClientSession {
     renamed: Option<FtpPath>,
     /// Position at which the next transfer begins, in bytes.
     restart_at: u64,
+    facts: Facts,
 }
 
 /// What to do after a command.
@@ -91,6 +89,7 @@ impl ClientSession {
             passive: None,
             renamed: None,
             restart_at: 0,
+            facts: Facts::ALL,
         })
     }
 
@@ -144,7 +143,7 @@ impl ClientSession {
     }
 
     /// Executes one command and returns whether the session goes on.
-    async fn obey(&mut self, line: &str) -> io::Result<bool> {
+    async fn obey(&mut self, line: &[u8]) -> io::Result<bool> {
         match self.execute(line).await? {
             Next::Reply(reply) => self.control.reply(&reply).await?,
             Next::Encrypt => self.encrypt().await?,
@@ -156,9 +155,10 @@ impl ClientSession {
         Ok(true)
     }
 
-    async fn execute(&mut self, line: &str) -> io::Result<Next> {
-        let (verb, argument) = line.split_once(' ').unwrap_or((line, ""));
-        let verb = verb.to_ascii_uppercase();
+    async fn execute(&mut self, line: &[u8]) -> io::Result<Next> {
+        let (verb, path) = split_word(line);
+        let verb = String::from_utf8_lossy(verb).to_ascii_uppercase();
+        let argument = &*String::from_utf8_lossy(path);
         let renamed = self.renamed.take();
         let reply = match verb.as_str() {
             "AUTH" => return Ok(self.authenticate(argument)),
@@ -166,16 +166,15 @@ impl ClientSession {
             "PASS" => return Ok(self.check_password(argument).await),
             "PBSZ" => reply(200, "PBSZ=0"),
             "PROT" => self.set_protection(argument),
-            "FEAT" => reply(211, FEATURES),
+            "FEAT" => self.features(),
             "SYST" => reply(215, "UNIX Type: L8"),
-            "OPTS" if argument.to_ascii_uppercase().starts_with("UTF8") => reply(200, "Names are UTF-8."),
-            "OPTS" => reply(501, "There are no such options."),
+            "OPTS" => self.set_options(argument),
             "NOOP" => reply(200, "Still here."),
             "HELP" => reply(214, HELP),
             "QUIT" | "BYE" => return Ok(Next::Quit(reply(221, "Goodbye."))),
             _ if self.login.is_none() => reply(530, "Log in first."),
             "STAT" if argument.is_empty() => Reply::new(211, format!("Logged in, in folder {}.", self.folder)),
-            "STAT" => self.list_in_reply(without_options(argument)).await,
+            "STAT" => self.list_in_reply(without_options(path)).await,
             "MODE" if argument.eq_ignore_ascii_case("S") => reply(200, "The mode is stream."),
             "STRU" if argument.eq_ignore_ascii_case("F") => reply(200, "The structure is file."),
             "MODE" | "STRU" => reply(504, "Use MODE S and STRU F."),
@@ -185,23 +184,23 @@ impl ClientSession {
             "PASV" | "EPSV" => self.listen(&verb, argument),
             "REST" => self.set_restart(argument),
             // The names with X are synonyms (RFC 1123, section 4.1.3.1).
-            "PWD" | "XPWD" => Reply::new(257, format!("{} is the folder.", quoted(&self.folder))),
-            "CDUP" | "XCUP" => self.change_folder("..").await,
-            "CWD" | "XCWD" => self.change_folder(argument).await,
-            "MLSD" => self.list(Format::Mlsd, argument).await?,
-            "LIST" => self.list(Format::List, without_options(argument)).await?,
-            "NLST" => self.list(Format::Nlst, without_options(argument)).await?,
-            "MLST" | "SIZE" | "MDTM" => self.describe(&verb, argument).await,
-            "RETR" => self.retrieve(argument).await?,
-            "STOR" if self.restart_at > 0 => self.store(argument, Placement::From(self.restart_at)).await?,
-            "STOR" => self.store(argument, Placement::Replace).await?,
-            "APPE" => self.store(argument, Placement::Append).await?,
-            "STOU" => self.store(&self.server.folder.unique_name(), Placement::Unique).await?,
-            "DELE" => self.delete_file(argument).await,
-            "RMD" | "XRMD" => self.delete_folder(argument).await,
-            "MKD" | "XMKD" => self.create_folder(argument).await,
-            "RNFR" => self.set_renamed(argument).await,
-            "RNTO" => self.rename(renamed, argument).await,
+            "PWD" | "XPWD" => quoted(&self.folder, "is the folder."),
+            "CDUP" | "XCUP" => self.change_folder(b"..").await,
+            "CWD" | "XCWD" => self.change_folder(path).await,
+            "MLSD" => self.list(Format::Mlsd(self.facts), path).await?,
+            "LIST" => self.list(Format::List, without_options(path)).await?,
+            "NLST" => self.list(Format::Nlst, without_options(path)).await?,
+            "MLST" | "SIZE" | "MDTM" => self.describe(&verb, path).await,
+            "RETR" => self.retrieve(path).await?,
+            "STOR" if self.restart_at > 0 => self.store(path, Placement::From(self.restart_at)).await?,
+            "STOR" => self.store(path, Placement::Replace).await?,
+            "APPE" => self.store(path, Placement::Append).await?,
+            "STOU" => self.store(self.server.folder.unique_name().as_bytes(), Placement::Unique).await?,
+            "DELE" => self.delete_file(path).await,
+            "RMD" | "XRMD" => self.delete_folder(path).await,
+            "MKD" | "XMKD" => self.create_folder(path).await,
+            "RNFR" => self.set_renamed(path).await,
+            "RNTO" => self.rename(renamed, path).await,
             _ => reply(502, "There is no such command."),
         };
         // REST is only valid for the next transfer. These commands may come before it.
@@ -209,6 +208,26 @@ impl ClientSession {
             self.restart_at = 0;
         }
         Ok(reply.into())
+    }
+
+    fn features(&self) -> Reply {
+        let facts = self.facts.names().map(|(name, is_wanted)| format!("{name}{};", if is_wanted { "*" } else { "" }));
+        let (before, after) = ("AUTH TLS\n EPSV\n MDTM\n MLSD", "PBSZ\n PROT\n REST STREAM\n SIZE\n TVFS\n UTF8");
+        Reply::new(211, format!("Features:\n {before}\n MLST {}\n {after}\nEnd", facts.concat()))
+    }
+
+    fn set_options(&mut self, argument: &str) -> Reply {
+        let (command, options) = argument.split_once(' ').unwrap_or((argument, ""));
+        match command.to_ascii_uppercase().as_str() {
+            "UTF8" | "UTF-8" => reply(200, "Names are UTF-8."),
+            "MLST" => {
+                self.facts = Facts::parse(options);
+                let wanted = self.facts.names().into_iter().filter(|(_, is_wanted)| *is_wanted);
+                let list: String = wanted.flat_map(|(name, _)| [name, ";"]).collect();
+                Reply::new(200, format!("MLST OPTS {list}").trim_end())
+            }
+            _ => reply(501, "There are no such options."),
+        }
     }
 
     fn authenticate(&self, mechanism: &str) -> Next {

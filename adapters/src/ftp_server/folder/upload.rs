@@ -58,7 +58,7 @@ pub(in crate::ftp_server) struct Upload {
     part: Part,
     /// Folder of the complete file.
     target: OwnedFd,
-    name: String,
+    name: Vec<u8>,
     placement: Placement,
     /// The file that [`Placement::Replace`] has found.
     replaced: Option<FileVersion>,
@@ -107,6 +107,11 @@ impl Upload {
         outdated.push_front(replaced);
     }
 
+    /// Returns whether the upload takes the place of a file, or extends one.
+    pub(in crate::ftp_server) fn changes_a_file(&self) -> bool {
+        status(&self.target, self.name.as_slice()).is_ok()
+    }
+
     /// Moves a complete file to its name in one step, and syncs the change to disk. The file itself must have been
     /// synced before.
     pub(in crate::ftp_server) fn finish(self) -> io::Result<()> {
@@ -119,7 +124,7 @@ impl Upload {
         let Some(mut kept) = self.kept_bytes()? else { return self.publish(&self.part) };
         let (whole, mut file) = Part::create(folder)?;
         io::copy(&mut kept, &mut file)?;
-        io::copy(&mut open_file(&folder.uploads, &self.part.name)?, &mut file)?;
+        io::copy(&mut open_file(&folder.uploads, self.part.name.as_bytes())?, &mut file)?;
         file.sync_all()?;
         self.publish(&whole)
     }
@@ -147,7 +152,7 @@ impl Upload {
     }
 
     fn publish(&self, part: &Part) -> io::Result<()> {
-        fs::renameat(&part.folder.uploads, &part.name, &self.target, &self.name)?;
+        fs::renameat(&part.folder.uploads, &part.name, &self.target, self.name.as_slice())?;
         // A later file may get the same inode within one tick of the clock.
         let mut outdated = part.folder.outdated.lock().unwrap_or_else(PoisonError::into_inner);
         outdated.retain(|version| Some(*version) != self.replaced);

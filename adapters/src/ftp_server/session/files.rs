@@ -17,7 +17,7 @@ use super::{
 };
 
 impl ClientSession {
-    pub(super) async fn change_folder(&mut self, argument: &str) -> Reply {
+    pub(super) async fn change_folder(&mut self, argument: &[u8]) -> Reply {
         match self.on_path(argument, |folder, path| folder.read_folder(path)).await {
             Ok((path, _)) => {
                 self.folder = path;
@@ -27,47 +27,54 @@ impl ClientSession {
         }
     }
 
-    pub(super) async fn describe(&self, verb: &str, argument: &str) -> Reply {
+    pub(super) async fn describe(&self, verb: &str, argument: &[u8]) -> Reply {
         let (path, status) = match self.on_path(argument, |folder, path| folder.status(path)).await {
             Ok(found) => found,
             Err(reply) => return reply,
         };
         match (verb, status) {
-            ("MLST", _) => Reply::new(250, format!("Facts:\n {} {path}\nEnd", listing::facts(status))),
+            ("MLST", _) => {
+                let facts = format!("Facts:\n {} ", self.facts.of(status));
+                Reply::new(250, [facts.as_bytes(), &path.to_bytes(), b"\nEnd"].concat())
+            }
             ("MDTM", _) => Reply::new(213, listing::timestamp(status.modified_at)),
             (_, FileStatus { is_folder: true, .. }) => reply(550, "That is a folder."),
             (_, FileStatus { size, .. }) => Reply::new(213, size.to_string()),
         }
     }
 
-    /// Lists a folder on the control connection. A reply is held in memory, so it takes only one chunk.
-    pub(super) async fn list_in_reply(&self, argument: &str) -> Reply {
-        let listed = self.on_path(argument, |folder, path| {
-            let mut listing = Listing::new(folder.read_folder(path)?, Format::List);
+    /// Lists a folder or a file on the control connection. A reply is held in memory, so it takes only one chunk.
+    pub(super) async fn list_in_reply(&self, argument: &[u8]) -> Reply {
+        let shown = argument.to_vec();
+        let listed = self.on_path(argument, move |folder, path| {
+            let mut listing = Listing::open(folder, path, &shown, Format::List)?;
             Ok((listing.next_chunk()?, listing.next_chunk()?.is_empty()))
         });
         match listed.await {
-            Ok((_, (lines, true))) => Reply::new(212, format!("Listing:\n{}End", lines.replace('\r', ""))),
+            Ok((_, (mut lines, true))) => {
+                lines.retain(|byte| *byte != b'\r');
+                Reply::new(212, [b"Listing:\n", lines.as_slice(), b"End"].concat())
+            }
             Ok(_) => reply(450, "The folder has too many files for STAT: use LIST."),
             Err(reply) => reply,
         }
     }
 
-    pub(super) async fn create_folder(&self, argument: &str) -> Reply {
+    pub(super) async fn create_folder(&self, argument: &[u8]) -> Reply {
         match self.on_path(argument, |folder, path| folder.create_folder(path)).await {
-            Ok((path, ())) => Reply::new(257, format!("{} was created.", quoted(&path))),
+            Ok((path, ())) => quoted(&path, "was created."),
             Err(reply) => reply,
         }
     }
 
-    pub(super) async fn delete_folder(&self, argument: &str) -> Reply {
+    pub(super) async fn delete_folder(&self, argument: &[u8]) -> Reply {
         match self.on_path(argument, |folder, path| folder.delete_folder(path)).await {
             Ok(_) => reply(250, "Deleted."),
             Err(reply) => reply,
         }
     }
 
-    pub(super) async fn delete_file(&self, argument: &str) -> Reply {
+    pub(super) async fn delete_file(&self, argument: &[u8]) -> Reply {
         match self.on_path(argument, |folder, path| folder.delete_file(path)).await {
             Ok((path, ())) => {
                 info!(%path, "a file was deleted");
@@ -77,7 +84,7 @@ impl ClientSession {
         }
     }
 
-    pub(super) async fn set_renamed(&mut self, argument: &str) -> Reply {
+    pub(super) async fn set_renamed(&mut self, argument: &[u8]) -> Reply {
         match self.on_path(argument, |folder, path| folder.status(path)).await {
             Ok((path, _)) => {
                 self.renamed = Some(path);
@@ -87,7 +94,7 @@ impl ClientSession {
         }
     }
 
-    pub(super) async fn rename(&self, from: Option<FtpPath>, argument: &str) -> Reply {
+    pub(super) async fn rename(&self, from: Option<FtpPath>, argument: &[u8]) -> Reply {
         let Some(from) = from else { return reply(503, "Send RNFR first.") };
         let renamed = self.on_path(argument, move |folder, to| {
             folder.rename(&from, to)?;
@@ -105,7 +112,7 @@ impl ClientSession {
     /// Resolves a client's path, and runs blocking work on it.
     pub(super) async fn on_path<T: Send + 'static>(
         &self,
-        argument: &str,
+        argument: &[u8],
         work: impl FnOnce(&Arc<Folder>, &FtpPath) -> io::Result<T> + Send + 'static,
     ) -> Result<(FtpPath, T), Reply> {
         let path = self.folder.join(argument).map_err(|InvalidPath| reply(553, "No file may have that name."))?;
@@ -118,20 +125,28 @@ impl ClientSession {
     }
 }
 
+/// Returns the bytes before and after the first space.
+pub(super) fn split_word(line: &[u8]) -> (&[u8], &[u8]) {
+    let mut parts = line.splitn(2, |byte| *byte == b' ');
+    (parts.next().unwrap_or_default(), parts.next().unwrap_or_default())
+}
+
 /// Returns the path after the options of `ls`, which some clients send.
-pub(super) fn without_options(mut argument: &str) -> &str {
-    while argument.starts_with('-') {
-        let (option, rest) = argument.split_once(' ').unwrap_or((argument, ""));
-        argument = rest;
-        if option == "--" {
+pub(super) fn without_options(mut argument: &[u8]) -> &[u8] {
+    while argument.starts_with(b"-") {
+        let option;
+        (option, argument) = split_word(argument);
+        if option == b"--" {
             break;
         }
     }
     argument
 }
 
-pub(super) fn quoted(path: &FtpPath) -> String {
-    format!("\"{}\"", path.to_string().replace('"', "\"\""))
+/// Returns the reply 257, which begins with a path in quotes.
+pub(super) fn quoted(path: &FtpPath, comment: &str) -> Reply {
+    let path = path.to_bytes().split(|byte| *byte == b'"').collect::<Vec<_>>().join(b"\"\"".as_slice());
+    Reply::new(257, [b"\"", path.as_slice(), b"\" ", comment.as_bytes()].concat())
 }
 
 /// Returns the reply for an error of the disk.

@@ -3,8 +3,10 @@
 use std::{
     io::{self, Seek as _, SeekFrom},
     net::IpAddr,
+    time::Duration,
 };
 
+use tokio::time::sleep;
 use tracing::{info, warn};
 
 use super::{
@@ -14,11 +16,17 @@ use super::{
         folder::Placement,
         listing::{Format, Listing},
         on_disk,
+        path::FtpPath,
     },
     ClientSession,
     files::failure,
     reply,
 };
+
+/// See [`ClientSession::grace`]. Each upload takes this much longer.
+const GRACE_TO_CREATE: Duration = Duration::from_millis(100);
+/// The same if a complete file is at stake. TCP can repeat a lost packet in this time.
+const GRACE_TO_CHANGE: Duration = Duration::from_millis(500);
 
 impl ClientSession {
     pub(super) fn set_protection(&mut self, level: &str) -> Reply {
@@ -110,17 +118,26 @@ impl ClientSession {
         }))
     }
 
-    pub(super) async fn list(&mut self, format: Format, argument: &str) -> io::Result<Reply> {
-        let folder = match self.on_path(argument, |folder, path| folder.read_folder(path)).await {
-            Ok((_, folder)) => folder,
-            Err(reply) => return Ok(reply),
-        };
-        let listing = Listing::new(folder, format);
-        let sent = self.transfer(opening(), |stream| data::send_listing(stream, listing)).await?;
-        Ok(sent.map_or_else(|reply| reply, |()| reply(226, "That is all.")))
+    pub(super) async fn list(&mut self, format: Format, argument: &[u8]) -> io::Result<Reply> {
+        let shown = argument.to_vec();
+        let listing =
+            match self.on_path(argument, move |folder, path| Listing::open(folder, path, &shown, format)).await {
+                Ok((_, listing)) => listing,
+                Err(reply) => return Ok(reply),
+            };
+        // RFC 3659, section 7.2.1.
+        if matches!(format, Format::Mlsd(_)) && !listing.is_of_folder() {
+            return Ok(reply(501, "That is a file: use MLST."));
+        }
+        Ok(match self.transfer(opening(), |stream| data::send_listing(stream, listing)).await? {
+            Ok(0) => reply(226, "That is all."),
+            // Symphony's client looks for the words "left out".
+            Ok(_) => reply(226, "Links, special files or names with control characters are left out."),
+            Err(reply) => reply,
+        })
     }
 
-    pub(super) async fn retrieve(&mut self, argument: &str) -> io::Result<Reply> {
+    pub(super) async fn retrieve(&mut self, argument: &[u8]) -> io::Result<Reply> {
         let position = self.restart_at;
         let open = self.on_path(argument, move |folder, path| {
             let mut file = folder.read_file(path)?;
@@ -140,20 +157,30 @@ impl ClientSession {
         })
     }
 
-    pub(super) async fn store(&mut self, argument: &str, placement: Placement) -> io::Result<Reply> {
-        let create = self.on_path(argument, move |folder, path| folder.create_file(path, placement));
-        let (path, (upload, file)) = match create.await {
+    pub(super) async fn store(&mut self, argument: &[u8], placement: Placement) -> io::Result<Reply> {
+        let create = self.on_path(argument, move |folder, path| {
+            let (upload, file) = folder.create_file(path, placement)?;
+            Ok((upload.changes_a_file(), upload, file))
+        });
+        let (path, (changes_a_file, upload, file)) = match create.await {
             Ok(created) => created,
             Err(reply) => return Ok(reply),
         };
         let opening = match placement {
             // RFC 1123, section 4.1.2.9.
-            Placement::Unique => Reply::new(150, format!("FILE: {argument}")),
+            Placement::Unique => Reply::new(150, [b"FILE: ", argument].concat()),
             _ => opening(),
         };
+        let grace = self.grace(&path, changes_a_file);
         let receive = |stream| {
             upload.begin();
-            data::receive_file(stream, file)
+            async move {
+                let bytes = data::receive_file(stream, file).await?;
+                if let Some(grace) = grace {
+                    sleep(grace).await;
+                }
+                Ok(bytes)
+            }
         };
         let bytes = match self.transfer(opening, receive).await? {
             Ok(bytes) => bytes,
@@ -166,6 +193,16 @@ impl ClientSession {
             }
             Err(error) => failure(&error),
         })
+    }
+
+    /// Returns how long a client must stay connected after the end of its data, for the upload to count as complete.
+    ///
+    /// Without TLS, the data of a killed client end like a complete file. Only its control connection tells the two
+    /// apart, and that may close a moment later.
+    fn grace(&self, path: &FtpPath, changes_a_file: bool) -> Option<Duration> {
+        // Symphony's client gives such a file its name when it has checked the size.
+        let is_temporary = path.split().is_some_and(|(_, name)| name.starts_with(b".") && name.ends_with(b".part"));
+        (!self.encrypts_data && !is_temporary).then_some(if changes_a_file { GRACE_TO_CHANGE } else { GRACE_TO_CREATE })
     }
 }
 

@@ -16,6 +16,13 @@ impl Control<TcpStream> {
         assert_eq!(self.reply().await, "226", "{command}");
     }
 
+    async fn fetch(&mut self, command: &str) -> String {
+        let mut text = String::new();
+        self.begin(command, "").await.read_to_string(&mut text).await.unwrap();
+        assert_eq!(self.reply().await, "226", "{command}");
+        text
+    }
+
     async fn interrupt(&mut self, command: &str) {
         let data = self.begin(command, "half").await;
         data.set_zero_linger().unwrap();
@@ -135,4 +142,54 @@ async fn the_folder_after_the_options_of_ls_is_listed() {
     let mut replies = String::new();
     timeout(PATIENCE, control.stream.read_to_string(&mut replies)).await.unwrap().unwrap();
     assert!(replies.starts_with(&format!("212-Listing:\r\n{listing}212 ")), "{replies}");
+}
+
+#[tokio::test]
+async fn a_single_file_is_listed() {
+    let server = Server::start().await;
+    fs::create_dir(server.path("in")).unwrap();
+    fs::write(server.path("in/a b"), "").unwrap();
+    let mut control = server.log_in().await;
+    for (command, start) in [("LIST in/a b", "-rw"), ("LIST -l in/a b", "-rw"), ("NLST in/a b", "in/")] {
+        let listing = control.fetch(command).await;
+        assert!(listing.starts_with(start) && listing.ends_with("in/a b\r\n"), "{command}: {listing}");
+    }
+    assert!(control.ask("STAT in/a b").await == "212" && control.text.contains(" in/a b\r\n"), "{}", control.text);
+    assert_eq!((control.ask("MLSD in/a b").await, control.ask("LIST in/c").await), ("501".into(), "550".into()));
+}
+
+#[tokio::test]
+async fn a_client_chooses_the_facts_of_listings() {
+    let server = Server::start().await;
+    fs::write(server.path("a"), "123").unwrap();
+    let mut control = server.log_in().await;
+    control.ask("OPTS MLST Size;unique;type;").await;
+    assert_eq!(control.text, "200 MLST OPTS type;size;\r\n");
+    assert_eq!(control.fetch("MLSD").await, "type=file;size=3; a\r\n");
+    control.ask("FEAT").await;
+    assert!(control.text.contains(" MLST type*;size*;modify;\r\n"), "{}", control.text);
+    control.ask("OPTS MLST").await;
+    control.ask("MLST a").await;
+    assert!(control.text.contains("\r\n  /a\r\n"), "{}", control.text);
+}
+
+#[tokio::test]
+async fn a_killed_client_changes_nothing_although_its_data_connection_ends_first() {
+    let server = Server::start().await;
+    fs::write(server.path("old"), "whole").unwrap();
+    for (command, sends_noop) in [("STOR new", false), ("APPE old", false), ("STOR old", false), ("STOR old", true)] {
+        let mut control = server.log_in().await;
+        let mut data = control.begin(command, "half").await;
+        if sends_noop {
+            control.send("NOOP").await;
+        }
+        data.shutdown().await.unwrap();
+        data.read_to_end(&mut Vec::new()).await.unwrap();
+        // The fault to inject: a busy machine takes this long to close the second connection.
+        tokio::time::sleep(Duration::from_millis(30)).await;
+        drop(control);
+        let is_over = async || server.path(".uploads").read_dir().unwrap().next().is_none().then_some(());
+        crate::until("the end of the upload", is_over).await;
+        assert_eq!((server.read("old").as_str(), server.path("new").exists()), ("whole", false), "{command}");
+    }
 }
