@@ -3,19 +3,29 @@
 //! An upload is written to `.{name}.part` and renamed when its size is right, so nobody fetches an incomplete file.
 //! Downloads have a size limit. Interrupted transfers start again from the beginning.
 
+mod address;
 #[doc(hidden)]
 pub mod check;
+mod folder;
 mod listing;
 mod name;
 mod session;
+mod stream;
+mod transfer;
 
 use std::{fmt, io, sync::Arc, time::Duration};
 
 use futures_util::future::BoxFuture;
 use rustls::ClientConfig;
 use thiserror::Error;
+use tracing::warn;
 
 use self::session::FtpSession;
+#[doc(hidden)]
+pub use self::{
+    address::FtpAddress,
+    folder::{FileFilter, RemoteFolder},
+};
 pub use crate::compat::names::ftp::*;
 
 /// Encryption of the connections.
@@ -23,14 +33,15 @@ pub use crate::compat::names::ftp::*;
 pub enum Security {
     /// None. Anyone on the network can read the password and the files.
     Plain,
-    /// FTPS (RFC 4217): `AUTH TLS` before the login, and encrypted data connections.
+    /// FTPS (RFC 4217): `AUTH TLS` before the login, and encrypted data connections. With an address that begins with
+    /// `ftps://`, the connection is encrypted from its first byte instead.
     Explicit(Arc<ClientConfig>),
 }
 
 /// Server, account and timeout of an FTP client.
 #[derive(Clone)]
 pub struct FtpSettings {
-    /// `host:port`.
+    /// `host:port`, or `ftps://host[:port]` for implicit FTPS, which needs [`Security::Explicit`] for its certificates.
     pub address: String,
     /// Name of the account.
     pub user: String,
@@ -150,7 +161,9 @@ pub enum FtpError {
 
 impl FtpError {
     /// Returns whether the connection can still be used: the server has replied to every command.
-    fn keeps_connection(&self) -> bool {
+    #[doc(hidden)]
+    #[must_use]
+    pub fn keeps_connection(&self) -> bool {
         match self {
             // "Service not available, closing control connection" (RFC 959, section 4.2).
             Self::Refused { code: 421, .. } => false,
@@ -190,8 +203,8 @@ impl FtpClient {
     /// Uploads a file, and returns its path. Creates the folder if it is missing.
     ///
     /// A relative folder is below the account's home. The file appears under its name when it is complete. An existing
-    /// file is replaced if the server allows it, as ours, vsftpd, ProFTPD and Pure-FTPd do. On other servers the upload
-    /// fails. Do not upload two files with the same name at the same time.
+    /// file is replaced if the server allows it, as ProFTPD does only with `AllowOverwrite on`. Otherwise the upload
+    /// fails, unless that file has the same content. Do not upload two files with the same name at the same time.
     ///
     /// # Errors
     /// Any [`FtpError`]. The incomplete file is deleted if the connection still works.
@@ -211,17 +224,52 @@ impl FtpClient {
     /// Lists the files in a folder. Leaves out folders, links, hidden files and `*.part`.
     ///
     /// A relative folder is below the account's home. Also leaves out names that are not safe (with `/`, `\` or control
-    /// characters, more than 255 bytes, or not UTF-8), and logs a warning.
+    /// characters, more than 255 bytes, or not UTF-8). Logs a warning for those, and if the listing is incomplete.
     ///
     /// # Errors
     /// Any [`FtpError`]. [`FtpError::FolderMissing`] if there is no such folder, [`FtpError::TooLarge`] for a listing
     /// of more than 8 MiB.
     pub fn list<'a>(&'a mut self, folder: &'a str) -> BoxFuture<'a, Result<Vec<RemoteFile>, FtpError>> {
         Box::pin(async move {
+            let RemoteFolder { path, mut files, gap, .. } = self.read_folder(folder, &|_| true).await?;
+            if let Some(reason) = gap {
+                warn!(path, reason, "the FTP listing is incomplete");
+            }
+            files.retain(|file| {
+                let fault = name::fault(&file.name);
+                if let Some(reason) = fault {
+                    warn!(path = file.path, reason, "ignoring a file in the FTP listing");
+                }
+                fault.is_none() && !name::is_hidden(&file.name)
+            });
+            Ok(files)
+        })
+    }
+
+    /// Returns everything in a folder except hidden entries and unwanted files.
+    ///
+    /// # Errors
+    /// As for [`FtpClient::list`].
+    #[doc(hidden)]
+    pub fn read_folder<'a>(
+        &'a mut self,
+        folder: &'a str,
+        is_wanted: FileFilter<'a>,
+    ) -> BoxFuture<'a, Result<RemoteFolder, FtpError>> {
+        Box::pin(async move {
             let mut session = self.session.take().ok_or(FtpError::Closed)?;
-            let result = session.list(folder).await;
+            let result = session.read_folder(folder, is_wanted).await;
             self.keep(session, result)
         })
+    }
+
+    /// Returns the absolute path of a folder. A relative one is below the account's home.
+    ///
+    /// # Errors
+    /// [`FtpError::Name`], [`FtpError::Closed`].
+    #[doc(hidden)]
+    pub fn absolute(&self, folder: &str) -> Result<String, FtpError> {
+        name::absolute(&self.session.as_ref().ok_or(FtpError::Closed)?.home, folder)
     }
 
     /// Downloads a file of at most `size_max` bytes.
@@ -239,7 +287,7 @@ impl FtpClient {
 
     /// Deletes a file if it has not changed since it was listed. Succeeds if the file is gone already.
     ///
-    /// Renames the file to `.{name}.old` first, so that a new upload under the same name is never deleted.
+    /// Renames the file to `{name}.symphony.part` first, so that a new upload under the same name is never deleted.
     ///
     /// # Errors
     /// Any [`FtpError`]. The file was not deleted. [`FtpError::Refused`] if the account has no permission,

@@ -31,6 +31,8 @@ struct Script {
     /// Reply to SIZE. With `None`, the server never replies.
     size: Option<&'static str>,
     data: Data,
+    /// The listing of NLST, if the server has that command.
+    names: Option<&'static str>,
 }
 
 const HONEST: Script = Script {
@@ -39,6 +41,7 @@ const HONEST: Script = Script {
     epsv: None,
     size: Some("213 5\r\n"),
     data: Data::Sends("type=file;size=5;modify=20261123180500; a\r\n"),
+    names: None,
 };
 
 async fn start(script: Script) -> SocketAddr {
@@ -91,6 +94,13 @@ async fn converse(stream: TcpStream, script: Script) -> Option<()> {
                 }
                 "226 done\r\n"
             }
+            "NLST" if script.names.is_some() => {
+                let (mut data, _) = passive.take()?.accept().await.ok()?;
+                data.write_all(script.names?.as_bytes()).await.ok()?;
+                "150 here it comes\r\n226 done\r\n"
+            }
+            "CWD" if line.contains(".csv") => "550 no folder\r\n",
+            "MDTM" => "213 20261123180500.123\r\n",
             "SIZE" => match script.size {
                 Some(reply) => reply,
                 None => continue,
@@ -187,4 +197,28 @@ async fn a_server_without_epsv_is_used_with_pasv() {
     let files = client.list("/").await.unwrap();
     assert_eq!(files.iter().map(|file| file.path.as_str()).collect::<Vec<_>>(), ["/a"]);
     assert_eq!(files[0].modified_at_ms, 1_795_457_100_000);
+}
+
+#[tokio::test]
+async fn files_are_found_in_listings_of_any_format() {
+    for (listing, names) in [
+        ("11-23-2026  06:05PM       <DIR>          in\r\n11-23-2026  06:05PM                    5 a b.csv\r\n", None),
+        ("11-23-26  18:05                    5 a b.csv\r\n", None),
+        ("-rw-rw-r--+ 1 ftp Domain Users 5 Nov 23  2026 a b.csv\r\n", None),
+        ("drwxr-xr-x 1 0 0 5 23. Nov 18:05 in\n-rw-r--r-- 1 0 0 5 23. Nov 18:05 a b.csv\n", Some("in\na b.csv\n")),
+        ("+i8388621.29609,m1795457100,r,s5,\ta b.csv\r\n", Some("./a b.csv\r\n")),
+    ] {
+        let script = Script { features: "211-\r\n MDTM\r\n211 End\r\n", data: Data::Sends(listing), names, ..HONEST };
+        let files = connect(script).await.unwrap().list("/").await.unwrap();
+        let files: Vec<_> = files.iter().map(|file| (file.path.as_str(), file.size, file.modified_at_ms)).collect();
+        assert_eq!(files, [("/a b.csv", 5, 1_795_457_100_000)], "{listing}");
+    }
+}
+
+#[tokio::test]
+async fn names_in_a_listing_cannot_leave_the_folder() {
+    let listing = "type=file; ../../etc/passwd\r\ntype=file; /abs\r\ntype=file; a\\..\\b\r\ntype=file; a\rDELE b\r\n\
+                   type=file; \r\ntype=cdir; /\r\ntype=file; good\r\n";
+    let files = connect(Script { data: Data::Sends(listing), ..HONEST }).await.unwrap().list("/").await.unwrap();
+    assert_eq!(files.iter().map(|file| file.path.as_str()).collect::<Vec<_>>(), ["/good"]);
 }

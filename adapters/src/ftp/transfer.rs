@@ -1,0 +1,228 @@
+//! Commands that use a passive data connection.
+
+use std::{
+    io,
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering},
+    },
+    time::Duration,
+};
+
+use suppaftp::{
+    FtpError as Suppaftp, Mode, Status,
+    tokio::{AsyncRustlsFtpStream, AsyncRustlsStream, TransferStream},
+};
+use tokio::{
+    io::{AsyncReadExt as _, AsyncWriteExt as _},
+    net::TcpStream,
+    time,
+};
+use tracing::debug;
+
+use super::{
+    FtpError,
+    session::{FtpSession, len},
+    stream::{code_and_message, optional, within},
+};
+
+/// Bytes that are transferred within one timeout.
+const CHUNK_SIZE: usize = 64 << 10;
+/// Longest transfer. A slow server could otherwise send single bytes for ever.
+const TRANSFER_TIMEOUT: Duration = Duration::from_secs(15 * 60);
+
+type DataStream = TransferStream<AsyncRustlsStream>;
+
+/// How a session makes its data connections.
+pub(super) struct Passive {
+    is_extended: bool,
+    /// Whether the latest attempt has reached its port. The errors of suppaftp do not tell which command has failed.
+    is_connected: Arc<AtomicBool>,
+}
+
+impl Passive {
+    /// Prepares a stream for data connections, with EPSV first if `is_extended`.
+    pub(super) fn install(
+        mut stream: AsyncRustlsFtpStream,
+        is_extended: bool,
+        timeout: Duration,
+    ) -> (AsyncRustlsFtpStream, Self) {
+        // Data connections always go to the address of the control connection. The address in a reply to PASV is wrong
+        // behind NAT, and a malicious server could name a victim.
+        stream.set_passive_nat_workaround(true);
+        let passive = Self { is_extended, is_connected: Arc::default() };
+        let is_connected = passive.is_connected.clone();
+        let stream = stream.passive_stream_builder(move |address| {
+            let is_connected = is_connected.clone();
+            Box::pin(async move {
+                let socket =
+                    time::timeout(timeout, TcpStream::connect(address)).await.map_err(io::Error::from).flatten();
+                is_connected.store(socket.is_ok(), Ordering::Relaxed);
+                socket.map_err(Suppaftp::ConnectionError)
+            })
+        });
+        (stream, passive)
+    }
+
+    pub(super) fn command(&self) -> &'static str {
+        if self.is_extended { "EPSV" } else { "PASV" }
+    }
+
+    fn is_connected(&self) -> bool {
+        self.is_connected.load(Ordering::Relaxed)
+    }
+}
+
+/// A command that uses a data connection.
+#[derive(Clone, Copy)]
+enum Transfer<'a> {
+    Store(&'a str),
+    Retrieve(&'a str),
+    List(&'static str),
+}
+
+impl Transfer<'_> {
+    fn step(self) -> &'static str {
+        match self {
+            Self::Store(_) => "upload",
+            Self::Retrieve(_) => "download",
+            Self::List(_) => "listing",
+        }
+    }
+}
+
+impl FtpSession {
+    /// Sends a file.
+    pub(super) async fn send(&mut self, path: &str, content: &[u8]) -> Result<(), FtpError> {
+        let transfer = Transfer::Store(path);
+        let (step, timeout) = (transfer.step(), self.timeout);
+        let mut data = self.open(transfer).await?;
+        let sent = within_transfer_timeout(step, async {
+            for chunk in content.chunks(CHUNK_SIZE) {
+                within(timeout, step, async { data.write_all(chunk).await.map_err(Suppaftp::ConnectionError) }).await?;
+            }
+            Ok(())
+        })
+        .await;
+        if matches!(sent, Err(FtpError::Timeout(_))) {
+            return sent;
+        }
+        // If the server has closed the data connection early, its reply says why.
+        within(timeout, step, data.finish()).await?;
+        sent
+    }
+
+    /// Receives a file.
+    pub(super) async fn retrieve(&mut self, path: &str, size_max: u64) -> Result<Vec<u8>, FtpError> {
+        let transfer = Transfer::Retrieve(path);
+        let (content, data) = self.receive(transfer, path, size_max).await?;
+        within(self.timeout, transfer.step(), data.finish()).await?;
+        Ok(content)
+    }
+
+    /// Receives a listing. Also returns the message that ends it, where a server may admit that it is incomplete.
+    pub(super) async fn listing(
+        &mut self,
+        command: &'static str,
+        size_max: u64,
+    ) -> Result<(Vec<u8>, String), FtpError> {
+        let transfer = Transfer::List(command);
+        let (step, timeout) = (transfer.step(), self.timeout);
+        let (content, mut data) = self.receive(transfer, "listing", size_max).await?;
+        // vsftpd replies only after the client's `close_notify`. Other servers have closed the connection already.
+        let _ = time::timeout(timeout, data.shutdown()).await;
+        // `finish` must read a reply, and drops its text. So NOOP reads the reply to the listing, and `finish` the one
+        // to NOOP.
+        let complete = [Status::ClosingDataConnection, Status::RequestedFileActionOk];
+        let first = match within(timeout, step, self.stream.custom_command("NOOP", &complete)).await {
+            Err(error) if !error.keeps_connection() => return Err(error),
+            first => first,
+        };
+        let second = within(timeout, step, data.finish()).await;
+        if let Err(FtpError::Refused { code: 200, .. }) = first {
+            // The server has answered NOOP first.
+            return second.map(|()| (content, String::new()));
+        }
+        optional(second)?;
+        Ok((content, code_and_message(&first?).1))
+    }
+
+    /// Reads a data connection to its end. Its content is called `what` in errors.
+    async fn receive(
+        &mut self,
+        transfer: Transfer<'_>,
+        what: &str,
+        size_max: u64,
+    ) -> Result<(Vec<u8>, DataStream), FtpError> {
+        let (step, timeout) = (transfer.step(), self.timeout);
+        let mut data = self.open(transfer).await?;
+        let content = within_transfer_timeout(step, async {
+            let (mut content, mut chunk) = (Vec::new(), vec![0; CHUNK_SIZE]);
+            loop {
+                let read = async { data.read(&mut chunk).await.map_err(Suppaftp::ConnectionError) };
+                let count = within(timeout, step, read).await?;
+                if count == 0 {
+                    return Ok(content);
+                }
+                content.extend_from_slice(chunk.get(..count).unwrap_or_default());
+                if len(&content) > size_max {
+                    return Err(FtpError::TooLarge { what: what.to_owned(), size_max });
+                }
+            }
+        })
+        .await?;
+        Ok((content, data))
+    }
+
+    /// Opens a data connection. Servers refuse EPSV or PASV with all sorts of codes, and some firewalls open the port
+    /// for only one. So the other is tried after any such failure, and kept if it works.
+    async fn open(&mut self, transfer: Transfer<'_>) -> Result<DataStream, FtpError> {
+        let error = match self.open_once(transfer).await {
+            Err(error @ (FtpError::Timeout(_) | FtpError::Refused { code: 421, .. })) => return Err(error),
+            Err(error) if !self.passive.is_connected() => error,
+            opened => return opened,
+        };
+        debug!(%error, "no FTP data connection by {}", self.passive.command());
+        self.passive.is_extended ^= true;
+        match self.open_once(transfer).await {
+            // The first error is about the command that the server has announced.
+            Err(second) if !self.passive.is_connected() && second.keeps_connection() => {
+                self.passive.is_extended ^= true;
+                Err(error)
+            }
+            opened => opened,
+        }
+    }
+
+    async fn open_once(&mut self, transfer: Transfer<'_>) -> Result<DataStream, FtpError> {
+        self.stream.set_mode(if self.passive.is_extended { Mode::ExtendedPassive } else { Mode::Passive });
+        self.passive.is_connected.store(false, Ordering::Relaxed);
+        let preliminary = [Status::AboutToSend, Status::AlreadyOpen];
+        // One timeout for the connection to the port, and one for the commands.
+        let opened = within(self.timeout.saturating_mul(2), transfer.step(), async {
+            match transfer {
+                Transfer::Store(path) => self.stream.put_with_stream(path).await,
+                Transfer::Retrieve(path) => self.stream.retr_as_stream(path).await,
+                Transfer::List(command) => {
+                    self.stream.custom_data_command(command, &preliminary).await.map(|(_, data)| data)
+                }
+            }
+        });
+        opened.await.map_err(|error| match error {
+            error if self.passive.is_connected() => error,
+            FtpError::Refused { code, message, .. } => {
+                FtpError::Refused { step: self.passive.command(), code, message }
+            }
+            FtpError::Connection { source, .. } => FtpError::Connection { step: "data connection", source },
+            error => error,
+        })
+    }
+}
+
+/// Runs a whole transfer with [`TRANSFER_TIMEOUT`].
+async fn within_transfer_timeout<T>(
+    step: &'static str,
+    work: impl Future<Output = Result<T, FtpError>>,
+) -> Result<T, FtpError> {
+    time::timeout(TRANSFER_TIMEOUT, work).await.unwrap_or(Err(FtpError::Timeout(step)))
+}
