@@ -1,10 +1,12 @@
 //! Stored files. Each content is stored once, and the ledger lists every path and version that had it.
 
+use std::cmp::Reverse;
+
 use sha2::{Digest, Sha256};
 use sqlx::AssertSqlSafe;
 
 use super::{
-    Database, DatabaseError, MailText, NewFile, Outcome, Page, StoredFile, Token,
+    Database, DatabaseError, FileState, MailText, NewFile, Outcome, Page, StoredFile, Token,
     cursor::{self, Cursor},
     dead_files, mails, value,
     write::Write,
@@ -18,6 +20,8 @@ const COLUMNS: &str = "sha256, path, size, content_type, modified_at_ms, stored_
 const HASH_CHUNK_LEN: usize = 256 * 1024;
 
 type StoredFileRow = (String, String, i64, String, i64, i64, i64);
+/// The same, and the first path of the content.
+type CopyRow = (String, String, i64, String, i64, i64, i64, String);
 
 pub(super) async fn store(
     database: &Database,
@@ -85,27 +89,109 @@ async fn insert(database: &Database, write: &mut Write, file: &NewFile, size: i6
     Ok(Outcome::Stored)
 }
 
+impl Database {
+    /// As [`Database::files`]. A file whose content came under another path first is returned with that path.
+    ///
+    /// # Errors
+    /// [`DatabaseError::Invalid`] for an invalid cursor or limit.
+    #[doc(hidden)]
+    pub async fn files_with_first_paths(
+        &self,
+        cursor: Option<&str>,
+        limit: Option<u32>,
+    ) -> Result<Page<(StoredFile, Option<String>)>, DatabaseError> {
+        let limit = cursor::limit(limit)?;
+        let end = cursor.map(|cursor| Cursor::decode(LIST, cursor)).transpose()?;
+        let end = end.unwrap_or(Cursor { stored_at_ms: i64::MAX, key: String::new() });
+        let firsts = firsts(self, &end, limit + 1).await?;
+        // Older copies belong to later pages, so the ledger is not searched for them.
+        let since_ms = firsts.get(limit as usize).map_or(i64::MIN, |oldest| oldest.stored_at_ms);
+        let mut files = copies(self, since_ms, &end, limit + 1).await?;
+        files.extend(firsts.into_iter().map(|file| (file, None)));
+        files.sort_by_cached_key(|file| {
+            let Cursor { stored_at_ms, key } = position(file);
+            Reverse((stored_at_ms, key))
+        });
+        Ok(cursor::page(LIST, files, limit, position))
+    }
+
+    /// Returns whether a content was fetched from this path.
+    ///
+    /// # Errors
+    /// [`DatabaseError::Unavailable`].
+    #[doc(hidden)]
+    pub async fn file_has_path(&self, sha256: &str, path: &str) -> Result<bool, DatabaseError> {
+        let query = sqlx::query("SELECT size FROM file_ledger WHERE sha256 = $1 AND path = $2 LIMIT 1");
+        let query = query.bind(value::text(sha256)).bind(value::text(path));
+        Ok(self.session().await?.fetch_optional::<(i64,)>(query).await?.is_some())
+    }
+
+    /// Returns the content that was last stored for this version of a file; none if the database does not hold it.
+    ///
+    /// # Errors
+    /// [`DatabaseError::Unavailable`].
+    #[doc(hidden)]
+    pub async fn stored_copy(&self, file: &FileState) -> Result<Option<StoredFile>, DatabaseError> {
+        let select = format!(
+            "SELECT {COLUMNS} FROM files WHERE sha256 IN (SELECT sha256 FROM file_ledger \
+             WHERE path = $1 AND size = $2 AND modified_at_ms = $3) ORDER BY stored_at_ms DESC LIMIT 1"
+        );
+        let query = sqlx::query(AssertSqlSafe(select)).bind(value::text(&file.path));
+        let query = query.bind(value::integer(file.size)?).bind(file.modified_at_ms);
+        let row: Option<StoredFileRow> = self.session().await?.fetch_optional(query).await?;
+        row.map(stored).transpose()
+    }
+}
+
 pub(super) async fn list(
     database: &Database,
     cursor: Option<&str>,
     limit: Option<u32>,
 ) -> Result<Page<StoredFile>, DatabaseError> {
-    let limit = cursor::limit(limit)?;
-    let end = format!("ORDER BY stored_at_ms DESC, sha256 DESC LIMIT {}", limit + 1);
-    let query = match cursor {
-        None => sqlx::query(AssertSqlSafe(format!("SELECT {COLUMNS} FROM files {end}"))),
-        Some(cursor) => {
-            let cursor = Cursor::decode(LIST, cursor)?;
-            sqlx::query(AssertSqlSafe(format!(
-                "SELECT {COLUMNS} FROM files WHERE (stored_at_ms, sha256) < ($1, $2) {end}"
-            )))
-            .bind(cursor.stored_at_ms)
-            .bind(cursor.key)
-        }
-    };
+    let Page { rows, next } = database.files_with_first_paths(cursor, limit).await?;
+    Ok(Page { rows: rows.into_iter().map(|(file, _)| file).collect(), next })
+}
+
+/// Returns the latest contents before `end`, each under its first path.
+async fn firsts(database: &Database, end: &Cursor, limit: u32) -> Result<Vec<StoredFile>, DatabaseError> {
+    let select = format!(
+        "SELECT {COLUMNS} FROM files WHERE (stored_at_ms, sha256) < ($1, $2) \
+         ORDER BY stored_at_ms DESC, sha256 DESC LIMIT {limit}"
+    );
+    let query = sqlx::query(AssertSqlSafe(select)).bind(end.stored_at_ms).bind(end.key.as_str());
     let rows: Vec<StoredFileRow> = database.session().await?.fetch_all(query).await?;
-    let files = rows.into_iter().map(stored).collect::<Result<_, _>>()?;
-    Ok(cursor::page(LIST, files, limit, |file| Cursor { stored_at_ms: file.stored_at_ms, key: file.sha256.clone() }))
+    rows.into_iter().map(stored).collect()
+}
+
+/// Returns the latest files before `end` whose content has another first path, with that path. Each path appears once
+/// for a content, however often it was fetched.
+async fn copies(
+    database: &Database,
+    since_ms: i64,
+    end: &Cursor,
+    limit: u32,
+) -> Result<Vec<(StoredFile, Option<String>)>, DatabaseError> {
+    let select = format!(
+        "SELECT entry.sha256, entry.path, entry.size, files.content_type, entry.modified_at_ms, entry.stored_at_ms, \
+         entry.term, files.path FROM file_ledger AS entry JOIN files ON files.sha256 = entry.sha256 \
+         WHERE entry.stored_at_ms BETWEEN $3 AND $1 AND entry.path <> files.path \
+         AND (entry.stored_at_ms, entry.sha256 || entry.path) < ($1, $2) \
+         AND NOT EXISTS (SELECT 1 FROM file_ledger AS later \
+         WHERE later.sha256 = entry.sha256 AND later.path = entry.path \
+         AND (later.stored_at_ms, later.modified_at_ms) > (entry.stored_at_ms, entry.modified_at_ms)) \
+         ORDER BY entry.stored_at_ms DESC, entry.sha256 DESC, entry.path DESC LIMIT {limit}"
+    );
+    let query = sqlx::query(AssertSqlSafe(select)).bind(end.stored_at_ms).bind(end.key.as_str()).bind(since_ms);
+    let rows: Vec<CopyRow> = database.session().await?.fetch_all(query).await?;
+    let copy = |(sha256, path, size, content_type, modified_at_ms, stored_at_ms, term, first_path): CopyRow| {
+        Ok((stored((sha256, path, size, content_type, modified_at_ms, stored_at_ms, term))?, Some(first_path)))
+    };
+    rows.into_iter().map(copy).collect()
+}
+
+fn position((file, first_path): &(StoredFile, Option<String>)) -> Cursor {
+    let path = if first_path.is_some() { file.path.as_str() } else { "" };
+    Cursor { stored_at_ms: file.stored_at_ms, key: format!("{}{path}", file.sha256) }
 }
 
 pub(super) async fn get(database: &Database, sha256: &str) -> Result<Option<StoredFile>, DatabaseError> {

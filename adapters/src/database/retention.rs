@@ -4,7 +4,7 @@
 //! reasons:
 //! - Ids of messages (`inbox`): the item keeps the time when it was scraped. An older state never replaces it, and the
 //!   same state changes nothing, however late a message is repeated.
-//! - Ledger entries (`file_ledger`): an entry stays while its file is on the FTP server.
+//! - Ledger entries (`file_ledger`): an entry stays while its file is on the FTP server, or in the list of files.
 //! - Sent mails: a key only repeats with its event. The mail about the current leader stays, because its promotion may
 //!   be repeated.
 
@@ -95,7 +95,12 @@ pub(super) async fn delete(
     let step = |rows, before_ms| delete_step(database, token, rows, since_ms..before_ms);
     let files = ExpiringRows { limit: STEP_FILES, ..ExpiringRows::of("files", "sha256", "stored_at_ms") };
     let ledger = ExpiringRows::of("file_ledger", "path, size, modified_at_ms, sha256", "gone_at_ms");
-    let ledger = ExpiringRows { created: "stored_at_ms", ..ledger };
+    // An entry also gives its content a name in the list of files, for as long as a file would stay.
+    let unlisted = format!(
+        "(stored_at_ms < {} OR NOT EXISTS (SELECT 1 FROM files WHERE files.sha256 = file_ledger.sha256))",
+        expired.files.max(0)
+    );
+    let ledger = ExpiringRows { created: "stored_at_ms", condition: &unlisted, ..ledger };
     let settled = ExpiringRows { created: "created_at_ms", ..ExpiringRows::of("mails", "id", "settled_at_ms") };
     let sent = format!("state = 'sent' AND key <> 'leader-{}'", token.term);
     // Without a mail server, mails are never tried. They expire like those that were given up.

@@ -10,6 +10,7 @@ promises![
     content_that_does_not_match_its_hash_is_invalid,
     two_sessions_with_one_file_store_it_once,
     files_are_listed_latest_first,
+    a_content_is_listed_once_for_each_of_its_paths,
     a_large_file_comes_back_whole_and_in_parts,
 ];
 
@@ -104,6 +105,28 @@ async fn files_are_listed_latest_first(url: String) {
     assert_eq!(listed.len(), 10);
     assert!(listed.is_sorted_by(|a, b| a.stored_at_ms >= b.stored_at_ms));
     assert!(listed.iter().all(|file| file.path != "/late"));
+}
+
+async fn a_content_is_listed_once_for_each_of_its_paths(url: String) {
+    let (database, token) = open_as_leader(&url).await;
+    let files = [("/a", b"1"), ("/b", b"1"), ("/c", b"2"), ("/d", b"1"), ("/e", b"2"), ("/f", b"3")];
+    for modified_at_ms in [2_000, 1_000] {
+        for (path, content) in files {
+            database.store_file(&token, &NewFile { modified_at_ms, ..file(path, content) }).await.unwrap();
+        }
+    }
+    for limit in [1, 2, 4, 50] {
+        let (mut listed, mut cursor) = (Vec::new(), None);
+        while listed.is_empty() || cursor.is_some() {
+            let page = database.files(cursor.as_deref(), Some(limit)).await.unwrap();
+            listed.extend(page.rows);
+            cursor = page.next;
+        }
+        assert!(listed.is_sorted_by(|a, b| a.stored_at_ms >= b.stored_at_ms));
+        let mut listed: Vec<_> = listed.iter().map(|file| (file.path.as_str(), file.sha256.clone())).collect();
+        listed.sort();
+        assert_eq!(listed, files.map(|(path, content)| (path, sha256(content))), "pages of {limit}");
+    }
 }
 
 /// A large file is written and read in chunks.

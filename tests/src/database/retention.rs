@@ -19,6 +19,7 @@ promises![
     an_item_whose_messages_are_forgotten_still_has_a_trace,
     a_file_is_known_for_as_long_as_it_is_on_the_server,
     a_file_that_comes_again_is_as_good_as_new,
+    a_second_name_stays_as_long_as_a_file_would,
     a_step_is_small,
     nobody_is_told_twice_who_leads,
     what_was_written_before_a_time_can_be_exempt,
@@ -186,6 +187,20 @@ async fn a_file_that_comes_again_is_as_good_as_new(url: String) {
     let old = Expired { files: first.stored_at_ms + 1, ..NOTHING };
     assert_eq!(delete_all(&database, &token, &old).await, Deleted::default());
     assert_eq!(database.file_content(&again.sha256, 0, 10).await.unwrap(), b"a");
+}
+
+async fn a_second_name_stays_as_long_as_a_file_would(url: String) {
+    let (database, token) = open_as_leader(&url).await;
+    for path in ["/a", "/b"] {
+        database.store_file(&token, &file(path, b"x")).await.unwrap();
+        database.mark_gone(&token, &[FileState { size: 1, ..state(path, 1_000) }]).await.unwrap();
+    }
+    let between = a_moment(&database).await;
+    database.store_file(&token, &file("/a", b"x")).await.unwrap();
+    for (files, listed) in [(i64::MIN, 2), (between, 1)] {
+        delete_all(&database, &token, &Expired { files, ..EVERYTHING }).await;
+        assert_eq!(database.files(None, None).await.unwrap().rows.len(), listed);
+    }
 }
 
 async fn a_step_is_small(url: String) {

@@ -84,13 +84,27 @@ pub(super) async fn one(State(web): State<WebState>, Path(sha256): Path<String>)
     find(&web, &sha256).await.map(Json)
 }
 
+/// Under which name a content is downloaded.
+#[derive(Debug, Default, Deserialize, schemars::JsonSchema)]
+#[serde(default)]
+pub(super) struct ContentQuery {
+    /// A path of this content in the list of files. It names the download. The default is the first path.
+    path: Option<String>,
+}
+
 /// `GET /v1/files/{sha256}/content`: the content of a file.
 pub(super) async fn content(
     State(web): State<WebState>,
     Path(sha256): Path<String>,
+    Query(query): Query<ContentQuery>,
     headers: HeaderMap,
 ) -> Result<Response, Problem> {
-    let file = find(&web, &sha256).await?;
+    let mut file = find(&web, &sha256).await?;
+    if let Some(path) = query.path
+        && web.database.file_has_path(&sha256, &path).await.map_err(|error| failure::of_read(&error))?
+    {
+        file.path = path;
+    }
     let tag = format!("\"{}\"", file.sha256);
     let mut answer = HeaderMap::new();
     // The URL contains the hash, so the content never changes.
@@ -129,7 +143,7 @@ fn is_known(headers: &HeaderMap, tag: &str) -> bool {
 /// `Content-Disposition` of a download (RFC 6266): the last part of `path`, in plain ASCII and, for clients that read
 /// it, in full.
 fn disposition(path: &str) -> String {
-    let name = path.rsplit(['/', '\\']).find(|name| !name.is_empty()).unwrap_or("file");
+    let name = path.rsplit('/').find(|name| !name.is_empty()).unwrap_or("file").replace('\\', "_");
     let is_plain = |c: char| c.is_ascii_alphanumeric() || matches!(c, '.' | '-' | '_' | ' ');
     let plain: String = name.chars().map(|c| if is_plain(c) { c } else { '_' }).collect();
     let mut full = String::new();
@@ -161,6 +175,7 @@ pub(super) fn describe() -> Vec<Operation> {
         Operation::get::<Page<StoredFile>>("/v1/files", "List files, the latest first").query::<FileQuery>(),
         of_file(Operation::get::<StoredFile>("/v1/files/{sha256}", "Get a file without its content")),
         of_file(Operation::new("get", "/v1/files/{sha256}/content", "Download a file"))
+            .query::<ContentQuery>()
             .returns_media("*/*")
             .answers(304, "`If-None-Match` names this content."),
         super::authority::describe(Operation::change::<FileResponse>("post", "/v1/files", "Store a file"))

@@ -13,6 +13,9 @@ use super::{
 };
 use crate::web::WebState;
 
+/// A file, and the path under which its content came first, if that is another one.
+type FileRow = (StoredFile, Option<String>);
+
 /// Query of the URL. Unknown parameters are ignored, because links from other sites may add some.
 #[derive(Debug, Default, Deserialize)]
 #[serde(default)]
@@ -25,13 +28,13 @@ pub(super) async fn page(State(web): State<WebState>, Query(query): Query<FilesQ
     let frame = Frame::new(&web.leadership.current(), Section::Files);
     let cursor = query.cursor.as_deref().filter(|cursor| !cursor.is_empty());
     let kept = web.retention.of_files().unwrap_or_default();
-    match web.database.files(cursor, None).await {
+    match web.database.files_with_first_paths(cursor, None).await {
         Ok(rows) => Page::ok(layout::page(&frame, "Files", &render(cursor, &rows, time::now_ms(), &kept))),
         Err(error) => Page::database_error(&frame, &error),
     }
 }
 
-fn render(cursor: Option<&str>, page: &Rows<StoredFile>, now_ms: i64, kept: &str) -> Markup {
+fn render(cursor: Option<&str>, page: &Rows<FileRow>, now_ms: i64, kept: &str) -> Markup {
     html! {
         div.heading {
             h1 { "Files" }
@@ -52,7 +55,7 @@ fn render(cursor: Option<&str>, page: &Rows<StoredFile>, now_ms: i64, kept: &str
     }
 }
 
-fn table(rows: &[StoredFile], now_ms: i64) -> Markup {
+fn table(rows: &[FileRow], now_ms: i64) -> Markup {
     html! {
         table.items {
             thead {
@@ -63,13 +66,16 @@ fn table(rows: &[StoredFile], now_ms: i64) -> Markup {
                 }
             }
             tbody {
-                @for file in rows {
+                @for (file, first_path) in rows {
                     tr {
                         td.title {
-                            a href={ "/app/files/" (file.sha256) } download { (name(file)) }
+                            a href=(download_url(file, first_path.is_some())) download { (name(file)) }
                             ul.facts {
                                 li { (file.content_type) }
                                 li { span.name { "From" } " " (file.path) }
+                                @if let Some(first_path) = first_path {
+                                    li { span.name { "Same content as" } " " (first_path) }
+                                }
                                 li { span.name { "SHA-256" } " " code { (file.sha256.get(..12).unwrap_or(&file.sha256)) "…" } }
                             }
                         }
@@ -84,6 +90,15 @@ fn table(rows: &[StoredFile], now_ms: i64) -> Markup {
 
 fn name(file: &StoredFile) -> &str {
     file.path.rsplit('/').find(|name| !name.is_empty()).unwrap_or(&file.path)
+}
+
+fn download_url(file: &StoredFile, is_copy: bool) -> String {
+    let url = format!("/app/files/{}", file.sha256);
+    if is_copy {
+        format!("{url}?{}", Serializer::new(String::new()).append_pair("path", &file.path).finish())
+    } else {
+        url
+    }
 }
 
 fn url(cursor: &str) -> String {
