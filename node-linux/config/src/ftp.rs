@@ -1,7 +1,7 @@
 //! Settings of the FTP client and the FTP server, from the configuration.
 
 use symphony_adapters::{
-    ftp::{FtpSettings, Security},
+    ftp::{FtpAddress, FtpSettings, Security},
     ftp_server::FtpServerSettings,
     tls::Tls,
 };
@@ -15,8 +15,8 @@ pub fn ftp_client(ftp: &Ftp, tls: &Tls) -> FtpSettings {
         user: ftp.user.clone(),
         password: ftp.password.expose().to_owned(),
         security: match ftp.tls {
-            FtpTls::None => Security::Plain,
-            FtpTls::Required => Security::Explicit(tls.client()),
+            FtpTls::None if !FtpAddress::new(&ftp.address).is_implicit => Security::Plain,
+            FtpTls::None | FtpTls::Required => Security::Explicit(tls.client()),
         },
         timeout: FtpSettings::TIMEOUT,
     }

@@ -217,7 +217,7 @@ pub enum RouteMode {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Ftp {
-    /// `host:port`.
+    /// `host:port`, or `ftps://host[:port]` for implicit FTPS.
     pub address: String,
     /// Account.
     pub user: String,
@@ -225,7 +225,7 @@ pub struct Ftp {
     pub password: Secret,
     /// Folder of the processed data.
     pub folder: String,
-    /// Whether the connections are encrypted.
+    /// Whether the connections are encrypted. With `ftps://` they always are.
     pub tls: FtpTls,
 }
 

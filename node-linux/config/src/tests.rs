@@ -172,6 +172,9 @@ fn addresses_have_their_form() {
         ("ftp.address", "host:0"),
         ("ftp.address", "::1:21"),
         ("ftp.address", "[host]:21"),
+        ("ftp.address", "ftps://host/folder"),
+        ("ftp.address", "ftps://user@host"),
+        ("ftp.include", "['**/*.csv']"),
         ("web.url", "web1:8080"),
         ("web.url", "http://"),
         ("manager.web", r#"["http://a?b"]"#),
@@ -187,6 +190,8 @@ fn addresses_have_their_form() {
     for (key, value) in [
         ("ftp.address", "host:21"),
         ("ftp.address", "[::1]:21"),
+        ("ftp.address", "ftps://host"),
+        ("ftp.exclude", "['old', 'in/*.pdf']"),
         ("web.url", "https://web1"),
         ("database.url", "postgres://u:p@h/d"),
         ("database.url", "sqlite::memory:"),

@@ -6,6 +6,8 @@ pub(crate) mod text;
 
 use std::collections::BTreeSet;
 
+use symphony_adapters::ftp::FtpAddress;
+
 use crate::{
     Config, FtpTls, Role, SiteSettings,
     error::Problem,
@@ -123,7 +125,12 @@ fn web_and_manager(check: &mut Check<'_>, config: &Config) {
 }
 
 fn ftp(check: &mut Check<'_>, config: &Config, role: Option<Role>) {
-    check.accept(text::host_and_port(&config.ftp.address), &Path::new("ftp", "address"));
+    let (address, path) = (FtpAddress::new(&config.ftp.address), Path::new("ftp", "address"));
+    if address.host_and_port.contains('@') {
+        check.secret_problem(&path, "must name no account: set ftp.user and ftp.password");
+    } else if text::host_and_port(&address.host_and_port).is_err() {
+        check.problem(&path, format!("expected HOST:PORT or ftps://HOST[:PORT], found {:?}", config.ftp.address));
+    }
     check.require(!config.ftp.user.is_empty(), &Path::new("ftp", "user"), "must not be empty");
     check.require(!config.ftp.folder.is_empty(), &Path::new("ftp", "folder"), "must not be empty");
     let server = &config.ftp_server;
@@ -195,8 +202,9 @@ fn tls(check: &mut Check<'_>, config: &Config) {
         check.secret_problem(&Path::new("database", "url"), message);
     }
     let ftp_tls = Path::new("ftp", "tls");
-    let host = config.ftp.address.rsplit_once(':').map_or("", |(host, _)| host);
-    let is_open = config.ftp.tls == FtpTls::None && !check.is_set(&ftp_tls) && !text::is_loopback(host);
+    let address = FtpAddress::new(&config.ftp.address);
+    let is_plain = config.ftp.tls == FtpTls::None && !address.is_implicit;
+    let is_open = is_plain && !check.is_set(&ftp_tls) && !text::is_loopback(address.host());
     let message = "goes unencrypted although [tls] is set: set it to \"required\", or to \"none\" to insist";
     check.require(!is_open, &ftp_tls, message);
 }

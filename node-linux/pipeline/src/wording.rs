@@ -36,6 +36,17 @@ pub(crate) fn dead_file(file: &FileState, reason: &str) -> MailText {
     }
 }
 
+/// Returns the mail about a file or folder on the FTP server that cannot be fetched.
+pub(crate) fn skipped(path: &str, reason: &str) -> MailText {
+    MailText {
+        subject: format!("{path} is not fetched from the FTP server"),
+        body: format!(
+            "The manager cannot fetch this. It keeps trying, and shows it under Problems meanwhile.\n\
+             Path: {path}\nReason: {reason}\n"
+        ),
+    }
+}
+
 fn name(path: &str) -> &str {
     path.rsplit('/').next().unwrap_or(path)
 }

@@ -1,4 +1,6 @@
-//! A file server as a process: vsftpd, or our own.
+//! A file server as a process: vsftpd, ProFTPD, Pure-FTPd, or our own.
+
+mod daemon;
 
 use std::{
     fs,
@@ -10,6 +12,7 @@ use std::{
 use symphony_adapters::ftp::{FtpClient, FtpSettings, Security};
 use tempfile::TempDir;
 
+pub use self::daemon::FtpDaemon;
 use super::{PASSIVE_PORTS, disk::Disk, free_port, vsftpd::Vsftpd, wait_until};
 use crate::symphony::{PATIENCE, Symphony};
 
@@ -24,6 +27,8 @@ pub enum FileServer {
     Vsftpd(Vsftpd),
     /// Role `ftp` of the program under test.
     Own(Own),
+    /// ProFTPD or Pure-FTPd. Tests cannot interrupt it.
+    Daemon(FtpDaemon),
 }
 
 impl FileServer {
@@ -68,18 +73,24 @@ impl FileServer {
     /// # Panics
     /// If the connection or the login fails.
     pub async fn connect(&self) -> FtpClient {
+        FtpClient::connect(&self.settings()).await.expect("a server that lets us in")
+    }
+
+    /// Returns the settings of a client without TLS.
+    #[must_use]
+    pub fn settings(&self) -> FtpSettings {
         let (address, user) = match self {
             Self::Vsftpd(server) => (server.address(), Vsftpd::USER),
             Self::Own(server) => (server.address, Own::USER),
+            Self::Daemon(server) => (server.address, Own::USER),
         };
-        let settings = FtpSettings {
+        FtpSettings {
             address: address.to_string(),
             user: user.to_owned(),
             password: Own::PASSWORD.to_owned(),
             security: Security::Plain,
             timeout: Duration::from_secs(10),
-        };
-        FtpClient::connect(&settings).await.expect("a server that lets us in")
+        }
     }
 
     /// Returns the local path of the served folder.
@@ -88,6 +99,7 @@ impl FileServer {
         match self {
             Self::Vsftpd(server) => server.home(),
             Self::Own(server) => server.root.clone(),
+            Self::Daemon(server) => server.home(),
         }
     }
 
@@ -96,7 +108,7 @@ impl FileServer {
     pub fn path(&self, name: &str) -> String {
         match self {
             Self::Vsftpd(server) => server.home().join(name).display().to_string(),
-            Self::Own(_) => format!("/{name}"),
+            Self::Own(_) | Self::Daemon(_) => format!("/{name}"),
         }
     }
 
@@ -106,7 +118,7 @@ impl FileServer {
         match self {
             Self::Vsftpd(_) => 3 * RATE,
             // Many times the size of the socket buffers.
-            Self::Own(_) => 64 << 20,
+            Self::Own(_) | Self::Daemon(_) => 64 << 20,
         }
     }
 
@@ -121,7 +133,7 @@ impl FileServer {
     #[must_use]
     pub fn is_receiving(&self, name: &str) -> bool {
         let parts = match self {
-            Self::Vsftpd(server) => vec![server.home().join(format!(".{name}.part"))],
+            Self::Vsftpd(_) | Self::Daemon(_) => vec![self.home().join(format!(".{name}.part"))],
             Self::Own(server) => {
                 let uploads = fs::read_dir(server.root.join(".uploads")).into_iter().flatten().flatten();
                 uploads.map(|upload| upload.path()).collect()
@@ -135,6 +147,7 @@ impl FileServer {
         match self {
             Self::Vsftpd(server) => server.stop(),
             Self::Own(server) => server.process = None,
+            Self::Daemon(_) => panic!("this server cannot be interrupted"),
         }
     }
 
@@ -146,6 +159,7 @@ impl FileServer {
         match self {
             Self::Vsftpd(server) => server.restart(),
             Self::Own(server) => server.restart(),
+            Self::Daemon(_) => panic!("this server cannot be interrupted"),
         }
     }
 }

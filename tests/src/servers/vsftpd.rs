@@ -79,12 +79,26 @@ impl Vsftpd {
     /// If it does not listen.
     #[must_use]
     pub fn start_with_tls(certificate: &Certificate) -> Self {
+        Self::start_with(&Self::tls_settings(certificate), HomeDisk::Shared)
+    }
+
+    /// Starts one with further lines of configuration, which override earlier ones.
+    ///
+    /// # Panics
+    /// If it does not listen.
+    #[must_use]
+    pub fn start_with_settings(more: &str) -> Self {
+        Self::start_with(more, HomeDisk::Shared)
+    }
+
+    /// Returns the lines of configuration that demand TLS.
+    #[must_use]
+    pub fn tls_settings(certificate: &Certificate) -> String {
         let (pem, key) = (certificate.certificate.display(), certificate.key.display());
-        let more = format!(
+        format!(
             "ssl_enable=YES\nallow_anon_ssl=YES\nforce_anon_logins_ssl=YES\nforce_anon_data_ssl=YES\n\
              rsa_cert_file={pem}\nrsa_private_key_file={key}\nssl_ciphers=HIGH\nrequire_ssl_reuse=NO\n"
-        );
-        Self::start_with(&more, HomeDisk::Shared)
+        )
     }
 
     fn start_with(more: &str, disk: HomeDisk) -> Self {

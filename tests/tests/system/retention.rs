@@ -26,12 +26,18 @@ use symphony_tests::{
     symphony::{Visitor, until},
 };
 
-use crate::PROGRAM;
+use crate::{PROGRAM, other_ftp::names};
 
 /// Longer than every default retention period.
 const AGE: Duration = Duration::from_secs(31 * 24 * 3600);
 
 const ITEMS: usize = 3;
+
+/// A report whose stored copy expires, so that the server has the last one.
+const EXPIRED: &str = "shop-20260301T000000Z-5f3a9c01.csv";
+/// A report whose stored copy stays.
+const COPIED: &str = "shop-20260302T000000Z-5f3a9c01.csv";
+const HEADINGS: &str = "id,title,url,scraped_at\n";
 
 /// What happens to data that have become old.
 #[derive(Clone, Copy, PartialEq)]
@@ -76,12 +82,13 @@ async fn everything_gets_old(ftp: Vsftpd, case: Case) {
     let (visitor, node) = (Visitor::bearing(TOKEN), cluster.urls()[&1].clone());
     let mails = cluster.folder().join("mails");
 
-    fs::write(ftp.home().join("old.csv"), "old").unwrap();
+    fs::write(ftp.home().join(EXPIRED), HEADINGS).unwrap();
+    fs::write(ftp.home().join(COPIED), format!("{HEADINGS}1,a,b,c\n")).unwrap();
     // A sparse file above the leader's size limit.
     File::create(ftp.home().join("large.csv")).unwrap().set_len(65 << 20).unwrap();
     let (mut web, mut manager) = (cluster.start_node(1), cluster.start("manager", &[]));
-    // The four mails are about the leader, a file, a dead file and a dead letter.
-    let all = json!({"items": ITEMS, "files": 1, "mails_sent": 4, "mails_waiting": 0, "mails_dead": 0});
+    // The five mails are about the leader, two files, a dead file and a dead letter.
+    let all = json!({"items": ITEMS, "files": 2, "mails_sent": 5, "mails_waiting": 0, "mails_dead": 0});
     until("everything to be stored and sent", || async {
         let status: Value = visitor.try_json(&format!("{node}/v1/status")).await?;
         (status["counts"] == all).then_some(())
@@ -110,22 +117,26 @@ async fn everything_gets_old(ftp: Vsftpd, case: Case) {
         let page: Page<StoredFile> = visitor.try_json(&format!("{node}/v1/files")).await?;
         Some(page.rows.into_iter().map(|file| file.path.rsplit('/').next().unwrap().to_owned()).collect::<Vec<_>>())
     };
-    until("the new file alone", async || (files().await? == ["new.csv"]).then_some(())).await;
+    until("the files that are not old", async || (files().await? == ["new.csv", COPIED]).then_some(())).await;
     until("no dead letters", async || (total("letters").await? == 0).then_some(())).await;
     until("no old mails", async || names(&mails).iter().all(|name| !old_mails.contains(name)).then_some(())).await;
     if case != Case::FtpServerRefuses {
-        until("the new file alone on the server", async || (names(&ftp.home()) == ["new.csv"]).then_some(())).await;
+        until("the deletion of a report", async || (!names(&ftp.home()).concat().contains(COPIED)).then_some(())).await;
+        // The ledger is read in order, so the older report has had its turn.
+        assert_eq!(names(&ftp.home()), ["large.csv", "new.csv", EXPIRED]);
+        assert_eq!(total("files").await, Some(1));
+        fs::remove_file(ftp.home().join("large.csv")).unwrap();
         until("no dead files", async || (total("files").await? == 0).then_some(())).await;
     } else {
         let warnings = || manager.log().matches("does not let this account delete").count();
         until("a warning", async || (warnings() > 0).then_some(())).await;
         // The manager keeps polling, and does not fetch files that it has stored before.
         fs::write(ftp.home().join("newer.csv"), "newer").unwrap();
-        until("a newer file", async || (files().await? == ["newer.csv", "new.csv"]).then_some(())).await;
-        assert_eq!(names(&ftp.home()), ["large.csv", "new.csv", "newer.csv", "old.csv"]);
+        until("a newer file", async || (files().await? == ["newer.csv", "new.csv", COPIED]).then_some(())).await;
+        assert_eq!(names(&ftp.home()), ["large.csv", "new.csv", "newer.csv", EXPIRED, COPIED]);
         assert_eq!((total("files").await, warnings()), (Some(1), 1));
     }
-    let sha256 = hex::encode(Sha256::digest("old"));
+    let sha256 = hex::encode(Sha256::digest(HEADINGS));
     let problem = visitor.problem(&format!("{node}/v1/files/{sha256}"), 404).await;
     assert!(problem["detail"].as_str().unwrap().contains("kept for 30d"), "{problem}");
 
@@ -173,10 +184,10 @@ async fn old_data_stay(cluster: &Cluster, database: &str, ftp: &Vsftpd) {
     .await;
     let letters: Value = visitor.json(&format!("{}/v1/dead-letters", cluster.manager)).await;
     assert_eq!(letters["total"], 1);
-    assert_eq!(names(&ftp.home()), ["large.csv", "old.csv"]);
+    assert_eq!(names(&ftp.home()), ["large.csv", EXPIRED, COPIED]);
     let counts = "SELECT (SELECT COUNT(*) FROM files), (SELECT COUNT(*) FROM dead_files), (SELECT COUNT(*) FROM inbox)";
     let counts: (u32, u32, u32) = sqlx::query_as(counts).fetch_one(&mut session).await.unwrap();
-    assert_eq!(counts, (1, 1, u32::try_from(ITEMS).unwrap()));
+    assert_eq!(counts, (2, 1, u32::try_from(ITEMS).unwrap()));
     manager.stop(GRACE);
     web.stop(GRACE);
 }
@@ -194,13 +205,14 @@ async fn publish(url: &str) {
     queue.close().await;
 }
 
-/// Makes everything older than its limit, and adds a mail of that age that could not be sent yet.
+/// Makes everything but the content of [`COPIED`] older than its limit, and adds a mail of that age that could not be
+/// sent yet.
 async fn make_older(database: &str, queue: &str, mails: &Path) {
     let age = AGE.as_millis();
     let script = format!(
         "BEGIN IMMEDIATE; INSERT INTO token (term, holder) SELECT term, holder FROM fence; \
-         UPDATE files SET stored_at_ms = stored_at_ms - {age}; \
-         UPDATE file_ledger SET stored_at_ms = stored_at_ms - {age}; \
+         UPDATE files SET stored_at_ms = stored_at_ms - {age} WHERE path LIKE '%{EXPIRED}'; \
+         UPDATE file_ledger SET stored_at_ms = stored_at_ms - {age} - 60000 * (path LIKE '%{EXPIRED}'); \
          UPDATE inbox SET stored_at_ms = stored_at_ms - {age}; \
          UPDATE dead_files SET given_up_at_ms = given_up_at_ms - {age}; \
          UPDATE mails SET settled_at_ms = settled_at_ms - {age}; \
@@ -219,12 +231,4 @@ async fn make_older(database: &str, queue: &str, mails: &Path) {
         let mail = File::options().write(true).open(mails.join(name)).unwrap();
         mail.set_modified(SystemTime::now() - AGE).unwrap();
     }
-}
-
-/// Returns the sorted names of a folder's files.
-fn names(folder: &Path) -> Vec<String> {
-    let entries = fs::read_dir(folder).unwrap();
-    let mut names: Vec<_> = entries.map(|entry| entry.unwrap().file_name().into_string().unwrap()).collect();
-    names.sort();
-    names
 }

@@ -11,7 +11,7 @@ use crate::limit;
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Retention {
-    /// Files on the FTP server, after they were stored.
+    /// The scraper's reports on the FTP server, after they were stored.
     #[serde(with = "crate::limit")]
     pub ftp: Option<Duration>,
     /// Stored files.

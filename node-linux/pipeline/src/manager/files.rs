@@ -2,8 +2,14 @@
 
 mod cleanup;
 mod memory;
+mod report;
+mod scan;
+mod selection;
+mod skipped;
 
 use std::{
+    collections::HashSet,
+    mem,
     sync::Arc,
     time::{Duration, SystemTime, UNIX_EPOCH},
 };
@@ -19,7 +25,7 @@ use symphony_adapters::{
     tls::Tls,
 };
 use symphony_config as config;
-use symphony_model::records::FileState;
+use symphony_model::records::{FileState, Token};
 use thiserror::Error;
 use tokio::{
     sync::Notify,
@@ -27,7 +33,7 @@ use tokio::{
 };
 use tokio_util::sync::CancellationToken;
 
-use self::{cleanup::Cleanup, memory::Memory};
+use self::{cleanup::Cleanup, memory::Memory, scan::Scan, selection::FileSelection, skipped::Skipped};
 use super::{pipeline_api::Backlog, route::Route};
 use crate::{gauge::as_gauge, wording};
 
@@ -39,6 +45,8 @@ const SECOND_LOOK: Duration = Duration::from_secs(10);
 const ROUND_TIME: Duration = Duration::from_secs(600);
 /// Longest transfer of a file, including its upload.
 const FILE_TIMEOUT: Duration = Duration::from_secs(1200);
+/// Time after which an unfinished upload that does not change is shown as a problem.
+const ABANDONED_AFTER: Duration = Duration::from_secs(3600);
 
 /// Name of the lock that a manager holds while it fetches, so that no two managers fetch the same file.
 const TURN: &str = "symphony.files";
@@ -57,6 +65,12 @@ pub(super) struct Files {
     pub(super) backlog: Backlog,
     /// Notified after a round that has delivered files, each of which puts a mail into the outbox.
     pub(super) delivered: Arc<Notify>,
+    /// `ftp.depth`.
+    depth: u8,
+    selection: FileSelection,
+    /// Remembers how long unfinished uploads have not changed.
+    unfinished: Memory,
+    skipped: Skipped,
     cleanup: Cleanup,
 }
 
@@ -83,7 +97,7 @@ enum RoundError {
 
 impl Files {
     pub(super) fn new(
-        (server, _additions, tls): (&config::Ftp, &config::Additions, &Tls),
+        (server, additions, tls): (&config::Ftp, &config::Additions, &Tls),
         every: Duration,
         policy: config::RetentionPolicy,
         database: Database,
@@ -100,10 +114,14 @@ impl Files {
             client,
             route,
             health,
-            memory: Memory::default(),
+            memory: Memory::new(additions.ftp.age_min),
             backlog: Backlog::default(),
             delivered: Arc::default(),
-            cleanup: Cleanup::new(policy),
+            depth: additions.ftp.depth,
+            selection: FileSelection::new(&additions.ftp),
+            unfinished: Memory::new(ABANDONED_AFTER),
+            skipped: Skipped::default(),
+            cleanup: Cleanup::new(policy, additions.retention.ftp_foreign),
         }
     }
 
@@ -142,25 +160,48 @@ impl Files {
     }
 
     async fn look(&mut self, ftp: &mut FtpClient) -> Result<Seen, RoundError> {
-        let (listing, is_there) = match ftp.list(&self.folder).await {
-            // The first upload creates the folder.
-            Err(FtpError::FolderMissing(_)) => (Vec::new(), false),
-            listing => (listing?, true),
-        };
-        self.health.up();
-        let since_epoch = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-        gauge!("symphony_manager_ftp_look_timestamp_seconds").set(since_epoch.as_secs_f64());
-        let size: u64 = listing.iter().map(|file| file.size).sum();
+        let mut scan = Scan::run(ftp, &self.folder, self.depth, &self.selection).await?;
+        if let Some(reason) = &scan.failure {
+            self.health.down(reason);
+        } else {
+            self.health.up();
+            let since_epoch = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
+            gauge!("symphony_manager_ftp_look_timestamp_seconds").set(since_epoch.as_secs_f64());
+        }
+        let size = scan.files.iter().map(|file| file.size).fold(0, u64::saturating_add);
         gauge!("symphony_manager_ftp_bytes").set(as_gauge(size));
-        let seen = self.fetch_new(ftp, &listing).await;
-        self.backlog.set(listing.iter().filter(|file| !self.memory.is_done_with(file)).count());
+        let seen = self.fetch_new(ftp, &scan.files).await;
+        self.backlog.set(scan.files.iter().filter(|file| !self.memory.is_done_with(file)).count());
+        let Some(leader) = self.route.current() else { return seen };
+        // Also after a failed round, because the same file may end every round.
+        let shown = self.show_skipped(&mut scan, &leader.token).await;
         let seen = seen?;
-        if let Some(leader) = self.route.current()
-            && is_there
-        {
-            self.cleanup.run(ftp, &listing, (&self.database, &leader.token)).await?;
+        shown?;
+        if scan.failure.is_none() {
+            for file in self.cleanup.run(ftp, &scan, (&self.database, &leader.token)).await? {
+                self.fetch_and_deliver(ftp, &file).await?;
+            }
         }
         Ok(seen)
+    }
+
+    /// Shows what the scan has skipped, the files that the server does not send, and abandoned uploads.
+    async fn show_skipped(&mut self, scan: &mut Scan, token: &Token) -> Result<(), DatabaseError> {
+        let mut reasons = mem::take(&mut scan.skipped);
+        let waiting: Vec<_> = scan.files.iter().filter(|file| !self.memory.is_done_with(file)).collect();
+        for file in &waiting {
+            if let Some(refusal) = self.memory.refusal(file) {
+                reasons.insert(file.path.clone(), refusal.to_owned());
+            }
+        }
+        for file in self.unfinished.look(&scan.unfinished, Instant::now()) {
+            let reason = "it has the name of an unfinished upload, and has not changed for an hour. Rename it if it is \
+                          complete; otherwise delete it";
+            reasons.insert(file.path, reason.to_owned());
+        }
+        let undecided: HashSet<_> =
+            waiting.into_iter().chain(&scan.unfinished).map(|file| file.path.as_str()).collect();
+        self.skipped.show((&scan.root, reasons), &undecided, (&self.database, token)).await
     }
 
     async fn fetch_new(&mut self, ftp: &mut FtpClient, listing: &[RemoteFile]) -> Result<Seen, RoundError> {
@@ -219,6 +260,7 @@ impl Files {
             Ok(content) if u64::try_from(content.len()) == Ok(file.size) => Ok(Some(content)),
             Ok(content) => {
                 tracing::info!(path = file.path, listed = file.size, fetched = content.len(), "the file still changes");
+                self.memory.note_refusal(file, "the server sends another number of bytes than it lists".to_owned());
                 Ok(None)
             }
             Err(error @ FtpError::TooLarge { .. }) => {
@@ -232,20 +274,19 @@ impl Files {
                 | FtpError::Name { .. }),
             ) => {
                 tracing::warn!(path = file.path, %error, "cannot fetch a file yet");
+                self.memory.note_refusal(file, error.to_string());
                 Ok(None)
             }
-            Err(error) => Err(error.into()),
+            Err(error) => {
+                self.memory.note_refusal(file, error.to_string());
+                Err(error.into())
+            }
         }
     }
 
     async fn deliver(&mut self, file: &RemoteFile, content: Vec<u8>) -> Result<(), RoundError> {
         let leader = self.route.current().ok_or_else(|| RoundError::Leader("none is known".into()))?;
-        let (content, sha256) = task::blocking(move || {
-            let sha256 = hex::encode(Sha256::digest(&content));
-            (content, sha256)
-        })
-        .await
-        .map_err(|error| RoundError::Leader(error.to_string()))?;
+        let (content, sha256) = with_sha256(content).await?;
         let media_type = media_type(&file.name);
         let modified = file.modified_at_ms;
         let posted =
@@ -300,6 +341,14 @@ impl Files {
         }
         tracing::warn!(%error, "files not fetched; trying again");
     }
+}
+
+async fn with_sha256(content: Vec<u8>) -> Result<(Vec<u8>, String), RoundError> {
+    let hashed = task::blocking(move || {
+        let sha256 = hex::encode(Sha256::digest(&content));
+        (content, sha256)
+    });
+    hashed.await.map_err(|error| RoundError::Leader(error.to_string()))
 }
 
 fn state(file: &RemoteFile) -> FileState {

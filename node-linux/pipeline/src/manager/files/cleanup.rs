@@ -1,36 +1,49 @@
 //! Deletes stored files from the FTP server, and removes missing files from the ledger.
 //!
-//! Only the database decides which files may be deleted: the ledger says when the leader committed each file. Each run
+//! Only the database decides which files may be deleted: the ledger says when the leader committed each file, and the
+//! database must still hold its content. Other people's files stay unless `retention.ftp_foreign` is set. Each run
 //! reads one page of the ledger, so its cost does not depend on the number of files.
 
 use std::{
-    collections::HashMap,
+    collections::{HashMap, HashSet},
+    mem,
     time::{Duration, Instant},
 };
 
 use metrics::counter;
 use symphony_adapters::{
     backoff::Backoff,
-    database::Database,
+    database::{Database, DatabaseError, Retention},
     ftp::{FtpClient, FtpError, RemoteFile},
 };
 use symphony_config::RetentionPolicy;
-use symphony_model::records::{DeadFile, FileState, LedgerEntry, Token};
+use symphony_model::records::{FileState, LedgerEntry, StoredFile, Token};
 
-use super::RoundError;
+use super::{
+    FILE_SIZE_MAX, ROUND_TIME, RoundError, report,
+    scan::Scan,
+    skipped::{DEAD_READ_MAX, is_skipped},
+    with_sha256,
+};
 
 /// Time between runs.
 const EVERY: Duration = Duration::from_secs(10);
-/// Most ledger entries and dead files in one run.
+/// Most ledger entries in one run.
 const PAGE: u32 = 200;
 /// Younger files may be missing in the listing because they were uploaded after it: a round takes up to half an hour.
 const LISTED_WITHIN: Duration = Duration::from_secs(3600);
 /// Backoff after the server refused to delete a file.
 const REFUSED_WAIT: (Duration, Duration) = (Duration::from_secs(60), Duration::from_secs(6 * 3600));
+/// Most contents that are remembered as being no reports.
+const LOOKALIKES_MAX: usize = 10_000;
 
 pub(super) struct Cleanup {
-    /// How long stored and dead files stay on the server.
     policy: RetentionPolicy,
+    /// `retention.ftp_foreign`.
+    foreign_age: Option<Duration>,
+    /// SHA-256 of files that have only the name of a report, so that each is read once.
+    lookalikes: HashSet<String>,
+    has_warned_of_last_copy: bool,
     next_at: Instant,
     /// End of the last page of the ledger.
     after: Option<LedgerEntry>,
@@ -39,10 +52,28 @@ pub(super) struct Cleanup {
     refused_until: Option<Instant>,
 }
 
+/// Who has put a file on the server.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Uploader {
+    Scraper,
+    Other,
+}
+
+/// The database and its times during one run.
+struct Records<'a> {
+    database: &'a Database,
+    now_ms: i64,
+    /// The start of retention, if any data are older.
+    start_ms: Option<i64>,
+}
+
 impl Cleanup {
-    pub(super) fn new(policy: RetentionPolicy) -> Self {
+    pub(super) fn new(policy: RetentionPolicy, foreign_age: Option<Duration>) -> Self {
         Self {
             policy,
+            foreign_age,
+            lookalikes: HashSet::new(),
+            has_warned_of_last_copy: false,
             next_at: Instant::now(),
             after: None,
             refusals: Backoff::new(REFUSED_WAIT.0, REFUSED_WAIT.1),
@@ -50,63 +81,143 @@ impl Cleanup {
         }
     }
 
-    /// Compares a page of the ledger with a listing of the server, and deletes old files there.
+    /// Compares a page of the ledger with the server, and deletes old files there. Returns the files that have changed
+    /// although their size and time have not. They must be stored again.
     pub(super) async fn run(
         &mut self,
         ftp: &mut FtpClient,
-        listing: &[RemoteFile],
+        scan: &Scan,
         (database, token): (&Database, &Token),
-    ) -> Result<(), RoundError> {
-        if Instant::now() < self.next_at {
-            return Ok(());
+    ) -> Result<Vec<RemoteFile>, RoundError> {
+        let begun = Instant::now();
+        if begun < self.next_at {
+            return Ok(Vec::new());
         }
-        self.next_at = Instant::now() + EVERY;
-        let now_ms = database.now_ms().await?;
-        let (policy, start_ms) = (self.policy.clone(), database.retention_start_ms().await?);
-        // A file may have waited on the server during the upgrade.
-        let limits = |file: &FileState, handled_ms: i64| policy.at(handled_ms.min(file.modified_at_ms), start_ms);
-        let by_path: HashMap<&str, &RemoteFile> = listing.iter().map(|file| (file.path.as_str(), file)).collect();
+        self.next_at = begun + EVERY;
+        let (now_ms, start_ms) = (database.now_ms().await?, database.retention_start_ms().await?);
+        let records = Records { database, now_ms, start_ms };
+        let by_path: HashMap<&str, &RemoteFile> = scan.files.iter().map(|file| (file.path.as_str(), file)).collect();
 
         let page = database.ledger(self.after.as_ref(), PAGE).await?;
         let is_last = page.len() < usize::try_from(PAGE).unwrap_or(usize::MAX);
         self.after = page.last().filter(|_| !is_last).cloned();
-        let mut gone = Vec::new();
-        for LedgerEntry { file, stored_at_ms } in page {
-            let is_older = |age| is_older(stored_at_ms, now_ms, age);
-            let is_gone = match find(&by_path, &file) {
-                Some(listed) => is_older(limits(&file, stored_at_ms).ftp) && self.delete(ftp, listed).await?,
-                None => is_older(Some(LISTED_WITHIN)),
+        let (mut gone, mut changed) = (Vec::new(), Vec::new());
+        for entry in page.into_iter().take_while(|_| begun.elapsed() < ROUND_TIME) {
+            let Some(listed) = find(&by_path, &entry.file) else {
+                gone.extend(is_older(entry.stored_at_ms, now_ms, Some(LISTED_WITHIN)).then_some(entry.file));
+                continue;
             };
-            if is_gone {
-                gone.push(file);
+            let Some((uploader, copy)) = self.expired(&entry, scan.relative(&listed.path), &records).await? else {
+                continue;
+            };
+            // A report never changes. Others may rewrite a file and keep its size and time.
+            if uploader == Uploader::Other {
+                match has_content(ftp, listed, &copy).await? {
+                    Some(true) => {}
+                    Some(false) => {
+                        changed.push(listed.clone());
+                        continue;
+                    }
+                    None => continue,
+                }
+            }
+            if self.delete(ftp, listed, uploader).await? {
+                gone.push(entry.file);
             }
         }
         if !gone.is_empty() {
             database.mark_gone(token, &gone).await?;
         }
 
-        let (dead, _) = database.dead_files(PAGE).await?;
-        let age = |dead: &DeadFile| limits(&dead.file, dead.given_up_at_ms).dead;
-        for dead in dead.iter().filter(|dead| is_older(dead.given_up_at_ms, now_ms, age(dead))) {
-            let is_gone = match find(&by_path, &dead.file) {
-                Some(listed) => self.delete(ftp, listed).await?,
-                None => true,
-            };
-            if is_gone {
+        // A dead file is the only copy of its content. Its entry stays while it is on the server.
+        for dead in database.dead_files(DEAD_READ_MAX).await?.0 {
+            let age = self.policy.at(dead.given_up_at_ms.min(dead.file.modified_at_ms), start_ms).dead;
+            if !is_skipped(&dead) && is_older(dead.given_up_at_ms, now_ms, age) && find(&by_path, &dead.file).is_none()
+            {
                 database.retry_files(token, Some(&dead.file.path)).await?;
             }
         }
-        Ok(())
+        Ok(changed)
+    }
+
+    /// Returns the uploader and the stored copy of a file that may be deleted. `path` is below `ftp.folder`.
+    async fn expired(
+        &mut self,
+        LedgerEntry { file, stored_at_ms }: &LedgerEntry,
+        path: &str,
+        Records { database, now_ms, start_ms }: &Records<'_>,
+    ) -> Result<Option<(Uploader, StoredFile)>, DatabaseError> {
+        // A file may have waited on the server during the upgrade.
+        let report_age = self.policy.at(file.modified_at_ms.min(*stored_at_ms), *start_ms).ftp;
+        let is_due = |uploader| match uploader {
+            Uploader::Scraper => report::has_name(path) && is_older(*stored_at_ms, *now_ms, report_age),
+            Uploader::Other => is_older(*stored_at_ms, *now_ms, self.foreign_age),
+        };
+        let (is_report_due, is_other_due) = (is_due(Uploader::Scraper), is_due(Uploader::Other));
+        if !(is_report_due || is_other_due) || self.refused_until.is_some_and(|until| Instant::now() < until) {
+            return Ok(None);
+        }
+        let Some(copy) = self.lasting_copy(file, database, *start_ms).await? else {
+            if !mem::replace(&mut self.has_warned_of_last_copy, true) {
+                tracing::warn!(
+                    path = file.path,
+                    "files stay on the FTP server, because the database does not keep their content. Delete them by \
+                     hand, and raise retention.files or retention.files_size"
+                );
+            }
+            return Ok(None);
+        };
+        Ok(match self.uploader(path, &copy, database).await? {
+            Uploader::Scraper => is_report_due.then_some((Uploader::Scraper, copy)),
+            Uploader::Other => is_other_due.then_some((Uploader::Other, copy)),
+        })
+    }
+
+    /// Returns the stored copy of a file, unless the leader has deleted it or is about to.
+    async fn lasting_copy(
+        &self,
+        file: &FileState,
+        database: &Database,
+        start_ms: Option<i64>,
+    ) -> Result<Option<StoredFile>, DatabaseError> {
+        let Some(copy) = database.stored_copy(file).await? else { return Ok(None) };
+        let limits = self.policy.at(copy.stored_at_ms, start_ms);
+        let limits = Retention { files: limits.files, files_size: limits.files_size, history: None, dead: None };
+        Ok((copy.stored_at_ms >= database.expired(&limits).await?.files).then_some(copy))
+    }
+
+    async fn uploader(
+        &mut self,
+        path: &str,
+        copy: &StoredFile,
+        database: &Database,
+    ) -> Result<Uploader, DatabaseError> {
+        if !report::has_name(path) || self.lookalikes.contains(&copy.sha256) {
+            return Ok(Uploader::Other);
+        }
+        if report::has_head(path, &database.file_content(&copy.sha256, 0, report::HEAD_LEN).await?) {
+            return Ok(Uploader::Scraper);
+        }
+        if self.lookalikes.len() < LOOKALIKES_MAX {
+            self.lookalikes.insert(copy.sha256.clone());
+        }
+        Ok(Uploader::Other)
     }
 
     /// Returns whether the file is gone from the server.
-    async fn delete(&mut self, ftp: &mut FtpClient, file: &RemoteFile) -> Result<bool, RoundError> {
-        if self.refused_until.is_some_and(|until| Instant::now() < until) {
-            return Ok(false);
-        }
+    async fn delete(&mut self, ftp: &mut FtpClient, file: &RemoteFile, uploader: Uploader) -> Result<bool, RoundError> {
+        let setting = match uploader {
+            Uploader::Scraper => "retention.ftp",
+            Uploader::Other => "retention.ftp_foreign",
+        };
         match ftp.remove(file).await {
             Ok(()) => {
-                tracing::debug!(path = file.path, "deleted from the FTP server");
+                tracing::info!(
+                    path = file.path,
+                    size = file.size,
+                    setting,
+                    "deleted a stored file from the FTP server"
+                );
                 counter!("symphony_deleted_total", "kind" => "ftp_file").increment(1);
                 self.refused_until = None;
                 self.refusals.reset();
@@ -117,8 +228,8 @@ impl Cleanup {
                     tracing::warn!(
                         path = file.path,
                         %error,
-                        "the FTP server does not let this account delete files: those that are stored stay there. Allow it, \
-                         or set retention.ftp = \"forever\""
+                        "the FTP server does not let this account delete files: those that are stored stay there. \
+                         Allow it, or set {setting} = \"forever\""
                     );
                 }
                 self.refused_until = Some(Instant::now() + self.refusals.next_wait());
@@ -128,6 +239,18 @@ impl Cleanup {
             Err(FtpError::Changed(_)) => Ok(false),
             Err(error) => Err(error.into()),
         }
+    }
+}
+
+/// Returns whether a file on the server has the content of its copy; none if it cannot be read.
+async fn has_content(ftp: &mut FtpClient, file: &RemoteFile, copy: &StoredFile) -> Result<Option<bool>, RoundError> {
+    match ftp.download(&file.path, FILE_SIZE_MAX).await {
+        Ok(content) => Ok(Some(with_sha256(content).await?.1 == copy.sha256)),
+        Err(error) if error.keeps_connection() => {
+            tracing::warn!(path = file.path, %error, "cannot compare a file with its stored copy; not deleting it");
+            Ok(None)
+        }
+        Err(error) => Err(error.into()),
     }
 }
 

@@ -10,7 +10,7 @@ use symphony_adapters::{backoff::Backoff, ftp::RemoteFile};
 use symphony_model::records::FileState;
 use tokio::time::Instant;
 
-use super::state;
+use super::{report, state};
 
 /// Longest wait before a file that could not be fetched is tried again.
 const RETRY_MAX: Duration = Duration::from_secs(600);
@@ -18,9 +18,13 @@ const RETRY_MAX: Duration = Duration::from_secs(600);
 /// Decides which files of a listing are fetched.
 ///
 /// An uploader may write under the final name. So a file counts as complete when its size and time are the same in two
-/// consecutive listings. Old files stay listed for a long time; each costs a lookup and no allocation.
+/// consecutive listings, and for `age_min`. That age is measured here, because the times of the server may be in any
+/// time zone, or those of the uploader's copy. Old files stay listed for a long time; each costs a lookup and no
+/// allocation.
 #[derive(Default)]
 pub(in crate::manager) struct Memory {
+    /// `ftp.age_min`.
+    age_min: Duration,
     /// The files of the last listing, by path.
     listed: HashMap<String, Listed>,
     /// Files that were given up, as last read from the database. They may be retried.
@@ -31,6 +35,10 @@ pub(in crate::manager) struct Memory {
 struct Listed {
     size: u64,
     modified_at_ms: i64,
+    /// When it was first listed as it is.
+    since: Instant,
+    /// Why the server has not sent it, and whether that has happened before.
+    refusal: Option<(String, bool)>,
     /// It is delivered or given up.
     is_done: bool,
     failed: Option<Failed>,
@@ -44,6 +52,10 @@ struct Failed {
 }
 
 impl Memory {
+    pub(super) fn new(age_min: Duration) -> Self {
+        Self { age_min, ..Self::default() }
+    }
+
     /// Takes a new listing and returns the files to fetch now: those that did not change since the last one and are not
     /// done. Failed files come last, so that one bad file cannot block the rest.
     pub(super) fn look(&mut self, listing: &[RemoteFile], now: Instant) -> Vec<RemoteFile> {
@@ -52,12 +64,14 @@ impl Memory {
         for file in listing {
             let (path, listed) = match before.remove_entry(&file.path) {
                 Some((path, listed)) if listed.is(file) => {
-                    if !listed.is_done && listed.failed.is_none_or(|failed| failed.next_at <= now) {
+                    // The scraper gives a report its name when it is complete.
+                    let is_ripe = now.duration_since(listed.since) >= self.age_min || report::has_name(&file.name);
+                    if !listed.is_done && is_ripe && listed.failed.is_none_or(|failed| failed.next_at <= now) {
                         stable.push((listed.failed.map_or(0, |failed| failed.attempts), file.clone()));
                     }
                     (path, listed)
                 }
-                _ => (file.path.clone(), Listed::new(file)),
+                _ => (file.path.clone(), Listed::new(file, now)),
             };
             self.listed.insert(path, listed);
         }
@@ -81,6 +95,19 @@ impl Memory {
         }
     }
 
+    /// Records why the server has not sent a file.
+    pub(super) fn note_refusal(&mut self, file: &RemoteFile, reason: String) {
+        if let Some(listed) = self.listed.get_mut(&file.path) {
+            listed.refusal = Some((reason, listed.refusal.is_some()));
+        }
+    }
+
+    /// Returns why the server has not sent a file, if that has happened more than once.
+    pub(super) fn refusal(&self, file: &RemoteFile) -> Option<&str> {
+        let (reason, is_repeated) = self.listed.get(&file.path)?.refusal.as_ref()?;
+        is_repeated.then_some(reason)
+    }
+
     /// Returns whether each file of the last listing is done or has failed.
     pub(super) fn knows_all(&self, listing: &[RemoteFile]) -> bool {
         let has_failed = |file: &RemoteFile| self.listed.get(&file.path).is_some_and(|listed| listed.failed.is_some());
@@ -95,8 +122,15 @@ impl Memory {
 }
 
 impl Listed {
-    fn new(file: &RemoteFile) -> Self {
-        Self { size: file.size, modified_at_ms: file.modified_at_ms, is_done: false, failed: None }
+    fn new(file: &RemoteFile, since: Instant) -> Self {
+        Self {
+            size: file.size,
+            modified_at_ms: file.modified_at_ms,
+            since,
+            refusal: None,
+            is_done: false,
+            failed: None,
+        }
     }
 
     fn is(&self, file: &RemoteFile) -> bool {
@@ -132,6 +166,13 @@ mod tests {
         let rewritten = RemoteFile { modified_at_ms: 2, ..file("a", 1) };
         assert!(memory.look(std::slice::from_ref(&rewritten), Instant::now()).is_empty());
         assert_eq!(memory.look(std::slice::from_ref(&rewritten), Instant::now()), [rewritten]);
+    }
+
+    #[test]
+    fn a_stalled_upload_waits_for_the_minimum_age_after_its_last_change() {
+        let (mut memory, start) = (Memory::new(Duration::from_secs(60)), Instant::now());
+        let mut look = |size, seconds| memory.look(&[file("a", size)], start + Duration::from_secs(seconds)).len();
+        assert_eq!([look(1, 0), look(1, 59), look(2, 60), look(2, 119), look(2, 120)], [0, 0, 0, 0, 1]);
     }
 
     #[test]

@@ -44,8 +44,12 @@ const LETTERS: Category = Category {
 };
 const MAILS: Category =
     Category { kind: DeadKind::Mails, stage: StageName::Mails, name: "mails", meaning: "Mails that cannot be sent" };
-const FILES: Category =
-    Category { kind: DeadKind::Files, stage: StageName::Files, name: "files", meaning: "Files that cannot be stored" };
+const FILES: Category = Category {
+    kind: DeadKind::Files,
+    stage: StageName::Files,
+    name: "files",
+    meaning: "Files and folders that cannot be fetched or stored",
+};
 const CATEGORIES: [Category; 3] = [LETTERS, MAILS, FILES];
 
 /// A dead letter, mail or file.

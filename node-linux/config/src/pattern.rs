@@ -1,0 +1,86 @@
+//! Patterns for the names and paths of files on the FTP server.
+
+use serde::{Deserialize, Serialize};
+
+/// A pattern such as `*.csv` or `supplier/*/prices-??.csv`. Upper and lower case are the same.
+///
+/// `*` stands for any characters within a name, and `?` for one. A pattern without `/` is compared with the last name
+/// of a path. Others are compared with the whole path below `ftp.folder`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(try_from = "String", into = "String")]
+pub struct PathPattern(String);
+
+impl PathPattern {
+    /// Returns whether a path below `ftp.folder` matches. It neither begins nor ends with `/`.
+    #[must_use]
+    pub fn matches(&self, path: &str) -> bool {
+        let pattern = self.0.trim_end_matches('/');
+        if !pattern.contains('/') {
+            return matches_name(pattern, path.rsplit('/').next().unwrap_or(path));
+        }
+        let (patterns, names) = (pattern.trim_start_matches('/').split('/'), path.split('/'));
+        patterns.clone().count() == names.clone().count()
+            && patterns.zip(names).all(|(pattern, name)| matches_name(pattern, name))
+    }
+}
+
+impl TryFrom<String> for PathPattern {
+    type Error = String;
+
+    fn try_from(text: String) -> Result<Self, String> {
+        if text.trim_matches('/').is_empty() || text.contains("**") {
+            return Err(format!("expected a pattern such as \"*.csv\" or \"in/*/*.csv\", without **, found {text:?}"));
+        }
+        Ok(Self(text))
+    }
+}
+
+impl From<PathPattern> for String {
+    fn from(pattern: PathPattern) -> Self {
+        pattern.0
+    }
+}
+
+/// Compares from the left. After a mismatch, the latest `*` takes one more character.
+fn matches_name(pattern: &str, name: &str) -> bool {
+    let (mut pattern, mut name) = (pattern.chars(), name.chars());
+    let mut after_star = None;
+    loop {
+        let wanted = pattern.next();
+        if wanted == Some('*') {
+            after_star = Some((pattern.clone(), name.clone()));
+            continue;
+        }
+        match (wanted, name.next()) {
+            (None, None) => return true,
+            (Some(wanted), Some(found)) if wanted == '?' || wanted.to_lowercase().eq(found.to_lowercase()) => {}
+            _ => {
+                let Some((rest_of_pattern, rest_of_name)) = &mut after_star else { return false };
+                if rest_of_name.next().is_none() {
+                    return false;
+                }
+                (pattern, name) = (rest_of_pattern.clone(), rest_of_name.clone());
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_pattern_is_for_a_name_or_for_a_whole_path() {
+        for (pattern, path, matches) in [
+            ("*.csv", "in/a.csv.CSV", true),
+            ("*.csv", "a.csv.tmp", false),
+            ("m?ller*", "MÜLLER", true),
+            ("old/", "in/old", true),
+            ("/old", "in/old", false),
+            ("in/*.csv", "in/a.csv", true),
+            ("in/*.csv", "in/more/a.csv", false),
+        ] {
+            assert_eq!(PathPattern::try_from(pattern.to_owned()).unwrap().matches(path), matches, "{pattern} {path}");
+        }
+    }
+}
