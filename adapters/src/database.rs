@@ -283,7 +283,7 @@ impl Database {
         lock::take(self, name).await
     }
 
-    /// Returns a page of files, the latest first.
+    /// Returns a page of files, the latest first. A content is listed once for each path that it was fetched from.
     ///
     /// # Errors
     /// [`DatabaseError::Invalid`] for an invalid cursor or limit.

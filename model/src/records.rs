@@ -124,9 +124,9 @@ pub struct NewFile {
 /// A stored file, without its content.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct StoredFile {
-    /// SHA-256 of the content in lower-case hexadecimal, which identifies the file.
+    /// SHA-256 of the content in lower-case hexadecimal, which identifies the content.
     pub sha256: String,
-    /// Path on the FTP server from which it was first fetched.
+    /// Path on the FTP server. A list has a row for each path of a content; a single file has its first path.
     pub path: String,
     /// Size in bytes.
     pub size: u64,
