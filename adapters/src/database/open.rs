@@ -93,6 +93,9 @@ async fn until_abandoned(database: &Database, process: Option<i64>) -> Obstacle 
         sleep(PROGRESS_EVERY).await;
         tracing::info!(seconds = begun.elapsed().as_secs(), "the schema of the database is still being updated");
         let Some(process) = process else { continue };
+        if let Ok(Some(reason)) = database.why_unwritable().await {
+            tracing::warn!(reason, "the migrations cannot be committed yet");
+        }
         // Every transaction holds a lock on its own id.
         let query = sqlx::query("SELECT 1::bigint FROM pg_locks WHERE pid = $1 LIMIT 1").bind(process);
         if let Ok(Some(_)) = async { database.session().await?.fetch_optional::<(i64,)>(query).await }.await {

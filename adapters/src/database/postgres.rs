@@ -86,7 +86,7 @@ impl Servers {
                 Ok((connection, None)) => return Ok(Found { connection, position, is_writable: true }),
                 Ok((_, Some(obstacle))) if self.url.needs_primary => obstacles.push(obstacle.at(&server.host)),
                 Ok((connection, Some(_))) => {
-                    read_only = read_only.or(Some(Found { connection, position, is_writable: false }))
+                    read_only = read_only.or(Some(Found { connection, position, is_writable: false }));
                 }
                 Err(obstacle) => obstacles.push(obstacle.at(&server.host)),
             }
