@@ -18,7 +18,7 @@ pub(crate) enum ConfigCommand {
     Check {
         #[command(flatten)]
         inspect: InspectOptions,
-        /// Also try the role's servers, or else all configured ones, and leave nothing there; exit code 1 with what to change
+        /// Also try the role's servers, or else all configured ones; exit code 1 with what to change
         #[arg(long)]
         connect: bool,
     },

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Installs deploy/kubernetes with the commands of docs/operations.md, and then kills, replaces and adds pods under load.
+"""Installs deploy/kubernetes with the commands of docs/operations.md. Kills, replaces and adds pods under load.
 
 Usage: node IMAGE scenario.py, with `symphony` on the path. Needs pika."""
 
@@ -30,8 +30,7 @@ patches:
 
 
 def run(*command):
-    return subprocess.run(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, check=True,
-                          timeout=DEADLINE).stdout.strip()
+    return subprocess.run(command, capture_output=True, text=True, check=True, timeout=DEADLINE).stdout.strip()
 
 
 def kubectl(*arguments):
@@ -215,7 +214,7 @@ def main():
     until("a mail", lambda: any(pathlib.Path("mails/box/new").iterdir()))
     restarted = [name for name, pod in pods().items() if pod["status"]["containerStatuses"][0]["restartCount"]]
     assert not restarted, f"{restarted} crashed"
-    print(f"kubernetes: each of {load.confirmed} confirmed items is stored once; files and mails arrive; no pod crashed")
+    print(f"kubernetes: each of {load.confirmed} confirmed items is stored once; files and mails arrive")
 
 
 if __name__ == "__main__":

@@ -319,11 +319,14 @@ fn restarts_lose_nothing() {
 
 /// Publishes new messages until `stop`, and retries each until it is confirmed. Returns their ids.
 async fn publish_until(broker: Arc<dyn Broker>, stop: Arc<AtomicBool>, count: Arc<AtomicUsize>) -> BTreeSet<String> {
-    let mut published = BTreeSet::new();
+    let (mut published, mut reported) = (BTreeSet::new(), String::new());
     while !stop.load(Ordering::Relaxed) {
         let id = format!("{:06}", published.len());
         // No deadline: on a busy machine, the node may take minutes to start. The test itself waits for the count.
-        while broker.publish(&message(&id)).await.is_err() {
+        while let Err(error) = broker.publish(&message(&id)).await {
+            if std::mem::replace(&mut reported, error.to_string()) != reported {
+                eprintln!("after {} messages: {reported}", published.len());
+            }
             sleep(Duration::from_millis(20)).await;
         }
         published.insert(id);
