@@ -11,7 +11,7 @@ use axum::{
     response::{IntoResponse, Response},
 };
 use serde::Deserialize;
-use symphony_adapters::{database::DatabaseError, http::Problem};
+use symphony_adapters::{database::DatabaseError, direction::is_mark, http::Problem};
 use symphony_model::{
     api::{FORMAT_HEADER, FileResponse},
     records::{Outcome, Page, StoredFile},
@@ -143,7 +143,11 @@ fn is_known(headers: &HeaderMap, tag: &str) -> bool {
 /// `Content-Disposition` of a download (RFC 6266): the last part of `path`, in plain ASCII and, for clients that read
 /// it, in full.
 fn disposition(path: &str) -> String {
-    let name = path.rsplit('/').find(|name| !name.is_empty()).unwrap_or("file").replace('\\', "_");
+    let name = path
+        .rsplit('/')
+        .find(|name| !name.is_empty())
+        .unwrap_or("file")
+        .replace(|char| char == '\\' || is_mark(char), "_");
     let is_plain = |c: char| c.is_ascii_alphanumeric() || matches!(c, '.' | '-' | '_' | ' ');
     let plain: String = name.chars().map(|c| if is_plain(c) { c } else { '_' }).collect();
     let mut full = String::new();
@@ -196,6 +200,7 @@ mod tests {
             "attachment; filename=\"a__ b__X_ 1.csv\"; filename*=UTF-8''a%22%3B%20b%0D%0AX%3A%201.csv"
         );
         assert_eq!(disposition("/"), "attachment; filename=\"file\"; filename*=UTF-8''file");
+        assert!(disposition("/a\u{202e}vsc.exe").ends_with("filename*=UTF-8''a_vsc.exe"));
         assert!(disposition("/été.csv").ends_with("filename*=UTF-8''%C3%A9t%C3%A9.csv"));
     }
 

@@ -68,7 +68,7 @@ impl Server {
 
     fn is_used(self, loaded: &Loaded, role: Option<Role>) -> bool {
         match (self, role) {
-            (Self::Mail, None | Some(Role::Manager | Role::Dev)) => loaded.config.mail.url.is_some(),
+            (Self::Mail, None | Some(Role::Manager)) => loaded.config.mail.url.is_some(),
             (_, None) => loaded.origins().iter().any(|(key, ..)| key.split('.').next() == Some(self.section())),
             (_, Some(Role::Manager))
             | (Self::Database, Some(Role::Web))
