@@ -37,3 +37,10 @@ impl Finding {
         Self::Fault(Flaw { reason: reason.into(), remedy: remedy.into() })
     }
 }
+
+/// Turns the end of an error message into a sentence.
+#[cfg(any(feature = "amqp", feature = "sql"))]
+pub(crate) fn sentence(clause: &str) -> String {
+    let mut letters = clause.chars();
+    letters.next().map(|first| first.to_ascii_uppercase()).into_iter().chain(letters).chain(['.']).collect()
+}

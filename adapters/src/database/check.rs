@@ -6,7 +6,10 @@ mod sqlite;
 use std::time::Duration;
 
 use super::{connector::Connector, migrations::Plan, obstacle::Obstacle};
-use crate::{finding::Finding, tls::Tls};
+use crate::{
+    finding::{Finding, sentence},
+    tls::Tls,
+};
 
 /// Longest trial of a database, after the connection.
 const TRIAL_TIMEOUT: Duration = Duration::from_secs(30);
@@ -52,10 +55,9 @@ fn warning(obstacle: Obstacle) -> Finding {
 
 /// Returns the remedy as a sentence.
 fn remedy(obstacle: &Obstacle) -> String {
-    let mut letters = match &obstacle.remedy {
-        Some(remedy) => remedy.chars(),
-        None if obstacle.is_temporary => "check database.url, and that the database runs and can be reached".chars(),
-        None => "correct database.url, or what it names".chars(),
-    };
-    letters.next().map(|first| first.to_ascii_uppercase()).into_iter().chain(letters).chain(['.']).collect()
+    sentence(match &obstacle.remedy {
+        Some(remedy) => remedy,
+        None if obstacle.is_temporary => "check database.url, and that the database runs and can be reached",
+        None => "correct database.url, or what it names",
+    })
 }

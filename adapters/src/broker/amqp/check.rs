@@ -23,7 +23,11 @@ use super::{
     topology::{ACCESS_REFUSED, MISMATCH_REMEDY, MISSING_REMEDY, NOT_FOUND, PRECONDITION_FAILED, Topology},
     topology::{code, count, declare_one, explain},
 };
-use crate::{broker::BrokerError, finding::Finding, tls::Tls};
+use crate::{
+    broker::BrokerError,
+    finding::{Finding, sentence},
+    tls::Tls,
+};
 
 /// Longest time for all requests after the login.
 const TIMEOUT: Duration = Duration::from_secs(20);
@@ -180,10 +184,4 @@ async fn publishing(connection: &Connection) -> Finding {
 /// Returns the fault for a request that failed. `remedy` applies if the account lacks a right.
 fn refusal(error: &lapin::Error, remedy: &str) -> Finding {
     Finding::fault(explain(error), if code(error) == Some(ACCESS_REFUSED) { remedy } else { HEALTH_REMEDY })
-}
-
-/// Turns the end of an error message into a sentence.
-fn sentence(clause: &str) -> String {
-    let (first, rest) = clause.split_at_checked(1).unwrap_or_default();
-    format!("{}{rest}.", first.to_uppercase())
 }
