@@ -1,9 +1,9 @@
-//! What a trial of a server has found, for `symphony config check --connect`.
+//! The results of trying a server, for `symphony config check --connect`.
 
 /// One thing that was tried on a server. Its texts never contain a password.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Finding {
-    /// It works. The text says what was tried, such as `logged in as symphony`.
+    /// A step that has succeeded, such as `logged in as symphony`.
     Works(String),
     /// The role runs, but something is unsafe, slow or could not be tried.
     Warning(Flaw),
@@ -11,11 +11,11 @@ pub enum Finding {
     Fault(Flaw),
 }
 
-/// What is wrong, and what to change.
+/// A problem with its remedy.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Flaw {
-    /// What is wrong, with the server's own words.
+    /// The problem, with the server's own words.
     pub reason: String,
     /// What an operator can do, in whole sentences.
     pub remedy: String,

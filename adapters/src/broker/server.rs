@@ -26,7 +26,8 @@ pub trait QueueServer: Send + Sync {
     fn has_mark<'a>(&'a self, mark: &'a str) -> BrokerFuture<'a, bool>;
 }
 
-/// Dead letters that nobody else sees. If they are dropped, they return to their queue, which counts a delivery.
+/// Dead letters that were delivered and are not acknowledged yet. Dropping this value returns them to their queue,
+/// which counts a delivery.
 pub struct TakenLetters {
     /// The oldest first.
     pub letters: Vec<TakenLetter>,

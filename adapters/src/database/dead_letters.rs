@@ -40,7 +40,7 @@ pub enum LetterFilter<'a> {
 pub struct StoredLetter {
     /// Number of the letter. Later letters have higher ones, from 1 on.
     pub number: i64,
-    /// What is known of it.
+    /// Its message id, reason, time, media type and size.
     pub info: DeadLetterInfo,
 }
 

@@ -1,7 +1,7 @@
 //! Tries an FTP server as a role would, and leaves nothing behind.
 //!
-//! It reads no file of others, because some servers delete or count what is downloaded. It writes a file of its own
-//! only if the server would let it delete that file.
+//! The trial downloads only its own file, because some servers delete or count downloaded files. It uploads that file
+//! only if the account may delete it.
 
 use tokio::time::timeout;
 

@@ -35,8 +35,8 @@ pub(super) fn escaped_fault(name: &str) -> Option<&'static str> {
     }
 }
 
-/// Returns the bytes of a name as text, without loss. `\xNN` stands for each byte of what is not UTF-8, of a control
-/// character, of U+FFFD and of a backslash. The server's character set is unknown, so it is not guessed.
+/// Returns the bytes of a name as text, without loss. Invalid UTF-8, control characters, U+FFFD and backslashes
+/// become `\xNN` for each byte. The server's character set is unknown, so it is not guessed.
 pub(super) fn escape(bytes: &[u8]) -> String {
     let mut text = String::with_capacity(bytes.len());
     let push_escaped = |text: &mut String, bytes: &[u8]| {

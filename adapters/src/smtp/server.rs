@@ -110,7 +110,7 @@ impl SmtpServer {
         let offers = |extension| connection.server_info().supports_feature(extension);
         let is_international =
             envelope.from().into_iter().chain(envelope.to()).any(|to| !to.user().is_ascii() || !to.domain().is_ascii());
-        // A server without these extensions refuses what it cannot take.
+        // The mail is sent even if the server lacks an extension. The server then decides whether to refuse it.
         let parameters = [
             (is_international && offers(Extension::SmtpUtfEight)).then_some(MailParameter::SmtpUtfEight),
             (!is_ascii && offers(Extension::EightBitMime))

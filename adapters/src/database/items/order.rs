@@ -20,7 +20,7 @@ pub(super) fn is_later(item: &Item, before: &Item, now_ms: i64) -> bool {
 /// A stored state from the future yields to one that was scraped after its arrival. The exception is a state that is at
 /// least half as far ahead: that is an earlier one from the same clock.
 pub(super) fn is_later_than_stored() -> String {
-    // No sum overflows, whatever time a message claims.
+    // Each time is halved before the subtraction, so that an extreme time in a message cannot overflow.
     format!(
         "(items.scraped_at_ms < excluded.scraped_at_ms \
          OR (items.scraped_at_ms > items.stored_at_ms + {CLOCK_TOLERANCE_MS} \

@@ -47,7 +47,7 @@ pub struct PostgresUrl {
     parameters: BTreeMap<String, String>,
 }
 
-/// A host of a URL. What is missing comes from libpq's environment variables and defaults.
+/// A host of a URL. Missing parts come from libpq's environment variables and defaults.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(in crate::database) struct Host {
     /// A name, an IP address, the folder of a Unix socket, or `@` and the name of an abstract socket.
@@ -61,7 +61,7 @@ impl PostgresUrl {
     /// Reads a URL.
     ///
     /// # Errors
-    /// What is wrong. The message repeats no value, because any of them may be part of a password.
+    /// A description of the mistake. It repeats no value of the URL, because any value may be part of a password.
     pub fn parse(text: &str) -> Result<Self, String> {
         let rest = ["postgres://", "postgresql://"].iter().find_map(|scheme| text.trim().strip_prefix(scheme));
         let rest = rest.ok_or("not one of postgres://…, postgresql://…, sqlite:PATH")?;
