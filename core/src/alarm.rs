@@ -1,9 +1,9 @@
 //! Alarms: problems that need a person.
 
-use crate::types::NodeId;
+use crate::{config::Timing, time::Instant, types::NodeId};
 
-/// A problem that needs a person. Those about peers are proved by an authentic, fresh answer of the peer, and end when
-/// the peer answers as it should.
+/// A problem that needs a person. Unless stated otherwise, those about peers are proved by an authentic, fresh answer of
+/// the peer, and end when the peer answers as it should.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[cfg_attr(feature = "defmt", derive(defmt::Format))]
 #[non_exhaustive]
@@ -36,6 +36,21 @@ pub enum Alarm {
         /// The peer.
         peer: NodeId,
     },
+    /// A node that is not a peer has this cluster's key, but another [`crate::Document::origin`]: usually a member from
+    /// before a recovery. Its cluster may have a leader, too. The alarm ends ten of the longest election timeouts after
+    /// the node's last datagram, which may be a replay.
+    OtherCluster {
+        /// That node.
+        node: NodeId,
+    },
+    /// This node has no room for a peer's newer document, so it confirms no change. The alarm ends with a document that
+    /// fits, or ten of the longest election timeouts after the last one that does not.
+    DocumentTooLarge {
+        /// The peer.
+        peer: NodeId,
+    },
+    /// This node knows no leader, and its document no longer lists it. It does not count for any majority.
+    Removed,
 }
 
 /// Why a node has retired.
@@ -88,6 +103,19 @@ impl core::fmt::Display for Alarm {
                  state files, and start all",
                 peer.0
             ),
+            Self::OtherCluster { node } => write!(
+                f,
+                "node {} runs in another cluster with the same key, probably from before a recovery; stop it, delete \
+                 its state, and let it join",
+                node.0
+            ),
+            Self::DocumentTooLarge { peer } => write!(
+                f,
+                "this node has no room for the members and the value that node {} sends; remove a member, shorten the \
+                 value, or give this node more room",
+                peer.0
+            ),
+            Self::Removed => f.write_str("this node was removed from the cluster; stop it, or add it again"),
         }
     }
 }
@@ -133,6 +161,35 @@ impl AlarmState {
             *self = Self::Reported;
         }
         is_news
+    }
+}
+
+/// An alarm about one node that lasts while its cause recurs.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct RecurringAlarm {
+    pub(crate) state: AlarmState,
+    pub(crate) node: NodeId,
+    until: Instant,
+}
+
+impl RecurringAlarm {
+    pub(crate) const CLEAR: Self = Self { state: AlarmState::Clear, node: NodeId(0), until: Instant::MIN };
+
+    /// Lasts longer than two intervals between handshake requests.
+    const TIMEOUTS: u32 = 10;
+
+    /// Raises or prolongs the alarm. It keeps naming the first node, so that several do not flood the program.
+    pub(crate) fn raise(&mut self, node: NodeId, now: Instant, timing: &Timing) {
+        if !self.state.exists() || self.node == node {
+            (self.node, self.until) = (node, now + timing.election_timeout_max * Self::TIMEOUTS);
+            self.state.set(true);
+        }
+    }
+
+    pub(crate) fn expire(&mut self, now: Instant) {
+        if now >= self.until {
+            self.state.set(false);
+        }
     }
 }
 

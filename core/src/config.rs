@@ -73,8 +73,10 @@ pub struct Timing {
     pub election_timeout_min: Duration,
     /// The longest wait for a heartbeat before an election, and how long a leader leads without hearing from a quorum.
     ///
-    /// Each wait is drawn at random from the range. The range must be at least a heartbeat interval wide, and better as
-    /// wide as the shortest timeout is long: nodes that campaign at the same time split the votes.
+    /// When a leader falls silent, the voters campaign in the order of priority and id: the first after the shortest
+    /// timeout, each next one a heartbeat interval later. All other waits are drawn at random from the range. The range
+    /// must be at least a heartbeat interval wide, and better as wide as the shortest timeout is long: nodes that
+    /// campaign at the same time split the votes.
     pub election_timeout_max: Duration,
     /// How much faster or slower than true time any member's clock may run, in per cent, below 50. Only leases depend
     /// on it.
@@ -123,7 +125,10 @@ pub struct Config<const PEERS_MAX: usize> {
     pub(crate) peers: Vec<Member, PEERS_MAX>,
     /// A hash of all members; zero if the node joins a cluster.
     pub(crate) origin: u32,
+    /// The origin of the cluster to join; zero for any.
+    pub(crate) expected_origin: u32,
     pub(crate) seed: u64,
+    pub(crate) has_exclusive_leases: bool,
 }
 
 /// The part of the configuration that is needed as long as the node runs.
@@ -190,7 +195,42 @@ impl<const PEERS_MAX: usize> Config<PEERS_MAX> {
             // There is room: the number of members was checked.
             let _ = peers.push(*member);
         }
-        Ok(Self { settings, own, peers, origin, seed })
+        Ok(Self { settings, own, peers, origin, expected_origin: 0, seed, has_exclusive_leases: false })
+    }
+
+    /// Returns the configuration of a node that joins only the cluster with this [`crate::Document::origin`].
+    ///
+    /// Otherwise a joining node takes the origin of the first member that answers. After a
+    /// [recovery](crate::PersistentState::recover) that may be a member of the old cluster, which the node would help
+    /// to revive. The origin counts only for [`Self::join`], and only until the node has a document.
+    #[must_use]
+    pub const fn expecting_origin(mut self, origin: u32) -> Self {
+        self.expected_origin = origin;
+        self
+    }
+
+    /// Returns the configuration of a node whose reported leases stay exclusive until they end or the program releases
+    /// them.
+    ///
+    /// Without this option, a transfer, a pause, a member of higher priority, a removal or a later term ends a lease at
+    /// once, and the next leader may begin while this node's program still stops. With it, the program does this:
+    ///
+    /// | event | the program |
+    /// |---|---|
+    /// | [`LeaseAcquired`](crate::Event::LeaseAcquired) | begins its work at once |
+    /// | [`ReleaseRequested`](crate::Event::ReleaseRequested) | stops its work, then gives [`ReleaseLease`](crate::Command::ReleaseLease) |
+    /// | [`LeaseLost`](crate::Event::LeaseLost) | must have stopped: see [`crate::Node::held_lease`] |
+    ///
+    /// Heartbeats renew the lease while the program stops, so it may take longer than one lease. A program that never
+    /// releases the lease keeps its node from handing over.
+    ///
+    /// Members may have different timeouts. While a voter lacks this option, a new leader waits for the length of a
+    /// lease before it reports its own: see [`crate::Node::lease_delay`]. That wait is certain to be long enough only
+    /// if the timeouts are equal.
+    #[must_use]
+    pub const fn with_exclusive_leases(mut self) -> Self {
+        self.has_exclusive_leases = true;
+        self
     }
 
     /// Returns the id of this node.

@@ -128,7 +128,32 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Document<PEERS_MAX, VALUE_M
         }
     }
 
+    /// Decodes another node's copy, and returns it as node `id` keeps it; none if there is no room for it.
+    ///
+    /// The copy of a removed node lists all members as others, so it may need one place more than the result.
+    pub(crate) fn decode_for(id: NodeId, bytes: &[u8]) -> Option<Self> {
+        let ((version, origin, sender, count), mut rest) =
+            postcard::take_from_bytes::<(DocumentVersion, u32, Member, u32)>(bytes).ok()?;
+        let (mut own, mut others) = (Member::outside(id), Vec::new());
+        for _ in 0..count {
+            let member: Member;
+            (member, rest) = postcard::take_from_bytes(rest).ok()?;
+            if member.id == id {
+                own = member;
+            } else {
+                others.push(member).ok()?;
+            }
+        }
+        if sender.id == id {
+            own = sender;
+        } else if sender.kind != MemberKind::NonMember {
+            others.push(sender).ok()?;
+        }
+        Some(Self { version, origin, own, others, value: postcard::from_bytes(rest).ok()? })
+    }
+
     /// Returns the document as node `id` keeps it; none if there is no room for its members.
+    #[cfg(feature = "messages")]
     pub(crate) fn kept_by(mut self, id: NodeId) -> Option<Self> {
         if self.own.id != id {
             let sender = self.own;

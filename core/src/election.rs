@@ -20,11 +20,15 @@
 //! In place of Raft's log, each node keeps one *document* with the members and a shared value. Where Raft's voters
 //! compare logs, these voters compare the versions of their documents. The submodule `document` has those rules.
 //!
-//! This file has what all roles share. The submodules have the transitions of each role.
+//! This file has what all roles share. The submodules have the transitions of each role, the order in which followers
+//! campaign (`succession`), and leases that a hand-over waits for (`exclusive`).
 
 mod candidate;
+#[cfg(feature = "record")]
+mod compat;
 mod document;
 mod events;
+mod exclusive;
 mod follower;
 mod incarnation;
 mod leader;
@@ -32,6 +36,7 @@ mod outgoing;
 mod peer;
 #[cfg(feature = "messages")]
 mod snapshot;
+mod succession;
 mod transfer;
 #[cfg(feature = "messages")]
 mod typed;
@@ -51,12 +56,15 @@ use crate::{
     types::{MemberKind, NodeId, Role, Term},
 };
 
+#[cfg(feature = "record")]
+pub(crate) use compat::ElectionOfFormat1;
 pub use events::PeerView;
 use events::Reported;
+use exclusive::{Exclusive, LeaseKind};
 pub(crate) use outgoing::Outgoing;
 use peer::{Peer, Pending};
 #[cfg(feature = "messages")]
-pub use snapshot::{PeerSnapshot, RoleSnapshot, Snapshot};
+pub use snapshot::{FullSnapshot, PeerSnapshot, RoleSnapshot, Snapshot};
 #[cfg(feature = "messages")]
 pub use typed::ElectionOutput;
 
@@ -91,25 +99,37 @@ pub struct Election<const PEERS_MAX: usize, const VALUE_MAX: usize = 0> {
     /// Until then this node neither votes nor campaigns, because it has restarted: see [`Self::handle_saved`].
     restart_wait_until: Instant,
     last_heartbeat: Option<LastHeartbeat>,
+    /// The sender of that heartbeat.
+    last_leader: Option<NodeId>,
     /// When this node cast a vote that is not saved yet: see [`Self::stop_timer_until_vote_is_saved`].
     unsaved_vote_since: Option<Instant>,
+    /// When this leader wrote its latest document.
+    published_at: Instant,
     /// The program has told this node not to campaign.
     paused: bool,
-    /// This node has put off its own campaign since the election timer was started: see
-    /// [`Self::handle_request_pre_vote`].
+    /// See [`crate::Command::SetReluctant`].
+    is_reluctant: bool,
+    /// This reluctant node has let the others go first since the last leader: see [`Self::stand_back`].
+    stood_back: bool,
+    /// This node has put off its own campaign since the election timer was started: see [`Self::give_way`].
     gave_way: bool,
     /// How many rounds of pre-votes in a row got answers from less than a quorum: see [`Self::round_doublings`].
     rounds_without_quorum: u8,
     /// Nobody answered the latest of these rounds.
     is_isolated: bool,
-    /// How many times this node has handed over to a peer of higher priority. The count starts again from zero when
-    /// such a peer has led for long enough: see [`Self::prefer_higher_priority`].
+    /// How many times this node has handed over to a peer that it prefers. The count starts again from zero when
+    /// such a peer has led for long enough: see [`Self::prefer_better_leader`].
     unproven_transfers: u8,
     /// The peer that got the latest of these transfers.
     preferred_peer: Option<NodeId>,
+    exclusive: Exclusive,
     reported: Reported,
     rng: Rng,
     stats: Stats,
+    /// See [`Self::has_rules_of_release_0_1`].
+    #[cfg(feature = "record")]
+    #[serde(skip)]
+    is_of_release_0_1: bool,
 }
 
 /// The role of a node, with the state that only this role has.
@@ -160,7 +180,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
     /// Starts a node. The caller has prepared its state with [`PersistentState::start`].
     pub(crate) fn start(config: Config<PEERS_MAX>, state: PersistentState<PEERS_MAX, VALUE_MAX>, now: Instant) -> Self {
         const { assert!(PEERS_MAX < crate::MEMBERS_MAX, "PEERS_MAX must be less than MEMBERS_MAX") };
-        let Config { settings, seed, .. } = config;
+        let Config { settings, seed, has_exclusive_leases, .. } = config;
         let rng = Rng::new([seed, settings.id.0.into(), state.boot.0.into()]);
         let mut stats = Stats::new(now);
         if state.retired {
@@ -182,16 +202,23 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
             transfer_timer: Timer::STOPPED,
             restart_wait_until: Instant::MAX,
             last_heartbeat: None,
+            last_leader: None,
             unsaved_vote_since: None,
+            published_at: Instant::MIN,
             paused: false,
+            is_reluctant: false,
+            stood_back: false,
             gave_way: false,
             rounds_without_quorum: 0,
             is_isolated: false,
             unproven_transfers: 0,
             preferred_peer: None,
+            exclusive: Exclusive { is_enabled: has_exclusive_leases, ..Exclusive::default() },
             reported,
             rng,
             stats,
+            #[cfg(feature = "record")]
+            is_of_release_0_1: false,
         };
         election.update_peers();
         election
@@ -335,6 +362,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
         self.heartbeat_timer.stop();
         self.quorum_timer.stop();
         self.transfer_timer.stop();
+        self.exclusive.transfer = None;
         if !was_follower {
             self.restart_election_timer();
         }
@@ -346,8 +374,12 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
     /// 4.2.3).
     ///
     /// `released_term` is the term of a leader that has given up its leadership. This node no longer protects that
-    /// leader, nor leaders of earlier terms. If it is `None`, or during the restart wait, there is no such exception.
+    /// leader, nor leaders of earlier terms. There is no such exception if it is `None`, during the restart wait, or
+    /// while an exclusive lease lasts.
     fn protects_leader(&self, released_term: Option<Term>) -> bool {
+        if self.bars_successor() {
+            return true;
+        }
         let protected_term = if matches!(self.role, RoleState::Leader { .. }) {
             self.term()
         } else if self.now < self.restart_wait_until {
@@ -367,6 +399,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
     fn leader_heard_ago(&self) -> Option<Duration> {
         match self.role {
             RoleState::Leader { .. } => Some(Duration::ZERO),
+            _ if self.holds_lease() => Some(Duration::ZERO),
             _ => self.last_heartbeat.map(|heartbeat| self.now - heartbeat.at),
         }
     }
@@ -410,6 +443,15 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
     pub(crate) fn advance(&mut self, now: Instant) -> Instant {
         self.now = self.now.max(now);
         self.now
+    }
+
+    /// Returns whether this election replays a recording of release 0.1, and must decide as that release did.
+    #[cfg_attr(not(feature = "record"), expect(clippy::unused_self, reason = "only a replay can say yes"))]
+    const fn has_rules_of_release_0_1(&self) -> bool {
+        #[cfg(feature = "record")]
+        return self.is_of_release_0_1;
+        #[cfg(not(feature = "record"))]
+        false
     }
 
     fn record(&mut self, reason: Reason) {

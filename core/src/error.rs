@@ -246,7 +246,7 @@ pub enum ChangeError {
         to: NodeId,
     },
     /// The previous change is not committed yet, or this leader has just been elected. Try again after the next
-    /// [`crate::Event::Committed`].
+    /// [`crate::Event::Committed`]. With exclusive leases, a change of the voters may have to wait up to one lease more.
     InProgress {
         /// A member that has not confirmed it yet; none if this node itself is saving it.
         waiting_for: Option<NodeId>,

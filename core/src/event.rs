@@ -38,6 +38,10 @@ pub enum Event {
     },
     /// There is a problem that needs a person.
     Alarm(Alarm),
+    /// This node wants to hand over, or no longer leads. Stop what only a leader may do, before
+    /// [`crate::Node::held_lease`] runs out, and then give [`Command::ReleaseLease`]. Only with
+    /// [`crate::Config::with_exclusive_leases`].
+    ReleaseRequested,
 }
 
 /// A command to a node.
@@ -62,6 +66,15 @@ pub enum Command {
     /// Has the effect of [`Self::Pause`].
     #[deprecated(since = "0.2.0", note = "use `Command::Pause`")]
     Resign,
+    /// The program no longer uses the lease that it holds: see [`crate::Config::with_exclusive_leases`].
+    ///
+    /// [`Event::LeaseLost`] follows. If the node keeps the leadership, [`Event::LeaseAcquired`] begins a new lease.
+    ReleaseLease,
+    /// Lead only if no other node can, or end that. For a node that is unhealthy, but better than no leader.
+    ///
+    /// A reluctant leader hands over as soon as a peer can take over that is not reluctant. Without a leader, a
+    /// reluctant node campaigns only after the others have had their turn.
+    SetReluctant(bool),
 }
 
 /// A change of the document: see [`crate::Node::change`].

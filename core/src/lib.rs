@@ -54,6 +54,9 @@
 //! A program that acts as leader should do so only while [`Node::lease`] returns a time. [`Node::term`] is a fencing
 //! token: store it with what you write, and refuse writes of earlier terms.
 //!
+//! Work that cannot be fenced, such as driving a motor, needs time to stop before another node begins. Use
+//! [`Config::with_exclusive_leases`] for it.
+//!
 //! # On a microcontroller
 //!
 //! Any target with 64-bit integers will do, down to Cortex-M0. The size of a [`Node`] grows with `PEERS_MAX`, the
@@ -67,10 +70,9 @@
 //! `VALUE_MAX` bytes, the second parameter of [`Node`] and [`PersistentState`], and must be the same on all members. By
 //! default there is none.
 //!
-//! If members will change, give all nodes room for the largest cluster, and one spare place in `PEERS_MAX`. A node that
-//! has missed changes needs that place to hear from a member that it does not know yet. Send datagrams for such a
-//! member to the address that its own came from. [`PersistentState::recover`] rescues a cluster that has lost its
-//! majority permanently.
+//! If members will change, give all nodes room for the largest cluster. A node that has missed changes learns them from
+//! a member that it does not know yet, so send datagrams for such a member to the address that its own came from.
+//! [`PersistentState::recover`] rescues a cluster that has lost its majority permanently.
 //!
 //! # Features
 //!
@@ -123,7 +125,7 @@ pub use config::{Config, Member, Timing};
 pub use document::{Document, DocumentVersion};
 pub use election::PeerView;
 #[cfg(feature = "messages")]
-pub use election::{Election, ElectionOutput, PeerSnapshot, RoleSnapshot, Snapshot};
+pub use election::{Election, ElectionOutput, FullSnapshot, PeerSnapshot, RoleSnapshot, Snapshot};
 pub use error::{ChangeError, CommandError, ConfigError, DatagramError, RecoverError, StateError};
 pub use event::{Change, Command, Event, MemberChange};
 pub use keys::{KEY_SIZE, Key, KeyRing};

@@ -1,5 +1,7 @@
 //! A node: an election behind authenticated datagrams.
 
+mod receive;
+
 #[cfg(not(feature = "record"))]
 use crate::election::Election;
 #[cfg(feature = "record")]
@@ -9,15 +11,15 @@ use crate::{
     config::Config,
     document::{Document, DocumentVersion},
     election::PeerView,
-    error::{ChangeError, CommandError, DatagramError},
+    error::{ChangeError, CommandError},
     event::{Change, Command, Event},
     keys::KeyRing,
     limits::DATAGRAM_SIZE_MAX,
-    secure::{self, Channels, Content, HandshakeResult, Local},
+    secure::{self, Channels, Local},
     state::PersistentState,
-    stats::{Stats, count},
+    stats::Stats,
     time::{Duration, Instant},
-    types::{Incarnation, NodeId, Role, Term},
+    types::{Incarnation, MemberKind, NodeId, Role, Term},
 };
 
 /// What the program does next for a node.
@@ -103,6 +105,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Node<PEERS_MAX, VALUE_MAX> 
     pub(crate) fn handle_timers(&mut self, now: Instant) -> Instant {
         let now = self.advance(now);
         self.election.handle_timers(now);
+        self.channels.expire_alarms(now);
         if self.channels.is_exhausted() {
             self.election.count_boot();
             self.restart_channels(now);
@@ -111,6 +114,9 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Node<PEERS_MAX, VALUE_MAX> 
     }
 
     pub(crate) fn poll_event(&mut self) -> Option<Event> {
+        let Document { version, own, .. } = self.document();
+        let is_removed = own.kind == MemberKind::NonMember && *version != DocumentVersion::NONE;
+        self.channels.removal_alarm.set(is_removed && self.leader().is_none());
         let alarm = self.channels.poll_alarm(local(&self.election)).map(Event::Alarm);
         alarm.or_else(|| self.election.poll_event())
     }
@@ -118,6 +124,9 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Node<PEERS_MAX, VALUE_MAX> 
     /// Writes the next datagram, and returns its receiver and its length. A message to a peer that is not known yet is
     /// dropped. The election repeats what matters.
     fn poll_datagram(&mut self, now: Instant, buffer: &mut [u8]) -> Option<(NodeId, usize)> {
+        if let Some(datagram) = self.channels.poll_visitor(local(&self.election), buffer) {
+            return Some(datagram);
+        }
         let mut next = self.channels.poll_handshake(now, local(&self.election), buffer);
         while next.is_none() {
             let (peer, outgoing) = self.election.poll_message()?;
@@ -126,63 +135,6 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Node<PEERS_MAX, VALUE_MAX> 
         }
         let (peer, length) = next?;
         Some((self.election.state().peers.get(peer)?.id, length))
-    }
-
-    /// Processes a datagram, which is decrypted in place. Pass only the bytes that were received.
-    ///
-    /// # Errors
-    /// [`DatagramError`]: the datagram was ignored. That is normal now and then, for example during handshakes.
-    pub fn handle_datagram(&mut self, now: Instant, datagram: &mut [u8]) -> Result<(), DatagramError> {
-        let now = self.advance(now);
-        let mut result = self.receive(now, datagram);
-        if result == Err(DatagramError::Sender)
-            && self.leader().is_none()
-            && let Some(id) = self.channels.identify_stranger(now, local(&self.election), datagram)
-        {
-            self.election.admit(id);
-            self.channels.update(now, local(&self.election));
-            result = Ok(());
-        }
-        let stats = self.election.stats_mut();
-        count(if result.is_ok() { &mut stats.datagrams_accepted } else { &mut stats.datagrams_refused });
-        result
-    }
-
-    fn receive(&mut self, now: Instant, datagram: &mut [u8]) -> Result<(), DatagramError> {
-        let received = self.channels.decrypt(now, local(&self.election), datagram)?;
-        let (from, source) = (received.from, received.source);
-        match received.content {
-            Content::Message(message) => self.election.receive(from, message),
-            Content::Document(bytes) => {
-                let document = postcard::from_bytes::<Document<PEERS_MAX, VALUE_MAX>>(bytes).ok();
-                let document = document.and_then(|document| document.kept_by(self.id()));
-                let document = document.ok_or(DatagramError::DocumentTooLarge)?;
-                if document.origin != self.document().origin {
-                    return Err(DatagramError::Cluster);
-                }
-                self.election.receive_document(from, document);
-                self.channels.update(now, local(&self.election));
-            }
-            Content::Handshake(_) if source.is_request => {
-                self.channels.handle_request(now, local(&self.election), from, source);
-            }
-            Content::Handshake(reply) => {
-                self.election.end_isolation();
-                match self.channels.handle_reply(local(&self.election), from, source, &reply) {
-                    HandshakeResult::Refused => {}
-                    HandshakeResult::Accepted { is_new } => {
-                        if self.document().origin == 0 {
-                            self.election.set_origin(reply.members_digest);
-                        }
-                        if is_new {
-                            self.election.set_incarnation(from, source.sender);
-                        }
-                    }
-                    HandshakeResult::Retired => self.election.retire(),
-                }
-            }
-        }
-        Ok(())
     }
 
     /// Records that `state`, which [`Self::poll`] has returned, is on stable storage.
@@ -210,7 +162,8 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Node<PEERS_MAX, VALUE_MAX> 
     /// the present document. That takes one round trip. Try again after [`Event::Committed`].
     ///
     /// The leader checks only its own `PEERS_MAX` and `VALUE_MAX`. A member with less room refuses a document that is
-    /// too large, and confirms no change until the document fits again.
+    /// too large, and raises [`Alarm::DocumentTooLarge`]. If the document is not committed within the longest election
+    /// timeout, the leader accepts a change that undoes it: a shorter value, or the removal of a member without a vote.
     ///
     /// A new leader may inherit a change that was never committed. To be certain of its value, propose
     /// `Change::default()` and wait for [`Event::Committed`]. Keep a removed node running until its removal is
@@ -284,10 +237,27 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Node<PEERS_MAX, VALUE_MAX> 
     /// It holds if no clock drifts more than the configuration says. Subtract the time that passes between this call
     /// and what you do. A command, a change of members, a transfer to a peer of higher priority, or a later term can
     /// end the lease early. So a lease that you remember ends with its time or with [`Event::LeaseLost`], whichever
-    /// comes first.
+    /// comes first, unless the node has [exclusive leases](Config::with_exclusive_leases).
     #[must_use]
     pub fn lease(&self, now: Instant) -> Option<Duration> {
         if self.election.clock_went_back(now) { None } else { self.election.lease(now) }
+    }
+
+    /// Returns how much longer no other node can have a lease, if the program holds an
+    /// [exclusive one](Config::with_exclusive_leases).
+    ///
+    /// Unlike [`Self::lease`], it lasts when this node has stopped leading in the lease's term. Use that time to stop,
+    /// but not for new work: [`Self::term`] is then no longer the lease's fencing token.
+    #[must_use]
+    pub fn held_lease(&self, now: Instant) -> Option<Duration> {
+        if self.election.clock_went_back(now) { None } else { self.election.held_lease(now) }
+    }
+
+    /// Returns how much longer this leader reports no [exclusive lease](Config::with_exclusive_leases), because the
+    /// program of a voter without that option may still use an earlier one.
+    #[must_use]
+    pub fn lease_delay(&self, now: Instant) -> Option<Duration> {
+        self.election.lease_delay(now)
     }
 
     /// Returns the other members, as this node sees them.

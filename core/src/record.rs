@@ -4,8 +4,9 @@
 //! that are refused never reach the election, so a stranger cannot fill a recording.
 //!
 //! A recording is a copy of the election and its checksum, followed by entries. An entry has a time, an [`Input`], and a
-//! checksum of the result. All of it is encoded with postcard. This is format 1, which has no mark. A later format
-//! begins with the text `symphony recording ` and its number in one byte: see [`format_of`].
+//! checksum of the result. All of it is encoded with postcard. It begins with the text `symphony recording ` and the
+//! number of its format in one byte: see [`format_of`]. Format 1 has no such mark, and is replayed by the rules of release
+//! 0.1.
 
 mod replay;
 
@@ -28,8 +29,8 @@ use crate::{
 };
 pub use replay::{Replay, ReplayError, Step};
 
-/// The format of the recordings that this version writes and replays.
-pub const FORMAT: u8 = 1;
+/// The format of the recordings that this version writes. It also replays earlier ones.
+pub const FORMAT: u8 = 2;
 
 /// The first bytes of a recording of a format above 1.
 const MARK: &[u8] = b"symphony recording ";
@@ -55,7 +56,7 @@ pub enum Input<const PEERS_MAX: usize, const VALUE_MAX: usize> {
     PollMessage,
     /// This peer has sent a message.
     Message(NodeId, Message),
-    /// This peer has sent its document.
+    /// This node has sent its document.
     Document(NodeId, Box<Document<PEERS_MAX, VALUE_MAX>>),
     /// A peer has answered a handshake.
     Handshake,
@@ -77,6 +78,8 @@ pub enum Input<const PEERS_MAX: usize, const VALUE_MAX: usize> {
     Admit(NodeId),
     /// A joining node has learned the origin of its cluster.
     Origin(u32),
+    /// A handshake has shown whether this peer has exclusive leases.
+    LeaseKind(NodeId, bool),
 }
 
 /// The latest message from a peer: see [`crate::Node::contact`].
@@ -106,7 +109,7 @@ struct Tape {
 impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Recorder<PEERS_MAX, VALUE_MAX> {
     /// Begins a recording, and returns the previous one.
     pub(crate) fn begin_recording(&mut self) -> Vec<u8> {
-        let mut bytes = Vec::new();
+        let mut bytes = [MARK, &[FORMAT]].concat();
         append(&mut bytes, &self.election);
         let checksum = fnv1a(bytes.iter());
         append(&mut bytes, &checksum);
@@ -187,10 +190,9 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Recorder<PEERS_MAX, VALUE_M
         self.note(|| Input::Message(id, message));
     }
 
-    pub(crate) fn receive_document(&mut self, from: usize, document: Document<PEERS_MAX, VALUE_MAX>) {
-        let Some(id) = id_of(&self.election, from) else { return };
+    pub(crate) fn receive_document(&mut self, from: NodeId, document: Document<PEERS_MAX, VALUE_MAX>) {
         self.election.receive_document(from, document.clone());
-        self.note(|| Input::Document(id, Box::new(document)));
+        self.note(|| Input::Document(from, Box::new(document)));
     }
 
     pub(crate) fn end_isolation(&mut self) {
@@ -237,6 +239,11 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Recorder<PEERS_MAX, VALUE_M
     pub(crate) fn set_origin(&mut self, origin: u32) {
         self.election.set_origin(origin);
         self.note(|| Input::Origin(origin));
+    }
+
+    pub(crate) fn set_lease_kind(&mut self, peer: NodeId, is_exclusive: bool) {
+        self.election.set_lease_kind(peer, is_exclusive);
+        self.note(|| Input::LeaseKind(peer, is_exclusive));
     }
 
     pub(crate) fn retire(&mut self) {

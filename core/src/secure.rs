@@ -71,16 +71,24 @@
 //! counted, an attacker could keep the handshake from finishing. Each replay of an old request of the peer makes the
 //! node ask again (step 3). With more than one replay per round trip, every genuine reply would arrive too late.
 //!
+//! # Exclusive leases
+//!
+//! A node with [exclusive leases](crate::Config::with_exclusive_leases) says so in its requests: see
+//! [`Handshake::voted_term`]. The statement is about the sender's incarnation, so it holds even in a replay. Such a node
+//! never asks for a reply in a reply (step 3), but sends a request one heartbeat interval later. So each incarnation of
+//! a peer has got the statement when it has answered. Release 0.1 ignores it.
+//!
 //! # Members
 //!
 //! Every handshake carries the sender's *origin*: a digest of the members that its cluster began with. Two groups that
 //! began with different lists could each elect a leader. So a node refuses a reply with another origin than its own,
-//! and raises an alarm. A joining node has no origin yet. It takes the origin from the first reply that it accepts,
-//! and nobody accepts the joining node before that.
+//! and raises an alarm. A joining node that [expects](crate::Config::expecting_origin) no origin takes it from the
+//! first reply that it accepts, and nobody accepts the joining node before that.
 //!
 //! A node normally refuses all ids that it does not know. But a node without a leader may have missed a change of
 //! members. If it gets an authentic request with its own origin from an unknown id, it starts a handshake with that id.
-//! That needs a place among its `PEERS_MAX` peers that no member occupies.
+//! If members occupy all its `PEERS_MAX` places, it only answers the request, and accepts nothing but a newer document
+//! from that id. A request of an unknown id with another origin raises an alarm.
 //!
 //! # Copies and lost states
 //!
@@ -129,11 +137,12 @@ mod claim;
 mod datagram;
 mod handshake;
 mod replay;
+mod stranger;
 
 use heapless::Vec;
 
 use crate::{
-    alarm::{Alarm, AlarmState, Retirement},
+    alarm::{Alarm, AlarmState, RecurringAlarm, Retirement},
     config::{Config, Settings},
     election::Outgoing,
     error::DatagramError,
@@ -143,12 +152,15 @@ use crate::{
     time::{Duration, Instant},
     types::{ClusterId, Incarnation, NodeId, Session},
 };
-use channel::{Channel, RateLimit, Source};
+pub(crate) use channel::Source;
+use channel::{Channel, RateLimit};
 use claim::check_claim;
 
 pub(crate) use datagram::document_size_max;
 pub use datagram::{Content, Endpoints, Envelope, Handshake, HandshakeHeader, Header, Kind};
 pub(crate) use handshake::HandshakeResult;
+pub(crate) use stranger::FromStranger;
+use stranger::Visitor;
 
 /// A peer gets a handshake request after at least this many messages without an answer.
 const UNANSWERED_MIN: u16 = 8;
@@ -177,11 +189,18 @@ pub(crate) struct Channels<const PEERS_MAX: usize, const VALUE_MAX: usize> {
     channels: Vec<Channel, PEERS_MAX>,
     /// After this many messages without an answer, a peer gets a handshake request.
     unanswered_max: u16,
-    /// For handshake requests of nodes that are not peers.
+    /// For datagrams of nodes that are not peers.
     unknown_id_limit: RateLimit,
+    visitor: Option<Visitor>,
+    /// The counter of the latest datagram to any visitor.
+    sent_to_visitors: u32,
+    has_exclusive_leases: bool,
     retirement: Option<Retirement>,
     retirement_alarm: AlarmState,
     clock_alarm: AlarmState,
+    other_cluster_alarm: RecurringAlarm,
+    pub(crate) too_large_alarm: RecurringAlarm,
+    pub(crate) removal_alarm: AlarmState,
 }
 
 impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Channels<PEERS_MAX, VALUE_MAX> {
@@ -197,9 +216,15 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Channels<PEERS_MAX, VALUE_M
             channels: Vec::new(),
             unanswered_max: u16::try_from(heartbeats).unwrap_or(u16::MAX).max(UNANSWERED_MIN),
             unknown_id_limit: RateLimit::new(now),
+            visitor: None,
+            sent_to_visitors: 0,
+            has_exclusive_leases: config.has_exclusive_leases,
             retirement: None,
             retirement_alarm: AlarmState::Clear,
             clock_alarm: AlarmState::Clear,
+            other_cluster_alarm: RecurringAlarm::CLEAR,
+            too_large_alarm: RecurringAlarm::CLEAR,
+            removal_alarm: AlarmState::Clear,
         };
         if state.retired {
             let is_own = state.document.own.id == config.settings.id;
@@ -215,10 +240,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Channels<PEERS_MAX, VALUE_M
             if self.channels.get(index).is_some_and(|channel| channel.peer == peer.id) {
                 continue;
             }
-            // This peer may have had a channel earlier in this run, before it was removed. Counting from 1 again would
-            // repeat that channel's nonces, so continue after the highest counter used so far.
-            let sent = self.channels.iter().map(|channel| channel.sent).fold(0, u32::max);
-            let new = Channel::new(peer.id, sent, now, local.settings.timing.heartbeat_interval);
+            let new = Channel::new(peer.id, self.highest_counter(), now, local.settings.timing.heartbeat_interval);
             match self.channels.get_mut(index) {
                 Some(channel) => *channel = new,
                 None => drop(self.channels.push(new)),
@@ -226,10 +248,18 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Channels<PEERS_MAX, VALUE_M
         }
     }
 
+    /// Returns the counter after which datagrams to a new receiver continue. It may have been a peer or a visitor
+    /// earlier in this run, so counting from 1 again could repeat nonces.
+    fn highest_counter(&self) -> u32 {
+        self.channels.iter().map(|channel| channel.sent).fold(self.sent_to_visitors, u32::max)
+    }
+
     /// Starts over with the next boot. Counters begin at 1 again, and peers must learn of the new incarnation.
     pub(crate) fn restart(&mut self, now: Instant, heartbeat_interval: Duration) {
         self.session = Session(self.session.0.wrapping_add(1).max(1));
         self.unknown_id_limit = RateLimit::new(now);
+        (self.visitor, self.sent_to_visitors) = (None, 0);
+        (self.other_cluster_alarm, self.too_large_alarm) = (RecurringAlarm::CLEAR, RecurringAlarm::CLEAR);
         for channel in &mut self.channels {
             channel.restart(now, heartbeat_interval);
         }
@@ -237,7 +267,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Channels<PEERS_MAX, VALUE_M
 
     /// Returns whether a counter has reached its end, so that only another boot gives new nonces.
     pub(crate) fn is_exhausted(&self) -> bool {
-        self.retirement.is_none() && self.channels.iter().any(Channel::is_exhausted)
+        self.retirement.is_none() && self.highest_counter() == u32::MAX
     }
 
     pub(crate) fn retire(&mut self, reason: Retirement) {
@@ -331,6 +361,12 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Channels<PEERS_MAX, VALUE_M
         Envelope { header, handshake: None }.encrypt(keys, *cluster, &ends, size, buffer)
     }
 
+    /// Ends the alarms whose cause has not recurred.
+    pub(crate) fn expire_alarms(&mut self, now: Instant) {
+        self.other_cluster_alarm.expire(now);
+        self.too_large_alarm.expire(now);
+    }
+
     /// Returns the next alarm that was not reported yet.
     pub(crate) fn poll_alarm(&mut self, local: Local<'_, PEERS_MAX, VALUE_MAX>) -> Option<Alarm> {
         if let Some(reason) = self.retirement
@@ -340,6 +376,15 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Channels<PEERS_MAX, VALUE_M
         }
         if self.clock_alarm.report() {
             return Some(Alarm::ClockWentBack);
+        }
+        if self.other_cluster_alarm.state.report() {
+            return Some(Alarm::OtherCluster { node: self.other_cluster_alarm.node });
+        }
+        if self.too_large_alarm.state.report() {
+            return Some(Alarm::DocumentTooLarge { peer: self.too_large_alarm.node });
+        }
+        if self.removal_alarm.report() {
+            return Some(Alarm::Removed);
         }
         let mut peers = self.channels.iter_mut().zip(&local.state.peers);
         peers.find_map(|(channel, peer)| {
@@ -351,8 +396,15 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Channels<PEERS_MAX, VALUE_M
     /// Returns all alarms that are still active, whether reported or not.
     pub(crate) fn alarms(&self, local: Local<'_, PEERS_MAX, VALUE_MAX>) -> impl Iterator<Item = Alarm> {
         let of_peers = self.channels.iter().zip(&local.state.peers).flat_map(|(channel, peer)| channel.alarms(peer.id));
-        let of_clock = self.clock_alarm.exists().then_some(Alarm::ClockWentBack);
-        self.retirement.map(Alarm::Retired).into_iter().chain(of_clock).chain(of_peers)
+        let (other, too_large) = (self.other_cluster_alarm, self.too_large_alarm);
+        let own = [
+            self.retirement.map(Alarm::Retired),
+            self.clock_alarm.exists().then_some(Alarm::ClockWentBack),
+            other.state.exists().then_some(Alarm::OtherCluster { node: other.node }),
+            too_large.state.exists().then_some(Alarm::DocumentTooLarge { peer: too_large.node }),
+            self.removal_alarm.exists().then_some(Alarm::Removed),
+        ];
+        own.into_iter().flatten().chain(of_peers)
     }
 
     /// Makes the counters nearly reach their end.

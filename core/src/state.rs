@@ -165,6 +165,17 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> PersistentState<PEERS_MAX, 
     /// # Errors
     /// [`RecoverError`]: nothing has changed.
     pub fn recover(&mut self, value: &[u8]) -> Result<(), RecoverError> {
+        self.recover_above(value, Term(0))
+    }
+
+    /// Does what [`Self::recover`] does, and continues above `term`.
+    ///
+    /// This node does not know of a recovery on another node, so both would continue with the same term. Pass a term
+    /// that no earlier cluster has reached: the highest that a fenced system has seen, or one derived from the date.
+    ///
+    /// # Errors
+    /// [`RecoverError`]: nothing has changed.
+    pub fn recover_above(&mut self, value: &[u8], term: Term) -> Result<(), RecoverError> {
         let old = &self.document;
         if self.retired {
             return Err(RecoverError::Retired);
@@ -173,7 +184,10 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> PersistentState<PEERS_MAX, 
             return Err(RecoverError::NoDocument);
         }
         let value = Vec::from_slice(value).map_err(|_| RecoverError::ValueTooLong)?;
-        let term = self.term.after_recovery().ok_or(RecoverError::NoTermLeft)?;
+        let term = self.term.after_recovery().ok_or(RecoverError::NoTermLeft)?.max(term);
+        if term.0 == u64::MAX {
+            return Err(RecoverError::NoTermLeft);
+        }
         // The salt makes the origins differ if two survivors are recovered by mistake.
         let origin = fnv1a(old.origin.to_le_bytes().iter().chain(&self.salt).chain(&term.0.to_le_bytes())).max(1);
         let version = DocumentVersion { term, number: old.version.number.saturating_add(1) };
@@ -188,9 +202,12 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> PersistentState<PEERS_MAX, 
     pub(crate) fn start(&mut self, config: &Config<PEERS_MAX>) {
         self.count_boot();
         if self.document.version == DocumentVersion::NONE {
-            let version = if config.origin == 0 { DocumentVersion::NONE } else { DocumentVersion::FIRST };
+            let (version, origin) = match config.origin {
+                0 => (DocumentVersion::NONE, config.expected_origin),
+                origin => (DocumentVersion::FIRST, origin),
+            };
             let (own, others) = (config.own, config.peers.clone());
-            self.set_document(Document { version, origin: config.origin, own, others, value: Vec::new() });
+            self.set_document(Document { version, origin, own, others, value: Vec::new() });
         }
         self.retired |= self.document.own.id != config.settings.id;
     }
@@ -203,6 +220,11 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> PersistentState<PEERS_MAX, 
                 self.add_peer(member.id);
             }
         }
+    }
+
+    /// Returns whether [`Self::add_peer`] finds a place for another peer.
+    pub(crate) fn has_spare_place(&self) -> bool {
+        self.document.others.len() < PEERS_MAX
     }
 
     /// Adds a peer, unless it is one already. If all places are taken, it replaces a peer that is not a member.

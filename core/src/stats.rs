@@ -90,6 +90,8 @@ pub enum Reason {
     ClockWentBack,
     /// Its state is not the latest, so it shut itself out permanently.
     Retired,
+    /// It will hand its leadership over when an exclusive lease is released or has ended.
+    AwaitsRelease,
 }
 
 impl core::fmt::Display for Reason {
@@ -117,6 +119,7 @@ impl core::fmt::Display for Reason {
             Self::Paused => f.write_str("told not to campaign"),
             Self::ClockWentBack => f.write_str("the clock went back"),
             Self::Retired => f.write_str("retired"),
+            Self::AwaitsRelease => f.write_str("handing over when the lease is released"),
         }
     }
 }

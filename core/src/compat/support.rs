@@ -49,7 +49,8 @@ impl<const PEERS_MAX: usize> Config<PEERS_MAX> {
             return Err(ConfigError::NoVoter);
         }
         let peers: Vec<_, PEERS_MAX> = members.iter().filter(|member| member.id != id).copied().collect();
-        Ok(Self { settings: Settings { id, timing, cluster, keys }, own, peers, origin: digest(members), seed })
+        let (settings, origin) = (Settings { id, timing, cluster, keys }, digest(members));
+        Ok(Self { settings, own, peers, origin, expected_origin: 0, seed, has_exclusive_leases: false })
     }
 }
 

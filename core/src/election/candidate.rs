@@ -30,10 +30,10 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
             self.finish_round(answered);
         }
         self.become_follower(reason);
-        if self.may_campaign() {
-            self.start_pre_vote();
-        } else {
+        if !self.may_campaign() {
             self.announce_version();
+        } else if !self.stand_back() {
+            self.start_pre_vote();
         }
     }
 
@@ -94,6 +94,9 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
             self.count_pre_votes();
         } else if verdict != Verdict::Granted {
             self.record(Reason::PreVoteRefused { by: from.member.id, verdict });
+            if let Verdict::LeaderHeard { ago } = verdict {
+                self.ask_again_after_protection(ago);
+            }
         }
     }
 
@@ -147,6 +150,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
             if let Some(peer) = self.peers.get_mut(from.index) {
                 peer.record_timestamp(sent);
             }
+            self.inherit_from_supporter(from.index);
             self.count_vote(from.index);
         } else if verdict != Verdict::Granted {
             self.record(Reason::VoteRefused { by: from.member.id, verdict });

@@ -9,7 +9,7 @@
 //! | 1 | A voter refuses a candidate with an older document, and sends it the newer one | `refusal`, `compare_documents` |
 //! | 2 | A candidate counts the voters of one document, so a newer document ends its candidacy | `receive_document` |
 //! | 3 | Before its first change, a leader writes its own term into the document | `write_own_term` |
-//! | 4 | A change affects one member at most, and waits until the previous document is committed | `propose` |
+//! | 4 | A change affects one member at most, and waits until the previous document is committed, unless it only shrinks one that is stuck | `propose`, `shrinks_stuck_document` |
 //! | 5 | Every node except a leader accepts a newer document from any peer | `receive_document` |
 //! | 6 | A document is *committed* when a majority of its voters confirms it while they are in the document's term | `is_committed` |
 //! | 7 | The leader's latest document decides who counts for its lease | `quorum_time` |
@@ -25,7 +25,7 @@ use crate::{
     event::{Change, MemberChange},
     quorum::majority,
     stats::Reason,
-    time::Instant,
+    time::{Duration, Instant},
     types::{MemberKind, NodeId},
 };
 
@@ -63,20 +63,36 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
         if let Some(value) = value {
             next.value = heapless::Vec::from_slice(value).map_err(|_| ChangeError::ValueTooLong)?;
         }
-        if !self.is_committed() {
+        let is_valid = member.map_or(Ok(()), |member| next.set_member(member));
+        let keeps_votes = next.votes() == self.document().votes();
+        if !(self.is_committed() || is_valid.is_ok() && keeps_votes && self.shrinks_stuck_document(&next)) {
             self.write_own_term();
             let late = self.peers.iter().find(|peer| peer.member.kind.has_vote() && !peer.has_document);
             return Err(ChangeError::InProgress { waiting_for: late.map(|peer| peer.member.id) });
         }
-        if let Some(member) = member {
-            next.set_member(member)?;
-            if !self.hears_majority_of(&next) {
-                return Err(ChangeError::NoQuorum);
-            }
+        is_valid?;
+        if member.is_some() && !self.hears_majority_of(&next) {
+            return Err(ChangeError::NoQuorum);
+        }
+        if !keeps_votes && !self.may_change_votes() {
+            return Err(ChangeError::InProgress { waiting_for: None });
         }
         next.version.number = next.version.number.saturating_add(1);
         self.publish(next);
         Ok(())
+    }
+
+    /// Returns whether `next` has fewer members or a shorter value than this leader's document, which has not been
+    /// committed for an election timeout.
+    ///
+    /// That document may be too large for a voter. Then only a smaller one can ever be committed. It is safe without a
+    /// committed predecessor if it has the same voters, because it has the same majorities.
+    fn shrinks_stuck_document(&self, next: &Document<PEERS_MAX, VALUE_MAX>) -> bool {
+        let stuck = self.document();
+        stuck.version.term == self.term()
+            && self.now - self.published_at >= self.settings.timing.election_timeout_max
+            && (next.others.len(), next.value.len()) < (stuck.others.len(), stuck.value.len())
+            && !self.has_rules_of_release_0_1()
     }
 
     /// Returns whether this leader could keep its quorum with the voters of `document`.
@@ -103,9 +119,10 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
         }
     }
 
-    /// Stores a document under this leader's term and sends it to all peers, including those that it removes.
+    /// Stores a document under this leader's term and sends it to the peers.
     fn publish(&mut self, mut document: Document<PEERS_MAX, VALUE_MAX>) {
         document.version.term = self.term();
+        self.published_at = self.now;
         self.persistence.set_document(document);
         self.update_peers();
         for peer in &mut self.peers {
@@ -116,6 +133,26 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
         self.quorum_timer.start(self.now);
     }
 
+    /// Returns whether a peer must not get this leader's document yet, because the document removes it and is not
+    /// committed. If this leader died now, that peer alone could force the removal on the others, and with it a quorum
+    /// that counts on the dead leader.
+    pub(super) fn withholds_document_from(&self, peer: usize) -> bool {
+        let version = self.document().version;
+        matches!(self.role, RoleState::Leader { .. })
+            && version.term == self.term()
+            && self.peers.get(peer).is_some_and(|peer| {
+                peer.member.kind == MemberKind::NonMember
+                    && self.committed <= peer.document
+                    && self.committed != version
+            })
+            && !self.has_rules_of_release_0_1()
+    }
+
+    /// Returns whether a peer has shown in the last `time` that it has this leader's document, or catches up.
+    pub(super) fn has_kept_up(&self, peer: &Peer, time: Duration) -> bool {
+        peer.kept_up_at.is_some_and(|at| self.now - at < time) && !self.has_rules_of_release_0_1()
+    }
+
     /// Counts a heartbeat reply as a confirmation, if it has this leader's term and document.
     pub(super) fn handle_confirmation(&mut self, from: &Sender) {
         let confirms = from.is_current && from.document == self.document().version;
@@ -124,6 +161,11 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
             && !peer.has_document
         {
             peer.has_document = true;
+            if matches!(self.role, RoleState::Leader { successor: Some(to), .. } if to == peer.member.id)
+                && !self.has_rules_of_release_0_1()
+            {
+                self.send_to(from.member.id, Pending::TimeoutNow);
+            }
             self.update_commitment();
         }
     }
@@ -133,6 +175,10 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
         let version = self.document().version;
         if self.committed != version && matches!(self.role, RoleState::Leader { .. }) && self.is_committed() {
             self.committed = version;
+            if !self.has_rules_of_release_0_1() {
+                let removed = self.peers.iter_mut().filter(|peer| peer.member.kind == MemberKind::NonMember);
+                removed.for_each(|peer| peer.send(Pending::Document));
+            }
             self.complete_changes();
         }
     }
@@ -148,16 +194,18 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
 
     /// Takes the second step of the changes that need two:
     ///
-    /// - A joining member gets its vote. It must have confirmed the document first. It must also have given this leader
-    ///   its promise (see [`Self::heartbeat_reply`]), because the lease may depend on it from now on.
+    /// - A joining member gets its vote. It must have shown a moment ago that it keeps up with the documents. It must
+    ///   also have given its promise (see [`Self::heartbeat_reply`]), because the lease may depend on it from now on.
     /// - A leader that is no longer a voter hands over, once that change is committed.
     ///
     /// A step that is refused now is tried again at the next heartbeat.
     pub(super) fn complete_changes(&mut self) {
         for index in 0..self.peers.len() {
-            let Some(&Peer { member, has_document, promised_until, .. }) = self.peers.get(index) else { break };
+            let Some(peer @ &Peer { member, .. }) = self.peers.get(index) else { break };
             let kind = member.kind.joined();
-            if kind != member.kind && has_document && promised_until > self.now {
+            let keeps_up = self.has_kept_up(peer, self.settings.timing.heartbeat_interval * 2)
+                || peer.has_document && self.has_rules_of_release_0_1();
+            if kind != member.kind && keeps_up && peer.promised_until > self.now {
                 let _ = self.propose(Some(Member { kind, ..member }), None);
             }
         }
@@ -170,8 +218,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
 /// How documents spread.
 impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_MAX> {
     /// Enters the document's term if that is later. Then accepts a newer document, unless this node still leads.
-    pub(crate) fn receive_document(&mut self, from: usize, document: Document<PEERS_MAX, VALUE_MAX>) {
-        let Some(from) = self.peers.get(from).map(|peer| peer.member.id) else { return };
+    pub(crate) fn receive_document(&mut self, from: NodeId, document: Document<PEERS_MAX, VALUE_MAX>) {
         self.end_isolation();
         let term = document.version.term;
         if term > self.term() {
@@ -207,6 +254,9 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
         }
         let own = self.document().version;
         if let Some(peer) = self.peers.get_mut(from) {
+            if theirs == own || theirs > peer.document && theirs.term == own.term {
+                peer.kept_up_at = Some(self.now);
+            }
             peer.document = theirs;
             if theirs < own {
                 peer.send(Pending::Document);
@@ -255,7 +305,8 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
         for (index, known) in state.peers.iter().enumerate() {
             let member = state.document.member(known.id);
             match self.peers.get_mut(index) {
-                Some(peer) if peer.member.id == known.id => peer.member = member,
+                Some(peer) if peer.member == member => {}
+                Some(peer) if peer.member.id == known.id => (peer.member, peer.kept_up_at) = (member, None),
                 Some(peer) => *peer = Peer::new(member, self.now),
                 None => drop(self.peers.push(Peer::new(member, self.now))),
             }

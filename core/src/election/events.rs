@@ -45,7 +45,11 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
         let event = self.news()?;
         match event {
             Event::LeaderChanged { term, leader } => (self.reported.term, self.reported.leader) = (term, leader),
-            Event::LeaseAcquired => self.reported.has_lease = true,
+            Event::LeaseAcquired => {
+                self.reported.has_lease = true;
+                self.begin_hold();
+            }
+            Event::ReleaseRequested => self.exclusive.has_asked = true,
             Event::LeaseLost => self.reported.has_lease = false,
             Event::DocumentChanged { version } => self.reported.document = version,
             Event::Committed { version } => self.reported.committed = version,
@@ -58,9 +62,11 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
     /// vote that it rests on are saved.
     fn news(&self) -> Option<Event> {
         let reported = &self.reported;
-        let has_lease = self.has_lease();
-        if reported.has_lease && !has_lease {
+        if reported.has_lease && self.reported_lease_end() <= self.now {
             return Some(Event::LeaseLost);
+        }
+        if self.must_ask_for_release() {
+            return Some(Event::ReleaseRequested);
         }
         let own = Some(self.settings.id);
         if reported.leader == own && self.leader != own {
@@ -74,19 +80,31 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
         if reported.leader != self.leader || self.leader.is_some() && reported.term != term {
             return Some(Event::LeaderChanged { term, leader: self.leader });
         }
-        if has_lease && !reported.has_lease {
+        if !reported.has_lease && self.has_lease() && self.may_report_lease() {
             return Some(Event::LeaseAcquired);
         }
         (reported.committed != self.committed).then_some(Event::Committed { version: self.committed })
     }
 
-    /// Returns when the next event is due without a message: the end of a lease that the program knows of.
+    /// Returns when the next event is due without a message: the end of a lease that the program knows of, or of an
+    /// inherited one.
     pub(super) fn next_event(&self) -> Instant {
-        if self.reported.has_lease { self.lease_end() } else { Instant::MAX }
+        if self.reported.has_lease {
+            self.reported_lease_end()
+        } else {
+            self.lease_delay(self.now).map_or(Instant::MAX, |delay| self.now + delay)
+        }
+    }
+
+    fn reported_lease_end(&self) -> Instant {
+        if self.exclusive.is_enabled { self.exclusive.until } else { self.lease_end() }
     }
 
     /// Returns how much longer this node is certain to be the only leader: see [`crate::Node::lease`].
     pub fn lease(&self, now: Instant) -> Option<Duration> {
+        if self.exclusive.is_enabled {
+            return self.held_lease(now).filter(|_| self.leads_in_held_term());
+        }
         let left = self.lease_end() - self.now.max(now);
         (left > Duration::ZERO).then_some(left.min(self.settings.timing.election_timeout_min))
     }

@@ -57,8 +57,11 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
         let id = leader.member.id;
         let is_new = self.leader != Some(id) || !matches!(self.role, RoleState::Follower);
         self.last_heartbeat = Some(LastHeartbeat { at: self.now, term: self.term() });
-        self.restart_election_timer();
+        let timeout = self.ranked_timeout(id);
+        self.start_election_timer(timeout);
         if is_new {
+            self.last_leader = Some(id);
+            self.stood_back = false;
             self.rounds_without_quorum = 0;
             self.role = RoleState::Follower;
             self.leader = Some(id);
@@ -77,14 +80,11 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
     /// renew the promise, so a lease measured from a later message could outlast it.
     pub(super) fn heartbeat_reply(&self, peer: &Peer) -> Body {
         let promise = if peer.heartbeat_counted { self.settings.timing.election_timeout_min } else { Duration::ZERO };
-        Body::HeartbeatReply { echo: peer.heartbeat_sent, sent: self.now, promise, available: self.may_campaign() }
+        let available = self.may_campaign() && !self.is_reluctant;
+        Body::HeartbeatReply { echo: peer.heartbeat_sent, sent: self.now, promise, available }
     }
 
     /// Processes a request for a pre-vote.
-    ///
-    /// A follower that would grant it lets the peer go first: it puts off its own campaign until at least a heartbeat
-    /// interval from now. The peer needs time to save its new term, and a second candidate in that time would split the
-    /// votes. A follower gives way only once per election timeout.
     pub(super) fn handle_request_pre_vote(&mut self, from: &Sender, term: Term, round: Instant) {
         let Some(peer) = self.peers.get_mut(from.index) else { return };
         if Some(round) < peer.round {
@@ -95,11 +95,8 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
         peer.record_timestamp(round);
         peer.asked_term = peer.asked_term.max(term);
         peer.send(Pending::RequestPreVoteReply);
-        let is_waiting = matches!(self.role, RoleState::Follower) && !self.gave_way;
-        let would_vote = |peer| self.pre_vote_verdict(peer) == Verdict::Granted;
-        if is_waiting && self.peers.get(from.index).is_some_and(would_vote) {
-            self.gave_way = true;
-            self.election_timer.put_off(self.now + self.settings.timing.heartbeat_interval);
+        if self.peers.get(from.index).is_some_and(|peer| self.pre_vote_verdict(peer) == Verdict::Granted) {
+            self.give_way(from.member);
         }
     }
 
@@ -168,6 +165,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
     pub(super) fn handle_timeout_now(&mut self, from: &Sender, echo: Option<Instant>) {
         let is_from_leader = from.is_current && self.leader == Some(from.member.id);
         if is_from_leader && self.is_recent(echo) && self.may_campaign() {
+            self.inherit_from_supporter(from.index);
             self.campaign(Some(self.term()));
         }
     }

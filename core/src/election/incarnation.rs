@@ -1,6 +1,6 @@
 //! New incarnations of this node and of its peers: see [`crate::secure`].
 
-use super::{Election, Peer, Pending};
+use super::{Election, Exclusive, Peer, Pending};
 use crate::{
     stats::Reason,
     time::Instant,
@@ -48,6 +48,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
         self.restart_wait_until = Instant::MAX;
         self.last_heartbeat = None;
         self.unsaved_vote_since = None;
+        self.exclusive = Exclusive { is_enabled: self.exclusive.is_enabled, ..Exclusive::default() };
         for peer in &mut self.peers {
             *peer = Peer::new(peer.member, now);
         }

@@ -14,6 +14,8 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
         for peer in &mut self.peers {
             peer.begin_leadership(self.now);
         }
+        self.stood_back = false;
+        self.inherit_from_voters();
         self.election_timer.stop();
         self.quorum_timer.start(self.now + self.settings.timing.election_timeout_max);
         self.record(Reason::Elected { votes });
@@ -29,10 +31,14 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
 
     pub(super) fn handle_heartbeat_interval(&mut self) {
         self.send_heartbeats();
+        self.renew_hold();
         self.complete_changes();
         match self.role {
             RoleState::Leader { successor: Some(to), .. } => self.send_to(to, Pending::TimeoutNow),
-            _ => self.prefer_higher_priority(),
+            _ => {
+                self.continue_handover();
+                self.prefer_better_leader();
+            }
         }
     }
 
@@ -51,6 +57,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
             return;
         }
         let gap_max = self.settings.timing.election_timeout_min;
+        self.inherit_promise(elected_at, promise);
         let promise = self.discount_drift(promise);
         let Some(peer) = self.peers.get_mut(from.index) else { return };
         peer.record_timestamp(sent);
@@ -65,6 +72,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
             // The promise holds from the heartbeat's arrival. That moment is unknown here, but it is not earlier than
             // the moment of sending.
             peer.promised_until = peer.promised_until.max(heartbeat_sent + promise);
+            self.renew_hold();
         } else if !peer.got_extra_heartbeat {
             // The heartbeat did not count, because it could not echo a recent time of the peer. Now one is known, so
             // the next heartbeat is sent at once. The lease begins one interval earlier.
@@ -75,7 +83,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
 
     /// Returns how long a follower's promise holds on this node's clock in the worst case: this clock is as slow and
     /// the follower's as fast as the configuration allows.
-    fn discount_drift(&self, promise: Duration) -> Duration {
+    pub(super) fn discount_drift(&self, promise: Duration) -> Duration {
         let drift = u64::from(self.settings.timing.clock_drift_max_percent);
         Duration::from_micros(promise.as_micros().saturating_mul(100 - drift) / (100 + drift))
     }

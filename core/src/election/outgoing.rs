@@ -25,7 +25,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
                 let pending = peer.take_pending()?;
                 Some((index, pending))
             })?;
-            if pending == Pending::Document {
+            if pending == Pending::Document && !self.withholds_document_from(index) {
                 return Some((index, Outgoing::Document));
             }
             if let Some(body) = self.peers.get(index).and_then(|peer| self.build(saved, peer, pending)) {
@@ -61,6 +61,10 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
                 Body::RequestPreVoteReply { round: peer.round?, verdict, sent }
             }
             (Pending::TimeoutNow, RoleState::Leader { successor: Some(to), .. }) if to == peer.member.id => {
+                // Voters would refuse a candidate without the latest document (thesis, section 3.10).
+                if !peer.has_document && !self.has_rules_of_release_0_1() {
+                    return None;
+                }
                 Body::TimeoutNow { echo }
             }
             (Pending::Heartbeat, RoleState::Leader { .. }) => Body::Heartbeat { sent, echo },

@@ -1,5 +1,6 @@
 //! The state that an election keeps about each peer.
 
+use super::LeaseKind;
 use crate::{config::Member, document::DocumentVersion, time::Instant, types::Term};
 
 /// A message that waits to be sent to a peer. Earlier ones are sent first: replies, then what a leader or a candidate
@@ -56,6 +57,9 @@ pub(super) struct Peer {
     pub(super) document: DocumentVersion,
     /// The peer has confirmed this leader's document in this term.
     pub(super) has_document: bool,
+    /// When the peer last showed that it has this leader's document, or that it catches up. Frequent writes can keep
+    /// `has_document` false for a peer with slow storage.
+    pub(super) kept_up_at: Option<Instant>,
     /// The peer's latest heartbeat counted (see `Election::handle_heartbeat`), so the reply may promise something.
     pub(super) heartbeat_counted: bool,
     /// When this node sent the latest heartbeat that the peer has answered.
@@ -68,6 +72,7 @@ pub(super) struct Peer {
     pub(super) available: bool,
     /// The peer has got an extra heartbeat in this leadership: see `Election::handle_heartbeat_reply`.
     pub(super) got_extra_heartbeat: bool,
+    pub(super) lease_kind: LeaseKind,
 }
 
 impl Peer {
@@ -81,12 +86,14 @@ impl Peer {
             asked_term: Term(0),
             document: DocumentVersion::NONE,
             has_document: false,
+            kept_up_at: None,
             heartbeat_counted: false,
             answered_heartbeat_at: now,
             promised_until: Instant::MIN,
             healthy_since: now,
             available: false,
             got_extra_heartbeat: false,
+            lease_kind: LeaseKind::Unknown,
         }
     }
 
@@ -119,6 +126,7 @@ impl Peer {
         self.healthy_since = now;
         self.available = false;
         self.has_document = false;
+        self.kept_up_at = None;
         self.got_extra_heartbeat = false;
     }
 }

@@ -1,6 +1,6 @@
 //! A copy of everything that decides what an election does next, for model checkers.
 
-use super::{Election, Peer, RoleState};
+use super::{Election, Exclusive, LeaseKind, Peer, RoleState};
 use crate::{
     config::Member,
     document::DocumentVersion,
@@ -11,6 +11,36 @@ use crate::{
 /// Everything that decides what an election does next, except its configuration and random numbers.
 ///
 /// Two elections with equal snapshots, up to a shift of all times, behave alike.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[non_exhaustive]
+pub struct FullSnapshot<const PEERS_MAX: usize> {
+    /// Terms, votes, roles and timers.
+    pub basic: Snapshot<PEERS_MAX>,
+    /// The sender of the latest heartbeat that counted.
+    pub last_leader: Option<NodeId>,
+    /// When this leader wrote its latest document.
+    pub published_at: Instant,
+    /// The program has told the node to lead only if no other can.
+    pub is_reluctant: bool,
+    /// The reluctant node has let the others go first.
+    pub stood_back: bool,
+    /// When the held lease ends, and the term in which it began.
+    pub held: (Instant, Term),
+    /// When the inherited lease ends.
+    pub inherited_until: Instant,
+    /// A transfer waits for the end of these leases.
+    pub has_waiting_transfer: bool,
+    /// Its successor, if one was named.
+    pub waiting_successor: Option<NodeId>,
+    /// The program has been asked to release the lease.
+    pub has_asked_for_release: bool,
+    /// When each peer last kept up with the documents.
+    pub kept_up_at: [Option<Instant>; PEERS_MAX],
+    /// Whether each peer has exclusive leases; none if it was not met.
+    pub is_exclusive: [Option<bool>; PEERS_MAX],
+}
+
+/// The larger part of a [`FullSnapshot`].
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Snapshot<const PEERS_MAX: usize> {
     /// The latest term known.
@@ -108,10 +138,16 @@ pub struct PeerSnapshot {
 }
 
 impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_MAX> {
+    /// Returns terms, votes, roles and timers.
+    #[must_use]
+    pub fn snapshot(&self) -> Snapshot<PEERS_MAX> {
+        self.full_snapshot().basic
+    }
+
     /// Returns everything that decides what the election does next. New fields do not compile until they are handled
     /// here.
     #[must_use]
-    pub fn snapshot(&self) -> Snapshot<PEERS_MAX> {
+    pub fn full_snapshot(&self) -> FullSnapshot<PEERS_MAX> {
         let Self {
             settings: _,
             peers,
@@ -127,18 +163,25 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
             transfer_timer,
             restart_wait_until,
             last_heartbeat,
+            last_leader,
             unsaved_vote_since,
+            published_at,
             paused,
+            is_reluctant,
+            stood_back,
             gave_way,
             rounds_without_quorum,
             is_isolated,
             unproven_transfers,
             preferred_peer,
+            exclusive: Exclusive { is_enabled: _, until, term, inherited_until, transfer, has_asked },
             reported: _,
             rng: _,
             stats: _,
+            #[cfg(feature = "record")]
+                is_of_release_0_1: _,
         } = self;
-        Snapshot {
+        let basic = Snapshot {
             term: persistence.term(),
             vote: persistence.vote(),
             own: persistence.state().document.own,
@@ -163,6 +206,23 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
             unproven_transfers: *unproven_transfers,
             preferred_peer: *preferred_peer,
             peers: core::array::from_fn(|index| peers.get(index).map(Peer::snapshot)),
+        };
+        FullSnapshot {
+            basic,
+            last_leader: *last_leader,
+            published_at: *published_at,
+            is_reluctant: *is_reluctant,
+            stood_back: *stood_back,
+            held: (*until, *term),
+            inherited_until: *inherited_until,
+            has_waiting_transfer: transfer.is_some(),
+            waiting_successor: transfer.and_then(|transfer| transfer.to),
+            has_asked_for_release: *has_asked,
+            kept_up_at: core::array::from_fn(|index| peers.get(index)?.kept_up_at),
+            is_exclusive: core::array::from_fn(|index| {
+                let kind = peers.get(index)?.lease_kind;
+                (kind != LeaseKind::Unknown).then_some(kind == LeaseKind::Exclusive)
+            }),
         }
     }
 }
@@ -199,6 +259,8 @@ impl Peer {
             healthy_since,
             available,
             got_extra_heartbeat,
+            kept_up_at: _,
+            lease_kind: _,
         } = *self;
         PeerSnapshot {
             member,

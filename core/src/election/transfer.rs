@@ -1,12 +1,13 @@
-//! Leadership transfer, on command and to members of higher priority, and the other commands.
+//! Leadership transfer, on command and to better leaders, and the other commands.
 
-use super::{Election, Peer, Pending, RoleState};
+use super::{Election, Peer, Pending, RoleState, exclusive::WaitingTransfer};
 use crate::{
+    config::Member,
     error::CommandError,
     event::Command,
     stats::Reason,
     time::{Duration, Instant},
-    types::{MemberKind, NodeId},
+    types::{MemberKind, NodeId, Term},
 };
 
 /// How many election timeouts a peer of higher priority must answer without a gap before it gets the leadership, and
@@ -31,21 +32,35 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
             Command::Resume => self.paused = false,
             #[expect(deprecated, reason = "programs of release 0.0 send it")]
             Command::Pause | Command::Resign => self.pause(),
-            Command::RaiseTerm(term) => {
-                if term > self.term() {
-                    self.enter_term(term, Reason::TermRaised { term });
-                }
+            Command::RaiseTerm(term) => self.raise_term(term),
+            Command::ReleaseLease => self.release_hold(),
+            Command::SetReluctant(is_reluctant) => {
+                self.is_reluctant = is_reluctant;
+                self.stood_back &= is_reluctant;
+                self.prefer_better_leader();
             }
         }
         Ok(())
     }
 
-    fn pause(&mut self) {
+    /// Enters a later term. A leader whose program holds a lease campaigns at once, so that heartbeats go on while the
+    /// program stops: compare [`Self::adopt_term`].
+    fn raise_term(&mut self, term: Term) {
+        let (own_term, keeps_leading) = (self.term(), self.holds_lease() && self.has_lease());
+        if term > own_term {
+            self.enter_term(term, Reason::TermRaised { term });
+            if keeps_leading && self.may_campaign() {
+                self.campaign(Some(own_term));
+            }
+        }
+    }
+
+    pub(super) fn pause(&mut self) {
         self.paused = true;
         let steps_down = match self.role {
             RoleState::Follower => false,
             RoleState::PreCandidate { .. } | RoleState::Candidate { .. } => true,
-            RoleState::Leader { .. } => self.transfer(None).is_err(),
+            RoleState::Leader { .. } => self.transfer(None).is_err() && !self.bars_successor(),
         };
         if steps_down {
             self.become_follower(Reason::Paused);
@@ -54,19 +69,27 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
 
     pub(super) fn transfer(&mut self, to: Option<NodeId>) -> Result<(), CommandError> {
         let RoleState::Leader { successor, .. } = self.role else { return Err(CommandError::NotLeader) };
-        match successor {
+        match successor.or(self.exclusive.transfer.and_then(|waiting| waiting.to)) {
             Some(successor) if to.is_none_or(|to| to == successor) => Ok(()),
             Some(successor) => Err(CommandError::HandingOver { to: successor }),
             None => {
                 let successor = self.best_successor(to, Duration::ZERO).ok_or(CommandError::NoSuccessor)?;
-                self.begin_transfer(successor.member.id);
+                self.begin_transfer(successor.member.id, to);
                 Ok(())
             }
         }
     }
 
     /// Asks a peer to campaign at once (thesis, section 3.10). The lease ends here: see [`Self::lease_end`].
-    fn begin_transfer(&mut self, to: NodeId) {
+    ///
+    /// While an exclusive lease lasts, the transfer waits. Then the successor is chosen again, unless it was `named`.
+    fn begin_transfer(&mut self, to: NodeId, named: Option<NodeId>) {
+        if self.bars_successor() {
+            if self.exclusive.transfer.replace(WaitingTransfer { to: named }).is_none() {
+                self.record(Reason::AwaitsRelease);
+            }
+            return;
+        }
         if let RoleState::Leader { ref mut successor, .. } = self.role {
             *successor = Some(to);
         }
@@ -86,13 +109,13 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
     }
 
     /// Returns the best peer to take over: the one of highest priority, and of several the one that answered last. It
-    /// must be a voter that answers and has this leader's document, and has answered without a gap for `healthy`. If
-    /// `only` is given, no other peer will do.
+    /// must be a voter that answers and keeps up with the documents, and has answered without a gap for `healthy`.
+    /// If `only` is given, no other peer will do.
     fn best_successor(&self, only: Option<NodeId>, healthy: Duration) -> Option<&Peer> {
         let can_lead = |peer: &&Peer| {
             peer.member.kind == MemberKind::Voter
                 && peer.available
-                && peer.has_document
+                && (peer.has_document || self.has_kept_up(peer, self.settings.timing.election_timeout_min))
                 && self.now - peer.answered_heartbeat_at < self.settings.timing.election_timeout_min
                 && self.now - peer.healthy_since >= healthy
                 && only.is_none_or(|only| peer.member.id == only)
@@ -107,23 +130,27 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
         best
     }
 
-    /// Hands the leadership over to a healthy voter of higher priority.
+    /// Hands the leadership over to a healthy voter of higher priority, or to any if this node is reluctant.
     ///
     /// A peer that cannot win the election, or loses the leadership soon, would otherwise get it again and again, and
     /// the cluster would be without a leader each time. So every transfer doubles the time that the next one has to
     /// wait, until a preferred leader has proved to be good: see [`Self::judge_preferred_leader`].
-    pub(super) fn prefer_higher_priority(&mut self) {
-        let own_priority = self.document().own.priority;
-        if self.peers.iter().all(|peer| peer.member.priority <= own_priority) {
+    pub(super) fn prefer_better_leader(&mut self) {
+        let (own_priority, is_reluctant) = (self.document().own.priority, self.is_reluctant);
+        let is_better = |member: Member| is_reluctant || member.priority > own_priority;
+        let keeps_leading =
+            matches!(self.role, RoleState::Leader { successor: None, .. }) && self.exclusive.transfer.is_none();
+        if !keeps_leading || !self.peers.iter().any(|peer| is_better(peer.member)) {
             return;
         }
-        let healthy = self.preferred_healthy_time(self.unproven_transfers);
+        let is_urgent = is_reluctant && self.unproven_transfers == 0;
+        let healthy = if is_urgent { Duration::ZERO } else { self.preferred_healthy_time(self.unproven_transfers) };
         let Some(peer) = self.best_successor(None, healthy) else { return };
         let Peer { member, .. } = *peer;
-        if member.priority > own_priority {
+        if is_better(member) {
             self.preferred_peer = Some(member.id);
             self.unproven_transfers = (self.unproven_transfers + 1).min(PREFERRED_DOUBLINGS_MAX);
-            self.begin_transfer(member.id);
+            self.begin_transfer(member.id, Some(member.id));
         }
     }
 

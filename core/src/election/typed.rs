@@ -73,10 +73,10 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
     /// for.
     pub fn handle_document(&mut self, now: Instant, from: NodeId, document: Document<PEERS_MAX, VALUE_MAX>) {
         self.advance(now);
-        if let Some(peer) = self.peer_index(from)
+        if self.peer_index(from).is_some()
             && let Some(document) = document.kept_by(self.settings.id)
         {
-            self.receive_document(peer, document);
+            self.receive_document(from, document);
         }
     }
 

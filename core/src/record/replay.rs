@@ -1,8 +1,8 @@
 //! Feeds a recording to an election.
 
-use super::{FORMAT, Input, checksum, format_of, id_of, index_of, message_of};
+use super::{FORMAT, Input, MARK, checksum, format_of, id_of, index_of, message_of};
 use crate::{
-    election::Election,
+    election::{Election, ElectionOfFormat1},
     encoding::fnv1a,
     event::{Change, Event},
     message::Message,
@@ -61,10 +61,13 @@ impl<'a, const PEERS_MAX: usize, const VALUE_MAX: usize> Replay<'a, PEERS_MAX, V
     /// # Errors
     /// [`ReplayError::Unreadable`].
     pub fn new(recording: &'a [u8]) -> Result<Self, ReplayError> {
-        if format_of(recording) > FORMAT {
-            return Err(ReplayError::Unreadable);
-        }
-        let (election, rest) = postcard::take_from_bytes(recording).map_err(|_| ReplayError::Unreadable)?;
+        let decoded = match format_of(recording) {
+            1 => postcard::take_from_bytes::<ElectionOfFormat1<PEERS_MAX, VALUE_MAX>>(recording)
+                .map(|(election, rest)| (election.into(), rest)),
+            FORMAT => postcard::take_from_bytes(recording.get(MARK.len() + 1..).unwrap_or_default()),
+            _ => return Err(ReplayError::Unreadable),
+        };
+        let (election, rest) = decoded.map_err(|_| ReplayError::Unreadable)?;
         let expected = fnv1a(recording.iter().take(recording.len() - rest.len()));
         match postcard::take_from_bytes::<u32>(rest) {
             Ok((checksum, entries)) if checksum == expected => Ok(Self { election, entries }),
@@ -85,9 +88,7 @@ impl<'a, const PEERS_MAX: usize, const VALUE_MAX: usize> Replay<'a, PEERS_MAX, V
             Input::PollSave => drop(election.poll_save().ok_or(differs)?),
             Input::PollMessage => sent = election.poll_message(),
             Input::Message(from, message) => election.receive(index_of(election, *from).ok_or(differs)?, *message),
-            Input::Document(from, document) => {
-                election.receive_document(index_of(election, *from).ok_or(differs)?, (**document).clone());
-            }
+            Input::Document(from, document) => election.receive_document(*from, (**document).clone()),
             Input::Handshake => election.end_isolation(),
             Input::Incarnation(peer, run) => election.set_incarnation(index_of(election, *peer).ok_or(differs)?, *run),
             Input::Saved(state) => election.handle_saved(at, state),
@@ -99,6 +100,7 @@ impl<'a, const PEERS_MAX: usize, const VALUE_MAX: usize> Replay<'a, PEERS_MAX, V
             Input::CountBoot => election.count_boot(),
             Input::Admit(id) => election.admit(*id),
             Input::Origin(origin) => election.set_origin(*origin),
+            Input::LeaseKind(peer, is_exclusive) => election.set_lease_kind(*peer, *is_exclusive),
             Input::Retire => election.retire(),
             Input::ClockWentBack => election.restart(at),
         }

@@ -5,7 +5,7 @@ use crate::{
     alarm::{Alarm, AlarmState},
     error::DatagramError,
     time::{Duration, Instant},
-    types::{Incarnation, NodeId, Term},
+    types::{Incarnation, NodeId, Session, Term},
 };
 
 /// Where a handshake came from, as needed to answer it.
@@ -48,6 +48,8 @@ pub(super) struct Channel {
     rejected_limit: RateLimit,
     /// The latest term in which the peer voted for this node.
     pub(super) voted_term: Term,
+    /// The latest incarnation of the peer that has said that it has exclusive leases.
+    pub(super) exclusive_session: Option<Session>,
     pub(super) impostor: AlarmState,
     pub(super) rolled_back: AlarmState,
     pub(super) members_differ: AlarmState,
@@ -70,6 +72,7 @@ impl Channel {
             stranger_limit: RateLimit::new(now),
             rejected_limit: RateLimit::new(now),
             voted_term: Term(0),
+            exclusive_session: None,
             impostor: AlarmState::Clear,
             rolled_back: AlarmState::Clear,
             members_differ: AlarmState::Clear,
@@ -158,10 +161,6 @@ impl Channel {
     pub(super) fn next_counter(&mut self) -> Option<u32> {
         self.sent = self.sent.checked_add(1)?;
         Some(self.sent)
-    }
-
-    pub(super) fn is_exhausted(&self) -> bool {
-        self.sent == u32::MAX
     }
 
     #[cfg(test)]

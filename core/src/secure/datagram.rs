@@ -107,8 +107,8 @@ pub struct Endpoints {
     pub receiver: Incarnation,
 }
 
-/// The encrypted content of a handshake. A request carries only the digest of the members. The other fields are zero in
-/// it, so that it is as long as a reply.
+/// The encrypted content of a handshake. A request uses only `members_digest` and `voted_term`. The other fields are
+/// zero in it, so that it is as long as a reply.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Handshake {
     /// The sender of this reply wants a reply, too.
@@ -121,6 +121,8 @@ pub struct Handshake {
     /// The latest incarnation of the receiver that the sender knows.
     pub known: Incarnation,
     /// The latest term in which the receiver voted for the sender, as far as the sender knows in this run.
+    ///
+    /// In a request, the lowest bit says that the sender has exclusive leases. Receivers ignore the other bits.
     #[serde(with = "postcard::fixint::le")]
     pub voted_term: u64,
 }

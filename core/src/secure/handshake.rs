@@ -1,7 +1,7 @@
 //! Handshakes: how a node sends and processes them.
 
 use super::{
-    Channels, Content, Endpoints, Envelope, Handshake, HandshakeHeader, Kind, Local,
+    Channels, Endpoints, Envelope, Handshake, HandshakeHeader, Kind, Local,
     channel::{NextHandshake, Source},
     claim::{Claim, check_claim},
     header, replay,
@@ -19,6 +19,9 @@ use crate::{
 /// timeout. A peer that comes back sends a request itself.
 const REQUEST_INTERVAL_MAX: u32 = 4;
 
+/// The bit of a request that says that its sender has exclusive leases: see [`Handshake::voted_term`].
+const EXCLUSIVE_LEASES: u64 = 1;
+
 /// What follows from a handshake reply.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum HandshakeResult {
@@ -31,38 +34,28 @@ pub(crate) enum HandshakeResult {
 }
 
 impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Channels<PEERS_MAX, VALUE_MAX> {
-    /// Answers a handshake request. It may be a replay, so nothing in it is believed.
+    /// Answers a handshake request. It may be a replay, so it proves nothing about the peer's present incarnation.
     pub(crate) fn handle_request(
         &mut self,
         now: Instant,
         local: Local<'_, PEERS_MAX, VALUE_MAX>,
         from: usize,
         source: Source,
+        request: &Handshake,
     ) {
         let (Some(peer), Some(channel)) = (local.state.peers.get(from), self.channels.get_mut(from)) else { return };
         channel.reply_to(source, &peer.incarnation);
-        if source.sender != peer.incarnation {
+        if request.voted_term & EXCLUSIVE_LEASES != 0 && check_claim(&peer.incarnation, &source.sender).is_accepted() {
+            channel.exclusive_session = Some(source.sender.session);
+        }
+        if source.sender != peer.incarnation || self.has_exclusive_leases && channel.looks_for_peer() {
             channel.look_for_peer(now, local.settings.timing.heartbeat_interval);
         }
     }
 
-    /// Returns the sender of a datagram that is not from a peer, if it is an authentic handshake request of this
-    /// cluster.
-    pub(crate) fn identify_stranger(
-        &mut self,
-        now: Instant,
-        local: Local<'_, PEERS_MAX, VALUE_MAX>,
-        datagram: &mut [u8],
-    ) -> Option<NodeId> {
-        let envelope = Envelope::read(datagram).ok()?;
-        let (Settings { id, keys, cluster, .. }, from) = (local.settings, envelope.header.from);
-        if envelope.header.kind != Kind::HandshakeRequest || from == *id || !self.unknown_id_limit.allow(now) {
-            return None;
-        }
-        let Ok(Content::Handshake(request)) = envelope.decrypt(datagram, keys, *cluster, &Endpoints::default()) else {
-            return None;
-        };
-        (request.members_digest != 0 && request.members_digest == local.state.document.origin).then_some(from)
+    /// Returns whether this incarnation of a peer has said that it has exclusive leases.
+    pub(crate) fn is_exclusive(&self, peer: usize, incarnation: &Incarnation) -> bool {
+        self.channels.get(peer).is_some_and(|channel| channel.exclusive_session == Some(incarnation.session))
     }
 
     /// Processes the reply to a handshake request of this node.
@@ -134,12 +127,13 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Channels<PEERS_MAX, VALUE_M
             let (kind, receiver, answers, handshake) = match next {
                 NextHandshake::Request => {
                     channel.record_request(counter);
-                    let handshake = Handshake { members_digest, ..Handshake::default() };
+                    let voted_term = if self.has_exclusive_leases { EXCLUSIVE_LEASES } else { 0 };
+                    let handshake = Handshake { members_digest, voted_term, ..Handshake::default() };
                     (Kind::HandshakeRequest, peer.incarnation, 0, handshake)
                 }
                 NextHandshake::Reply(source) => {
                     // A reply to a reply never asks in turn, or there would be no end to it.
-                    let wants_reply = source.is_request && channel.looks_for_peer();
+                    let wants_reply = source.is_request && channel.looks_for_peer() && !self.has_exclusive_leases;
                     if wants_reply {
                         channel.record_request(counter);
                     }

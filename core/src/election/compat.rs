@@ -1,0 +1,123 @@
+//! The election of release 0.1, as its recordings have it.
+//!
+//! A replay must decide as the recorded node did, so such an election also keeps the rules of that release: see
+//! [`Election::has_rules_of_release_0_1`].
+
+use heapless::Vec;
+use serde::Deserialize;
+
+use super::{Election, Exclusive, LastHeartbeat, Peer, Reported, RoleState};
+use crate::{
+    config::{Member, Settings},
+    document::DocumentVersion,
+    persistence::Persistence,
+    rng::Rng,
+    stats::Stats,
+    time::{Instant, Timer},
+    types::{NodeId, Term},
+};
+
+/// An [`Election`] in a recording of format 1.
+#[derive(Deserialize)]
+pub(crate) struct ElectionOfFormat1<const PEERS_MAX: usize, const VALUE_MAX: usize> {
+    settings: Settings,
+    peers: Vec<PeerOfFormat1, PEERS_MAX>,
+    quorum: u32,
+    committed: DocumentVersion,
+    persistence: Persistence<PEERS_MAX, VALUE_MAX>,
+    role: RoleState,
+    leader: Option<NodeId>,
+    now: Instant,
+    timers: [Timer; 4],
+    restart_wait_until: Instant,
+    last_heartbeat: Option<LastHeartbeat>,
+    unsaved_vote_since: Option<Instant>,
+    paused: bool,
+    gave_way: bool,
+    rounds_without_quorum: u8,
+    is_isolated: bool,
+    unproven_transfers: u8,
+    preferred_peer: Option<NodeId>,
+    reported: Reported,
+    rng: Rng,
+    stats: Stats,
+}
+
+#[derive(Deserialize)]
+struct PeerOfFormat1 {
+    member: Member,
+    pending: u16,
+    timestamp: Option<Instant>,
+    heartbeat_sent: Option<Instant>,
+    round: Option<Instant>,
+    asked_term: Term,
+    document: DocumentVersion,
+    has_document: bool,
+    heartbeat_counted: bool,
+    answered_heartbeat_at: Instant,
+    promised_until: Instant,
+    healthy_since: Instant,
+    available: bool,
+    got_extra_heartbeat: bool,
+}
+
+impl<const PEERS_MAX: usize, const VALUE_MAX: usize> From<ElectionOfFormat1<PEERS_MAX, VALUE_MAX>>
+    for Election<PEERS_MAX, VALUE_MAX>
+{
+    fn from(old: ElectionOfFormat1<PEERS_MAX, VALUE_MAX>) -> Self {
+        let [election_timer, heartbeat_timer, quorum_timer, transfer_timer] = old.timers;
+        Self {
+            settings: old.settings,
+            peers: old.peers.into_iter().map(Peer::from).collect(),
+            quorum: old.quorum,
+            committed: old.committed,
+            persistence: old.persistence,
+            role: old.role,
+            leader: old.leader,
+            now: old.now,
+            election_timer,
+            heartbeat_timer,
+            quorum_timer,
+            transfer_timer,
+            restart_wait_until: old.restart_wait_until,
+            last_heartbeat: old.last_heartbeat,
+            last_leader: None,
+            unsaved_vote_since: old.unsaved_vote_since,
+            published_at: Instant::MIN,
+            paused: old.paused,
+            is_reluctant: false,
+            stood_back: false,
+            gave_way: old.gave_way,
+            rounds_without_quorum: old.rounds_without_quorum,
+            is_isolated: old.is_isolated,
+            unproven_transfers: old.unproven_transfers,
+            preferred_peer: old.preferred_peer,
+            exclusive: Exclusive::default(),
+            reported: old.reported,
+            rng: old.rng,
+            stats: old.stats,
+            is_of_release_0_1: true,
+        }
+    }
+}
+
+impl From<PeerOfFormat1> for Peer {
+    fn from(old: PeerOfFormat1) -> Self {
+        Self {
+            pending: old.pending,
+            timestamp: old.timestamp,
+            heartbeat_sent: old.heartbeat_sent,
+            round: old.round,
+            asked_term: old.asked_term,
+            document: old.document,
+            has_document: old.has_document,
+            heartbeat_counted: old.heartbeat_counted,
+            answered_heartbeat_at: old.answered_heartbeat_at,
+            promised_until: old.promised_until,
+            healthy_since: old.healthy_since,
+            available: old.available,
+            got_extra_heartbeat: old.got_extra_heartbeat,
+            ..Self::new(old.member, Instant::MIN)
+        }
+    }
+}

@@ -1,0 +1,111 @@
+//! The way of a datagram into a node.
+
+use super::{Node, local};
+use crate::{
+    alarm::RecurringAlarm,
+    document::{Document, DocumentVersion},
+    error::DatagramError,
+    secure::{Content, FromStranger, Handshake, HandshakeResult, Source},
+    stats::count,
+    time::Instant,
+    types::NodeId,
+};
+
+impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Node<PEERS_MAX, VALUE_MAX> {
+    /// Processes a datagram, which is decrypted in place. Pass only the bytes that were received.
+    ///
+    /// # Errors
+    /// [`DatagramError`]: the datagram was ignored. That is normal now and then, for example during handshakes.
+    pub fn handle_datagram(&mut self, now: Instant, datagram: &mut [u8]) -> Result<(), DatagramError> {
+        let now = self.advance(now);
+        let result = match self.receive(now, datagram) {
+            Err(DatagramError::Sender) => self.receive_from_stranger(now, datagram),
+            result => result,
+        };
+        let stats = self.election.stats_mut();
+        count(if result.is_ok() { &mut stats.datagrams_accepted } else { &mut stats.datagrams_refused });
+        result
+    }
+
+    fn receive(&mut self, now: Instant, datagram: &mut [u8]) -> Result<(), DatagramError> {
+        let received = self.channels.decrypt(now, local(&self.election), datagram)?;
+        let (from, source) = (received.from, received.source);
+        match received.content {
+            Content::Message(message) => self.election.receive(from, message),
+            Content::Document(bytes) => {
+                let peer = self.state().peers.get(from).ok_or(DatagramError::Sender)?;
+                self.receive_document(now, peer.id, bytes)?;
+            }
+            Content::Handshake(request) if source.is_request => {
+                self.channels.handle_request(now, local(&self.election), from, source, &request);
+                self.note_lease_kind(from, source);
+            }
+            Content::Handshake(reply) => {
+                self.receive_reply(from, source, &reply);
+                self.note_lease_kind(from, source);
+            }
+        }
+        Ok(())
+    }
+
+    /// Listens to an unknown node of this cluster while there is no leader: this node may have missed the change that
+    /// has added it.
+    fn receive_from_stranger(&mut self, now: Instant, datagram: &mut [u8]) -> Result<(), DatagramError> {
+        let received = self.channels.decrypt_from_stranger(now, local(&self.election), datagram);
+        let (id, content) = received.filter(|_| self.leader().is_none()).ok_or(DatagramError::Sender)?;
+        match content {
+            FromStranger::Request(_) if self.state().has_spare_place() => {
+                self.election.admit(id);
+                self.channels.update(now, local(&self.election));
+            }
+            FromStranger::Request(request) => self.channels.begin_visit(id, request),
+            FromStranger::Message => {}
+            FromStranger::Document(bytes) => self.receive_document(now, id, bytes)?,
+        }
+        Ok(())
+    }
+
+    fn receive_document(&mut self, now: Instant, from: NodeId, bytes: &[u8]) -> Result<(), DatagramError> {
+        let is_newer =
+            postcard::from_bytes(bytes).is_ok_and(|theirs: DocumentVersion| theirs > self.document().version);
+        let Some(document) = Document::decode_for(self.id(), bytes) else {
+            if is_newer {
+                self.channels.too_large_alarm.raise(from, now, &self.election.settings().timing);
+            }
+            return Err(DatagramError::DocumentTooLarge);
+        };
+        if document.origin != self.document().origin {
+            return Err(DatagramError::Cluster);
+        }
+        if is_newer {
+            self.channels.too_large_alarm = RecurringAlarm::CLEAR;
+        }
+        self.election.receive_document(from, document);
+        self.channels.update(now, local(&self.election));
+        Ok(())
+    }
+
+    fn receive_reply(&mut self, from: usize, source: Source, reply: &Handshake) {
+        self.election.end_isolation();
+        match self.channels.handle_reply(local(&self.election), from, source, reply) {
+            HandshakeResult::Refused => {}
+            HandshakeResult::Accepted { is_new } => {
+                if self.document().origin == 0 {
+                    self.election.set_origin(reply.members_digest);
+                }
+                if is_new {
+                    self.election.set_incarnation(from, source.sender);
+                }
+            }
+            HandshakeResult::Retired => self.election.retire(),
+        }
+    }
+
+    /// Tells the election which kind of lease the sender of a handshake has, if it is the peer's known incarnation.
+    fn note_lease_kind(&mut self, from: usize, source: Source) {
+        let peer = self.state().peers.get(from).filter(|peer| peer.incarnation == source.sender);
+        if let Some(id) = peer.map(|peer| peer.id).filter(|_| self.election.has_exclusive_leases()) {
+            self.election.set_lease_kind(id, self.channels.is_exclusive(from, &source.sender));
+        }
+    }
+}

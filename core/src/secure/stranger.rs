@@ -1,0 +1,118 @@
+//! Datagrams of nodes that are not peers.
+
+use super::{Channels, Content, Endpoints, Envelope, Handshake, HandshakeHeader, Kind, Local, channel::Source, header};
+use crate::{
+    config::Settings,
+    message::{Body, Message},
+    time::Instant,
+    types::{Incarnation, NodeId},
+};
+
+/// An authentic datagram of a node that is not a peer, but may be a member that this node does not know yet.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum FromStranger<'a> {
+    Request(Source),
+    /// A message of the visitor. It needs no further care.
+    Message,
+    /// The encoded document of the visitor.
+    Document(&'a [u8]),
+}
+
+/// A stranger that may send its document, although there is no place for it among the peers.
+///
+/// Its incarnation comes from a request, which may be a replay, and it has no replay window. So nothing but its
+/// document is used: that is accepted only if it is newer, and from any node.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Visitor {
+    id: NodeId,
+    incarnation: Incarnation,
+    owed: Option<Owed>,
+}
+
+/// The next datagram for the visitor.
+#[derive(Clone, Copy, Debug)]
+enum Owed {
+    /// The reply to the handshake request with this counter.
+    Reply(u32),
+    /// The version of this node's document. The visitor then sends its newer one.
+    Version,
+}
+
+impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Channels<PEERS_MAX, VALUE_MAX> {
+    /// Decrypts a datagram whose sender is not a peer. Returns its id and what it has sent; none if it is refused. A
+    /// request of another origin raises an alarm.
+    pub(crate) fn decrypt_from_stranger<'a>(
+        &mut self,
+        now: Instant,
+        local: Local<'_, PEERS_MAX, VALUE_MAX>,
+        datagram: &'a mut [u8],
+    ) -> Option<(NodeId, FromStranger<'a>)> {
+        let envelope = Envelope::read(datagram).ok()?;
+        let (Settings { id, keys, cluster, timing }, from) = (local.settings, envelope.header.from);
+        let sender = match envelope.header.kind {
+            Kind::HandshakeRequest => envelope.sender(&Incarnation::default()),
+            Kind::Message | Kind::Document => self.visitor.filter(|visitor| visitor.id == from)?.incarnation,
+            Kind::HandshakeReply => return None,
+        };
+        if from == *id || !self.unknown_id_limit.allow(now) {
+            return None;
+        }
+        let (ends, own) = (Endpoints { sender, receiver: self.incarnation(local) }, &local.state.document);
+        let received = match envelope.decrypt(datagram, keys, *cluster, &ends).ok()? {
+            Content::Handshake(request) if request.members_digest == 0 => return None,
+            Content::Handshake(request) if own.origin != 0 && own.origin != request.members_digest => {
+                self.other_cluster_alarm.raise(from, now, timing);
+                return None;
+            }
+            Content::Handshake(_) => {
+                FromStranger::Request(Source { sender, counter: envelope.header.counter, is_request: true })
+            }
+            Content::Message(message) => {
+                if let Some(visitor) = self.visitor.as_mut().filter(|_| message.document > own.version) {
+                    visitor.owed.get_or_insert(Owed::Version);
+                }
+                FromStranger::Message
+            }
+            Content::Document(bytes) => FromStranger::Document(bytes),
+        };
+        Some((from, received))
+    }
+
+    /// Makes the sender of a request the visitor.
+    pub(crate) fn begin_visit(&mut self, id: NodeId, request: Source) {
+        self.visitor = Some(Visitor { id, incarnation: request.sender, owed: Some(Owed::Reply(request.counter)) });
+    }
+
+    /// Writes the next datagram for the visitor into `buffer`. Returns the visitor's id and the datagram's length.
+    pub(crate) fn poll_visitor(
+        &mut self,
+        local: Local<'_, PEERS_MAX, VALUE_MAX>,
+        buffer: &mut [u8],
+    ) -> Option<(NodeId, usize)> {
+        let visitor = self.visitor.as_mut()?;
+        let (owed, to, receiver) = (visitor.owed.take()?, visitor.id, visitor.incarnation);
+        self.sent_to_visitors = self.highest_counter().checked_add(1)?;
+        let (sender, document) = (self.incarnation(local), &local.state.document);
+        let (kind, handshake) = match owed {
+            Owed::Reply(answers) => {
+                (Kind::HandshakeReply, Some(HandshakeHeader { salt: sender.salt, boot: sender.boot, answers }))
+            }
+            Owed::Version => (Kind::Message, None),
+        };
+        let header = header(local, kind, to, &sender, &receiver, self.sent_to_visitors);
+        let envelope = Envelope { header, handshake };
+        let plaintext = buffer.get_mut(envelope.size()..)?;
+        let encoded = match owed {
+            Owed::Reply(_) => {
+                postcard::to_slice(&Handshake { members_digest: document.origin, ..Handshake::default() }, plaintext)
+            }
+            Owed::Version => {
+                let message =
+                    Message { term: local.state.term, document: document.version, body: Body::CompareDocuments };
+                postcard::to_slice(&message, plaintext)
+            }
+        };
+        let (size, Settings { keys, cluster, .. }) = (encoded.ok()?.len(), local.settings);
+        Some((to, envelope.encrypt(keys, *cluster, &Endpoints { sender, receiver }, size, buffer)?))
+    }
+}
