@@ -7,6 +7,7 @@ mod clock;
 mod disk;
 mod end_code;
 mod event_loop;
+mod hold;
 mod operator;
 mod recording;
 mod tally;
@@ -36,6 +37,7 @@ use crate::{
 use clock::Clock;
 pub use end_code::EndCode;
 use event_loop::EventLoop;
+pub use hold::LeaseHold;
 pub use operator::{Inspection, PeerContact, Recording};
 pub use tenure::{Takeover, Tenure, TenureEnd, TenureReport};
 use timer::Timer;
@@ -204,6 +206,7 @@ enum Request {
     Keys { keys: KeyRing, answer: oneshot::Sender<()> },
     Watchdog { patience: std::time::Duration },
     View { answer: oneshot::Sender<ClusterView> },
+    Hold { answer: oneshot::Sender<Option<LeaseHold>> },
     Change { proposal: Proposal, answer: oneshot::Sender<Result<DocumentVersion, ChangeError>> },
 }
 

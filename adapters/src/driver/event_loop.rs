@@ -8,7 +8,7 @@ use std::{
 
 use symphony_raft::{
     Change, ChangeError, Command, CommandError, DATAGRAM_SIZE_MAX, DocumentVersion, Event, Instant, Node, NodeId,
-    Output, Reason, Role, Stats, secure::Envelope,
+    Output, Reason, Role, Stats, Term, secure::Envelope,
 };
 use tokio::{
     net::UdpSocket,
@@ -19,13 +19,14 @@ use super::{
     ClusterView, EndCode, Inspection, PEERS_MAX, PeerContact, Proposal, Recording, Request, Status, VALUE_MAX,
     clock::Clock,
     disk::{Disk, SaveError},
+    hold::Holders,
     recording::Parts,
     tally::Tally,
     tenure::Tenures,
     timer::Timer,
 };
 use crate::{
-    lease::BootTime,
+    lease::{BootTime, Lease},
     store::{State, Store},
     udp::AddressBook,
 };
@@ -68,6 +69,12 @@ pub(super) struct EventLoop {
     tally: Tally,
     /// See [`super::Commander::set_paused`].
     is_paused: bool,
+    /// The claims on the exclusive lease, while there is one.
+    holders: Option<Holders>,
+    /// A lease has begun since the status was published.
+    has_new_lease: bool,
+    /// The latest term in which the log has said why the lease is late.
+    delayed_term: Option<Term>,
     tenures: Tenures,
     parts: Parts,
 }
@@ -102,6 +109,9 @@ impl EventLoop {
             reported,
             tally,
             is_paused: false,
+            holders: None,
+            has_new_lease: false,
+            delayed_term: None,
             tenures: Tenures::default(),
         }
     }
@@ -116,12 +126,14 @@ impl EventLoop {
             let wait = self.poll();
             self.disk.write_if_due(self.clock.now(), self.node.role() == Role::Leader);
             self.tenures.observe(self.clock.now(), &self.node);
+            self.update_holders();
             self.publish_status();
             self.parts.rotate(&mut self.node);
             let wait = Duration::from(wait.min(self.next_check()));
             tokio::select! {
                 biased;
                 result = self.disk.written(|| self.clock.now()) => self.finish_write(result),
+                () = Holders::released(self.holders.as_ref()) => self.release_lease(),
                 // This branch comes before the socket, because a flood keeps the socket readable.
                 request = self.requests.recv() => match request {
                     Some(request) => self.answer(request),
@@ -146,10 +158,50 @@ impl EventLoop {
                 Output::Send { to, datagram } => self.send(to, datagram),
                 Output::Event(Event::Alarm(alarm)) => self.tally.alarm(alarm),
                 Output::Event(Event::Committed { version }) => self.committed = Some(version),
-                Output::Event(event) => tracing::debug!(?event, "election"),
+                Output::Event(event) => {
+                    tracing::debug!(?event, "election");
+                    self.tell_holders(event);
+                }
                 Output::Wait(wait) => return wait,
             }
         }
+    }
+
+    fn tell_holders(&mut self, event: Event) {
+        match event {
+            Event::LeaseAcquired => {
+                self.holders = self.held_lease().map(|lease| Holders::new(self.node.term().0, lease));
+                self.has_new_lease = true;
+            }
+            Event::ReleaseRequested => self.holders.iter().for_each(Holders::request_release),
+            Event::LeaseLost => self.holders = None,
+            _ => {}
+        }
+    }
+
+    fn update_holders(&mut self) {
+        if let Some((holders, lease)) = self.holders.as_ref().zip(self.held_lease()) {
+            holders.renew(lease);
+        }
+        let term = Some(self.node.term());
+        if let Some(delay) = self.node.lease_delay(self.clock.now()).filter(|_| self.delayed_term != term) {
+            self.delayed_term = term;
+            tracing::info!(
+                "the lease begins in {} ms, because a voter without exclusive leases may still use an earlier one",
+                delay.as_millis()
+            );
+        }
+    }
+
+    fn held_lease(&self) -> Option<Lease> {
+        let now = self.clock.now();
+        self.node.held_lease(now).map(|left| self.clock.lease(now, left))
+    }
+
+    fn release_lease(&mut self) {
+        self.holders = None;
+        // Only a retired node refuses, and it hands nothing over.
+        let _ = self.node.handle_command(self.clock.now(), Command::ReleaseLease);
     }
 
     /// Returns the time until the disk or the watchdog must be checked.
@@ -271,6 +323,9 @@ impl EventLoop {
                 let _ = answer.send(());
             }
             Request::Watchdog { patience } => self.feed_watchdog(patience),
+            Request::Hold { answer } => {
+                let _ = answer.send(self.holders.as_ref().and_then(Holders::add));
+            }
             Request::View { answer } => {
                 let _ = answer.send(self.view());
             }
@@ -339,8 +394,11 @@ impl EventLoop {
         let lease = node.lease(now).map(|left| self.clock.lease(now, left));
         let stats = node.stats();
         let has_new_reason = std::mem::replace(&mut self.reported, stats.latest) != stats.latest;
+        // A lease may end and the next begin within one poll.
+        let has_new_lease = std::mem::take(&mut self.has_new_lease);
         self.status.send_if_modified(|status| {
             let changed = has_new_reason
+                || has_new_lease
                 || (status.term, status.role, status.leader) != (node.term().0, node.role(), node.leader())
                 || status.lease.is_some() != lease.is_some()
                 || status.document != node.document().version()

@@ -90,8 +90,17 @@ impl Drop for Tally {
 }
 
 /// The kinds of alarm, as labels of a metric.
-const ALARM_KINDS: [&str; 6] =
-    ["retired", "clock_went_back", "impostor", "peer_rolled_back", "members_differ", "peer_too_old"];
+const ALARM_KINDS: [&str; 9] = [
+    "retired",
+    "clock_went_back",
+    "impostor",
+    "peer_rolled_back",
+    "members_differ",
+    "peer_too_old",
+    "other_cluster",
+    "document_too_large",
+    "removed",
+];
 
 const fn alarm_kind(alarm: Alarm) -> &'static str {
     match alarm {
@@ -101,6 +110,9 @@ const fn alarm_kind(alarm: Alarm) -> &'static str {
         Alarm::PeerRolledBack { .. } => "peer_rolled_back",
         Alarm::MembersDiffer { .. } => "members_differ",
         Alarm::PeerTooOld { .. } => "peer_too_old",
+        Alarm::OtherCluster { .. } => "other_cluster",
+        Alarm::DocumentTooLarge { .. } => "document_too_large",
+        Alarm::Removed => "removed",
         _ => "other",
     }
 }
