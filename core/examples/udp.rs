@@ -2,7 +2,14 @@
 //!
 //! `cargo run --example udp 1`
 
-use std::{error::Error, fs, net::UdpSocket, time::Instant as Clock};
+use std::{
+    error::Error,
+    fs::{self, File},
+    io::{self, Write as _},
+    net::UdpSocket,
+    path::Path,
+    time::Instant as Clock,
+};
 
 use symphony_raft::{
     ClusterId, Config, DATAGRAM_SIZE_MAX, Event, Instant, Key, KeyRing, Member, Node, NodeId, Output, PersistentState,
@@ -19,7 +26,12 @@ fn main() -> Result<(), Box<dyn Error>> {
     // In production, draw these at random: the key once for the cluster, the salt once for each node, the seed at each start.
     let (key, salt, seed) = (Key::new(1, [7; 32]), [id as u8; 8], std::process::id().into());
     let path = std::env::temp_dir().join(format!("symphony-{id}.state"));
-    let state = fs::read(&path).map_or(Ok(PersistentState::new(salt)), |bytes| PersistentState::decode(&bytes))?;
+    let state = match fs::read(&path) {
+        Ok(bytes) => PersistentState::decode(&bytes)?,
+        Err(error) if error.kind() == io::ErrorKind::NotFound => PersistentState::new(salt),
+        // A node that started afresh now could vote twice in one term.
+        Err(error) => return Err(format!("cannot read {}: {error}", path.display()).into()),
+    };
     let members = [1, 2, 3].map(Member::voter);
     let config = Config::<2>::new(ClusterId([1; 16]), NodeId(id), &members, Timing::LOCAL, KeyRing::new(key), seed)?;
 
@@ -30,8 +42,7 @@ fn main() -> Result<(), Box<dyn Error>> {
         match node.poll(now(), &mut buffer) {
             Output::Save(state) => {
                 let mut bytes = [0; PersistentState::<2>::SIZE_MAX];
-                fs::write(path.with_extension("new"), state.encode(&mut bytes)?)?;
-                fs::rename(path.with_extension("new"), &path)?;
+                save(&path, state.encode(&mut bytes)?)?;
                 node.handle_saved(now(), &state);
             }
             Output::Send { to, datagram } => drop(socket.send_to(datagram, address(to.0))),
@@ -48,5 +59,19 @@ fn main() -> Result<(), Box<dyn Error>> {
                 }
             }
         }
+    }
+}
+
+/// Replaces the file, so that a crash or a loss of power leaves either the old or the new content.
+fn save(path: &Path, bytes: &[u8]) -> io::Result<()> {
+    let new = path.with_extension("new");
+    let mut file = File::create(&new)?;
+    file.write_all(bytes)?;
+    file.sync_all()?;
+    fs::rename(&new, path)?;
+    // The new name is durable only when its folder is. Windows cannot open a folder.
+    match path.parent() {
+        Some(folder) if cfg!(unix) => File::open(folder)?.sync_all(),
+        _ => Ok(()),
     }
 }

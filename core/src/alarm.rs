@@ -38,7 +38,7 @@ pub enum Alarm {
     },
     /// A node that is not a peer has this cluster's key, but another [`crate::Document::origin`]: usually a member from
     /// before a recovery. Its cluster may have a leader, too. The alarm ends ten of the longest election timeouts after
-    /// the node's last datagram, which may be a replay.
+    /// the node's last datagram, which may be a replay, or when [`Self::MembersDiffer`] takes its place.
     OtherCluster {
         /// That node.
         node: NodeId,

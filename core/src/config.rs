@@ -118,6 +118,7 @@ impl Timing {
 ///
 /// `PEERS_MAX` is the room for other members: at least the number of members minus one.
 #[derive(Clone, Debug)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
 pub struct Config<const PEERS_MAX: usize> {
     pub(crate) settings: Settings,
     /// This node, as the list of members has it.
@@ -133,6 +134,7 @@ pub struct Config<const PEERS_MAX: usize> {
 
 /// The part of the configuration that is needed as long as the node runs.
 #[derive(Clone, Debug)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
 #[cfg_attr(feature = "record", derive(Serialize, Deserialize))]
 pub(crate) struct Settings {
     pub(crate) id: NodeId,

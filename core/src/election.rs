@@ -103,8 +103,11 @@ pub struct Election<const PEERS_MAX: usize, const VALUE_MAX: usize = 0> {
     last_leader: Option<NodeId>,
     /// When this node cast a vote that is not saved yet: see [`Self::stop_timer_until_vote_is_saved`].
     unsaved_vote_since: Option<Instant>,
-    /// When this leader wrote its latest document.
-    published_at: Instant,
+    /// How long the save of the latest vote took; before the first vote, that of the start. In microseconds,
+    /// because a node must fit into the `SY_NODE_SIZE` of released C headers.
+    save_micros: u32,
+    /// Heartbeat intervals since this leader wrote its latest document.
+    document_age: u32,
     /// The program has told this node not to campaign.
     paused: bool,
     /// See [`crate::Command::SetReluctant`].
@@ -204,7 +207,8 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
             last_heartbeat: None,
             last_leader: None,
             unsaved_vote_since: None,
-            published_at: Instant::MIN,
+            save_micros: 0,
+            document_age: 0,
             paused: false,
             is_reluctant: false,
             stood_back: false,
@@ -293,15 +297,26 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
         }
         if self.restart_wait_until == Instant::MAX {
             self.restart_wait_until = now + self.settings.timing.election_timeout_min;
+            self.measure_save(self.stats.change.0);
             self.restart_election_timer();
         }
         if let Some(voted_at) = self.unsaved_vote_since.take() {
             // The storage of the other voters is probably as slow as this one, so wait longer by the time of a save.
-            let save_time = (now - voted_at).min(self.settings.timing.election_timeout_max);
+            self.measure_save(voted_at);
             let timeout = self.draw_election_timeout();
-            self.start_election_timer(timeout + save_time);
+            self.start_election_timer(timeout + self.save_time());
         }
         self.count_own_vote();
+    }
+
+    fn measure_save(&mut self, began: Instant) {
+        let time = (self.now - began).min(self.settings.timing.election_timeout_max);
+        // That is an hour at most, which is less than 2^32 microseconds.
+        self.save_micros = u32::try_from(time.as_micros()).unwrap_or(u32::MAX);
+    }
+
+    fn save_time(&self) -> Duration {
+        Duration::from_micros(self.save_micros.into())
     }
 
     pub(crate) fn poll_save(&mut self) -> Option<PersistentState<PEERS_MAX, VALUE_MAX>> {
@@ -363,6 +378,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
         self.quorum_timer.stop();
         self.transfer_timer.stop();
         self.exclusive.transfer = None;
+        self.exclusive.is_of_this_leadership = false;
         if !was_follower {
             self.restart_election_timer();
         }

@@ -79,6 +79,7 @@ pub enum Command {
 
 /// A change of the document: see [`crate::Node::change`].
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
 pub struct Change<'a> {
     /// The member to add, change or remove.
     pub member: Option<MemberChange>,

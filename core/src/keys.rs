@@ -50,6 +50,7 @@ impl core::fmt::Debug for Key {
 /// 2. When all have it, let every member encrypt with the new key and accept the old one.
 /// 3. When all do, remove the old key.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
 pub struct KeyRing {
     primary: Key,
     secondary: Option<Key>,

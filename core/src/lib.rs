@@ -79,7 +79,7 @@
 //! None is on by default.
 //!
 //! - `embassy-time` converts [`Instant`] and [`Duration`] from and to the types of that crate.
-//! - `defmt` formats all public types, and logs every change of role.
+//! - `defmt` formats all public types, without the secrets of keys, and logs every change of role at the level `debug`.
 //! - `ascon` replaces the cipher by Ascon-AEAD128, for processors without a constant-time multiplication. All members
 //!   need the same cipher.
 //! - `record` lets a node record its inputs, and replays them. It needs an allocator.
@@ -105,6 +105,8 @@ mod election;
 mod encoding;
 mod error;
 mod event;
+#[cfg(feature = "defmt")]
+mod format;
 mod keys;
 mod limits;
 mod message;

@@ -24,6 +24,7 @@ use crate::{
 
 /// What the program does next for a node.
 #[derive(Debug)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
 pub enum Output<'a, const PEERS_MAX: usize, const VALUE_MAX: usize = 0> {
     /// Save this state, so that it survives a crash, then call [`Node::handle_saved`].
     ///

@@ -44,6 +44,7 @@ pub fn format_of(recording: &[u8]) -> u8 {
 
 /// A call that may change an election.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
 #[non_exhaustive]
 pub enum Input<const PEERS_MAX: usize, const VALUE_MAX: usize> {
     /// A timer may have ended.
@@ -84,6 +85,7 @@ pub enum Input<const PEERS_MAX: usize, const VALUE_MAX: usize> {
 
 /// The latest message from a peer: see [`crate::Node::contact`].
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
 pub struct Contact {
     /// When it arrived.
     pub at: Instant,

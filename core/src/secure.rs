@@ -365,6 +365,12 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Channels<PEERS_MAX, VALUE_M
     pub(crate) fn expire_alarms(&mut self, now: Instant) {
         self.other_cluster_alarm.expire(now);
         self.too_large_alarm.expire(now);
+        // One alarm about the other cluster is enough.
+        if self.other_cluster_alarm.state.exists()
+            && self.channels.iter().any(|channel| channel.members_differ.exists())
+        {
+            self.other_cluster_alarm = RecurringAlarm::CLEAR;
+        }
     }
 
     /// Returns the next alarm that was not reported yet.

@@ -162,6 +162,24 @@ impl From<embassy_time::Instant> for Instant {
 
 /// Rounds up to ticks.
 #[cfg(feature = "embassy-time")]
+impl From<Instant> for embassy_time::Instant {
+    fn from(instant: Instant) -> Self {
+        Self::from_ticks(embassy_time::Duration::from(instant - Instant::MIN).as_ticks())
+    }
+}
+
+/// Rounds down to microseconds.
+#[cfg(feature = "embassy-time")]
+impl From<embassy_time::Duration> for Duration {
+    fn from(duration: embassy_time::Duration) -> Self {
+        // `as_micros` would overflow for `Duration::MAX`, which stands for no timeout.
+        let micros = u128::from(duration.as_ticks()) * 1_000_000 / u128::from(embassy_time::TICK_HZ);
+        Self(u64::try_from(micros).unwrap_or(u64::MAX))
+    }
+}
+
+/// Rounds up to ticks.
+#[cfg(feature = "embassy-time")]
 impl From<Duration> for embassy_time::Duration {
     fn from(duration: Duration) -> Self {
         Self::try_from_micros(duration.0).unwrap_or(Self::MAX)

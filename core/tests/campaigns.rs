@@ -13,7 +13,7 @@ const SECOND: Duration = Duration::from_secs(1);
 #[test]
 fn a_follower_that_grants_a_pre_vote_puts_off_its_own_campaign_by_a_heartbeat_interval_once() {
     let request = Body::RequestPreVote { round: PEER_TIME };
-    let mut solo = Solo::voters(3);
+    let solo = Solo::voters(3);
     let timeout = solo.wake_at;
     for (before, term, expected) in [
         (TICK, 4, timeout - TICK + ms(HEARTBEAT)),
@@ -29,8 +29,10 @@ fn a_follower_that_grants_a_pre_vote_puts_off_its_own_campaign_by_a_heartbeat_in
         solo.receive(3, 4, request);
         assert!(solo.wake_at == expected || expected == timeout, "once");
     }
-    for leader in [2, 3] {
-        solo.hear(leader, 4);
+    // The first successor has nobody to give way to: it times out when its promise ends.
+    let mut solo = Solo::new(&[Member::voter(1), Member::voter(2).with_priority(1), Member::voter(3)]);
+    for _ in 0..2 {
+        solo.hear(3, 4);
         solo.now = solo.wake_at - TICK;
         solo.receive(2, 4, request);
         assert_eq!(solo.idle(), ms(HEARTBEAT), "once after every heartbeat");

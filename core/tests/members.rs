@@ -2,25 +2,11 @@
 //!
 //! The named cases come from a model checker, which found them in versions of the rules with one rule less.
 
-use crate::common::{Cluster, State, keys, ms, voters};
+use crate::common::{Cluster, SECOND, State, keys, ms, remove, set, value, voters};
 use symphony_raft::{
-    Alarm, Change, ChangeError, ClusterId, Config, DocumentVersion, Duration, Event, Member, MemberChange, MemberKind,
-    Node, NodeId, PersistentState, RecoverError, Retirement, Role, Timing,
+    Alarm, Change, ChangeError, ClusterId, Config, DocumentVersion, Event, Member, MemberKind, Node, NodeId,
+    PersistentState, RecoverError, Retirement, Role, Timing,
 };
-
-const SECOND: Duration = Duration::from_secs(1);
-
-fn set(member: Member) -> Change<'static> {
-    Change { member: Some(MemberChange::Set(member)), value: None }
-}
-
-fn remove(id: u16) -> Change<'static> {
-    Change { member: Some(MemberChange::Remove(NodeId(id))), value: None }
-}
-
-fn value(value: &[u8]) -> Change<'_> {
-    Change { member: None, value: Some(value) }
-}
 
 #[test]
 fn a_cluster_grows_from_one_node_to_five_and_its_leader_never_changes() {

@@ -231,7 +231,7 @@ fn a_split_vote_is_followed_by_an_election_in_a_later_term() {
 
 /// Sections 3.4, 9.3 and 9.4.
 #[test]
-fn every_wait_for_a_leader_is_drawn_anew_from_the_range_of_the_configuration() {
+fn every_round_of_pre_votes_is_drawn_anew_from_the_range_of_the_configuration() {
     for (min, max) in [(10, 20), (12, 24), (150, 300), (1000, 60_000)] {
         let (heartbeat_interval, election_timeout_min, election_timeout_max) = (ms(min / 2), ms(min), ms(max));
         let timing = Timing { heartbeat_interval, election_timeout_min, election_timeout_max, ..Timing::LOCAL };
@@ -239,8 +239,8 @@ fn every_wait_for_a_leader_is_drawn_anew_from_the_range_of_the_configuration() {
         let mut waits = BTreeSet::new();
         for _ in 0..200 {
             solo.hear(2, 4);
-            waits.insert(solo.idle());
-            solo.pass(1);
+            solo.start_pre_vote();
+            waits.insert(solo.election.snapshot().election_timer - solo.now);
         }
         let (shortest, longest) = (*waits.first().unwrap(), *waits.last().unwrap());
         let tenth = ms((max - min).div_ceil(10));

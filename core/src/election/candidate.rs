@@ -42,6 +42,8 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
     pub(super) fn start_pre_vote(&mut self) {
         self.role = RoleState::PreCandidate { round: self.now, granted: VoterSet::OWN, answered: VoterSet::OWN };
         count(&mut self.stats.pre_votes);
+        #[cfg(feature = "defmt")]
+        defmt::debug!("{}: asking for pre-votes", self.term());
         self.request_from_voters(Pending::RequestPreVote, VoterSet::EMPTY);
         self.restart_heartbeat_timer();
         self.start_round_timer();

@@ -88,16 +88,21 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
     /// That document may be too large for a voter. Then only a smaller one can ever be committed. It is safe without a
     /// committed predecessor if it has the same voters, because it has the same majorities.
     fn shrinks_stuck_document(&self, next: &Document<PEERS_MAX, VALUE_MAX>) -> bool {
-        let stuck = self.document();
+        let (stuck, timing) = (self.document(), &self.settings.timing);
         stuck.version.term == self.term()
-            && self.now - self.published_at >= self.settings.timing.election_timeout_max
+            && timing.heartbeat_interval * self.document_age >= timing.election_timeout_max
             && (next.others.len(), next.value.len()) < (stuck.others.len(), stuck.value.len())
             && !self.has_rules_of_release_0_1()
     }
 
     /// Returns whether this leader could keep its quorum with the voters of `document`.
     fn hears_majority_of(&self, document: &Document<PEERS_MAX, VALUE_MAX>) -> bool {
-        let mut heard = u32::from(document.own.kind.has_vote());
+        u32::from(document.own.kind.has_vote()) + self.answering_voters(document) >= majority(document.votes())
+    }
+
+    /// Returns how many peers answer this leader and have a vote in `document`.
+    fn answering_voters(&self, document: &Document<PEERS_MAX, VALUE_MAX>) -> u32 {
+        let mut heard = 0;
         for peer in &self.peers {
             // `answered_heartbeat_at` starts at the time of the election, so it alone does not prove an answer.
             let has_answered = peer.has_document || peer.promised_until > Instant::MIN;
@@ -105,7 +110,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
                 has_answered && self.now - peer.answered_heartbeat_at < self.settings.timing.election_timeout_max;
             heard += u32::from(answers && document.member(peer.member.id).kind.has_vote());
         }
-        heard >= majority(document.votes())
+        heard
     }
 
     /// Publishes the inherited document again under this leader's term, once per leadership.
@@ -122,7 +127,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
     /// Stores a document under this leader's term and sends it to the peers.
     fn publish(&mut self, mut document: Document<PEERS_MAX, VALUE_MAX>) {
         document.version.term = self.term();
-        self.published_at = self.now;
+        self.document_age = 0;
         self.persistence.set_document(document);
         self.update_peers();
         for peer in &mut self.peers {
@@ -133,24 +138,32 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
         self.quorum_timer.start(self.now);
     }
 
-    /// Returns whether a peer must not get this leader's document yet, because the document removes it and is not
-    /// committed. If this leader died now, that peer alone could force the removal on the others, and with it a quorum
-    /// that counts on the dead leader.
+    /// Returns whether a peer must not get this leader's document before it is committed, because the document removes
+    /// the peer and leaves no quorum without this leader. If this leader died now, the peer would spread the document,
+    /// and the survivors could elect nobody.
     pub(super) fn withholds_document_from(&self, peer: usize) -> bool {
         let version = self.document().version;
+        let is_removed = |peer: &Peer| peer.member.kind == MemberKind::NonMember && self.committed <= peer.document;
         matches!(self.role, RoleState::Leader { .. })
-            && version.term == self.term()
-            && self.peers.get(peer).is_some_and(|peer| {
-                peer.member.kind == MemberKind::NonMember
-                    && self.committed <= peer.document
-                    && self.committed != version
-            })
+            && (version.term == self.term() && version != self.committed)
+            && self.peers.get(peer).is_some_and(is_removed)
+            && self.answering_voters(self.document()) < self.quorum
             && !self.has_rules_of_release_0_1()
     }
 
     /// Returns whether a peer has shown in the last `time` that it has this leader's document, or catches up.
     pub(super) fn has_kept_up(&self, peer: &Peer, time: Duration) -> bool {
-        peer.kept_up_at.is_some_and(|at| self.now - at < time) && !self.has_rules_of_release_0_1()
+        let lag = self.settings.timing.heartbeat_interval * peer.lag.into();
+        peer.lag < u16::MAX && lag < time && !self.has_rules_of_release_0_1()
+    }
+
+    /// Counts the age of this leader's document and the lag of its peers. They are not instants, because a node must
+    /// fit into the `SY_NODE_SIZE` of released C headers.
+    pub(super) fn count_heartbeat_interval(&mut self) {
+        self.document_age = self.document_age.saturating_add(1);
+        for peer in &mut self.peers {
+            peer.lag = peer.lag.saturating_add(1);
+        }
     }
 
     /// Counts a heartbeat reply as a confirmation, if it has this leader's term and document.
@@ -255,7 +268,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
         let own = self.document().version;
         if let Some(peer) = self.peers.get_mut(from) {
             if theirs == own || theirs > peer.document && theirs.term == own.term {
-                peer.kept_up_at = Some(self.now);
+                peer.lag = 0;
             }
             peer.document = theirs;
             if theirs < own {
@@ -306,7 +319,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
             let member = state.document.member(known.id);
             match self.peers.get_mut(index) {
                 Some(peer) if peer.member == member => {}
-                Some(peer) if peer.member.id == known.id => (peer.member, peer.kept_up_at) = (member, None),
+                Some(peer) if peer.member.id == known.id => (peer.member, peer.lag) = (member, u16::MAX),
                 Some(peer) => *peer = Peer::new(member, self.now),
                 None => drop(self.peers.push(Peer::new(member, self.now))),
             }

@@ -103,7 +103,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
     /// Returns how much longer this node is certain to be the only leader: see [`crate::Node::lease`].
     pub fn lease(&self, now: Instant) -> Option<Duration> {
         if self.exclusive.is_enabled {
-            return self.held_lease(now).filter(|_| self.leads_in_held_term());
+            return self.held_lease(now).filter(|_| self.exclusive.is_of_this_leadership);
         }
         let left = self.lease_end() - self.now.max(now);
         (left > Duration::ZERO).then_some(left.min(self.settings.timing.election_timeout_min))

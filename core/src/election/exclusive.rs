@@ -28,8 +28,8 @@ pub(super) struct Exclusive {
     pub(super) is_enabled: bool,
     /// When the held lease ends. It moves back only when the program releases the lease.
     pub(super) until: Instant,
-    /// The term in which that lease began.
-    pub(super) term: Term,
+    /// This node still has the leadership in which that lease began.
+    pub(super) is_of_this_leadership: bool,
     /// When the inherited lease ends.
     pub(super) inherited_until: Instant,
     /// The transfer that begins when neither lease lasts.
@@ -76,14 +76,10 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
         self.exclusive.until.max(self.exclusive.inherited_until) > self.now
     }
 
-    /// Returns whether this node still leads in the term in which the held lease began.
-    pub(super) fn leads_in_held_term(&self) -> bool {
-        matches!(self.role, RoleState::Leader { .. }) && self.exclusive.term == self.term()
-    }
-
     /// Returns whether the program must be asked now to release the lease.
     pub(super) fn must_ask_for_release(&self) -> bool {
-        self.holds_lease() && !self.exclusive.has_asked && (self.wants_to_hand_over() || !self.leads_in_held_term())
+        let Exclusive { has_asked, is_of_this_leadership, .. } = self.exclusive;
+        self.holds_lease() && !has_asked && (self.wants_to_hand_over() || !is_of_this_leadership)
     }
 
     /// Returns whether a lease that a quorum backs may be reported.
@@ -94,8 +90,8 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
     /// Begins to hold the lease that is being reported.
     pub(super) fn begin_hold(&mut self) {
         if self.exclusive.is_enabled {
-            let (until, term) = (self.backed_until(), self.term());
-            self.exclusive = Exclusive { until, term, has_asked: false, ..self.exclusive };
+            let until = self.backed_until();
+            self.exclusive = Exclusive { until, is_of_this_leadership: true, has_asked: false, ..self.exclusive };
         }
     }
 

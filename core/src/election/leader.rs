@@ -32,6 +32,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
     pub(super) fn handle_heartbeat_interval(&mut self) {
         self.send_heartbeats();
         self.renew_hold();
+        self.count_heartbeat_interval();
         self.complete_changes();
         match self.role {
             RoleState::Leader { successor: Some(to), .. } => self.send_to(to, Pending::TimeoutNow),

@@ -57,9 +57,9 @@ pub(super) struct Peer {
     pub(super) document: DocumentVersion,
     /// The peer has confirmed this leader's document in this term.
     pub(super) has_document: bool,
-    /// When the peer last showed that it has this leader's document, or that it catches up. Frequent writes can keep
-    /// `has_document` false for a peer with slow storage.
-    pub(super) kept_up_at: Option<Instant>,
+    /// Heartbeat intervals since the peer showed that it has this leader's document, or that it catches up; the maximum
+    /// if it never did. Frequent writes can keep `has_document` false for a peer with slow storage.
+    pub(super) lag: u16,
     /// The peer's latest heartbeat counted (see `Election::handle_heartbeat`), so the reply may promise something.
     pub(super) heartbeat_counted: bool,
     /// When this node sent the latest heartbeat that the peer has answered.
@@ -86,7 +86,7 @@ impl Peer {
             asked_term: Term(0),
             document: DocumentVersion::NONE,
             has_document: false,
-            kept_up_at: None,
+            lag: u16::MAX,
             heartbeat_counted: false,
             answered_heartbeat_at: now,
             promised_until: Instant::MIN,
@@ -126,7 +126,7 @@ impl Peer {
         self.healthy_since = now;
         self.available = false;
         self.has_document = false;
-        self.kept_up_at = None;
+        self.lag = u16::MAX;
         self.got_extra_heartbeat = false;
     }
 }

@@ -4,7 +4,7 @@ use super::{Election, Exclusive, LeaseKind, Peer, RoleState};
 use crate::{
     config::Member,
     document::DocumentVersion,
-    time::Instant,
+    time::{Duration, Instant},
     types::{NodeId, Term},
 };
 
@@ -12,20 +12,23 @@ use crate::{
 ///
 /// Two elections with equal snapshots, up to a shift of all times, behave alike.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
 #[non_exhaustive]
 pub struct FullSnapshot<const PEERS_MAX: usize> {
     /// Terms, votes, roles and timers.
     pub basic: Snapshot<PEERS_MAX>,
     /// The sender of the latest heartbeat that counted.
     pub last_leader: Option<NodeId>,
-    /// When this leader wrote its latest document.
-    pub published_at: Instant,
+    /// How long the latest save of a vote took.
+    pub save_time: Duration,
+    /// Heartbeat intervals since this leader wrote its latest document.
+    pub document_age: u32,
     /// The program has told the node to lead only if no other can.
     pub is_reluctant: bool,
     /// The reluctant node has let the others go first.
     pub stood_back: bool,
-    /// When the held lease ends, and the term in which it began.
-    pub held: (Instant, Term),
+    /// When the held lease ends, and whether the node still has the leadership in which it began.
+    pub held: (Instant, bool),
     /// When the inherited lease ends.
     pub inherited_until: Instant,
     /// A transfer waits for the end of these leases.
@@ -34,14 +37,15 @@ pub struct FullSnapshot<const PEERS_MAX: usize> {
     pub waiting_successor: Option<NodeId>,
     /// The program has been asked to release the lease.
     pub has_asked_for_release: bool,
-    /// When each peer last kept up with the documents.
-    pub kept_up_at: [Option<Instant>; PEERS_MAX],
+    /// Heartbeat intervals since each peer last kept up with the documents; the maximum if it never did.
+    pub lag: [u16; PEERS_MAX],
     /// Whether each peer has exclusive leases; none if it was not met.
     pub is_exclusive: [Option<bool>; PEERS_MAX],
 }
 
 /// The larger part of a [`FullSnapshot`].
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
 pub struct Snapshot<const PEERS_MAX: usize> {
     /// The latest term known.
     pub term: Term,
@@ -96,6 +100,7 @@ pub struct Snapshot<const PEERS_MAX: usize> {
 /// The role in a [`Snapshot`]. Sets of voters have a bit for each peer, in the order of the configuration, and bit 63
 /// for the node itself.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
 #[expect(missing_docs, reason = "the fields are described above and in the messages")]
 pub enum RoleSnapshot {
     Follower,
@@ -106,6 +111,7 @@ pub enum RoleSnapshot {
 
 /// A peer in a [`Snapshot`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
 pub struct PeerSnapshot {
     /// The kinds of message that wait to be sent: a bit for each.
     pub pending: u16,
@@ -165,7 +171,8 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
             last_heartbeat,
             last_leader,
             unsaved_vote_since,
-            published_at,
+            save_micros: _,
+            document_age,
             paused,
             is_reluctant,
             stood_back,
@@ -174,7 +181,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
             is_isolated,
             unproven_transfers,
             preferred_peer,
-            exclusive: Exclusive { is_enabled: _, until, term, inherited_until, transfer, has_asked },
+            exclusive: Exclusive { is_enabled: _, until, is_of_this_leadership, inherited_until, transfer, has_asked },
             reported: _,
             rng: _,
             stats: _,
@@ -210,15 +217,16 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
         FullSnapshot {
             basic,
             last_leader: *last_leader,
-            published_at: *published_at,
+            save_time: self.save_time(),
+            document_age: *document_age,
             is_reluctant: *is_reluctant,
             stood_back: *stood_back,
-            held: (*until, *term),
+            held: (*until, *is_of_this_leadership),
             inherited_until: *inherited_until,
             has_waiting_transfer: transfer.is_some(),
             waiting_successor: transfer.and_then(|transfer| transfer.to),
             has_asked_for_release: *has_asked,
-            kept_up_at: core::array::from_fn(|index| peers.get(index)?.kept_up_at),
+            lag: core::array::from_fn(|index| peers.get(index).map_or(u16::MAX, |peer| peer.lag)),
             is_exclusive: core::array::from_fn(|index| {
                 let kind = peers.get(index)?.lease_kind;
                 (kind != LeaseKind::Unknown).then_some(kind == LeaseKind::Exclusive)
@@ -259,7 +267,7 @@ impl Peer {
             healthy_since,
             available,
             got_extra_heartbeat,
-            kept_up_at: _,
+            lag: _,
             lease_kind: _,
         } = *self;
         PeerSnapshot {

@@ -39,15 +39,16 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
         let timing = self.settings.timing;
         let is_ranked_round = !self.has_rules_of_release_0_1()
             && self.leader_heard_ago().is_some_and(|ago| ago < timing.election_timeout_max + timing.heartbeat_interval);
-        let mut until = self.now + timing.heartbeat_interval;
-        if is_ranked_round {
-            // If saves take longer than a heartbeat interval, ranked timers would make one candidate after the other.
-            until += self.draw_election_timeout() - timing.election_timeout_min;
-        }
+        // The peer's storage is probably as slow as this one. If a save takes longer than a heartbeat interval, ranked
+        // timers would otherwise make one candidate after the other.
+        let until =
+            self.now + timing.heartbeat_interval + if is_ranked_round { self.save_time() } else { Duration::ZERO };
         match self.role {
             RoleState::Follower => self.election_timer.put_off(until),
             // This node has missed the last heartbeat, so the two have timed out together.
             RoleState::PreCandidate { .. } if is_ranked_round && outranks(to, self.document().own) => {
+                #[cfg(feature = "defmt")]
+                defmt::debug!("{}: giving way to {}", self.term(), to.id);
                 self.role = RoleState::Follower;
                 self.heartbeat_timer.stop();
                 self.election_timer.start(until);

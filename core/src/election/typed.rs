@@ -12,6 +12,7 @@ use crate::{
 
 /// What the program does next for an [`Election`]: see [`crate::Output`].
 #[derive(Clone, Debug)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
 pub enum ElectionOutput<const PEERS_MAX: usize, const VALUE_MAX: usize = 0> {
     /// Save this state, then call [`Election::handle_saved`].
     Save(PersistentState<PEERS_MAX, VALUE_MAX>),

@@ -14,6 +14,7 @@ use crate::{
 /// The steps of a recording from [`crate::Node::recording`]. They are computed again from the inputs, and end with an error
 /// at the first result that differs from the recorded one.
 #[derive(Clone, Debug)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
 pub struct Replay<'a, const PEERS_MAX: usize, const VALUE_MAX: usize = 0> {
     election: Election<PEERS_MAX, VALUE_MAX>,
     entries: &'a [u8],
@@ -21,6 +22,7 @@ pub struct Replay<'a, const PEERS_MAX: usize, const VALUE_MAX: usize = 0> {
 
 /// An input, what the node decided, and what it knew afterwards.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
 #[non_exhaustive]
 pub struct Step<const PEERS_MAX: usize, const VALUE_MAX: usize = 0> {
     /// The time on the node's clock.
@@ -45,6 +47,7 @@ pub struct Step<const PEERS_MAX: usize, const VALUE_MAX: usize = 0> {
 
 /// Why a replay has ended early.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
 pub enum ReplayError {
     /// The recording is damaged, or has a later format: see [`format_of`].
     Unreadable,

@@ -48,8 +48,8 @@ pub(super) struct Channel {
     rejected_limit: RateLimit,
     /// The latest term in which the peer voted for this node.
     pub(super) voted_term: Term,
-    /// The latest incarnation of the peer that has said that it has exclusive leases.
-    pub(super) exclusive_session: Option<Session>,
+    /// The latest incarnation of the peer that has said that it has exclusive leases; zero if none has.
+    pub(super) exclusive_session: Session,
     pub(super) impostor: AlarmState,
     pub(super) rolled_back: AlarmState,
     pub(super) members_differ: AlarmState,
@@ -72,7 +72,7 @@ impl Channel {
             stranger_limit: RateLimit::new(now),
             rejected_limit: RateLimit::new(now),
             voted_term: Term(0),
-            exclusive_session: None,
+            exclusive_session: Session(0),
             impostor: AlarmState::Clear,
             rolled_back: AlarmState::Clear,
             members_differ: AlarmState::Clear,

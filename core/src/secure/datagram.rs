@@ -28,6 +28,7 @@ const ASSOCIATED_SIZE_MAX: usize = HEADER_SIZE + HANDSHAKE_HEADER_SIZE + 16 + 8 
 
 /// What a datagram contains.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
 #[serde(into = "u8", try_from = "u8")]
 pub enum Kind {
     /// A message of the election.
@@ -57,6 +58,7 @@ impl TryFrom<u8> for Kind {
 
 /// The header of every datagram.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
 pub struct Header {
     /// What the datagram contains, with the version of the format and the cipher.
     pub kind: Kind,
@@ -79,6 +81,7 @@ pub struct Header {
 
 /// The second part of the header in handshakes. The receiver needs it to decrypt the rest.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
 pub struct HandshakeHeader {
     /// The sender's salt.
     pub salt: [u8; 8],
@@ -91,6 +94,7 @@ pub struct HandshakeHeader {
 
 /// The part of a datagram that anybody can read. Nothing in it is proved until the rest has been decrypted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
 pub struct Envelope {
     /// The header.
     pub header: Header,
@@ -100,6 +104,7 @@ pub struct Envelope {
 
 /// The incarnations between which a datagram is sent.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
 pub struct Endpoints {
     /// The sender's. A handshake carries it itself.
     pub sender: Incarnation,
@@ -110,6 +115,7 @@ pub struct Endpoints {
 /// The encrypted content of a handshake. A request uses only `members_digest` and `voted_term`. The other fields are
 /// zero in it, so that it is as long as a reply.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
 pub struct Handshake {
     /// The sender of this reply wants a reply, too.
     pub wants_reply: bool,
@@ -129,6 +135,7 @@ pub struct Handshake {
 
 /// The encrypted part of a datagram.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
 pub enum Content<'a> {
     /// Of a message.
     Message(Message),

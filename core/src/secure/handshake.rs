@@ -46,7 +46,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Channels<PEERS_MAX, VALUE_M
         let (Some(peer), Some(channel)) = (local.state.peers.get(from), self.channels.get_mut(from)) else { return };
         channel.reply_to(source, &peer.incarnation);
         if request.voted_term & EXCLUSIVE_LEASES != 0 && check_claim(&peer.incarnation, &source.sender).is_accepted() {
-            channel.exclusive_session = Some(source.sender.session);
+            channel.exclusive_session = source.sender.session;
         }
         if source.sender != peer.incarnation || self.has_exclusive_leases && channel.looks_for_peer() {
             channel.look_for_peer(now, local.settings.timing.heartbeat_interval);
@@ -55,7 +55,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Channels<PEERS_MAX, VALUE_M
 
     /// Returns whether this incarnation of a peer has said that it has exclusive leases.
     pub(crate) fn is_exclusive(&self, peer: usize, incarnation: &Incarnation) -> bool {
-        self.channels.get(peer).is_some_and(|channel| channel.exclusive_session == Some(incarnation.session))
+        self.channels.get(peer).is_some_and(|channel| channel.exclusive_session == incarnation.session)
     }
 
     /// Processes the reply to a handshake request of this node.

@@ -11,9 +11,9 @@ pub mod solo;
 use std::collections::BTreeMap;
 
 use symphony_raft::{
-    Alarm, Body, Change, ChangeError, ClusterId, Config, DATAGRAM_SIZE_MAX, DatagramError, DocumentVersion, Duration,
-    Event, Instant, Key, KeyRing, Member, MemberKind, Message, Node, NodeId, Output, PersistentState, Role, Term,
-    Timing,
+    Alarm, Body, Change, ChangeError, ClusterId, Command, Config, DATAGRAM_SIZE_MAX, DatagramError, DocumentVersion,
+    Duration, Event, Instant, Key, KeyRing, Member, MemberChange, MemberKind, Message, Node, NodeId, Output,
+    PersistentState, Role, Term, Timing,
 };
 
 /// Room for the value that the nodes share.
@@ -35,6 +35,20 @@ pub const START: Instant = Instant::from_secs(1000);
 
 /// The shortest time on the core's clock.
 pub const TICK: Duration = Duration::from_micros(1);
+
+pub const SECOND: Duration = Duration::from_secs(1);
+
+pub fn set(member: Member) -> Change<'static> {
+    Change { member: Some(MemberChange::Set(member)), value: None }
+}
+
+pub fn remove(id: u16) -> Change<'static> {
+    Change { member: Some(MemberChange::Remove(NodeId(id))), value: None }
+}
+
+pub fn value(value: &[u8]) -> Change<'_> {
+    Change { member: None, value: Some(value) }
+}
 
 pub const fn ms(millis: u64) -> Duration {
     Duration::from_millis(millis)
@@ -152,12 +166,18 @@ pub struct Cluster {
     members: Vec<Member>,
     /// Members in the configurations of single nodes that differ from the others.
     pub members_of: BTreeMap<u16, Vec<Member>>,
+    /// Changes the configuration of a node before its start.
+    pub configure: fn(Config<6>) -> Config<6>,
+    /// The timing of single nodes that differ from the others.
+    pub timing_of: BTreeMap<u16, Timing>,
     /// How far the clock of a node is behind.
     pub behind: BTreeMap<u16, Duration>,
     /// How long a datagram takes.
     pub delay: Duration,
     pub save_time: Duration,
     pub datagrams_sent: usize,
+    /// Datagrams that have arrived for nodes that do not run.
+    pub undelivered: Vec<(u16, Vec<u8>)>,
     cut: Vec<(u16, u16)>,
     in_transit: Vec<(Instant, u16, Vec<u8>)>,
     seed: u64,
@@ -171,10 +191,13 @@ impl Cluster {
             states: BTreeMap::new(),
             members: members.to_vec(),
             members_of: BTreeMap::new(),
+            configure: |config| config,
+            timing_of: BTreeMap::new(),
             behind: BTreeMap::new(),
             delay: ms(1),
             save_time: Duration::ZERO,
             datagrams_sent: 0,
+            undelivered: Vec::new(),
             cut: Vec::new(),
             in_transit: Vec::new(),
             seed: seed << 16,
@@ -195,12 +218,13 @@ impl Cluster {
         self.stop(id);
         self.seed += 1;
         let members = self.members_of.get(&id).unwrap_or(&self.members);
+        let timing = self.timing_of.get(&id).copied().unwrap_or(Timing::LOCAL);
         let config = if members.iter().any(|member| member.id.0 == id) {
-            config(id, members, Timing::LOCAL, self.seed)
+            config(id, members, timing, self.seed)
         } else {
-            Config::join(CLUSTER, NodeId(id), members, Timing::LOCAL, keys(), self.seed).unwrap()
+            Config::join(CLUSTER, NodeId(id), members, timing, keys(), self.seed).unwrap()
         };
-        let mut host = Host::new(config, self.states[&id].clone(), self.clock(id));
+        let mut host = Host::new((self.configure)(config), self.states[&id].clone(), self.clock(id));
         host.save_time = self.save_time;
         self.hosts.insert(id, host);
     }
@@ -275,6 +299,31 @@ impl Cluster {
         &mut self.hosts.get_mut(&id).unwrap().node
     }
 
+    /// Gives a command to a node, which must accept it.
+    #[track_caller]
+    pub fn command(&mut self, id: u16, command: Command) {
+        let now = self.clock(id);
+        self.node(id).handle_command(now, command).unwrap();
+    }
+
+    /// Proposes a change once.
+    pub fn propose(&mut self, leader: u16, change: Change<'_>) -> Result<DocumentVersion, ChangeError> {
+        let now = self.clock(leader);
+        self.node(leader).change(now, &change)
+    }
+
+    /// Runs until a node other than `old` has a lease. Returns that node, and how long that took.
+    #[track_caller]
+    pub fn next_lease(&mut self, old: u16) -> (u16, Duration) {
+        let (start, other) = (self.now, |cluster: &Self| cluster.lease_holders().into_iter().find(|id| *id != old));
+        while other(self).is_none() {
+            assert!(self.step(start + SECOND * 10), "not within ten seconds");
+            // An exclusive lease begins with the poll that reports it.
+            self.poll_all();
+        }
+        (other(self).unwrap(), self.now - start)
+    }
+
     pub fn run(&mut self, time: Duration) {
         let end = self.now + time;
         while self.step(end) {}
@@ -310,13 +359,19 @@ impl Cluster {
         self.hosts.iter().filter(has_lease).map(|(id, _)| *id).collect()
     }
 
+    fn poll_all(&mut self) {
+        for (id, host) in &mut self.hosts {
+            host.now = self.now - self.behind.get(id).copied().unwrap_or_default();
+            host.poll();
+        }
+    }
+
     /// Polls all nodes, then moves on to the next thing that happens. Returns `false` if that is after `end`.
     fn step(&mut self, end: Instant) -> bool {
+        self.poll_all();
         let mut next = Instant::MAX;
         for (id, host) in &mut self.hosts {
             let behind = self.behind.get(id).copied().unwrap_or_default();
-            host.now = self.now - behind;
-            host.poll();
             next = next.min(host.wake_at + behind);
             for (NodeId(to), datagram) in host.take_sent() {
                 self.datagrams_sent += 1;
@@ -335,6 +390,8 @@ impl Cluster {
                 let behind = self.behind.get(&to).copied().unwrap_or_default();
                 // Datagrams are refused until the two nodes have met.
                 let _ = host.node.handle_datagram(self.now - behind, &mut datagram);
+            } else {
+                self.undelivered.push((to, datagram));
             }
         }
         true

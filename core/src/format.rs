@@ -1,0 +1,24 @@
+//! `defmt::Format` for the public types that cannot derive it, because they hold secrets or internals.
+
+use defmt::{Format, Formatter, write};
+
+use crate::{election::Election, keys::Key, node::Node};
+
+impl Format for Key {
+    fn format(&self, formatter: Formatter<'_>) {
+        write!(formatter, "Key({})", self.id());
+    }
+}
+
+impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Format for Election<PEERS_MAX, VALUE_MAX> {
+    fn format(&self, formatter: Formatter<'_>) {
+        write!(formatter, "{}: {} in {}, leader {}", self.settings().id, self.role(), self.term(), self.leader());
+    }
+}
+
+impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Format for Node<PEERS_MAX, VALUE_MAX> {
+    fn format(&self, formatter: Formatter<'_>) {
+        let election: &Election<PEERS_MAX, VALUE_MAX> = &self.election;
+        election.format(formatter);
+    }
+}
