@@ -128,7 +128,16 @@ impl Database {
     /// [`DatabaseError::Fenced`] if the fence has a higher term, or another holder in this term.
     /// [`DatabaseError::Foreign`] if the database belongs to another cluster.
     pub async fn promote_with_mail(&self, leader: &Leader, mail: MailText) -> Result<(), DatabaseError> {
-        fence::promote(self, leader, mail).await
+        fence::promote(self, leader, mail, fence::OpenWrites::Await).await
+    }
+
+    /// Does what [`Self::promote_with_mail`] does, but does not wait for a frozen leader: on PostgreSQL, it ends idle
+    /// transactions of Symphony that hold the fence.
+    ///
+    /// # Errors
+    /// Those of [`Self::promote_with_mail`].
+    pub async fn take_over(&self, leader: &Leader, mail: MailText) -> Result<(), DatabaseError> {
+        fence::promote(self, leader, mail, fence::OpenWrites::Evict).await
     }
 
     /// Returns the leader that may write.

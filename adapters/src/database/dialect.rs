@@ -18,6 +18,8 @@ pub(super) struct Dialect {
     pub(super) take_token: &'static str,
     /// Locks the name `$1` until the connection closes. Returns no row if another connection holds the lock.
     pub(super) take_lock: &'static str,
+    /// Returns the number by which the server knows this connection, if other connections can be ended.
+    pub(super) own_number: Option<&'static str>,
     /// Commits a transaction that has a token.
     pub(super) commit: &'static str,
     /// Locks the selected rows, and leaves out those that are locked already.
@@ -83,6 +85,7 @@ pub(super) static SQLITE: Dialect = Dialect {
                  RETURNING CAST(unixepoch('subsec') * 1000 AS INTEGER)",
     // One process uses the file, so the lock is always free.
     take_lock: "SELECT 1 WHERE $1 IS NOT NULL",
+    own_number: None,
     commit: "DELETE FROM token; COMMIT",
     for_update_skip_locked: "",
     now_ms: "CAST(unixepoch('subsec') * 1000 AS INTEGER)",
@@ -107,12 +110,15 @@ pub(super) static POSTGRES: Dialect = Dialect {
     //   PostgreSQL 17, `transaction_timeout` does the same for a pause within a statement.
     // - TCP keepalives free the locks of a machine that has lost its network after half a minute. Linux's default is
     //   two hours.
+    // - By the application's name, a promotion tells Symphony's transactions from those of other people.
     // - `force_custom_plan`: the best plan of a search depends on its words.
     // - `standard_conforming_strings`: a backslash in a literal is a backslash, as in SQLite.
     connection_setup: "SET idle_in_transaction_session_timeout = '5s'; SET lock_timeout = '10s'; \
                        SET statement_timeout = '15s'; SET default_transaction_isolation = 'read committed'; \
                        SET tcp_keepalives_idle = 15; SET tcp_keepalives_interval = 5; SET tcp_keepalives_count = 3; \
                        SELECT set_config(name, '20s', false) FROM pg_settings WHERE name = 'transaction_timeout'; \
+                       SELECT set_config('application_name', 'symphony', false) \
+                       WHERE current_setting('application_name') = ''; \
                        SET plan_cache_mode = force_custom_plan; SET standard_conforming_strings = on",
     migration_setup: "SET lock_timeout = '30s'; SET statement_timeout = 0; SET client_min_messages = 'warning'; \
                       SELECT set_config(name, '0', false) FROM pg_settings WHERE name = 'transaction_timeout'",
@@ -126,6 +132,7 @@ pub(super) static POSTGRES: Dialect = Dialect {
     // The timeout frees the lock of a frozen process. It is long enough for a process at work.
     take_lock: "SELECT 1::bigint FROM set_config('idle_session_timeout', '15min', false) \
                 WHERE pg_try_advisory_lock(hashtextextended($1, 0))",
+    own_number: Some("SELECT pg_backend_pid()::bigint"),
     commit: "COMMIT",
     for_update_skip_locked: "FOR UPDATE SKIP LOCKED",
     // `clock_timestamp()`, because `now()` is the time when the transaction began, and it may have waited for the fence

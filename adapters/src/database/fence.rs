@@ -1,5 +1,7 @@
 //! Promotion: a new leader raises the fence to its term, and every older leader is refused from then on.
 
+mod eviction;
+
 use sqlx::AssertSqlSafe;
 use symphony_raft::Term;
 
@@ -10,7 +12,19 @@ use super::{
     write::{RESOURCE, Write, fenced},
 };
 
-pub(super) async fn promote(database: &Database, leader: &Leader, mail: MailText) -> Result<(), DatabaseError> {
+/// What a promotion does about idle transactions that hold the fence.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum OpenWrites {
+    Await,
+    Evict,
+}
+
+pub(super) async fn promote(
+    database: &Database,
+    leader: &Leader,
+    mail: MailText,
+    open_writes: OpenWrites,
+) -> Result<(), DatabaseError> {
     let term = value::integer(leader.token.term)?;
     let now_ms = database.dialect.now_ms;
     database.refuse_if_commits_wait().await?;
@@ -18,7 +32,10 @@ pub(super) async fn promote(database: &Database, leader: &Leader, mail: MailText
     session.begin(database.dialect.begin).await?;
     let own = format!("{}/{:08x}", database.cluster, database.origin);
     let predecessor = other_cluster(&mut session, &own).await?;
+    let is_own = predecessor.is_none();
     let predecessor = predecessor.filter(|owner| owner.yields_to(&database.cluster, Term(leader.token.term)));
+    let evicts = open_writes == OpenWrites::Evict && (is_own || predecessor.is_some());
+    let waiter = eviction::Waiter::of(database, &mut session, evicts).await?;
     // PostgreSQL waits here for transactions that hold the row, and then compares with the term that they left. On
     // SQLite, the triggers would refuse even the attempt to insert a lower term, so NOT EXISTS avoids it.
     let raise = format!(
@@ -37,7 +54,7 @@ pub(super) async fn promote(database: &Database, leader: &Leader, mail: MailText
         .bind(value::text(&leader.url))
         .bind(own.as_str())
         .bind(predecessor.map_or_else(|| own.clone(), |owner| owner.cluster));
-    if session.execute(query).await? != 1 {
+    if waiter.clearing_the_way(session.execute(query)).await? != 1 {
         return Err(match other_cluster(&mut session, &own).await? {
             Some(owner) if !owner.yields_to(&database.cluster, Term(leader.token.term)) => {
                 DatabaseError::Foreign(owner.cluster)

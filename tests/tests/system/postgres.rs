@@ -7,7 +7,7 @@ use std::{
 
 use libtest_mimic::Trial;
 use sqlx::{Connection, PgConnection};
-use symphony_adapters::database::{Database, DatabaseError, ItemQuery, Outcome};
+use symphony_adapters::database::{Database, DatabaseError, ItemQuery, MailText, Outcome};
 use symphony_tests::{
     database::{assert_fenced, cases, incoming, leader, open_as_leader, run},
     proxy::Proxy,
@@ -43,6 +43,7 @@ pub(crate) fn trials() -> Vec<Trial> {
         a_write_that_is_cut_off_leaves_nothing_and_lets_the_promotion_through,
         a_write_whose_caller_went_away_leaves_nothing,
         a_leader_that_pauses_in_a_write_does_not_block_promotion,
+        a_take_over_ends_the_write_of_a_frozen_leader_and_no_other_transaction,
         a_wrong_password_is_invalid_and_not_shown,
         a_table_cannot_be_emptied_without_a_token,
         an_unreachable_table_is_unavailable_and_not_the_messages_fault,
@@ -165,6 +166,39 @@ async fn a_write_whose_caller_went_away_leaves_nothing(url: String) {
     assert!(start.elapsed() < IDLE_TIME_MAX, "the transaction outlived its caller");
     assert_eq!(new.counts().await.unwrap().items, 0);
     assert_fenced(old.store_items(&token, &[incoming(1)]).await, Some(&leader(2, 2)));
+}
+
+async fn a_take_over_ends_the_write_of_a_frozen_leader_and_no_other_transaction(url: String) {
+    let (new, token) = open_as_leader(&url).await;
+    let proxy = Proxy::start(&url).await;
+    let old = Database::open(&proxy.url()).await.unwrap();
+    let mut person = PgConnection::connect(&url).await.unwrap();
+    sqlx::raw_sql("BEGIN; SELECT 1 FROM fence FOR SHARE").execute(&mut person).await.unwrap();
+    let mut holder = hold_items(&url).await;
+    let write = tokio::spawn(async move { old.store_items(&token, &[incoming(1)]).await });
+    blocked(&mut holder, 1).await;
+    proxy.pause();
+    sqlx::raw_sql("COMMIT").execute(&mut holder).await.unwrap();
+    let take_over = tokio::spawn({
+        let new = new.clone();
+        async move { new.take_over(&leader(2, 2), MailText { subject: "New leader".into(), body: String::new() }).await }
+    });
+    blocked(&mut holder, 1).await;
+    let is_tried = "SELECT count(*) > 0 FROM pg_stat_activity WHERE datname = current_database() AND state = 'idle' \
+                    AND query LIKE '%pg_terminate_backend%' AND query_start > $1::text::timestamptz + interval '0.3 s'";
+    let since: String = sqlx::query_scalar("SELECT now()::text").fetch_one(&mut holder).await.unwrap();
+    let holder = tokio::sync::Mutex::new(holder);
+    until("an attempt to end idle transactions", async || {
+        let is_tried = sqlx::query_scalar::<_, bool>(is_tried).bind(&since);
+        is_tried.fetch_one(&mut *holder.lock().await).await.unwrap().then_some(())
+    })
+    .await;
+    sqlx::raw_sql("COMMIT").execute(&mut person).await.expect("the person's transaction was ended");
+    take_over.await.unwrap().unwrap();
+    proxy.resume();
+    let error = write.await.unwrap().unwrap_err();
+    assert!(error.to_string().contains("administrator command"), "the server's timeout has ended it: {error}");
+    assert_eq!(new.counts().await.unwrap().items, 0);
 }
 
 async fn a_leader_that_pauses_in_a_write_does_not_block_promotion(url: String) {

@@ -291,7 +291,7 @@ impl Files {
         let modified = file.modified_at_ms;
         let posted =
             self.client.store_file(&leader.url, leader.token.term, &file.path, modified, media_type, &sha256, content);
-        match posted.await {
+        match self.route.ask(&leader, posted).await {
             Ok(response) => {
                 tracing::info!(path = file.path, size = file.size, sha256, outcome = ?response.outcome, "file delivered");
                 counter!("symphony_manager_files_total", "outcome" => "delivered").increment(1);

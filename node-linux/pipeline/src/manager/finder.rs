@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use futures_util::future::join_all;
+use futures_util::{StreamExt as _, stream::FuturesUnordered};
 use symphony_adapters::{
     backoff::Backoff,
     database::Database,
@@ -76,7 +76,11 @@ impl Finder {
         if self.route.current() != before {
             return;
         }
-        for answer in join_all(self.web.iter().map(|url| self.client.leader(url))).await {
+        let mut answers: FuturesUnordered<_> = self.web.iter().map(|url| self.client.leader(url)).collect();
+        // A node that is frozen or gone must not delay the news of its successor.
+        while self.route.current() == before
+            && let Some(answer) = answers.next().await
+        {
             self.route.follow_node(answer.ok().flatten());
         }
     }

@@ -1,7 +1,8 @@
 //! The leader that the manager knows. It changes only to a higher term.
 
-use std::sync::Arc;
+use std::{sync::Arc, time::Duration};
 
+use symphony_adapters::http::ClientError;
 use symphony_model::{
     api::LeaderInfo,
     records::{Leader, Token},
@@ -9,6 +10,9 @@ use symphony_model::{
 use thiserror::Error;
 use tokio::sync::{Notify, watch};
 use url::Url;
+
+/// Time for a leader to finish a request after the next one is known.
+const FAREWELL: Duration = Duration::from_millis(250);
 
 /// The target of items, files and users. Cheap to clone. All clones share the leader.
 #[derive(Clone, Debug)]
@@ -98,6 +102,28 @@ impl Route {
         }
     }
 
+    /// Waits until a later leader than `leader` has been known for a moment. A request to `leader` that is still open
+    /// then would wait for its timeout, if that node is frozen or cut off.
+    pub(super) async fn superseded(&self, leader: &Leader) {
+        let is_later =
+            |known: &Option<Leader>| known.as_ref().is_some_and(|known| known.token.term > leader.token.term);
+        // `self` keeps the channel open.
+        let _ = self.subscribe().wait_for(is_later).await;
+        tokio::time::sleep(FAREWELL).await;
+    }
+
+    /// Runs a request to `leader`, and gives it up when that leader is [superseded](Self::superseded).
+    pub(super) async fn ask<T>(
+        &self,
+        leader: &Leader,
+        request: impl Future<Output = Result<T, ClientError>>,
+    ) -> Result<T, ClientError> {
+        tokio::select! {
+            response = request => response,
+            () = self.superseded(leader) => Err(ClientError::Unavailable("no answer, and another node leads now".into())),
+        }
+    }
+
     /// Reports that the current leader does not act as one. This wakes up [`Route::doubted`].
     pub(super) fn doubt(&self) {
         self.doubt.notify_one();
@@ -161,6 +187,20 @@ mod tests {
         assert_eq!(route.current(), Some(leader(5, 1, "http://one")));
         assert_eq!(route.offer(leader(6, 2, "http://two")), Ok(Change::Leader));
         assert_eq!(route.current(), Some(leader(6, 2, "http://two")));
+    }
+
+    #[tokio::test]
+    async fn a_request_is_given_up_only_for_a_later_leader() {
+        let (route, asked) = (Route::new(), leader(5, 1, "http://one"));
+        route.offer(leader(5, 1, "http://one:81")).unwrap();
+        let slow = async {
+            tokio::time::sleep(FAREWELL * 2).await;
+            Ok(())
+        };
+        assert!(route.ask(&asked, slow).await.is_ok());
+        route.offer(leader(6, 2, "http://two")).unwrap();
+        let frozen = std::future::pending::<Result<(), _>>();
+        assert!(matches!(route.ask(&asked, frozen).await, Err(ClientError::Unavailable(_))));
     }
 
     #[test]

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use axum::{
     Router,
+    body::{Body, HttpBody as _},
     extract::{Request, State},
     http::{HeaderName, HeaderValue, StatusCode, header},
     response::{IntoResponse as _, Response},
@@ -14,6 +15,7 @@ use symphony_adapters::http::{
     target::{TargetError, target},
 };
 use symphony_config as config;
+use symphony_model::records::Leader;
 
 use super::{leader_api::no_leader, route::Route};
 
@@ -48,12 +50,28 @@ async fn lead(State(traffic): State<Traffic>, request: Request) -> Result<Respon
     match traffic.way {
         config::RouteMode::Redirect => Ok(redirect(&target(&leader.url, request.uri()).map_err(not_understood)?)),
         config::RouteMode::Proxy => {
-            let answer = traffic.proxy.forward(&leader.url, request).await;
+            let answer = forward(&traffic, leader, request).await;
             if matches!(&answer, Ok(response) if response.status() == StatusCode::MISDIRECTED_REQUEST) {
                 traffic.route.doubt();
             }
             answer.map_err(|error| not_forwarded(&traffic.route, error))
         }
+    }
+}
+
+/// Forwards a request to `leader`. If a later leader is known before the response begins, that one gets the request,
+/// unless repeating it could do harm.
+async fn forward(traffic: &Traffic, mut leader: Leader, request: Request) -> Result<Response, ProxyError> {
+    let (head, mut body) = request.into_parts();
+    let is_repeatable = head.method.is_safe() && body.is_end_stream();
+    loop {
+        let request = Request::from_parts(head.clone(), std::mem::replace(&mut body, Body::empty()));
+        tokio::select! {
+            answer = traffic.proxy.forward(&leader.url, request) => return answer,
+            () = traffic.route.superseded(&leader) => {}
+        }
+        let next = traffic.route.current().filter(|_| is_repeatable);
+        leader = next.ok_or_else(|| ProxyError::Unreachable("no answer, and another node leads now".into()))?;
     }
 }
 

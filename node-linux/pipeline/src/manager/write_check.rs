@@ -37,9 +37,9 @@ impl WriteCheck {
 
     /// Returns whether the node still leads this term and is ready.
     pub(super) async fn is_ready(&self, leader: &Leader) -> bool {
-        let info = self.client.leader(&leader.url).await;
+        let info = self.route.ask(leader, self.client.leader(&leader.url)).await;
         matches!(info, Ok(Some(info)) if info.term == leader.token.term)
-            && self.client.readiness(&leader.url).await.is_ok()
+            && self.route.ask(leader, self.client.readiness(&leader.url)).await.is_ok()
     }
 
     /// Returns whether the database commits a transaction that locks the fence. The readiness of a leader lags behind

@@ -103,7 +103,7 @@ impl Uploader {
             let leader = routes.wait_for(Option::is_some).await.map(|leader| leader.clone());
             let Ok(Some(leader)) = leader else { return };
             routes.mark_unchanged();
-            match self.client.readiness(&leader.url).await {
+            match self.route.ask(&leader, self.client.readiness(&leader.url)).await {
                 Ok(()) => {
                     self.leader_health.up();
                     return;
@@ -194,8 +194,9 @@ impl Uploader {
                 return Response::None(Uploaded::Nothing);
             };
             routes.mark_unchanged();
+            let posted = self.client.store_items(&leader.url, leader.token.term, &request);
             let response = tokio::select! {
-                response = self.client.store_items(&leader.url, leader.token.term, &request) => response,
+                response = self.route.ask(&leader, posted) => response,
                 () = self.drained(shutdown) => return Response::None(Uploaded::Stopped),
             };
             match response.and_then(|response| results_of(entries, response.results)) {

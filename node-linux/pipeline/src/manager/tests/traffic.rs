@@ -109,3 +109,19 @@ async fn answers_that_do_not_end_keep_nobody_from_the_leader() {
     drop(clients);
     running.stop().await;
 }
+
+#[tokio::test]
+async fn a_request_that_waits_for_a_frozen_leader_is_repeated_with_its_successor_only_if_it_is_safe() {
+    let running = RunningManager::start(With { route: config::RouteMode::Proxy, ..With::default() }).await;
+    let frozen = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+    running.announce(&json!({"term": 1, "node": 1, "url": format!("http://{}", frozen.local_addr().unwrap())})).await;
+    let url = format!("{}/app/x", running.url);
+    let (read, write) = (tokio::spawn(browser().get(&url).send()), tokio::spawn(browser().post(&url).send()));
+    let _connections = (frozen.accept().await.unwrap(), frozen.accept().await.unwrap());
+    let successor = StandIn::start(2, []).await;
+    running.announce(&json!({"term": 2, "node": 2, "url": successor.url})).await;
+    // The successor has no such page.
+    assert_eq!(read.await.unwrap().unwrap().status(), 404);
+    assert_eq!(write.await.unwrap().unwrap().status(), 502);
+    running.stop().await;
+}

@@ -36,7 +36,7 @@ const REPORTS_MAX: usize = 1;
 /// The fence: the latest leader that may write.
 #[async_trait]
 pub(super) trait Fence: Send + Sync + 'static {
-    /// See [`Database::promote_with_mail`].
+    /// See [`Database::take_over`].
     async fn promote(&self, leader: &Leader) -> Result<(), DatabaseError>;
     /// See [`Database::leader`].
     async fn leader(&self) -> Result<Option<Leader>, DatabaseError>;
@@ -45,7 +45,7 @@ pub(super) trait Fence: Send + Sync + 'static {
 #[async_trait]
 impl Fence for Database {
     async fn promote(&self, leader: &Leader) -> Result<(), DatabaseError> {
-        self.promote_with_mail(leader, wording::new_leader(leader)).await
+        self.take_over(leader, wording::new_leader(leader)).await
     }
 
     async fn leader(&self) -> Result<Option<Leader>, DatabaseError> {
