@@ -82,8 +82,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-// The room for members, and for the shared value in bytes. Leave one spare place if members will change. Other numbers need
-// another build of the library, which comes with its own header: `SY_MEMBERS_MAX=3 SY_VALUE_MAX=8 ./package`.
+// The room for members, and for the shared value in bytes. Other numbers need another build of the library,
+// which comes with its own header: `SY_MEMBERS_MAX=3 SY_VALUE_MAX=8 ./package`.
 #define SY_MEMBERS_MAX 5
 #define SY_VALUE_MAX 384
 
@@ -93,23 +93,30 @@
 // Stands for "no node" where an id is an int32_t.
 #define SY_NOBODY -1
 
+// A flag of sy_options: a lease stays exclusive until it ends or your program releases it, whatever commands the node gets.
+//
+// Begin your work at SY_EVENT_LEASE_ACQUIRED. At SY_EVENT_RELEASE_REQUESTED, stop it, and then call sy_release_lease().
+// Keep polling meanwhile, because heartbeats renew the lease. The work must have stopped when sy_held_lease_us() reaches
+// 0. While a voter lacks this flag, a new leader's lease begins one election timeout late.
+#define SY_EXCLUSIVE_LEASES 1
+
 // The longest datagram, in bytes. Heartbeats and votes have fewer than 100.
 #define SY_DATAGRAM_MAX ((96 + (4 * SY_MEMBERS_MAX)) + SY_VALUE_MAX)
 
 // The longest state, in bytes. Only the used part of the shared value is saved.
 #define SY_STATE_MAX ((96 + (24 * SY_MEMBERS_MAX)) + SY_VALUE_MAX)
 
-// The most alarms that a node can have at once.
+// The most alarms that an sy_status lists.
 #define SY_ALARMS_MAX (3 * SY_MEMBERS_MAX)
 
 // The private bytes of an sy_node.
 #define SY_NODE_SIZE (8 * ((56 + (30 * SY_MEMBERS_MAX)) + (SY_VALUE_MAX / 8)))
 
-// The first number of the release that last changed this header.
+// The first number of this header's version.
 #define SY_VERSION_MAJOR 0
 
-// The second number of that release.
-#define SY_VERSION_MINOR 2
+// The second number. It rises with every addition.
+#define SY_VERSION_MINOR 3
 
 // Both numbers in one. A program works with a library of this version, and with every later one.
 #define SY_VERSION ((SY_VERSION_MAJOR * 1000) + SY_VERSION_MINOR)
@@ -146,6 +153,9 @@ typedef enum {
     // There is a problem that needs a person.
     // See `alarm`.
     SY_EVENT_ALARM = 15,
+    // This node wants to hand over, or no longer leads. Stop acting as the leader, then call sy_release_lease().
+    // Only with SY_EXCLUSIVE_LEASES. See sy_held_lease_us() for the time that is left.
+    SY_EVENT_RELEASE_REQUESTED = 16,
 } sy_event_kind;
 
 // What a member does in elections.
@@ -198,6 +208,12 @@ typedef enum {
     SY_ALARM_RETIRED_OTHER_ID = 108,
     // A peer runs release 0.0, and is ignored. Stop all nodes, upgrade them, keep their states, and start all.
     SY_ALARM_PEER_TOO_OLD = 109,
+    // A node of another cluster has the same key, probably from before a recovery. Erase its state, and let it join.
+    SY_ALARM_OTHER_CLUSTER = 110,
+    // This node has no room for the members or the value. Undo the last change, or build a larger library.
+    SY_ALARM_DOCUMENT_TOO_LARGE = 111,
+    // This node was removed from the cluster. Switch it off, or add it again.
+    SY_ALARM_REMOVED = 112,
 } sy_alarm_kind;
 
 // Why a node has its role, or why it makes no progress.
@@ -244,6 +260,8 @@ typedef enum {
     SY_REASON_CLOCK_WENT_BACK = 216,
     // It has retired.
     SY_REASON_RETIRED = 217,
+    // It will hand over when the lease is released.
+    SY_REASON_AWAITS_RELEASE = 218,
 } sy_reason_kind;
 
 // Why a voter refused.
@@ -438,6 +456,15 @@ typedef struct {
     uint64_t salt;
 } sy_config;
 
+// Further settings, for sy_start_with(). All zeros give the behaviour of sy_start().
+typedef struct {
+    // SY_EXCLUSIVE_LEASES, or 0.
+    uint32_t flags;
+    // For a node that joins: the `origin` in the sy_document of the cluster, or 0 for any. Set it after a recovery, so
+    // that the node cannot join the old cluster.
+    uint32_t expected_origin;
+} sy_options;
+
 // A version of the members and the shared value. Compare `term` first, then `number`.
 typedef struct {
     // The term of the leader that wrote it.
@@ -581,6 +608,15 @@ extern "C" {
 // SY_ERROR_LIBRARY_VERSION.
 int32_t sy_start(sy_node *node, size_t node_size, uint64_t now_us, const sy_config *config, const uint8_t *state, size_t state_size);
 
+// Does what sy_start() does, with `options` unless that is NULL.
+int32_t sy_start_with(sy_node *node,
+                      size_t node_size,
+                      uint64_t now_us,
+                      const sy_config *config,
+                      const sy_options *options,
+                      const uint8_t *state,
+                      size_t state_size);
+
 // Fills `output` with the next thing to do. Call it in a loop, and again after any call that changes the node.
 int32_t sy_poll(sy_node *node, uint64_t now_us, sy_output *output);
 
@@ -604,8 +640,13 @@ int32_t sy_sender(const uint8_t *datagram, size_t size);
 // Returns how much longer this node is certain to be the only leader, or 0 if it is not.
 //
 // Ask before every action that only the leader may take. Do not remember the answer: any call that changes the node
-// can shorten the lease.
+// can shorten the lease, unless it has SY_EXCLUSIVE_LEASES.
 uint64_t sy_lease_us(const sy_node *node, uint64_t now_us);
+
+// Returns how much longer no other node can have a lease, or 0 if your program holds none. Only with SY_EXCLUSIVE_LEASES.
+//
+// Unlike sy_lease_us(), it lasts when the node no longer leads. Use that time to stop, but not for new work.
+uint64_t sy_held_lease_us(const sy_node *node, uint64_t now_us);
 
 // Stops a node, and erases the keys in its memory. To hand the leadership over first, see sy_pause().
 void sy_stop(sy_node *node);
@@ -621,6 +662,14 @@ int32_t sy_pause(sy_node *node, uint64_t now_us);
 
 // Lets a paused node lead again.
 int32_t sy_resume(sy_node *node, uint64_t now_us);
+
+// Tells a node with SY_EXCLUSIVE_LEASES that your program no longer uses its lease, so that it can hand over.
+//
+// SY_EVENT_LEASE_LOST follows. If the node keeps the leadership, SY_EVENT_LEASE_ACQUIRED begins a new lease.
+int32_t sy_release_lease(sy_node *node, uint64_t now_us);
+
+// Lets the node lead only if no other can, or ends that. Use it while a device is unhealthy, but better than no leader.
+int32_t sy_set_reluctant(sy_node *node, uint64_t now_us, bool is_reluctant);
 
 // Enters `term` if it is later than the node's own. Use it if a device remembers the term of its leader, and all nodes
 // were replaced.
@@ -660,6 +709,10 @@ int32_t sy_change(sy_node *node, uint64_t now_us, const sy_member *member, const
 //
 // Errors: SY_ERROR_RECOVER_*, SY_ERROR_STATE_*.
 int32_t sy_recover(uint8_t *state, size_t capacity, size_t *size, const uint8_t *value, size_t value_size);
+
+// Does what sy_recover() does, and continues above `term`. Pass the highest term of an earlier recovery that this survivor
+// has missed: otherwise both would have the same terms.
+int32_t sy_recover_above(uint8_t *state, size_t capacity, size_t *size, const uint8_t *value, size_t value_size, uint64_t term);
 
 // Fills `document` with the members and the shared value. The latest change may not be committed yet.
 //

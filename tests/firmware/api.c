@@ -15,6 +15,7 @@ static sy_version committed;
 static sy_alarm alarm;
 static uint64_t now;
 static bool is_flash_broken;
+static int asked_to_release;
 
 static sy_config config(uint16_t id) {
     return (sy_config){
@@ -48,6 +49,8 @@ static void run(void) {
                     assert(sy_sender(out.data, out.size) == id);
                 } else if (out.event.kind == SY_EVENT_COMMITTED) {
                     committed = out.event.version;
+                } else if (out.event.kind == SY_EVENT_RELEASE_REQUESTED) {
+                    asked_to_release = id;
                 } else if (out.event.kind == SY_EVENT_ALARM && id == 3) {
                     alarm = out.event.alarm;
                 }
@@ -133,6 +136,30 @@ static void commands_move_the_leadership(void) {
     assert(sy_raise_term(&nodes[second], now, 500) == SY_OK && leader() == second && status(3).term > 500);
 }
 
+static int32_t start_with(sy_config with, sy_options options) {
+    return sy_start_with(&nodes[with.id], sizeof(sy_node), now, &with, &options, saved[with.id].data, saved[with.id].size);
+}
+
+static void an_exclusive_lease_lasts_until_its_release(void) {
+    assert(start_with(config(1), (sy_options){.flags = 2}) == SY_ERROR_ARGUMENT);
+    EACH(id) assert(start_with(config(id), (sy_options){.flags = SY_EXCLUSIVE_LEASES}) == SY_OK);
+    int first = leader(), second = 3 - first;
+    assert(asked_to_release == 0 && sy_set_reluctant(&nodes[first], now, true) == SY_OK);
+    assert(leader() == first && asked_to_release == first && status(first).change.kind == SY_REASON_AWAITS_RELEASE);
+    assert(sy_held_lease_us(&nodes[first], now) > 0 && sy_held_lease_us(&nodes[second], now) == 0);
+    assert(sy_release_lease(&nodes[first], now) == SY_OK && leader() == second);
+}
+
+static void a_joiner_refuses_another_origin(void) {
+    assert(start_with(config(4), (sy_options){.expected_origin = document(1).origin + 1}) == SY_OK);
+    for (int attempt = 0; attempt < 2; attempt++) {
+        sy_node *node = &nodes[leader()];
+        sy_change(node, now, &(sy_member){.id = 4}, NULL, 0, NULL);
+        run();
+    }
+    assert(status(4).leader == SY_NOBODY && status(4).alarms[0].kind == SY_ALARM_MEMBERS_DIFFER);
+}
+
 static void a_failed_write_is_repeated(void) {
     is_flash_broken = true;
     EACH(id) assert(start(config(id)) == SY_OK);
@@ -184,6 +211,12 @@ static void a_survivor_is_recovered(void) {
     assert(sy_recover(saved[1].data, SY_STATE_MAX, &size, NULL, 0) == SY_OK);
     saved[1].size = (uint16_t)size;
     assert(start(config(1)) == SY_OK && leader() == 1 && document(1).origin != origin);
+    uint64_t term = status(1).term;
+    sy_stop(&nodes[1]);
+    size = saved[2].size;
+    assert(sy_recover_above(saved[2].data, SY_STATE_MAX, &size, NULL, 0, term) == SY_OK);
+    saved[2].size = (uint16_t)size;
+    assert(start(config(2)) == SY_OK && leader() == 2 && status(2).term > term);
 }
 
 int main(void) {
@@ -192,6 +225,8 @@ int main(void) {
         a_later_state_is_told_from_a_damaged_one,
         the_status_explains_an_election,
         commands_move_the_leadership,
+        an_exclusive_lease_lasts_until_its_release,
+        a_joiner_refuses_another_origin,
         a_failed_write_is_repeated,
         keys_change_without_a_refused_datagram,
         members_and_value_change,

@@ -22,6 +22,9 @@ pub enum sy_event_kind {
     /// There is a problem that needs a person.
     /// See `alarm`.
     SY_EVENT_ALARM = 15,
+    /// This node wants to hand over, or no longer leads. Stop acting as the leader, then call sy_release_lease().
+    /// Only with SY_EXCLUSIVE_LEASES. See sy_held_lease_us() for the time that is left.
+    SY_EVENT_RELEASE_REQUESTED = 16,
 }
 
 /// What a node does at present.
@@ -60,6 +63,12 @@ pub enum sy_alarm_kind {
     SY_ALARM_RETIRED_OTHER_ID = 108,
     /// A peer runs release 0.0, and is ignored. Stop all nodes, upgrade them, keep their states, and start all.
     SY_ALARM_PEER_TOO_OLD = 109,
+    /// A node of another cluster has the same key, probably from before a recovery. Erase its state, and let it join.
+    SY_ALARM_OTHER_CLUSTER = 110,
+    /// This node has no room for the members or the value. Undo the last change, or build a larger library.
+    SY_ALARM_DOCUMENT_TOO_LARGE = 111,
+    /// This node was removed from the cluster. Switch it off, or add it again.
+    SY_ALARM_REMOVED = 112,
 }
 
 /// Why a node has its role, or why it makes no progress.
@@ -107,6 +116,8 @@ pub enum sy_reason_kind {
     SY_REASON_CLOCK_WENT_BACK = 216,
     /// It has retired.
     SY_REASON_RETIRED = 217,
+    /// It will hand over when the lease is released.
+    SY_REASON_AWAITS_RELEASE = 218,
 }
 
 /// Why a voter refused.

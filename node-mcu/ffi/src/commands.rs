@@ -39,6 +39,20 @@ pub extern "C" fn sy_resume(node: Option<&mut sy_node>, now_us: u64) -> i32 {
     command(node, now_us, Command::Resume)
 }
 
+/// Tells a node with SY_EXCLUSIVE_LEASES that your program no longer uses its lease, so that it can hand over.
+///
+/// SY_EVENT_LEASE_LOST follows. If the node keeps the leadership, SY_EVENT_LEASE_ACQUIRED begins a new lease.
+#[unsafe(no_mangle)]
+pub extern "C" fn sy_release_lease(node: Option<&mut sy_node>, now_us: u64) -> i32 {
+    command(node, now_us, Command::ReleaseLease)
+}
+
+/// Lets the node lead only if no other can, or ends that. Use it while a device is unhealthy, but better than no leader.
+#[unsafe(no_mangle)]
+pub extern "C" fn sy_set_reluctant(node: Option<&mut sy_node>, now_us: u64, is_reluctant: bool) -> i32 {
+    command(node, now_us, Command::SetReluctant(is_reluctant))
+}
+
 /// Enters `term` if it is later than the node's own. Use it if a device remembers the term of its leader, and all nodes
 /// were replaced.
 #[unsafe(no_mangle)]
@@ -116,6 +130,21 @@ pub unsafe extern "C" fn sy_recover(
     value: *const u8,
     value_size: usize,
 ) -> i32 {
+    // SAFETY: both functions have the same rules.
+    unsafe { sy_recover_above(state, capacity, size, value, value_size, 0) }
+}
+
+/// Does what sy_recover() does, and continues above `term`. Pass the highest term of an earlier recovery that this survivor
+/// has missed: otherwise both would have the same terms.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn sy_recover_above(
+    state: *mut u8,
+    capacity: usize,
+    size: Option<&mut usize>,
+    value: *const u8,
+    value_size: usize,
+    term: u64,
+) -> i32 {
     code(|| {
         let size = required(size)?;
         // SAFETY: the caller passes that many bytes.
@@ -123,7 +152,8 @@ pub unsafe extern "C" fn sy_recover(
         let mut state = decode_state(required(buffer.get(..*size))?)?;
         let old = state.document().clone();
         // SAFETY: as above.
-        state.recover(if value.is_null() { old.value() } else { unsafe { bytes(value, value_size) }? })?;
+        let value = if value.is_null() { old.value() } else { unsafe { bytes(value, value_size) }? };
+        state.recover_above(value, Term(term))?;
         *size = state.encode(buffer)?.len();
         Ok(())
     })

@@ -33,6 +33,24 @@ pub struct sy_config {
     pub salt: u64,
 }
 
+/// Further settings, for sy_start_with(). All zeros give the behaviour of sy_start().
+#[repr(C)]
+#[derive(Clone, Copy, Default)]
+pub struct sy_options {
+    /// SY_EXCLUSIVE_LEASES, or 0.
+    pub flags: u32,
+    /// For a node that joins: the `origin` in the sy_document of the cluster, or 0 for any. Set it after a recovery, so
+    /// that the node cannot join the old cluster.
+    pub expected_origin: u32,
+}
+
+/// A flag of sy_options: a lease stays exclusive until it ends or your program releases it, whatever commands the node gets.
+///
+/// Begin your work at SY_EVENT_LEASE_ACQUIRED. At SY_EVENT_RELEASE_REQUESTED, stop it, and then call sy_release_lease().
+/// Keep polling meanwhile, because heartbeats renew the lease. The work must have stopped when sy_held_lease_us() reaches
+/// 0. While a voter lacks this flag, a new leader's lease begins one election timeout late.
+pub const SY_EXCLUSIVE_LEASES: u32 = 1;
+
 /// A member of the cluster.
 #[repr(C)]
 #[derive(Clone, Copy, Default)]
@@ -109,6 +127,17 @@ impl sy_config {
         };
         let build = if self.joins { Config::join } else { Config::new };
         Ok(build(ClusterId(self.cluster), NodeId(self.id), members, timing, self.keys.check()?, self.seed)?)
+    }
+}
+
+impl sy_options {
+    pub(crate) fn apply(self, config: Config) -> Result<Config, Error> {
+        let config = config.expecting_origin(self.expected_origin);
+        match self.flags {
+            0 => Ok(config),
+            SY_EXCLUSIVE_LEASES => Ok(config.with_exclusive_leases()),
+            _ => Err(SY_ERROR_ARGUMENT.into()),
+        }
     }
 }
 

@@ -7,7 +7,7 @@ use symphony_raft::{Duration, Instant, Output, secure::Envelope};
 use crate::{
     Error, bytes, bytes_mut, code,
     codes::sy_error::*,
-    config::sy_config,
+    config::{sy_config, sy_options},
     id_or_nobody,
     output::{sy_output, sy_output_kind::*},
     required,
@@ -38,6 +38,21 @@ pub unsafe extern "C" fn sy_start(
     state: *const u8,
     state_size: usize,
 ) -> i32 {
+    // SAFETY: both functions have the same rules.
+    unsafe { sy_start_with(node, node_size, now_us, config, None, state, state_size) }
+}
+
+/// Does what sy_start() does, with `options` unless that is NULL.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn sy_start_with(
+    node: *mut sy_node,
+    node_size: usize,
+    now_us: u64,
+    config: *const sy_config,
+    options: Option<&sy_options>,
+    state: *const u8,
+    state_size: usize,
+) -> i32 {
     code(|| {
         if node_size != size_of::<sy_node>() {
             return Err(SY_ERROR_NODE_SIZE.into());
@@ -53,7 +68,7 @@ pub unsafe extern "C" fn sy_start(
             // SAFETY: the caller passes that many bytes.
             _ => decode_state(unsafe { bytes(state, state_size) }?)?,
         };
-        let config = config.check()?;
+        let config = options.copied().unwrap_or_default().apply(config.check()?)?;
         // SAFETY: an `sy_node` has the size and the alignment for a `Running`: see `layout`.
         unsafe {
             (&raw mut (*running).node).write(Node::new(config, state, Instant::from_micros(now_us)));
@@ -144,10 +159,18 @@ pub unsafe extern "C" fn sy_sender(datagram: *const u8, size: usize) -> i32 {
 /// Returns how much longer this node is certain to be the only leader, or 0 if it is not.
 ///
 /// Ask before every action that only the leader may take. Do not remember the answer: any call that changes the node
-/// can shorten the lease.
+/// can shorten the lease, unless it has SY_EXCLUSIVE_LEASES.
 #[unsafe(no_mangle)]
 pub extern "C" fn sy_lease_us(node: Option<&sy_node>, now_us: u64) -> u64 {
     running(node).ok().and_then(|node| node.lease(Instant::from_micros(now_us))).map_or(0, Duration::as_micros)
+}
+
+/// Returns how much longer no other node can have a lease, or 0 if your program holds none. Only with SY_EXCLUSIVE_LEASES.
+///
+/// Unlike sy_lease_us(), it lasts when the node no longer leads. Use that time to stop, but not for new work.
+#[unsafe(no_mangle)]
+pub extern "C" fn sy_held_lease_us(node: Option<&sy_node>, now_us: u64) -> u64 {
+    running(node).ok().and_then(|node| node.held_lease(Instant::from_micros(now_us))).map_or(0, Duration::as_micros)
 }
 
 /// Stops a node, and erases the keys in its memory. To hand the leadership over first, see sy_pause().

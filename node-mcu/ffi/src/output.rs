@@ -88,6 +88,7 @@ impl From<Event> for sy_event {
             Event::DocumentChanged { version } => Self { version: version.into(), ..plain(SY_EVENT_DOCUMENT_CHANGED) },
             Event::Committed { version } => Self { version: version.into(), ..plain(SY_EVENT_COMMITTED) },
             Event::Alarm(alarm) => Self { alarm: alarm.into(), ..plain(SY_EVENT_ALARM) },
+            Event::ReleaseRequested => plain(SY_EVENT_RELEASE_REQUESTED),
             _ => Self::default(),
         }
     }
@@ -115,6 +116,9 @@ impl From<Alarm> for sy_alarm {
             Alarm::PeerRolledBack { peer } => (SY_ALARM_PEER_ROLLED_BACK, Some(peer)),
             Alarm::MembersDiffer { peer } => (SY_ALARM_MEMBERS_DIFFER, Some(peer)),
             Alarm::PeerTooOld { peer } => (SY_ALARM_PEER_TOO_OLD, Some(peer)),
+            Alarm::OtherCluster { node } => (SY_ALARM_OTHER_CLUSTER, Some(node)),
+            Alarm::DocumentTooLarge { peer } => (SY_ALARM_DOCUMENT_TOO_LARGE, Some(peer)),
+            Alarm::Removed => (SY_ALARM_REMOVED, None),
             _ => return Self::default(),
         };
         Self { kind: kind as i32, peer: id_or_nobody(peer) }

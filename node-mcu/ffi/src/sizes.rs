@@ -6,7 +6,7 @@ pub const SY_DATAGRAM_MAX: usize = 96 + 4 * SY_MEMBERS_MAX + SY_VALUE_MAX;
 /// The longest state, in bytes. Only the used part of the shared value is saved.
 pub const SY_STATE_MAX: usize = 96 + 24 * SY_MEMBERS_MAX + SY_VALUE_MAX;
 
-/// The most alarms that a node can have at once.
+/// The most alarms that an sy_status lists.
 pub const SY_ALARMS_MAX: usize = 3 * SY_MEMBERS_MAX;
 
 /// The private bytes of an sy_node.

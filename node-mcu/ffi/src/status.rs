@@ -219,6 +219,7 @@ impl From<(Instant, Reason)> for sy_reason {
             Reason::MembersChanged { from } => new(SY_REASON_MEMBERS_CHANGED, Some(from), 0),
             Reason::ClockWentBack => new(SY_REASON_CLOCK_WENT_BACK, None, 0),
             Reason::Retired => new(SY_REASON_RETIRED, None, 0),
+            Reason::AwaitsRelease => new(SY_REASON_AWAITS_RELEASE, None, 0),
             _ => Self::default(),
         }
     }
