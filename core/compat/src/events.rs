@@ -12,12 +12,12 @@ pub(crate) struct Reported<const PEERS_MAX: usize> {
     leader: Option<NodeId>,
     has_lease: bool,
     /// Room for the alarms that go on: as many as there can be about this node and about each peer.
-    alarms: ([Option<Alarm>; 2], [[Option<Alarm>; 4]; PEERS_MAX]),
+    alarms: ([Option<Alarm>; 5], [[Option<Alarm>; 4]; PEERS_MAX]),
 }
 
 impl<const PEERS_MAX: usize> Reported<PEERS_MAX> {
     pub(crate) const NOTHING: Self =
-        Self { term: Term(0), leader: None, has_lease: false, alarms: ([None; 2], [[None; 4]; PEERS_MAX]) };
+        Self { term: Term(0), leader: None, has_lease: false, alarms: ([None; 5], [[None; 4]; PEERS_MAX]) };
 
     /// Returns what the program does not know yet. A loss is reported at once. Good news waits until `is_saved`.
     pub(crate) fn news(&self, node: &Node<PEERS_MAX>, now: Instant, is_saved: bool) -> Option<Event> {
