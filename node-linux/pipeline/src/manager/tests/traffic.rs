@@ -113,7 +113,7 @@ async fn answers_that_do_not_end_keep_nobody_from_the_leader() {
 #[tokio::test]
 async fn a_request_that_waits_for_a_frozen_leader_is_repeated_with_its_successor_only_if_it_is_safe() {
     let running = RunningManager::start(With { route: config::RouteMode::Proxy, ..With::default() }).await;
-    let frozen = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let frozen = TcpListener::bind("127.0.0.1:0").await.unwrap();
     running.announce(&json!({"term": 1, "node": 1, "url": format!("http://{}", frozen.local_addr().unwrap())})).await;
     let url = format!("{}/app/x", running.url);
     let (read, write) = (tokio::spawn(browser().get(&url).send()), tokio::spawn(browser().post(&url).send()));
