@@ -7,9 +7,10 @@ use tokio::{
     net::{UdpSocket, lookup_host},
     sync::watch,
     task::JoinSet,
+    time::Instant,
 };
 
-use crate::task;
+use crate::{dual_stack, task};
 
 /// The current addresses of the members.
 pub type AddressBook = BTreeMap<NodeId, SocketAddr>;
@@ -23,12 +24,15 @@ const LOOKUP_INTERVAL_UNKNOWN: Duration = Duration::from_millis(500);
 /// Longest look-up of one name.
 const LOOKUP_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Opens a socket at `listen`; port 0 takes a free one.
+/// Time between two log lines about one name.
+const LOG_INTERVAL: Duration = Duration::from_secs(60);
+
+/// Opens a socket at `listen`; port 0 takes a free one. A socket at `[::]` takes IPv4 too.
 ///
 /// # Errors
 /// The address is in use, or does not belong to this machine.
 pub async fn bind(listen: SocketAddr) -> io::Result<UdpSocket> {
-    UdpSocket::bind(listen).await
+    dual_stack::bind_udp(listen).await
 }
 
 /// The members' names: `host:port` of their sockets.
@@ -36,19 +40,61 @@ pub type Names = BTreeMap<NodeId, String>;
 
 /// Looks up the members' names again and again, in a task of its own, so a slow name server delays no heartbeat. The
 /// task ends when the receiver is dropped.
+///
+/// Takes the first address of each name, which may be of another family than the socket. For names with both IPv4 and
+/// IPv6 addresses, use [`crate::driver::Driver::start_with_names`].
 pub fn resolve(names: Names) -> watch::Receiver<AddressBook> {
     resolve_changing(watch::channel(names).1)
 }
 
 /// Like [`resolve`], for names that change.
-pub fn resolve_changing(mut all_names: watch::Receiver<Names>) -> watch::Receiver<AddressBook> {
-    let (sender, receiver) = watch::channel(AddressBook::new());
+pub fn resolve_changing(all_names: watch::Receiver<Names>) -> watch::Receiver<AddressBook> {
+    follow(all_names, |addresses| addresses.first().copied().ok_or_else(|| "it has no address".to_owned()))
+}
+
+/// The first IPv4 and the first IPv6 address of a member.
+pub(crate) type Candidates = [Option<SocketAddr>; 2];
+
+/// Like [`resolve_changing`], for the addresses that a socket at `own` can send to.
+pub(crate) fn resolve_for(
+    own: SocketAddr,
+    all_names: watch::Receiver<Names>,
+) -> watch::Receiver<BTreeMap<NodeId, Candidates>> {
+    follow(all_names, move |addresses| candidates(own, addresses))
+}
+
+fn candidates(own: SocketAddr, addresses: &[SocketAddr]) -> Result<Candidates, String> {
+    let own = dual_stack::canonical(own);
+    let first = |is_ipv4| {
+        let address = addresses.iter().copied().map(dual_stack::canonical).find(|found| found.is_ipv4() == is_ipv4);
+        address.filter(|_| dual_stack::is_dual(own) || own.is_ipv4() == is_ipv4)
+    };
+    match [first(true), first(false)] {
+        [None, None] => Err(format!(
+            "it has no {} address, and this node listens on {own}; give the member such an address, or listen on \
+             [::]:{}, which takes IPv4 and IPv6",
+            if own.is_ipv4() { "IPv4" } else { "IPv6" },
+            own.port()
+        )),
+        found => Ok(found),
+    }
+}
+
+/// Keeps what `choose` makes of the addresses of each name up to date.
+fn follow<T: Copy + PartialEq + Send + Sync + 'static>(
+    mut all_names: watch::Receiver<Names>,
+    choose: impl Fn(&[SocketAddr]) -> Result<T, String> + Copy + Send + 'static,
+) -> watch::Receiver<BTreeMap<NodeId, T>> {
+    let (sender, receiver) = watch::channel(BTreeMap::new());
     task::spawn(async move {
         loop {
             let names = all_names.borrow_and_update().clone();
             sender.send_modify(|book| book.retain(|id, _| names.contains_key(id)));
             // One task for each name, so that the name of a dead member does not delay a new one.
-            let _lookups: JoinSet<()> = names.into_iter().map(|(id, name)| look_up(id, name, sender.clone())).collect();
+            let mut lookups = JoinSet::new();
+            for (id, name) in names {
+                lookups.spawn(look_up(id, name, sender.clone(), choose));
+            }
             tokio::select! {
                 () = sender.closed() => return,
                 Ok(()) = all_names.changed() => {}
@@ -59,18 +105,32 @@ pub fn resolve_changing(mut all_names: watch::Receiver<Names>) -> watch::Receive
 }
 
 /// Keeps the address of one member up to date. The last address stays while the name is unknown.
-async fn look_up(id: NodeId, name: String, book: watch::Sender<AddressBook>) {
+async fn look_up<T: Copy + PartialEq>(
+    id: NodeId,
+    name: String,
+    book: watch::Sender<BTreeMap<NodeId, T>>,
+    choose: impl Fn(&[SocketAddr]) -> Result<T, String>,
+) {
+    let (mut warned_at, mut is_missed) = (None::<Instant>, false);
     loop {
-        let mut interval = LOOKUP_INTERVAL_UNKNOWN;
-        match tokio::time::timeout(LOOKUP_TIMEOUT, lookup_host(&name)).await {
-            Ok(Ok(mut addresses)) => {
-                if let Some(address) = addresses.next() {
-                    book.send_if_modified(|book| book.insert(id, address) != Some(address));
-                    interval = LOOKUP_INTERVAL;
+        let found = match tokio::time::timeout(LOOKUP_TIMEOUT, lookup_host(&name)).await {
+            Ok(Ok(addresses)) => choose(&addresses.collect::<Vec<_>>()),
+            Ok(Err(error)) => Err(format!("its name is unknown: {error}")),
+            Err(_) => Err("the name server does not answer".to_owned()),
+        };
+        let interval = if found.is_ok() { LOOKUP_INTERVAL } else { LOOKUP_INTERVAL_UNKNOWN };
+        match found {
+            Ok(address) => {
+                book.send_if_modified(|book| book.insert(id, address) != Some(address));
+                if std::mem::take(&mut is_missed) {
+                    tracing::info!(member = id.0, name, "found the address of a member");
                 }
             }
-            Ok(Err(error)) => tracing::debug!(member = id.0, name, %error, "name not found"),
-            Err(_) => tracing::debug!(member = id.0, name, "name server silent"),
+            Err(cause) if warned_at.is_none_or(|at| at.elapsed() >= LOG_INTERVAL) => {
+                (warned_at, is_missed) = (Some(Instant::now()), true);
+                tracing::warn!(member = id.0, name, "cannot find the address of a member: {cause}");
+            }
+            Err(_) => {}
         }
         tokio::time::sleep(interval).await;
     }
@@ -79,6 +139,17 @@ async fn look_up(id: NodeId, name: String, book: watch::Sender<AddressBook>) {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_socket_gets_the_addresses_of_its_families() {
+        let [v6, v4, other] = ["[2001:db8::1]:1", "192.0.2.1:1", "192.0.2.2:1"].map(|text| text.parse().unwrap());
+        let of = |own: &str, addresses: &[SocketAddr]| candidates(own.parse().unwrap(), addresses).ok();
+        assert_eq!(of("0.0.0.0:1", &[v6, v4, other]), Some([Some(v4), None]));
+        assert_eq!(of("[::]:1", &[v6, v4, other]), Some([Some(v4), Some(v6)]));
+        assert_eq!(of("[2001:db8::2]:1", &[v4, v6]), Some([None, Some(v6)]));
+        assert_eq!(of("0.0.0.0:1", &[v6]), None);
+        assert_eq!(of("[2001:db8::2]:1", &[v4]), None);
+    }
 
     #[tokio::test]
     async fn names_and_addresses_are_found_and_unknown_ones_do_not_hold_the_others_up() {

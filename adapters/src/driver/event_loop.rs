@@ -1,14 +1,10 @@
 //! The loop of the election's thread: it waits for datagrams, timers, finished writes and requests.
 
-use std::{
-    collections::BTreeMap,
-    net::SocketAddr,
-    time::{Duration, SystemTime},
-};
+use std::time::{Duration, SystemTime};
 
 use symphony_raft::{
-    Change, ChangeError, Command, CommandError, DATAGRAM_SIZE_MAX, DocumentVersion, Event, Instant, Node, NodeId,
-    Output, Reason, Role, Stats, Term, secure::Envelope,
+    Change, ChangeError, Command, CommandError, DATAGRAM_SIZE_MAX, DocumentVersion, Event, Instant, Node, Output,
+    Reason, Role, Stats, Term, secure::Envelope,
 };
 use tokio::{
     net::UdpSocket,
@@ -21,21 +17,19 @@ use super::{
     disk::{Disk, SaveError},
     hold::Holders,
     recording::Parts,
+    routes::{Addresses, Routes},
     tally::Tally,
     tenure::Tenures,
     timer::Timer,
 };
 use crate::{
+    dual_stack,
     lease::{BootTime, Lease},
     store::{State, Store},
-    udp::AddressBook,
 };
 
 /// How many datagrams are read before anything else gets its turn.
 const DATAGRAMS_PER_TURN: usize = 64;
-
-/// How long the source of a datagram serves as the address of its sender.
-const SOURCE_LIFETIME: Duration = Duration::from_secs(10);
 
 /// Whether this node can serve requests, as the program confirms with [`super::Commander::feed_watchdog`].
 #[derive(Clone, Copy)]
@@ -52,10 +46,7 @@ pub(super) struct EventLoop {
     clock: Clock,
     timer: Timer,
     socket: UdpSocket,
-    addresses: watch::Receiver<AddressBook>,
-    /// Where the latest authentic datagram of each node came from, and until when that counts. It stands in for the
-    /// address of a node that was just removed, or that was added while this one was away.
-    sources: BTreeMap<NodeId, (SocketAddr, Instant)>,
+    routes: Routes,
     status: watch::Sender<Status>,
     requests: mpsc::Receiver<Request>,
     disk: Disk,
@@ -85,7 +76,7 @@ impl EventLoop {
         (clock, timer): (Clock, Timer),
         store: Store,
         socket: UdpSocket,
-        addresses: watch::Receiver<AddressBook>,
+        addresses: Addresses,
         status: watch::Sender<Status>,
         requests: mpsc::Receiver<Request>,
     ) -> Self {
@@ -98,8 +89,7 @@ impl EventLoop {
             clock,
             timer,
             socket,
-            addresses,
-            sources: BTreeMap::new(),
+            routes: Routes::new(addresses),
             status,
             requests,
             disk: Disk::new(store),
@@ -155,7 +145,7 @@ impl EventLoop {
         loop {
             match self.node.poll(self.clock.now(), &mut buffer) {
                 Output::Save(state) => self.disk.save(state),
-                Output::Send { to, datagram } => self.send(to, datagram),
+                Output::Send { to, datagram } => self.routes.send(self.clock.now(), &self.socket, to, datagram),
                 Output::Event(Event::Alarm(alarm)) => self.tally.alarm(alarm),
                 Output::Event(Event::Committed { version }) => self.committed = Some(version),
                 Output::Event(event) => {
@@ -211,27 +201,19 @@ impl EventLoop {
         write_at.min(watchdog_at) - self.clock.now()
     }
 
-    /// Sends a datagram, or drops it: the election repeats what matters.
-    fn send(&self, to: NodeId, datagram: &[u8]) {
-        let source = || self.sources.get(&to).filter(|(_, until)| self.clock.now() < *until).map(|(source, _)| *source);
-        if let Some(address) = self.addresses.borrow().get(&to).copied().or_else(source)
-            && let Err(error) = self.socket.try_send_to(datagram, address)
-        {
-            tracing::trace!(%address, %error, "datagram not sent");
-        }
-    }
-
     fn receive(&mut self) {
         // One byte more than any datagram has, so that a longer one is noticed.
         let mut buffer = [0; DATAGRAM_SIZE_MAX + 1];
         for _ in 0..DATAGRAMS_PER_TURN {
             let Ok((length, from)) = self.socket.try_recv_from(&mut buffer) else { return };
-            let now = self.clock.now();
+            let (now, from) = (self.clock.now(), dual_stack::canonical(from));
             let Some(datagram) = buffer.get_mut(..length) else { return };
             let sender = Envelope::read(datagram).ok().map(|envelope| envelope.header.from);
             match self.node.handle_datagram(now, datagram) {
                 Ok(()) => {
-                    self.sources.extend(sender.map(|id| (id, (from, now + SOURCE_LIFETIME.into()))));
+                    if let Some(id) = sender {
+                        self.routes.heard(now, id, from);
+                    }
                     self.tally.accepted();
                 }
                 Err(error) => self.tally.refused(now, error, from),

@@ -1,0 +1,98 @@
+//! Where the datagrams for each node go.
+
+use std::{collections::BTreeMap, io, net::SocketAddr};
+
+use symphony_raft::{Duration, Instant, NodeId};
+use tokio::{net::UdpSocket, sync::watch};
+
+use crate::udp::{AddressBook, Candidates};
+
+/// How long the source of a datagram serves as the address of its sender.
+const SOURCE_LIFETIME: Duration = Duration::from_secs(10);
+
+/// How long a datagram shows which of its sender's addresses works.
+const FAMILY_LIFETIME: Duration = Duration::from_secs(1);
+
+/// Time between two log lines about failed sends to one node.
+const LOG_INTERVAL: Duration = Duration::from_secs(60);
+
+/// The addresses of the members.
+pub(super) enum Addresses {
+    /// The program has chosen one for each.
+    Chosen(watch::Receiver<AddressBook>),
+    /// Each has one for IPv4, one for IPv6, or both.
+    Resolved(watch::Receiver<BTreeMap<NodeId, Candidates>>),
+}
+
+pub(super) struct Routes {
+    addresses: Addresses,
+    /// Where and when the latest authentic datagram of each node came from. It stands in for the address of a node that
+    /// was just removed, or that was added while this one was away.
+    sources: BTreeMap<NodeId, (SocketAddr, Instant)>,
+    /// When a failed send to each node was logged.
+    logged: BTreeMap<NodeId, Instant>,
+}
+
+impl Routes {
+    pub(super) const fn new(addresses: Addresses) -> Self {
+        Self { addresses, sources: BTreeMap::new(), logged: BTreeMap::new() }
+    }
+
+    /// Notes the source of an authentic datagram.
+    pub(super) fn heard(&mut self, now: Instant, id: NodeId, source: SocketAddr) {
+        self.sources.insert(id, (source, now));
+    }
+
+    /// Sends a datagram, or drops it: the election repeats what matters.
+    pub(super) fn send(&mut self, now: Instant, socket: &UdpSocket, to: NodeId, datagram: &[u8]) {
+        let (mut failure, mut is_sent) = (None, false);
+        for address in self.targets(now, to).into_iter().flatten() {
+            match socket.try_send_to(datagram, address) {
+                Ok(_) => is_sent = true,
+                // The socket is new, or its buffer is full for a moment.
+                Err(error) if error.kind() == io::ErrorKind::WouldBlock => {}
+                Err(error) => failure = Some((address, error)),
+            }
+        }
+        if let Some((address, error)) = failure.filter(|_| !is_sent)
+            && self.logged.get(&to).is_none_or(|last| now >= *last + LOG_INTERVAL)
+        {
+            self.logged.insert(to, now);
+            tracing::warn!(
+                member = to.0, %address, %error,
+                "cannot send to a member; check its address, the routes, the firewall, and the address of this socket"
+            );
+        }
+    }
+
+    /// Returns the addresses for the next datagram. A node with two gets it at both, unless it has just been heard over
+    /// one family: it may listen on only one, or the network may carry only one. It drops the duplicate.
+    fn targets(&self, now: Instant, to: NodeId) -> Candidates {
+        let source = |lifetime| self.sources.get(&to).filter(|(_, at)| now < *at + lifetime).map(|(source, _)| *source);
+        let known = match &self.addresses {
+            Addresses::Chosen(book) => book.borrow().get(&to).map(|address| [Some(*address), None]),
+            Addresses::Resolved(book) => book.borrow().get(&to).copied(),
+        };
+        match (known, source(FAMILY_LIFETIME)) {
+            (Some([v4 @ Some(_), v6 @ Some(_)]), Some(heard)) => [if heard.is_ipv4() { v4 } else { v6 }, None],
+            (Some(known), _) => known,
+            (None, _) => [source(SOURCE_LIFETIME), None],
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_member_with_two_addresses_gets_both_until_it_is_heard_and_again_when_it_falls_silent() {
+        let [v4, v6] = ["192.0.2.1:7400", "[2001:db8::1]:7400"].map(|address| address.parse().ok());
+        let (id, start) = (NodeId(2), Instant::from_micros(0));
+        let mut routes = Routes::new(Addresses::Resolved(watch::channel([(id, [v4, v6])].into()).1));
+        assert_eq!(routes.targets(start, id), [v4, v6]);
+        routes.heard(start, id, "[2001:db8::99]:1".parse().unwrap());
+        assert_eq!(routes.targets(start, id), [v6, None]);
+        assert_eq!(routes.targets(start + FAMILY_LIFETIME, id), [v4, v6]);
+    }
+}
