@@ -2,7 +2,7 @@
 //!
 //! The file has one line `send ID KEY`, and a line `receive ID KEY` during a key rotation. ID is a number up to 255,
 //! and KEY is 64 hexadecimal digits. `#` begins a comment. The newer key has the next id; 0 follows 255.
-//! This is format 1. A later format has a line `format NUMBER`.
+//! The file may be UTF-8 or UTF-16, with any line ends. This is format 1. A later format has a line `format NUMBER`.
 //!
 //! The file must belong to the member's user or to root, and only its owner may have access. The group may read a file
 //! of root, because Docker and Kubernetes mount secrets that way for other users (mode 0440).
@@ -19,7 +19,7 @@ use std::{
 };
 
 use sha2::{Digest as _, Sha256};
-use symphony_adapters::secret::{current_user, is_exposed, is_trusted};
+use symphony_adapters::secret::{current_user, is_exposed, is_padding, is_trusted, stray_character, to_utf8};
 use symphony_raft::{Key, KeyRing};
 use thiserror::Error;
 use zeroize::Zeroizing;
@@ -183,9 +183,11 @@ impl KeyFile {
         }
         // Allocate once: a reallocation would leave copies of the keys in memory.
         let size = usize::try_from(metadata.len().min(FILE_SIZE_MAX)).unwrap_or_default();
-        let mut text = Zeroizing::new(String::with_capacity(size.saturating_add(1)));
-        file.take(FILE_SIZE_MAX).read_to_string(&mut text).map_err(&io)?;
-        if let Some(format) = text.lines().filter_map(format_in).find(|format| *format > FORMAT) {
+        let mut bytes = Zeroizing::new(Vec::with_capacity(size.saturating_add(1)));
+        file.take(FILE_SIZE_MAX).read_to_end(&mut bytes).map_err(&io)?;
+        // A comment may have any encoding.
+        let text = Zeroizing::new(String::from_utf8_lossy(&Zeroizing::new(to_utf8(&bytes))).into_owned());
+        if let Some(format) = lines(&text).filter_map(format_in).find(|format| *format > FORMAT) {
             return Err(KeyFileError::LaterFormat { path: path.to_owned(), format });
         }
         let malformed = |(line, reason)| KeyFileError::Malformed { path: path.to_owned(), line, reason };
@@ -195,20 +197,26 @@ impl KeyFile {
     fn parse(text: &str) -> Result<Self, (usize, String)> {
         let (mut send, mut receive): (Option<KeyEntry>, Option<KeyEntry>) = (None, None);
         let mut last = 1;
-        for (number, line) in text.lines().enumerate().filter(|(_, line)| format_in(line) != Some(FORMAT)) {
+        for (number, line) in lines(text).enumerate().filter(|(_, line)| format_in(line) != Some(FORMAT)) {
             let line = line.split('#').next().unwrap_or_default();
-            let mut words = line.split_whitespace();
+            let mut words = line.split(is_padding).filter(|word| !word.is_empty());
+            let explain = |reason: String| {
+                let mut words = line.split(is_padding).filter(|word| !word.is_empty()).zip(1..);
+                let cause = words.find_map(|(word, place): (_, usize)| Some((place, stray_character(word)?)));
+                let cause = cause.map(|(place, cause)| format!("; in word {place}, {cause}"));
+                (number + 1, reason + &cause.unwrap_or_default())
+            };
             let Some(word) = words.next() else { continue };
             last = number + 1;
             let (slot, other) = match word {
                 "send" => (&mut send, &receive),
                 "receive" => (&mut receive, &send),
-                _ => return Err((last, "expected `send` or `receive`".into())),
+                _ => return Err(explain("expected `send` or `receive`".into())),
             };
             if slot.is_some() {
                 return Err((last, format!("a second key to {word} with")));
             }
-            let entry = KeyEntry::parse(words.next(), words.next()).map_err(|reason| (last, reason))?;
+            let entry = KeyEntry::parse(words.next(), words.next()).map_err(explain)?;
             if words.next().is_some() {
                 return Err((last, "expected nothing after the key".into()));
             }
@@ -257,7 +265,13 @@ impl KeyEntry {
         const DIGITS: &str = "expected 64 hexadecimal digits";
         let id = id.and_then(|id| id.parse().ok()).ok_or("expected the key's number, up to 255")?;
         let mut bytes = Zeroizing::new([0; 32]);
-        hex::decode_to_slice(secret.ok_or(DIGITS)?, &mut *bytes).map_err(|_| DIGITS)?;
+        let secret = secret.ok_or(DIGITS)?;
+        hex::decode_to_slice(secret, &mut *bytes).map_err(|_| {
+            match secret.chars().position(|digit| !digit.is_ascii_hexdigit()) {
+                Some(place) => format!("{DIGITS}, but character {} is none", place + 1),
+                None => format!("{DIGITS}, found {}", secret.len()),
+            }
+        })?;
         if bytes.iter().all(|byte| Some(byte) == bytes.first()) {
             return Err("a key of equal bytes is no secret".into());
         }
@@ -305,6 +319,11 @@ impl fmt::Debug for KeyEntry {
     }
 }
 
+/// Splits a text at the line ends of any system.
+fn lines(text: &str) -> impl Iterator<Item = &str> {
+    text.lines().flat_map(|line| line.split('\r'))
+}
+
 /// Returns the number in a line `format NUMBER`.
 fn format_in(line: &str) -> Option<u64> {
     line.split('#').next()?.trim().strip_prefix("format")?.trim().parse().ok()
@@ -334,6 +353,7 @@ mod tests {
             ("send 1\n".into(), 1, "expected 64 hexadecimal digits"),
             (format!("send 1 {}\n", &ONE[2..]), 1, "expected 64 hexadecimal digits"),
             (format!("send 1 {}x\n", &ONE[1..]), 1, "expected 64 hexadecimal digits"),
+            (format!("\"send 1 {ONE}\"\n"), 1, "expected `send` or `receive`; in word 1, character 1 is a quotation"),
             (format!("send 1 {ONE} {TWO}\n"), 1, "expected nothing after the key"),
             (format!("send 1 {}\n", "07".repeat(32)), 1, "a key of equal bytes is no secret"),
         ] {
