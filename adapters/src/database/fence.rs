@@ -10,6 +10,9 @@ use super::{
     write::{RESOURCE, Write, fenced},
 };
 
+/// Terms from here on come from a recovery that took its term from the date, in microseconds since 1970.
+const DATED_TERM_MIN: Term = Term(1_000_000_000_000_000);
+
 pub(super) async fn promote(database: &Database, leader: &Leader, mail: MailText) -> Result<(), DatabaseError> {
     let term = value::integer(leader.token.term)?;
     let now_ms = database.dialect.now_ms;
@@ -61,7 +64,9 @@ impl Owner {
     /// Returns whether a leader with another digest may take the database over.
     fn yields_to(&self, name: &str, term: Term) -> bool {
         let has_name = self.cluster.rsplit_once('/').is_some_and(|(own, _)| own == name);
-        self.cluster == name || has_name && term.recoveries() > self.term.recoveries()
+        // Two dated recoveries may fall into the same billion. No elections make up for the time between them.
+        let is_later = term.recoveries() > self.term.recoveries() || self.term >= DATED_TERM_MIN && term > self.term;
+        self.cluster == name || has_name && is_later
     }
 }
 

@@ -62,8 +62,8 @@ impl Tally {
         set(gauge!("symphony_leader", "node" => self.node.clone()), status.is_leader());
         set(gauge!("symphony_state_unsaved", "node" => self.node.clone()), status.store_error.is_some());
         set(gauge!(RECORD_UNSAVED, "node" => self.node.clone()), status.store_error.is_some());
-        gauge!("symphony_term", "node" => self.node.clone())
-            .set(f64::from(u32::try_from(status.term).unwrap_or(u32::MAX)));
+        // Exact below 2^53, where a recovery keeps the terms.
+        gauge!("symphony_term", "node" => self.node.clone()).set(status.term as f64);
         for kind in ALARM_KINDS {
             let stands = status.alarms.iter().any(|alarm| alarm_kind(*alarm) == kind);
             set(gauge!("symphony_alarm", "node" => self.node.clone(), "kind" => kind), stands);

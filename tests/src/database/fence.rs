@@ -79,6 +79,12 @@ async fn a_database_is_of_one_cluster(url: String) {
     cluster("north", 3).promote(&leader(RECOVERED, 1)).await.unwrap();
     assert_owner(cluster("north", 4).promote(&leader(RECOVERED + 1, 2)).await, "north/00000003");
     assert_owner(north.promote(&leader(7, 2)).await, "north/00000003");
+
+    // Recoveries that take their terms from the date may be only a second apart.
+    let (dated, a_second_later) = (1_800_000_000_000_001, 1_800_000_001_000_001);
+    cluster("north", 5).promote(&leader(dated, 1)).await.unwrap();
+    cluster("north", 6).promote(&leader(a_second_later, 2)).await.unwrap();
+    assert_owner(cluster("north", 5).promote(&leader(dated + 1, 1)).await, "north/00000006");
 }
 
 async fn a_stale_token_writes_nothing(url: String) {
