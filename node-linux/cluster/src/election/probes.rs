@@ -2,8 +2,6 @@
 //!
 //! They answer GET, HEAD and OPTIONS, which is what HAProxy sends by default.
 
-use std::time::Duration;
-
 use axum::{
     Json, Router,
     extract::{Query, State},
@@ -11,38 +9,53 @@ use axum::{
     response::{IntoResponse as _, Response},
     routing::get,
 };
-use serde::Deserialize;
-use symphony_adapters::{
-    driver::Status,
-    http::Problem,
-    lease::{BootTime, Lease},
-};
+use symphony_adapters::{driver::Status, http::Problem, lease::Lease};
 use symphony_model::api::LeaderInfo;
 use symphony_service::openapi::Operation;
 use tokio::sync::watch;
 
-/// `?for=3s`: how long the node must have led. In that time, the previous leader's host gives up a floating address.
-#[derive(Debug, Deserialize, schemars::JsonSchema)]
-pub struct Tenure {
-    /// How long the node must have led, such as `3s`.
-    #[schemars(with = "String")]
-    #[serde(default, rename = "for", with = "symphony_config::duration")]
-    min: Duration,
-}
+use super::waiting::{self, LeaderQuery, Standing, Standings, Stopping};
 
-impl Tenure {
-    /// Returns whether the node of `status` was elected long enough ago.
-    pub fn is_reached(&self, status: &Status) -> bool {
-        status.elected_at.map_or(Duration::ZERO, |elected| BootTime::now().saturating_since(elected)) >= self.min
+impl Standings for watch::Receiver<Status> {
+    fn standing(&self) -> Standing {
+        // Without its driver, a node does not hear of the next leader.
+        let is_running = self.has_changed().is_ok();
+        let status = self.borrow();
+        Standing {
+            node: status.id.0,
+            term: status.term,
+            leader: known_leader(&status),
+            lease: status.lease.and_then(Lease::remaining).filter(|_| is_running),
+            elected_at: status.elected_at,
+        }
+    }
+
+    async fn changed(&mut self) -> bool {
+        Self::changed(self).await.is_ok()
     }
 }
 
-/// Returns the routes of the role `node`.
-pub(crate) fn routes(status: watch::Receiver<Status>) -> Router {
+/// A node that has not entered its cluster yet, and has no id.
+#[derive(Clone)]
+pub(crate) struct Outside;
+
+impl Standings for Outside {
+    fn standing(&self) -> Standing {
+        Standing { node: 0, term: 0, leader: None, lease: None, elected_at: None }
+    }
+
+    async fn changed(&mut self) -> bool {
+        std::future::pending().await
+    }
+}
+
+/// Returns the routes of the roles `node` and `exec`, and of every node until it has entered its cluster.
+pub(crate) fn routes<S: Standings + Clone + Sync>(source: S) -> Router {
     Router::new()
-        .route("/leader", get(leader).options(leader))
-        .route("/follower", get(follower).options(follower))
-        .with_state(status)
+        .route("/leader", get(leader::<S>).options(leader::<S>))
+        .route("/leader/events", get(events::<S>))
+        .route("/follower", get(follower::<S>).options(follower::<S>))
+        .with_state(source)
 }
 
 /// Returns 200 or 503, with the leader that this node knows.
@@ -57,15 +70,21 @@ pub fn answer(has_role: bool, term: u64, leader: Option<LeaderInfo>) -> Response
     }
 }
 
-async fn leader(State(status): State<watch::Receiver<Status>>, Query(tenure): Query<Tenure>) -> Response {
-    let status = status.borrow();
-    let has_lease = status.lease.and_then(Lease::remaining).is_some();
-    answer(has_lease && tenure.is_reached(&status), status.term, known_leader(&status))
+async fn leader<S: Standings>(
+    State(source): State<S>,
+    Query(query): Query<LeaderQuery>,
+    stopping: Stopping,
+) -> Response {
+    waiting::leader(source, query, stopping).await
 }
 
-async fn follower(State(status): State<watch::Receiver<Status>>) -> Response {
-    let status = status.borrow();
-    answer(!status.is_leader(), status.term, known_leader(&status))
+async fn events<S: Standings>(State(source): State<S>, stopping: Stopping) -> Response {
+    waiting::events(source, stopping)
+}
+
+async fn follower<S: Standings>(State(source): State<S>) -> Response {
+    let Standing { node, term, leader, .. } = source.standing();
+    answer(leader.as_ref().is_some_and(|leader| leader.node != node), term, leader)
 }
 
 fn known_leader(status: &Status) -> Option<LeaderInfo> {
@@ -74,6 +93,7 @@ fn known_leader(status: &Status) -> Option<LeaderInfo> {
 
 /// Describes the routes for OpenAPI.
 pub fn describe() -> Vec<Operation> {
+    const TOO_MANY: &str = "Too many requests wait for this node already.";
     let probe = |method, path, summary| {
         Operation::new(method, path, summary)
             .returns::<LeaderInfo>(200, "It does.")
@@ -81,9 +101,18 @@ pub fn describe() -> Vec<Operation> {
     };
     let probes = ["get", "options"].map(|method| {
         [
-            probe(method, "/leader", "Check that this node leads").query::<Tenure>(),
+            probe(method, "/leader", "Check that this node leads").query::<LeaderQuery>().fails(429, TOO_MANY),
             probe(method, "/follower", "Check that this node follows a leader"),
         ]
     });
-    probes.into_iter().flatten().collect()
+    let events = Operation::new("get", "/leader/events", "Follow the leadership of this node")
+        .answers(
+            200,
+            "Server-sent events (`text/event-stream`) for up to an hour: at once, at every change, and regularly in \
+             between. The data of each is a JSON object with `node`, `term`, `leader` (an id or null), `leads` (whether \
+             `/leader` answers 200), `lease_ms` (what is left of the lease, or 0) and `at_ms` (the Unix time from which \
+             that counts).",
+        )
+        .fails(429, TOO_MANY);
+    probes.into_iter().flatten().chain([events]).collect()
 }

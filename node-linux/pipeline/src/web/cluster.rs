@@ -8,30 +8,36 @@ use axum::{
 };
 use serde::Serialize;
 use symphony_adapters::http::health::Readiness;
-use symphony_cluster::election::probes::{self, Tenure};
+use symphony_cluster::election::{
+    probes,
+    waiting::{self, LeaderQuery, Stopping},
+};
 use symphony_model::records::Counts;
 use symphony_service::openapi::Operation;
 
-use super::{WebState, leadership::Leadership};
+use super::WebState;
 
 /// Responses must not be cached, because the next election changes them.
 const NO_STORE: [(header::HeaderName, &str); 1] = [(header::CACHE_CONTROL, "no-store")];
 
 /// `GET|HEAD /leader`: 200 from the promoted leader, 503 with the known leader from other nodes.
-pub(super) async fn leader(State(web): State<WebState>, Query(tenure): Query<Tenure>) -> Response {
-    let mut leadership = web.leadership.current();
-    leadership.promoted.take_if(|_| !web.leadership.has_led_for(&tenure));
-    of(&leadership)
+pub(super) async fn leader(
+    State(web): State<WebState>,
+    Query(query): Query<LeaderQuery>,
+    stopping: Stopping,
+) -> Response {
+    waiting::leader(web.leadership, query, stopping).await
+}
+
+/// `GET /leader/events`: whether this node is the promoted leader, as server-sent events.
+pub(super) async fn events(State(web): State<WebState>, stopping: Stopping) -> Response {
+    waiting::events(web.leadership, stopping)
 }
 
 /// `GET|HEAD /follower`: 200 from a node that follows a leader, 503 from other nodes.
 pub(super) async fn follower(State(web): State<WebState>) -> Response {
     let leadership = web.leadership.current();
     probes::answer(leadership.leader != Some(leadership.me), leadership.term, leadership.info())
-}
-
-fn of(leadership: &Leadership) -> Response {
-    probes::answer(leadership.promoted.is_some(), leadership.term, leadership.info())
 }
 
 /// Response to `GET /v1/status`.
@@ -71,22 +77,4 @@ pub(super) async fn status(State(web): State<WebState>) -> Response {
 /// Describes the routes for OpenAPI.
 pub(super) fn describe() -> Vec<Operation> {
     vec![Operation::get::<Status>("/v1/status", "Get the leader that this node knows, and the numbers of rows")]
-}
-
-#[cfg(test)]
-mod tests {
-    use axum::http::StatusCode;
-    use symphony_model::records::Token;
-
-    use super::*;
-
-    #[test]
-    fn only_the_promoted_leader_answers_200() {
-        let mut leadership = Leadership { term: 3, leader: Some(1), me: 1, promoted: None, leader_url: None };
-        assert_eq!(of(&leadership).status(), StatusCode::SERVICE_UNAVAILABLE);
-        leadership.promoted = Some(Token { term: 3, holder: 1 });
-        assert_eq!(of(&leadership).status(), StatusCode::OK);
-        leadership = Leadership { term: 4, leader: None, me: 1, promoted: None, leader_url: None };
-        assert_eq!(of(&leadership).status(), StatusCode::SERVICE_UNAVAILABLE);
-    }
 }

@@ -15,7 +15,7 @@ use symphony_adapters::{
     http::{Health, WebClient},
     lease::BootTime,
 };
-use symphony_cluster::election::probes::Tenure;
+use symphony_cluster::election::waiting::{Standing, Standings};
 use symphony_model::{
     api::LeaderInfo,
     records::{Leader, Token},
@@ -88,11 +88,6 @@ impl LeadershipHandle {
         self.current_at(BootTime::now())
     }
 
-    /// Returns whether this node was elected long enough ago.
-    pub(crate) fn has_led_for(&self, tenure: &Tenure) -> bool {
-        tenure.is_reached(&self.election.borrow())
-    }
-
     fn current_at(&self, now: BootTime) -> Leadership {
         // Without its driver, a node does not hear of the next leader.
         let is_running = self.election.has_changed().is_ok();
@@ -118,6 +113,30 @@ impl LeadershipHandle {
     pub fn fenced(&self, token: &Token) {
         // If the channel is full, the same report is already on its way.
         let _ = self.fenced.try_send(token.clone());
+    }
+}
+
+impl Standings for LeadershipHandle {
+    fn standing(&self) -> Standing {
+        let now = BootTime::now();
+        let leadership = self.current_at(now);
+        let (view, status) = (self.views.as_ref().map(Views::status), self.election.borrow());
+        let status = view.as_ref().unwrap_or(&status);
+        let is_promoted = leadership.promoted.is_some() && status.term == leadership.term;
+        Standing {
+            node: leadership.me,
+            term: leadership.term,
+            leader: leadership.info(),
+            lease: status.lease.and_then(|lease| lease.remaining_at(now)).filter(|_| is_promoted),
+            elected_at: status.elected_at,
+        }
+    }
+
+    async fn changed(&mut self) -> bool {
+        tokio::select! {
+            changed = self.election.changed() => changed.is_ok(),
+            Ok(()) = self.fence.changed() => true,
+        }
     }
 }
 

@@ -74,6 +74,7 @@ pub fn router(web: WebState) -> Router {
         .route("/openapi.json", get(|| async { Json(&*OPENAPI) }))
         .route("/v1/status", get(cluster::status))
         .route("/leader", get(cluster::leader).options(cluster::leader))
+        .route("/leader/events", get(cluster::events))
         .route("/follower", get(cluster::follower).options(cluster::follower));
     http::require_token_to_change(machines, web.bearer.clone()).merge(pages::routes()).with_state(web).merge(operations)
 }
