@@ -6,11 +6,11 @@ use clap::{Args, Subcommand, ValueEnum};
 use symphony_adapters::http::{ClientError, WebClient};
 use symphony_config::{self as config, Sources};
 use symphony_model::api::{MemberInfo, Members};
-use url::Url;
 
 use super::{
     node_target::{NodeTarget, at_leader, latest},
     recover::{self, RecoverOptions},
+    server_url::{ServerUrl, scheme_and_port},
     table::{self, Cell},
 };
 use crate::options::Options;
@@ -28,7 +28,7 @@ Otherwise give it an id, and add it from a machine that has the token:
 pub(crate) enum MemberCommand {
     /// List the members
     Ls(NodeTarget),
-    /// Add a member, or change one; returns when it has its vote
+    /// Add a member, or change only the given options of one; returns when it has its vote
     Add {
         #[command(flatten)]
         node: NodeTarget,
@@ -71,15 +71,15 @@ pub(crate) enum MemberCommand {
 
 #[derive(Debug, Args)]
 pub(crate) struct MemberSettings {
-    /// What it does in elections
-    #[arg(long, value_enum, default_value_t = Kind::Voter)]
-    kind: Kind,
-    /// The member with the highest priority leads
-    #[arg(long, value_name = "NUMBER", default_value_t = 0)]
-    priority: u8,
-    /// Base URL of its HTTP interface [default: its host, with the port of the other nodes]
+    /// What it does in elections [default: as before, or as the replaced member, or voter]
+    #[arg(long, value_enum)]
+    kind: Option<Kind>,
+    /// The member with the highest priority leads [default: as before, or as the replaced member, or 0]
+    #[arg(long, value_name = "NUMBER")]
+    priority: Option<u8>,
+    /// Base URL of its HTTP interface [default: as before, or its host with the port of the other nodes]
     #[arg(long, value_name = "URL")]
-    http: Option<Url>,
+    http: Option<ServerUrl>,
 }
 
 #[derive(Clone, Copy, Debug, ValueEnum)]
@@ -123,8 +123,11 @@ impl MemberCommand {
         match self {
             Self::Ls(node) => node.run(sources, async |client, url| latest(client, url).await, text),
             Self::Add { node, id, address, settings } => {
-                let member = settings.member(*id, address);
-                node.run(sources, async |client, url| add(client, url, &member).await, text)
+                let add = async |client: &WebClient, url: &str| {
+                    let members = at_leader(client, url, async |leader| client.members(leader).await).await?;
+                    add(client, url, &settings.member(*id, address, members.member(*id), url)).await
+                };
+                node.run(sources, add, text)
             }
             Self::Remove { node, id } => {
                 let remove = async |client: &WebClient, url: &str| {
@@ -135,8 +138,13 @@ impl MemberCommand {
                 node.run(sources, remove, text)
             }
             Self::Replace { node, old, new, address, settings } => {
-                let member = settings.member(*new, address);
-                node.run(sources, async |client, url| replace(client, url, old, &member).await, text)
+                let replace = async |client: &WebClient, url: &str| {
+                    let members = at_leader(client, url, async |leader| client.members(leader).await).await?;
+                    let old = find(&members, old)?;
+                    let new = settings.member(*new, address, members.member(*new).or(Some(old)), url);
+                    replace(client, url, &members, old, &new).await
+                };
+                node.run(sources, replace, text)
             }
             Self::Recover(options) => recover::run(options, sources),
         }
@@ -169,18 +177,21 @@ impl ValueCommand {
 }
 
 impl MemberSettings {
-    fn member(&self, id: u16, address: &str) -> MemberInfo {
+    /// Returns the member to set. Options that were left out come from `before`. The leader keeps a URL by itself.
+    fn member(&self, id: u16, address: &str, before: Option<&MemberInfo>, node_url: &str) -> MemberInfo {
         let kind = match self.kind {
-            Kind::Voter => "voter",
-            Kind::Witness => "witness",
-            Kind::Observer => "observer",
+            Some(Kind::Voter) => "voter",
+            Some(Kind::Witness) => "witness",
+            Some(Kind::Observer) => "observer",
+            None => before.map_or("voter", |before| &before.kind),
         };
+        let (scheme, port) = scheme_and_port(node_url);
         MemberInfo {
             id,
             kind: kind.into(),
-            priority: self.priority,
+            priority: self.priority.or(before.map(|before| before.priority)).unwrap_or(0),
             address: Some(address.to_owned()),
-            url: self.http.as_ref().map(|url| url.as_str().trim_end_matches('/').to_owned()),
+            url: self.http.as_ref().map(|url| url.base(scheme, port)),
             ..MemberInfo::default()
         }
     }
@@ -203,9 +214,13 @@ async fn add(client: &WebClient, url: &str, member: &MemberInfo) -> Result<Membe
 }
 
 /// Adds a member and then removes another one. If both have the same address, the old one goes first.
-async fn replace(client: &WebClient, url: &str, old: &str, new: &MemberInfo) -> Result<Members, ClientError> {
-    let members = at_leader(client, url, async |leader| client.members(leader).await).await?;
-    let old = find(&members, old)?;
+async fn replace(
+    client: &WebClient,
+    url: &str,
+    members: &Members,
+    old: &MemberInfo,
+    new: &MemberInfo,
+) -> Result<Members, ClientError> {
     if members.member(new.id).is_some_and(|listed| listed.id == old.id || listed.address != new.address) {
         return Err(ClientError::invalid_request(format!(
             "the id {} is taken: give the new member the id {}",

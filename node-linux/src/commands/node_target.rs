@@ -5,14 +5,19 @@ use std::{collections::BTreeSet, process::ExitCode, time::Duration};
 use clap::Args;
 use futures_util::{StreamExt as _, stream::FuturesUnordered};
 use serde::de::IgnoredAny;
-use symphony_adapters::http::{ClientError, WebClient};
-use symphony_cluster::election::leader_search::LeaderSearch;
+use symphony_adapters::{
+    http::{ClientError, WebClient},
+    store::Store,
+};
+use symphony_cluster::election::{directory::AddressBook, leader_search::LeaderSearch};
 use symphony_config::{Config, Sources};
 use symphony_model::api::Members;
 use tokio::time::{Instant, sleep};
-use url::Url;
 
-use super::manager::{RequestError, base_url, print_answer, with_config};
+use super::{
+    manager::{RequestError, print_answer, with_config},
+    server_url::{ServerUrl, usual_scheme},
+};
 use crate::{
     dev::running::RunningDev,
     options::Options,
@@ -34,9 +39,9 @@ const PROBE_TIMEOUT: Duration = Duration::from_secs(5);
 pub(crate) struct NodeTarget {
     #[command(flatten)]
     pub(crate) options: Options,
-    /// Base URL of any node [default: a url in node.members, `symphony dev` in this folder, or this machine]
+    /// Base URL or HOST:PORT of any node [default: `symphony dev` in this folder, this machine, or another member]
     #[arg(long, value_name = "URL")]
-    url: Option<Url>,
+    url: Option<ServerUrl>,
     /// Print the answer as JSON
     #[arg(long)]
     pub(super) json: bool,
@@ -65,7 +70,7 @@ impl NodeTarget {
             let (tls, dev) = (config.tls.client()?, RunningDev::find(config));
             let dev_urls = dev.as_ref().map(|dev| dev.nodes.as_slice()).unwrap_or_default();
             let url = match &self.url {
-                Some(url) => base_url(url),
+                Some(url) => complete(&WebClient::with_tls(&tls, None)?, config, url).await?,
                 None => find_node(&WebClient::with_tls(&tls, None)?, config, dev_urls).await?,
             };
             command(&WebClient::with_tls(&tls, RunningDev::bearer_for(&url, dev, config))?, &url).await
@@ -86,6 +91,12 @@ pub(super) async fn first_that_answers(client: &WebClient, urls: &[String]) -> R
     Err(errors)
 }
 
+/// Returns the base URL of `--url`. Without a port, it is that of the role which answers.
+async fn complete(client: &WebClient, config: &Config, url: &ServerUrl) -> Result<String, RequestError> {
+    let [node, web] = http_ports(config).map(|port| url.base(usual_scheme(config), port));
+    if node == web { Ok(node) } else { first_that_answers(client, &[node, web]).await.map_err(RequestError::NoNode) }
+}
+
 async fn find_node(client: &WebClient, config: &Config, dev_urls: &[String]) -> Result<String, RequestError> {
     let members: Vec<_> = config.node.members.iter().filter_map(|member| member.url.clone()).collect();
     let [web, node] = [config.web.listen, config.node.operations].map(|address| [config.local_url(address)]);
@@ -96,7 +107,35 @@ async fn find_node(client: &WebClient, config: &Config, dev_urls: &[String]) -> 
             Err(errors) => tried.extend(errors),
         }
     }
+    // The token will go there, so the node must be of this cluster.
+    let others = other_members(config);
+    let probes = others.iter().filter(|url| !members.contains(url));
+    let mut probes: FuturesUnordered<_> = probes.map(|url| async move { (url, client.members(url).await) }).collect();
+    while let Some((url, answer)) = probes.next().await {
+        match answer {
+            Ok(answer) if answer.cluster == config.node.cluster => {
+                complain(format_args!("no node answers on this machine; asking node {} at {url}", answer.node));
+                return Ok(url.clone());
+            }
+            Ok(answer) => tried.push(format!("{url}: it belongs to the cluster {:?}", answer.cluster)),
+            Err(error) => tried.push(RequestError::at(url)(error).to_string()),
+        }
+    }
     Err(RequestError::NoNode(tried))
+}
+
+/// Returns the base URLs that the other members may have, according to the configuration and the state file.
+fn other_members(config: &Config) -> BTreeSet<String> {
+    let value = Store::peek(&config.node.state).map(|state| state.document().value().to_vec()).unwrap_or_default();
+    // The id may have come from the node's command line, so no entry of the list is known to be this machine.
+    let node = symphony_config::Node { id: 0, ..config.node.clone() };
+    let books = http_ports(config).map(|port| AddressBook::new(&node, (usual_scheme(config), port), None));
+    books.iter().flat_map(|book| book.contacts(&value)).collect()
+}
+
+/// Returns the ports of the roles `node` and `web`.
+const fn http_ports(config: &Config) -> [u16; 2] {
+    [config.node.operations.port(), config.web.listen.port()]
 }
 
 /// Returns the leader's list of members, or else the list of the node that was asked.

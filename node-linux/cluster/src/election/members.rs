@@ -34,6 +34,9 @@ const CHANGE_TIME_MAX: Duration = Duration::from_secs(2);
 /// Time between two checks of a change that is in progress.
 const CHANGE_INTERVAL: Duration = Duration::from_millis(10);
 
+const UNCONFIRMED: &str = "no majority has confirmed the latest change yet; if `symphony status` shows that it is too \
+                           large for a member, undo it with `symphony member remove` or `symphony value set`";
+
 /// Query of `PUT /v1/value`.
 #[derive(Debug, Deserialize, schemars::JsonSchema)]
 pub(super) struct ValueCondition {
@@ -41,14 +44,24 @@ pub(super) struct ValueCondition {
     term: Option<u64>,
 }
 
-/// What a request does with a shared value that this node cannot read.
+/// What a request is for. That decides what it does with a shared value that this node cannot read.
 #[derive(Clone, Copy)]
-enum IfUnreadable {
-    Refuse,
+enum Purpose {
+    /// Leaves such a value alone.
+    Read,
+    /// Refuses it.
+    SetMember,
     /// Changes only the members.
-    Keep,
+    RemoveMember,
     /// Replaces a damaged value, and refuses a later one.
-    Repair,
+    SetValue,
+}
+
+impl Purpose {
+    /// Returns whether the request may be meant to undo a change that is too large for a member.
+    const fn may_undo(self) -> bool {
+        matches!(self, Self::RemoveMember | Self::SetValue)
+    }
 }
 
 /// Returns the members as the HTTP interface shows them.
@@ -119,7 +132,7 @@ pub(super) async fn remove(
     id: Result<Path<u16>, PathRejection>,
 ) -> Result<Json<Members>, Problem> {
     let id = member_id(id)?;
-    let view = commit(&election, IfUnreadable::Keep, |members, directory| {
+    let view = commit(&election, Purpose::RemoveMember, |members, directory| {
         directory.addresses.remove(&id);
         Ok(members.member(id).map(|_| MemberChange::Remove(NodeId(id))))
     });
@@ -128,7 +141,7 @@ pub(super) async fn remove(
 
 /// Returns the committed value. Only a leader with a lease knows it.
 pub(super) async fn value(State(election): State<Election>) -> Result<Json<String>, Problem> {
-    let view = commit(&election, IfUnreadable::Keep, |_, _| Ok(None)).await?;
+    let view = commit(&election, Purpose::Read, |_, _| Ok(None)).await?;
     Ok(Json(Directory::decode(&view.status.value).map_err(unreadable)?.value))
 }
 
@@ -143,7 +156,7 @@ pub(super) async fn set_value(
         let detail = format!("the value has {} bytes; at most {USER_VALUE_MAX} fit, and none may be zero", value.len());
         return Err(Problem::unprocessable(detail));
     }
-    let view = commit(&election, IfUnreadable::Repair, |members, directory| {
+    let view = commit(&election, Purpose::SetValue, |members, directory| {
         if let Some(term) = term.filter(|term| *term != members.term) {
             return Err(format!("the term is {}, not {term}", members.term));
         }
@@ -163,11 +176,11 @@ async fn put_member(election: &Election, id: Option<u16>, new: &MemberInfo) -> R
     let udp = new.address.as_deref().unwrap_or_default();
     config::host_and_port(udp).map_err(Problem::unprocessable)?;
     new.url.as_deref().map(config::http_url).transpose().map_err(Problem::unprocessable)?;
-    let view = commit(election, IfUnreadable::Refuse, |members, directory| {
+    let view = commit(election, Purpose::SetMember, |members, directory| {
         let id = id.or(directory.highest_id.checked_add(1)).ok_or("the highest id is taken: choose an id yourself")?;
         check_address(members, id, udp)?;
-        let url = new.url.as_deref().or_else(|| members.member_at(udp)?.url.as_deref());
-        directory.addresses.insert(id, election.book.address(udp, url));
+        let kept = directory.addresses.get(&id).filter(|_| new.url.is_none()).map(|old| old.moved_to(udp));
+        directory.addresses.insert(id, kept.unwrap_or_else(|| election.book.address(udp, new.url.as_deref())));
         directory.highest_id = directory.highest_id.max(id);
         let is_same = members.member(id).is_some_and(|old| old.kind == new.kind && old.priority == new.priority);
         Ok((!is_same).then_some(MemberChange::Set(Member { id: NodeId(id), kind, priority: new.priority })))
@@ -200,7 +213,7 @@ fn check_address(members: &Members, id: u16, udp: &str) -> Result<(), String> {
 /// nothing, returns when the present document is committed.
 async fn commit(
     election: &Election,
-    if_unreadable: IfUnreadable,
+    purpose: Purpose,
     plan: impl Fn(&Members, &mut Directory) -> Result<Option<MemberChange>, String>,
 ) -> Result<ClusterView, Problem> {
     let deadline = Instant::now() + CHANGE_TIME_MAX;
@@ -220,19 +233,25 @@ async fn commit(
             let (version, before) = (view.status.document, directory(&view, &election.book));
             let mut after = before.clone();
             let member = plan(&members, &mut after).map_err(conflict)?;
-            let writes_value = match (Directory::decode(&view.status.value), if_unreadable) {
+            let writes_value = match (Directory::decode(&view.status.value), purpose) {
                 (Ok(_), _) => member.is_some() || after != before,
-                (Err(_), IfUnreadable::Keep) => false,
-                (Err(ValueError::Damaged), IfUnreadable::Repair) => true,
-                (Err(error), IfUnreadable::Refuse | IfUnreadable::Repair) => return Err(unreadable(error)),
+                (Err(_), Purpose::Read | Purpose::RemoveMember) => false,
+                (Err(ValueError::Damaged), Purpose::SetValue) => true,
+                (Err(error), Purpose::SetMember | Purpose::SetValue) => return Err(unreadable(error)),
             };
-            let is_change = member.is_some() || writes_value;
+            let is_late = Instant::now() + CHANGE_TIME_MAX / 2 >= deadline;
+            let clears_value = purpose.may_undo()
+                && member.is_none()
+                && !writes_value
+                && is_late
+                && is_dispensable(&view, &election.book, &after);
+            let is_change = member.is_some() || writes_value || clears_value;
             if !is_change && view.is_committed() && view.has_lease {
                 return Ok(view);
             }
             // An empty change makes a new leader commit the document that it has inherited.
             if is_change || version.term.0 < view.status.term {
-                let value = if writes_value { encode(&after, member)? } else { None };
+                let value = if writes_value { encode(&after, member)? } else { clears_value.then(Vec::new) };
                 match election.commander.change(version, member, value).await {
                     Ok(version) => written = is_change.then_some(version),
                     Err(DriverError::Change(
@@ -253,10 +272,27 @@ async fn commit(
             return Err(Problem::not_leader(members.term, leader.as_ref()));
         }
         if Instant::now() >= deadline {
-            return Err(unavailable(&obstacle.as_deref().unwrap_or("no majority has confirmed the latest change yet")));
+            return Err(unavailable(&obstacle.as_deref().unwrap_or(UNCONFIRMED)));
         }
         sleep(CHANGE_INTERVAL).await;
     }
+}
+
+/// Returns whether the document is not committed, and its value says nothing that `node.members` does not.
+///
+/// The first change writes all addresses into the value. If they are too much for a member, only an empty value can
+/// undo that change.
+fn is_dispensable(view: &ClusterView, book: &AddressBook, directory: &Directory) -> bool {
+    let (status, listed) = (&view.status, &book.node.members);
+    !view.is_committed()
+        && status.document.term.0 == status.term
+        && !status.value.is_empty()
+        && Directory::decode(&status.value).is_ok()
+        && directory.value.is_empty()
+        && listed.len() == status.members.len()
+        && listed
+            .iter()
+            .all(|own| directory.addresses.get(&own.id) == Some(&book.address(&own.address, own.url.as_deref())))
 }
 
 /// Returns the value that goes with a change; none to keep the present one.
