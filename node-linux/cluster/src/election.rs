@@ -8,7 +8,10 @@ pub mod leader_search;
 pub mod members;
 pub mod prepare;
 pub mod probes;
+pub(crate) mod rivals;
 mod state;
+mod survey;
+pub mod waiting;
 
 use sha2::{Digest as _, Sha256};
 use symphony_adapters::{
@@ -17,17 +20,23 @@ use symphony_adapters::{
     store::{PEERS_MAX, State, Store, StoreError},
     task,
     tls::Tls,
-    udp::{self, Names},
+    udp::Names,
 };
 use symphony_config as config;
-use symphony_raft::{Alarm, ClusterId, Config, ConfigError, DocumentVersion, Member, MemberKind, NodeId, Timing};
+use symphony_raft::{
+    Alarm, ClusterId, Config, ConfigError, DocumentVersion, Instant, Key, KeyRing, Member, MemberKind, Node, NodeId,
+    Timing,
+};
 use thiserror::Error;
 use tokio::{sync::watch, task::JoinHandle};
 
-pub use self::prepare::{Prepared, prepare};
 use self::{
     directory::{AddressBook, Directory},
-    join::{JoinError, Newcomer},
+    join::{Entry, JoinError, Newcomer},
+};
+pub use self::{
+    prepare::{Prepared, prepare},
+    survey::may_found,
 };
 use crate::keys::{KeyFileError, LiveKeys};
 
@@ -75,6 +84,20 @@ pub enum ElectionError {
         /// The other members in the last run.
         peers: Vec<u16>,
     },
+    /// The node would stay a cluster of one, and lead beside the others in its configuration.
+    #[error(
+        "{path} is the state of a cluster of one, because this node was first started without the others; with it, the \
+         node would ignore {setting} and lead beside them. Delete the file on every node that has run alone, and start \
+         them again. To keep the fencing tokens, the shared value or the database of one of these nodes, keep its file \
+         and start it first, without {setting}; the others then join it",
+        path = .path.display()
+    )]
+    Alone {
+        /// `node.state`.
+        path: std::path::PathBuf,
+        /// The setting that names other nodes.
+        setting: &'static str,
+    },
     /// The driver did not start.
     #[error(transparent)]
     Driver(#[from] DriverError),
@@ -95,7 +118,7 @@ pub struct Started {
 /// # Errors
 /// [`ElectionError`]: nothing was started.
 pub async fn launch(
-    Prepared { keys, seed, socket, stored, config }: Prepared,
+    Prepared { keys, seed, socket, stored, config, .. }: Prepared,
     book: &AddressBook,
     api: &config::Api,
     tls: &Tls,
@@ -113,21 +136,25 @@ pub async fn launch(
         let bearer = api.bearer().ok();
         let has_token = bearer.is_some();
         let client = WebClient::with_tls(tls, bearer).map_err(JoinError::from)?;
-        let newcomer = Newcomer { book, client, has_token, saved_id };
-        if let Some(id) = newcomer.founder_id().await {
-            Config::new(cluster, NodeId(id), &first_members(node), timing(node), keys.ring(), seed)?
-        } else {
-            let (id, list) = newcomer.join().await?;
-            tracing::info!(id, "joined the cluster");
-            let others = joined.insert(list).members.iter().filter(|member| member.id != id);
-            let others: Vec<_> = others.map(|member| Member::voter(member.id)).collect();
-            Config::join(cluster, NodeId(id), &others, timing(node), keys.ring(), seed)?
+        let saved_origin = Some(state.document().origin()).filter(|origin| *origin != 0);
+        match (Newcomer { book, client, has_token, saved_id, saved_origin }).enter().await? {
+            Entry::Found(id) => {
+                Config::new(cluster, NodeId(id), &first_members(node), timing(node), keys.ring(), seed)?
+            }
+            Entry::Join(id, list) => {
+                tracing::info!(id, "joined the cluster");
+                let list = joined.insert(list);
+                let others = list.members.iter().filter(|member| member.id != id);
+                let others: Vec<_> = others.map(|member| Member::voter(member.id)).collect();
+                Config::join(cluster, NodeId(id), &others, timing(node), keys.ring(), seed)?
+                    .expecting_origin(list.origin)
+            }
         }
     };
     let known = joined.iter().flat_map(|list| &list.members);
     let known = known.filter_map(|member| Some((NodeId(member.id), member.address.clone()?)));
     let (names, latest) = watch::channel(known.collect());
-    let driver = Driver::start(config, (store, state), socket, udp::resolve_changing(latest))?;
+    let driver = Driver::start_with_names(config, (store, state), socket, latest)?;
     task::spawn(follow_names(driver.status(), book.clone(), names));
     symphony_service::systemd::watch_election(driver.commander());
     let origin = match joined {
@@ -221,6 +248,14 @@ fn warn_of_differences(book: &AddressBook, state: &State) {
 /// Returns the members that the cluster begins with. A node without a list is the only voter.
 fn first_members(node: &config::Node) -> Vec<Member> {
     if node.members.is_empty() { vec![Member::voter(node.id)] } else { node.members.iter().map(core_member).collect() }
+}
+
+/// Returns the origin of a cluster that begins with these members; none if no cluster can.
+fn origin_of(members: &[Member]) -> Option<u32> {
+    // The origin depends on nothing but the members. This node never runs.
+    let keys = KeyRing::new(Key::new(0, [0; 32]));
+    let config = NodeConfig::new(ClusterId([0; 16]), members.first()?.id, members, Timing::LOCAL, keys, 0).ok()?;
+    Some(Node::new(config, State::with_value([0; 8]), Instant::from_micros(0)).document().origin())
 }
 
 fn timing(node: &config::Node) -> Timing {

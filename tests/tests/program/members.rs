@@ -1,5 +1,10 @@
 //! Adds and removes members of a running cluster of processes.
 
+mod addresses;
+mod machines;
+mod one_cluster;
+mod small_member;
+mod waiting;
 mod web;
 
 use std::{fs, time::Duration};

@@ -100,6 +100,11 @@ impl Directory {
 }
 
 impl Address {
+    /// Returns the address with another UDP socket. An HTTP interface on the same host moves with it.
+    pub(super) fn moved_to(&self, udp: &str) -> Self {
+        Self { udp: udp.to_owned(), http: self.http.clone() }
+    }
+
     /// Returns the base URL of the member.
     pub(super) fn url(&self) -> String {
         let host = self.udp.rsplit_once(':').map_or(self.udp.as_str(), |(host, _)| host);
@@ -127,7 +132,7 @@ impl AddressBook {
     }
 
     /// Returns the base URL of the HTTP interface at `host:port`, with the scheme of this node.
-    pub(super) fn url_at(&self, address: &str) -> String {
+    fn url_at(&self, address: &str) -> String {
         let scheme = if matches!(self.usual, Http::SameHost { tls: true, .. }) { "https" } else { "http" };
         format!("{scheme}://{address}")
     }
@@ -137,6 +142,36 @@ impl AddressBook {
         let config::Node { address, listen, .. } = &self.node;
         let udp = address.clone().or_else(|| (!listen.ip().is_unspecified()).then(|| listen.to_string()))?;
         Some(self.address(&udp, self.url.as_deref()))
+    }
+
+    /// Returns this node's entry in `node.members`. A node that is told to join has one only through `node.address`.
+    pub(super) fn listed_self(&self) -> Option<&config::Member> {
+        let config::Node { members, address, join, id, .. } = &self.node;
+        members.iter().find(|member| match address {
+            Some(address) => member.address == *address,
+            None => member.id == *id && join.is_none(),
+        })
+    }
+
+    /// Returns the other entries of `node.members`, each with its base URL.
+    pub(super) fn listed_others(&self) -> impl Iterator<Item = (&config::Member, String)> {
+        let others = self.node.members.iter().filter(|member| Some(*member) != self.listed_self());
+        others.map(|member| (member, self.address(&member.address, member.url.as_deref()).url()))
+    }
+
+    /// Returns the address under which this node can add itself to a running cluster.
+    pub(super) fn joining_address(&self) -> Option<Address> {
+        let listed = self.listed_self();
+        let udp = self.node.address.as_ref().or(listed.map(|own| &own.address))?;
+        Some(self.address(udp, self.url.as_deref().or_else(|| listed?.url.as_deref())))
+    }
+
+    /// Returns the base URLs of `node.join`, of the others in `node.members`, and of the members in a shared value.
+    pub fn contacts(&self, value: &[u8]) -> Vec<String> {
+        let join =
+            self.node.join.iter().map(|join| if join.contains("://") { join.clone() } else { self.url_at(join) });
+        let shared = Directory::decode_addresses(value).addresses.into_values().map(|address| address.url());
+        join.chain(self.listed_others().map(|(_, url)| url)).chain(shared).collect()
     }
 
     /// Decodes the value of node `own`. Addresses that it lacks come from the configuration.

@@ -2,7 +2,6 @@
 
 use std::{collections::BTreeSet, time::Duration};
 
-use futures_util::future::join_all;
 use symphony_adapters::http::{ClientError, WebClient};
 use symphony_config as config;
 use symphony_model::api::{MemberInfo, Members};
@@ -12,6 +11,7 @@ use tokio::time::sleep;
 use super::{
     directory::{Address, AddressBook},
     leader_search::LeaderSearch,
+    survey::Survey,
 };
 
 /// Time between two requests of a node that waits to become a member.
@@ -40,6 +40,14 @@ pub enum JoinError {
     },
 }
 
+/// How a node enters its cluster.
+pub(super) enum Entry {
+    /// It is one of the first members, with this id.
+    Found(u16),
+    /// It has become a member with this id, and this is the leader's list.
+    Join(u16, Members),
+}
+
 /// A node that has no list of members in its state file.
 pub(super) struct Newcomer<'a> {
     pub(super) book: &'a AddressBook,
@@ -48,32 +56,43 @@ pub(super) struct Newcomer<'a> {
     pub(super) has_token: bool,
     /// The id in the state file, if an earlier attempt to join was interrupted.
     pub(super) saved_id: Option<u16>,
+    /// The origin of the cluster that it has tried to join.
+    pub(super) saved_origin: Option<u32>,
 }
 
 impl Newcomer<'_> {
-    /// Returns this node's id if it is one of the first members of its cluster, or none if it must join.
-    ///
-    /// A first member that has lost its state file looks like one that has never run, so the others are asked whether
-    /// they have met it. If none of them answers, the handshake finds out later, and the node retires.
-    pub(super) async fn founder_id(&self) -> Option<u16> {
-        let node = &self.book.node;
-        if node.join.is_some() || self.saved_id.is_some() {
-            return None;
+    /// Decides whether this node founds its cluster. If not, waits until it is a member.
+    pub(super) async fn enter(&self) -> Result<Entry, JoinError> {
+        let may_found = self.book.node.join.is_none() && self.saved_id.is_none();
+        let mut survey = Survey::new(self.book, &self.client);
+        if may_found {
+            survey.ask().await;
+            if let Some(id) = survey.founder_id() {
+                return Ok(Entry::Found(id));
+            }
         }
-        let Some(address) = node.address.as_ref().filter(|_| !node.members.is_empty()) else { return Some(node.id) };
-        let id = node.members.iter().find(|member| member.address == *address)?.id;
-        let answers = join_all(self.contacts().iter().map(|url| self.client.members(url))).await;
-        answers.iter().flatten().all(|answer| answer.member(id).is_some_and(|member| !member.met)).then_some(id)
-    }
-
-    /// Waits until this node is a member. Returns its id and the leader's list.
-    pub(super) async fn join(&self) -> Result<(u16, Members), JoinError> {
-        let mut search = LeaderSearch::new(&self.client, self.contacts());
-        let own = self.book.own_address().filter(|_| self.book.node.address.is_some() && self.saved_id.is_none());
+        let objections = survey.objections();
+        if let Some((url, _)) = objections.first() {
+            tracing::info!("a cluster runs already at {url}, so this node joins it and founds none");
+        }
+        let urls = objections.iter().map(|(url, _)| (*url).clone()).chain(self.book.contacts(&[]));
+        let mut search = LeaderSearch::new(&self.client, urls).expecting_origin(self.saved_origin);
+        for (_, answer) in objections {
+            search.note_recovery(answer);
+        }
+        let own = self.book.joining_address().filter(|_| self.saved_id.is_none());
         let (mut logged, mut predecessor) = (BTreeSet::new(), None);
         loop {
+            let found = search.find().await;
+            if may_found && found.is_err() {
+                // The members that have objected may have been set up anew, and wait for this node's vote.
+                survey.ask().await;
+                if let Some(id) = survey.founder_id() {
+                    return Ok(Entry::Found(id));
+                }
+            }
             let attempt = async {
-                let (leader, members) = search.find().await?;
+                let (leader, members) = found?;
                 check_settings(&self.book.node, &members)?;
                 match &own {
                     Some(own) => self.join_by_address(own, &leader, members, &mut predecessor).await,
@@ -86,7 +105,7 @@ impl Newcomer<'_> {
                 Err(JoinError::Client(
                     error @ (ClientError::NotLeader { .. } | ClientError::Refused { status: 404 | 409, .. }),
                 )) => error.to_string(),
-                result => return result,
+                result => return result.map(|(id, members)| Entry::Join(id, members)),
             };
             if logged.insert(reason.clone()) {
                 tracing::warn!("waiting to join the cluster: {reason}");
@@ -103,7 +122,7 @@ impl Newcomer<'_> {
                 Err(JoinError::IdTaken { id, free: members.next_id })
             }
             Some(_) => Ok((id, members)),
-            None => Err(self.not_added(id)),
+            None => Err(self.not_added(id, None)),
         }
     }
 
@@ -116,21 +135,28 @@ impl Newcomer<'_> {
         predecessor: &mut Option<MemberInfo>,
     ) -> Result<(u16, Members), JoinError> {
         let listed = members.member_at(&own.udp);
-        if let Some(added) = listed.filter(|member| !member.met && (member.joining || member.kind == "observer")) {
+        let is_expected = |member: &MemberInfo| {
+            let has_own_id = self.book.node.address.is_none() && member.id == self.book.node.id;
+            !member.met && (member.joining || member.kind == "observer" || has_own_id)
+        };
+        if let Some(added) = listed.filter(|member| is_expected(member)) {
             return Ok((added.id, members));
         }
         if !self.has_token {
-            return Err(self.not_added(members.next_id));
+            return Err(self.not_added(members.next_id, listed));
         }
         if let Some(old) = listed {
             if members.answers(old) {
-                return Err(wait(format!("node {} still answers at {}, which is node.address", old.id, own.udp)));
+                return Err(wait(format!(
+                    "node {} still answers at {}, which is this node's address",
+                    old.id, own.udp
+                )));
             }
             *predecessor = Some(old.clone());
             self.client.remove_member(leader, old.id).await?;
             tracing::warn!(id = old.id, "removed the member that had this address, because its state file is gone");
         }
-        let (kind, priority) = predecessor.as_ref().map_or(("voter", 0), |old| (&old.kind, old.priority));
+        let (kind, priority) = predecessor.as_ref().map_or_else(|| self.listed_kind(), |old| (&old.kind, old.priority));
         let (address, url) = (Some(own.udp.clone()), Some(own.url()));
         let member = MemberInfo { kind: kind.into(), priority, address, url, ..MemberInfo::default() };
         let members = self.client.add_member(leader, &member).await?;
@@ -138,19 +164,27 @@ impl Newcomer<'_> {
         Ok((id, members))
     }
 
-    fn not_added(&self, id: u16) -> JoinError {
-        let own = self.book.own_address();
-        let own = own.unwrap_or_else(|| self.book.address(&format!("HOST:{}", self.book.node.listen.port()), None));
-        wait(format!("run `symphony member add {id} {} --http {}`", own.udp, own.url()))
+    /// Returns the kind and the priority that `node.members` gives this node.
+    fn listed_kind(&self) -> (&str, u8) {
+        self.book.listed_self().map_or(("voter", 0), |own| match own.kind {
+            config::MemberKind::Voter => ("voter", own.priority),
+            config::MemberKind::Witness => ("witness", own.priority),
+            config::MemberKind::Observer => ("observer", own.priority),
+        })
     }
 
-    /// Returns the base URLs of the other nodes in the configuration.
-    fn contacts(&self) -> Vec<String> {
-        let node = &self.book.node;
-        let url = |join: &String| if join.contains("://") { join.clone() } else { self.book.url_at(join) };
-        let others = node.members.iter().filter(|member| Some(&member.address) != node.address.as_ref());
-        let others = others.map(|member| self.book.address(&member.address, member.url.as_deref()).url());
-        node.join.iter().map(url).chain(others).collect()
+    /// Returns the command that adds this node, in the place of the member that has its address.
+    fn not_added(&self, id: u16, predecessor: Option<&MemberInfo>) -> JoinError {
+        let own = self.book.joining_address().or_else(|| self.book.own_address());
+        let own = own.unwrap_or_else(|| self.book.address(&format!("HOST:{}", self.book.node.listen.port()), None));
+        let place = format!("{id} {} --http {}", own.udp, own.url());
+        wait(match (predecessor, self.listed_kind()) {
+            (Some(old), _) => format!("run `symphony member replace {} {place}`", old.id),
+            (None, ("voter", 0)) => format!("run `symphony member add {place}`"),
+            (None, (kind, priority)) => {
+                format!("run `symphony member add {place} --kind {kind} --priority {priority}`")
+            }
+        })
     }
 }
 

@@ -4,18 +4,35 @@ use std::collections::VecDeque;
 
 use symphony_adapters::http::{ClientError, WebClient};
 use symphony_model::api::Members;
+use symphony_raft::Term;
 
 /// Remembers the members of every answer, because the first node may stop or be removed.
 pub struct LeaderSearch<'a> {
     client: &'a WebClient,
     /// Base URLs. The first one is asked next.
     urls: VecDeque<String>,
+    /// The origin that the cluster must have.
+    origin: Option<u32>,
+    /// Term and origin of the latest recovered cluster that has answered. Members from before it do not count.
+    recovery: Option<(u64, u32)>,
 }
 
 impl<'a> LeaderSearch<'a> {
     /// Returns a search that begins with the nodes at these base URLs.
     pub fn new(client: &'a WebClient, urls: impl IntoIterator<Item = String>) -> Self {
-        Self { client, urls: urls.into_iter().collect() }
+        Self { client, urls: urls.into_iter().collect(), origin: None, recovery: None }
+    }
+
+    /// Returns a search that accepts only members with this origin.
+    pub(super) fn expecting_origin(self, origin: Option<u32>) -> Self {
+        Self { origin, ..self }
+    }
+
+    /// Remembers an answer if its cluster was recovered.
+    pub(super) fn note_recovery(&mut self, answer: &Members) {
+        if Term(answer.term).recoveries() > 0 {
+            self.recovery = self.recovery.max(Some((answer.term, answer.origin)));
+        }
     }
 
     /// Returns the base URL of the leader and its list of members. After an error, the next call asks another member.
@@ -47,10 +64,19 @@ impl<'a> LeaderSearch<'a> {
     }
 
     /// Asks one member. The error names it, because the caller does not know which one was asked.
-    async fn members(&self, url: &str) -> Result<Members, ClientError> {
-        self.client.members(url).await.map_err(|error| match error {
+    async fn members(&mut self, url: &str) -> Result<Members, ClientError> {
+        let members = self.client.members(url).await.map_err(|error| match error {
             ClientError::Unavailable(cause) => ClientError::Unavailable(format!("{url}: {cause}")),
             other => other,
-        })
+        })?;
+        self.note_recovery(&members);
+        let problem = if self.origin.is_some_and(|origin| origin != members.origin) {
+            "is not in the cluster that this node has begun to join; to join its cluster, delete this node's state file"
+        } else if self.origin.is_none() && self.recovery.is_some_and(|(_, origin)| origin != members.origin) {
+            "has missed a recovery of the cluster; stop it, and delete its state file"
+        } else {
+            return Ok(members);
+        };
+        Err(ClientError::Unavailable(format!("the node at {url} {problem}")))
     }
 }

@@ -8,10 +8,10 @@ use symphony_adapters::{
     udp,
 };
 use symphony_config as config;
-use symphony_raft::{DocumentVersion, NodeId};
+use symphony_raft::{DocumentVersion, Member, NodeId};
 use tokio::net::UdpSocket;
 
-use super::{ElectionError, NodeConfig, cluster_id, compat, first_members, timing};
+use super::{ElectionError, NodeConfig, cluster_id, compat, directory::Directory, first_members, origin_of, timing};
 use crate::keys::LiveKeys;
 
 /// What a node needs for its start. It holds the socket and the lock of the state file.
@@ -23,6 +23,23 @@ pub struct Prepared {
     pub(super) stored: Option<(Store, State)>,
     /// None if other members decide whether the node founds the cluster or joins it.
     pub(super) config: Option<NodeConfig>,
+    /// The configuration with which a node that has never run would found its cluster.
+    founding: Option<NodeConfig>,
+}
+
+impl Prepared {
+    /// Lets a new node found its cluster without asking the other members, if the caller knows that it may: see
+    /// [`super::may_found`].
+    #[must_use]
+    pub fn founding_if(mut self, may_found: bool) -> Self {
+        self.config = self.config.or(self.founding.take_if(|_| may_found));
+        self
+    }
+
+    /// Returns whether the start may have to wait for other members.
+    pub(crate) const fn asks_members(&self) -> bool {
+        self.config.is_none()
+    }
 }
 
 /// Reads the keys and the state file, opens the socket, and checks members and timing.
@@ -36,7 +53,10 @@ pub async fn prepare(node: &config::Node) -> Result<Prepared, ElectionError> {
     let config = match &stored {
         Some((_, state)) if state.document().version() >= DocumentVersion::FIRST => {
             let id = state.id().map_or(node.id, |id| id.0);
-            if id != node.id && !node.may_join() {
+            if let Some(setting) = ignored_setting(node, state, id) {
+                return Err(ElectionError::Alone { path: node.state.clone(), setting });
+            }
+            if id != node.id && !node.may_join() && !has_joined_under_new_id(node, state, id) {
                 return Err(ElectionError::OtherId(id));
             }
             Some(NodeConfig::join(cluster, NodeId(id), &[], timing, keys.ring(), seed)?)
@@ -44,10 +64,36 @@ pub async fn prepare(node: &config::Node) -> Result<Prepared, ElectionError> {
         Some((_, state)) => compat::migrated_config(node, state, keys.ring(), seed)?,
         None => None,
     };
+    let mut founding = None;
     if config.is_none() && !node.may_join() {
-        NodeConfig::new(cluster, NodeId(node.id), &first_members(node), timing, keys.ring(), seed)?;
+        let checked = NodeConfig::new(cluster, NodeId(node.id), &first_members(node), timing, keys.ring(), seed)?;
+        founding = stored.is_none().then_some(checked);
     }
-    Ok(Prepared { keys, seed, socket, stored, config })
+    let prepared = Prepared { keys, seed, socket, stored, config, founding };
+    Ok(prepared.founding_if(node.members.len() < 2))
+}
+
+/// Returns the setting that names other nodes, if node `id` has founded a cluster alone and never had them as members.
+///
+/// A cluster that began with several members, or was recovered, has another origin. A member that was removed stays
+/// among the peers.
+fn ignored_setting(node: &config::Node, state: &State, id: u16) -> Option<&'static str> {
+    let document = state.document();
+    let [own] = document.members().collect::<Vec<_>>()[..] else { return None };
+    let began_alone = [own, Member::voter(id)].into_iter().any(|first| origin_of(&[first]) == Some(document.origin()));
+    let had_listed = state.peers().iter().any(|peer| node.members.iter().any(|member| member.id == peer.id.0));
+    if began_alone && node.members.len() > 1 && !had_listed {
+        Some("node.members")
+    } else {
+        (began_alone && node.join.is_some() && state.peers().is_empty()).then_some("node.join")
+    }
+}
+
+/// Returns whether `id` is one that this node got when it joined in the place of its entry in `node.members`.
+fn has_joined_under_new_id(node: &config::Node, state: &State, id: u16) -> bool {
+    let Some(listed) = node.members.iter().find(|member| member.id == node.id) else { return false };
+    let addresses = Directory::decode_addresses(state.document().value()).names();
+    addresses.get(&NodeId(id)) == Some(&listed.address) || node.members.iter().all(|member| member.id != id)
 }
 
 /// Opens the state file. If there is none, checks that it can be created.
