@@ -31,7 +31,7 @@ pub(crate) struct RecoverOptions {
     /// Change the state file; without this, only show what would happen
     #[arg(long)]
     yes: bool,
-    /// The highest fencing token that was ever used; needed only if a clock is or was wrong, or after several recoveries
+    /// The highest fencing token that was ever used; only for a wrong clock, or after several recoveries
     #[arg(long, value_name = "TOKEN", default_value_t = 0, hide_default_value = true)]
     above: u64,
 }

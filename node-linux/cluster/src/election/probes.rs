@@ -109,9 +109,9 @@ pub fn describe() -> Vec<Operation> {
         .answers(
             200,
             "Server-sent events (`text/event-stream`) for up to an hour: at once, at every change, and regularly in \
-             between. The data of each is a JSON object with `node`, `term`, `leader` (an id or null), `leads` (whether \
-             `/leader` answers 200), `lease_ms` (what is left of the lease, or 0) and `at_ms` (the Unix time from which \
-             that counts).",
+             between. The data of each is a JSON object with `node`, `term`, `leader` (an id or null), `leads` \
+             (whether `/leader` answers 200), `lease_ms` (what is left of the lease, or 0) and `at_ms` (the Unix time \
+             from which that counts).",
         )
         .fails(429, TOO_MANY);
     probes.into_iter().flatten().chain([events]).collect()

@@ -101,7 +101,8 @@ impl Search {
             "they began with different node.members: stop the wrong nodes, delete their state files, and start them \
              again"
         } else if theirs.term > own.term {
-            "it has the later recovery: stop this node and its followers, delete their state files, and start them again"
+            "it has the later recovery: stop this node and its followers, delete their state files, and start them \
+             again"
         } else {
             "it has missed a recovery: stop it and its followers, delete their state files, and start them again"
         };

@@ -1,4 +1,4 @@
-//! The question of a node without state to the others in `node.members`: does a cluster run that it must not found again?
+//! A node without state asks the others in `node.members` whether their cluster runs already.
 
 use std::{collections::BTreeMap, net::SocketAddr, time::Duration};
 
