@@ -10,6 +10,7 @@ mod event_loop;
 mod hold;
 mod operator;
 mod recording;
+mod routes;
 mod tally;
 mod tenure;
 mod timer;
@@ -32,13 +33,14 @@ use crate::{
     lease::BootTime,
     store::{State, Store},
     task,
-    udp::AddressBook,
+    udp::{self, AddressBook, Names},
 };
 use clock::Clock;
 pub use end_code::EndCode;
 use event_loop::EventLoop;
 pub use hold::LeaseHold;
 pub use operator::{Inspection, PeerContact, Recording};
+use routes::Addresses;
 pub use tenure::{Takeover, Tenure, TenureEnd, TenureReport};
 use timer::Timer;
 
@@ -225,13 +227,36 @@ impl Driver {
     /// [`DriverError::Start`], [`DriverError::PauseFile`].
     pub fn start(
         config: impl Into<Config<PEERS_MAX>>,
-        (store, state): (Store, State),
+        stored: (Store, State),
         socket: UdpSocket,
         addresses: watch::Receiver<AddressBook>,
     ) -> Result<Self, DriverError> {
+        Self::spawn(config.into(), stored, socket, Addresses::Chosen(addresses))
+    }
+
+    /// Like [`Self::start`], but looks the members' names up itself. It uses the addresses that `socket` can send to,
+    /// and finds out over which family a member with both IPv4 and IPv6 answers.
+    ///
+    /// # Errors
+    /// [`DriverError::Start`], [`DriverError::PauseFile`].
+    pub fn start_with_names(
+        config: impl Into<Config<PEERS_MAX>>,
+        stored: (Store, State),
+        socket: UdpSocket,
+        names: watch::Receiver<Names>,
+    ) -> Result<Self, DriverError> {
+        let addresses = udp::resolve_for(socket.local_addr().map_err(DriverError::Start)?, names);
+        Self::spawn(config.into(), stored, socket, Addresses::Resolved(addresses))
+    }
+
+    fn spawn(
+        config: Config<PEERS_MAX>,
+        (store, state): (Store, State),
+        socket: UdpSocket,
+        addresses: Addresses,
+    ) -> Result<Self, DriverError> {
         let clock = Clock::start();
         let socket = socket.into_std().map_err(DriverError::Start)?;
-        let config = config.into();
         let id = config.id();
         let (pause_file, is_paused) = operator::load_pause(&store, &state)?;
         let node = Node::new(config, state, clock.now());

@@ -21,6 +21,8 @@ pub mod direction;
 #[cfg(feature = "udp")]
 pub mod driver;
 #[doc(hidden)]
+pub mod dual_stack;
+#[doc(hidden)]
 pub mod finding;
 #[cfg(feature = "ftp")]
 pub mod ftp;

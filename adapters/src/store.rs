@@ -91,6 +91,15 @@ impl Store {
         Ok((Self { path: path.to_owned(), file, sequence, intact: true, has_old_slot }, state))
     }
 
+    /// Reads the state file at `path` without locking or changing it. A node must not run with the result.
+    ///
+    /// # Errors
+    /// [`StoreError`].
+    pub fn peek(path: &Path) -> Result<State, StoreError> {
+        let mut file = File::open(path).map_err(|source| StoreError::Io { path: path.to_owned(), source })?;
+        Ok(read_newest(&mut file, path)?.state)
+    }
+
     /// Puts `state` on stable storage. Blocks the thread until the disk is done.
     ///
     /// # Errors

@@ -16,6 +16,7 @@ pub(crate) mod preview;
 mod record;
 mod recover;
 mod replay;
+mod server_url;
 mod status;
 mod table;
 pub(crate) mod trace;

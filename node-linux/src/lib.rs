@@ -6,6 +6,7 @@ mod cli;
 mod commands;
 mod compat;
 mod dev;
+mod dual_stack;
 mod interface;
 pub mod logging;
 mod options;
@@ -74,7 +75,8 @@ pub fn main() -> ExitCode {
     }
 }
 
-fn play(command: &RoleCommand, loaded: Loaded) -> ExitCode {
+fn play(command: &RoleCommand, mut loaded: Loaded) -> ExitCode {
+    dual_stack::widen_defaults(&mut loaded);
     let is_log_set = loaded.is_set("log", "filter");
     let sites = loaded.sites().to_vec();
     let policy = RetentionPolicy::new(&loaded);

@@ -11,6 +11,8 @@ from processes import REPOSITORY, Dev, get, wait_for
 OTHER_SERVERS = re.compile(r"^(src/dev|shop|scraper)|test")
 # These operations can leave the cluster without a leader, so they come last.
 DISRUPTIVE = r"^POST /v1/(cluster|election)"
+# The response to this one lasts an hour.
+ENDLESS = r"^GET /leader/events"
 
 CONFIGURATION = """
 [checks]
@@ -78,7 +80,7 @@ def main():
         configuration = CONFIGURATION.format(term=leader["term"], item=item["id"], file=file["sha256"])
         (dev.folder / "schemathesis.toml").write_text(configuration)
         passed = [
-            schemathesis(dev, leader["url"], "--exclude-name-regex", DISRUPTIVE),
+            schemathesis(dev, leader["url"], "--exclude-name-regex", f"{DISRUPTIVE}|{ENDLESS}"),
             schemathesis(dev, dev.manager),
             schemathesis(dev, leader["url"], "--include-name-regex", DISRUPTIVE),
         ]

@@ -20,7 +20,7 @@ use super::{Bearer, Problem};
 use crate::tls::Identity;
 
 /// Paths of health checks and metrics.
-const PROBES: [&str; 6] = ["/healthz", "/readyz", "/metrics", "/leader", "/follower", "/v1/election"];
+const PROBES: [&str; 7] = ["/healthz", "/readyz", "/metrics", "/leader", "/leader/events", "/follower", "/v1/election"];
 
 /// Refuses requests for hosts that are not ours.
 pub(super) async fn check(State(hosts): State<Hosts>, request: Request, next: Next) -> Response {

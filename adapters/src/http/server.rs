@@ -112,6 +112,7 @@ pub async fn serve(listener: impl Into<Listener>, router: Router, shutdown: Canc
             () = shutdown.cancelled() => break,
             accepted = listener.accept() => match accepted {
                 Ok((stream, remote)) => {
+                    let remote = crate::dual_stack::canonical(remote);
                     if connections.is_full(connections_max) {
                         connections.close_one();
                     }
@@ -219,7 +220,10 @@ async fn serve_connection(
     service: TowerToHyperService<Router>,
     shutdown: CancellationToken,
 ) {
+    let stopping = shutdown.clone();
     let service = service_fn(move |mut request: hyper::Request<Incoming>| {
+        // A handler that waits can end when the server stops.
+        request.extensions_mut().insert(stopping.clone());
         request.extensions_mut().insert(ConnectInfo(remote));
         let answer = service.call(request.map(|body| RequestBody::new(body, activity.clone())));
         async move {

@@ -28,10 +28,11 @@ const HOOK_TIME_MAX: Duration = Duration::from_secs(30);
 /// Runs the role `node`, or `exec` if there is a job, until `shutdown`.
 pub async fn run(config: &Config, job: Option<Job>, shutdown: CancellationToken) -> Result<(), NodeError> {
     let program = job.map(|job| Program::new(job, &config.node)).transpose()?;
+    let may_found = election::may_found(config, config.node.operations).await;
     let (listener, tls) = listen::open(config.node.operations, config).await?;
     let hangups = Hangups::listen().map_err(ServiceError::system("wait for SIGHUP"))?;
     let health = Health::new();
-    let prepared = election::prepare(&config.node).await?;
+    let prepared = election::prepare(&config.node).await?.founding_if(may_found);
     let started = RunningNode::start(prepared, config, None, &tls, &health, listener, &shutdown).await?;
     let Some((mut node, listener)) = started else { return Ok(()) };
     // Without this dependency, the node would be ready before it knows a leader.

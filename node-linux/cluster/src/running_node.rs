@@ -5,7 +5,7 @@ use std::time::Duration;
 use axum::Router;
 use symphony_adapters::{
     driver::Driver,
-    http::{Bearer, Health, Listener, WebClient},
+    http::{Bearer, Health, Listener, WebClient, operations},
     tls::{Expiry, Tls},
 };
 use symphony_config::Config;
@@ -57,15 +57,18 @@ impl RunningNode {
         let client = WebClient::with_tls(tls, bearer.clone())?;
         let book = AddressBook::new(&config.node, (listener.scheme(), listen::address(&listener)?.port()), url);
         health.dependency("membership").down("this node has not joined its cluster yet; its log says why");
+        let asks_members = prepared.asks_members();
         let launch = Box::pin(election::launch(prepared, &book, &config.api, tls));
-        let launched = if config.node.may_join() {
-            listen::serve_meanwhile(launch, health, listener, shutdown).await?
+        let launched = if asks_members {
+            let routes = operations(health).merge(election::probes::routes(election::probes::Outside));
+            listen::serve_routes_meanwhile(launch, routes, listener, shutdown).await?
         } else {
             Some((launch.await, listener))
         };
         let Some((started, listener)) = launched else { return Ok(None) };
         let Started { driver, keys, origin } = started?;
         let membership = election::report_membership(driver.status(), health);
+        election::rivals::watch(&driver, &book, &client, health);
         let (health, expiries) = (health.clone(), tls.expiries());
         Ok(Some((Self { driver, keys, origin, book, bearer, client, health, expiries, membership }, listener)))
     }

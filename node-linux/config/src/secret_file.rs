@@ -65,7 +65,7 @@ fn resolve_key(keys: &mut Table, key: &str, table: &Path, problems: &mut Vec<Pro
 }
 
 fn read(path: &FilePath) -> Result<String, String> {
-    let text = text_file::read(path, SIZE_MAX).map_err(|error| format!("cannot be read: {error}"))?;
+    let text = text_file::read_unicode(path, SIZE_MAX).map_err(|error| format!("cannot be read: {error}"))?;
     let text = text.trim_start_matches('\u{feff}').trim_end_matches(['\r', '\n']);
     if text.is_empty() { Err("is empty".into()) } else { Ok(text.to_owned()) }
 }

@@ -145,7 +145,7 @@ impl Api {
     /// # Errors
     /// [`BearerError`] if the token is missing, too short or has invalid characters.
     pub fn bearer(&self) -> Result<Bearer, BearerError> {
-        Bearer::new(self.token.expose())
+        Bearer::new(self.token.expose().trim_matches(symphony_adapters::secret::is_padding))
     }
 }
 

@@ -8,10 +8,23 @@ use std::{
 
 /// Reads a text file of at most `size_max` bytes.
 pub(crate) fn read(path: &Path, size_max: u64) -> io::Result<String> {
-    let mut text = String::new();
-    File::open(path)?.take(size_max + 1).read_to_string(&mut text)?;
-    if text.len() as u64 > size_max {
+    utf8(read_bytes(path, size_max)?)
+}
+
+/// Like [`read`], but also takes UTF-16, which a Windows shell writes when it redirects output.
+pub(crate) fn read_unicode(path: &Path, size_max: u64) -> io::Result<String> {
+    utf8(symphony_adapters::secret::to_utf8(&read_bytes(path, size_max)?))
+}
+
+fn utf8(bytes: Vec<u8>) -> io::Result<String> {
+    String::from_utf8(bytes).map_err(|_| io::Error::new(io::ErrorKind::InvalidData, "it is not valid UTF-8"))
+}
+
+fn read_bytes(path: &Path, size_max: u64) -> io::Result<Vec<u8>> {
+    let mut bytes = Vec::new();
+    File::open(path)?.take(size_max + 1).read_to_end(&mut bytes)?;
+    if bytes.len() as u64 > size_max {
         return Err(io::Error::new(io::ErrorKind::FileTooLarge, format!("larger than {size_max} bytes")));
     }
-    Ok(text)
+    Ok(bytes)
 }

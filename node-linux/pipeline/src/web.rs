@@ -55,7 +55,7 @@ pub struct WebNode {
 pub async fn run(config: &Config, policy: RetentionPolicy, shutdown: CancellationToken) -> Result<(), PipelineError> {
     let hangups = Hangups::listen().map_err(ServiceError::system("wait for SIGHUP"))?;
     let (listener, tls) = listen::open(config.web.listen, config).await?;
-    match WebNode::start(config, &tls, listener, &shutdown).await? {
+    match WebNode::start(config, &tls, listener, false, &shutdown).await? {
         Some(node) => node.serve(hangups, policy, None, shutdown).await,
         None => Ok(()),
     }
@@ -63,17 +63,20 @@ pub async fn run(config: &Config, policy: RetentionPolicy, shutdown: Cancellatio
 
 impl WebNode {
     /// Waits for the database and joins the election. Returns none if `shutdown` came first.
+    ///
+    /// With `may_found`, a node without state does not ask whether the other members run a cluster already.
     pub async fn start(
         config: &Config,
         tls: &Tls,
         listener: Listener,
+        may_found: bool,
         shutdown: &CancellationToken,
     ) -> Result<Option<Self>, PipelineError> {
         let health = Health::new();
         let bearer = config.api.bearer()?;
         let url = public_url(&config.web, &listener)?;
         // Opening the database migrates it, so the checks that could refuse the start come first.
-        let prepared = election::prepare(&config.node).await.map_err(NodeError::from)?;
+        let prepared = election::prepare(&config.node).await.map_err(NodeError::from)?.founding_if(may_found);
         let opened = open_database(&config.database, tls, &health, listener, shutdown).await?;
         let Some((database, listener)) = opened else { return Ok(None) };
         shared_database::warn_of_separate_files(&database, &config.node);

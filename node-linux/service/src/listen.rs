@@ -3,6 +3,7 @@
 use std::{io, net::SocketAddr};
 
 use symphony_adapters::{
+    dual_stack,
     http::{Health, Listener, operations, serve},
     task,
     tls::Tls,
@@ -19,7 +20,7 @@ pub async fn open(address: SocketAddr, config: &Config) -> Result<(Listener, Tls
     let tls = config.tls.load()?;
     let socket = bind(address).await?;
     watch_certificates(&tls);
-    task::spawn(systemd::notify(config.local_url(socket.local_addr().unwrap_or(address))));
+    task::spawn(systemd::notify(config.local_url(over_ipv4(socket.local_addr().unwrap_or(address)))));
     Ok((with_hosts(Listener::new(socket, &tls), config), tls))
 }
 
@@ -32,12 +33,17 @@ pub fn watch_certificates(tls: &Tls) {
 
 /// Opens a socket.
 pub async fn bind(address: SocketAddr) -> Result<TcpListener, ServiceError> {
-    TcpListener::bind(address).await.map_err(|source| ServiceError::Listen { address, source })
+    dual_stack::bind_tcp(address).await.map_err(|source| ServiceError::Listen { address, source })
 }
 
 /// Returns the address of a listener.
 pub fn address(listener: &Listener) -> Result<SocketAddr, ServiceError> {
-    listener.local_addr().map_err(ServiceError::system("learn its own address"))
+    listener.local_addr().map(over_ipv4).map_err(ServiceError::system("learn its own address"))
+}
+
+/// Returns `0.0.0.0` for `[::]`, which includes it. A machine may have sockets for IPv6, but no address `::1`.
+fn over_ipv4(address: SocketAddr) -> SocketAddr {
+    if dual_stack::is_dual(address) { SocketAddr::from(([0, 0, 0, 0], address.port())) } else { address }
 }
 
 /// Lets a listener answer under the configured host names, and under any name if a request has the token.
@@ -52,10 +58,20 @@ pub async fn serve_meanwhile<T>(
     listener: Listener,
     shutdown: &CancellationToken,
 ) -> Result<Option<(T, Listener)>, ServiceError> {
+    serve_routes_meanwhile(work, operations(health), listener, shutdown).await
+}
+
+/// Like [`serve_meanwhile`], with any routes.
+pub async fn serve_routes_meanwhile<T>(
+    work: impl Future<Output = T>,
+    routes: axum::Router,
+    listener: Listener,
+    shutdown: &CancellationToken,
+) -> Result<Option<(T, Listener)>, ServiceError> {
     // Both listeners share a socket, so no connection is refused when the role's own server takes over.
     let (listener, preliminary) = listener.split().map_err(ServiceError::system("share a socket"))?;
     let done = CancellationToken::new();
-    let server = serve_operations(preliminary, health, done.clone());
+    let server = task::spawn(serve(preliminary, routes, done.clone()));
     let result = shutdown.run_until_cancelled(work).await;
     done.cancel();
     finish(server).await?;

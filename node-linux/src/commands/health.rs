@@ -45,6 +45,8 @@ pub(crate) struct HealthOptions {
 pub(crate) enum HealthTarget {
     Role(Role),
     Url(Url),
+    /// `HOST:PORT`, perhaps with a path.
+    Address(String),
 }
 
 pub(crate) fn run(options: &HealthOptions, sources: &Sources) -> ExitCode {
@@ -54,6 +56,11 @@ pub(crate) fn run(options: &HealthOptions, sources: &Sources) -> ExitCode {
     };
     let url = match &options.target {
         HealthTarget::Url(url) => Ok(readiness_of(url)),
+        HealthTarget::Address(address) => {
+            Url::parse(&format!("{}://{address}", super::server_url::usual_scheme(&config)))
+                .map(|url| readiness_of(&url))
+                .map_err(|error| HealthError::NoAnswer(error.to_string()))
+        }
         HealthTarget::Role(role) => address(&config, *role)
             .map(|address| format!("{}/readyz", config.local_url(address)))
             .ok_or(HealthError::NoAddress),
@@ -124,6 +131,9 @@ fn parse_target(text: &str) -> Result<HealthTarget, String> {
     }
     match Url::parse(text) {
         Ok(url) if matches!(url.scheme(), "http" | "https") => Ok(HealthTarget::Url(url)),
-        _ => Err("expected a role, http://… or https://…".into()),
+        _ if symphony_config::host_and_port(text.split('/').next().unwrap_or(text)).is_ok() => {
+            Ok(HealthTarget::Address(text.to_owned()))
+        }
+        _ => Err("expected a role, HOST:PORT, http://… or https://…".into()),
     }
 }

@@ -12,8 +12,8 @@ use symphony_config::{Config, Sources};
 use thiserror::Error;
 use time::{OffsetDateTime, macros::format_description};
 use tokio::runtime;
-use url::Url;
 
+use super::server_url::{ServerUrl, usual_scheme};
 use crate::{
     dev::running::RunningDev,
     options::Options,
@@ -25,9 +25,9 @@ use crate::{
 pub(crate) struct ManagerTarget {
     #[command(flatten)]
     pub(crate) options: Options,
-    /// Base URL of the manager [default: `symphony dev` in this folder, or this machine at manager.listen]
+    /// Base URL or HOST:PORT of the manager [default: `symphony dev` in this folder, or this machine at manager.listen]
     #[arg(long, value_name = "URL")]
-    url: Option<Url>,
+    url: Option<ServerUrl>,
     /// Print the answer as JSON
     #[arg(long)]
     json: bool,
@@ -64,7 +64,8 @@ pub(super) fn run<T: Serialize>(
 ) -> ExitCode {
     with_config(sources, async |config| {
         let dev = RunningDev::find(config);
-        let url = options.url.as_ref().map(base_url).or_else(|| dev.as_ref()?.manager.clone());
+        let url = options.url.as_ref().map(|url| url.base(usual_scheme(config), config.manager.listen.port()));
+        let url = url.or_else(|| dev.as_ref()?.manager.clone());
         let url = url.unwrap_or_else(|| config.local_url(config.manager.listen));
         // Without a token, the manager answers that it needs one.
         let client = WebClient::with_tls(&config.tls.client()?, RunningDev::bearer_for(&url, dev, config))?;
@@ -94,10 +95,6 @@ pub(super) fn print_answer<T: Serialize>(
     text: impl FnOnce(&T) -> String,
 ) -> Result<ExitCode, RequestError> {
     Ok(output::print(&if json { serde_json::to_string_pretty(answer)? + "\n" } else { text(answer) }))
-}
-
-pub(super) fn base_url(url: &Url) -> String {
-    url.as_str().trim_end_matches('/').to_owned()
 }
 
 /// Describes a failed request for an operator.

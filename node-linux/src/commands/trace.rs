@@ -6,9 +6,9 @@ use clap::Args;
 use symphony_adapters::http::{ClientError, WebClient};
 use symphony_config::Sources;
 use symphony_model::api::{TraceResponse, TraceStepKind};
-use url::Url;
 
 use super::manager::{self, ManagerTarget, format_time};
+use super::server_url::{ServerUrl, scheme_and_port};
 use crate::output::one_line;
 
 #[derive(Debug, Args)]
@@ -20,14 +20,18 @@ pub(crate) struct TraceOptions {
     item: String,
     /// Base URL of the scraper (scraper.operations), which knows the steps up to the queue
     #[arg(long, value_name = "URL")]
-    scraper: Option<Url>,
+    scraper: Option<ServerUrl>,
 }
 
 pub(crate) fn run(options: &TraceOptions, sources: &Sources) -> ExitCode {
     let request = async |client: &WebClient, url: &str| {
         let manager = client.trace(url, &options.item).await;
         match &options.scraper {
-            Some(scraper) => merge(manager, client.without_token().trace(scraper.as_str(), &options.item).await),
+            Some(scraper) => {
+                let scraper =
+                    scraper.base(scheme_and_port(url).0, symphony_config::Scraper::default().operations.port());
+                merge(manager, client.without_token().trace(&scraper, &options.item).await)
+            }
             None => manager,
         }
     };

@@ -115,7 +115,8 @@ impl Nodes {
         };
         let stop = CancellationToken::new();
         let listener = listen::with_hosts(Listener::from(listener), &setup.config);
-        let node = WebNode::start(&setup.config, &self.tls, listener, &stop).await.map_err(failed)?;
+        // The nodes start one after the other, so the later ones could not answer a question.
+        let node = WebNode::start(&setup.config, &self.tls, listener, true, &stop).await.map_err(failed)?;
         let Some(node) = node else { return Err(NodeError::Stopped(id)) };
         let status = node.status();
         let task =
