@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use clap::{Parser, builder::ArgPredicate};
 
-use crate::plan::Sizes;
+use crate::{failover::Handicap, plan::Sizes};
 
 /// Simulates whole clusters with faults and attacks, and checks that every invariant holds.
 #[derive(Clone, Debug, Parser)]
@@ -44,6 +44,16 @@ pub struct Arguments {
     /// Check a small model of changing members; the program `model` checks larger ones.
     #[arg(long)]
     pub model: bool,
+    /// Check a small model of exclusive leases; the program `model` checks larger ones.
+    #[arg(long)]
+    pub lease_model: bool,
+    /// Run the scenario with this name, or all.
+    #[arg(long)]
+    pub scenario: Option<String>,
+    /// Crash the leader of one cluster for each seed, and print the times to the next lease. The clusters have the
+    /// smallest size of `--nodes`.
+    #[arg(long, value_name = "HANDICAP", num_args = 0..=1, default_missing_value = "none")]
+    pub failover: Option<Handicap>,
     /// Run the attack with this name, or all.
     #[arg(long)]
     pub attack: Option<String>,

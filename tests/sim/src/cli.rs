@@ -11,9 +11,10 @@ use clap::Parser;
 
 use crate::{
     arguments::Arguments,
-    attacks::ATTACKS,
+    attacks::{ATTACKS, Attack},
     batch::{batch, in_parallel},
-    changes,
+    changes::{self, scenarios::SCENARIOS},
+    failover,
     invariant::Invariant,
     model,
     plan::{Plan, Sizes},
@@ -30,7 +31,16 @@ pub fn main() -> ExitCode {
         return plant::main(name, &arguments);
     }
     if let Some(name) = &arguments.attack {
-        return attack(name);
+        return run_named(ATTACKS, name);
+    }
+    if let Some(name) = &arguments.scenario {
+        return run_named(SCENARIOS, name);
+    }
+    if arguments.lease_model {
+        return model::leases::main(2, 2);
+    }
+    if let Some(handicap) = arguments.failover {
+        return failover::main(arguments.nodes.0, handicap, arguments.seeds);
     }
     if arguments.model {
         return model::changes::main(2, 2);
@@ -88,7 +98,8 @@ fn change_members(arguments: &Arguments) -> ExitCode {
     let (start, seeds) = arguments.seed.map_or((arguments.start, arguments.seeds), |seed| (seed, 1));
     let threads = arguments.threads.unwrap_or_else(|| thread::available_parallelism().map_or(1, usize::from));
     let begun = Instant::now();
-    let results = in_parallel(start, seeds, threads, changes::run, |result| arguments.stop_early && result.is_err());
+    let run = |seed| changes::run(seed, arguments.trace);
+    let results = in_parallel(start, seeds, threads, run, |result| arguments.stop_early && result.is_err());
     let (mut commits, mut hours, mut failures) = (0, 0.0, 0);
     for (seed, result) in (start..).zip(&results) {
         match result {
@@ -109,9 +120,9 @@ fn change_members(arguments: &Arguments) -> ExitCode {
     if failures == 0 { ExitCode::SUCCESS } else { ExitCode::FAILURE }
 }
 
-/// Runs attacks, and prints those that have achieved something.
-fn attack(name: &str) -> ExitCode {
-    let attacks: Vec<_> = ATTACKS.iter().filter(|attack| name == "all" || attack.0 == name).collect();
+/// Runs attacks or scenarios, and prints those that have broken something.
+fn run_named(all: &[Attack], name: &str) -> ExitCode {
+    let attacks: Vec<_> = all.iter().filter(|attack| name == "all" || attack.0 == name).collect();
     let mut code = if attacks.is_empty() { ExitCode::FAILURE } else { ExitCode::SUCCESS };
     for (name, attack) in attacks {
         if let Err(achieved) = attack() {

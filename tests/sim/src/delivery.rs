@@ -102,10 +102,11 @@ impl World {
             self.record_loss(Datagram { bytes, ..datagram });
         }
         let Machine { deadline, latest, .. } = self.machines[to];
+        let is_due = deadline <= latest || self.machines[to].program.stops_us <= self.now_us;
         let outputs = self.poll(to);
         let next_deadline = self.machines[to].deadline;
         let has_changed = outputs > 0 || deadline != Instant::MAX && deadline != next_deadline;
-        if result.is_err() && deadline > latest && has_changed {
+        if result.is_err() && !is_due && has_changed {
             let detail = || format!("n{}: {outputs} outputs, next at {next_deadline:?}, not {deadline:?}", to + 1);
             self.checker.fail(self.now_us, Invariant::RefusedChangesNothing, detail);
         }

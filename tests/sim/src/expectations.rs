@@ -47,7 +47,9 @@ impl Expectations {
             _ => return,
         };
         let under_way = self.transfer.is_some_and(|transfer| transfer.term == node.term());
-        if node.role() == Role::Leader && !under_way {
+        // A transfer that waits for the end of a lease has no deadline.
+        let waits = node.held_lease(now).or(node.lease_delay(now)).is_some();
+        if node.role() == Role::Leader && !under_way && !waits {
             self.transfer = Some(Transfer { term: node.term(), to, ends: now + timeout });
         }
     }
@@ -70,7 +72,7 @@ impl Expectations {
     /// Checks a node that has just returned all its events. `is_saved`: it was told that its present state is saved.
     pub(super) fn check(&self, at_us: u64, now: Instant, is_saved: bool, node: &Node<PEERS_MAX>) -> Option<Violation> {
         let (role, term, leader) = (node.role(), node.term(), node.leader());
-        let lease = node.lease(now).is_some();
+        let lease = node.held_lease(now).or(node.lease(now)).is_some();
         let (_, reported_leader) = self.leader;
         let misses_a_loss = self.lease && !lease || reported_leader == Some(self.id) && leader != reported_leader;
         let is_up_to_date =

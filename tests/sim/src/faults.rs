@@ -55,6 +55,8 @@ impl World {
             {
                 self.step(self.now_us + self.plan.timeout_us);
             }
+            // It is not busy now, unless it does not run.
+            let _ = self.command(node, Command::SetReluctant(false));
         }
     }
 
@@ -192,11 +194,12 @@ impl World {
     fn command_at_random(&mut self, node: usize, rng: &mut Rng) {
         let to = NodeId(u16::try_from(rng.range(1, self.size() as u64)).unwrap_or(1));
         let term = self.node(node).map_or(Term(0), Node::term);
-        let command = match rng.below(7) {
+        let command = match rng.below(8) {
             0 | 1 => Command::Transfer(None),
             2 => Command::Transfer(Some(to)),
             3 | 4 => Command::Pause,
             5 => Command::RaiseTerm(Term(term.0 + rng.below(3))),
+            6 => Command::SetReluctant(rng.percent(70)),
             _ => Command::Resume,
         };
         // The node may refuse.

@@ -20,6 +20,8 @@ pub enum Invariant {
     TermsNeverDecrease,
     /// While a node holds a lease, no other node holds one or leads in a later term.
     OneLease,
+    /// While a program works under an exclusive lease that it remembers, no other program works.
+    ReportedLeaseStaysExclusive,
     /// The term, the vote and the boot that a node sends are on its disk. Its whole state is when it is elected.
     SavedBeforeSent,
     /// Witnesses and observers do not campaign, and observers do not vote.

@@ -11,6 +11,8 @@ use crate::{
     expectations::Expectations,
     network::Datagram,
     plan::{PEERS_MAX, Plan, State},
+    program::{Program, with_leases},
+    rng::Rng,
 };
 
 /// How many datagrams a socket keeps while its program does not read, of the members and of an attacker each. An attack
@@ -35,6 +37,7 @@ pub(super) struct Machine {
     /// The node, while the program runs.
     pub(super) node: Option<Box<Node<PEERS_MAX>>>,
     pub(super) expectations: Expectations,
+    pub(super) program: Program,
     /// Counts starts and crashes. What was scheduled for an earlier run is dropped.
     pub(super) run: u32,
     pub(super) paused: bool,
@@ -58,6 +61,8 @@ pub(super) struct Machine {
     pub(super) lost: bool,
     /// No save succeeds.
     pub(super) disk_dead: bool,
+    /// The shortest and the longest time that a save takes in healthy times.
+    pub(super) save_us: (u64, u64),
     /// What happens to the next save, if a scenario has decided it.
     pub(super) next_outcome: Option<SaveOutcome>,
 }
@@ -74,6 +79,7 @@ impl Machine {
             disk,
             node: None,
             expectations: Expectations::new(member.id),
+            program: Program::new(member.id),
             run: 0,
             paused: false,
             saving: None,
@@ -87,6 +93,7 @@ impl Machine {
             clock_went_back: false,
             lost: false,
             disk_dead: false,
+            save_us: plan.save_us,
             next_outcome: None,
         }
     }
@@ -101,9 +108,11 @@ impl Machine {
         let seed = plan.seed.wrapping_add(u64::from(self.run) << 48);
         let config = Config::new(plan.cluster, self.member.id, &plan.members, timing, encryption::keys(), seed)
             .expect("a plan has valid configurations");
+        let is_exclusive = plan.leases.draw(&mut Rng::new(seed, u64::from(self.member.id.0) << 8));
+        self.program.start(is_exclusive, timing.election_timeout_min);
         self.latest = self.clock.local(now_us);
         self.clock_went_back = false;
-        self.node = Some(Box::new(Node::new(config, state, self.latest)));
+        self.node = Some(Box::new(Node::new(with_leases(config, is_exclusive), state, self.latest)));
     }
 
     pub(super) fn stop(&mut self) {

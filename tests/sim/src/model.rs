@@ -22,12 +22,13 @@
 //! more states, and must reach the same commitments.
 //!
 //! Not covered: datagrams, because an attacker can do no more than this network; leases, because they depend on
-//! accurate clocks; priorities, witnesses and pauses. The simulator covers them. Changes of members have
-//! [a model of their own][changes].
+//! accurate clocks; priorities, witnesses and pauses. The simulator covers them. [Changes of members][changes] and
+//! [exclusive leases][leases] have models of their own.
 
 mod canonical;
 pub mod changes;
 mod commitments;
+pub mod leases;
 mod node;
 mod possible;
 

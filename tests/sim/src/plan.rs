@@ -8,6 +8,7 @@ use crate::{
     encryption,
     hazards::{Fault, Trick},
     network::Quality,
+    program::Leases,
     rng::Rng,
 };
 
@@ -42,6 +43,8 @@ pub struct Plan {
     pub members: Vec<Member>,
     /// The timing of each node. It differs between nodes in some seeds.
     pub timings: Vec<Timing>,
+    /// Which nodes have exclusive leases. They are mixed only if the timings are equal.
+    pub leases: Leases,
     /// The rate of each clock, parts per million.
     pub rates_ppm: Vec<u64>,
     /// What each clock shows when the run begins.
@@ -159,6 +162,7 @@ impl Plan {
             sync_fail_percent,
             fault_gap_us: timeout_us * rng.range(5, 40) / 10,
             faults_us: timeout_us * rng.range(15, 45),
+            leases: rng.pick(&[Leases::Plain, Leases::Exclusive, if differ { Leases::Exclusive } else { Leases::Mixed }]),
             members,
             timings,
             rates_ppm,
@@ -180,6 +184,7 @@ impl Plan {
             cluster: encryption::CLUSTER,
             members: members.to_vec(),
             timings: vec![timing; members.len()],
+            leases: Leases::Plain,
             rates_ppm: vec![RATE_TRUE_PPM; members.len()],
             clocks_begin_us: draw_clocks(&mut Rng::new(seed, 1), members.len(), None),
             clocks_wrap: false,
@@ -308,7 +313,7 @@ fn draw_timing(rng: &mut Rng, drift_percent: u8) -> Timing {
 }
 
 /// Returns the timing with longer election timeouts.
-fn stretch(timing: Timing, percent: u64) -> Timing {
+pub(super) fn stretch(timing: Timing, percent: u64) -> Timing {
     let slower = |duration: Duration| Duration::from_micros(duration.as_micros() * percent / 100);
     Timing {
         election_timeout_min: slower(timing.election_timeout_min),
@@ -317,7 +322,7 @@ fn stretch(timing: Timing, percent: u64) -> Timing {
     }
 }
 
-fn draw_rate(rng: &mut Rng, drift_ppm: u64) -> u64 {
+pub(super) fn draw_rate(rng: &mut Rng, drift_ppm: u64) -> u64 {
     match rng.below(3) {
         0 => RATE_TRUE_PPM - drift_ppm,
         1 => RATE_TRUE_PPM + drift_ppm,

@@ -7,7 +7,9 @@ mod build;
 mod document;
 mod edit;
 mod election;
+mod leases;
 mod secure;
+mod succession;
 
 use std::{process::ExitCode, time::Instant};
 
@@ -39,10 +41,19 @@ pub enum Finder {
     /// The attack with this name, because random runs find the mistake too rarely.
     Attack(&'static str),
     /// Random runs in which the members change.
-    Changes,
+    Changes {
+        /// The number of seeds to skip.
+        skip: u64,
+    },
+    /// The scenario with this name, because random runs find the mistake too rarely.
+    Scenario(&'static str),
+    /// The model checker for exclusive leases.
+    LeaseModel,
     /// The model checker for changes of members.
     Model,
 }
+
+const CHANGES: Finder = Finder::Changes { skip: 0 };
 
 /// A change of one function of the core.
 #[derive(Clone, Copy, Debug)]
@@ -78,7 +89,7 @@ impl Plant {
 
 /// Returns all plants.
 pub fn plants() -> impl Iterator<Item = &'static Plant> {
-    election::PLANTS.iter().chain(document::PLANTS).chain(secure::PLANTS)
+    [election::PLANTS, document::PLANTS, leases::PLANTS, succession::PLANTS, secure::PLANTS].into_iter().flatten()
 }
 
 /// Looks for one plant by name, or for all, and prints what found each. Fails if one is not found.

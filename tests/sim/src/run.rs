@@ -122,7 +122,7 @@ impl Run {
         if self.world.now_us > start_us && !self.world.plan.disks_are_slow {
             self.elections_permille.push((self.world.now_us - start_us) * 1_000 / timeout_us);
         }
-        let settled = |world: &World| leader_of_all(world).filter(|leader| world.has_lease(*leader));
+        let settled = |world: &World| leader_of_all(world).filter(|leader| world.keeps_lease(*leader));
         if !self.world.run_until(limit_us, |world| settled(world).is_some()) {
             self.fail(Invariant::LeaderInTime, "there is no leader with a lease that everybody follows");
             return None;

@@ -8,6 +8,11 @@ use crate::{
 };
 
 impl World {
+    /// Sets the shortest and the longest time that a machine's saves take in healthy times.
+    pub fn set_save_time(&mut self, machine: usize, save_us: (u64, u64)) {
+        self.machines[machine].save_us = save_us;
+    }
+
     /// Saves a state as soon as the disk is free. Ignores a state that is already being written, because the node
     /// repeats its request until the save is acknowledged.
     pub(super) fn save(&mut self, machine: usize, state: State) {
@@ -23,7 +28,7 @@ impl World {
         let failed = SaveOutcome::SyncFailed { written: false };
         let outcome = self.machines[machine].next_outcome.take().unwrap_or(usual);
         let outcome = if self.machines[machine].disk_dead { failed } else { outcome };
-        let (low, high) = if self.stormy { self.plan.save_bad_us } else { self.plan.save_us };
+        let (low, high) = if self.stormy { self.plan.save_bad_us } else { self.machines[machine].save_us };
         let ends_us = self.now_us + self.rng.range(low, high);
         self.trace.record(self.now_us, machine, "saves", &[], || format!("{state:?}: {outcome:?}"));
         self.machines[machine].saving = Some(Save { state, outcome });

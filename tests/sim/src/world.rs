@@ -12,6 +12,7 @@ use crate::{
     machine::Machine,
     network::{Datagram, Network},
     plan::{PEERS_MAX, Plan, own_part},
+    program::check_exclusive,
     rng::Rng,
     trace::Trace,
 };
@@ -134,6 +135,12 @@ impl World {
     pub fn has_lease(&self, machine: usize) -> bool {
         let now = self.local(machine);
         self.is_awake(machine) && self.node(machine).is_some_and(|node| node.lease(now).is_some())
+    }
+
+    /// Returns whether a node holds a lease that its program was not asked to release.
+    #[must_use]
+    pub fn keeps_lease(&self, machine: usize) -> bool {
+        self.has_lease(machine) && !self.machines[machine].program.is_stopping()
     }
 
     /// Returns whether the node `by` knows the present incarnation of the node `machine`.
@@ -379,6 +386,8 @@ impl World {
             }
         }
         let outputs = self.poll_until_wait(machine, now, &mut node);
+        let Machine { program, clock, .. } = &mut self.machines[machine];
+        program.remember(node.held_lease(now).or(node.lease(now)), clock, self.now_us);
         let Machine { expectations, acknowledged, latest, clock_went_back, .. } = &self.machines[machine];
         let is_saved = acknowledged.as_ref().map(own_part) == Some(own_part(node.state()));
         if let Some(violation) = expectations.check(self.now_us, *latest, is_saved, &node) {
@@ -395,6 +404,10 @@ impl World {
     fn poll_until_wait(&mut self, machine: usize, now: Instant, node: &mut Node<PEERS_MAX>) -> usize {
         let mut buffer = [0; DATAGRAM_SIZE_MAX];
         for outputs in 0..OUTPUTS_MAX {
+            if self.machines[machine].program.finish_stopping(self.now_us) {
+                // A node that has retired refuses.
+                let _ = node.handle_command(now, Command::ReleaseLease);
+            }
             match node.poll(now, &mut buffer) {
                 Output::Save(state) => {
                     self.save(machine, state);
@@ -412,7 +425,7 @@ impl World {
                     }
                     let machine = &mut self.machines[machine];
                     machine.deadline = if time < WAIT_MAX { machine.latest + time } else { Instant::MAX };
-                    machine.wake_us = machine.clock.timer_end(self.now_us, time).max(self.now_us);
+                    machine.wake_us = machine.clock.timer_end(self.now_us, time).min(machine.program.stops_us).max(self.now_us);
                     return outputs;
                 }
             }
@@ -423,7 +436,9 @@ impl World {
 
     fn handle_event(&mut self, machine: usize, event: Event) {
         self.trace.record(self.now_us, machine, "event", &[], || format!("{event:?}"));
-        self.machines[machine].expectations.record_event(event);
+        let Machine { expectations, program, clock, .. } = &mut self.machines[machine];
+        expectations.record_event(event);
+        program.handle_event(event, clock, self.now_us, || self.rng.below(self.plan.timeout_us));
         if let Event::Alarm(alarm) = event {
             self.checker.check_alarm(self.now_us, machine, self.machines[machine].clock_went_back, alarm);
         }
@@ -441,7 +456,7 @@ impl World {
                 self.checker.fail(self.now_us, Invariant::SavedBeforeSent, detail);
             }
             let sleeps = machine.wake_us > self.now_us && !machine.is_busy(self.plan.disk_blocks);
-            let is_missed = sleeps && machine.expectations.lease && !lease;
+            let is_missed = sleeps && machine.expectations.lease && !lease && node.held_lease(machine.clock.local(self.now_us)).is_none();
             if is_missed && self.checker.checks_leases() && !self.clock_went_back(index) {
                 let detail = || format!("n{id} sleeps, and has not reported the end of its lease");
                 self.checker.fail(self.now_us, Invariant::EventsAreComplete, detail);
@@ -449,6 +464,11 @@ impl World {
             *view = Some(View { term: node.term(), role, lease });
         }
         self.checker.check_views(self.now_us, &views);
+        if self.checker.checks_leases()
+            && let Err(overlap) = check_exclusive(self.machines.iter().map(|machine| &machine.program), self.now_us)
+        {
+            self.checker.fail(self.now_us, Invariant::ReportedLeaseStaysExclusive, || overlap);
+        }
     }
 
     pub(super) fn schedule_arrivals(&mut self) {

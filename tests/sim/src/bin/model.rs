@@ -3,7 +3,7 @@
 use std::process::ExitCode;
 
 use clap::{Parser, ValueEnum};
-use symphony_sim::model::{Bound, StorageFault, changes, check};
+use symphony_sim::model::{Bound, StorageFault, changes, check, leases};
 
 /// Checks every run of three voters up to a term, with the real election.
 #[derive(Parser)]
@@ -14,6 +14,12 @@ struct Arguments {
     /// Check four nodes whose members change up to this many times, instead of three fixed voters.
     #[arg(long, conflicts_with_all = ["finer", "plant", "json"])]
     changes: Option<usize>,
+    /// Check exclusive leases for this many halves of a lease, instead of elections.
+    #[arg(long, conflicts_with_all = ["terms", "changes", "finer", "plant", "json"])]
+    lease_ticks: Option<u8>,
+    /// How many commands, removals and restarts disturb the leases.
+    #[arg(long, default_value_t = 2, requires = "lease_ticks")]
+    disturbances: u8,
     /// Distinguish more states of a node. This is slower, and must reach the same number of commitments.
     #[arg(long)]
     finer: bool,
@@ -36,6 +42,9 @@ fn main() -> ExitCode {
     let arguments = Arguments::parse();
     if let Some(changes_max) = arguments.changes {
         return changes::main(arguments.terms.into(), changes_max);
+    }
+    if let Some(ticks) = arguments.lease_ticks {
+        return leases::main(ticks, arguments.disturbances);
     }
     let fault = arguments.plant.map(|plant| match plant {
         Plant::NothingStored => StorageFault::NothingStored,

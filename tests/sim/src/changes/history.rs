@@ -2,7 +2,45 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
-use symphony_raft::{DocumentVersion, Election, Member, MemberKind, NodeId, Role, Term};
+use symphony_raft::{DocumentVersion, Election, Member, MemberKind, Node, NodeId, Role, Term};
+
+/// What the invariants need to know of a node.
+pub(crate) trait Observed {
+    fn role(&self) -> Role;
+    fn term(&self) -> Term;
+    fn version(&self) -> DocumentVersion;
+    fn members(&self) -> Vec<Member>;
+    fn value(&self) -> &[u8];
+}
+
+macro_rules! observed {
+    ($node:ident) => {
+        impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Observed for $node<PEERS_MAX, VALUE_MAX> {
+            fn role(&self) -> Role {
+                self.role()
+            }
+
+            fn term(&self) -> Term {
+                self.term()
+            }
+
+            fn version(&self) -> DocumentVersion {
+                self.document().version()
+            }
+
+            fn members(&self) -> Vec<Member> {
+                self.document().members().collect()
+            }
+
+            fn value(&self) -> &[u8] {
+                self.document().value()
+            }
+        }
+    };
+}
+
+observed!(Election);
+observed!(Node);
 
 /// All leaders and documents so far.
 #[derive(Clone, Debug, Default, Hash)]
@@ -23,28 +61,27 @@ struct Revision {
 
 impl History {
     /// Checks node `id` after a call. It had the document `before` until then.
-    pub(crate) fn observe<const PEERS_MAX: usize, const VALUE_MAX: usize>(
+    pub(crate) fn observe(
         &mut self,
         id: NodeId,
-        election: &Election<PEERS_MAX, VALUE_MAX>,
+        node: &dyn Observed,
         before: DocumentVersion,
     ) -> Result<(), String> {
-        let (term, document) = (election.term(), election.document());
-        let version = document.version();
+        let (role, term, version) = (node.role(), node.term(), node.version());
         if version != before {
-            let (mut members, value) = (Vec::from_iter(document.members()), document.value());
+            let (mut members, value) = (node.members(), node.value());
             members.sort_by_key(|member| member.id);
             let new = || Arc::new(Revision { parent: before, members: members.clone(), value: value.to_vec() });
             let known = self.documents.entry(version).or_insert_with(new);
             if known.members != members || known.value != value {
-                return Err(format!("a version has one content: {known:?}, and {document:?}"));
+                return Err(format!("a version has one content: {known:?}, and {members:?} with {value:?}"));
             }
         }
-        let campaigns = matches!(election.role(), Role::PreCandidate | Role::Candidate);
-        if campaigns && !document.members().any(|member| member.id == id && member.kind == MemberKind::Voter) {
-            return Err(format!("only voters campaign: {id:?} has {document:?}"));
+        let campaigns = matches!(role, Role::PreCandidate | Role::Candidate);
+        if campaigns && !node.members().iter().any(|member| member.id == id && member.kind == MemberKind::Voter) {
+            return Err(format!("only voters campaign: {id:?} has {:?}", node.members()));
         }
-        if election.role() != Role::Leader {
+        if role != Role::Leader {
             return Ok(());
         }
         let first = *self.leaders.entry(term).or_insert(id);
@@ -84,6 +121,11 @@ impl History {
     /// succeed.
     pub(crate) fn is_majority(&self, is_up: impl Fn(NodeId) -> bool) -> bool {
         self.documents.range(self.committed..).all(|(_, entry)| entry.has_majority(&is_up))
+    }
+
+    /// Returns the members of a document; none if no node has had it.
+    pub(crate) fn members(&self, version: DocumentVersion) -> &[Member] {
+        self.documents.get(&version).map_or(&[], |revision| &revision.members)
     }
 
     /// Returns the number of documents that change their parent, and do not only give it another term.

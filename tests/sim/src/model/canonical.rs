@@ -3,7 +3,7 @@
 
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 
-use symphony_raft::{Duration, Instant, PeerSnapshot, RoleSnapshot, Snapshot};
+use symphony_raft::{Duration, FullSnapshot, Instant, PeerSnapshot, RoleSnapshot, Snapshot};
 
 use super::PEERS;
 
@@ -25,9 +25,15 @@ pub(super) struct StepClock {
     pub(super) is_finer: bool,
 }
 
-/// Returns a hash of everything that tells a node from others. A new field of the core does not compile until it is
-/// handled.
-pub(super) fn digest(snapshot: &Snapshot<PEERS>, clock: StepClock) -> u64 {
+/// Returns a hash of everything that tells a node from others. A new field of [`Snapshot`] does not compile until it
+/// is handled.
+pub(super) fn digest(snapshot: &FullSnapshot<PEERS>, clock: StepClock) -> u64 {
+    let FullSnapshot {
+        basic,
+        kept_up_at,
+        // The others matter only with exclusive leases, reluctance or changes, which this model does not have.
+        ..
+    } = snapshot;
     let Snapshot {
         term,
         vote,
@@ -57,7 +63,7 @@ pub(super) fn digest(snapshot: &Snapshot<PEERS>, clock: StepClock) -> u64 {
         unproven_transfers: _,
         preferred_peer: _,
         peers,
-    } = snapshot;
+    } = basic;
     let hasher = &mut DefaultHasher::new();
     (term, vote, is_saved, is_all_saved, leader, paused, gave_way).hash(hasher);
     clock.until(*restart_wait_until).hash(hasher);
@@ -89,6 +95,9 @@ pub(super) fn digest(snapshot: &Snapshot<PEERS>, clock: StepClock) -> u64 {
     (std::mem::discriminant(role), may_transfer).hash(hasher);
     for peer in peers.iter().flatten() {
         clock.hash_peer(peer, leads, may_transfer, hasher);
+    }
+    if may_transfer {
+        kept_up_at.map(|at| at.is_some_and(|at| clock.steps(at) >= 0)).hash(hasher);
     }
     hasher.finish()
 }

@@ -223,7 +223,8 @@ impl Node {
 
     /// Updates what is derived from the election. Returns the violations.
     fn update(&mut self) -> u8 {
-        let snapshot = self.election.snapshot();
+        let full = self.election.full_snapshot();
+        let snapshot = &full.basic;
         self.election_timer = snapshot.election_timer;
         let own_vote_counts = match snapshot.role {
             RoleSnapshot::Candidate { granted, .. } => granted >> 63 != 0,
@@ -235,7 +236,7 @@ impl Node {
         let save = self.save.as_ref().map_or(0, |save| 1 + u64::from(save.is_stored) + 4 * vote(&save.state));
         let disk = vote(&self.disk) << 8 | vote(&self.stored) << 16 | save << 24;
         let clock = StepClock { now: self.clock, is_finer: self.is_finer };
-        self.digest = canonical::digest(&snapshot, clock) ^ disk.wrapping_mul(0x9E37_79B9_7F4A_7C15);
+        self.digest = canonical::digest(&full, clock) ^ disk.wrapping_mul(0x9E37_79B9_7F4A_7C15);
         let has_saved_own_vote = (self.stored.term(), self.stored.vote()) == (snapshot.term, Some(id(self.own)));
         if own_vote_counts && !has_saved_own_vote { violation::COUNTED_EARLY } else { 0 }
     }

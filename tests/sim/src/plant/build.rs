@@ -98,20 +98,23 @@ impl Simulator {
     pub(super) fn find(&self, plant: &Plant, arguments: &Arguments) -> Result<Finding, String> {
         let number = plants().position(|other| other.name == plant.name);
         let start = Instant::now();
-        let skip = if let Finder::Seeds { skip } = plant.finder { skip } else { 0 };
+        let skip = if let Finder::Seeds { skip } | Finder::Changes { skip } = plant.finder { skip } else { 0 };
         let (low, high) = arguments.nodes;
         let (nodes, seeds, first) =
             (format!("{low}-{high}"), arguments.seeds.to_string(), arguments.start.saturating_add(skip).to_string());
         let search =
             |mode| self.run(number, &[mode, "--stop-early", "--nodes", &nodes, "--seeds", &seeds, "--start", &first]);
+        let fails = |mode, name: &str| {
+            let output = self.run(number, &[mode, name]);
+            output.map(|output| output.stdout.starts_with(name.as_bytes()).then(|| name.to_owned()))
+        };
         let (seed, found_by) = match plant.finder {
             Finder::Seeds { .. } => first_violation(&parse(&search("--json")?)?),
-            Finder::Changes => first_failure(&search("--changes")?),
+            Finder::Changes { .. } => first_failure(&search("--changes")?),
             Finder::Model => first_failure(&self.run(number, &["--model"])?),
-            Finder::Attack(attack) => {
-                let output = self.run(number, &["--attack", attack])?;
-                (None, String::from_utf8_lossy(&output.stdout).starts_with(attack).then(|| attack.to_owned()))
-            }
+            Finder::LeaseModel => first_failure(&self.run(number, &["--lease-model"])?),
+            Finder::Attack(name) => (None, fails("--attack", name)?),
+            Finder::Scenario(name) => (None, fails("--scenario", name)?),
         };
         let found_by = found_by.ok_or("not found")?;
         Ok(Finding { plant: plant.name, seed, found_by, seconds: start.elapsed().as_secs_f64() })

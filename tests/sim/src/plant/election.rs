@@ -204,13 +204,7 @@ pub(super) const PLANTS: &[Plant] = &[
         &[
             part(
                 "election/transfer.rs",
-                "prefer_higher_priority",
-                "priority <= own_priority",
-                "priority < own_priority",
-            ),
-            part(
-                "election/transfer.rs",
-                "prefer_higher_priority",
+                "prefer_better_leader",
                 "priority > own_priority",
                 "priority >= own_priority",
             ),
@@ -219,7 +213,7 @@ pub(super) const PLANTS: &[Plant] = &[
     plant(
         "priority-ignored",
         "A healthy peer of higher priority never gets the leadership.",
-        &[body("election/transfer.rs", "prefer_higher_priority", "")],
+        &[body("election/transfer.rs", "prefer_better_leader", "")],
     ),
     plant("pause-ignored", "A paused node campaigns.", &[part("election.rs", "may_campaign", "&& !self.paused", "")]),
     plant(
@@ -238,8 +232,8 @@ pub(super) const PLANTS: &[Plant] = &[
         &[part(
             "election/events.rs",
             "news",
-            "reported.has_lease && !has_lease",
-            "reported.has_lease && !has_lease && self.leader.is_none()",
+            "self.reported_lease_end() <= self.now",
+            "self.reported_lease_end() <= self.now && self.leader.is_none()",
         )],
     ),
     plant(

@@ -54,10 +54,10 @@ pub(super) const PLANTS: &[Plant] = &[
         "request-believed",
         "An incarnation is accepted from a handshake request, which may be a replay.",
         &[part(
-            "node.rs",
+            "node/receive.rs",
             "receive",
-            "self.channels.handle_request(now, local(&self.election), from, source);",
-            "self.channels.handle_request(now, local(&self.election), from, source); \
+            "self.channels.handle_request(now, local(&self.election), from, source, &request);",
+            "self.channels.handle_request(now, local(&self.election), from, source, &request); \
          self.election.set_incarnation(from, source.sender);",
         )],
     ),
