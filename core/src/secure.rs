@@ -76,7 +76,8 @@
 //! A node with [exclusive leases](crate::Config::with_exclusive_leases) says so in its requests: see
 //! [`Handshake::voted_term`]. The statement is about the sender's incarnation, so it holds even in a replay. Such a node
 //! never asks for a reply in a reply (step 3), but sends a request one heartbeat interval later. So each incarnation of
-//! a peer has got the statement when it has answered. Release 0.1 ignores it.
+//! a peer has got the statement when it has answered. A peer that had no place for the node has not kept the statement,
+//! so a request without the node's session gets a request in turn, too. Release 0.1 ignores the statement.
 //!
 //! # Members
 //!
@@ -316,7 +317,8 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Channels<PEERS_MAX, VALUE_M
         if is_known && !channel.received.is_new(header.counter) {
             return Err(DatagramError::Replayed);
         }
-        channel.check_rate(now, check_claim(&known, &sender), header.to_session == self.session)?;
+        let knows_receiver = header.to_session == self.session;
+        channel.check_rate(now, check_claim(&known, &sender), knows_receiver)?;
         let receiver = Incarnation { salt: local.state.salt, boot: local.state.boot, session: self.session };
         let settings = local.settings;
         let content = envelope.decrypt(datagram, &settings.keys, settings.cluster, &Endpoints { sender, receiver })?;
@@ -330,7 +332,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Channels<PEERS_MAX, VALUE_M
             channel.voted_term = channel.voted_term.max(term);
         }
         let is_request = header.kind == Kind::HandshakeRequest;
-        Ok(Received { from, content, source: Source { sender, counter: header.counter, is_request } })
+        Ok(Received { from, content, source: Source { sender, counter: header.counter, is_request, knows_receiver } })
     }
 
     /// Writes a message or a document into `buffer` and returns its length; none if the peer is not known yet.

@@ -15,6 +15,8 @@ pub(crate) struct Source {
     pub(crate) counter: u32,
     /// It is a request, not a reply.
     pub(crate) is_request: bool,
+    /// Its sender knows the present session of this node.
+    pub(crate) knows_receiver: bool,
 }
 
 /// The next handshake to send.

@@ -48,7 +48,8 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Channels<PEERS_MAX, VALUE_M
         if request.voted_term & EXCLUSIVE_LEASES != 0 && check_claim(&peer.incarnation, &source.sender).is_accepted() {
             channel.exclusive_session = source.sender.session;
         }
-        if source.sender != peer.incarnation || self.has_exclusive_leases && channel.looks_for_peer() {
+        let must_announce = self.has_exclusive_leases && (channel.looks_for_peer() || !source.knows_receiver);
+        if source.sender != peer.incarnation || must_announce {
             channel.look_for_peer(now, local.settings.timing.heartbeat_interval);
         }
     }

@@ -65,7 +65,8 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Channels<PEERS_MAX, VALUE_M
                 return None;
             }
             Content::Handshake(_) => {
-                FromStranger::Request(Source { sender, counter: envelope.header.counter, is_request: true })
+                let counter = envelope.header.counter;
+                FromStranger::Request(Source { sender, counter, is_request: true, knows_receiver: false })
             }
             Content::Message(message) => {
                 if let Some(visitor) = self.visitor.as_mut().filter(|_| message.document > own.version) {
