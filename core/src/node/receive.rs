@@ -54,11 +54,11 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Node<PEERS_MAX, VALUE_MAX> 
         let received = self.channels.decrypt_from_stranger(now, local(&self.election), datagram);
         let (id, content) = received.filter(|_| self.leader().is_none()).ok_or(DatagramError::Sender)?;
         match content {
-            FromStranger::Request(_) if self.state().has_spare_place() => {
+            FromStranger::Request(..) if self.state().has_spare_place() => {
                 self.election.admit(id);
                 self.channels.update(now, local(&self.election));
             }
-            FromStranger::Request(request) => self.channels.begin_visit(id, request),
+            FromStranger::Request(request, origin) => self.channels.begin_visit(id, request, origin),
             FromStranger::Message => {}
             FromStranger::Document(bytes) => self.receive_document(now, id, bytes)?,
         }
@@ -74,7 +74,9 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Node<PEERS_MAX, VALUE_MAX> 
             }
             return Err(DatagramError::DocumentTooLarge);
         };
-        if document.origin != self.document().origin {
+        // A joining node without a spare place takes the origin from the document of a visitor.
+        let origin = self.document().origin;
+        if origin != 0 && document.origin != origin {
             return Err(DatagramError::Cluster);
         }
         if is_newer {

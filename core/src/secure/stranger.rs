@@ -11,7 +11,8 @@ use crate::{
 /// An authentic datagram of a node that is not a peer, but may be a member that this node does not know yet.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum FromStranger<'a> {
-    Request(Source),
+    /// A handshake request, and the origin of its sender.
+    Request(Source, u32),
     /// A message of the visitor. It needs no further care.
     Message,
     /// The encoded document of the visitor.
@@ -26,14 +27,18 @@ pub(crate) enum FromStranger<'a> {
 pub(super) struct Visitor {
     id: NodeId,
     incarnation: Incarnation,
+    /// Its origin. It is this node's too, unless this node joins and has none yet.
+    origin: u32,
+    /// The counter of its request.
+    request: u32,
     owed: Option<Owed>,
 }
 
 /// The next datagram for the visitor.
 #[derive(Clone, Copy, Debug)]
 enum Owed {
-    /// The reply to the handshake request with this counter.
-    Reply(u32),
+    /// The reply to the handshake request.
+    Reply,
     /// The version of this node's document. The visitor then sends its newer one.
     Version,
 }
@@ -64,9 +69,10 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Channels<PEERS_MAX, VALUE_M
                 self.other_cluster_alarm.raise(from, now, timing);
                 return None;
             }
-            Content::Handshake(_) => {
+            Content::Handshake(request) => {
                 let counter = envelope.header.counter;
-                FromStranger::Request(Source { sender, counter, is_request: true, knows_receiver: false })
+                let source = Source { sender, counter, is_request: true, knows_receiver: false };
+                FromStranger::Request(source, request.members_digest)
             }
             Content::Message(message) => {
                 if let Some(visitor) = self.visitor.as_mut().filter(|_| message.document > own.version) {
@@ -80,8 +86,9 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Channels<PEERS_MAX, VALUE_M
     }
 
     /// Makes the sender of a request the visitor.
-    pub(crate) fn begin_visit(&mut self, id: NodeId, request: Source) {
-        self.visitor = Some(Visitor { id, incarnation: request.sender, owed: Some(Owed::Reply(request.counter)) });
+    pub(crate) fn begin_visit(&mut self, id: NodeId, request: Source, origin: u32) {
+        let (incarnation, owed) = (request.sender, Some(Owed::Reply));
+        self.visitor = Some(Visitor { id, incarnation, origin, request: request.counter, owed });
     }
 
     /// Writes the next datagram for the visitor into `buffer`. Returns the visitor's id and the datagram's length.
@@ -91,11 +98,12 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Channels<PEERS_MAX, VALUE_M
         buffer: &mut [u8],
     ) -> Option<(NodeId, usize)> {
         let visitor = self.visitor.as_mut()?;
-        let (owed, to, receiver) = (visitor.owed.take()?, visitor.id, visitor.incarnation);
+        let owed = visitor.owed.take()?;
+        let Visitor { id: to, incarnation: receiver, origin, request: answers, .. } = *visitor;
         self.sent_to_visitors = self.highest_counter().checked_add(1)?;
         let (sender, document) = (self.incarnation(local), &local.state.document);
         let (kind, handshake) = match owed {
-            Owed::Reply(answers) => {
+            Owed::Reply => {
                 (Kind::HandshakeReply, Some(HandshakeHeader { salt: sender.salt, boot: sender.boot, answers }))
             }
             Owed::Version => (Kind::Message, None),
@@ -104,9 +112,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Channels<PEERS_MAX, VALUE_M
         let envelope = Envelope { header, handshake };
         let plaintext = buffer.get_mut(envelope.size()..)?;
         let encoded = match owed {
-            Owed::Reply(_) => {
-                postcard::to_slice(&Handshake { members_digest: document.origin, ..Handshake::default() }, plaintext)
-            }
+            Owed::Reply => postcard::to_slice(&Handshake { members_digest: origin, ..Handshake::default() }, plaintext),
             Owed::Version => {
                 let message =
                     Message { term: local.state.term, document: document.version, body: Body::CompareDocuments };
