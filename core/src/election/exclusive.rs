@@ -32,6 +32,8 @@ pub(super) struct Exclusive {
     pub(super) is_of_this_leadership: bool,
     /// When the inherited lease ends.
     pub(super) inherited_until: Instant,
+    /// The latest leader that this node has followed had plain leases.
+    pub(super) followed_plain: bool,
     /// The transfer that begins when neither lease lasts.
     pub(super) transfer: Option<WaitingTransfer>,
     /// The program has been asked to release the held lease.
@@ -154,10 +156,16 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
         }
     }
 
-    /// Inherits a lease at the election, if any voter has plain ones.
+    /// Records the kind of lease of the leader that was just heard. Its program may still work when it has been removed,
+    /// or has restarted with exclusive leases.
+    pub(super) fn note_leader(&mut self, index: usize) {
+        self.exclusive.followed_plain = self.peers.get(index).is_some_and(|peer| peer.lease_kind == LeaseKind::Plain);
+    }
+
+    /// Inherits a lease at the election, if the previous leader or any voter has plain ones.
     pub(super) fn inherit_from_voters(&mut self) {
         let is_plain = |peer: &Peer| peer.member.kind == MemberKind::Voter && peer.lease_kind == LeaseKind::Plain;
-        if self.peers.iter().any(is_plain) {
+        if core::mem::take(&mut self.exclusive.followed_plain) || self.peers.iter().any(is_plain) {
             self.inherit(self.now, self.settings.timing.election_timeout_min);
         }
     }

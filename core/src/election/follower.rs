@@ -68,6 +68,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
             self.heartbeat_timer.stop();
             self.record(Reason::LeaderHeard { leader: id });
         }
+        self.note_leader(leader.index);
         self.judge_preferred_leader(leader.index, is_new);
     }
 

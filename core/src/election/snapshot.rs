@@ -31,6 +31,8 @@ pub struct FullSnapshot<const PEERS_MAX: usize> {
     pub held: (Instant, bool),
     /// When the inherited lease ends.
     pub inherited_until: Instant,
+    /// The latest leader that the node has followed had plain leases.
+    pub followed_plain: bool,
     /// A transfer waits for the end of these leases.
     pub has_waiting_transfer: bool,
     /// Its successor, if one was named.
@@ -181,7 +183,16 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
             is_isolated,
             unproven_transfers,
             preferred_peer,
-            exclusive: Exclusive { is_enabled: _, until, is_of_this_leadership, inherited_until, transfer, has_asked },
+            exclusive:
+                Exclusive {
+                    is_enabled: _,
+                    until,
+                    is_of_this_leadership,
+                    inherited_until,
+                    followed_plain,
+                    transfer,
+                    has_asked,
+                },
             reported: _,
             rng: _,
             stats: _,
@@ -223,6 +234,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
             stood_back: *stood_back,
             held: (*until, *is_of_this_leadership),
             inherited_until: *inherited_until,
+            followed_plain: *followed_plain,
             has_waiting_transfer: transfer.is_some(),
             waiting_successor: transfer.and_then(|transfer| transfer.to),
             has_asked_for_release: *has_asked,
