@@ -267,7 +267,12 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
         }
         let own = self.document().version;
         if let Some(peer) = self.peers.get_mut(from) {
-            if theirs == own || theirs > peer.document && theirs.term == own.term {
+            // Without a recent version to compare with, the peer may have saved its document long ago.
+            let catches_up = theirs > peer.document
+                && theirs.term == own.term
+                && peer.document != DocumentVersion::NONE
+                && self.now - peer.answered_heartbeat_at < self.settings.timing.election_timeout_min;
+            if theirs == own || catches_up {
                 peer.lag = 0;
             }
             peer.document = theirs;
