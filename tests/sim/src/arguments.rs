@@ -1,6 +1,6 @@
 //! The command-line arguments of the simulator.
 
-use std::path::PathBuf;
+use std::{path::PathBuf, thread};
 
 use clap::{Parser, builder::ArgPredicate};
 
@@ -63,6 +63,14 @@ pub struct Arguments {
     /// The folder of the workspace whose core gets the mistakes.
     #[arg(long, default_value = concat!(env!("CARGO_MANIFEST_DIR"), "/../.."))]
     pub workspace: PathBuf,
+}
+
+impl Arguments {
+    /// Returns the number of threads to use.
+    #[must_use]
+    pub fn threads(&self) -> usize {
+        self.threads.unwrap_or_else(|| thread::available_parallelism().map_or(1, usize::from))
+    }
 }
 
 /// Parses the sizes of clusters: a number, or a range such as `3-5`.

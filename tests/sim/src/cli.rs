@@ -3,7 +3,6 @@
 use std::{
     io::{self, Write},
     process::ExitCode,
-    thread,
     time::Instant,
 };
 
@@ -37,7 +36,7 @@ pub fn main() -> ExitCode {
         return run_named(SCENARIOS, name);
     }
     if arguments.lease_model {
-        return model::leases::main(2, 2);
+        return model::leases::main(&[(3, 1), (2, 2)]);
     }
     if let Some(handicap) = arguments.failover {
         return failover::main(arguments.nodes.0, handicap, arguments.seeds);
@@ -54,7 +53,7 @@ pub fn main() -> ExitCode {
         return trace(seed, arguments.nodes);
     }
     let (start, seeds) = arguments.seed.map_or((arguments.start, arguments.seeds), |seed| (seed, 1));
-    let threads = arguments.threads.unwrap_or_else(|| thread::available_parallelism().map_or(1, usize::from));
+    let threads = arguments.threads();
     let begun = Instant::now();
     let outcomes = batch(start, seeds, arguments.nodes, threads, arguments.stop_early);
     let report = Report::new(&outcomes, begun.elapsed().as_secs_f64());
@@ -96,7 +95,7 @@ pub fn replay_command(seed: u64, sizes: Sizes) -> String {
 /// Runs clusters whose members change, on all processors.
 fn change_members(arguments: &Arguments) -> ExitCode {
     let (start, seeds) = arguments.seed.map_or((arguments.start, arguments.seeds), |seed| (seed, 1));
-    let threads = arguments.threads.unwrap_or_else(|| thread::available_parallelism().map_or(1, usize::from));
+    let threads = arguments.threads();
     let begun = Instant::now();
     let run = |seed| changes::run(seed, arguments.trace);
     let results = in_parallel(start, seeds, threads, run, |result| arguments.stop_early && result.is_err());

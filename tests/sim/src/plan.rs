@@ -162,7 +162,11 @@ impl Plan {
             sync_fail_percent,
             fault_gap_us: timeout_us * rng.range(5, 40) / 10,
             faults_us: timeout_us * rng.range(15, 45),
-            leases: rng.pick(&[Leases::Plain, Leases::Exclusive, if differ { Leases::Exclusive } else { Leases::Mixed }]),
+            leases: rng.pick(&[
+                Leases::Plain,
+                Leases::Exclusive,
+                if differ { Leases::Exclusive } else { Leases::Mixed },
+            ]),
             members,
             timings,
             rates_ppm,

@@ -46,7 +46,15 @@ pub(crate) struct Program {
 impl Program {
     pub(crate) fn new(id: NodeId) -> Self {
         let (begins_us, stops_us) = (u64::MAX, u64::MAX);
-        Self { id, is_exclusive: false, lease: Duration::ZERO, begins_us, works_until_us: 0, was_exclusive: false, stops_us }
+        Self {
+            id,
+            is_exclusive: false,
+            lease: Duration::ZERO,
+            begins_us,
+            works_until_us: 0,
+            was_exclusive: false,
+            stops_us,
+        }
     }
 
     /// Prepares for a new run of the node. The work under a lease of the previous run goes on.

@@ -425,7 +425,8 @@ impl World {
                     }
                     let machine = &mut self.machines[machine];
                     machine.deadline = if time < WAIT_MAX { machine.latest + time } else { Instant::MAX };
-                    machine.wake_us = machine.clock.timer_end(self.now_us, time).min(machine.program.stops_us).max(self.now_us);
+                    machine.wake_us =
+                        machine.clock.timer_end(self.now_us, time).min(machine.program.stops_us).max(self.now_us);
                     return outputs;
                 }
             }
@@ -456,7 +457,10 @@ impl World {
                 self.checker.fail(self.now_us, Invariant::SavedBeforeSent, detail);
             }
             let sleeps = machine.wake_us > self.now_us && !machine.is_busy(self.plan.disk_blocks);
-            let is_missed = sleeps && machine.expectations.lease && !lease && node.held_lease(machine.clock.local(self.now_us)).is_none();
+            let is_missed = sleeps
+                && machine.expectations.lease
+                && !lease
+                && node.held_lease(machine.clock.local(self.now_us)).is_none();
             if is_missed && self.checker.checks_leases() && !self.clock_went_back(index) {
                 let detail = || format!("n{id} sleeps, and has not reported the end of its lease");
                 self.checker.fail(self.now_us, Invariant::EventsAreComplete, detail);

@@ -44,7 +44,7 @@ fn main() -> ExitCode {
         return changes::main(arguments.terms.into(), changes_max);
     }
     if let Some(ticks) = arguments.lease_ticks {
-        return leases::main(ticks, arguments.disturbances);
+        return leases::main(&[(ticks, arguments.disturbances)]);
     }
     let fault = arguments.plant.map(|plant| match plant {
         Plant::NothingStored => StorageFault::NothingStored,

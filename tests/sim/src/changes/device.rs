@@ -85,7 +85,7 @@ pub(super) enum Task {
 /// The functions of a [`Node`].
 pub(super) trait Device: Observed {
     fn poll(&mut self, now: Instant) -> Task;
-    
+
     fn receive(&mut self, now: Instant, datagram: &mut [u8]);
     fn handle_saved(&mut self, now: Instant, stored: &Stored);
     fn command(&mut self, now: Instant, command: Command) -> Result<(), CommandError>;

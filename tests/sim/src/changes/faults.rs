@@ -130,7 +130,8 @@ impl Cluster {
 
     fn draw_change(&mut self, node: usize) -> MemberChange {
         let kind = self.rng.pick(&[MemberKind::Voter, MemberKind::Voter, MemberKind::Witness, MemberKind::Observer]);
-        self.rng.pick(&[MemberChange::Set(Member { kind, ..Member::voter(id(node).0) }), MemberChange::Remove(id(node))])
+        self.rng
+            .pick(&[MemberChange::Set(Member { kind, ..Member::voter(id(node).0) }), MemberChange::Remove(id(node))])
     }
 
     fn command_at_random(&mut self, node: usize) -> Checked {

@@ -61,12 +61,7 @@ struct Revision {
 
 impl History {
     /// Checks node `id` after a call. It had the document `before` until then.
-    pub(crate) fn observe(
-        &mut self,
-        id: NodeId,
-        node: &dyn Observed,
-        before: DocumentVersion,
-    ) -> Result<(), String> {
+    pub(crate) fn observe(&mut self, id: NodeId, node: &dyn Observed, before: DocumentVersion) -> Result<(), String> {
         let (role, term, version) = (node.role(), node.term(), node.version());
         if version != before {
             let (mut members, value) = (node.members(), node.value());

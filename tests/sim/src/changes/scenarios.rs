@@ -39,12 +39,9 @@ fn voters_added_within_a_lease(is_exclusive: bool, then: fn(&mut Cluster) -> Che
         cluster.hosts[0].timing = stretch(TIMING, 300);
     }
     start(&mut cluster, &[is_exclusive, true, true])?;
-    for id in [2, 3] {
-        cluster.change_soon(MemberChange::Set(Member::voter(id)))?;
-        let has_vote = |cluster: &Cluster| cluster.history.members(cluster.history.committed).contains(&Member::voter(id));
-        cluster.expect("a joiner gets its vote", cluster.recovery_us(), has_vote)?;
-    }
-    // Node 1 commits and hands over only if it hears the others.
+    promote(&mut cluster, 2)?;
+    promote(&mut cluster, 3)?;
+    // Without answers, node 1 cannot hand over.
     (cluster.cut[1][0], cluster.cut[2][0]) = (true, true);
     then(&mut cluster)?;
     cluster.run_for(2_000)?;
@@ -72,8 +69,7 @@ fn plain_leader_with_long_timeouts() -> Checked {
 fn plain_leader_with_slow_clock() -> Checked {
     let mut cluster = prepare(&[Member::voter(1), Member::observer(2)]);
     start(&mut cluster, &[false, true])?;
-    cluster.change_soon(MemberChange::Set(Member::voter(2)))?;
-    cluster.run_for(10_000)?;
+    promote(&mut cluster, 2)?;
     cluster.command(0, Command::Transfer(None))?;
     expect_successor(&mut cluster)
 }
@@ -113,10 +109,19 @@ fn start(cluster: &mut Cluster, are_exclusive: &[bool]) -> Checked {
             cluster.command(node, Command::Pause)?;
         }
     }
-    cluster.expect("a program works", cluster.recovery_us(), |cluster| cluster.hosts[0].program.works(cluster.now_us))?;
+    cluster
+        .expect("a program works", cluster.recovery_us(), |cluster| cluster.hosts[0].program.works(cluster.now_us))?;
     (1..are_exclusive.len()).try_for_each(|node| cluster.command(node, Command::Resume).map(drop))?;
     cluster.change(None, None)?;
     cluster.run_for(cluster.timeout_us())
+}
+
+fn promote(cluster: &mut Cluster, id: u16) -> Checked {
+    let voter = Member::voter(id);
+    cluster.change_soon(MemberChange::Set(voter))?;
+    cluster.expect("a joiner gets its vote", cluster.recovery_us(), |cluster| {
+        cluster.history.members(cluster.history.committed).contains(&voter)
+    })
 }
 
 fn expect_successor(cluster: &mut Cluster) -> Checked {

@@ -56,6 +56,8 @@ impl Cluster {
         self.resume_all()?;
         let is_up = [(); NODES].map(|()| self.rng.percent(70));
         (0..NODES).filter(|node| !is_up[*node]).for_each(|node| self.crash(node));
+        // The last documents of the others may still be on their way.
+        self.run_for(HANDOVER_US)?;
         let Some(newest) = self.running().map(|(_, device)| device.version()).max() else { return Ok(()) };
         let committed = self.history.committed;
         let is_majority = |members: &[Member]| {
@@ -115,7 +117,8 @@ impl Cluster {
     fn is_stuck_with_alarm(&self) -> bool {
         let Some((_, newest)) = self.running().max_by_key(|(_, device)| device.version()) else { return false };
         let members = newest.members();
-        let mut voters = members.iter().filter(|member| member.kind == MemberKind::Voter).map(|member| index(member.id));
+        let mut voters =
+            members.iter().filter(|member| member.kind == MemberKind::Voter).map(|member| index(member.id));
         let lacks_room = |voter: usize| {
             let capacity = self.hosts[voter].capacity;
             capacity.members_max() < members.len() || capacity.value_max() < newest.value().len()
@@ -243,13 +246,12 @@ impl Cluster {
         }
     }
 
-    /// Returns the node with the lease after a quiet time, in which stops, restart waits and inherited leases end.
+    /// Returns the node with the lease after a quiet time, in which stops, waits and delayed handshakes end.
     fn settle(&mut self) -> Checked<Option<usize>> {
-        let is_settled = |cluster: &Self| {
-            cluster.holder().is_some() && cluster.hosts.iter().all(|host| !host.program.is_stopping())
-        };
+        let is_settled =
+            |cluster: &Self| cluster.holder().is_some() && cluster.hosts.iter().all(|host| !host.program.is_stopping());
         self.expect("a majority elects a leader", self.recovery_us(), is_settled)?;
-        self.run_for(self.timeout_us())?;
+        self.run_for(self.timeout_us() * 5)?;
         Ok(self.holder().filter(|_| is_settled(self)))
     }
 

@@ -30,7 +30,7 @@ pub(super) struct StepClock {
 pub(super) fn digest(snapshot: &FullSnapshot<PEERS>, clock: StepClock) -> u64 {
     let FullSnapshot {
         basic,
-        kept_up_at,
+        lag,
         // The others matter only with exclusive leases, reluctance or changes, which this model does not have.
         ..
     } = snapshot;
@@ -97,7 +97,8 @@ pub(super) fn digest(snapshot: &FullSnapshot<PEERS>, clock: StepClock) -> u64 {
         clock.hash_peer(peer, leads, may_transfer, hasher);
     }
     if may_transfer {
-        kept_up_at.map(|at| at.is_some_and(|at| clock.steps(at) >= 0)).hash(hasher);
+        // A smaller lag only keeps a peer fit for a transfer for longer.
+        lag.map(|lag| lag < u16::MAX).hash(hasher);
     }
     hasher.finish()
 }

@@ -48,12 +48,15 @@ const LONG_STOP_US: u64 = 1 << 40;
 const SAFE: &str = "a reported lease stays exclusive";
 const SUCCEEDED: &str = "the program of another node works";
 
-/// Checks all three beginnings, and prints the results.
+/// Checks all three beginnings for each number of ticks and disturbances, and prints the results.
 #[must_use]
-pub fn main(ticks: u8, disturbances: u8) -> ExitCode {
-    for (plain, name) in [(None, "no node"), (Some(0), "the leader"), (Some(1), "a follower")] {
+pub fn main(bounds: &[(u8, u8)]) -> ExitCode {
+    let beginnings = [(None, "no node"), (Some(0), "the leader"), (Some(1), "a follower")];
+    for (&(ticks, disturbances), (plain, name)) in bounds.iter().flat_map(|bound| beginnings.map(|one| (bound, one))) {
         match check(LeaseBound { plain, ticks, disturbances }) {
-            Ok(states) => println!("{name} with plain leases, {ticks} ticks, {disturbances} disturbances: {states} states"),
+            Ok(states) => {
+                println!("{name} with plain leases, {ticks} ticks, {disturbances} disturbances: {states} states")
+            }
             Err(failure) => {
                 println!("{failure}");
                 return ExitCode::FAILURE;
@@ -68,9 +71,15 @@ fn check(bound: LeaseBound) -> Result<usize, String> {
     let checker = bound.checker().finish_when(HasDiscoveries::AnyFailures).spawn_dfs().join();
     if let Some(path) = checker.discovery(SAFE) {
         let overlap = path.last_state().overlap.clone().unwrap_or_default();
-        return Err(format!("violated: {SAFE}: {overlap}\nsteps, with nodes counted from 0: {:?}", path.into_actions()));
+        return Err(format!(
+            "violated: {SAFE}: {overlap}\nsteps, with nodes counted from 0: {:?}",
+            path.into_actions()
+        ));
     }
-    checker.discovery(SUCCEEDED).ok_or(format!("not reached: {SUCCEEDED}"))?;
+    // An inherited lease lasts a little longer than two ticks.
+    if checker.discovery(SUCCEEDED).is_none() && (bound.plain.is_none() || bound.ticks > 2) {
+        return Err(format!("not reached: {SUCCEEDED}"));
+    }
     Ok(checker.unique_state_count())
 }
 
@@ -120,7 +129,8 @@ impl Model for LeaseBound {
             program.start(is_exclusive, TIMING.election_timeout_min);
             Participant { election: start(node, is_exclusive, PersistentState::with_value([0; 8]), 0), program }
         });
-        let mut state = LeaseState { hosts, now_us: 0, ticks: self.ticks, disturbances: self.disturbances, overlap: None };
+        let mut state =
+            LeaseState { hosts, now_us: 0, ticks: self.ticks, disturbances: self.disturbances, overlap: None };
         state.shake_hands();
         state.exchange(ALL_LINKS);
         while !state.hosts[0].program.works(state.now_us) {

@@ -102,8 +102,9 @@ impl Simulator {
         let (low, high) = arguments.nodes;
         let (nodes, seeds, first) =
             (format!("{low}-{high}"), arguments.seeds.to_string(), arguments.start.saturating_add(skip).to_string());
-        let search =
-            |mode| self.run(number, &[mode, "--stop-early", "--nodes", &nodes, "--seeds", &seeds, "--start", &first]);
+        let threads = arguments.threads().to_string();
+        let options = ["--stop-early", "--nodes", &nodes, "--seeds", &seeds, "--start", &first, "--threads", &threads];
+        let search = |mode| self.run(number, &[&[mode], &options[..]].concat());
         let fails = |mode, name: &str| {
             let output = self.run(number, &[mode, name]);
             output.map(|output| output.stdout.starts_with(name.as_bytes()).then(|| name.to_owned()))

@@ -153,6 +153,17 @@ pub(super) const PLANTS: &[Plant] = &[
     )
     .found_by(CHANGES),
     plant(
+        "outdated-joiner-promoted",
+        "A joiner gets its vote for a document that it has saved long ago.",
+        &[part(
+            "election/document.rs",
+            "compare_documents",
+            "|| catches_up",
+            "|| theirs > peer.document && theirs.term == own.term",
+        )],
+    )
+    .found_by(CHANGES),
+    plant(
         "silent-joiner-promoted",
         "A joiner gets its vote although it has stopped answering.",
         &[part("election/document.rs", "complete_changes", "&& keeps_up", "&& (keeps_up || peer.has_document)")],

@@ -201,14 +201,7 @@ pub(super) const PLANTS: &[Plant] = &[
     plant(
         "transfer-among-equals",
         "A leader hands over to a peer of its own priority, which hands back.",
-        &[
-            part(
-                "election/transfer.rs",
-                "prefer_better_leader",
-                "priority > own_priority",
-                "priority >= own_priority",
-            ),
-        ],
+        &[part("election/transfer.rs", "prefer_better_leader", "priority > own_priority", "priority >= own_priority")],
     ),
     plant(
         "priority-ignored",

@@ -27,7 +27,11 @@ pub(super) const PLANTS: &[Plant] = &[
     plant(
         "hold-outlasts-restart-wait",
         "A held lease is as long as the promises, although its node votes sooner after a restart.",
-        &[body(EXCLUSIVE, "backed_until", "self.lease_end().min(self.now + self.settings.timing.election_timeout_max * 2)")],
+        &[body(
+            EXCLUSIVE,
+            "backed_until",
+            "self.lease_end().min(self.now + self.settings.timing.election_timeout_max * 2)",
+        )],
     )
     .found_by(CHANGES),
     plant(
@@ -57,7 +61,7 @@ pub(super) const PLANTS: &[Plant] = &[
     plant(
         "hold-of-earlier-term-kept",
         "The program is not asked to stop when the term of its lease has ended.",
-        &[part(EXCLUSIVE, "must_ask_for_release", "|| !self.leads_in_held_term()", "")],
+        &[part(EXCLUSIVE, "must_ask_for_release", "|| !is_of_this_leadership", "")],
     )
     .found_by(CHANGES),
     plant(
@@ -99,7 +103,7 @@ pub(super) const PLANTS: &[Plant] = &[
     plant(
         "plain-voter-ignored",
         "A new leader inherits nothing from a voter with plain leases.",
-        &[part(EXCLUSIVE, "inherit_from_voters", "self.peers.iter().any(is_plain)", "self.peers.iter().any(is_plain) && false")],
+        &[part(EXCLUSIVE, "inherit_from_voters", "peer.lease_kind == LeaseKind::Plain", "false")],
     )
     .found_by(CHANGES),
     plant(
