@@ -38,7 +38,7 @@ pub struct Arguments {
     /// Stop after the first violation.
     #[arg(long)]
     pub stop_early: bool,
-    /// Run clusters whose members and shared value change.
+    /// Run clusters whose members and shared value change, and whose nodes have different capacities.
     #[arg(long)]
     pub changes: bool,
     /// Check a small model of changing members; the program `model` checks larger ones.

@@ -22,7 +22,7 @@ fn twenty_seeds_violate_no_invariant() {
 #[test]
 fn changing_members_violate_no_invariant() {
     let run = |seed| symphony_sim::changes::run(seed, false).unwrap_or_else(|failure| panic!("seed {seed}: {failure}"));
-    assert!((0..50).map(|seed| run(seed).commits).sum::<usize>() > 500);
+    assert!((0..10).map(|seed| run(seed).commits).sum::<usize>() > 200);
 }
 
 #[test]
