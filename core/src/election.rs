@@ -99,8 +99,6 @@ pub struct Election<const PEERS_MAX: usize, const VALUE_MAX: usize = 0> {
     /// Until then this node neither votes nor campaigns, because it has restarted: see [`Self::handle_saved`].
     restart_wait_until: Instant,
     last_heartbeat: Option<LastHeartbeat>,
-    /// The sender of that heartbeat.
-    last_leader: Option<NodeId>,
     /// When this node cast a vote that is not saved yet: see [`Self::stop_timer_until_vote_is_saved`].
     unsaved_vote_since: Option<Instant>,
     /// How long the save of the latest vote took; before the first vote, that of the start. In microseconds,
@@ -205,7 +203,6 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
             transfer_timer: Timer::STOPPED,
             restart_wait_until: Instant::MAX,
             last_heartbeat: None,
-            last_leader: None,
             unsaved_vote_since: None,
             save_micros: 0,
             document_age: 0,

@@ -81,7 +81,6 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> From<ElectionOfFormat1<PEER
             transfer_timer,
             restart_wait_until: old.restart_wait_until,
             last_heartbeat: old.last_heartbeat,
-            last_leader: None,
             unsaved_vote_since: old.unsaved_vote_since,
             save_micros: 0,
             document_age: 0,

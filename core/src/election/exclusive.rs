@@ -159,7 +159,8 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
     /// Records the kind of lease of the leader that was just heard. Its program may still work when it has been removed,
     /// or has restarted with exclusive leases.
     pub(super) fn note_leader(&mut self, index: usize) {
-        self.exclusive.followed_plain = self.peers.get(index).is_some_and(|peer| peer.lease_kind == LeaseKind::Plain);
+        self.exclusive.followed_plain =
+            self.peers.get(index).is_some_and(|peer| peer.lease_kind != LeaseKind::Exclusive);
     }
 
     /// Inherits a lease at the election, if the previous leader or any voter has plain ones.
@@ -170,16 +171,14 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
         }
     }
 
-    /// Inherits a lease from a peer that hands over to this node or votes for it, and so may have ended a lease early.
+    /// Inherits a lease from a peer that votes for this node, and so may have ended a lease early.
     ///
-    /// A peer that is no voter can have led only if it has changed its own kind. Then it was the last leader heard,
-    /// unless this node has missed the term of that change.
+    /// A peer that is no voter can have led only if it has changed its own kind. Then [`Self::note_leader`] has
+    /// recorded it, unless this node has missed the term of that change.
     pub(super) fn inherit_from_supporter(&mut self, index: usize) {
         let Some(peer) = self.peers.get(index) else { return };
         let heard_term = self.last_heartbeat.map_or(Term(0), |heartbeat| heartbeat.term);
-        let may_have_led = peer.member.kind == MemberKind::Voter
-            || self.last_leader == Some(peer.member.id)
-            || heard_term < self.document().version.term;
+        let may_have_led = peer.member.kind == MemberKind::Voter || heard_term < self.document().version.term;
         if may_have_led && peer.lease_kind != LeaseKind::Exclusive {
             self.inherit(self.now, self.settings.timing.election_timeout_min);
         }

@@ -60,7 +60,6 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
         let timeout = self.ranked_timeout(id);
         self.start_election_timer(timeout);
         if is_new {
-            self.last_leader = Some(id);
             self.stood_back = false;
             self.rounds_without_quorum = 0;
             self.role = RoleState::Follower;
@@ -166,7 +165,6 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
     pub(super) fn handle_timeout_now(&mut self, from: &Sender, echo: Option<Instant>) {
         let is_from_leader = from.is_current && self.leader == Some(from.member.id);
         if is_from_leader && self.is_recent(echo) && self.may_campaign() {
-            self.inherit_from_supporter(from.index);
             self.campaign(Some(self.term()));
         }
     }

@@ -17,8 +17,6 @@ use crate::{
 pub struct FullSnapshot<const PEERS_MAX: usize> {
     /// Terms, votes, roles and timers.
     pub basic: Snapshot<PEERS_MAX>,
-    /// The sender of the latest heartbeat that counted.
-    pub last_leader: Option<NodeId>,
     /// How long the latest save of a vote took.
     pub save_time: Duration,
     /// Heartbeat intervals since this leader wrote its latest document.
@@ -171,7 +169,6 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
             transfer_timer,
             restart_wait_until,
             last_heartbeat,
-            last_leader,
             unsaved_vote_since,
             save_micros: _,
             document_age,
@@ -227,7 +224,6 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
         };
         FullSnapshot {
             basic,
-            last_leader: *last_leader,
             save_time: self.save_time(),
             document_age: *document_age,
             is_reluctant: *is_reluctant,
