@@ -74,7 +74,7 @@ pub(super) const PLANTS: &[Plant] = &[
         "A node that cannot campaign does not offer its document.",
         &[part("election/document.rs", "announce_version", "peer.send(Pending::CompareDocuments);", "let _ = peer;")],
     )
-    .found_by(CHANGES),
+    .found_by(Finder::Scenario("promotion-reaches-only-the-witness")),
     plant(
         "candidacy-continues",
         "A candidate keeps its votes when it accepts a newer document.",
@@ -121,7 +121,7 @@ pub(super) const PLANTS: &[Plant] = &[
         "A leader removes a voter from a document that is not committed.",
         &[part("election/document.rs", "propose", "is_valid.is_ok() && keeps_votes", "is_valid.is_ok()")],
     )
-    .found_by(CHANGES),
+    .found_by(Finder::Scenario("stuck-document-shrinks")),
     plant(
         "visitor-refused",
         "A node without a spare place for peers ignores members that it does not know.",

@@ -76,7 +76,8 @@ pub(super) const PLANTS: &[Plant] = &[
             "from.is_current && verdict == Verdict::Granted",
             "verdict == Verdict::Granted",
         )],
-    ),
+    )
+    .found_by(Finder::Seeds { skip: 255 }),
     plant(
         "observer-votes",
         "An observer is asked for its vote.",
@@ -115,7 +116,7 @@ pub(super) const PLANTS: &[Plant] = &[
             part("election.rs", "accepts_term_of", "!self.protects_leader(*released_term)", "true"),
         ],
     )
-    .found_by(Finder::Seeds { skip: 246 }),
+    .found_by(Finder::Seeds { skip: 681 }),
     plant(
         "no-wait-after-restart",
         "A node votes at once after a restart, whatever it has promised before.",
@@ -172,7 +173,7 @@ pub(super) const PLANTS: &[Plant] = &[
         "A node campaigns for every `TimeoutNow`, however old, and whoever leads.",
         &[part("election/follower.rs", "handle_timeout_now", "is_from_leader && self.is_recent(echo) &&", "")],
     )
-    .found_by(Finder::Seeds { skip: 258 }),
+    .found_by(Finder::Seeds { skip: 303 }),
     plant(
         "old-heartbeat-counts",
         "A heartbeat that was held back delays the election.",

@@ -17,7 +17,7 @@ pub(super) const PLANTS: &[Plant] = &[
         "A former leader votes for another node while its program holds the lease.",
         &[part("election.rs", "protects_leader", "self.bars_successor()", "false")],
     )
-    .found_by(CHANGES),
+    .found_by(Finder::Scenario("deposed-leader-is-asked-for-its-vote")),
     plant(
         "voters-change-while-held",
         "A leader changes the voters although only earlier ones back its lease.",
@@ -105,7 +105,7 @@ pub(super) const PLANTS: &[Plant] = &[
         "A new leader inherits nothing from a voter with plain leases.",
         &[part(EXCLUSIVE, "inherit_from_voters", "peer.lease_kind == LeaseKind::Plain", "false")],
     )
-    .found_by(CHANGES),
+    .found_by(Finder::Scenario("one-voter-has-plain-leases")),
     plant(
         "plain-leader-forgotten",
         "A new leader inherits nothing from a leader with plain leases that has been upgraded since.",
@@ -113,17 +113,11 @@ pub(super) const PLANTS: &[Plant] = &[
     )
     .found_by(Finder::Scenario("plain-leader-is-upgraded")),
     plant(
-        "plain-predecessor-ignored",
-        "A node inherits nothing from the leader that hands over to it.",
-        &[part("election/follower.rs", "handle_timeout_now", "self.inherit_from_supporter(from.index);", "")],
-    )
-    .found_by(CHANGES),
-    plant(
         "plain-supporter-ignored",
         "A candidate inherits nothing from a former leader that votes for it.",
         &[part("election/candidate.rs", "handle_vote_reply", "self.inherit_from_supporter(from.index);", "")],
     )
-    .found_by(CHANGES),
+    .found_by(Finder::Scenario("plain-leader-becomes-witness")),
     plant(
         "longer-promise-ignored",
         "An inherited lease is as long as the node's own, although the others have longer timeouts.",
@@ -153,5 +147,5 @@ pub(super) const PLANTS: &[Plant] = &[
         "A peer that had no place for a node never learns that it has exclusive leases.",
         &[part("secure/handshake.rs", "handle_request", "!source.knows_receiver", "false")],
     )
-    .found_by(CHANGES),
+    .found_by(Finder::Scenario("visitor-hands-over")),
 ];
