@@ -17,8 +17,6 @@ use crate::{
 pub struct FullSnapshot<const PEERS_MAX: usize> {
     /// Terms, votes, roles and timers.
     pub basic: Snapshot<PEERS_MAX>,
-    /// The sender of the latest heartbeat that counted.
-    pub last_leader: Option<NodeId>,
     /// How long the latest save of a vote took.
     pub save_time: Duration,
     /// Heartbeat intervals since this leader wrote its latest document.
@@ -31,6 +29,8 @@ pub struct FullSnapshot<const PEERS_MAX: usize> {
     pub held: (Instant, bool),
     /// When the inherited lease ends.
     pub inherited_until: Instant,
+    /// The latest leader that the node has followed had plain leases.
+    pub followed_plain: bool,
     /// A transfer waits for the end of these leases.
     pub has_waiting_transfer: bool,
     /// Its successor, if one was named.
@@ -169,7 +169,6 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
             transfer_timer,
             restart_wait_until,
             last_heartbeat,
-            last_leader,
             unsaved_vote_since,
             save_micros: _,
             document_age,
@@ -181,7 +180,16 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
             is_isolated,
             unproven_transfers,
             preferred_peer,
-            exclusive: Exclusive { is_enabled: _, until, is_of_this_leadership, inherited_until, transfer, has_asked },
+            exclusive:
+                Exclusive {
+                    is_enabled: _,
+                    until,
+                    is_of_this_leadership,
+                    inherited_until,
+                    followed_plain,
+                    transfer,
+                    has_asked,
+                },
             reported: _,
             rng: _,
             stats: _,
@@ -216,13 +224,13 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
         };
         FullSnapshot {
             basic,
-            last_leader: *last_leader,
             save_time: self.save_time(),
             document_age: *document_age,
             is_reluctant: *is_reluctant,
             stood_back: *stood_back,
             held: (*until, *is_of_this_leadership),
             inherited_until: *inherited_until,
+            followed_plain: *followed_plain,
             has_waiting_transfer: transfer.is_some(),
             waiting_successor: transfer.and_then(|transfer| transfer.to),
             has_asked_for_release: *has_asked,

@@ -1,10 +1,10 @@
 //! The command-line arguments of the simulator.
 
-use std::path::PathBuf;
+use std::{path::PathBuf, thread};
 
 use clap::{Parser, builder::ArgPredicate};
 
-use crate::plan::Sizes;
+use crate::{failover::Handicap, plan::Sizes};
 
 /// Simulates whole clusters with faults and attacks, and checks that every invariant holds.
 #[derive(Clone, Debug, Parser)]
@@ -38,12 +38,22 @@ pub struct Arguments {
     /// Stop after the first violation.
     #[arg(long)]
     pub stop_early: bool,
-    /// Run clusters whose members and shared value change.
+    /// Run clusters whose members and shared value change, and whose nodes have different capacities.
     #[arg(long)]
     pub changes: bool,
     /// Check a small model of changing members; the program `model` checks larger ones.
     #[arg(long)]
     pub model: bool,
+    /// Check a small model of exclusive leases; the program `model` checks larger ones.
+    #[arg(long)]
+    pub lease_model: bool,
+    /// Run the scenario with this name, or all.
+    #[arg(long)]
+    pub scenario: Option<String>,
+    /// Crash the leader of one cluster for each seed, and print the times to the next lease. The clusters have the
+    /// smallest size of `--nodes`.
+    #[arg(long, value_name = "HANDICAP", num_args = 0..=1, default_missing_value = "none")]
+    pub failover: Option<Handicap>,
     /// Run the attack with this name, or all.
     #[arg(long)]
     pub attack: Option<String>,
@@ -53,6 +63,14 @@ pub struct Arguments {
     /// The folder of the workspace whose core gets the mistakes.
     #[arg(long, default_value = concat!(env!("CARGO_MANIFEST_DIR"), "/../.."))]
     pub workspace: PathBuf,
+}
+
+impl Arguments {
+    /// Returns the number of threads to use.
+    #[must_use]
+    pub fn threads(&self) -> usize {
+        self.threads.unwrap_or_else(|| thread::available_parallelism().map_or(1, usize::from))
+    }
 }
 
 /// Parses the sizes of clusters: a number, or a range such as `3-5`.

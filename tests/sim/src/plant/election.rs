@@ -76,7 +76,8 @@ pub(super) const PLANTS: &[Plant] = &[
             "from.is_current && verdict == Verdict::Granted",
             "verdict == Verdict::Granted",
         )],
-    ),
+    )
+    .found_by(Finder::Seeds { skip: 255 }),
     plant(
         "observer-votes",
         "An observer is asked for its vote.",
@@ -115,7 +116,7 @@ pub(super) const PLANTS: &[Plant] = &[
             part("election.rs", "accepts_term_of", "!self.protects_leader(*released_term)", "true"),
         ],
     )
-    .found_by(Finder::Seeds { skip: 246 }),
+    .found_by(Finder::Seeds { skip: 681 }),
     plant(
         "no-wait-after-restart",
         "A node votes at once after a restart, whatever it has promised before.",
@@ -172,7 +173,7 @@ pub(super) const PLANTS: &[Plant] = &[
         "A node campaigns for every `TimeoutNow`, however old, and whoever leads.",
         &[part("election/follower.rs", "handle_timeout_now", "is_from_leader && self.is_recent(echo) &&", "")],
     )
-    .found_by(Finder::Seeds { skip: 258 }),
+    .found_by(Finder::Seeds { skip: 303 }),
     plant(
         "old-heartbeat-counts",
         "A heartbeat that was held back delays the election.",
@@ -201,25 +202,12 @@ pub(super) const PLANTS: &[Plant] = &[
     plant(
         "transfer-among-equals",
         "A leader hands over to a peer of its own priority, which hands back.",
-        &[
-            part(
-                "election/transfer.rs",
-                "prefer_higher_priority",
-                "priority <= own_priority",
-                "priority < own_priority",
-            ),
-            part(
-                "election/transfer.rs",
-                "prefer_higher_priority",
-                "priority > own_priority",
-                "priority >= own_priority",
-            ),
-        ],
+        &[part("election/transfer.rs", "prefer_better_leader", "priority > own_priority", "priority >= own_priority")],
     ),
     plant(
         "priority-ignored",
         "A healthy peer of higher priority never gets the leadership.",
-        &[body("election/transfer.rs", "prefer_higher_priority", "")],
+        &[body("election/transfer.rs", "prefer_better_leader", "")],
     ),
     plant("pause-ignored", "A paused node campaigns.", &[part("election.rs", "may_campaign", "&& !self.paused", "")]),
     plant(
@@ -238,8 +226,8 @@ pub(super) const PLANTS: &[Plant] = &[
         &[part(
             "election/events.rs",
             "news",
-            "reported.has_lease && !has_lease",
-            "reported.has_lease && !has_lease && self.leader.is_none()",
+            "self.reported_lease_end() <= self.now",
+            "self.reported_lease_end() <= self.now && self.leader.is_none()",
         )],
     ),
     plant(
