@@ -25,7 +25,7 @@ impl Term {
     const PER_RECOVERY: u64 = 1_000_000_000;
 
     /// Returns how often the cluster was recovered before this term: each [`crate::PersistentState::recover`] moves to
-    /// the next multiple of a billion.
+    /// the next multiple of a billion. [`crate::PersistentState::recover_above`] may skip numbers.
     ///
     /// A system that checks fencing tokens should accept another [`crate::Document::origin`] only if this number has
     /// increased.
