@@ -295,7 +295,7 @@ impl Driver {
     }
 
     /// Hands the leadership over if this node has it, and does not campaign again. Returns when it no longer leads, or
-    /// after `patience`.
+    /// after `patience`, which must allow for the time until every [`LeaseHold`] is dropped.
     pub async fn resign(&self, patience: std::time::Duration) {
         let mut status = self.status();
         let handed_over = async {

@@ -31,7 +31,10 @@ pub enum EndCode {
     QuorumLost,
     /// The node learned of a later term.
     LaterTerm,
+    /// The node was unhealthy: for example, its check failed.
+    Unhealthy = 13,
     /// Another reason, or a code of a later version.
+    // Serde needs it last, and it keeps the number that it had when it was released.
     #[cfg_attr(feature = "http", serde(other))]
-    Other,
+    Other = 12,
 }

@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-use symphony_raft::{Duration, Instant, Node, NodeId, Reason, Role, Verdict};
+use symphony_raft::{Duration, Instant, MemberKind, Node, NodeId, Reason, Role, Verdict};
 
 use super::{EndCode, PEERS_MAX, VALUE_MAX};
 use crate::unix_time::now_ms;
@@ -140,10 +140,16 @@ impl Tenures {
             return;
         }
         let priority = |id| node.document().members().find(|member| member.id == id).map(|member| member.priority);
+        let is_voter =
+            node.document().members().any(|member| (member.id, member.kind) == (node.id(), MemberKind::Voter));
         let (code, reason) = match (self.motive, change) {
             (Some((code, motive)), Reason::HandingOver { .. } | Reason::Paused) => (code, motive.to_owned()),
             (_, Reason::HandingOver { to }) if priority(node.id()).is_some_and(|own| Some(own) < priority(to)) => {
                 (EndCode::Priority, format!("handed over, because node {} has a higher priority", to.0))
+            }
+            // Only a reluctant voter hands over by itself to a peer without a higher priority.
+            (_, Reason::HandingOver { .. }) if is_voter => {
+                (EndCode::Unhealthy, "handed over, because it was unhealthy".to_owned())
             }
             (_, Reason::HandingOver { .. }) => {
                 (EndCode::NotVoter, "handed over, because it is no longer a voter".to_owned())
