@@ -37,7 +37,7 @@ mod text_file;
 mod tree;
 mod validate;
 
-pub use additions::{Additions, FtpAdditions, RetentionAdditions};
+pub use additions::{Additions, CheckScope, FtpAdditions, NodeAdditions, RetentionAdditions};
 pub use error::ConfigError;
 pub use ftp::{ftp_client, ftp_server};
 pub use load::{Loaded, Setting, Sources};

@@ -78,7 +78,7 @@ impl Sources {
         ConfigError::check(problems)?;
         let (mut config, additions, sites) = convert(tree.clone())?;
         warnings.extend(compat::widen_election_timeouts(&mut config.node, &tree));
-        ConfigError::check(validate::problems(&config, &sites, &tree, self.role))?;
+        ConfigError::check(validate::problems(&config, &additions, &sites, &tree, self.role))?;
         Ok(Loaded { config, additions, sites, tree, warnings })
     }
 

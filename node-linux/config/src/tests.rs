@@ -58,6 +58,13 @@ fn with_certificates_nothing_leaves_the_machine_unencrypted_by_default() {
 }
 
 #[test]
+fn levels_and_modules_are_filters() {
+    for filter in ["WARN", "3", "symphony", "warn,sqlx", "symphony::web", "hyper, lapin::io_loop", "other=debug"] {
+        assert_eq!(config(&set("log.filter", filter)).log.filter, filter);
+    }
+}
+
+#[test]
 fn the_example_is_the_default() {
     assert_eq!(load_text(EXAMPLE).unwrap(), Config::default());
 }
@@ -184,6 +191,15 @@ fn addresses_have_their_form() {
         ("broker.url", "amqp://a:1,,b:2"),
         ("mail.url", "smtp:host"),
         ("log.filter", "a=b=c"),
+        ("log.filter", "warning"),
+        ("log.filter", "info,verbose"),
+        ("log.filter", "symphony:debug"),
+        ("log.filter", "symphony_clutser"),
+        ("node.check", "htp://localhost/health"),
+        ("node.check", " "),
+        ("node.check_interval", "0s"),
+        ("node.check_failures", "0"),
+        ("node.stop_timeout", "2days"),
         ("log.filter", "symphony[request=debug"),
     ] {
         assert!(set(key, value).load().is_err(), "{key} = {value}");

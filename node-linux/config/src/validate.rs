@@ -1,5 +1,6 @@
 //! Checks the configuration beyond types: relations between keys, addresses, patterns, and the required keys of a role.
 
+mod log;
 mod node;
 pub(crate) mod site;
 pub(crate) mod text;
@@ -9,7 +10,7 @@ use std::collections::BTreeSet;
 use symphony_adapters::ftp::FtpAddress;
 
 use crate::{
-    Config, FtpTls, Role, SiteSettings,
+    Additions, Config, FtpTls, Role, SiteSettings,
     error::Problem,
     origin::Origin,
     path::Path,
@@ -20,9 +21,16 @@ use crate::{
 const QUEUE_NAME_SIZE_MAX: usize = 250;
 
 /// Returns all problems of a configuration.
-pub(crate) fn problems(config: &Config, sites: &[SiteSettings], tree: &Table, role: Option<Role>) -> Vec<Problem> {
+pub(crate) fn problems(
+    config: &Config,
+    additions: &Additions,
+    sites: &[SiteSettings],
+    tree: &Table,
+    role: Option<Role>,
+) -> Vec<Problem> {
     let mut check = Check { tree, problems: Vec::new() };
     node::check(&mut check, &config.node, role);
+    node::check_additions(&mut check, &additions.node, role);
     queue_and_database(&mut check, config);
     api(&mut check, config, role);
     web_and_manager(&mut check, config);
@@ -31,7 +39,7 @@ pub(crate) fn problems(config: &Config, sites: &[SiteSettings], tree: &Table, ro
     scraper(&mut check, config, sites, role);
     shop(&mut check, config);
     tls(&mut check, config);
-    log(&mut check, config);
+    log::check(&mut check, &config.log);
     check.problems
 }
 
@@ -207,11 +215,4 @@ fn tls(check: &mut Check<'_>, config: &Config) {
     let is_open = is_plain && !check.is_set(&ftp_tls) && !text::is_loopback(address.host());
     let message = "goes unencrypted although [tls] is set: set it to \"required\", or to \"none\" to insist";
     check.require(!is_open, &ftp_tls, message);
-}
-
-fn log(check: &mut Check<'_>, config: &Config) {
-    if let Err(error) = config.log.parse_filter() {
-        check
-            .problem(&Path::new("log", "filter"), format!("not a filter such as info or symphony=debug,warn: {error}"));
-    }
 }

@@ -1,9 +1,12 @@
 //! Checks the section `[node]`.
 
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, time::Duration};
 
 use super::{Check, Path, Role, text};
-use crate::{MemberKind, section::Node};
+use crate::{MemberKind, NodeAdditions, section::Node};
+
+/// Longest time in the settings of the program and its check.
+const JOB_TIME_MAX: Duration = Duration::from_secs(86_400);
 
 pub(super) fn check(check: &mut Check<'_>, node: &Node, role: Option<Role>) {
     check.require(node.id > 0, &Path::new("node", "id"), "ids begin at 1");
@@ -17,6 +20,28 @@ pub(super) fn check(check: &mut Check<'_>, node: &Node, role: Option<Role>) {
     }
     timers(check, node);
     members(check, node, role);
+}
+
+pub(super) fn check_additions(check: &mut Check<'_>, node: &NodeAdditions, role: Option<Role>) {
+    let path = |key| Path::new("node", key);
+    for (key, time, may_be_zero) in [
+        ("stop_timeout", node.stop_timeout, true),
+        ("check_grace", node.check_grace, true),
+        ("check_interval", node.check_interval, false),
+        ("check_timeout", node.check_timeout, false),
+    ] {
+        check.require(may_be_zero || !time.is_zero(), &path(key), "must be above 0");
+        check.require(time <= JOB_TIME_MAX, &path(key), "must be at most one day");
+    }
+    check.require(node.check_failures > 0, &path("check_failures"), "must be at least 1");
+    check.require(node.check_passes > 0, &path("check_passes"), "must be at least 1");
+    let Some(text) = &node.check else { return };
+    check.require(!text.trim().is_empty(), &path("check"), "expected a command or a URL; for no check, remove the key");
+    if let Some(url) = node.check_url() {
+        check.accept(text::page_url(url).map(drop), &path("check"));
+    }
+    let message = "only `symphony node` and `symphony exec` run a check; remove the key for web nodes";
+    check.require(!matches!(role, Some(Role::Web | Role::Dev)), &path("check"), message);
 }
 
 fn timers(check: &mut Check<'_>, node: &Node) {
