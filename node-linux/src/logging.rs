@@ -1,5 +1,7 @@
 //! The log: `tracing` events on standard error, as text or JSON.
 
+mod queue;
+
 use std::{
     env,
     io::{self, IsTerminal as _, Write},
@@ -18,6 +20,8 @@ use tracing_subscriber::{
     util::{SubscriberInitExt as _, TryInitError},
 };
 
+use queue::{LogQueue, QueueFlush};
+
 /// An error while starting the log.
 #[derive(Debug, Error)]
 #[non_exhaustive]
@@ -28,6 +32,9 @@ pub enum LoggingError {
     /// The process already has a log.
     #[error(transparent)]
     Twice(#[from] TryInitError),
+    /// The system refused the thread that writes the log.
+    #[error(transparent)]
+    Thread(io::Error),
 }
 
 /// Upper limit for every filter: all events of Symphony, and those of libraries from DEBUG on. At TRACE, suppaftp and
@@ -43,8 +50,20 @@ fn without_secrets() -> Targets {
 /// # Errors
 /// [`LoggingError`]
 pub fn init(log: &Log) -> Result<(), LoggingError> {
+    start(log, None)
+}
+
+/// Like [`init`], but a thread writes the lines, so that a stalled reader blocks nothing else. Keep the result until
+/// the process ends.
+pub(crate) fn init_queued(log: &Log) -> Result<QueueFlush, LoggingError> {
+    let (queue, flush) = LogQueue::start().map_err(LoggingError::Thread)?;
+    start(log, Some(queue))?;
+    Ok(flush)
+}
+
+fn start(log: &Log, queue: Option<LogQueue>) -> Result<(), LoggingError> {
     let filter = log.parse_filter().map_err(LoggingError::Filter)?.and(without_secrets());
-    let lines = fmt::layer().with_writer(|| EscapedStderr);
+    let lines = fmt::layer().with_writer(move || EscapedStderr(queue.clone()));
     match log.format {
         LogFormat::Text => {
             let plain = env::var_os("NO_COLOR").is_some_and(|value| !value.is_empty());
@@ -65,15 +84,19 @@ pub fn init(log: &Log) -> Result<(), LoggingError> {
 }
 
 /// Standard error, without direction marks. Each write is a whole event.
-struct EscapedStderr;
+struct EscapedStderr(Option<LogQueue>);
 
 impl Write for EscapedStderr {
     fn write(&mut self, event: &[u8]) -> io::Result<usize> {
-        io::stderr().write_all(escape_marks(&String::from_utf8_lossy(event)).as_bytes())?;
+        let line = escape_marks(&String::from_utf8_lossy(event)).to_string();
+        match &self.0 {
+            Some(queue) => queue.push(line),
+            None => io::stderr().write_all(line.as_bytes())?,
+        }
         Ok(event.len())
     }
 
     fn flush(&mut self) -> io::Result<()> {
-        io::stderr().flush()
+        Ok(())
     }
 }
