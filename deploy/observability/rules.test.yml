@@ -241,3 +241,29 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, instance: "manager:8000", dependency: mail }
             exp_annotations: { summary: "manager:8000 fails at its mail server. Its /readyz says why." }
+
+  - name: the program fails, and its node is unhealthy
+    interval: 1m
+    input_series:
+      - { series: 'symphony_program_running{instance="node1:8090"}', values: 1x4 0x10 }
+      - { series: 'symphony_program_failures_total{instance="node1:8090"}', values: 0x4 1x10 }
+      - { series: 'symphony_check_failing{instance="node1:8090"}', values: 0x4 1x10 }
+    alert_rule_test:
+      - { eval_time: 4m, alertname: ProgramRunsNowhere }
+      - { eval_time: 4m, alertname: ProgramFails }
+      - { eval_time: 4m, alertname: CheckFails }
+      - eval_time: 7m
+        alertname: ProgramRunsNowhere
+        exp_alerts:
+          - exp_labels: { severity: critical }
+            exp_annotations: { summary: The program runs on no node. symphony status says why. }
+      - eval_time: 7m
+        alertname: ProgramFails
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: "node1:8090" }
+            exp_annotations: { summary: "The program has failed at node1:8090. symphony history says how." }
+      - eval_time: 7m
+        alertname: CheckFails
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: "node1:8090" }
+            exp_annotations: { summary: "node1:8090 fails its check. symphony status says why." }

@@ -23,6 +23,23 @@ groups:
         labels: { severity: critical }
         annotations: { summary: "The leader cannot raise the fence: the database is away, or knows a later term." }
 
+      - alert: ProgramRunsNowhere
+        expr: sum(symphony_program_running) == 0
+        for: 1m
+        labels: { severity: critical }
+        annotations: { summary: The program runs on no node. symphony status says why. }
+
+      - alert: ProgramFails
+        expr: increase(symphony_program_failures_total[10m]) > 0
+        labels: { severity: warning }
+        annotations: { summary: "The program has failed at {{ $labels.instance }}. symphony history says how." }
+
+      - alert: CheckFails
+        expr: symphony_check_failing == 1
+        for: 1m
+        labels: { severity: warning }
+        annotations: { summary: "{{ $labels.instance }} fails its check. symphony status says why." }
+
       - alert: Down
         expr: up{job="symphony"} == 0
         for: 30s

@@ -29,8 +29,10 @@ pub(crate) async fn run(
         }
         RoleCommand::Shop(_) => symphony_shop::run(config, shutdown).await?,
         RoleCommand::Ftp(_) => symphony_pipeline::ftp::run(config, shutdown).await?,
-        RoleCommand::Node(_) => symphony_cluster::role::run(&config, None, shutdown).await?,
-        RoleCommand::Exec(options) => symphony_cluster::role::run(&config, Some(options.job()), shutdown).await?,
+        RoleCommand::Node(_) => symphony_cluster::role::run(&config, additions.node, None, shutdown).await?,
+        RoleCommand::Exec(options) => {
+            symphony_cluster::role::run(&config, additions.node, Some(options.job()), shutdown).await?
+        }
         RoleCommand::Dev(options) => Box::pin(dev::run(options, config, additions, sites, policy, shutdown)).await?,
     }
     Ok(())

@@ -2,14 +2,17 @@
 """Measures failover and idle cost of three `symphony node` processes, and of three etcd servers with the same timing.
 
 A trial kills the leader with SIGKILL, and asks the others over HTTP until one of them leads. All runs on loopback.
+Three `symphony exec` processes follow: the time until their job starts elsewhere, after a crash and after a switchover.
 """
 
 import argparse
 import contextlib
 import http.client
 import json
+import os
 import random
 import secrets
+import signal
 import socket
 import statistics
 import subprocess
@@ -42,6 +45,15 @@ def until(what: str, look: Callable[[], int | None]) -> int:
             raise TimeoutError(f"{what}: not within {PATIENCE_S} s")
         time.sleep(POLL_S)
     return seen
+
+
+def family(process: int) -> list[int]:
+    """Returns a process and its descendants."""
+    children = []
+    with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+        for thread in Path(f"/proc/{process}/task").iterdir():
+            children += (thread / "children").read_text().split()
+    return [process, *(descendant for child in children for descendant in family(int(child)))]
 
 
 class Cluster(ABC):
@@ -88,7 +100,9 @@ class Cluster(ABC):
 
     def kill(self, node: int) -> None:
         process = self.processes.pop(node)
-        process.kill()
+        for member in family(process.pid):
+            with contextlib.suppress(ProcessLookupError):
+                os.kill(member, signal.SIGKILL)
         process.wait()
 
     def settle(self) -> None:
@@ -107,9 +121,12 @@ class Cluster(ABC):
         return elapsed * 1000
 
     def processor_ms(self) -> float:
-        """Returns the processor time of a node so far, as the mean of all nodes."""
-        threads = [path for it in self.processes.values() for path in Path(f"/proc/{it.pid}/task").iterdir()]
-        nanoseconds = 0
+        """Returns the processor time of a node and its children so far, as the mean of all nodes."""
+        processes = [Path(f"/proc/{member}") for it in self.processes.values() for member in family(it.pid)]
+        threads = [thread for process in processes for thread in (process / "task").iterdir()]
+        # Fields 16 and 17 are the times of children that have ended: see proc_pid_stat(5).
+        fields = [(process / "stat").read_text().rsplit(") ", 1)[1].split() for process in processes]
+        nanoseconds = sum(int(it[13]) + int(it[14]) for it in fields) * 10**9 // os.sysconf("SC_CLK_TCK")
         for thread in threads:
             # A thread may have ended meanwhile.
             with contextlib.suppress(FileNotFoundError, ProcessLookupError):
@@ -156,6 +173,38 @@ class Symphony(Cluster):
         return self.leads(node) or self.ask(node, "GET", "/follower") is not None
 
 
+class SymphonyExec(Symphony):
+    """Its job notes each start, and ends at once on SIGTERM."""
+
+    def arguments(self, node: int) -> list[str]:
+        job = 'echo "$SYMPHONY_ID $(date +%s%N)" >> starts; exec sleep 1d'
+        return ["exec", *super().arguments(node)[1:], "--", "sh", "-c", job]
+
+    def starts(self) -> list[list[int]]:
+        """Returns the node and the Unix time in nanoseconds of each start."""
+        path = self.folder / "starts"
+        return [[*map(int, line.split())] for line in path.read_text().splitlines()] if path.exists() else []
+
+    def next_start_ms(self, cause: Callable[[int], object]) -> float:
+        """Returns the time from the call of `cause`, with the node that has the job, to the job's next start."""
+        self.settle()
+        count = until("a job", lambda: len(self.starts()))
+        node, began = self.starts()[-1][0], time.time_ns()
+        cause(node)
+        until("the next job", lambda: len(self.starts()) > count)
+        return (self.starts()[count][1] - began) / 1e6
+
+    def failover_ms(self) -> float:
+        elapsed = self.next_start_ms(self.kill)
+        for node in set(NODES) - set(self.processes):
+            self.start(node)
+        return elapsed
+
+    def switchover_ms(self) -> float:
+        command = [str(self.program), "switchover"]
+        return self.next_start_ms(lambda _: subprocess.run(command, cwd=self.folder, check=True, capture_output=True))
+
+
 class Etcd(Cluster):
     def arguments(self, node: int) -> list[str]:
         peers = {node: f"http://127.0.0.1:{port}" for node, port in self.peer.items()}
@@ -193,11 +242,14 @@ def measure(cluster: Cluster, trials: int) -> None:
         processor = (cluster.processor_ms() - before) / IDLE_S
         resident, anonymous = cluster.memory_mib("VmRSS"), cluster.memory_mib("RssAnon")
         times = [cluster.failover_ms() for _ in range(trials)]
+        planned = [cluster.switchover_ms() for _ in range(trials)] if isinstance(cluster, SymphonyExec) else []
     finally:
         for node in list(cluster.processes):
             cluster.kill(node)
     print(type(cluster).__name__)
     print(f"  failover   {statistics.median(times):.0f} ms median, {max(times):.0f} ms longest of {trials}")
+    if planned:
+        print(f"  switchover {statistics.median(planned):.0f} ms median, {max(planned):.0f} ms longest of {trials}")
     print(f"  idle node  {resident:.1f} MiB resident, {anonymous:.1f} MiB anonymous, {processor:.1f} ms/s of a core")
 
 
@@ -208,7 +260,7 @@ def main() -> None:
     parser.add_argument("--trials", type=int, default=50, help="leaders to kill (default: 50)")
     parser.add_argument("--timeout-ms", type=int, default=250, help="shortest election timeout (default: 250)")
     options = parser.parse_args()
-    for kind, program in ((Symphony, options.symphony), (Etcd, options.etcd)):
+    for kind, program in ((Symphony, options.symphony), (Etcd, options.etcd), (SymphonyExec, options.symphony)):
         if program:
             with tempfile.TemporaryDirectory() as folder:
                 measure(kind(program, Path(folder), options.timeout_ms), options.trials)

@@ -1,12 +1,10 @@
 //! Errors of a node.
 
-use std::path::PathBuf;
-
 use symphony_adapters::{driver::DriverError, http::ClientError};
 use symphony_service::ServiceError;
 use thiserror::Error;
 
-use crate::election::ElectionError;
+use crate::{election::ElectionError, executable::NotExecutable};
 
 /// An error that ended a node.
 #[derive(Debug, Error)]
@@ -23,9 +21,12 @@ pub enum NodeError {
     /// The HTTP client cannot be set up.
     #[error(transparent)]
     Client(#[from] ClientError),
-    /// The program of `exec` does not exist.
-    #[error("{} is not an executable file; check the name, PATH and the file's mode", .0.display())]
-    NoProgram(PathBuf),
+    /// The program of `exec` cannot be started.
+    #[error(transparent)]
+    Program(NotExecutable),
+    /// The hook cannot be started.
+    #[error("node.hook: {0}")]
+    Hook(NotExecutable),
     /// The lease is not renewed often enough for `exec`.
     #[error("node.heartbeat must be at most a quarter of node.election_timeout_min, to keep the program running")]
     SlowHeartbeat,

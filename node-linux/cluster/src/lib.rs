@@ -2,12 +2,19 @@
 //!
 //! This crate is a part of the program `symphony`. Only that is an interface: names here may change in any release.
 
+mod check;
+mod claim;
 pub mod election;
 mod error;
 pub mod exec;
+pub mod executable;
+mod hook;
+pub mod job;
 pub mod keys;
 pub mod metric_help;
 pub mod operate;
+mod process_tree;
+mod processes;
 pub mod role;
 mod running_node;
 

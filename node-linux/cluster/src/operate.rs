@@ -7,9 +7,12 @@ mod actions;
 mod api;
 mod history;
 mod history_file;
+mod job_summary;
 mod reason_code;
 mod records;
 mod report;
+mod successor;
+mod switchover;
 
 use std::{sync::Arc, time::Duration};
 
@@ -27,15 +30,20 @@ use tokio::{
     time::Instant,
 };
 
-use crate::election::{directory::AddressBook, members};
-pub use actions::{ACTION_TIMEOUT, NodeRecording, Pause, Switchover};
+use crate::{
+    election::{directory::AddressBook, members},
+    job::Condition,
+};
+pub use actions::{ACTION_TIMEOUT, NodeRecording, Pause, RESUME};
 pub use api::describe;
 pub use history::History;
 use history_file::HistoryFile;
+pub use job_summary::ProgramSummary;
 pub use reason_code::ReasonCode;
 pub use records::LeaderChange;
 use records::Records;
 pub use report::{ClusterReport, MemberReport, MemberState};
+pub use switchover::Switchover;
 
 /// The version of this program.
 pub const VERSION: &str = env!("CARGO_PKG_VERSION");
@@ -50,6 +58,7 @@ pub struct Cluster {
     client: WebClient,
     health: Health,
     expiries: Arc<[Expiry]>,
+    condition: Condition,
     /// Returns whether this node would accept writes if it had the lease.
     is_promoted: Arc<dyn Fn() -> bool + Send + Sync>,
     election_timeout_max: Duration,
@@ -72,6 +81,7 @@ impl Cluster {
         client: WebClient,
         health: Health,
         expiries: &[Expiry],
+        condition: Condition,
         is_promoted: impl Fn() -> bool + Send + Sync + 'static,
     ) -> Self {
         let (history_file, tenures) = HistoryFile::open(book.node.state.with_added_extension("history")).unzip();
@@ -88,6 +98,7 @@ impl Cluster {
             client,
             health,
             expiries: expiries.into(),
+            condition,
             is_promoted: Arc::new(is_promoted),
             history_file: history_file.map(Arc::new),
             saved: Arc::new(Mutex::new(records.clone())),
@@ -174,7 +185,7 @@ fn conflict(error: impl ToString) -> Problem {
     Problem::new(StatusCode::CONFLICT).with_detail(error.to_string())
 }
 
-fn millis(time: Duration) -> u64 {
+pub(crate) fn millis(time: Duration) -> u64 {
     micros(time) / 1000
 }
 

@@ -8,7 +8,7 @@ use symphony_adapters::{
     http::{Bearer, Health, Listener, WebClient},
     tls::{Expiry, Tls},
 };
-use symphony_config::Config;
+use symphony_config::{Config, NodeAdditions};
 use symphony_service::{ServiceError, listen};
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
@@ -16,6 +16,7 @@ use tokio_util::sync::CancellationToken;
 use crate::{
     NodeError,
     election::{self, Prepared, Started, directory::AddressBook},
+    job::Condition,
     keys::{Hangups, LiveKeys, reload_until},
     operate::Cluster,
 };
@@ -37,6 +38,9 @@ pub struct RunningNode {
     health: Health,
     expiries: Vec<Expiry>,
     membership: JoinHandle<()>,
+    condition: Condition,
+    /// How long a part of the role may keep the lease after the role's work has ended.
+    release_time: Duration,
 }
 
 impl RunningNode {
@@ -67,7 +71,15 @@ impl RunningNode {
         let Started { driver, keys, origin } = started?;
         let membership = election::report_membership(driver.status(), health);
         let (health, expiries) = (health.clone(), tls.expiries());
-        Ok(Some((Self { driver, keys, origin, book, bearer, client, health, expiries, membership }, listener)))
+        let (condition, release_time) = (Condition::new(NodeAdditions::default(), false), Duration::ZERO);
+        let node =
+            Self { driver, keys, origin, book, bearer, client, health, expiries, membership, condition, release_time };
+        Ok(Some((node, listener)))
+    }
+
+    /// Makes the node report on a job, and wait `release_time` longer for its hand-over at the end.
+    pub(crate) fn with_job(self, condition: Condition, release_time: Duration) -> Self {
+        Self { condition, release_time, ..self }
     }
 
     /// Returns the driver of the election.
@@ -89,8 +101,16 @@ impl RunningNode {
     ///
     /// `is_promoted` tells whether this node would accept writes if it had the lease.
     pub fn operate(&self, is_promoted: impl Fn() -> bool + Send + Sync + 'static) -> (Cluster, Router) {
-        let Self { driver, book, bearer, client, health, expiries, .. } = self;
-        let cluster = Cluster::start(driver, book.clone(), client.clone(), health.clone(), expiries, is_promoted);
+        let Self { driver, book, bearer, client, health, expiries, condition, .. } = self;
+        let cluster = Cluster::start(
+            driver,
+            book.clone(),
+            client.clone(),
+            health.clone(),
+            expiries,
+            condition.clone(),
+            is_promoted,
+        );
         let election = election::api::routes(driver.commander(), driver.status(), book.clone(), bearer.clone());
         let routes = election.merge(cluster.routes(bearer.clone()));
         (cluster, routes)
@@ -106,7 +126,7 @@ impl RunningNode {
     ) {
         tokio::join!(reload_until(shutdown, hangups, &self.driver, &mut self.keys), work);
         self.health.set_draining();
-        self.driver.resign(HANDOVER_MAX).await;
+        self.driver.resign(self.release_time + HANDOVER_MAX).await;
         cluster.finish().await;
     }
 

@@ -23,14 +23,17 @@ leader has a higher one. Two copies never run at once, even if Symphony is
 killed or frozen. Only a whole machine that was frozen can run its copy for a
 moment after it thaws, so let your storage refuse old tokens.
 
-All nodes need the same node.election_timeout_min. With 2s, the times are:
-  start     2s after the election, when no earlier copy can run
-  SIGTERM   at a hand-over or a stop, or after 1s without a majority
-  SIGKILL   0.8s later; both signals also go to all children
+The program starts as soon as its node has the lease. It is ended with:
+  SIGTERM   at a hand-over or a stop, or after half a lease without a majority
+  SIGKILL   after node.stop_timeout (30s), or before the lease ends
+Both signals also go to all children. The lease is node.election_timeout_min.
 
 If the program ends by itself, the node keeps running and voting:
   exit code 0   the program starts again with the next leadership
-  otherwise     the node hands over, or else restarts the program
+  otherwise     it moves to a node where it has not just failed, or restarts
+
+To catch a program that hangs, give it a check, a command or a URL:
+  --set node.check=http://localhost:3000/health --set node.check_scope=program
 
 Exit codes: 0 after SIGTERM or SIGINT, 1 failure, 2 invalid command line,
 78 invalid configuration.";

@@ -5,6 +5,7 @@ mod connect;
 use std::{fmt::Write as _, process::ExitCode};
 
 use clap::{Args, Subcommand};
+use symphony_cluster::executable;
 use symphony_config::{Loaded, Role, Sources};
 
 use crate::{options::Options, output};
@@ -46,6 +47,16 @@ pub(crate) fn run(command: &ConfigCommand, sources: &Sources) -> ExitCode {
         Err(error) => return output::refuse(&error),
     };
     loaded.warnings().iter().for_each(output::warn);
+    if let (ConfigCommand::Check { inspect, .. }, Some(hook)) = (command, &loaded.config.node.hook)
+        && let Err(error) = executable::check(hook.as_os_str())
+    {
+        // Other roles may share the file, on machines without the hook.
+        if inspect.role == Some(Role::Node) {
+            output::complain(format_args!("error: node.hook: {error}"));
+            return ExitCode::from(output::EXIT_CONFIG);
+        }
+        output::warn(format_args!("a node would not start here: node.hook: {error}"));
+    }
     match command {
         ConfigCommand::Show(_) => match loaded.shown().and_then(|shown| toml::to_string(&shown)) {
             Ok(text) => output::print(&text),

@@ -3,8 +3,11 @@
 use std::{fmt::Write as _, path::PathBuf, process::ExitCode};
 
 use clap::Subcommand;
-use symphony_adapters::http::WebClient;
-use symphony_cluster::operate::{ACTION_TIMEOUT, History, LeaderChange, Pause, Switchover, format_span};
+use symphony_adapters::http::{ClientError, WebClient};
+use symphony_cluster::{
+    job::{JobEvent, ProgramState},
+    operate::{ACTION_TIMEOUT, History, LeaderChange, Pause, RESUME, Switchover, format_span},
+};
 use symphony_config::Sources;
 
 use super::{
@@ -15,7 +18,10 @@ use super::{
     status,
     table::{self, Cell},
 };
-use crate::options::Options;
+use crate::{
+    options::Options,
+    output::{complain, one_line},
+};
 
 const STATUS: &str = "\
 Examples:
@@ -24,9 +30,11 @@ Examples:
   symphony status --json | jq .leader.id
 
 CONTACT is the time since another member heard the node. LEASE is how long the leader is certain to be the only one. \
-Only web nodes report on the pipeline. `symphony history` shows earlier leaders.
+PROGRAM and CHECK appear with `symphony exec` and node.check. Only web nodes report on the pipeline. \
+`symphony history` shows earlier leaders.
 
-Exit codes: 0 there is a leader, even if members are down; 3 there is none, or it accepts no writes; 1 no answer.";
+Exit codes: 0 there is a leader, even if members are down; 3 there is none, or it accepts no writes; \
+4 the program does not run, or the leader fails its check; 1 no answer.";
 
 const HISTORY: &str = "\
 Examples:
@@ -34,7 +42,8 @@ Examples:
   symphony history --json --url http://web2:8080
 
 NO LEADER is the time from the last sign of the old leader to the election of the new one. Every node keeps the latest \
-500 changes on disk. For each message of an election, use `symphony record` and `symphony replay`.
+500 changes on disk, and the latest 100 events of its program and its check in memory. \
+For each message of an election, use `symphony record` and `symphony replay`.
 
 Exit codes: 0 success, even if members are down; 1 no answer.";
 
@@ -45,9 +54,11 @@ Examples:
   symphony switchover --url http://web2:8080 --set api.token_file=secrets/api.token
 
 To keep the leadership away from a node, use `symphony pause`.
-The program of `symphony exec` starts one lease after the switchover.
+With `symphony exec`, the command waits until the old copy of the program has stopped, and the new one has run for \
+half a second and passed its check. --to also chooses a node on which the program has just failed.
 
-Exit codes: 0 the new leader accepts writes; 1 refused, or not confirmed within 30 seconds.";
+Exit codes: 0 the new leader accepts writes, and its program has started; 1 refused, failed, or not confirmed within \
+30 seconds after the election.";
 
 const PAUSE: &str = "\
 Examples:
@@ -159,6 +170,7 @@ impl OperateCommand {
                 let request = async |client: &WebClient, url: &str| {
                     let mut history: History = client.get_json(url, "/v1/cluster/history", status::TIMEOUT).await?;
                     history.changes.drain(..history.changes.len().saturating_sub(last.unwrap_or(usize::MAX)));
+                    history.events.drain(..history.events.len().saturating_sub(last.unwrap_or(usize::MAX)));
                     Ok(history)
                 };
                 node.run(sources, request, history_text)
@@ -181,7 +193,18 @@ fn post<T>(node: &NodeTarget, sources: &Sources, path: &str, text: fn(&T) -> Str
 where
     T: serde::Serialize + serde::de::DeserializeOwned,
 {
-    node.run(sources, async |client, url| client.post_json(url, path, &(), ACTION_TIMEOUT).await, text)
+    let request = async |client: &WebClient, url: &str| {
+        let mut path = path.to_owned();
+        loop {
+            let answer = client.post_json(url, &path, &(), ACTION_TIMEOUT).await;
+            let Err(ClientError::Refused { problem, .. }) = &answer else { return answer };
+            let resume = problem.extensions.get(RESUME).and_then(serde_json::Value::as_str);
+            let Some(resume) = resume.filter(|path| path.starts_with("/v1/cluster/")) else { return answer };
+            complain(format_args!("waiting: {}", one_line(problem.detail.as_deref().unwrap_or_default())));
+            resume.clone_into(&mut path);
+        }
+    };
+    node.run(sources, request, text)
 }
 
 fn history_text(history: &History) -> String {
@@ -197,20 +220,30 @@ fn history_text(history: &History) -> String {
     };
     let mut text =
         table::format(["TIME", "TERM", "FROM", "TO", "NO LEADER", "REASON"], history.changes.iter().map(row));
+    if !history.events.is_empty() {
+        let row =
+            |event: &JobEvent| [Cell::plain(format_time(event.at_ms)), Cell::plain(event.node), Cell::plain(event)];
+        let _ = write!(text, "\n{}", table::format(["TIME", "NODE", "EVENT"], history.events.iter().map(row)));
+    }
     for id in &history.missing {
         let _ = writeln!(text, "Node {id} does not answer. What only it knows is missing.");
     }
     text
 }
 
-fn switchover_text(&Switchover { from, to, term, gap_ms, preferred }: &Switchover) -> String {
+fn switchover_text(&Switchover { from, to, term, gap_ms, preferred, program, stop_ms }: &Switchover) -> String {
     let mut text = if from == to {
         format!("Node {to} leads already, in term {term}.\n")
     } else {
-        format!(
-            "Node {to} took over from node {from}, in term {term}. No leader accepted writes for {}.\n",
-            format_span(gap_ms)
-        )
+        let gap = format_span(gap_ms);
+        let outage = match (program, stop_ms.map(format_span)) {
+            (None, None) => format!("No leader accepted writes for {gap}."),
+            (None, Some(_)) => format!("The program has stopped on node {from}, and node {to} does not report one."),
+            (Some(ProgramState::Finished), _) => "Its program has started, and has exited with 0.".to_owned(),
+            (Some(_), None) => format!("The program, which ran nowhere before, started after {gap}."),
+            (Some(_), Some(stop)) => format!("The program took {stop} to stop, and then ran nowhere for {gap}."),
+        };
+        format!("Node {to} took over from node {from}, in term {term}. {outage}\n")
     };
     if let Some(id) = preferred {
         let _ =

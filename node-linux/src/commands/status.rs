@@ -13,7 +13,10 @@ use symphony_adapters::{
     http::{ClientError, WebClient},
     unix_time::now_ms,
 };
-use symphony_cluster::operate::{ClusterReport, MemberReport, MemberState, format_span};
+use symphony_cluster::{
+    job::{CheckState, ProgramState},
+    operate::{ClusterReport, MemberReport, MemberState, format_span},
+};
 use symphony_config::Sources;
 use symphony_model::pipeline::{PipelineReport, StageName, StageState};
 
@@ -29,6 +32,8 @@ pub(super) const TIMEOUT: Duration = Duration::from_secs(10);
 const WATCH_INTERVAL: Duration = Duration::from_secs(1);
 /// Exit code if no leader accepts writes.
 const EXIT_NO_LEADER: u8 = 3;
+/// Exit code if there is a leader, but the program does not run or the leader fails its check.
+const EXIT_NO_JOB: u8 = 4;
 /// Moves the cursor to the top, and erases everything below.
 const CLEAR_SCREEN: &str = "\x1b[H\x1b[J";
 
@@ -49,8 +54,12 @@ pub(super) fn run(node: &NodeTarget, is_watching: bool, sources: &Sources) -> Ex
             return watch(client, url, report, node.json).await;
         }
         let printed = print_answer(node.json, &report, text)?;
-        let is_led = report.cluster.leader.is_some_and(|leader| leader.accepts_writes != Some(false));
-        Ok(if is_led { printed } else { ExitCode::from(EXIT_NO_LEADER) })
+        let is_led = report.cluster.leader.as_ref().is_some_and(|leader| leader.accepts_writes != Some(false));
+        Ok(match (is_led, report.cluster.has_job_problem()) {
+            (false, _) => ExitCode::from(EXIT_NO_LEADER),
+            (true, true) => ExitCode::from(EXIT_NO_JOB),
+            (true, false) => printed,
+        })
     })
 }
 
@@ -98,14 +107,23 @@ async fn watch(client: &WebClient, start: &str, first: StatusReport, json: bool)
 
 fn text(report: &StatusReport) -> String {
     let members = &report.cluster.members;
-    let head = ["ID", "ADDRESS", "ROLE", "CONTACT", "ROUND TRIP", "LEASE", "VERSION", "ALARMS"];
-    let mut text = format!("{}\n{}", leader_text(&report.cluster), table::format(head, members.iter().map(row)));
+    let program = if members.iter().any(|member| member.program.is_some()) { "PROGRAM" } else { "" };
+    let check = if members.iter().any(|member| member.check.is_some()) { "CHECK" } else { "" };
+    let head = ["ID", "ADDRESS", "ROLE", program, check, "CONTACT", "ROUND TRIP", "LEASE", "VERSION", "ALARMS"];
+    let mut text = leader_text(&report.cluster);
+    if let Some(program) = report.cluster.program() {
+        let style = program.is_running.map_or(WARNING, |is_running| if is_running { GOOD } else { BAD });
+        let _ = writeln!(text, "Program  {}", Cell::styled(program.text, style));
+    }
+    let _ = write!(text, "\n{}", table::format(head, members.iter().map(row)));
     let notes = members.iter().flat_map(|member| {
-        let notes =
-            member.alarms.iter().map(|alarm| Cell::styled(alarm, BAD)).chain(member.error.iter().map(Cell::plain));
+        let alarms = member.alarms.iter().map(|alarm| Cell::styled(alarm, BAD));
+        let problems = member.job_problems().into_iter().map(|problem| Cell::styled(problem, WARNING));
+        let notes = alarms.chain(problems).chain(member.error.iter().map(Cell::plain));
         notes.map(|note| format!("Node {}: {note}\n", member.id))
     });
-    let notes: String = notes.collect();
+    let warnings = report.cluster.warnings.iter().map(|text| format!("Warning: {}\n", Cell::styled(text, WARNING)));
+    let notes: String = notes.chain(warnings).collect();
     if !notes.is_empty() {
         let _ = write!(text, "\n{notes}");
     }
@@ -149,6 +167,7 @@ fn leader_text(report: &ClusterReport) -> String {
         return format!("Leader   {}, term {}\nWhy      {why}\n", Cell::styled("none", BAD), report.term);
     };
     let who = match leader.accepts_writes {
+        Some(true) if report.has_job_problem() => Cell::styled(format_args!("node {}", leader.id), WARNING),
         Some(true) => Cell::styled(format_args!("node {}", leader.id), GOOD),
         Some(false) => Cell::styled(format_args!("node {} (accepts no writes)", leader.id), BAD),
         None => Cell::styled(format_args!("node {} (as its followers report)", leader.id), WARNING),
@@ -162,7 +181,7 @@ fn leader_text(report: &ClusterReport) -> String {
     )
 }
 
-fn row(member: &MemberReport) -> [Cell; 8] {
+fn row(member: &MemberReport) -> [Cell; 10] {
     let role = match member.state {
         MemberState::Follower if member.kind != "voter" => member.kind.clone(),
         state => state.to_string(),
@@ -178,6 +197,16 @@ fn row(member: &MemberReport) -> [Cell; 8] {
         Cell::plain(member.id),
         Cell::optional(member.address.as_ref()),
         role,
+        match member.program.as_ref().map(|program| program.state) {
+            Some(state @ ProgramState::Running) => Cell::styled(state, GOOD),
+            Some(state @ ProgramState::Failed) => Cell::styled(state, BAD),
+            state @ (Some(ProgramState::Standby) | None) => Cell::optional(state),
+            Some(state) => Cell::styled(state, WARNING),
+        },
+        match member.check.as_ref().map(|check| check.state) {
+            Some(state @ CheckState::Failing) => Cell::styled(state, BAD),
+            state => Cell::optional(state),
+        },
         Cell::optional(member.last_contact_ms.map(|ms| format_span(ms) + " ago")),
         Cell::optional(member.round_trip_us.map(|us| format!("{}.{:02} ms", us / 1000, us % 1000 / 10))),
         Cell::optional(member.lease_ms.map(format_span)),

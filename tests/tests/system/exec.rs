@@ -3,6 +3,9 @@
 //! Every copy takes a file lock, which its children inherit. So the kernel detects overlaps: a copy gets the lock only
 //! if every process of the previous copy has ended.
 
+mod hook;
+mod watch;
+
 use std::{env, fs, process::Command};
 
 use libtest_mimic::Trial;
@@ -30,10 +33,13 @@ const WORK: &str = "sleep 300 & wait";
 type Fault = fn(&mut Copies, Start);
 
 pub(crate) fn trials() -> Vec<Trial> {
-    let faults: [(&str, &str, Fault); 7] = [
+    let faults: [(&str, &str, Fault); 8] = [
         ("the node is killed", STUBBORN, |copies, old| copies.signal("KILL", old, false)),
         ("the node is frozen", STUBBORN, |copies, old| copies.signal("STOP", old, false)),
         ("node and guard are killed", STUBBORN_IN_CGROUP, |copies, old| copies.signal("KILL", old, true)),
+        ("the guard is killed", STUBBORN_IN_CGROUP, |_, old| {
+            Command::new("sh").args(["-c", &format!("kill -s KILL {}", old.guard)]).status().unwrap();
+        }),
         ("node and guard are frozen", STUBBORN, |copies, old| copies.signal("STOP", old, true)),
         ("the node is stopped", STUBBORN, |copies, old| copies.cluster.process(old.node).stop(PATIENCE)),
         ("the node hands over", STUBBORN, |copies, old| copies.pause(old.node)),
@@ -50,6 +56,8 @@ pub(crate) fn trials() -> Vec<Trial> {
     ];
     let programs = ["bash", "flock", "setsid"];
     let mut trials = Vec::from(others.map(|(name, test)| trial(&format!("exec: {name}"), &programs, test)));
+    trials.extend(watch::TESTS.map(|(name, test)| trial(&format!("exec: {name}"), &programs, test)));
+    trials.extend(hook::TESTS.map(|(name, test)| trial(&format!("hook: {name}"), &programs, test)));
     for (fault_name, prelude, fault) in faults {
         for flags in [&[][..], &["--no-cgroup"]] {
             trials.push(trial(&format!("exec: one copy runs when {fault_name} {flags:?}"), &programs, move || {
@@ -90,6 +98,7 @@ fn failure_moves_the_program() {
 fn success_lasts_for_the_term() {
     let copies = Copies::start(&[], ":", "exit 0");
     let old = copies.wait_for(|_| true);
+    assert!(wait_until(PATIENCE, || copies.run(old.node, &["status"]).0 == 4), "the program runs nowhere");
     // Long enough for a second start.
     let has_led_long = |id| block_on(copies.cluster.get(id, "/leader?for=11s")).is_some_and(|(code, _)| code == 200);
     assert!(wait_until(PATIENCE, || IDS.into_iter().any(has_led_long)));
@@ -105,6 +114,7 @@ fn mistakes_are_reported() {
     for (command, advice) in [
         ("exec -- no-such-program", "no-such-program is not an executable file"),
         ("exec --json --set node.heartbeat=100ms -- true", "\"message\":\"node.heartbeat must be at most a quarter"),
+        ("node --hook ./no-such-hook", "node.hook: ./no-such-hook is not an executable file"),
         ("init --nodes 3 --out .", "node2.toml exists"),
     ] {
         let mut process = Symphony::start(PROGRAM, folder.path(), "mistake", command.split(' '), &[]);
@@ -152,7 +162,9 @@ struct Copies {
 impl Copies {
     fn start(flags: &[&str], prelude: &str, work: &str) -> Self {
         let script = format!("{LOCK}; {prelude}; {REPORT}; {work}");
-        let command = [&["exec", "--set", "node.heartbeat=250ms"], flags, &["--", "sh", "-c", &script]].concat();
+        // A stubborn program outlasts the lease of 4 s.
+        let times = ["exec", "--set", "node.heartbeat=250ms", "--set", "node.stop_timeout=5s"];
+        let command = [&times, flags, &["--", "sh", "-c", &script]].concat();
         let mut cluster = NodeCluster::new(PROGRAM).with_command(&command);
         for id in IDS {
             cluster.start(id);
@@ -183,6 +195,12 @@ impl Copies {
         let guard = if with_guard { start.guard.to_string() } else { String::new() };
         let kill = format!("kill -s {name} -- {guard} -{}", self.cluster.process(start.node).id());
         Command::new("sh").args(["-c", &kill]).status().unwrap();
+    }
+
+    /// Runs a command that asks node `id`, and returns its exit code and its output.
+    fn run(&self, id: u16, arguments: &[&str]) -> (i32, String) {
+        let mut command = self.cluster.command(id, arguments);
+        (command.wait().unwrap(), command.output() + &command.log())
     }
 
     fn pause(&self, id: u16) {

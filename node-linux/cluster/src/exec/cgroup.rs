@@ -26,6 +26,16 @@ impl Cgroup {
         Ok(cgroup)
     }
 
+    /// Returns a cgroup that another process has created.
+    pub(super) fn at(path: PathBuf) -> Self {
+        Self { path }
+    }
+
+    /// Returns whether it has a process that has not ended.
+    pub(super) fn is_populated(&self) -> bool {
+        fs::read_to_string(self.path.join("cgroup.events")).is_ok_and(|events| events.contains("populated 1"))
+    }
+
     pub(super) fn path(&self) -> &Path {
         &self.path
     }

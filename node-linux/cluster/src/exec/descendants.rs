@@ -1,69 +1,54 @@
 //! The descendants of this process, including those that have left their process group or lost their parent.
 
-use std::{fs, io, thread::sleep, time::Duration};
+use std::{
+    io,
+    thread::sleep,
+    time::{Duration, Instant},
+};
 
-use rustix::process::{Pid, Signal, WaitOptions, getpid, kill_process, set_child_subreaper, wait};
+use rustix::process::{Pid, Signal, WaitOptions, getpid, set_child_subreaper, wait};
+use symphony_adapters::backoff::Backoff;
 
-/// Time between two rounds of SIGKILL.
-const KILL_INTERVAL: Duration = Duration::from_millis(10);
-/// Rounds after which a process counts as stuck.
-const KILL_ROUNDS: u64 = 100;
+use crate::processes;
 
-/// Makes this process the parent of descendants whose parent ends. So none can leave the tree.
+/// Backoff between two rounds of SIGKILL.
+const KILL_INTERVAL_MIN: Duration = Duration::from_micros(200);
+const KILL_INTERVAL_MAX: Duration = Duration::from_millis(10);
+/// Time after which a process counts as stuck.
+const KILL_TIME_MAX: Duration = Duration::from_secs(1);
+
+/// Makes this process the parent of descendants whose parent ends. So none can leave the tree, and the end of the last
+/// one sends SIGCHLD to this process.
 pub(super) fn adopt_orphans() -> io::Result<()> {
     Ok(set_child_subreaper(Some(getpid()))?)
 }
 
 /// Returns all descendants, parents first, without `except` and its descendants.
 pub(super) fn list(except: Option<Pid>) -> Vec<Pid> {
-    let entries = fs::read_dir("/proc").into_iter().flatten().flatten();
-    let pids = entries.filter_map(|entry| Pid::from_raw(entry.file_name().to_str()?.parse().ok()?));
-    let mut others: Vec<_> = pids.filter(|pid| Some(*pid) != except).map(|pid| (pid, parent_of(pid))).collect();
-    let (mut found, mut parents) = (Vec::new(), vec![getpid()]);
-    while let Some(next) = parents.pop() {
-        for (child, _) in others.extract_if(.., |(_, parent)| *parent == Some(next)) {
-            found.push(child);
-            parents.push(child);
-        }
-    }
-    found
+    processes::descendants(getpid(), except)
 }
 
-/// Sends a signal to those of the processes that still exist.
-pub(super) fn signal(processes: &[Pid], signal: Signal) {
-    for process in processes {
-        let _ = kill_process(*process, signal);
-    }
-}
-
-/// Reaps all children that have ended. If `wanted` is one of them, returns its exit code as a shell would.
-pub(super) fn reap(wanted: Pid) -> Option<u8> {
-    let mut code = None;
+/// Reaps all children that have ended, and returns them with their exit codes as a shell would.
+pub(super) fn reap() -> Vec<(Pid, u8)> {
+    let mut ended = Vec::new();
     while let Ok(Some((child, status))) = wait(WaitOptions::NOHANG) {
-        if child == wanted {
-            code = status.exit_status().or(status.terminating_signal().map(|signal| 128 + signal));
-        }
+        let code = status.exit_status().or(status.terminating_signal().map(|signal| 128 + signal));
+        ended.push((child, code.and_then(|code| u8::try_from(code).ok()).unwrap_or(u8::MAX)));
     }
-    code.map(|code| u8::try_from(code).unwrap_or(u8::MAX))
+    ended
 }
 
 /// Kills descendants until the kernel confirms that there is no child. A list alone could miss a process that forks.
-pub(super) fn kill_all(on_stuck: impl Fn()) {
-    let mut rounds = 0;
+pub(super) fn kill_all(on_stuck: impl FnOnce()) {
+    let (began, mut on_stuck) = (Instant::now(), Some(on_stuck));
+    let mut backoff = Backoff::new(KILL_INTERVAL_MIN, KILL_INTERVAL_MAX);
     while let Ok(reaped) = wait(WaitOptions::NOHANG) {
         if reaped.is_none() {
-            signal(&list(None), Signal::KILL);
-            sleep(KILL_INTERVAL);
-            rounds += 1;
-            if rounds == KILL_ROUNDS {
+            processes::signal(&list(None), Signal::KILL);
+            sleep(backoff.next_wait_without_jitter());
+            if let Some(on_stuck) = on_stuck.take_if(|_| began.elapsed() > KILL_TIME_MAX) {
                 on_stuck();
             }
         }
     }
-}
-
-fn parent_of(process: Pid) -> Option<Pid> {
-    // The format is "PID (NAME) STATE PARENT …", and a name can contain any byte.
-    let stat = fs::read(format!("/proc/{}/stat", process.as_raw_nonzero())).ok()?;
-    Pid::from_raw(String::from_utf8_lossy(&stat).rsplit_once(") ")?.1.split(' ').nth(1)?.parse().ok()?)
 }

@@ -5,73 +5,59 @@
 //!                └─ sentinel
 //! ```
 //!
-//! The guard's standard input is a socket. The node writes deadlines to it, a line each, in microseconds since boot. At
-//! the deadline, or when the socket closes, the guard stops the program. It answers with warnings for the node's log,
-//! because a write to a full standard error would block it.
+//! The guard's standard input is a socket, on which the node sends deadlines. At the first deadline, or when the socket
+//! closes, the guard stops the program. It sends its reports over the same socket, because a write to a full standard
+//! error would block it. It sleeps until a line arrives, a child ends, or its timer fires.
 
 use std::{
     env,
-    ffi::OsString,
-    fmt::Display,
+    ffi::{OsStr, OsString},
     fs,
-    io::{self, BufRead as _, BufReader, Read as _, Write as _},
+    io::{self, Read as _, Write as _},
     os::{
-        fd::AsFd as _,
+        fd::{AsFd as _, OwnedFd},
         unix::{net::UnixStream, process::CommandExt as _},
     },
     process::{Child, Command, ExitCode, Stdio},
     sync::Arc,
-    thread::sleep,
     time::Duration,
 };
 
 use clap::Parser;
-use rustix::{
-    io::Errno,
-    process::{Pid, Signal, setsid, test_kill_process},
-};
+use futures_util::future::OptionFuture;
+use rustix::process::{Pid, Signal, setsid};
 use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM};
 use symphony_adapters::lease::BootTime;
-use thiserror::Error;
+use tokio::signal::unix::{self as signals, SignalKind};
 
-use super::{Job, Schedule, cgroup::Cgroup, descendants};
-
-/// The guard's report that the program did not end by itself.
-pub(super) const STOPPING: &str = "stopping";
+use super::{
+    Job,
+    cgroup::Cgroup,
+    descendants,
+    link::{Deadlines, GuardReport, Link},
+    wake_timer::WakeTimer,
+};
+use crate::processes;
 
 /// First argument of the processes of this file. They are not for users, so `--help` does not list them.
 const INTERNAL: &str = "internal";
 
-/// The sentinel wakes a guard that got SIGSTOP, and kills the program if the guard dies. It is a shell, so that a
-/// signal to all processes of Symphony misses it.
+/// Longest time to stop for the children of a program that has ended by itself. The job runs nowhere meanwhile.
+const LEFTOVER_TIME_MAX: Duration = Duration::from_secs(1);
+
+/// The sentinel kills the program if the guard dies. It is a shell, so that a signal to all processes of Symphony
+/// misses it.
 const SENTINEL: &str = r#"trap '' HUP INT TERM
-while sleep "$INTERVAL"; do kill -s CONT "$PPID"; done &
 read -r _
 [ -z "$CGROUP" ] || echo 1 > "$CGROUP/cgroup.kill"
-kill -s KILL -- "-$PROGRAM" "$!"
+kill -s KILL -- "-$PROGRAM"
 [ -z "$CGROUP" ] || { sleep 1; rmdir "$CGROUP"; }"#;
-
-/// Why a guard or a gate failed.
-#[derive(Debug, Error)]
-pub enum GuardError {
-    /// The system refused something to the guard.
-    #[error("cannot guard the program: {0}")]
-    Guard(io::Error),
-    /// The program did not start.
-    #[error("cannot run {}: {error}", program.display())]
-    Run {
-        /// The name of the program.
-        program: OsString,
-        /// Error of the system.
-        error: io::Error,
-    },
-}
 
 #[derive(Parser)]
 enum Internal {
     Guard {
         #[arg(value_parser = humantime::parse_duration)]
-        lease: Duration,
+        stop_timeout: Duration,
         #[arg(long)]
         no_cgroup: bool,
         #[arg(last = true)]
@@ -82,24 +68,30 @@ enum Internal {
 }
 
 /// Runs this process as a guard or a gate; returns none if it is neither.
-pub fn main() -> Option<Result<ExitCode, GuardError>> {
+pub fn main() -> Option<ExitCode> {
     env::args_os().nth(1).filter(|first| first == INTERNAL)?;
-    Some(match Internal::parse_from(env::args_os().skip(1)) {
-        Internal::Guard { lease, no_cgroup, command } => {
-            guard(Schedule { lease }, no_cgroup, &command).map_err(GuardError::Guard)
-        }
-        Internal::Gate { .. } if io::stdin().read_exact(&mut [0]).is_err() => Ok(ExitCode::FAILURE),
+    let Ok(mut parent) = io::stdin().as_fd().try_clone_to_owned().map(UnixStream::from) else {
+        return Some(ExitCode::FAILURE);
+    };
+    let error = match Internal::parse_from(env::args_os().skip(1)) {
+        Internal::Guard { stop_timeout, no_cgroup, command } => match guard(&parent, stop_timeout, no_cgroup, &command)
+        {
+            Ok(code) => return Some(code.into()),
+            Err(error) => format!("cannot guard the program: {error}"),
+        },
         Internal::Gate { program, arguments } => {
-            let error = Command::new(&program).args(arguments).stdin(Stdio::null()).exec();
-            Err(GuardError::Run { program, error })
+            format!("cannot run {}: {}", program.display(), gate(&parent, &program, &arguments))
         }
-    })
+    };
+    // The parent may be gone.
+    let _ = writeln!(parent, "{}", GuardReport::Error(&error));
+    Some(ExitCode::FAILURE)
 }
 
 /// Returns the command that starts a guard. Its exit code is that of a program that has ended by itself.
-pub(super) fn command(lease: Duration, job: &Job) -> Command {
+pub(super) fn command(stop_timeout: Duration, job: &Job) -> Command {
     let mut command = internal("guard");
-    command.arg(humantime::format_duration(lease).to_string()).args(job.no_cgroup.then_some("--no-cgroup"));
+    command.arg(humantime::format_duration(stop_timeout).to_string()).args(job.no_cgroup.then_some("--no-cgroup"));
     command.arg("--").args(&job.command);
     command
 }
@@ -111,63 +103,150 @@ fn internal(name: &str) -> Command {
     command
 }
 
-fn guard(schedule: Schedule, no_cgroup: bool, command: &[OsString]) -> io::Result<ExitCode> {
+/// Executes the program, which closes the socket to the guard. Returns only after an error.
+fn gate(mut guard: &UnixStream, program: &OsStr, arguments: &[OsString]) -> io::Error {
+    match guard.read_exact(&mut [0]) {
+        Ok(()) => Command::new(program).args(arguments).stdin(Stdio::null()).exec(),
+        Err(error) => error,
+    }
+}
+
+fn guard(node: &UnixStream, stop_timeout: Duration, no_cgroup: bool, command: &[OsString]) -> io::Result<u8> {
     detach()?;
     descendants::adopt_orphans()?;
-    let mut node = NodeLink::new()?;
-    let gate = internal("gate").arg("--").args(command).stdin(Stdio::piped()).process_group(0).spawn()?;
-    let program = Pid::from_child(&gate);
-    let warn = |error: &io::Error| {
-        node.report(format_args!(
-            "the program runs without a cgroup ({error}); with systemd, set Delegate=yes, or pass --no-cgroup"
-        ));
-    };
-    let cgroup = if no_cgroup { None } else { Cgroup::around(program).inspect_err(warn).ok() };
-    let sentinel = start_sentinel(schedule, program, cgroup.as_ref())?;
+    tokio::runtime::Builder::new_current_thread().enable_io().build()?.block_on(async {
+        let mut guard = Guard::prepare(Link::new(node.try_clone()?)?, no_cgroup, command)?;
+        // No early return from here on: the program may run.
+        let exit_code = guard.watch().await;
+        guard.stop(if exit_code.is_some() { stop_timeout.min(LEFTOVER_TIME_MAX) } else { stop_timeout }).await;
+        guard.kill();
+        Ok(exit_code.unwrap_or(0))
+    })
+}
 
-    // No early return from here on: the program may run.
-    let mut closed_gate = gate.stdin.as_ref();
-    let exit_code = loop {
-        node.receive();
-        if node.stop_at.is_some_and(|stop_at| stop_at <= now()) {
-            node.report(STOPPING);
-            break 0;
-        }
-        if let Some(mut gate) = closed_gate.take_if(|_| node.stop_at.is_some()) {
-            // An error means that the gate has ended.
-            let _ = writeln!(gate);
-        }
-        if let Some(code) = descendants::reap(program) {
-            break code;
-        }
-        sleep(schedule.tick());
-    };
+struct Guard {
+    node: Link,
+    /// The latest deadlines; none before the first.
+    deadlines: Option<Deadlines>,
+    /// None when the gate has executed the program, or has failed to.
+    gate: Option<Link>,
+    program: Pid,
+    cgroup: Option<Cgroup>,
+    sentinel: Child,
+    timer: WakeTimer,
+    ended_children: signals::Signal,
+}
 
-    // A guard that was late does not give the lost time to the program.
-    node.stop_now();
-    let kill_at = node.stop_at.unwrap_or_default() + schedule.grace();
-    let remaining = || descendants::list(Some(Pid::from_child(&sentinel)));
-    let mut known = remaining();
-    descendants::signal(&known, Signal::TERM);
-    while !known.is_empty() {
-        let Some(left) = kill_at.checked_sub(now()) else {
-            node.report(format_args!("the program has not stopped within {:?}, and is killed", schedule.grace()));
-            break;
+impl Guard {
+    /// Starts the gate and the sentinel.
+    fn prepare(node: Link, no_cgroup: bool, command: &[OsString]) -> io::Result<Self> {
+        let (timer, ended_children) = (WakeTimer::new()?, signals::signal(SignalKind::child())?);
+        let (gate, gates_socket) = UnixStream::pair()?;
+        let gate = Some(Link::new(gate)?);
+        let program = Pid::from_child(
+            &internal("gate").arg("--").args(command).stdin(OwnedFd::from(gates_socket)).process_group(0).spawn()?,
+        );
+        let warn = |error: &io::Error| {
+            node.send(GuardReport::Warning(&format!(
+                "the program runs without a cgroup ({error}); with systemd, set Delegate=yes, or pass --no-cgroup"
+            )));
         };
-        sleep(left.min(schedule.tick()));
-        descendants::reap(program);
-        // A new list takes long on a machine with many processes, and would delay the kill.
-        known.retain(|process| test_kill_process(*process) != Err(Errno::SRCH));
-        if known.is_empty() {
-            known = remaining();
+        let cgroup = if no_cgroup { None } else { Cgroup::around(program).inspect_err(warn).ok() };
+        if let Some(cgroup) = &cgroup {
+            node.send(GuardReport::Cgroup(&cgroup.path().to_string_lossy()));
+        }
+        let sentinel = start_sentinel(program, cgroup.as_ref())?;
+        Ok(Self { node, deadlines: None, gate, program, cgroup, sentinel, timer, ended_children })
+    }
+
+    /// Lets the program run. Returns its exit code if it ends by itself, and none when it must stop.
+    async fn watch(&mut self) -> Option<u8> {
+        let mut is_gate_open = false;
+        loop {
+            let ended = descendants::reap().into_iter().find(|(child, _)| *child == self.program);
+            self.receive();
+            if let Some(Deadlines { stop_at, .. }) = self.deadlines {
+                if stop_at <= now() || !self.wake_at(stop_at) {
+                    self.node.send(if stop_at.is_zero() { GuardReport::Stopping } else { GuardReport::LeaseRunsOut });
+                    return None;
+                }
+                if !std::mem::replace(&mut is_gate_open, true) {
+                    self.gate.iter().for_each(|gate| gate.send(""));
+                }
+            }
+            if let Some((_, code)) = ended {
+                self.node.send(GuardReport::Exited);
+                return Some(code);
+            }
+            self.next_event().await;
         }
     }
-    if let Some(Err(error)) = cgroup.as_ref().map(Cgroup::kill) {
-        node.report(format_args!("cannot kill the program's cgroup: {error}"));
+
+    /// Asks all processes to stop. Returns when they have, after `time`, or when the lease is about to end.
+    async fn stop(&mut self, time: Duration) {
+        let (began, sentinel) = (now(), Some(Pid::from_child(&self.sentinel)));
+        let mut left = descendants::list(sentinel);
+        processes::signal(&left, Signal::TERM);
+        // A stopped process cannot handle the signal.
+        processes::signal(&left, Signal::CONT);
+        while !left.is_empty() {
+            let kill_at = self.deadlines.unwrap_or_default().kill_at.min(began + time);
+            if kill_at <= now() || !self.wake_at(kill_at) {
+                let waited = now().saturating_sub(began).as_millis();
+                let warning = format!("the program has not stopped within {waited} ms, and is killed");
+                self.node.send(GuardReport::Warning(&warning));
+                return;
+            }
+            self.next_event().await;
+            self.receive();
+            if !descendants::reap().is_empty() {
+                left = descendants::list(sentinel);
+            }
+        }
     }
-    descendants::signal(&known, Signal::KILL);
-    descendants::kill_all(|| node.report("a process of the program survives SIGKILL; end it, or stop this machine"));
-    Ok(ExitCode::from(exit_code))
+
+    fn kill(&self) {
+        if let Some(Err(error)) = self.cgroup.as_ref().map(Cgroup::kill) {
+            self.node.send(GuardReport::Warning(&format!("cannot kill the program's cgroup: {error}")));
+        }
+        let warning = "a process of the program survives SIGKILL, so this node cannot hand over; end that process, or \
+                       stop this machine";
+        descendants::kill_all(|| self.node.send(GuardReport::Warning(warning)));
+        self.node.send(GuardReport::Gone);
+    }
+
+    /// Reads what has arrived from the node and the gate. The end of the node's stream stops the program.
+    fn receive(&mut self) {
+        while let Some(line) = self.node.receive() {
+            self.deadlines = Some(Deadlines::parse(&line).unwrap_or_default());
+        }
+        if self.node.is_closed() {
+            self.deadlines.get_or_insert_default().stop_at = Duration::ZERO;
+        }
+        let Some(gate) = &mut self.gate else { return };
+        match gate.receive() {
+            Some(error) => self.node.send(error),
+            None if gate.is_closed() => self.node.send(GuardReport::Started),
+            None => return,
+        }
+        self.gate = None;
+    }
+
+    /// Sets the timer. Returns false if it fails, because the program must not run without it.
+    fn wake_at(&self, deadline: Duration) -> bool {
+        let report = |error: &io::Error| self.node.send(GuardReport::Error(&format!("cannot set a timer: {error}")));
+        self.timer.set(deadline).inspect_err(report).is_ok()
+    }
+
+    async fn next_event(&mut self) {
+        let gate = OptionFuture::from(self.gate.as_ref().map(Link::readable));
+        tokio::select! {
+            () = self.node.readable() => {}
+            Some(()) = gate => {}
+            _ = self.ended_children.recv() => {}
+            () = self.timer.woken() => {}
+        }
+    }
 }
 
 /// Keeps signals for the node away from this process: those of the terminal, to its process group, and to its name.
@@ -182,11 +261,10 @@ fn detach() -> io::Result<()> {
     Ok(())
 }
 
-fn start_sentinel(schedule: Schedule, program: Pid, cgroup: Option<&Cgroup>) -> io::Result<Child> {
+fn start_sentinel(program: Pid, cgroup: Option<&Cgroup>) -> io::Result<Child> {
     Command::new("/bin/sh")
         .args(["-c", SENTINEL])
         .env_clear()
-        .env("INTERVAL", (schedule.grace() / 2).as_secs_f64().to_string())
         .env("PROGRAM", program.as_raw_nonzero().to_string())
         .envs(cgroup.map(|cgroup| ("CGROUP", cgroup.path())))
         .stdin(Stdio::piped())
@@ -199,39 +277,4 @@ fn start_sentinel(schedule: Schedule, program: Pid, cgroup: Option<&Cgroup>) -> 
 
 fn now() -> Duration {
     BootTime::now().since_boot()
-}
-
-/// The socket to the node. It never blocks.
-struct NodeLink {
-    socket: BufReader<UnixStream>,
-    line: String,
-    /// The latest deadline, since boot; none before the first.
-    stop_at: Option<Duration>,
-}
-
-impl NodeLink {
-    fn new() -> io::Result<Self> {
-        let socket = UnixStream::from(io::stdin().as_fd().try_clone_to_owned()?);
-        socket.set_nonblocking(true)?;
-        Ok(Self { socket: BufReader::new(socket), line: String::new(), stop_at: None })
-    }
-
-    /// Reads the deadlines that have arrived. Anything else, such as the end of the stream, stops the program.
-    fn receive(&mut self) {
-        while !self.socket.read_line(&mut self.line).is_err_and(|error| error.kind() == io::ErrorKind::WouldBlock) {
-            let Some(Ok(micros)) = self.line.strip_suffix('\n').map(str::parse) else { return self.stop_now() };
-            self.stop_at = Some(Duration::from_micros(micros));
-            self.line.clear();
-        }
-    }
-
-    /// Moves a deadline in the future to the present.
-    fn stop_now(&mut self) {
-        self.stop_at = Some(self.stop_at.unwrap_or(Duration::MAX).min(now()));
-    }
-
-    fn report(&self, text: impl Display) {
-        // The node may be gone.
-        let _ = writeln!(self.socket.get_ref(), "{text}");
-    }
 }

@@ -16,6 +16,7 @@ use symphony_adapters::{
 use symphony_service::{format::request::JsonBody, openapi::Operation};
 
 use super::{Cluster, ClusterReport, History, NodeRecording, Pause, Switchover, conflict, report::NodeReport};
+use crate::job::JobEvent;
 
 #[derive(Deserialize)]
 struct Parameters {
@@ -23,6 +24,12 @@ struct Parameters {
     node: Option<u16>,
     /// The successor of a switchover.
     to: Option<u16>,
+    /// The old leader and its term, to go on waiting for a switchover.
+    from: Option<u16>,
+    term: Option<u64>,
+    /// An operator has chosen the called node.
+    #[serde(default)]
+    repaired: bool,
     /// Pause even the last node that can lead.
     #[serde(default)]
     force: bool,
@@ -38,6 +45,7 @@ impl Cluster {
             .route("/v1/cluster/nodes/{id}/pause", post(pause))
             .route("/v1/cluster/nodes/{id}/resume", post(resume))
             .route("/v1/cluster/nodes/{id}/recording", get(recording))
+            .route("/v1/node/call", post(call))
             .route("/v1/node/history", post(learn));
         let protected = match bearer {
             Some(bearer) => require_token(protected, bearer),
@@ -48,6 +56,7 @@ impl Cluster {
             .route("/v1/cluster/history", get(async |State(cluster): State<Self>| cluster.history().await.map(Json)))
             .route("/v1/node", get(async |State(cluster): State<Self>| cluster.own_report().await.map(Json)))
             .route("/v1/node/history", get(async |State(cluster): State<Self>| cluster.tenures().await.map(Json)))
+            .route("/v1/node/events", get(async |State(cluster): State<Self>| Json(cluster.own_events())))
             .merge(protected)
             .route_layer(middleware::from_fn_with_state(self.id, check_receiver))
             .with_state(self.clone())
@@ -74,10 +83,17 @@ async fn refuse(_: Request, _: Next) -> Problem {
 }
 
 async fn switchover(State(cluster): State<Cluster>, Query(parameters): Query<Parameters>) -> Answer<Switchover> {
-    match parameters.node {
-        Some(_) => cluster.hand_over(parameters.to).await.map(Json),
-        None => cluster.switchover(parameters.to).await.map(Json),
+    let Parameters { node, to, from, term, .. } = parameters;
+    match (node, from.zip(term)) {
+        (Some(_), _) => cluster.hand_over(to, term).await.map(Json),
+        (None, Some((from, term))) => cluster.hand_over_at(from, to, Some(term)).await.map(Json),
+        (None, None) => cluster.switchover(to).await.map(Json),
     }
+}
+
+async fn call(State(cluster): State<Cluster>, Query(parameters): Query<Parameters>) -> Json<()> {
+    cluster.accept_call(parameters.repaired);
+    Json(())
 }
 
 async fn pause(
@@ -106,14 +122,17 @@ async fn learn(State(cluster): State<Cluster>, JsonBody(tenures): JsonBody<Vec<T
 
 /// Describes the routes for OpenAPI.
 pub fn describe() -> Vec<Operation> {
-    let refusable =
-        |operation: Operation| operation.fails(409, "The cluster refuses it, for the reason in the response.");
+    let refusable = |operation: Operation| {
+        operation.fails(409, "The cluster refuses it, for the reason in the response. If it is only not over yet, `resume` has a path to wait at.")
+    };
     let of_node = |operation| refusable(operation).segment::<u16>("id", "Id of the node.");
     vec![
         Operation::get::<ClusterReport>("/v1/cluster", "Report on the leader and all members"),
         Operation::get::<History>("/v1/cluster/history", "List the changes of leadership"),
         refusable(Operation::change::<Switchover>("post", "/v1/cluster/switchover", "Move the leadership"))
             .parameter::<u16>("query", "to", "Id of the next leader. By default, the best peer.")
+            .parameter::<u16>("query", "from", "With `term`: only wait for the switchover that this node has begun.")
+            .parameter::<u64>("query", "term", "The term in which that switchover began.")
             .fails(404, "There is no such node."),
         of_node(Operation::change::<Pause>("post", "/v1/cluster/nodes/{id}/pause", "Keep a node from leading"))
             .parameter::<bool>("query", "force", "Pause even the last node that can lead."),
@@ -122,6 +141,11 @@ pub fn describe() -> Vec<Operation> {
             .needs_token(),
         Operation::get::<NodeReport>("/v1/node", "Between members: report on this node"),
         Operation::get::<Vec<TenureReport>>("/v1/node/history", "Between members: list the known tenures"),
+        Operation::get::<Vec<JobEvent>>("/v1/node/events", "Between members: list the events of program and check"),
+        Operation::new("post", "/v1/node/call", "Between members: ask a reluctant node to be ready to lead")
+            .needs_token()
+            .parameter::<bool>("query", "repaired", "Also forget the failures of its program.")
+            .returns_media("application/json"),
         Operation::new("post", "/v1/node/history", "Between members: announce tenures")
             .needs_token()
             .takes::<Vec<TenureReport>>()

@@ -8,8 +8,10 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use serde::{Deserialize, Serialize};
 use symphony_adapters::{driver::TenureReport, http::Problem};
+use symphony_model::api::MemberInfo;
 
 use super::{Cluster, LeaderChange, records::TENURES_MAX, unavailable};
+use crate::job::JobEvent;
 
 /// Longest exchange with a member.
 const EXCHANGE_TIMEOUT: Duration = Duration::from_secs(1);
@@ -25,6 +27,9 @@ pub struct History {
     pub changes: Vec<LeaderChange>,
     /// The members that did not answer.
     pub missing: Vec<u16>,
+    /// What happened to the programs and checks of the members since their start, the oldest first.
+    #[serde(default)]
+    pub events: Vec<JobEvent>,
 }
 
 impl Cluster {
@@ -91,15 +96,30 @@ impl Cluster {
         let others = members.iter().filter(|member| member.id != self.id);
         let answers = others
             .map(|member| async move { (member.id, self.fetch(member, "/v1/node/history", EXCHANGE_TIMEOUT).await) });
+        let (answers, events) = tokio::join!(join_all(answers), self.gather_events(&members));
         let mut missing = Vec::new();
-        for (id, answer) in join_all(answers).await {
+        for (id, answer) in answers {
             match answer {
                 Ok(tenures) => self.learn(tenures),
                 Err(_) => missing.push(id),
             }
         }
         self.learn_from_driver().await?;
-        Ok(History { changes: self.known_history(), missing })
+        Ok(History { changes: self.known_history(), missing, events })
+    }
+
+    pub(super) fn own_events(&self) -> Vec<JobEvent> {
+        self.condition.events(self.id)
+    }
+
+    /// Leaves out members that do not answer, and those of earlier releases, which have no events.
+    async fn gather_events(&self, members: &[MemberInfo]) -> Vec<JobEvent> {
+        let others = members.iter().filter(|member| member.id != self.id);
+        let answers = others.map(|member| self.fetch::<Vec<JobEvent>>(member, "/v1/node/events", EXCHANGE_TIMEOUT));
+        let mut events = self.own_events();
+        events.extend(join_all(answers).await.into_iter().flatten().flatten());
+        events.sort_by_key(|event| event.at_ms);
+        events
     }
 
     async fn update_history(&self) -> Result<(), Problem> {

@@ -15,11 +15,17 @@ use symphony_adapters::{
 };
 use symphony_model::api::MemberInfo;
 use symphony_raft::Role;
+use tokio::time::sleep;
 
-use super::{Cluster, ReasonCode, VERSION, micros, millis, unavailable};
+use super::{Cluster, ReasonCode, VERSION, format_span, micros, millis, unavailable};
+use crate::job::{CheckReport, ProgramReport};
 
 /// Longest wait for a member. It is short, because a dead host must not hold up the news of the next leader.
 const REPORT_TIMEOUT: Duration = Duration::from_millis(500);
+/// Heartbeats without which a leader counts as silent, if it does not answer over HTTP either.
+const SILENT_HEARTBEATS: u32 = 3;
+/// Longest wait for these heartbeats.
+const SILENCE_WAIT_MAX: Duration = Duration::from_secs(2);
 
 /// Response to `GET /v1/cluster`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
@@ -36,6 +42,9 @@ pub struct ClusterReport {
     pub no_leader: Option<String>,
     /// The members, by id.
     pub members: Vec<MemberReport>,
+    /// Settings of the members that should be changed.
+    #[serde(default)]
+    pub warnings: Vec<String>,
 }
 
 /// The leader of a cluster.
@@ -85,6 +94,15 @@ pub struct MemberReport {
     pub alarms: Vec<String>,
     /// Why it does not answer over HTTP. A board never does.
     pub error: Option<String>,
+    /// Its program, if it runs `symphony exec`.
+    pub program: Option<ProgramReport>,
+    /// Its check, if it has one.
+    pub check: Option<CheckReport>,
+    /// Whether it leads only if no other can, because its check or its program has failed.
+    #[serde(default)]
+    pub reluctant: bool,
+    /// Its `node.election_timeout_min`, in milliseconds. Nodes of release 0.1 give none.
+    pub election_timeout_ms: Option<u64>,
 }
 
 /// The current state of a member.
@@ -110,17 +128,22 @@ pub enum MemberState {
 pub(super) struct NodeReport {
     id: u16,
     version: String,
-    state: MemberState,
+    pub(super) state: MemberState,
     reason: String,
     pub(super) term: u64,
     leader: Option<u16>,
     pub(super) accepts_writes: bool,
     lease_ms: Option<u64>,
-    paused: bool,
+    pub(super) paused: bool,
     pub(super) alarms: Vec<String>,
     contacts: Vec<Contact>,
     /// The present tenure and the one before.
     tenures: Vec<TenureReport>,
+    pub(super) program: Option<ProgramReport>,
+    pub(super) check: Option<CheckReport>,
+    #[serde(default)]
+    pub(super) reluctant: bool,
+    election_timeout_ms: Option<u64>,
 }
 
 #[derive(Debug, Serialize, Deserialize, schemars::JsonSchema)]
@@ -174,6 +197,10 @@ impl Cluster {
             alarms,
             contacts: inspection.contacts.iter().map(contact).collect(),
             tenures: self.records.borrow().latest(2),
+            program: self.condition.program(),
+            check: self.condition.check(),
+            reluctant: self.condition.is_reluctant(),
+            election_timeout_ms: Some(millis(self.book.node.election_timeout_min)),
         })
     }
 
@@ -187,13 +214,15 @@ impl Cluster {
 
     async fn gather_report(&self) -> Result<ClusterReport, Problem> {
         let members = self.members().await?;
-        let answers = join_all(members.iter().map(|member| self.report_of(member))).await;
+        let answers = self.ask_all(&members).await;
         let nodes: Vec<_> = answers.iter().flatten().collect();
         self.learn(nodes.iter().flat_map(|node| node.tenures.clone()).collect());
         let node = |id| nodes.iter().find(|node| node.id == id);
         // Followers believe in a leader for a while after it has stepped down.
-        let claims = nodes.iter().filter_map(|node| Some((node.term, node.leader?)));
-        let claim = claims.max().filter(|(_, id)| node(*id).is_none_or(|node| node.state == MemberState::Leader));
+        let claim =
+            latest_claim(&nodes).filter(|(_, id)| node(*id).is_none_or(|node| node.state == MemberState::Leader));
+        let silent = unanswering_leader(&nodes).filter(|(_, ago)| *ago >= self.silence_max());
+        let claim = claim.filter(|_| silent.is_none());
         let leader = claim.map(|(term, id)| {
             let change = self.known_history().into_iter().rfind(|change| change.term == term);
             LeaderReport {
@@ -206,15 +235,39 @@ impl Cluster {
             }
         });
         let row = |(member, answer)| self.member_report(member, answer, &nodes, claim.map(|(_, id)| id));
-        let members: Vec<_> = members.into_iter().zip(&answers).map(row).collect();
-        Ok(ClusterReport {
+        let mut members: Vec<_> = members.into_iter().zip(&answers).map(row).collect();
+        for member in members.iter_mut().filter(|member| silent.is_some_and(|(id, _)| id == member.id)) {
+            member.state = MemberState::Unreachable;
+        }
+        let mut report = ClusterReport {
             node: self.id,
             at_ms: now_ms(),
             term: claim.map(|(term, _)| term).or(nodes.iter().map(|node| node.term).max()).unwrap_or(0),
-            no_leader: leader.is_none().then(|| why_no_leader(&members, &nodes)),
+            no_leader: leader.is_none().then(|| why_no_leader(&members, &nodes, silent)),
             leader,
             members,
-        })
+            warnings: Vec::new(),
+        };
+        report.warnings = report.find_warnings();
+        Ok(report)
+    }
+
+    /// Asks all members. A leader that does not answer may be a board, or may just have died. Then the others are asked
+    /// again when they must have had further heartbeats.
+    async fn ask_all(&self, members: &[MemberInfo]) -> Vec<Result<NodeReport, Problem>> {
+        let answers = join_all(members.iter().map(|member| self.report_of(member))).await;
+        let unanswering = unanswering_leader(&answers.iter().flatten().collect::<Vec<_>>());
+        let Some(wait) = unanswering.and_then(|(_, ago)| self.silence_max().checked_sub(ago)) else { return answers };
+        sleep(wait.min(SILENCE_WAIT_MAX)).await;
+        let again = members.iter().zip(answers).map(|(member, answer)| async move {
+            answer?;
+            self.report_of(member).await
+        });
+        join_all(again).await
+    }
+
+    fn silence_max(&self) -> Duration {
+        self.book.node.heartbeat * SILENT_HEARTBEATS
     }
 
     fn member_report(
@@ -248,6 +301,10 @@ impl Cluster {
             version: node.map(|node| node.version.clone()),
             alarms: node.map(|node| node.alarms.clone()).unwrap_or_default(),
             error: answer.as_ref().err().and_then(|problem| problem.detail.clone()),
+            program: node.and_then(|node| node.program.clone()),
+            check: node.and_then(|node| node.check.clone()),
+            reluctant: node.is_some_and(|node| node.reluctant),
+            election_timeout_ms: node.and_then(|node| node.election_timeout_ms),
         }
     }
 }
@@ -281,19 +338,37 @@ impl fmt::Display for MemberState {
 }
 
 /// Returns why none of these members can become leader; none if one can.
-pub(super) fn obstacles<'a>(members: impl Iterator<Item = &'a MemberReport>) -> Option<String> {
-    let obstacles = members.map(MemberReport::obstacle).collect::<Option<Vec<_>>>()?;
+pub(super) fn obstacles<'a>(
+    members: impl Iterator<Item = &'a MemberReport>,
+    obstacle: impl Fn(&MemberReport) -> Option<String>,
+) -> Option<String> {
+    let obstacles = members.map(obstacle).collect::<Option<Vec<_>>>()?;
     Some(if obstacles.is_empty() { "there is no other member".to_owned() } else { obstacles.join("; ") })
 }
 
-fn why_no_leader(members: &[MemberReport], nodes: &[&NodeReport]) -> String {
+/// Returns the latest term with a known leader, and that leader.
+fn latest_claim(nodes: &[&NodeReport]) -> Option<(u64, u16)> {
+    nodes.iter().filter_map(|node| Some((node.term, node.leader?))).max()
+}
+
+/// Returns the leader if only its followers have answered, and the time since one of them heard it.
+fn unanswering_leader(nodes: &[&NodeReport]) -> Option<(u16, Duration)> {
+    let (_, leader) = latest_claim(nodes).filter(|(_, leader)| nodes.iter().all(|node| node.id != *leader))?;
+    let contacts = nodes.iter().flat_map(|node| &node.contacts).filter(|contact| contact.id == leader);
+    Some((leader, Duration::from_millis(contacts.map(|contact| contact.ago_ms).min()?)))
+}
+
+fn why_no_leader(members: &[MemberReport], nodes: &[&NodeReport], silent: Option<(u16, Duration)>) -> String {
     let voters = members.iter().filter(|member| member.kind != "observer" && member.state != MemberState::Joining);
     let all = voters.clone().count();
     let up = voters.filter(|member| !matches!(member.state, MemberState::Unreachable | MemberState::Retired)).count();
     if up <= all / 2 {
         return format!("an election needs {} of {all} votes, and only {up} can be reached", all / 2 + 1);
     }
-    obstacles(members.iter()).unwrap_or_else(|| {
+    obstacles(members.iter(), MemberReport::obstacle).unwrap_or_else(|| {
+        if let Some((id, ago)) = silent {
+            return format!("node {id} led, but has been silent for {}; an election follows", format_span(millis(ago)));
+        }
         let reasons: Vec<_> = nodes.iter().map(|node| format!("node {}: {}", node.id, node.reason)).collect();
         format!("no election has succeeded yet; if that lasts, check UDP and the keys ({})", reasons.join("; "))
     })

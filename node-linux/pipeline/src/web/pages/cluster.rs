@@ -25,6 +25,7 @@ fn leader(report: &ClusterReport, dev: Option<&DevControl>) -> Markup {
         Some(leader) if leader.accepts_writes == Some(false) => {
             ("wait", format!("Node {} leads, but accepts no writes", leader.id), &leader.reason)
         }
+        Some(leader) if report.has_job_problem() => ("wait", format!("Node {} leads", leader.id), &leader.reason),
         Some(leader) => ("good", format!("Node {} leads", leader.id), &leader.reason),
         None => ("bad", "No leader".to_owned(), &report.no_leader),
     };
@@ -33,6 +34,8 @@ fn leader(report: &ClusterReport, dev: Option<&DevControl>) -> Markup {
             div {
                 h2 #leader aria-live="polite" { (title) }
                 p { @if let Some(reason) = reason { "Reason: " (value::prose(reason)) } }
+                @if let Some(program) = report.program() { p { "The program " (value::prose(&program.text)) } }
+                @for warning in &report.warnings { p.alarm { (value::prose(warning)) } }
                 p.muted {
                     "Term " (report.term)
                     @if let Some(since_ms) = report.leader.as_ref().and_then(|leader| leader.since_ms) {
@@ -65,7 +68,8 @@ fn member(member: &MemberReport, dev: Option<&DevControl>) -> Markup {
     };
     // A board never answers over HTTP.
     let error = member.error.iter().filter(|_| member.kind == "voter" || member.state == MemberState::Unreachable);
-    let alarms: Vec<_> = member.alarms.iter().chain(error).filter(|_| !is_stopped).collect();
+    let problems = member.job_problems();
+    let alarms: Vec<_> = member.alarms.iter().chain(&problems).chain(error).filter(|_| !is_stopped).collect();
     let figures = [
         ("Round trip", member.round_trip_us.map(|micros| format!("{:.1} ms", micros as f64 / 1000.0))),
         ("Last contact", member.last_contact_ms.map(format_span)),
@@ -81,6 +85,8 @@ fn member(member: &MemberReport, dev: Option<&DevControl>) -> Markup {
                 (member.kind)
                 @if let Some(address) = &member.address { " · " (address) }
                 @if let Some(version) = &member.version { " · v" (version) }
+                @if let Some(program) = &member.program { " · program " (program.state) }
+                @if let Some(check) = &member.check { " · check " (check.state) }
             }
             dl.figures { @for (name, figure) in figures { div { dt { (name) } dd { (figure.as_deref().unwrap_or("–")) } } } }
             footer {

@@ -1,0 +1,131 @@
+//! The hook: a program that is told of every change of leadership.
+//!
+//! It hears `leader` only while this node holds a claim on the lease. The claim is dropped after it has heard
+//! `follower`, so a planned successor comes later. If the lease runs out, it hears `follower` shortly before.
+
+use std::{path::PathBuf, time::Duration};
+
+use symphony_adapters::{
+    driver::{Commander, Status},
+    lease::BootTime,
+};
+use symphony_config as config;
+use symphony_raft::NodeId;
+use tokio::{process::Command, sync::watch, time::timeout};
+
+use crate::{
+    NodeError,
+    claim::{Claim, Claimant},
+    election, executable,
+    process_tree::ProcessTree,
+};
+
+/// Longest run of the hook, which is killed after that.
+pub(crate) const HOOK_TIME_MAX: Duration = Duration::from_secs(30);
+
+/// The hook of a node.
+pub(crate) struct Hook {
+    path: PathBuf,
+    heartbeat: Duration,
+}
+
+/// What the hook is told. It is the leader if `leader` is its own node.
+#[derive(Clone, Copy, PartialEq, Eq)]
+struct Leadership {
+    term: u64,
+    leader: Option<NodeId>,
+}
+
+impl Leadership {
+    /// Returns the leadership as a node without a lease sees it.
+    fn of_follower(status: &Status) -> Self {
+        Self { term: status.term, leader: status.leader.filter(|leader| *leader != status.id) }
+    }
+}
+
+impl Hook {
+    /// Returns the configured hook. Refuses one that cannot be started.
+    pub(crate) fn new(node: &config::Node) -> Result<Option<Self>, NodeError> {
+        let Some(path) = node.hook.clone() else { return Ok(None) };
+        executable::check(path.as_os_str()).map_err(NodeError::Hook)?;
+        Ok(Some(Self { path, heartbeat: node.heartbeat }))
+    }
+
+    /// Reports changes one at a time, until the election has ended.
+    pub(crate) async fn follow(self, mut status: watch::Receiver<Status>, commander: Commander) {
+        let mut claimant = Claimant::new(status.clone(), commander, self.heartbeat);
+        let mut told = None;
+        loop {
+            let now = status.borrow_and_update().clone();
+            let leadership = Leadership::of_follower(&now);
+            if told.replace(leadership) != Some(leadership) {
+                self.run(leadership, &now, std::future::pending()).await;
+            }
+            tokio::select! {
+                biased;
+                Some(mut claim) = claimant.claim(None) => {
+                    told = Some(self.lead(&mut claim, &status).await);
+                    claimant.release(claim);
+                }
+                changed = status.changed() => if changed.is_err() {
+                    return;
+                },
+            }
+        }
+    }
+
+    /// Tells the hook of the beginning and the end of a lease, and returns what it was told last.
+    async fn lead(&self, claim: &mut Claim, status: &watch::Receiver<Status>) -> Leadership {
+        let now = status.borrow().clone();
+        let leadership = Leadership { term: claim.hold.term(), leader: Some(now.id) };
+        if self.run(leadership, &now, self.lease_ending(claim)).await {
+            self.lease_ending(claim).await;
+        }
+        let now = status.borrow().clone();
+        let leadership = Leadership::of_follower(&now);
+        self.run(leadership, &now, std::future::pending()).await;
+        leadership
+    }
+
+    /// Waits until the node wants to hand over, or the lease is about to run out.
+    async fn lease_ending(&self, claim: &mut Claim) {
+        while !claim.hold.is_release_requested() {
+            let lease = claim.lease();
+            // A third of the time by which a renewal can be late.
+            let notice = lease.length.saturating_sub(self.heartbeat) / 3;
+            let Some(wait) = lease.end.checked_sub(BootTime::now().since_boot() + notice) else { return };
+            let _ = timeout(wait, claim.hold.changed()).await;
+        }
+    }
+
+    /// Runs the hook once. Returns false if `interruption` has ended the run.
+    async fn run(&self, leadership: Leadership, status: &Status, interruption: impl Future<Output = ()>) -> bool {
+        let hook = self.path.display();
+        let mut command = Command::new(&self.path);
+        command
+            .env("SYMPHONY_ROLE", if leadership.leader == Some(status.id) { "leader" } else { "follower" })
+            .env("SYMPHONY_TERM", leadership.term.to_string())
+            .env("SYMPHONY_LEADER", leadership.leader.map(|leader| leader.0.to_string()).unwrap_or_default())
+            .env("SYMPHONY_ID", status.id.0.to_string());
+        election::export_value(status, command.as_std_mut());
+        let spawned = ProcessTree::spawn(&mut command);
+        let Ok(mut tree) = spawned.inspect_err(|error| tracing::warn!(%hook, %error, "the hook could not be run"))
+        else {
+            return true;
+        };
+        let ended = tokio::select! {
+            biased;
+            ended = timeout(HOOK_TIME_MAX, tree.wait()) => Some(ended),
+            () = interruption => None,
+        };
+        tree.kill().await;
+        match &ended {
+            Some(Ok(Ok(ended))) if ended.success() => {}
+            Some(Ok(Ok(ended))) => tracing::warn!(%hook, %ended, "the hook failed"),
+            Some(Ok(Err(error))) => tracing::warn!(%hook, %error, "the hook could not be run"),
+            Some(Err(_)) => tracing::warn!(%hook, "the hook ran too long and was ended"),
+            None => tracing::warn!(%hook, "the hook was ended, because this node's leadership ends"),
+        }
+        ended.is_some()
+    }
+}

@@ -1,0 +1,148 @@
+//! The job of a node: the state of its program and its check, and whether the node should lead.
+//!
+//! A node is *reluctant* while its check fails, and for a while after its program has failed: see
+//! [`Command::SetReluctant`]. The core never hands over to a reluctant node. So a leader that has no better successor
+//! first *calls* one, which suspends that node's reluctance.
+
+mod report;
+mod state;
+
+use std::{sync::Arc, time::Duration};
+
+use symphony_adapters::driver::{Commander, EndCode, Status};
+use symphony_config::NodeAdditions;
+use symphony_raft::Command;
+use tokio::{
+    sync::watch,
+    time::{Instant, sleep_until},
+};
+
+pub use report::{CheckReport, CheckState, JobEvent, JobEventKind, ProgramReport, ProgramState};
+pub(crate) use state::RunEnd;
+use state::State;
+
+/// The state of a node's job. Cheap to clone.
+#[derive(Clone)]
+pub(crate) struct Condition {
+    settings: Arc<NodeAdditions>,
+    state: watch::Sender<State>,
+}
+
+impl Condition {
+    pub(crate) fn new(settings: NodeAdditions, has_program: bool) -> Self {
+        let settings = Arc::new(settings);
+        Self { state: watch::Sender::new(State::new(Arc::clone(&settings), has_program)), settings }
+    }
+
+    pub(crate) fn settings(&self) -> &NodeAdditions {
+        &self.settings
+    }
+
+    pub(crate) fn program(&self) -> Option<ProgramReport> {
+        self.state.borrow().program_report(Instant::now())
+    }
+
+    pub(crate) fn check(&self) -> Option<CheckReport> {
+        self.state.borrow().check_report()
+    }
+
+    /// Returns the latest events, the oldest first.
+    pub(crate) fn events(&self, node: u16) -> Vec<JobEvent> {
+        self.state.borrow().events(node)
+    }
+
+    pub(crate) fn is_reluctant(&self) -> bool {
+        self.state.borrow().is_reluctant(Instant::now())
+    }
+
+    /// Returns the number of the program's run, unless it is stopping or has stopped.
+    pub(crate) fn current_run(&self) -> Option<u64> {
+        self.state.borrow().current_run()
+    }
+
+    /// Returns when the program's latest run was asked to stop, and when its last process had ended.
+    pub(crate) fn latest_stop(&self) -> Option<(Instant, Instant)> {
+        self.state.borrow().latest_stop
+    }
+
+    /// Notes that this node is about to start its program.
+    pub(crate) fn record_launch(&self) {
+        self.state.send_modify(|state| state.launch(Instant::now()));
+    }
+
+    pub(crate) fn record_start(&self) {
+        self.state.send_modify(|state| state.start(Instant::now()));
+    }
+
+    pub(crate) fn record_stopping(&self, why: &str) {
+        self.state.send_modify(|state| state.begin_stop(Instant::now(), why));
+    }
+
+    pub(crate) fn record_end(&self, end: RunEnd) {
+        self.state.send_modify(|state| state.end(Instant::now(), end));
+    }
+
+    /// Counts the result of a check that began during `run`.
+    pub(crate) fn record_check(&self, run: Option<u64>, result: Result<(), String>) {
+        self.state.send_modify(|state| state.count_check(Instant::now(), run, result));
+    }
+
+    /// Suspends the reluctance for `time`. If `is_repaired`, also forgets the program's failures.
+    pub(crate) fn call(&self, time: Duration, is_repaired: bool) {
+        self.state.send_modify(|state| state.call(Instant::now() + time, is_repaired));
+    }
+
+    pub(crate) async fn run_changed(&self, run: Option<u64>) {
+        self.wait_for(|state| (state.current_run() != run).then_some(())).await;
+    }
+
+    /// Waits until the running program has failed its check, and returns the last result.
+    pub(crate) async fn check_failed(&self) -> String {
+        self.wait_for(State::failure_of_run).await
+    }
+
+    /// Waits until the program's last failure no longer counts.
+    pub(crate) async fn repaired(&self) {
+        self.wait_for(|state| (!state.has_failed()).then_some(())).await;
+    }
+
+    /// Tells the election whether this node is reluctant, until the election ends.
+    pub(crate) async fn steer(self, mut status: watch::Receiver<Status>, commander: Commander) {
+        let (mut state, mut told) = (self.state.subscribe(), false);
+        loop {
+            let now = Instant::now();
+            let (is_reluctant, is_unhealthy, next_change) = {
+                let state = state.borrow_and_update();
+                (state.is_reluctant(now), state.is_unhealthy(), state.next_change(now))
+            };
+            let leads = status.borrow_and_update().lease.is_some();
+            // The core's own attempts become rare when successors have not lasted. The check has thresholds instead.
+            if is_reluctant && is_unhealthy && leads {
+                commander.explain_as(EndCode::Unhealthy, "handed over, because its check failed").await;
+                let _ = commander.command(Command::Transfer(None)).await;
+            }
+            if std::mem::replace(&mut told, is_reluctant) != is_reluctant {
+                // Only a node that has retired or ended refuses.
+                let _ = commander.command(Command::SetReluctant(is_reluctant)).await;
+            }
+            tokio::select! {
+                _ = state.changed() => {}
+                () = sleep_until(next_change.unwrap_or(now)), if next_change.is_some() => {}
+                changed = status.changed() => if changed.is_err() {
+                    return;
+                },
+            }
+        }
+    }
+
+    async fn wait_for<T>(&self, look: impl Fn(&State) -> Option<T>) -> T {
+        let mut state = self.state.subscribe();
+        loop {
+            if let Some(found) = look(&state.borrow_and_update()) {
+                return found;
+            }
+            // It cannot fail, because `self` is a sender.
+            let _ = state.changed().await;
+        }
+    }
+}

@@ -1,0 +1,373 @@
+//! The rules by which runs of the program and results of the check change a node's condition. Time is an argument.
+
+use std::{collections::VecDeque, sync::Arc, time::Duration};
+
+use symphony_adapters::unix_time::now_ms;
+use symphony_config::{CheckScope, NodeAdditions};
+use tokio::time::Instant;
+
+use super::{CheckReport, CheckState, JobEvent, JobEventKind, ProgramReport, ProgramState};
+use crate::operate::millis;
+
+/// How long a node is reluctant after a failure of its program. The time doubles when it fails again afterwards.
+const RELUCTANCE_MIN: Duration = Duration::from_secs(60);
+const RELUCTANCE_MAX: Duration = Duration::from_secs(3600);
+/// The reluctance lasts at least this many times as long as the failed run. So a node of high priority whose program
+/// takes minutes to fail does not have it most of the time.
+const RELUCTANCE_PER_RUN: u32 = 10;
+/// How many events a node keeps.
+const JOB_EVENTS_MAX: usize = 100;
+
+/// How a run of the program ended.
+pub(crate) enum RunEnd {
+    /// The node stopped it.
+    Stopped,
+    /// It exited with 0.
+    Finished,
+    /// It failed for this reason.
+    Failed(String),
+    /// The node stopped it, because the check had this result.
+    Unhealthy(String),
+}
+
+pub(super) struct State {
+    settings: Arc<NodeAdditions>,
+    program: Option<ProgramRecord>,
+    check: Option<CheckRecord>,
+    failure: Option<Failure>,
+    called_until: Option<Instant>,
+    pub(super) latest_stop: Option<(Instant, Instant)>,
+    events: VecDeque<(i64, JobEventKind, Option<String>)>,
+}
+
+struct ProgramRecord {
+    /// `Starting` only until the process exists.
+    state: ProgramState,
+    since: Instant,
+    launched_at: Instant,
+    detail: Option<String>,
+    runs: u64,
+    failures: u64,
+}
+
+struct CheckRecord {
+    state: CheckState,
+    detail: Option<String>,
+    /// Results of one kind in a row. Failures during the grace time do not count.
+    passes: u16,
+    failures: u16,
+    has_passed_in_run: bool,
+    /// The present run began on an unhealthy node, which has not become healthy since.
+    began_unhealthy: bool,
+    /// The present run began after a call.
+    is_excused: bool,
+    needs_program: bool,
+}
+
+struct Failure {
+    at: Instant,
+    reluctant_for: Duration,
+    detail: String,
+    is_of_check: bool,
+}
+
+impl State {
+    pub(super) fn new(settings: Arc<NodeAdditions>, has_program: bool) -> Self {
+        let now = Instant::now();
+        let program = has_program.then_some(ProgramRecord {
+            state: ProgramState::Standby,
+            since: now,
+            launched_at: now,
+            detail: None,
+            runs: 0,
+            failures: 0,
+        });
+        let check = settings.check.as_ref().map(|_| CheckRecord {
+            state: if settings.check_scope == CheckScope::Node { CheckState::Pending } else { CheckState::Idle },
+            detail: None,
+            passes: 0,
+            failures: 0,
+            has_passed_in_run: false,
+            began_unhealthy: false,
+            is_excused: false,
+            needs_program: false,
+        });
+        Self { settings, program, check, failure: None, called_until: None, latest_stop: None, events: VecDeque::new() }
+    }
+
+    pub(super) fn is_reluctant(&self, now: Instant) -> bool {
+        let is_active = self.program.as_ref().is_some_and(|program| {
+            matches!(program.state, ProgramState::Starting | ProgramState::Running | ProgramState::Stopping)
+        });
+        if is_active {
+            // If the check fails later, the supervisor stops the program and chooses the successor.
+            return self.check.as_ref().is_some_and(|check| check.began_unhealthy && !check.is_excused);
+        }
+        let is_pending = self.check.as_ref().is_some_and(|check| check.state == CheckState::Pending);
+        let has_just_failed = self.reluctant_until().is_some_and(|until| now < until);
+        !self.is_called(now) && (is_pending || self.is_unhealthy() || has_just_failed)
+    }
+
+    pub(super) fn is_unhealthy(&self) -> bool {
+        self.check.as_ref().is_some_and(|check| check.state == CheckState::Failing)
+    }
+
+    pub(super) fn has_failed(&self) -> bool {
+        self.failure.is_some()
+    }
+
+    /// Returns when time alone may change the reluctance.
+    pub(super) fn next_change(&self, now: Instant) -> Option<Instant> {
+        [self.called_until, self.reluctant_until()].into_iter().flatten().filter(|at| *at > now).min()
+    }
+
+    pub(super) fn current_run(&self) -> Option<u64> {
+        self.program.as_ref().filter(|program| program.state == ProgramState::Running).map(|program| program.runs)
+    }
+
+    /// Returns the check's last result if the running program has failed it too often.
+    pub(super) fn failure_of_run(&self) -> Option<String> {
+        self.current_run()?;
+        self.check.as_ref().filter(|check| check.failures >= self.settings.check_failures)?.detail.clone()
+    }
+
+    pub(super) fn launch(&mut self, now: Instant) {
+        let is_called = self.is_called(now);
+        self.called_until = None;
+        self.enter(ProgramState::Starting, now);
+        if let Some(program) = &mut self.program {
+            (program.runs, program.launched_at) = (program.runs + 1, now);
+        }
+        if let Some(check) = &mut self.check {
+            (check.began_unhealthy, check.is_excused) = (check.state == CheckState::Failing, is_called);
+            check.has_passed_in_run = false;
+            if check.state == CheckState::Idle {
+                (check.state, check.detail) = (CheckState::Pending, None);
+            }
+        }
+    }
+
+    pub(super) fn start(&mut self, now: Instant) {
+        if self.program.as_ref().is_some_and(|program| program.state == ProgramState::Starting) {
+            self.enter(ProgramState::Running, now);
+        }
+        if let Some(check) = &mut self.check {
+            (check.passes, check.failures) = (0, 0);
+        }
+        self.note(JobEventKind::ProgramStarted, None);
+    }
+
+    pub(super) fn begin_stop(&mut self, now: Instant, why: &str) {
+        self.enter(ProgramState::Stopping, now);
+        if let Some(program) = &mut self.program {
+            program.detail = Some(why.to_owned());
+        }
+    }
+
+    pub(super) fn end(&mut self, now: Instant, end: RunEnd) {
+        let Some(program) = &mut self.program else { return };
+        let (why, run_time) = (program.detail.take(), now - program.launched_at);
+        self.latest_stop = Some((if program.state == ProgramState::Stopping { program.since } else { now }, now));
+        let (state, kind, detail) = match end {
+            RunEnd::Stopped => (ProgramState::Standby, JobEventKind::ProgramStopped, why),
+            RunEnd::Finished => (ProgramState::Finished, JobEventKind::ProgramFinished, None),
+            RunEnd::Failed(ref detail) | RunEnd::Unhealthy(ref detail) => {
+                program.failures += 1;
+                self.fail(now, run_time, detail.clone(), matches!(end, RunEnd::Unhealthy(_)));
+                (ProgramState::Failed, JobEventKind::ProgramFailed, Some(detail.clone()))
+            }
+        };
+        self.enter(state, now);
+        self.note(kind, detail);
+        if let Some(check) = self.check.as_mut().filter(|_| self.settings.check_scope == CheckScope::Program) {
+            (check.state, check.detail) = (CheckState::Idle, None);
+        }
+    }
+
+    pub(super) fn call(&mut self, until: Instant, is_repaired: bool) {
+        self.called_until = Some(until);
+        if is_repaired {
+            self.failure = None;
+        }
+    }
+
+    pub(super) fn count_check(&mut self, now: Instant, run: Option<u64>, result: Result<(), String>) {
+        if run != self.current_run() {
+            return;
+        }
+        let in_run_for = self.program.as_ref().filter(|_| run.is_some()).map(|program| now - program.since);
+        let Some(check) = &mut self.check else { return };
+        let before = check.state;
+        match result {
+            Ok(()) => check.pass(run.is_some(), self.settings.check_passes),
+            Err(detail) => {
+                (check.passes, check.detail) = (0, Some(detail));
+                if !check.has_passed_in_run && in_run_for.is_some_and(|time| time < self.settings.check_grace) {
+                    return;
+                }
+                check.failures = check.failures.saturating_add(1);
+                if before == CheckState::Pending && run.is_none() || check.failures >= self.settings.check_failures {
+                    check.state = CheckState::Failing;
+                }
+            }
+        }
+        let (after, detail) = (check.state, check.detail.clone());
+        metrics::gauge!("symphony_check_failing").set(u8::from(after == CheckState::Failing));
+        if after == CheckState::Failing && before != after {
+            tracing::warn!(error = detail, "the check fails, so this node leads only if no healthy one can");
+            self.note(JobEventKind::CheckFailed, detail);
+        } else if before == CheckState::Failing && before != after {
+            tracing::info!("the check passes again");
+            self.note(JobEventKind::CheckPassed, None);
+            self.failure.take_if(|failure| failure.is_of_check && run.is_none());
+        }
+    }
+
+    pub(super) fn program_report(&self, now: Instant) -> Option<ProgramReport> {
+        let program = self.program.as_ref()?;
+        let is_unproven = self.check.as_ref().is_some_and(|check| !check.has_passed_in_run);
+        Some(ProgramReport {
+            state: match program.state {
+                ProgramState::Running if is_unproven => ProgramState::Starting,
+                ProgramState::Failed if self.failure.is_none() => ProgramState::Standby,
+                state => state,
+            },
+            for_ms: millis(now - program.since),
+            detail: program.detail.clone(),
+            failures: program.failures,
+            last_failure: self.failure.as_ref().map(|failure| failure.detail.clone()),
+            failed_ms_ago: self.failure.as_ref().map(|failure| millis(now - failure.at)),
+        })
+    }
+
+    pub(super) fn check_report(&self) -> Option<CheckReport> {
+        let check = self.check.as_ref()?;
+        Some(CheckReport { state: check.state, detail: check.detail.clone(), needs_program: check.needs_program })
+    }
+
+    pub(super) fn events(&self, node: u16) -> Vec<JobEvent> {
+        self.events.iter().cloned().map(|(at_ms, kind, detail)| JobEvent { at_ms, node, kind, detail }).collect()
+    }
+
+    fn fail(&mut self, now: Instant, run_time: Duration, detail: String, is_of_check: bool) {
+        let recent = self.failure.as_ref().filter(|last| now - last.at < 2 * RELUCTANCE_MAX);
+        let earlier = recent.map_or(Duration::ZERO, |last| {
+            if now - last.at < last.reluctant_for { last.reluctant_for } else { 2 * last.reluctant_for }
+        });
+        let reluctant_for = earlier.max(run_time * RELUCTANCE_PER_RUN).clamp(RELUCTANCE_MIN, RELUCTANCE_MAX);
+        self.failure = Some(Failure { at: now, reluctant_for, detail, is_of_check });
+    }
+
+    fn enter(&mut self, state: ProgramState, now: Instant) {
+        if let Some(program) = self.program.as_mut().filter(|program| program.state != state) {
+            (program.state, program.since) = (state, now);
+        }
+    }
+
+    fn note(&mut self, kind: JobEventKind, detail: Option<String>) {
+        if self.events.len() == JOB_EVENTS_MAX {
+            self.events.pop_front();
+        }
+        self.events.push_back((now_ms(), kind, detail));
+    }
+
+    fn is_called(&self, now: Instant) -> bool {
+        self.called_until.is_some_and(|until| now < until)
+    }
+
+    fn reluctant_until(&self) -> Option<Instant> {
+        self.failure.as_ref().map(|failure| failure.at + failure.reluctant_for)
+    }
+}
+
+impl CheckRecord {
+    fn pass(&mut self, is_in_run: bool, passes_min: u16) {
+        (self.passes, self.failures) = (self.passes.saturating_add(1), 0);
+        self.has_passed_in_run |= is_in_run;
+        if self.state == CheckState::Failing {
+            // A program that has just started needs only one pass.
+            if self.passes < passes_min && !(is_in_run && self.began_unhealthy) {
+                return;
+            }
+            self.needs_program = is_in_run && self.began_unhealthy;
+        }
+        (self.state, self.detail, self.began_unhealthy) = (CheckState::Passing, None, false);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const SECOND: Duration = Duration::from_secs(1);
+
+    fn with_check(scope: CheckScope) -> State {
+        let mut settings = NodeAdditions::default();
+        (settings.check, settings.check_scope) = (Some("true".to_owned()), scope);
+        State::new(Arc::new(settings), true)
+    }
+
+    fn count(state: &mut State, now: Instant, results: &[bool]) {
+        for passes in results {
+            state.count_check(now, state.current_run(), if *passes { Ok(()) } else { Err("no".to_owned()) });
+        }
+    }
+
+    fn start(state: &mut State, now: Instant) {
+        state.launch(now);
+        state.start(now);
+    }
+
+    #[test]
+    fn only_results_in_a_row_change_the_health() {
+        let (mut state, now) = (with_check(CheckScope::Node), Instant::now());
+        assert!(state.is_reluctant(now));
+        for (results, is_reluctant) in [
+            (&[true][..], false),
+            (&[false, false, true, false, false], false),
+            (&[false], true),
+            (&[true, false, true], true),
+            (&[true], false),
+        ] {
+            count(&mut state, now, results);
+            assert_eq!(state.is_reluctant(now), is_reluctant, "{results:?}");
+        }
+    }
+
+    #[test]
+    fn the_grace_ends_with_its_time_or_with_the_first_pass() {
+        for (later, results) in [(31, &[false; 3][..]), (2, &[true, false, false, false])] {
+            let (mut state, now) = (with_check(CheckScope::Program), Instant::now());
+            assert!(!state.is_reluctant(now));
+            start(&mut state, now);
+            count(&mut state, now + SECOND, &[false; 10]);
+            assert_eq!(state.failure_of_run(), None);
+            count(&mut state, now + later * SECOND, results);
+            assert!(state.failure_of_run().is_some());
+        }
+    }
+
+    #[test]
+    fn a_slow_or_repeated_failure_makes_a_node_reluctant_for_longer() {
+        let (mut state, mut now) = (State::new(Arc::default(), true), Instant::now());
+        for (runs_for, reluctant_for) in [(1, 60), (1, 120), (300, 3000), (1, 3600)] {
+            start(&mut state, now);
+            now += runs_for * SECOND;
+            state.end(now, RunEnd::Failed("exit status: 1".to_owned()));
+            now += reluctant_for * SECOND;
+            assert!(state.is_reluctant(now - SECOND) && !state.is_reluctant(now), "{reluctant_for}");
+        }
+    }
+
+    #[test]
+    fn a_call_suspends_the_reluctance_and_a_repair_ends_it() {
+        for is_repaired in [false, true] {
+            let (mut state, now) = (State::new(Arc::default(), true), Instant::now());
+            start(&mut state, now);
+            state.end(now, RunEnd::Failed("exit status: 1".to_owned()));
+            state.call(now + SECOND, is_repaired);
+            assert!(!state.is_reluctant(now));
+            assert_eq!(state.is_reluctant(now + SECOND), !is_repaired);
+        }
+    }
+}

@@ -1,0 +1,102 @@
+//! What the reports of all members say about the job.
+
+use super::{ClusterReport, MemberReport, format_span};
+use crate::job::{CheckState, ProgramState};
+
+/// Where the program runs, or why it does not.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ProgramSummary {
+    /// Whether it runs; none if the leader does not report that.
+    pub is_running: Option<bool>,
+    /// The state in words, which follow "the program".
+    pub text: String,
+}
+
+impl ClusterReport {
+    /// Returns where the program runs; none if no member reports one.
+    pub fn program(&self) -> Option<ProgramSummary> {
+        let programs = || self.members.iter().filter_map(|member| Some((member.id, member.program.as_ref()?)));
+        programs().next()?;
+        let active = [ProgramState::Running, ProgramState::Starting, ProgramState::Stopping];
+        if let Some((id, program)) = programs().find(|(_, program)| active.contains(&program.state)) {
+            let time = format_span(program.for_ms);
+            let text = match (program.state, &program.detail) {
+                (ProgramState::Running, _) => format!("runs on node {id}, for {time}"),
+                (_, Some(why)) => format!("is stopping on node {id}, for {time}, because {why}"),
+                _ => format!("is starting on node {id}, for {time}"),
+            };
+            return Some(ProgramSummary { is_running: Some(program.state == ProgramState::Running), text });
+        }
+        let why = match self.leading_member().map(|leader| (leader.id, leader)) {
+            None => "there is no leader".to_owned(),
+            Some((id, MemberReport { election_timeout_ms: None, .. })) => {
+                return Some(ProgramSummary { is_running: None, text: format!("is not reported by node {id}") });
+            }
+            Some((id, MemberReport { program: None, .. })) => {
+                format!("node {id} leads, but does not run `symphony exec`")
+            }
+            Some((id, MemberReport { program: Some(program), .. })) => match program.state {
+                ProgramState::Finished => format!(
+                    "it exited with 0 on node {id}, {} ago; it must stay in the foreground",
+                    format_span(program.for_ms)
+                ),
+                ProgramState::Failed => format!("it failed on node {id}, which will try again"),
+                _ => format!("node {id} has not started it yet"),
+            },
+        };
+        Some(ProgramSummary { is_running: Some(false), text: format!("runs nowhere: {why}") })
+    }
+
+    /// Returns whether the program does not run, or the leader fails its check.
+    pub fn has_job_problem(&self) -> bool {
+        let check = self.leading_member().and_then(|leader| leader.check.as_ref());
+        self.program().is_some_and(|program| program.is_running == Some(false))
+            || check.is_some_and(|check| check.state == CheckState::Failing)
+    }
+
+    /// Returns whether the check passes only where the program runs.
+    pub(super) fn check_needs_program(&self) -> bool {
+        self.leading_member().and_then(|leader| leader.check.as_ref()).is_some_and(|check| check.needs_program)
+    }
+
+    /// Returns advice about the members' settings.
+    pub(super) fn find_warnings(&self) -> Vec<String> {
+        let mut warnings = Vec::new();
+        let timeouts: Vec<_> =
+            self.members.iter().filter_map(|member| Some((member.id, member.election_timeout_ms?))).collect();
+        if timeouts.iter().any(|(_, ms)| timeouts.first().is_some_and(|(_, first)| first != ms)) {
+            let each: Vec<_> = timeouts.iter().map(|(id, ms)| format!("node {id} has {ms} ms")).collect();
+            warnings.push(format!(
+                "node.election_timeout_min differs ({}), so a lease may be as short as the shortest; give all members \
+                 the same",
+                each.join(", ")
+            ));
+        }
+        let states = || self.members.iter().filter_map(|member| Some(member.check.as_ref()?.state));
+        if self.check_needs_program() && states().filter(|state| *state == CheckState::Passing).count() == 1 {
+            warnings.push(
+                "node.check passes only where the program runs, which slows a failover down; if it tests the program, \
+                 set node.check_scope to \"program\""
+                    .to_owned(),
+            );
+        }
+        warnings
+    }
+
+    fn leading_member(&self) -> Option<&MemberReport> {
+        self.members.iter().find(|member| self.leader.as_ref().is_some_and(|leader| leader.id == member.id))
+    }
+}
+
+impl MemberReport {
+    /// Returns a sentence for the last failure of its program, and one for that of its check.
+    pub fn job_problems(&self) -> Vec<String> {
+        let program =
+            self.program.as_ref().filter(|program| program.state != ProgramState::Standby).and_then(|program| {
+                let (ago, why) = (format_span(program.failed_ms_ago?), program.last_failure.as_ref()?);
+                Some(format!("the program failed {ago} ago: {why} ({} in all)", program.failures))
+            });
+        let check = self.check.as_ref().and_then(|check| Some(format!("the check fails: {}", check.detail.as_ref()?)));
+        program.into_iter().chain(check).collect()
+    }
+}
