@@ -22,7 +22,10 @@ pub enum NotExecutable {
     #[error("{} is not an executable file; check the name, PATH and the file's mode", .0.display())]
     File(PathBuf),
     /// The interpreter of a script is missing.
-    #[error("{} needs the interpreter {interpreter:?}, which is not an executable file; check its first line", script.display())]
+    #[error(
+        "{} needs the interpreter {interpreter:?}, which is not an executable file; check its first line",
+        script.display()
+    )]
     Interpreter {
         /// The script.
         script: PathBuf,

@@ -3,7 +3,7 @@
 //! It hears `leader` only while this node holds a claim on the lease. The claim is dropped after it has heard
 //! `follower`, so a planned successor comes later. If the lease runs out, it hears `follower` shortly before.
 
-use std::{path::PathBuf, time::Duration};
+use std::{os::fd::RawFd, path::PathBuf, process::Stdio, time::Duration};
 
 use symphony_adapters::{
     driver::{Commander, Status},
@@ -108,6 +108,15 @@ impl Hook {
             .env("SYMPHONY_LEADER", leadership.leader.map(|leader| leader.0.to_string()).unwrap_or_default())
             .env("SYMPHONY_ID", status.id.0.to_string());
         election::export_value(status, command.as_std_mut());
+        // A hook that waits for the reader of the log would hold up the hand-over.
+        if is_full(libc::STDOUT_FILENO) {
+            tracing::warn!(%hook, "the hook's standard output is dropped, because it is not read");
+            command.stdout(Stdio::null());
+        }
+        if is_full(libc::STDERR_FILENO) {
+            tracing::warn!(%hook, "the hook's standard error is dropped, because it is not read");
+            command.stderr(Stdio::null());
+        }
         let spawned = ProcessTree::spawn(&mut command);
         let Ok(mut tree) = spawned.inspect_err(|error| tracing::warn!(%hook, %error, "the hook could not be run"))
         else {
@@ -128,4 +137,12 @@ impl Hook {
         }
         ended.is_some()
     }
+}
+
+/// Returns whether a write to this file descriptor would block.
+#[expect(unsafe_code, reason = "the standard library has no poll(2)")]
+fn is_full(fd: RawFd) -> bool {
+    let mut request = libc::pollfd { fd, events: libc::POLLOUT, revents: 0 };
+    // SAFETY: the pointer is that of one request, which is valid during the call.
+    unsafe { libc::poll(&raw mut request, 1, 0) == 0 }
 }

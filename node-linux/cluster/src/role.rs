@@ -86,7 +86,8 @@ async fn report_leadership(mut status: watch::Receiver<Status>, health: Health) 
         }
         let change = (now.term, now.leader, now.is_leader());
         if logged.replace(change) != Some(change) {
-            tracing::info!(term = now.term, leader = now.leader.map(|leader| leader.0), role = %now.role, reason = now.reason, "leadership");
+            let leader = now.leader.map(|leader| leader.0);
+            tracing::info!(term = now.term, leader, role = %now.role, reason = now.reason, "leadership");
         }
         if status.changed().await.is_err() {
             return;

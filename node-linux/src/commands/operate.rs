@@ -30,7 +30,8 @@ Examples:
   symphony status --json | jq .leader.id
 
 CONTACT is the time since another member heard the node. LEASE is how long the leader is certain to be the only one. \
-PROGRAM and CHECK appear with `symphony exec` and node.check. Only web nodes report on the pipeline. \
+PROGRAM and CHECK appear with `symphony exec` and node.check. A reluctant node leads only if no other can, because one \
+of the two has failed. Only web nodes report on the pipeline. \
 `symphony history` shows earlier leaders.
 
 Exit codes: 0 there is a leader, even if members are down; 3 there is none, or it accepts no writes; \

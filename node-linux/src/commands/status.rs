@@ -189,6 +189,7 @@ fn row(member: &MemberReport) -> [Cell; 10] {
     let role = match member.state {
         MemberState::Unreachable | MemberState::Retired => Cell::styled(role, BAD),
         _ if member.paused => Cell::styled(role + ", paused", WARNING),
+        _ if member.reluctant => Cell::styled(role + ", reluctant", WARNING),
         MemberState::Candidate | MemberState::Joining => Cell::styled(role, WARNING),
         MemberState::Leader => Cell::styled(role, GOOD),
         MemberState::Follower => Cell::plain(role),

@@ -102,3 +102,18 @@ fn write_line(mut output: &File, mut rest: &[u8]) {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn without_a_reader_lines_beyond_the_limit_are_dropped_and_counted() {
+        let queue = LogQueue::default();
+        for _ in 0..7 {
+            queue.push("x".repeat(LOG_QUEUE_SIZE_MAX / 4));
+        }
+        let lines = queue.lock();
+        assert_eq!((lines.waiting.len(), lines.dropped), (4, 3));
+    }
+}

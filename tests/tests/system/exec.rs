@@ -199,6 +199,8 @@ impl Copies {
 
     /// Runs a command that asks node `id`, and returns its exit code and its output.
     fn run(&self, id: u16, arguments: &[&str]) -> (i32, String) {
+        // All commands append to one log.
+        let _ = fs::remove_file(self.cluster.path("command.log"));
         let mut command = self.cluster.command(id, arguments);
         (command.wait().unwrap(), command.output() + &command.log())
     }

@@ -18,6 +18,13 @@ impl WakeTimer {
     /// Call it in the context of a tokio runtime.
     pub(super) fn new() -> io::Result<Self> {
         let signals = signal(SignalKind::from_raw(libc::SIGCONT))?;
+        // Whoever started the node may have blocked the signal.
+        // SAFETY: the set is valid with all bytes zero and during the calls, and the last argument may be null.
+        unsafe {
+            let mut set = mem::zeroed();
+            libc::sigaddset(&raw mut set, libc::SIGCONT);
+            libc::sigprocmask(libc::SIG_UNBLOCK, &raw const set, ptr::null_mut());
+        }
         // SAFETY: this struct of C is valid with all bytes zero.
         let mut event: libc::sigevent = unsafe { mem::zeroed() };
         (event.sigev_notify, event.sigev_signo) = (libc::SIGEV_SIGNAL, libc::SIGCONT);

@@ -122,9 +122,9 @@ async fn learn(State(cluster): State<Cluster>, JsonBody(tenures): JsonBody<Vec<T
 
 /// Describes the routes for OpenAPI.
 pub fn describe() -> Vec<Operation> {
-    let refusable = |operation: Operation| {
-        operation.fails(409, "The cluster refuses it, for the reason in the response. If it is only not over yet, `resume` has a path to wait at.")
-    };
+    let refusal = "The cluster refuses it, for the reason in the response. If it is only not over yet, `resume` has a \
+                   path to wait at.";
+    let refusable = |operation: Operation| operation.fails(409, refusal);
     let of_node = |operation| refusable(operation).segment::<u16>("id", "Id of the node.");
     vec![
         Operation::get::<ClusterReport>("/v1/cluster", "Report on the leader and all members"),

@@ -27,15 +27,16 @@ impl ClusterReport {
             };
             return Some(ProgramSummary { is_running: Some(program.state == ProgramState::Running), text });
         }
-        let why = match self.leading_member().map(|leader| (leader.id, leader)) {
+        let why = match self.leader.as_ref().map(|leader| (leader.id, self.leading_member())) {
             None => "there is no leader".to_owned(),
-            Some((id, MemberReport { election_timeout_ms: None, .. })) => {
+            // The leader has been removed, does not answer over HTTP, or is of release 0.1.
+            Some((id, None | Some(MemberReport { election_timeout_ms: None, .. }))) => {
                 return Some(ProgramSummary { is_running: None, text: format!("is not reported by node {id}") });
             }
-            Some((id, MemberReport { program: None, .. })) => {
+            Some((id, Some(MemberReport { program: None, .. }))) => {
                 format!("node {id} leads, but does not run `symphony exec`")
             }
-            Some((id, MemberReport { program: Some(program), .. })) => match program.state {
+            Some((id, Some(MemberReport { program: Some(program), .. }))) => match program.state {
                 ProgramState::Finished => format!(
                     "it exited with 0 on node {id}, {} ago; it must stay in the foreground",
                     format_span(program.for_ms)
@@ -94,7 +95,10 @@ impl MemberReport {
         let program =
             self.program.as_ref().filter(|program| program.state != ProgramState::Standby).and_then(|program| {
                 let (ago, why) = (format_span(program.failed_ms_ago?), program.last_failure.as_ref()?);
-                Some(format!("the program failed {ago} ago: {why} ({} in all)", program.failures))
+                Some(format!(
+                    "the program failed {ago} ago: {why} (failures since the node started: {})",
+                    program.failures
+                ))
             });
         let check = self.check.as_ref().and_then(|check| Some(format!("the check fails: {}", check.detail.as_ref()?)));
         program.into_iter().chain(check).collect()

@@ -15,7 +15,7 @@ use symphony_adapters::{
 };
 use symphony_model::api::MemberInfo;
 use symphony_raft::Role;
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep};
 
 use super::{Cluster, ReasonCode, VERSION, format_span, micros, millis, unavailable};
 use crate::job::{CheckReport, ProgramReport};
@@ -24,8 +24,8 @@ use crate::job::{CheckReport, ProgramReport};
 const REPORT_TIMEOUT: Duration = Duration::from_millis(500);
 /// Heartbeats without which a leader counts as silent, if it does not answer over HTTP either.
 const SILENT_HEARTBEATS: u32 = 3;
-/// Longest wait for these heartbeats.
-const SILENCE_WAIT_MAX: Duration = Duration::from_secs(2);
+/// Longest wait for the heartbeat of such a leader.
+const SILENCE_WAIT_MAX: Duration = Duration::from_secs(4);
 
 /// Response to `GET /v1/cluster`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
@@ -252,22 +252,34 @@ impl Cluster {
         Ok(report)
     }
 
-    /// Asks all members. A leader that does not answer may be a board, or may just have died. Then the others are asked
-    /// again when they must have had further heartbeats.
+    /// Asks all members. A leader that does not answer may be a board, or may just have died. So the others are asked
+    /// again, until they have heard it anew or it counts as silent.
     async fn ask_all(&self, members: &[MemberInfo]) -> Vec<Result<NodeReport, Problem>> {
-        let answers = join_all(members.iter().map(|member| self.report_of(member))).await;
-        let unanswering = unanswering_leader(&answers.iter().flatten().collect::<Vec<_>>());
-        let Some(wait) = unanswering.and_then(|(_, ago)| self.silence_max().checked_sub(ago)) else { return answers };
-        sleep(wait.min(SILENCE_WAIT_MAX)).await;
-        let again = members.iter().zip(answers).map(|(member, answer)| async move {
-            answer?;
-            self.report_of(member).await
-        });
-        join_all(again).await
+        let (began, mut asked_after) = (Instant::now(), Duration::ZERO);
+        let mut answers = join_all(members.iter().map(|member| self.report_of(member))).await;
+        let heartbeat = self.book.node.heartbeat;
+        while let Some((_, ago)) = unanswering_leader(&answers.iter().flatten().collect::<Vec<_>>())
+            // A heartbeat may have been on its way when the leader died.
+            && asked_after < ago + heartbeat / 2
+            && ago < self.silence_max()
+            && asked_after < SILENCE_WAIT_MAX
+        {
+            sleep(heartbeat.min(SILENCE_WAIT_MAX / 4)).await;
+            asked_after = began.elapsed();
+            let again = members.iter().zip(answers).map(|(member, answer)| async move {
+                answer?;
+                self.report_of(member).await
+            });
+            answers = join_all(again).await;
+        }
+        answers
     }
 
+    /// Allows for a leader with a slower heartbeat than this node's: up to half of an election timeout.
     fn silence_max(&self) -> Duration {
-        self.book.node.heartbeat * SILENT_HEARTBEATS
+        let node = &self.book.node;
+        let slowest = (node.election_timeout_min / 2 + node.heartbeat).min(SILENCE_WAIT_MAX / 4);
+        slowest.max(node.heartbeat * SILENT_HEARTBEATS)
     }
 
     fn member_report(

@@ -4,7 +4,7 @@ use std::{
     fs,
     io::{BufRead as _, BufReader, Write as _},
     net::TcpListener,
-    process::Command,
+    process::{Command, Stdio},
     sync::{
         Arc,
         atomic::{AtomicBool, Ordering},
@@ -130,7 +130,7 @@ fn full_log_blocks_nothing() {
     let folder = tempfile::tempdir().unwrap();
     let run = |arguments: &[&str]| {
         let mut command = Command::new(PROGRAM);
-        command.current_dir(folder.path()).args(arguments).stderr(std::process::Stdio::piped());
+        command.current_dir(folder.path()).args(arguments).stdout(Stdio::null()).stderr(Stdio::piped());
         command.spawn().unwrap()
     };
     assert!(run(&["key", "gen", "symphony-data/cluster.keys"]).wait().unwrap().success());
