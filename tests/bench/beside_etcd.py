@@ -122,15 +122,16 @@ class Cluster(ABC):
 
     def processor_ms(self) -> float:
         """Returns the processor time of a node and its children so far, as the mean of all nodes."""
-        processes = [Path(f"/proc/{member}") for it in self.processes.values() for member in family(it.pid)]
-        threads = [thread for process in processes for thread in (process / "task").iterdir()]
-        # Fields 16 and 17 are the times of children that have ended: see proc_pid_stat(5).
-        fields = [(process / "stat").read_text().rsplit(") ", 1)[1].split() for process in processes]
-        nanoseconds = sum(int(it[13]) + int(it[14]) for it in fields) * 10**9 // os.sysconf("SC_CLK_TCK")
-        for thread in threads:
-            # A thread may have ended meanwhile.
+        nanoseconds = 0
+        for process in [Path(f"/proc/{member}") for it in self.processes.values() for member in family(it.pid)]:
+            # A process or a thread may have ended meanwhile.
             with contextlib.suppress(FileNotFoundError, ProcessLookupError):
-                nanoseconds += int((thread / "schedstat").read_text().split()[0])
+                # Fields 16 and 17 are the times of children that have ended: see proc_pid_stat(5).
+                fields = (process / "stat").read_text().rsplit(") ", 1)[1].split()
+                nanoseconds += (int(fields[13]) + int(fields[14])) * 10**9 // os.sysconf("SC_CLK_TCK")
+                for thread in (process / "task").iterdir():
+                    with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+                        nanoseconds += int((thread / "schedstat").read_text().split()[0])
         return nanoseconds / 1e6 / len(NODES)
 
     def memory_mib(self, key: str) -> float:
