@@ -38,8 +38,8 @@ const RUNTIME_END_MAX: Duration = Duration::from_secs(5);
 /// configuration. A second signal ends the process at once, with 128 and the number of the signal.
 #[must_use]
 pub fn main() -> ExitCode {
-    if let Some(ended) = symphony_cluster::exec::guard::main() {
-        return ended.unwrap_or_else(output::fail);
+    if let Some(code) = symphony_cluster::exec::guard::main() {
+        return code;
     }
     symphony_adapters::tls::install_provider();
     let cli = match Cli::try_parse() {
@@ -86,9 +86,10 @@ fn play(command: &RoleCommand, loaded: Loaded) -> ExitCode {
         config.log.filter = "error".into();
         warnings.drain(..).for_each(output::warn);
     }
-    if let Err(error) = logging::init(&config.log) {
-        return output::fail(format_args!("cannot start the log: {error}"));
-    }
+    let _log = match logging::init_queued(&config.log) {
+        Ok(log) => log,
+        Err(error) => return output::fail(format_args!("cannot start the log: {error}")),
+    };
     for warning in warnings {
         tracing::warn!("{warning}");
     }

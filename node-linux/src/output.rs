@@ -10,7 +10,7 @@ use symphony_adapters::direction::escape_marks;
 use symphony_config::ConfigError;
 
 /// Exit code for an invalid configuration (`EX_CONFIG` of sysexits.h).
-const EXIT_CONFIG: u8 = 78;
+pub(crate) const EXIT_CONFIG: u8 = 78;
 
 /// Prints the result of a command. A closed pipe, such as that of `head`, is not a failure.
 pub(crate) fn print(text: &str) -> ExitCode {

@@ -95,7 +95,7 @@ pub struct Started {
 /// # Errors
 /// [`ElectionError`]: nothing was started.
 pub async fn launch(
-    Prepared { keys, seed, socket, stored, config }: Prepared,
+    Prepared { keys, seed, socket, stored, config, has_exclusive_leases }: Prepared,
     book: &AddressBook,
     api: &config::Api,
     tls: &Tls,
@@ -124,6 +124,7 @@ pub async fn launch(
             Config::join(cluster, NodeId(id), &others, timing(node), keys.ring(), seed)?
         }
     };
+    let config = if has_exclusive_leases { config.with_exclusive_leases() } else { config };
     let known = joined.iter().flat_map(|list| &list.members);
     let known = known.filter_map(|member| Some((NodeId(member.id), member.address.clone()?)));
     let (names, latest) = watch::channel(known.collect());

@@ -50,7 +50,7 @@ impl Display for Cell {
     }
 }
 
-/// Formats a table whose columns are as wide as their widest cells.
+/// Formats a table whose columns are as wide as their widest cells. A column without a name is left out.
 pub(super) fn format<const COLUMNS: usize>(
     head: [&str; COLUMNS],
     rows: impl Iterator<Item = [Cell; COLUMNS]>,
@@ -60,7 +60,7 @@ pub(super) fn format<const COLUMNS: usize>(
     let widths: [usize; COLUMNS] = std::array::from_fn(width);
     let mut text = String::new();
     for row in &rows {
-        for (cell, width) in row.iter().zip(widths) {
+        for ((cell, width), _) in row.iter().zip(widths).zip(head).filter(|(_, name)| !name.is_empty()) {
             let _ = write!(text, "{cell}{}", " ".repeat(width - cell.width() + 2));
         }
         text.truncate(text.trim_end().len());

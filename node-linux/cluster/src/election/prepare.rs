@@ -23,6 +23,8 @@ pub struct Prepared {
     pub(super) stored: Option<(Store, State)>,
     /// None if other members decide whether the node founds the cluster or joins it.
     pub(super) config: Option<NodeConfig>,
+    /// See [`NodeConfig::with_exclusive_leases`].
+    pub(crate) has_exclusive_leases: bool,
 }
 
 /// Reads the keys and the state file, opens the socket, and checks members and timing.
@@ -47,7 +49,7 @@ pub async fn prepare(node: &config::Node) -> Result<Prepared, ElectionError> {
     if config.is_none() && !node.may_join() {
         NodeConfig::new(cluster, NodeId(node.id), &first_members(node), timing, keys.ring(), seed)?;
     }
-    Ok(Prepared { keys, seed, socket, stored, config })
+    Ok(Prepared { keys, seed, socket, stored, config, has_exclusive_leases: false })
 }
 
 /// Opens the state file. If there is none, checks that it can be created.

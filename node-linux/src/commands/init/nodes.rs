@@ -51,7 +51,7 @@ listen = "127.0.0.1:{port}"
 operations = "127.0.0.1:{port}"
 keys = {keys}
 state = {state}
-# The same on all nodes. With these times, the program of symphony exec has 0.8 s to stop.
+# The same on all nodes. With these times, a failover takes about 2 s.
 heartbeat = "100ms"
 election_timeout_min = "2s"
 election_timeout_max = "3s"
