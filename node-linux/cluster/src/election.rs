@@ -118,7 +118,7 @@ pub struct Started {
 /// # Errors
 /// [`ElectionError`]: nothing was started.
 pub async fn launch(
-    Prepared { keys, seed, socket, stored, config, .. }: Prepared,
+    Prepared { keys, seed, socket, stored, config, has_exclusive_leases, .. }: Prepared,
     book: &AddressBook,
     api: &config::Api,
     tls: &Tls,
@@ -151,6 +151,7 @@ pub async fn launch(
             }
         }
     };
+    let config = if has_exclusive_leases { config.with_exclusive_leases() } else { config };
     let known = joined.iter().flat_map(|list| &list.members);
     let known = known.filter_map(|member| Some((NodeId(member.id), member.address.clone()?)));
     let (names, latest) = watch::channel(known.collect());

@@ -23,6 +23,8 @@ pub struct Prepared {
     pub(super) stored: Option<(Store, State)>,
     /// None if other members decide whether the node founds the cluster or joins it.
     pub(super) config: Option<NodeConfig>,
+    /// See [`NodeConfig::with_exclusive_leases`].
+    pub(crate) has_exclusive_leases: bool,
     /// The configuration with which a node that has never run would found its cluster.
     founding: Option<NodeConfig>,
 }
@@ -69,7 +71,7 @@ pub async fn prepare(node: &config::Node) -> Result<Prepared, ElectionError> {
         let checked = NodeConfig::new(cluster, NodeId(node.id), &first_members(node), timing, keys.ring(), seed)?;
         founding = stored.is_none().then_some(checked);
     }
-    let prepared = Prepared { keys, seed, socket, stored, config, founding };
+    let prepared = Prepared { keys, seed, socket, stored, config, has_exclusive_leases: false, founding };
     Ok(prepared.founding_if(node.members.len() < 2))
 }
 
