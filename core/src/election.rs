@@ -257,7 +257,19 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
 
     /// Moves time on, and does what is due.
     pub(crate) fn handle_timers(&mut self, now: Instant) {
-        let now = self.advance(now);
+        if self.advance(now) >= self.next_timer() {
+            self.expire_timers();
+        }
+    }
+
+    fn next_timer(&self) -> Instant {
+        let timers = [self.election_timer, self.heartbeat_timer, self.quorum_timer, self.transfer_timer];
+        timers.iter().fold(Instant::MAX, |next, timer| next.min(timer.deadline()))
+    }
+
+    #[cold] // Few polls find a timer due. See the measurement at `news`.
+    fn expire_timers(&mut self) {
+        let now = self.now;
         if self.quorum_timer.expire(now) {
             self.handle_quorum_timeout();
         }
@@ -323,8 +335,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
     /// Returns how long the program can wait before it polls again: until the next timer, save or event is due, but not
     /// past `deadline`.
     pub(crate) fn wait(&self, deadline: Instant) -> Duration {
-        let timers = [self.election_timer, self.heartbeat_timer, self.quorum_timer, self.transfer_timer];
-        let next = timers.iter().fold(deadline, |next, timer| next.min(timer.deadline()));
+        let next = deadline.min(self.next_timer());
         (next.min(self.persistence.next_poll()).min(self.next_event()) - self.now).min(WAIT_MAX)
     }
 

@@ -261,6 +261,12 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
 
     /// Processes the version that every message carries. A peer with an older document gets this node's document.
     pub(super) fn compare_documents(&mut self, from: usize, theirs: DocumentVersion) {
+        if theirs == self.document().version {
+            if let Some(peer) = self.peers.get_mut(from) {
+                (peer.document, peer.lag) = (theirs, 0);
+            }
+            return;
+        }
         if matches!(self.role, RoleState::Leader { .. }) && theirs > self.document().version {
             // The peer has an uncommitted change of an earlier leader. Only a document of a later term can replace it.
             self.write_own_term();
@@ -272,7 +278,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
                 && theirs.term == own.term
                 && peer.document != DocumentVersion::NONE
                 && self.now - peer.answered_heartbeat_at < self.settings.timing.election_timeout_min;
-            if theirs == own || catches_up {
+            if catches_up {
                 peer.lag = 0;
             }
             peer.document = theirs;

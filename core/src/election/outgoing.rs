@@ -21,10 +21,8 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
     pub(crate) fn poll_message(&mut self) -> Option<(usize, Outgoing)> {
         let saved = self.persistence.saved()?;
         loop {
-            let (index, pending) = self.peers.iter_mut().enumerate().find_map(|(index, peer)| {
-                let pending = peer.take_pending()?;
-                Some((index, pending))
-            })?;
+            let (index, peer) = self.peers.iter_mut().enumerate().find(|(_, peer)| peer.pending != 0)?;
+            let pending = peer.take_pending()?;
             if pending == Pending::Document && !self.withholds_document_from(index) {
                 return Some((index, Outgoing::Document));
             }
