@@ -165,6 +165,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Node<PEERS_MAX, VALUE_MAX> 
     /// The leader checks only its own `PEERS_MAX` and `VALUE_MAX`. A member with less room refuses a document that is
     /// too large, and raises [`Alarm::DocumentTooLarge`]. If the document is not committed within the longest election
     /// timeout, the leader accepts a change that undoes it: a shorter value, or the removal of a member without a vote.
+    /// A leader should give up its own vote only in a document that another voter has room for, or nobody can lead.
     ///
     /// A new leader may inherit a change that was never committed. To be certain of its value, propose
     /// `Change::default()` and wait for [`Event::Committed`]. Keep a removed node running until its removal is
