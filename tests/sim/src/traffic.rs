@@ -15,8 +15,10 @@ impl Run {
         // The fastest clock counts a tenth more, and the first interval is not a whole one.
         let intervals = plan.timeout_us * timeouts * 11 / 10 / interval_us + 2;
         let healthy = 2 * (plan.members.len() as u64 - 1) * intervals;
+        // Any two nodes may still have a handshake to repeat, which has three datagrams.
+        let handshakes = 3 * plan.members.len() as u64 * (plan.members.len() as u64 - 1) / 2;
         // An attacker can provoke answers.
-        if sent > healthy && self.world.attacker.is_none() {
+        if sent > healthy + handshakes && self.world.attacker.is_none() {
             let detail = format!("{sent} datagrams in {timeouts} election timeouts, a healthy cluster sends {healthy}");
             self.fail(Invariant::TrafficIsBounded, &detail);
         }

@@ -127,13 +127,13 @@ pub(super) const PLANTS: &[Plant] = &[
         "A node without a spare place for peers ignores members that it does not know.",
         &[body("secure/stranger.rs", "begin_visit", "")],
     )
-    .found_by(CHANGES),
+    .found_by(Finder::Changes { skip: 1122 }),
     plant(
         "joiner-refuses-visitor",
         "A joiner without a spare place for peers ignores a leader that it does not know.",
         &[part("node/receive.rs", "receive_document", "origin != 0 &&", "")],
     )
-    .found_by(CHANGES),
+    .found_by(Finder::Changes { skip: 614 }),
     plant(
         "removal-sent-early",
         "A removed node gets its removal before that is committed.",
@@ -158,8 +158,8 @@ pub(super) const PLANTS: &[Plant] = &[
         &[part(
             "election/document.rs",
             "compare_documents",
-            "|| catches_up",
-            "|| theirs > peer.document && theirs.term == own.term",
+            "if catches_up",
+            "if theirs > peer.document && theirs.term == own.term",
         )],
     )
     .found_by(CHANGES),
@@ -168,5 +168,5 @@ pub(super) const PLANTS: &[Plant] = &[
         "A joiner gets its vote although it has stopped answering.",
         &[part("election/document.rs", "complete_changes", "&& keeps_up", "&& (keeps_up || peer.has_document)")],
     )
-    .found_by(CHANGES),
+    .found_by(Finder::Changes { skip: 459 }),
 ];
