@@ -91,7 +91,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
         let (stuck, timing) = (self.document(), &self.settings.timing);
         stuck.version.term == self.term()
             && timing.heartbeat_interval * self.document_age >= timing.election_timeout_max
-            && (next.others.len(), next.value.len()) < (stuck.others.len(), stuck.value.len())
+            && (next.members().count(), next.value.len()) < (stuck.members().count(), stuck.value.len())
             && !self.has_rules_of_release_0_1()
     }
 

@@ -156,8 +156,8 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
         }
     }
 
-    /// Records the kind of lease of the leader that was just heard. Its program may still work when it has been removed,
-    /// or has restarted with exclusive leases.
+    /// Records the kind of lease of the leader that was just heard. Its program may still work when it has been
+    /// removed, or has restarted with exclusive leases.
     pub(super) fn note_leader(&mut self, index: usize) {
         self.exclusive.followed_plain =
             self.peers.get(index).is_some_and(|peer| peer.lease_kind != LeaseKind::Exclusive);

@@ -1,6 +1,6 @@
 //! Measures the time from the crash of a leader to the next lease.
 //!
-//! Election timeouts are 250 to 500 ms, and heartbeats come every 50 ms. A datagram takes about 1 ms, and a save 0.2 ms.
+//! Election timeouts are 250 to 500 ms, and heartbeats come every 50 ms. A datagram takes 1 ms, and a save 0.2 ms.
 
 use std::{fmt, process::ExitCode};
 
