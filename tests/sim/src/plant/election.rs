@@ -120,7 +120,7 @@ pub(super) const PLANTS: &[Plant] = &[
     plant(
         "no-wait-after-restart",
         "A node votes at once after a restart, whatever it has promised before.",
-        &[part("election.rs", "handle_saved", "now + self.settings.timing.election_timeout_min", "now")],
+        &[part("election/saving.rs", "handle_saved", "now + self.settings.timing.election_timeout_min", "now")],
     ),
     plant(
         "lease-from-reply",
