@@ -64,7 +64,7 @@ impl<const PEERS_MAX: usize> Mixed<PEERS_MAX> {
             self.run(1);
             self.cluster.propose(leader, change).ok()
         });
-        let version = accepted.expect("the change is never accepted");
+        let version = accepted.unwrap();
         self.run(1000);
         self.cluster.hosts[&leader].events.contains(&Event::Committed { version })
     }

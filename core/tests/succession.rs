@@ -51,9 +51,9 @@ fn a_follower_waits_one_heartbeat_longer_for_each_voter_that_ranks_higher() {
 
 #[test]
 fn the_first_successor_that_can_lead_takes_over_in_its_turn() {
-    let faults: [(fn(&mut Cluster), u16); 3] =
-        [(|_| {}, 1), (|cluster| cluster.stop(1), 2), (|cluster| cluster.command(1, Command::Pause), 2)];
-    for (fault, successor) in faults {
+    let faults: [fn(&mut Cluster); 3] =
+        [|_| {}, |cluster| cluster.stop(1), |cluster| cluster.command(1, Command::Pause)];
+    for (fault, successor) in faults.into_iter().zip([1, 2, 2]) {
         let mut cluster = led_by_last(5, Duration::ZERO);
         fault(&mut cluster);
         cluster.stop(5);

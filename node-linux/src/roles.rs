@@ -31,7 +31,7 @@ pub(crate) async fn run(
         RoleCommand::Ftp(_) => symphony_pipeline::ftp::run(config, shutdown).await?,
         RoleCommand::Node(_) => symphony_cluster::role::run(&config, additions.node, None, shutdown).await?,
         RoleCommand::Exec(options) => {
-            symphony_cluster::role::run(&config, additions.node, Some(options.job()), shutdown).await?
+            symphony_cluster::role::run(&config, additions.node, Some(options.job()), shutdown).await?;
         }
         RoleCommand::Dev(options) => Box::pin(dev::run(options, config, additions, sites, policy, shutdown)).await?,
     }

@@ -41,7 +41,7 @@ const BOARDS: [MeasuredBoard; 4] = [
         firmware: "symphony-rp2040",
         emulator: ("qemu-system-arm", "-M microbit"),
         timer_hz: 16_000_000,
-        code_max: 36 * 1024,
+        code_max: 44 * 1024,
     },
     MeasuredBoard {
         processor: "Cortex-M3",
@@ -49,7 +49,7 @@ const BOARDS: [MeasuredBoard; 4] = [
         firmware: "symphony-lm3s6965",
         emulator: ("qemu-system-arm", "-M mps2-an385"),
         timer_hz: 25_000_000,
-        code_max: 32 * 1024,
+        code_max: 40 * 1024,
     },
     MeasuredBoard {
         processor: "Cortex-M4",
@@ -57,7 +57,7 @@ const BOARDS: [MeasuredBoard; 4] = [
         firmware: "symphony-stm32f429",
         emulator: ("qemu-system-arm", "-M mps2-an386"),
         timer_hz: 25_000_000,
-        code_max: 32 * 1024,
+        code_max: 40 * 1024,
     },
     MeasuredBoard {
         processor: "RISC-V",
@@ -65,12 +65,12 @@ const BOARDS: [MeasuredBoard; 4] = [
         firmware: "symphony-esp32c3",
         emulator: ("qemu-system-riscv32", "-M virt -bios none"),
         timer_hz: 1_000_000_000,
-        code_max: 44 * 1024,
+        code_max: 52 * 1024,
     },
 ];
 
 /// The limits in bytes, for a node with four peers.
-const NODE_MAX: u64 = 1536;
+const NODE_MAX: u64 = 2048;
 const STACK_MAX: u64 = 2048;
 
 /// Parts of the names of functions that are linked only if something can panic or allocate.

@@ -55,7 +55,7 @@ pub fn main(bounds: &[(u8, u8)]) -> ExitCode {
     for (&(ticks, disturbances), (plain, name)) in bounds.iter().flat_map(|bound| beginnings.map(|one| (bound, one))) {
         match check(LeaseBound { plain, ticks, disturbances }) {
             Ok(states) => {
-                println!("{name} with plain leases, {ticks} ticks, {disturbances} disturbances: {states} states")
+                println!("{name} with plain leases, {ticks} ticks, {disturbances} disturbances: {states} states");
             }
             Err(failure) => {
                 println!("{failure}");
