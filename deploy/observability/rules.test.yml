@@ -121,7 +121,7 @@ tests:
         alertname: IdentityAlarm
         exp_alerts:
           - exp_labels: { severity: critical, node: "2", kind: impostor }
-            exp_annotations: { summary: Node 2 does not listen to a peer (impostor). Its log names it. }
+            exp_annotations: { summary: Node 2 is at odds with its cluster (impostor). Its log says why. }
       - eval_time: 5s
         alertname: ClockWentBack
         exp_alerts:

@@ -17,8 +17,8 @@ groups:
         annotations: { summary: "{{ $value }} nodes say that they lead. Only the one at the fence can write." }
 
       - alert: LeaderMayNotWrite
-        # Elected, and not promoted.
-        expr: max(symphony_leader) == 1 unless on() max(symphony_promoted) == 1
+        # Elected, and not promoted. Only web nodes have a fence.
+        expr: max(symphony_leader) == 1 and on() max(symphony_promoted) == 0
         for: 30s
         labels: { severity: critical }
         annotations: { summary: "The leader cannot raise the fence: the database is away, or knows a later term." }
@@ -66,7 +66,7 @@ groups:
       - alert: IdentityAlarm
         expr: symphony_alarm{kind!~"retired|members_differ|peer_too_old|clock_went_back"} == 1
         labels: { severity: critical }
-        annotations: { summary: "Node {{ $labels.node }} does not listen to a peer ({{ $labels.kind }}). Its log names it." }
+        annotations: { summary: "Node {{ $labels.node }} is at odds with its cluster ({{ $labels.kind }}). Its log says why." }
 
       - alert: ClockWentBack
         expr: symphony_alarm{kind="clock_went_back"} == 1

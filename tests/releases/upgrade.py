@@ -15,6 +15,7 @@ from pathlib import Path
 import interface
 from cluster import NODES, Cluster, Sqlite, postgres, request, run, wait_for
 from load import Load
+from mixed_exec import a_job_never_overlaps_during_an_upgrade
 
 TABLES = ["items", "inbox", "files", "file_ledger", "mails"]
 
@@ -152,7 +153,8 @@ def a_mixed_cluster_raises_an_alarm(old, new, cluster):
 def main(old, new, *flags):
     old, new = Path(old).resolve(), Path(new).resolve()
     mixed = {(): a_rolling_upgrade_loses_nothing, ("--stop-all",): a_mixed_cluster_raises_an_alarm}[flags]
-    for check in (settings_and_commands_stay, the_folder_of_dev_opens):
+    with_job = [] if flags else [a_job_never_overlaps_during_an_upgrade]
+    for check in (settings_and_commands_stay, the_folder_of_dev_opens, *with_job):
         print(check.__name__, flush=True)
         with tempfile.TemporaryDirectory() as folder:
             check(old, new, Path(folder))
