@@ -205,6 +205,7 @@ pub(crate) struct Channels<const PEERS_MAX: usize, const VALUE_MAX: usize> {
 }
 
 impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Channels<PEERS_MAX, VALUE_MAX> {
+    #[inline(never)] // See the measurement at `Election::start`.
     pub(crate) fn new(config: &Config<PEERS_MAX>, state: &PersistentState<PEERS_MAX, VALUE_MAX>, now: Instant) -> Self {
         let mut rng = Rng::new([config.seed, u64::from_le_bytes(state.salt), state.boot.0.into()]);
         let timing = &config.settings.timing;

@@ -196,7 +196,8 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
         if self.exclusive.is_enabled {
             // The peer's clock may be as slow, and this one as fast, as the configuration allows.
             let drift = u64::from(self.settings.timing.clock_drift_max_percent);
-            let longest = Duration::from_micros(lease.as_micros().saturating_mul(100 + drift) / (100 - drift) + 1);
+            let micros = lease.as_micros().saturating_mul(100 + drift).checked_div(100 - drift).unwrap_or(u64::MAX);
+            let longest = Duration::from_micros(micros.saturating_add(1));
             self.exclusive.inherited_until = self.exclusive.inherited_until.max(from + longest);
         }
     }
