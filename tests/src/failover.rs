@@ -151,7 +151,7 @@ mod tests {
             FailoverSettings { nodes: 5, timeout: (ms(12), ms(24)), heartbeat: ms(3), trials: 4, loss_percent: 0 };
         let verdict = |samples: [u64; 4]| report(&settings, samples.map(ms).into(), 0).is_met;
         assert_eq!(verdict([13, 13, 13, 13]), Some(true));
-        assert_eq!(verdict([13, 13, 13, 30]), Some(false), "1.25 times the expectation is 16.1 ms");
+        assert_eq!(verdict([13, 13, 13, 30]), Some(false), "1.25 times the expectation is 13.1 ms");
         assert_eq!(verdict([1, 1, 1, 90]), Some(false), "the 99th percentile");
         let lossy = FailoverSettings { loss_percent: 10, ..settings };
         assert_eq!(report(&lossy, vec![ms(13)], 0).is_met, None, "no reference figures");

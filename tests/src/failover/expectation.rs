@@ -13,10 +13,9 @@ pub(super) fn mean(settings: &FailoverSettings) -> Duration {
     if settings.loss_percent == 0 { without_loss(settings) } else { drawn(settings) }
 }
 
-/// Returns the mean of the shortest of `nodes - 1` waits, uniform between the timeouts, less half a heartbeat interval.
+/// Returns the wait of the first successor, less half a heartbeat interval.
 fn without_loss(settings: &FailoverSettings) -> Duration {
-    let (min, max) = settings.timeout;
-    (min + (max - min) / u32::from(settings.nodes)).saturating_sub(settings.heartbeat / 2)
+    settings.timeout.0.saturating_sub(settings.heartbeat / 2)
 }
 
 fn drawn(settings: &FailoverSettings) -> Duration {
@@ -46,7 +45,8 @@ fn draw_us(settings: &FailoverSettings, rng: &mut Rng) -> u64 {
     let quorum = usize::from(settings.nodes / 2 + 1);
     let mut elected = u64::MAX;
     for candidate in 0..heard_ago.len() {
-        let mut now = rng.range(min, max).saturating_sub(heard_ago[candidate]);
+        let ranked_wait = (min + candidate as u64 * interval).min(max);
+        let mut now = ranked_wait.saturating_sub(heard_ago[candidate]);
         for _round in ["pre-votes", "votes"] {
             let mut grants: Vec<u64> = Vec::new();
             for (_, ago) in heard_ago.iter().enumerate().filter(|(voter, _)| *voter != candidate) {
@@ -76,7 +76,7 @@ mod tests {
 
     #[test]
     fn the_expectation_is_that_of_the_shortest_wait() {
-        assert_eq!(without_loss(&settings(0)), Duration::from_millis(155));
+        assert_eq!(without_loss(&settings(0)), Duration::from_millis(125));
     }
 
     #[test]

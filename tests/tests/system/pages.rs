@@ -46,7 +46,7 @@ const RUNNERS: &[(&str, &str, Runner)] = &[
     ("docs/firmware.md", "Try it without a board", Board(reader::emulates_a_board)),
     ("docs/hook.md", "", Here(&[], reader::runs_a_hook)),
     ("docs/messages.md", "", Here(&[], reader::reads_a_report)),
-    ("docs/performance.md", "", Scripts(&[".ci/steps/throughput"])),
+    ("docs/performance.md", "", Scripts(&[".ci/steps/throughput", ".ci/steps/simulate"])),
     ("docs/scraping.md", "", Here(&["curl"], reader::tracks_prices)),
     ("docs/servers.md", "", Here(&[], reader::tries_servers)),
     ("docs/debian.md", "", Scripts(&["tests/debian/boot", "tests/debian/package"])),
