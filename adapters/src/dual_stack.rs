@@ -31,7 +31,7 @@ pub fn canonical(mut address: SocketAddr) -> SocketAddr {
     address
 }
 
-/// Opens a UDP socket. `[::]` includes IPv4, whatever `net.ipv6.bindv6only` says.
+/// Opens a UDP socket. `[::]` includes IPv4, even if `net.ipv6.bindv6only` is set.
 ///
 /// # Errors
 /// The address is in use, or does not belong to this machine.

@@ -73,7 +73,7 @@
 //!
 //! # Exclusive leases
 //!
-//! A node with [exclusive leases](crate::Config::with_exclusive_leases) says so in its requests: see
+//! A node with [exclusive leases](crate::Config::with_exclusive_leases) declares them in its requests: see
 //! [`Handshake::voted_term`]. The statement is about the sender's incarnation, so it holds even in a replay. Such a node
 //! never asks for a reply in a reply (step 3), but sends a request one heartbeat interval later. So each incarnation of
 //! a peer has got the statement when it has answered. A peer that had no place for the node has not kept the statement,

@@ -44,7 +44,7 @@ enum Owed {
 }
 
 impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Channels<PEERS_MAX, VALUE_MAX> {
-    /// Decrypts a datagram whose sender is not a peer. Returns its id and what it has sent; none if it is refused. A
+    /// Decrypts a datagram whose sender is not a peer. Returns the sender and the content; none if it is refused. A
     /// request of another origin raises an alarm.
     pub(crate) fn decrypt_from_stranger<'a>(
         &mut self,

@@ -144,7 +144,7 @@ impl AddressBook {
         Some(self.address(&udp, self.url.as_deref()))
     }
 
-    /// Returns this node's entry in `node.members`. A node that is told to join has one only through `node.address`.
+    /// Returns this node's entry in `node.members`. With `node.join`, only `node.address` can select one.
     pub(super) fn listed_self(&self) -> Option<&config::Member> {
         let config::Node { members, address, join, id, .. } = &self.node;
         members.iter().find(|member| match address {

@@ -44,7 +44,7 @@ pub(super) struct ValueCondition {
     term: Option<u64>,
 }
 
-/// What a request is for. That decides what it does with a shared value that this node cannot read.
+/// The purpose of a request. Each treats an unreadable shared value differently.
 #[derive(Clone, Copy)]
 enum Purpose {
     /// Leaves such a value alone.

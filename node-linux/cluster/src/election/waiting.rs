@@ -56,7 +56,7 @@ pub struct Standing {
     pub term: u64,
     /// The leader of that term.
     pub leader: Option<LeaderInfo>,
-    /// What is left of the lease, while this node may act as the leader.
+    /// The remaining lease, while this node may act as the leader.
     pub lease: Option<Duration>,
     /// When this node was elected, while it leads.
     pub elected_at: Option<BootTime>,

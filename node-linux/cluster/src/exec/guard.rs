@@ -215,7 +215,7 @@ impl Guard {
         self.node.send(GuardReport::Gone);
     }
 
-    /// Reads what has arrived from the node and the gate. The end of the node's stream stops the program.
+    /// Reads new lines from the node and the gate. The end of the node's stream stops the program.
     fn receive(&mut self) {
         while let Some(line) = self.node.receive() {
             self.deadlines = Some(Deadlines::parse(&line).unwrap_or_default());
