@@ -137,7 +137,7 @@ impl Source {
 }
 
 /// The value of a field of type money.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Money {
     /// Decimal number, such as `12.30`.

@@ -2,8 +2,20 @@
 //!
 //! This crate does no I/O and depends on no other crate of Symphony. `symphony-adapters` stores and sends these types.
 
+#[doc(hidden)]
+pub mod alert;
 pub mod api;
+#[doc(hidden)]
+pub mod change;
 pub mod item;
 pub mod pipeline;
+#[doc(hidden)]
+pub mod price;
 pub mod records;
+#[doc(hidden)]
+pub mod run;
 pub mod schema;
+#[doc(hidden)]
+pub mod stock;
+#[doc(hidden)]
+pub mod text;

@@ -54,6 +54,7 @@ pub(super) const SQLITE: &[Embedded] = &[
     (18, "identity", include_str!("../../migrations/sqlite/0018_identity.sql")),
     (19, "recipients", include_str!("../../migrations/sqlite/0019_recipients.sql")),
     (20, "confirmed", include_str!("../../migrations/sqlite/0020_confirmed.sql")),
+    (21, "changes", include_str!("../../migrations/sqlite/0021_changes.sql")),
 ];
 
 pub(super) const POSTGRES: &[Embedded] = &[
@@ -74,6 +75,7 @@ pub(super) const POSTGRES: &[Embedded] = &[
     (18, "identity", include_str!("../../migrations/postgres/0018_identity.sql")),
     (19, "recipients", include_str!("../../migrations/postgres/0019_recipients.sql")),
     (20, "confirmed", include_str!("../../migrations/postgres/0020_confirmed.sql")),
+    (21, "changes", include_str!("../../migrations/postgres/0021_changes.sql")),
 ];
 
 /// The migrations that a database lacks.

@@ -2,13 +2,11 @@
 
 use maud::{Markup, html};
 use serde_json::Value;
-use symphony_model::item::Money;
+use symphony_model::{item::Money, price::UNKNOWN_CURRENCY, text::with_separators};
 use url::Url;
 
 /// Longest text in a list, in characters.
 const SHORT_CHARS_MAX: usize = 80;
-/// What follows an amount in the currency `XXX`.
-const UNKNOWN_CURRENCY: &str = " (currency unknown)";
 
 /// Returns a whole value.
 pub(super) fn full(value: &Value) -> Markup {
@@ -41,20 +39,8 @@ fn money(value: &Value) -> Option<String> {
 }
 
 /// Returns an amount with the sign of its currency.
-pub(super) fn price(Money { amount, currency }: &Money) -> String {
-    let amount = with_separators(amount);
-    let sign = match currency.as_str() {
-        "EUR" => "€",
-        "GBP" => "£",
-        "USD" => "$",
-        "JPY" => "¥",
-        "XXX" => return format!("{amount}{UNKNOWN_CURRENCY}"),
-        other => return format!("{amount}\u{a0}{other}").trim().to_owned(),
-    };
-    match amount.strip_prefix('-') {
-        Some(amount) => format!("−{sign}{amount}"),
-        None => format!("{sign}{amount}"),
-    }
+pub(super) fn price(money: &Money) -> String {
+    money.to_string()
 }
 
 /// Returns a price for large or bold type, in which a note on its currency stays small.
@@ -134,24 +120,6 @@ fn shorten(text: &str) -> String {
         Some((end, _)) => format!("{}…", text.get(..end).unwrap_or(text).trim_end()),
         None => text.to_owned(),
     }
-}
-
-/// Separates thousands by commas. A text that is no number stays as it is.
-fn with_separators(number: &str) -> String {
-    let (sign, unsigned) = number.strip_prefix('-').map_or(("", number), |unsigned| ("-", unsigned));
-    let (whole, fraction) = unsigned.find('.').map_or((unsigned, ""), |point| unsigned.split_at(point));
-    if whole.is_empty() || !whole.bytes().all(|byte| byte.is_ascii_digit()) {
-        return number.to_owned();
-    }
-    let mut grouped = String::from(sign);
-    for (place, digit) in whole.chars().enumerate() {
-        if place > 0 && (whole.len() - place) % 3 == 0 {
-            grouped.push(',');
-        }
-        grouped.push(digit);
-    }
-    grouped.push_str(fraction);
-    grouped
 }
 
 #[cfg(test)]

@@ -1,0 +1,117 @@
+-- The history of items. Ids rise in the order of the commits, without gaps: see `change_ids`.
+CREATE TABLE changes (
+    id BIGINT PRIMARY KEY,
+    kind TEXT COLLATE "C" NOT NULL,
+    item_id TEXT COLLATE "C" NOT NULL,
+    site TEXT COLLATE "C" NOT NULL,
+    at_ms BIGINT NOT NULL,
+    stored_at_ms BIGINT NOT NULL,
+    -- `ChangedValues`, as JSON.
+    detail TEXT NOT NULL
+);
+
+-- The prices in the inbox become the first changes.
+INSERT INTO changes (id, kind, item_id, site, at_ms, stored_at_ms, detail)
+SELECT ROW_NUMBER() OVER (ORDER BY prices.at_ms, item_id, message_id),
+    CASE WHEN old_price IS NULL AND prices.stored_at_ms = first_stored_at_ms THEN 'new' ELSE 'changed' END,
+    item_id, site, prices.at_ms, prices.stored_at_ms,
+    json_build_object('title', title, 'url', url, 'price', price::json, 'old_price', old_price::json,
+        'fields', json_build_object('price', json_build_object('old', old_price::json, 'new', price::json)))::text
+FROM (
+    SELECT message_id, item_id, scraped_at_ms AS at_ms, stored_at_ms, price,
+        LAG(price) OVER (PARTITION BY item_id ORDER BY scraped_at_ms, message_id) AS old_price
+    FROM inbox WHERE price IS NOT NULL AND scraped_at_ms IS NOT NULL
+) AS prices JOIN items ON items.id = item_id
+WHERE old_price IS NULL OR old_price <> price;
+
+CREATE INDEX changes_by_item ON changes (item_id, id);
+CREATE INDEX changes_by_site ON changes (site, kind, id);
+CREATE INDEX changes_by_kind ON changes (kind, id);
+
+-- One row. A transaction locks it before it reads the items that it changes, and holds the lock until it commits. So a
+-- reader that sees an id sees all lower ones.
+CREATE TABLE change_ids (
+    last BIGINT NOT NULL,
+    -- Retention has deleted the changes up to this id.
+    deleted BIGINT NOT NULL
+);
+INSERT INTO change_ids (last, deleted) SELECT COALESCE(MAX(id), 0), 0 FROM changes;
+
+-- When the item was found to be gone, by the scraper's clock.
+ALTER TABLE items ADD COLUMN gone_at_ms BIGINT;
+-- The start of the title, in lower case and without accents.
+ALTER TABLE items ADD COLUMN sort_title TEXT COLLATE "C";
+-- The price, with its amount in millionths.
+ALTER TABLE items ADD COLUMN price_currency TEXT COLLATE "C";
+ALTER TABLE items ADD COLUMN price_micros BIGINT;
+-- The last price that differs from the present one, as JSON; when it ended; and the change in hundredths of a percent,
+-- if the two can be compared.
+ALTER TABLE items ADD COLUMN old_price TEXT;
+ALTER TABLE items ADD COLUMN price_changed_at_ms BIGINT;
+ALTER TABLE items ADD COLUMN price_change BIGINT;
+-- The last price and stock that the item has shown, as JSON. They outlast a state that shows none.
+ALTER TABLE items ADD COLUMN last_known TEXT;
+-- Equals `stored_at_ms` while the columns above and `search_text` are current. Earlier releases leave them as they are,
+-- and the leader catches up.
+ALTER TABLE items ADD COLUMN summarized_at_ms BIGINT;
+CREATE INDEX items_to_summarize ON items (id) WHERE summarized_at_ms IS NULL OR summarized_at_ms <> stored_at_ms;
+
+-- The sites whose runs a scraper reports.
+CREATE TABLE sites (
+    name TEXT COLLATE "C" PRIMARY KEY,
+    -- Start of the latest run, by the scraper's clock. It is in progress if this is after `result_started_at_ms`.
+    started_at_ms BIGINT NOT NULL,
+    -- When the latest message was stored.
+    stored_at_ms BIGINT NOT NULL,
+    -- The latest run that has ended: its start, and its `RunResult` as JSON.
+    result_started_at_ms BIGINT,
+    result TEXT,
+    -- Whether a run that has seen items has ended.
+    is_known BIGINT NOT NULL DEFAULT 0,
+    -- Digests cover the changes up to this id. The next one is written by `digest_due_at_ms`.
+    digested BIGINT NOT NULL,
+    digest_due_at_ms BIGINT
+);
+
+-- Alerts that users have set on the page of an item.
+CREATE TABLE watches (
+    item_id TEXT COLLATE "C" NOT NULL,
+    recipient TEXT COLLATE "C" NOT NULL,
+    -- Money, as JSON.
+    price_below TEXT,
+    back_in_stock BIGINT NOT NULL,
+    PRIMARY KEY (item_id, recipient)
+);
+
+-- The first stage of the outbox: alerts, written with their changes. The leader bundles those of a channel into a row of
+-- `mails`, and deletes them in the same transaction.
+CREATE TABLE alerts (
+    -- Name, recipients and timing of the rule, as JSON. So an alert outlives its rule.
+    channel TEXT COLLATE "C" NOT NULL,
+    change_id BIGINT NOT NULL,
+    -- The site, if the item is new in its first run. The alert waits for the end of that run.
+    first_run_of TEXT COLLATE "C" NOT NULL,
+    created_at_ms BIGINT NOT NULL,
+    channel_digest TEXT COLLATE "C" NOT NULL,
+    PRIMARY KEY (channel_digest, change_id)
+);
+
+-- A mail with its own recipients, one on each line, or its own HTML. With a `webhook`, the body is JSON for that URL.
+ALTER TABLE mails ADD COLUMN recipients TEXT;
+ALTER TABLE mails ADD COLUMN html TEXT;
+ALTER TABLE mails ADD COLUMN webhook TEXT;
+
+CREATE TRIGGER guard BEFORE INSERT OR UPDATE OR DELETE OR TRUNCATE ON changes
+    EXECUTE FUNCTION refuse_writes_without_current_token();
+
+CREATE TRIGGER guard BEFORE INSERT OR UPDATE OR DELETE OR TRUNCATE ON change_ids
+    EXECUTE FUNCTION refuse_writes_without_current_token();
+
+CREATE TRIGGER guard BEFORE INSERT OR UPDATE OR DELETE OR TRUNCATE ON sites
+    EXECUTE FUNCTION refuse_writes_without_current_token();
+
+CREATE TRIGGER guard BEFORE INSERT OR UPDATE OR DELETE OR TRUNCATE ON watches
+    EXECUTE FUNCTION refuse_writes_without_current_token();
+
+CREATE TRIGGER guard BEFORE INSERT OR UPDATE OR DELETE OR TRUNCATE ON alerts
+    EXECUTE FUNCTION refuse_writes_without_current_token();

@@ -1,0 +1,192 @@
+//! The history of items: changes with their old and new values.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+use crate::{
+    item::{Item, Money},
+    stock::Stock,
+};
+
+/// A recorded change of an item.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct Change {
+    /// Number of the change. A change that is stored later has a higher one.
+    pub id: i64,
+    /// What has happened.
+    pub kind: ChangeKind,
+    /// Id of the item.
+    pub item_id: String,
+    /// Name of its site.
+    pub site: String,
+    /// When the scraper saw the change.
+    pub at_ms: i64,
+    /// When it was stored, by the database's clock.
+    pub stored_at_ms: i64,
+    /// The old and new values.
+    #[serde(flatten)]
+    pub values: ChangedValues,
+}
+
+/// What has happened to an item.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum ChangeKind {
+    /// It was seen for the first time.
+    New,
+    /// Its title, its address or a field has another value.
+    Changed,
+    /// It has left its site.
+    Gone,
+    /// It was gone, and has returned.
+    Back,
+}
+
+impl ChangeKind {
+    /// All kinds.
+    pub const ALL: [Self; 4] = [Self::New, Self::Changed, Self::Gone, Self::Back];
+
+    /// Returns the name in JSON and in the database.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::New => "new",
+            Self::Changed => "changed",
+            Self::Gone => "gone",
+            Self::Back => "back",
+        }
+    }
+
+    /// Reads a [`ChangeKind::name`].
+    pub fn from_name(name: &str) -> Option<Self> {
+        Self::ALL.into_iter().find(|kind| kind.name() == name)
+    }
+}
+
+/// An item before and after a change. The database stores this as JSON.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct ChangedValues {
+    /// Title after the change.
+    pub title: String,
+    /// Address after the change.
+    pub url: String,
+    /// Title before, if it has changed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub old_title: Option<String>,
+    /// Address before, if it has changed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub old_url: Option<String>,
+    /// The fields that have changed, by name. A new item has all of its fields here.
+    #[serde(default)]
+    pub fields: BTreeMap<String, FieldChange>,
+    /// Price after the change, also if it is the same. A gone item has its last price.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub price: Option<Money>,
+    /// The last price before the change, also if it is the same, or if the item showed none in between.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub old_price: Option<Money>,
+    /// Stock after the change, if a field tells it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub stock: Option<Stock>,
+    /// The last known stock before the change.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub old_stock: Option<Stock>,
+    /// When the state before the change was scraped.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub old_at_ms: Option<i64>,
+}
+
+/// A field before and after a change. A side on which the item lacks the field is left out.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct FieldChange {
+    /// Value before.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub old: Option<Value>,
+    /// Value after.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub new: Option<Value>,
+}
+
+impl ChangedValues {
+    /// Compares two states of an item. `old` is none for a new item.
+    pub fn between(old: Option<&Item>, new: &Item) -> Self {
+        let mut fields = BTreeMap::new();
+        let mut before: BTreeMap<_, _> = old.into_iter().flat_map(Item::values).collect();
+        for (name, value) in new.values() {
+            let old = before.remove(name);
+            if !old.is_some_and(|old| is_same(old, value)) {
+                fields.insert(name.to_owned(), FieldChange { old: old.cloned(), new: Some(value.clone()) });
+            }
+        }
+        fields.extend(
+            before.into_iter().map(|(name, old)| (name.into(), FieldChange { old: Some(old.clone()), new: None })),
+        );
+        Self {
+            title: new.title.clone(),
+            url: new.url.clone(),
+            old_title: old.filter(|old| old.title != new.title).map(|old| old.title.clone()),
+            old_url: old.filter(|old| old.url != new.url).map(|old| old.url.clone()),
+            fields,
+            price: new.price().map(|(_, price)| price),
+            old_price: old.and_then(Item::price).map(|(_, price)| price),
+            stock: Stock::of(new),
+            old_stock: old.and_then(Stock::of),
+            old_at_ms: old.map(|old| old.scraped_at_ms),
+        }
+    }
+
+    /// Returns whether the title, the address or a field has changed.
+    pub fn differ(&self) -> bool {
+        self.old_title.is_some() || self.old_url.is_some() || !self.fields.is_empty()
+    }
+
+    /// Returns the old and the new price if there are both, and they differ.
+    pub fn prices(&self) -> Option<(&Money, &Money)> {
+        self.old_price.as_ref().zip(self.price.as_ref()).filter(|(old, new)| !old.is_same(new))
+    }
+
+    /// Returns [`Money::change_from`] of the [`ChangedValues::prices`].
+    pub fn price_change(&self) -> Option<i64> {
+        self.prices().and_then(|(old, new)| new.change_from(old))
+    }
+}
+
+/// Returns whether two values differ at most in how a number is written. PostgreSQL rewrites the numbers that it stores.
+fn is_same(old: &Value, new: &Value) -> bool {
+    match (old, new) {
+        _ if old == new => true,
+        (Value::Number(old), Value::Number(new)) => (old.is_f64() || new.is_f64()) && old.as_f64() == new.as_f64(),
+        (Value::Array(old), Value::Array(new)) => {
+            old.len() == new.len() && old.iter().zip(new).all(|(old, new)| is_same(old, new))
+        }
+        _ => Money::of(old).zip(Money::of(new)).is_some_and(|(old, new)| old.is_same(&new)),
+    }
+}
+
+/// A selection of changes.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, schemars::JsonSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct ChangeQuery {
+    /// Name of the site.
+    pub site: Option<String>,
+    /// Kind of the change.
+    pub kind: Option<ChangeKind>,
+    /// Id of the item.
+    pub item: Option<String>,
+    /// `next` of the previous answer, or `now` to skip all changes so far.
+    pub cursor: Option<String>,
+    /// Rows in an answer, 1 to 200. The default is 50.
+    pub limit: Option<u32>,
+}
+
+/// Response to `GET /v1/changes`.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct ChangeFeed {
+    /// The changes after the cursor, the oldest first.
+    pub rows: Vec<Change>,
+    /// Cursor of the next request. Every answer has one.
+    pub next: String,
+    /// Whether more changes are stored already.
+    pub more: bool,
+}

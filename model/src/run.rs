@@ -1,0 +1,80 @@
+//! Messages about a run of the scraper: its start, the items that are gone, and its result.
+//!
+//! They travel in the queue of the items. Times are by the scraper's clock, in milliseconds since the Unix epoch.
+
+use serde::{Deserialize, Serialize};
+
+/// A message about a run, and the body of `POST /v1/runs`. Repeating it changes nothing.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct RunMessage {
+    /// Configured name of the site.
+    pub site: String,
+    /// When the run started.
+    pub started_at_ms: i64,
+    /// Ids of items that the site no longer has. An item that was scraped after `started_at_ms` stays.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = RunMessage::GONE_MAX))]
+    pub gone: Vec<String>,
+    /// The result, in the last message of a run.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub result: Option<RunResult>,
+}
+
+impl RunMessage {
+    /// Media type in the queue.
+    pub const CONTENT_TYPE: &str = "application/vnd.symphony.run+json";
+
+    /// Most ids in one message.
+    pub const GONE_MAX: usize = 500;
+}
+
+/// The result of a run. The database stores this as JSON.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[serde(default)]
+pub struct RunResult {
+    /// When the run ended.
+    pub finished_at_ms: i64,
+    /// When the next run is due, if there is one.
+    pub next_at_ms: Option<i64>,
+    /// Whether every page was visited, and every known item was seen or is gone.
+    pub complete: bool,
+    /// Items that the run has seen.
+    pub items_seen: u64,
+    /// Those of them that are new.
+    pub items_new: u64,
+    /// Those of them that have changed or are back.
+    pub items_changed: u64,
+    /// Items that this run was the first to miss.
+    pub items_gone: u64,
+    /// Pages that could not be fetched.
+    pub errors: u64,
+    /// Problems, the gravest first.
+    pub findings: Vec<RunFinding>,
+    /// File names of the run's reports.
+    pub reports: Vec<String>,
+}
+
+impl RunResult {
+    /// Returns whether the site cannot be read as it is configured.
+    pub fn is_broken(&self) -> bool {
+        self.findings.iter().any(|finding| finding.broken)
+    }
+}
+
+/// A problem of a run.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct RunFinding {
+    /// Whether the site cannot be read because of it.
+    pub broken: bool,
+    /// The problem and its remedy.
+    pub text: String,
+}
+
+/// Response to `POST /v1/runs`: 200.
+#[derive(Clone, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct RunResponse {
+    /// Term of the leader that stored the message.
+    pub term: u64,
+    /// Items that were marked as gone.
+    pub gone: u64,
+}

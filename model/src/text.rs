@@ -1,0 +1,63 @@
+//! Text for searching and for people.
+
+use unicode_normalization::UnicodeNormalization as _;
+
+/// Returns a text in lower case and without accents, so that `Café` and `cafe` are equal.
+pub fn fold(text: &str) -> String {
+    if text.is_ascii() {
+        return text.to_ascii_lowercase();
+    }
+    let mut folded = String::with_capacity(text.len());
+    // Only the accents of Latin, Greek and Cyrillic go. In other scripts, marks are vowels or change the consonant.
+    let letters = text.nfd().filter(|char| !('\u{300}'..='\u{36f}').contains(char)).nfc();
+    for letter in letters.flat_map(char::to_lowercase) {
+        match letter {
+            'ß' => folded.push_str("ss"),
+            'æ' => folded.push_str("ae"),
+            'œ' => folded.push_str("oe"),
+            'ø' => folded.push('o'),
+            'ł' => folded.push('l'),
+            'đ' => folded.push('d'),
+            'ı' => folded.push('i'),
+            'ς' => folded.push('σ'),
+            letter => folded.push(letter),
+        }
+    }
+    folded
+}
+
+/// Separates thousands by commas. A text that is no number stays as it is.
+pub fn with_separators(number: &str) -> String {
+    let (sign, unsigned) = number.strip_prefix('-').map_or(("", number), |unsigned| ("-", unsigned));
+    let (whole, fraction) = unsigned.find('.').map_or((unsigned, ""), |point| unsigned.split_at(point));
+    if whole.is_empty() || !whole.bytes().all(|byte| byte.is_ascii_digit()) {
+        return number.to_owned();
+    }
+    let mut grouped = String::from(sign);
+    for (place, digit) in whole.chars().enumerate() {
+        if place > 0 && (whole.len() - place) % 3 == 0 {
+            grouped.push(',');
+        }
+        grouped.push(digit);
+    }
+    grouped.push_str(fraction);
+    grouped
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn accents_and_case_do_not_matter() {
+        for (text, folded) in [
+            ("Café CRÈME", "cafe creme"),
+            ("Cafe\u{301}", "cafe"),
+            ("Größe Łódź Øl İz", "grosse lodz ol iz"),
+            ("ΚΑΦΈΣ καφές", "καφεσ καφεσ"),
+            ("バス 한국 की", "バス 한국 की"),
+        ] {
+            assert_eq!(fold(text), folded);
+        }
+    }
+}
