@@ -5,6 +5,8 @@
 //!
 //! Both databases run the same statements, through `sqlx::Any`. The few differences are in `dialect`.
 
+mod alerts;
+mod changes;
 #[doc(hidden)]
 pub mod check;
 mod connection;
@@ -28,12 +30,14 @@ mod open;
 mod pool;
 mod postgres;
 mod retention;
+mod runs;
 mod search;
 mod session;
 mod sqlite;
 mod status;
 mod trace;
 mod value;
+mod watches;
 mod writable;
 mod write;
 
@@ -44,7 +48,7 @@ use std::{
 };
 
 #[doc(hidden)]
-pub use self::postgres::PostgresUrl;
+pub use self::{alerts::Bundle, postgres::PostgresUrl, runs::RunDigest};
 use self::{dialect::Dialect, pool::Pool};
 pub use self::{error::DatabaseError, lock::Lock};
 pub use crate::compat::names::database::*;
@@ -148,12 +152,12 @@ impl Database {
         write::leader(&mut self.session().await?).await
     }
 
-    /// Stores a batch of items in one transaction. Returns an outcome for each, in the same order.
+    /// Stores a batch of items and their changes in one transaction. Returns an outcome for each, in the same order.
     ///
     /// # Errors
     /// [`DatabaseError::Fenced`]: nothing was stored.
     pub async fn store_items(&self, token: &Token, batch: &[Incoming]) -> Result<Vec<Outcome>, DatabaseError> {
-        items::store(self, token, batch).await
+        self.store_items_with_alerts(token, batch, &[]).await
     }
 
     /// Returns a page of items, the latest first.
@@ -190,7 +194,7 @@ impl Database {
         file: &NewFile,
         mail: MailText,
     ) -> Result<Outcome, DatabaseError> {
-        files::store(self, token, file, mail).await
+        files::store(self, token, file, Some(mail)).await
     }
 
     /// Returns whether a file that is now on the FTP server is stored already, by its path, size and modification time.
@@ -361,7 +365,7 @@ impl Database {
         limit: u32,
         claim_for: Duration,
     ) -> Result<Vec<ClaimedMail>, DatabaseError> {
-        mails::claim(self, token, limit, claim_for).await
+        mails::claim(self, token, "webhook IS NULL", limit, claim_for).await
     }
 
     /// Claims a digest for the time `claim_for`: several mails that are sent as one.

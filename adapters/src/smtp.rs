@@ -199,10 +199,11 @@ impl Mailer {
     /// # Errors
     /// [`MailError`].
     pub fn send<'a>(&'a self, mail: &'a OutgoingMail) -> BoxFuture<'a, Result<(), MailError>> {
-        Box::pin(async move { self.send_except(mail, &[]).await?.result() })
+        Box::pin(async move { self.send_except(mail, &[], None, &[]).await?.result() })
     }
 
-    /// Sends a mail to all recipients except those with the `served` addresses.
+    /// Sends a mail to all recipients except those with the `served` addresses. If `to` is not empty, it replaces the
+    /// configured recipients. `html` replaces the HTML form of the text; the caller must have escaped it.
     ///
     /// # Errors
     /// [`MailError`] if nobody got the mail, and the recipients are not the reason.
@@ -210,11 +211,15 @@ impl Mailer {
     pub fn send_except<'a>(
         &'a self,
         mail: &'a OutgoingMail,
+        to: &'a [String],
+        html: Option<&'a str>,
         served: &'a [String],
     ) -> BoxFuture<'a, Result<Receipt, MailError>> {
         Box::pin(async move {
-            let message = compose::message(&self.from, &self.to, mail)?;
-            let lacking = self.to.iter().map(|to| to.email.clone()).filter(|to| !served.contains(&to.to_string()));
+            let own = compose::mailboxes(to).map_err(|error| MailError::Invalid(error.to_string()))?;
+            let to = if own.is_empty() { &self.to } else { &own };
+            let message = compose::message(&self.from, to, mail, html)?;
+            let lacking = to.iter().map(|to| to.email.clone()).filter(|to| !served.contains(&to.to_string()));
             // An envelope needs a recipient.
             let Ok(envelope) = Envelope::new(Some(self.from.email.clone()), lacking.collect()) else {
                 return Ok(Receipt::default());

@@ -1,6 +1,100 @@
-//! Which changes are worth an alert.
+//! Which changes are worth an alert, and where it goes.
 
-use crate::item::Money;
+use std::{cmp::Ordering, time::Duration};
+
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+use crate::{
+    change::{Change, ChangeKind},
+    item::{Item, Money},
+    stock::Stock,
+    text::fold,
+};
+
+/// Chooses items and events, and names the recipients.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Rule {
+    /// Where its alerts go.
+    pub channel: Channel,
+    /// Time for which alerts are collected after the first.
+    pub digest: Duration,
+    /// Name of the site.
+    pub site: Option<String>,
+    /// Words that the title or the fields must contain, [folded](fold).
+    pub words: Vec<String>,
+    /// Name of a field that the item must have.
+    pub field: Option<String>,
+    /// Value that this field must have, [folded](fold).
+    pub value: Option<String>,
+    /// Limit of [`Event::PriceBelow`].
+    pub price_below: Option<Limit>,
+    /// Least fall for [`Event::PriceFell`], in hundredths of a percent.
+    pub price_fell: Option<i64>,
+    /// Fields for [`Event::Changed`]. `title` and `url` count as fields, and `*` stands for all.
+    pub changed: Vec<String>,
+    /// The other events that it reports.
+    pub events: Vec<Event>,
+}
+
+/// A price that others are compared with.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Limit {
+    currency: String,
+    micros: i64,
+}
+
+/// The name and the recipients of a rule. The database stores this as JSON.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Channel {
+    /// Name of the rule; empty for a [`Watch`].
+    pub rule: String,
+    /// Mail addresses; none for those of `mail.to`.
+    pub to: Vec<String>,
+    /// URL that gets the alerts instead.
+    pub webhook: Option<String>,
+}
+
+/// Why a rule reports a change.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Event {
+    /// The price has come below the limit.
+    PriceBelow,
+    /// The price has fallen by at least the percentage.
+    PriceFell,
+    /// The item can be bought again.
+    BackInStock,
+    /// It can no longer be bought.
+    OutOfStock,
+    /// It is new.
+    New,
+    /// It has left its site.
+    Gone,
+    /// One of the chosen fields has changed.
+    Changed,
+}
+
+/// A change that a rule reports.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Alert {
+    /// Why it is reported.
+    pub events: Vec<Event>,
+    /// The change.
+    pub change: Change,
+}
+
+/// How a row of the outbox is sent. By default, it is a plain mail to the recipients of `mail.to`.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Envelope {
+    /// Other recipients.
+    pub to: Vec<String>,
+    /// The text as HTML.
+    pub html: Option<String>,
+    /// URL to which the text is posted as JSON. No mail is sent then.
+    pub webhook: Option<String>,
+}
 
 /// An alert for one item, which a user has set on its page.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -13,4 +107,187 @@ pub struct Watch {
     pub price_below: Option<Money>,
     /// Reports that the item can be bought again.
     pub back_in_stock: bool,
+}
+
+/// A change with the numbers that every rule needs, so that they are read once.
+#[derive(Debug)]
+pub struct Examined<'a> {
+    change: &'a Change,
+    old_price: Option<Limit>,
+    price: Option<Limit>,
+    /// By how much the price has fallen, in hundredths of a percent.
+    fall: Option<i64>,
+}
+
+impl Limit {
+    /// Returns a price as a limit; none if its amount is no number.
+    pub fn of(price: &Money) -> Option<Self> {
+        Some(Self { currency: price.currency.clone(), micros: price.micros()? })
+    }
+
+    fn is_above(&self, price: Option<&Self>) -> bool {
+        price.is_some_and(|price| price.micros < self.micros && price.currency == self.currency)
+    }
+}
+
+impl<'a> Examined<'a> {
+    /// Examines a change.
+    pub fn new(change: &'a Change) -> Self {
+        let values = &change.values;
+        let has_fallen = values.prices().is_some_and(|(old, new)| new.compare(old) == Some(Ordering::Less));
+        Self {
+            change,
+            old_price: values.old_price.as_ref().and_then(Limit::of),
+            price: values.price.as_ref().and_then(Limit::of),
+            fall: values.price_change().filter(|_| has_fallen).map(i64::saturating_neg),
+        }
+    }
+
+    fn is(&self, event: Event, rule: &Rule) -> bool {
+        let Change { kind, values, .. } = self.change;
+        let is_known = matches!(kind, ChangeKind::Changed | ChangeKind::Back);
+        match event {
+            Event::PriceBelow => (rule.price_below.as_ref())
+                .is_some_and(|limit| limit.is_above(self.price.as_ref()) && !limit.is_above(self.old_price.as_ref())),
+            Event::PriceFell => self.fall.zip(rule.price_fell).is_some_and(|(fall, least)| fall >= least),
+            Event::BackInStock => match (values.old_stock, values.stock) {
+                (Some(Stock::OutOfStock | Stock::Preorder), Some(Stock::InStock)) => true,
+                (_, Some(Stock::InStock) | None) => *kind == ChangeKind::Back,
+                (_, Some(Stock::OutOfStock | Stock::Preorder)) => false,
+            },
+            Event::OutOfStock => {
+                is_known && values.stock == Some(Stock::OutOfStock) && values.old_stock != values.stock
+            }
+            Event::New => *kind == ChangeKind::New,
+            Event::Gone => *kind == ChangeKind::Gone,
+            Event::Changed => {
+                let has_changed = |name: &String| match name.as_str() {
+                    "*" => values.differ(),
+                    "title" if values.old_title.is_some() => true,
+                    "url" if values.old_url.is_some() => true,
+                    name => values.fields.contains_key(name),
+                };
+                is_known && rule.changed.iter().any(has_changed)
+            }
+        }
+    }
+}
+
+impl Rule {
+    /// Returns the events of a change that this rule reports, if it [chooses](Rule::chooses) the item.
+    pub fn events<'a>(&'a self, examined: &'a Examined<'_>) -> impl Iterator<Item = Event> + 'a {
+        let is_of_site = self.site.as_ref().is_none_or(|site| *site == examined.change.site);
+        let events = [Event::PriceBelow, Event::PriceFell, Event::Changed].iter().chain(&self.events);
+        events.copied().filter(move |event| is_of_site && examined.is(*event, self))
+    }
+
+    /// Returns whether an item has the words and the field of this rule. `text` is its [`crate::text::of_item`].
+    pub fn chooses(&self, item: &Item, text: &str) -> bool {
+        let has_value = |field: &Value| self.value.as_ref().is_none_or(|wanted| is_value(field, wanted));
+        self.field.as_ref().is_none_or(|name| item.fields.get(name).is_some_and(has_value))
+            && self.words.iter().all(|word| text.contains(word.as_str()))
+    }
+}
+
+impl From<&Watch> for Rule {
+    fn from(watch: &Watch) -> Self {
+        let to = Some(watch.recipient.clone()).filter(|recipient| !recipient.is_empty()).into_iter().collect();
+        Self {
+            channel: Channel { to, ..Channel::default() },
+            price_below: watch.price_below.as_ref().and_then(Limit::of),
+            events: watch.back_in_stock.then_some(Event::BackInStock).into_iter().collect(),
+            ..Self::default()
+        }
+    }
+}
+
+/// Returns whether a field, or an element of it, is the folded text `wanted`. Money is compared by its amount.
+fn is_value(field: &Value, wanted: &str) -> bool {
+    match field {
+        Value::String(text) => fold(text) == wanted,
+        Value::Number(number) => wanted.parse().ok() == number.as_f64(),
+        Value::Bool(truth) => wanted.parse() == Ok(*truth),
+        Value::Array(values) => values.iter().any(|value| is_value(value, wanted)),
+        Value::Null | Value::Object(_) => {
+            Money::of(field).is_some_and(|money| money.is_same(&Money { amount: wanted.into(), ..money.clone() }))
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::{change::ChangedValues, text};
+
+    fn item(fields: Value) -> Item {
+        let item =
+            json!({"id": "a", "site": "s", "url": "u", "title": "Café table", "fields": fields, "scraped_at_ms": 1});
+        serde_json::from_value(item).unwrap()
+    }
+
+    fn priced(price: &str) -> Value {
+        price.parse::<Money>().map_or(json!({}), |price| json!({"price": price}))
+    }
+
+    fn events(rule: &Rule, kind: ChangeKind, old: Value, new: Value) -> Vec<Event> {
+        let values = ChangedValues::between((kind != ChangeKind::New).then_some(&item(old)), &item(new));
+        let change = Change { id: 1, kind, item_id: "a".into(), site: "s".into(), at_ms: 1, stored_at_ms: 1, values };
+        rule.events(&Examined::new(&change)).collect()
+    }
+
+    #[test]
+    fn a_limit_fires_when_it_is_crossed_in_its_own_currency() {
+        let rule = Rule { price_below: Limit::of(&"200 EUR".parse().unwrap()), ..Rule::default() };
+        let fires = |old, new| events(&rule, ChangeKind::Changed, priced(old), priced(new)) == [Event::PriceBelow];
+        assert!(fires("€249", "€199.99") && fires("€200", "€199") && fires("", "€1") && fires("$100", "€100"));
+        assert!(!fires("€249", "€200") && !fires("€199", "€150") && !fires("€249", "$100") && !fires("€249", ""));
+        assert_eq!(events(&rule, ChangeKind::New, json!({}), priced("€5")), [Event::PriceBelow]);
+        let elsewhere = Rule { site: Some("other".into()), ..rule.clone() };
+        assert_eq!(events(&elsewhere, ChangeKind::New, json!({}), priced("€5")), []);
+    }
+
+    #[test]
+    fn a_fall_is_measured_exactly() {
+        let fires = |least, old, new| {
+            let rule = Rule { price_fell: Some(least), ..Rule::default() };
+            events(&rule, ChangeKind::Changed, priced(old), priced(new)) == [Event::PriceFell]
+        };
+        assert!(fires(1000, "€0.70", "€0.63") && fires(0, "€1000", "€999.99"));
+        assert!(!fires(1000, "€100", "€90.01") && !fires(1000, "€100", "$1") && !fires(0, "€1000", "€1000.01"));
+    }
+
+    #[test]
+    fn the_stock_fires_when_it_turns() {
+        let rule = Rule { events: vec![Event::BackInStock, Event::OutOfStock], ..Rule::default() };
+        let of = |kind, old: u8, new: u8| events(&rule, kind, json!({"stock": old}), json!({"stock": new}));
+        assert_eq!(of(ChangeKind::Changed, 0, 3), [Event::BackInStock]);
+        assert_eq!(of(ChangeKind::Changed, 3, 0), [Event::OutOfStock]);
+        assert_eq!(of(ChangeKind::Back, 3, 3), [Event::BackInStock]);
+        for (kind, old, new) in [(ChangeKind::Changed, 3, 2), (ChangeKind::Back, 0, 0), (ChangeKind::New, 0, 0)] {
+            assert_eq!(of(kind, old, new), [], "{kind:?} {old} {new}");
+        }
+    }
+
+    #[test]
+    fn only_the_chosen_fields_count_as_changed() {
+        let rule = Rule { changed: vec!["rating".into()], ..Rule::default() };
+        let of = |old, new| events(&rule, ChangeKind::Changed, old, new);
+        assert_eq!(of(json!({"rating": 4}), json!({})), [Event::Changed]);
+        assert_eq!(of(json!({"rating": 4, "a": 1}), json!({"rating": 4.0, "a": 2})), []);
+    }
+
+    #[test]
+    fn items_are_chosen_by_words_and_values_without_regard_to_accents() {
+        let item = item(json!({"tags": ["Möbel", "Oak"], "seats": 4}));
+        let chooses = |words: &str, field: &str, value: &str| {
+            let some = |text: &str| Some(text.to_owned()).filter(|text| !text.is_empty());
+            let words = words.split_whitespace().map(str::to_owned).collect();
+            Rule { words, field: some(field), value: some(value), ..Rule::default() }
+                .chooses(&item, &text::of_item(&item))
+        };
+        assert!(chooses("oak cafe", "", "") && chooses("", "tags", "mobel") && chooses("", "seats", "4"));
+        assert!(!chooses("oak chair", "", "") && !chooses("", "tags", "mob") && !chooses("", "colour", ""));
+    }
 }

@@ -31,7 +31,7 @@ pub struct Change {
 }
 
 /// What has happened to an item.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum ChangeKind {
     /// It was seen for the first time.
@@ -156,7 +156,10 @@ impl ChangedValues {
 fn is_same(old: &Value, new: &Value) -> bool {
     match (old, new) {
         _ if old == new => true,
-        (Value::Number(old), Value::Number(new)) => (old.is_f64() || new.is_f64()) && old.as_f64() == new.as_f64(),
+        (Value::Number(old), Value::Number(new)) if old.is_f64() || new.is_f64() => {
+            // Reading a number from JSON may change its last bit.
+            old.as_f64().zip(new.as_f64()).is_some_and(|(old, new)| (old - new).abs() <= old.abs() * 4.0 * f64::EPSILON)
+        }
         (Value::Array(old), Value::Array(new)) => {
             old.len() == new.len() && old.iter().zip(new).all(|(old, new)| is_same(old, new))
         }
@@ -174,10 +177,26 @@ pub struct ChangeQuery {
     pub kind: Option<ChangeKind>,
     /// Id of the item.
     pub item: Option<String>,
-    /// `next` of the previous answer, or `now` to skip all changes so far.
+    /// `next` of the previous answer. `now` skips all changes so far, and `-100` all but the latest hundred.
     pub cursor: Option<String>,
     /// Rows in an answer, 1 to 200. The default is 50.
     pub limit: Option<u32>,
+}
+
+/// Many changes, counted and with some of them as examples.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct ChangeSummary {
+    /// Number of the changes of each kind.
+    pub counts: BTreeMap<ChangeKind, u64>,
+    /// The first changes of each kind.
+    pub first: Vec<Change>,
+}
+
+impl ChangeSummary {
+    /// Returns the number of all changes.
+    pub fn total(&self) -> u64 {
+        self.counts.values().sum()
+    }
 }
 
 /// Response to `GET /v1/changes`.

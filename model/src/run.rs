@@ -78,3 +78,28 @@ pub struct RunResponse {
     /// Items that were marked as gone.
     pub gone: u64,
 }
+
+/// Returns whether the last part of a path is the name of a report.
+pub fn is_report(path: &str) -> bool {
+    has_report_name(path.rsplit('/').next().unwrap_or(path))
+}
+
+/// Returns whether a path below `ftp.folder` could be that of a report.
+pub fn has_report_name(path: &str) -> bool {
+    let Some((stem, "json" | "csv")) = path.rsplit_once('.') else { return false };
+    let is_part = |part: &str| has_shape(part, "part000of000");
+    let stem = stem.rsplit_once('-').filter(|(_, last)| is_part(last)).map_or(stem, |(stem, _)| stem);
+    let mut parts = stem.rsplitn(3, '-');
+    let (Some(mark), Some(time), Some(site)) = (parts.next(), parts.next(), parts.next()) else { return false };
+    mark.len() == 8
+        && mark.bytes().all(|byte| matches!(byte, b'0'..=b'9' | b'a'..=b'f'))
+        && has_shape(time, "00000000T000000Z")
+        && !site.is_empty()
+        && site.bytes().all(|byte| matches!(byte, b'0'..=b'9' | b'a'..=b'z' | b'_' | b'-'))
+}
+
+/// Compares a text with a shape in which `0` stands for a digit.
+fn has_shape(text: &str, shape: &str) -> bool {
+    let fits = |(byte, wanted): (u8, u8)| if wanted == b'0' { byte.is_ascii_digit() } else { byte == wanted };
+    text.len() == shape.len() && text.bytes().zip(shape.bytes()).all(fits)
+}

@@ -1,6 +1,9 @@
 //! Text for searching and for people.
 
+use serde_json::Value;
 use unicode_normalization::UnicodeNormalization as _;
+
+use crate::item::Item;
 
 /// Returns a text in lower case and without accents, so that `Café` and `cafe` are equal.
 pub fn fold(text: &str) -> String {
@@ -26,6 +29,18 @@ pub fn fold(text: &str) -> String {
     folded
 }
 
+/// Returns the text that is searched: title and fields in lower case, one line each. Lines with accents follow once more
+/// without them.
+pub fn of_item(item: &Item) -> String {
+    let mut text = item.title.to_lowercase();
+    for (_, value) in item.values() {
+        push_text(&mut text, value);
+    }
+    let folded = |line: &str| Some(fold(line)).filter(|folded| folded != line);
+    let plain: Vec<_> = text.lines().filter(|line| !line.is_ascii()).filter_map(folded).collect();
+    plain.iter().fold(text, |text, line| text + "\n" + line)
+}
+
 /// Separates thousands by commas. A text that is no number stays as it is.
 pub fn with_separators(number: &str) -> String {
     let (sign, unsigned) = number.strip_prefix('-').map_or(("", number), |unsigned| ("-", unsigned));
@@ -42,6 +57,19 @@ pub fn with_separators(number: &str) -> String {
     }
     grouped.push_str(fraction);
     grouped
+}
+
+fn push_text(text: &mut String, value: &Value) {
+    match value {
+        Value::Null => {}
+        Value::Bool(_) | Value::Number(_) => *text += &format!("\n{value}"),
+        Value::String(string) => {
+            text.push('\n');
+            *text += &string.to_lowercase();
+        }
+        Value::Array(values) => values.iter().for_each(|value| push_text(text, value)),
+        Value::Object(map) => map.values().for_each(|value| push_text(text, value)),
+    }
 }
 
 #[cfg(test)]

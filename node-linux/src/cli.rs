@@ -10,6 +10,7 @@ use symphony_config::Sources;
 
 use crate::{
     commands::{
+        alerts::AlertsCommand,
         cert::CertCommand,
         config::ConfigCommand,
         dead::{DlqCommand, FilesCommand, MailCommand},
@@ -94,6 +95,11 @@ pub(crate) enum Command {
         #[command(subcommand)]
         command: ValueCommand,
     },
+    /// Try the alert rules on the latest changes
+    Alerts {
+        #[command(subcommand)]
+        command: AlertsCommand,
+    },
     /// Dead letters: messages that could not be stored, with the reasons; needs api.token
     Dlq {
         #[command(subcommand)]
@@ -155,6 +161,7 @@ impl Cli {
             Command::Value { command } => (Some(command.options()), None, Vec::new()),
             Command::Preview(preview) => (Some(&preview.options), None, Vec::new()),
             Command::Trace(trace) => (Some(&trace.manager.options), None, Vec::new()),
+            Command::Alerts { command } => (Some(&command.manager().options), None, Vec::new()),
             Command::Dlq { command } => (Some(&command.manager().options), None, Vec::new()),
             Command::Mail { command } => (Some(&command.manager().options), None, Vec::new()),
             Command::Files { command } => (Some(&command.manager().options), None, Vec::new()),

@@ -134,6 +134,7 @@ async fn start(
     let nodes = Arc::new(Nodes::new(
         nodes,
         tls.clone(),
+        additions.clone(),
         policy.clone(),
         format!("http://{}", addresses.control),
         buttons::csrf(&bearer),

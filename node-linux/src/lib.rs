@@ -60,6 +60,7 @@ pub fn main() -> ExitCode {
         Command::Config { command } => commands::config::run(&command, &sources),
         Command::Operate(command) => command.run(&sources),
         Command::Health(options) => health::run(&options, &sources),
+        Command::Alerts { command } => command.run(&sources),
         Command::Dlq { command } => command.run(&sources),
         Command::Mail { command } => command.run(&sources),
         Command::Files { command } => command.run(&sources),

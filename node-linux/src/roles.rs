@@ -21,7 +21,7 @@ pub(crate) async fn run(
 ) -> Result<(), Box<dyn Error>> {
     let shutdown = shutdown.token().clone();
     match command {
-        RoleCommand::Web(_) => symphony_pipeline::web::run(&config, policy, shutdown).await?,
+        RoleCommand::Web(_) => symphony_pipeline::web::run(&config, &additions, policy, shutdown).await?,
         RoleCommand::Manager(_) => symphony_pipeline::manager::run(config, additions, policy, shutdown).await?,
         RoleCommand::Scraper(options) => {
             sites.iter_mut().filter(|_| options.once).for_each(|site| site.every = None);

@@ -1,4 +1,6 @@
 //! Contract tests for the shared database. They run on SQLite and on PostgreSQL.
+mod alerts;
+mod changes;
 mod dead_files;
 mod dead_letters;
 mod fence;
@@ -40,6 +42,8 @@ pub fn cases() -> Vec<Case> {
         races::cases(),
         retention::cases(),
         items::cases(),
+        changes::cases(),
+        alerts::cases(),
         pages::cases(),
         files::cases(),
         dead_files::cases(),

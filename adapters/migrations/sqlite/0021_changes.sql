@@ -33,9 +33,11 @@ CREATE INDEX changes_by_kind ON changes (kind, id);
 CREATE TABLE change_ids (
     last INTEGER NOT NULL,
     -- Retention has deleted the changes up to this id.
-    deleted INTEGER NOT NULL
+    deleted INTEGER NOT NULL,
+    -- The changes up to this id have come from the inbox. No digest reports them.
+    imported INTEGER NOT NULL
 ) STRICT;
-INSERT INTO change_ids (last, deleted) SELECT COALESCE(MAX(id), 0), 0 FROM changes;
+INSERT INTO change_ids (last, deleted, imported) SELECT COALESCE(MAX(id), 0), 0, COALESCE(MAX(id), 0) FROM changes;
 
 -- When the item was found to be gone, by the scraper's clock.
 ALTER TABLE items ADD COLUMN gone_at_ms INTEGER;
@@ -49,7 +51,7 @@ ALTER TABLE items ADD COLUMN price_micros INTEGER;
 ALTER TABLE items ADD COLUMN old_price TEXT;
 ALTER TABLE items ADD COLUMN price_changed_at_ms INTEGER;
 ALTER TABLE items ADD COLUMN price_change INTEGER;
--- The last price and stock that the item has shown, as JSON. They outlast a state that shows none.
+-- The last price and stock that the item has shown, as JSON, while it shows none.
 ALTER TABLE items ADD COLUMN last_known TEXT;
 -- Equals `stored_at_ms` while the columns above and `search_text` are current. Earlier releases leave them as they are,
 -- and the leader catches up.
@@ -66,7 +68,7 @@ CREATE TABLE sites (
     -- The latest run that has ended: its start, and its `RunResult` as JSON.
     result_started_at_ms INTEGER,
     result TEXT,
-    -- Whether a run that has seen items has ended.
+    -- Whether a run that brought items has ended.
     is_known INTEGER NOT NULL DEFAULT 0,
     -- Digests cover the changes up to this id. The next one is written by `digest_due_at_ms`.
     digested INTEGER NOT NULL,
@@ -86,15 +88,18 @@ CREATE TABLE watches (
 -- The first stage of the outbox: alerts, written with their changes. The leader bundles those of a channel into a row of
 -- `mails`, and deletes them in the same transaction.
 CREATE TABLE alerts (
-    -- Name, recipients and timing of the rule, as JSON. So an alert outlives its rule.
+    -- Name and recipients of the rule, as JSON, so that an alert outlives its rule; and a hash of them.
     channel TEXT NOT NULL,
+    channel_hash TEXT NOT NULL,
     change_id INTEGER NOT NULL,
-    -- The site, if the item is new in its first run. The alert waits for the end of that run.
-    first_run_of TEXT NOT NULL,
-    created_at_ms INTEGER NOT NULL,
-    channel_digest TEXT NOT NULL,
-    PRIMARY KEY (channel_digest, change_id)
+    -- The events that the rule has found, as JSON.
+    events TEXT NOT NULL,
+    -- The site whose first run must end before the alert is sent; empty otherwise.
+    held_for TEXT NOT NULL,
+    due_at_ms INTEGER NOT NULL,
+    PRIMARY KEY (channel_hash, change_id)
 ) STRICT;
+CREATE INDEX alerts_due ON alerts (held_for, due_at_ms);
 
 -- A mail with its own recipients, one on each line, or its own HTML. With a `webhook`, the body is JSON for that URL.
 ALTER TABLE mails ADD COLUMN recipients TEXT;

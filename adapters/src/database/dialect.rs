@@ -22,6 +22,8 @@ pub(super) struct Dialect {
     pub(super) own_number: Option<&'static str>,
     /// Commits a transaction that has a token.
     pub(super) commit: &'static str,
+    /// Locks the selected rows.
+    pub(super) for_update: &'static str,
     /// Locks the selected rows, and leaves out those that are locked already.
     pub(super) for_update_skip_locked: &'static str,
     /// Milliseconds since the Unix epoch, by the database's clock, because the clocks of leaders differ.
@@ -87,6 +89,7 @@ pub(super) static SQLITE: Dialect = Dialect {
     take_lock: "SELECT 1 WHERE $1 IS NOT NULL",
     own_number: None,
     commit: "DELETE FROM token; COMMIT",
+    for_update: "",
     for_update_skip_locked: "",
     now_ms: "CAST(unixepoch('subsec') * 1000 AS INTEGER)",
     content_has_text: "instr(content, CAST($1 AS BLOB)) > 0",
@@ -134,6 +137,7 @@ pub(super) static POSTGRES: Dialect = Dialect {
                 WHERE pg_try_advisory_lock(hashtextextended($1, 0))",
     own_number: Some("SELECT pg_backend_pid()::bigint"),
     commit: "COMMIT",
+    for_update: "FOR UPDATE",
     for_update_skip_locked: "FOR UPDATE SKIP LOCKED",
     // `clock_timestamp()`, because `now()` is the time when the transaction began, and it may have waited for the fence
     // since.

@@ -27,7 +27,7 @@ pub(super) async fn store(
     database: &Database,
     token: &Token,
     file: &NewFile,
-    mail: MailText,
+    mail: Option<MailText>,
 ) -> Result<Outcome, DatabaseError> {
     value::check_path(&file.path)?;
     let size = value::integer(file.content.len() as u64)?;
@@ -37,7 +37,7 @@ pub(super) async fn store(
     }
     let mut write = database.write(token).await?;
     let outcome = insert(database, &mut write, file, size).await?;
-    if outcome == Outcome::Stored {
+    if let (Outcome::Stored, Some(mail)) = (outcome, mail) {
         mails::insert(&mut write, &mail.with_key(format!("file-{sha256}"))).await?;
     }
     let ledger = sqlx::query(
@@ -90,6 +90,20 @@ async fn insert(database: &Database, write: &mut Write, file: &NewFile, size: i6
 }
 
 impl Database {
+    /// As [`Database::store_file_with_mail`], with or without a mail.
+    ///
+    /// # Errors
+    /// [`DatabaseError::Fenced`]: nothing was stored.
+    #[doc(hidden)]
+    pub async fn store_file_with_optional_mail(
+        &self,
+        token: &Token,
+        file: &NewFile,
+        mail: Option<MailText>,
+    ) -> Result<Outcome, DatabaseError> {
+        store(self, token, file, mail).await
+    }
+
     /// As [`Database::files`]. A file whose content came under another path first is returned with that path.
     ///
     /// # Errors

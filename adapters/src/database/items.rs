@@ -1,42 +1,87 @@
 //! Storing items. A message that is delivered several times changes its item once.
 
 mod order;
+mod state;
+mod update;
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 
 use serde::Serialize;
-use serde_json::Value;
 use sha2::{Digest, Sha256};
 use sqlx::AssertSqlSafe;
+use symphony_model::alert::Rule;
 
-use super::{Database, DatabaseError, Incoming, Outcome, Token, search, value, write::Write};
+use self::state::MessageKind;
+pub(super) use self::update::Update;
+use super::{Database, DatabaseError, Incoming, Outcome, Token, value, write::Write};
 use crate::item::{Item, Money};
 
-pub(super) async fn store(
-    database: &Database,
-    token: &Token,
-    batch: &[Incoming],
-) -> Result<Vec<Outcome>, DatabaseError> {
-    let entries = batch.iter().map(InboxEntry::new).collect::<Result<Vec<_>, _>>()?;
-    let mut write = database.write(token).await?;
-    let inbox = Inbox::insert(database, &mut write, &entries).await?;
-    let mut first_in_batch = HashSet::new();
-    let outcomes: Vec<_> = entries
-        .iter()
-        .map(|entry| {
-            let first = first_in_batch.insert(entry.message_id.as_str());
-            inbox.outcome(entry, first)
-        })
-        .collect();
-    let with = |selected| entries.iter().zip(&outcomes).filter(move |(_, outcome)| **outcome == selected);
-    let new: Vec<_> = with(Outcome::Stored).map(|(entry, _)| &entry.incoming.item).collect();
-    let repeated = with(Outcome::Duplicate).filter(|(entry, _)| !inbox.is_redelivery(entry));
-    let repeated: Vec<_> = repeated.map(|(entry, _)| &entry.incoming.item).collect();
-    order::warn_of_future(new.iter().copied(), write.now_ms);
-    upsert(database, &mut write, MessageKind::New, &new).await?;
-    upsert(database, &mut write, MessageKind::Repeated, &repeated).await?;
-    write.commit().await?;
-    Ok(outcomes)
+/// Most items that one transaction summarizes.
+const SUMMARY_ROWS: u32 = 500;
+
+/// Condition: an earlier release has written the item.
+const LACKS_SUMMARY: &str = "summarized_at_ms IS NULL OR summarized_at_ms <> stored_at_ms";
+
+#[doc(hidden)]
+impl Database {
+    /// As [`Database::store_items`]. The same transaction adds the alerts of `rules` to the outbox.
+    pub async fn store_items_with_alerts(
+        &self,
+        token: &Token,
+        batch: &[Incoming],
+        rules: &[Rule],
+    ) -> Result<Vec<Outcome>, DatabaseError> {
+        let entries = batch.iter().map(InboxEntry::new).collect::<Result<Vec<_>, _>>()?;
+        let mut write = self.write(token).await?;
+        let inbox = Inbox::insert(self, &mut write, &entries).await?;
+        let (mut first_in_batch, mut outcomes) = (HashSet::new(), Vec::new());
+        let mut messages: BTreeMap<String, Vec<_>> = BTreeMap::new();
+        for entry in &entries {
+            let outcome = inbox.outcome(entry, first_in_batch.insert(entry.message_id.as_str()));
+            outcomes.push(outcome);
+            let kind = match outcome {
+                Outcome::Stored => MessageKind::New,
+                Outcome::Duplicate if !inbox.is_redelivery(entry) => MessageKind::Repeated,
+                Outcome::Duplicate | Outcome::Conflict => continue,
+            };
+            let item = value::storable(&entry.incoming.item)?;
+            messages.entry(item.id.clone()).or_default().push((item, kind));
+        }
+        let new = messages.values().flatten().filter(|(_, kind)| *kind == MessageKind::New);
+        order::warn_of_future(new.map(|(item, _)| &**item), write.now_ms);
+        if !messages.is_empty() {
+            let mut update = Update::begin(&mut write, messages.keys(), rules).await?;
+            for mut of_item in messages.into_values() {
+                order::sort(&mut of_item, |(item, _)| item.scraped_at_ms, update.now_ms());
+                of_item.into_iter().for_each(|(item, kind)| update.apply(item.into_owned(), kind));
+            }
+            update.save().await?;
+        }
+        write.commit().await?;
+        Ok(outcomes)
+    }
+
+    /// Fills in the columns for sorting and searching of some items that an earlier release has written. Returns how
+    /// many. Call it until it returns 0.
+    pub async fn summarize_items(&self, token: &Token) -> Result<usize, DatabaseError> {
+        let select = format!(
+            "SELECT id, (SELECT MAX(id) FROM changes WHERE item_id = items.id) FROM items WHERE {LACKS_SUMMARY} \
+             ORDER BY id LIMIT {SUMMARY_ROWS}"
+        );
+        let rows: Vec<(String, Option<i64>)> =
+            self.session().await?.fetch_all(sqlx::query(AssertSqlSafe(select))).await?;
+        if rows.is_empty() {
+            return Ok(0);
+        }
+        let mut write = self.write(token).await?;
+        let latest: Vec<_> = rows.iter().filter_map(|row| row.1).collect();
+        let latest = super::changes::with_ids(&mut write, &latest).await?;
+        let mut update = Update::begin(&mut write, rows.iter().map(|row| &row.0), &[]).await?;
+        update.summarize(&latest);
+        update.save().await?;
+        write.commit().await?;
+        Ok(rows.len())
+    }
 }
 
 /// A message with the hash of its item.
@@ -156,117 +201,6 @@ impl Inbox {
     fn is_redelivery(&self, entry: &InboxEntry<'_>) -> bool {
         self.first.get(&entry.message_id).is_some_and(|(_, at_ms)| *at_ms == Some(entry.incoming.item.scraped_at_ms))
     }
-}
-
-#[derive(Serialize)]
-struct ItemRow<'a> {
-    id: &'a str,
-    site: &'a str,
-    url: &'a str,
-    title: &'a str,
-    fields: &'a BTreeMap<String, Value>,
-    search_text: String,
-    scraped_at_ms: i64,
-    revisions: u64,
-}
-
-/// Whether a message was received before, which decides what it may change.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum MessageKind {
-    /// It replaces an older state of its item.
-    New,
-    /// It has an old id, but another time. The id of a message is derived from its item's content and the message
-    /// before, so a scraper that has lost its state uses old ids again. If the item has returned to an earlier state,
-    /// the message replaces the stored one. Otherwise it confirms the stored one.
-    Repeated,
-}
-
-/// Condition: the message has another content than the stored item.
-const DIFFERS: &str = "(items.site <> excluded.site OR items.url <> excluded.url OR items.title <> excluded.title \
-                       OR items.fields <> excluded.fields)";
-
-impl MessageKind {
-    /// Returns the condition under which a message replaces the stored state of its item.
-    fn replaces(self) -> String {
-        let is_later = order::is_later_than_stored();
-        let replaces = match self {
-            // Retention deletes old ids, so a message that looks new may have been stored before. It then has the same
-            // time and content as its item.
-            Self::New => format!("{is_later} OR (items.scraped_at_ms = excluded.scraped_at_ms AND {DIFFERS})"),
-            Self::Repeated => format!("{is_later} AND {DIFFERS}"),
-        };
-        format!("(items.confirmed_at_ms IS NULL OR items.confirmed_at_ms <= excluded.scraped_at_ms) AND ({replaces})")
-    }
-}
-
-/// Stores the latest state of each item. Messages may arrive out of order, so an older state never replaces a newer
-/// one.
-async fn upsert(
-    database: &Database,
-    write: &mut Write,
-    kind: MessageKind,
-    items: &[&Item],
-) -> Result<(), DatabaseError> {
-    // One statement cannot change a row twice, so only the latest state of each item is sent.
-    let mut latest: BTreeMap<&str, (&Item, u64)> = BTreeMap::new();
-    for &item in items {
-        let (kept, revisions) = latest.entry(&item.id).or_insert((item, 0));
-        // Each new message is a revision.
-        *revisions += u64::from(kind == MessageKind::New);
-        if order::is_later(item, kept, write.now_ms) {
-            *kept = item;
-        }
-    }
-    if latest.is_empty() {
-        return Ok(());
-    }
-    let rows: Vec<_> = latest
-        .into_values()
-        .map(|(item, revisions)| ItemRow {
-            id: &item.id,
-            site: &item.site,
-            url: &item.url,
-            title: &item.title,
-            fields: &item.fields,
-            search_text: search::text_of(item),
-            scraped_at_ms: item.scraped_at_ms,
-            revisions,
-        })
-        .collect();
-    let upsert = format!(
-        "INSERT INTO items (id, site, url, title, fields, search_text, scraped_at_ms, first_stored_at_ms, \
-         stored_at_ms, term, revision) \
-         SELECT value ->> 'id', value ->> 'site', value ->> 'url', value ->> 'title', value -> 'fields', \
-         value ->> 'search_text', CAST(value ->> 'scraped_at_ms' AS BIGINT), $2, $2, $3, \
-         CAST(value ->> 'revisions' AS BIGINT) FROM {} WHERE true \
-         ON CONFLICT (id) DO UPDATE SET site = excluded.site, url = excluded.url, title = excluded.title, \
-         fields = excluded.fields, search_text = excluded.search_text, scraped_at_ms = excluded.scraped_at_ms, \
-         stored_at_ms = excluded.stored_at_ms, term = excluded.term, revision = items.revision + excluded.revision \
-         WHERE {}",
-        database.dialect.rows,
-        kind.replaces()
-    );
-    let rows = value::rows(&rows)?;
-    let query = sqlx::query(AssertSqlSafe(upsert)).bind(rows.as_str()).bind(write.now_ms).bind(write.term);
-    write.session.execute(query).await?;
-    if kind == MessageKind::Repeated {
-        confirm(database, write, &rows).await?;
-    }
-    Ok(())
-}
-
-/// Notes when the stored states were last seen, so that a delayed message from before does not replace them. A time in
-/// the future counts as now.
-async fn confirm(database: &Database, write: &mut Write, rows: &str) -> Result<(), DatabaseError> {
-    let confirm = format!(
-        "UPDATE items SET confirmed_at_ms = CASE WHEN seen.at_ms < $2 THEN seen.at_ms ELSE $2 END \
-         FROM (SELECT value ->> 'id' AS id, CAST(value ->> 'scraped_at_ms' AS BIGINT) AS at_ms FROM {}) AS seen \
-         WHERE items.id = seen.id AND items.scraped_at_ms < seen.at_ms \
-         AND (items.confirmed_at_ms IS NULL OR items.confirmed_at_ms < seen.at_ms)",
-        database.dialect.rows
-    );
-    write.session.execute(sqlx::query(AssertSqlSafe(confirm)).bind(rows).bind(write.now_ms)).await?;
-    Ok(())
 }
 
 #[cfg(test)]

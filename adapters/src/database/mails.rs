@@ -3,20 +3,39 @@
 use std::time::Duration;
 
 use sqlx::AssertSqlSafe;
+use symphony_model::alert::Envelope;
 
 use super::{
     ClaimedDigest, ClaimedMail, Database, DatabaseError, DeadMail, MailOutcome, NewMail, Outcome, Token, value,
     write::Write,
 };
 
-/// Mails that only some of their recipients have got.
 #[doc(hidden)]
 impl Database {
-    /// Returns the addresses for which the server has accepted a mail, or the digest that begins with it.
-    pub async fn mail_accepted_for(&self, id: i64) -> Result<Vec<String>, DatabaseError> {
-        let query = sqlx::query("SELECT accepted_for FROM mails WHERE id = $1 AND accepted_for IS NOT NULL").bind(id);
-        let row: Option<(String,)> = self.session().await?.fetch_optional(query).await?;
-        Ok(row.iter().flat_map(|(addresses,)| addresses.lines()).map(str::to_owned).collect())
+    /// Returns how to send a mail, and the addresses for which the server has accepted it or the digest that begins
+    /// with it.
+    pub async fn mail_envelope(&self, id: i64) -> Result<(Envelope, Vec<String>), DatabaseError> {
+        type EnvelopeRow = (Option<String>, Option<String>, Option<String>, Option<String>);
+        let query = sqlx::query("SELECT recipients, html, webhook, accepted_for FROM mails WHERE id = $1").bind(id);
+        let row: Option<EnvelopeRow> = self.session().await?.fetch_optional(query).await?;
+        let (to, html, webhook, accepted_for) = row.unwrap_or_default();
+        let lines = |text: Option<String>| text.iter().flat_map(|text| text.lines()).map(str::to_owned).collect();
+        Ok((Envelope { to: lines(to), html, webhook }, lines(accepted_for)))
+    }
+
+    /// As [`Database::claim_mails`], for the rows that go to a webhook.
+    pub async fn claim_webhooks(
+        &self,
+        token: &Token,
+        limit: u32,
+        claim_for: Duration,
+    ) -> Result<Vec<ClaimedMail>, DatabaseError> {
+        // Most installations have no webhook, and need no write transaction for them.
+        let any = sqlx::query("SELECT id FROM mails WHERE state = 'waiting' AND webhook IS NOT NULL LIMIT 1");
+        if self.session().await?.fetch_optional::<(i64,)>(any).await?.is_none() {
+            return Ok(Vec::new());
+        }
+        claim(self, token, "webhook IS NOT NULL", limit, claim_for).await
     }
 
     /// Sets these addresses for a mail, and for all others of its digest if it was sent `as_digest`.
@@ -35,23 +54,36 @@ impl Database {
 
     /// Returns whether a mail waits for another attempt.
     pub async fn has_delayed_mails(&self) -> Result<bool, DatabaseError> {
-        let query = sqlx::query("SELECT id FROM mails WHERE state = 'waiting' AND attempts > 0 LIMIT 1");
+        let query =
+            sqlx::query("SELECT id FROM mails WHERE state = 'waiting' AND attempts > 0 AND webhook IS NULL LIMIT 1");
         Ok(self.session().await?.fetch_optional::<(i64,)>(query).await?.is_some())
     }
 }
 
 /// Adds a mail to the outbox as part of a write, once for each key.
 pub(super) async fn insert(write: &mut Write, mail: &NewMail) -> Result<Outcome, DatabaseError> {
+    insert_in(write, mail, &Envelope::default()).await
+}
+
+/// As [`insert`], with recipients, HTML or a webhook.
+pub(super) async fn insert_in(
+    write: &mut Write,
+    mail: &NewMail,
+    envelope: &Envelope,
+) -> Result<Outcome, DatabaseError> {
     value::check_key("key of the mail", &mail.key)?;
     let query = sqlx::query(
-        "INSERT INTO mails (key, subject, body, due_at_ms, created_at_ms, term) \
-         VALUES ($1, $2, $3, $4, $4, $5) ON CONFLICT (key) DO NOTHING",
+        "INSERT INTO mails (key, subject, body, due_at_ms, created_at_ms, term, recipients, html, webhook) \
+         VALUES ($1, $2, $3, $4, $4, $5, NULLIF($6, ''), NULLIF($7, ''), NULLIF($8, '')) ON CONFLICT (key) DO NOTHING",
     )
     .bind(value::text(&mail.key))
     .bind(one_line(&mail.subject))
     .bind(value::text(&mail.body))
     .bind(write.now_ms)
-    .bind(write.term);
+    .bind(write.term)
+    .bind(value::text(&envelope.to.join("\n")))
+    .bind(value::text(envelope.html.as_deref().unwrap_or_default()))
+    .bind(value::text(envelope.webhook.as_deref().unwrap_or_default()));
     Ok(match write.session.execute(query).await? {
         0 => Outcome::Duplicate,
         _ => Outcome::Stored,
@@ -68,13 +100,14 @@ pub(super) async fn enqueue(database: &Database, token: &Token, mail: &NewMail) 
 pub(super) async fn claim(
     database: &Database,
     token: &Token,
+    condition: &'static str,
     limit: u32,
     claim_for: Duration,
 ) -> Result<Vec<ClaimedMail>, DatabaseError> {
     let mut write = database.write(token).await?;
     // MATERIALIZED: without it, the planner may select the rows several times and exceed the limit.
     let claim = format!(
-        "WITH due AS MATERIALIZED ({DUE} ORDER BY due_at_ms, id LIMIT $2 {}) \
+        "WITH due AS MATERIALIZED ({DUE} AND {condition} ORDER BY due_at_ms, id LIMIT $2 {}) \
          UPDATE mails SET claimed_until_ms = $3 WHERE id IN (SELECT id FROM due) RETURNING {COLUMNS}",
         database.dialect.for_update_skip_locked
     );
@@ -107,9 +140,10 @@ pub(super) async fn claim_digest(
     let query = sqlx::query(AssertSqlSafe(claim)).bind(write.now_ms).bind(claim_until_ms);
     let mut rows: Vec<ClaimedMailRow> = write.session.fetch_all(query).await?;
     if rows.is_empty() {
-        // All mails of a digest go to the same recipients.
+        // All mails of a digest go to the same recipients, and are plain text.
         let claim = format!(
-            "WITH due AS MATERIALIZED ({DUE} AND accepted_for IS NULL ORDER BY due_at_ms, id LIMIT $2 {}) \
+            "WITH due AS MATERIALIZED ({DUE} AND accepted_for IS NULL AND recipients IS NULL AND html IS NULL \
+             AND webhook IS NULL ORDER BY due_at_ms, id LIMIT $2 {}) \
              UPDATE mails SET claimed_until_ms = $3, digest = (SELECT MIN(id) FROM due) \
              WHERE id IN (SELECT id FROM due) AND (SELECT COUNT(*) FROM due) >= $4 RETURNING {COLUMNS}",
             database.dialect.for_update_skip_locked
@@ -232,7 +266,7 @@ pub(super) async fn discard(database: &Database, token: &Token, id: Option<i64>)
 }
 
 /// Returns the milliseconds of a duration, one year at most, so that sums of times do not overflow.
-fn millis(duration: Duration) -> i64 {
+pub(super) fn millis(duration: Duration) -> i64 {
     const YEAR_MS: i64 = 365 * 24 * 3600 * 1000;
     i64::try_from(duration.as_millis()).map_or(YEAR_MS, |ms| ms.min(YEAR_MS))
 }

@@ -4,7 +4,6 @@ mod filter;
 mod index;
 mod values;
 
-use serde_json::Value;
 use sqlx::AssertSqlSafe;
 
 use self::{
@@ -36,15 +35,6 @@ const WINDOW_LEN: i64 = 10_000;
 const MATCHES_MAX: i64 = 2_000;
 
 type StoredItemRow = (String, String, String, String, String, i64, i64, i64, i64, i64);
-
-/// Returns the text that is searched: title and fields in lower case, one line each.
-pub(super) fn text_of(item: &Item) -> String {
-    let mut text = item.title.to_lowercase();
-    for (_, value) in item.values() {
-        push_text(&mut text, value);
-    }
-    text
-}
 
 pub(super) async fn get(database: &Database, id: &str) -> Result<Option<StoredItem>, DatabaseError> {
     let query = sqlx::query(AssertSqlSafe(format!("{SELECT} FROM items WHERE id = $1"))).bind(value::text(id));
@@ -155,19 +145,6 @@ pub(super) async fn sites(database: &Database) -> Result<Vec<String>, DatabaseEr
     );
     let rows: Vec<(String,)> = database.session().await?.fetch_all(query).await?;
     Ok(rows.into_iter().map(|row| row.0).collect())
-}
-
-fn push_text(text: &mut String, value: &Value) {
-    match value {
-        Value::Null => {}
-        Value::Bool(_) | Value::Number(_) => *text += &format!("\n{value}"),
-        Value::String(string) => {
-            text.push('\n');
-            *text += &string.to_lowercase();
-        }
-        Value::Array(values) => values.iter().for_each(|value| push_text(text, value)),
-        Value::Object(map) => map.values().for_each(|value| push_text(text, value)),
-    }
 }
 
 fn stored(row: StoredItemRow) -> Result<StoredItem, DatabaseError> {

@@ -1,9 +1,12 @@
 //! Conversion of values to what both databases can store, and back.
 
-use serde::Serialize;
+use std::borrow::Cow;
+
+use serde::{Serialize, de::DeserializeOwned};
 use serde_json::Value;
 
 use super::DatabaseError;
+use crate::item::Item;
 
 /// Longest key, in bytes. An index entry of PostgreSQL has at most about 2,700 bytes and holds up to two keys.
 const KEY_LEN_MAX: usize = 512;
@@ -48,14 +51,51 @@ fn check_len(what: &str, text: &str, len_max: usize) -> Result<(), DatabaseError
 /// # Errors
 /// [`DatabaseError::Invalid`] for values that JSON cannot hold.
 pub(super) fn rows<T: Serialize>(rows: &[T]) -> Result<String, DatabaseError> {
-    let invalid = |error: serde_json::Error| DatabaseError::Invalid(error.to_string());
-    let json = serde_json::to_string(rows).map_err(invalid)?;
+    let json = json(&rows)?;
     if !json.contains(r"\u0000") {
         return Ok(json);
     }
-    let mut value = serde_json::from_str(&json).map_err(invalid)?;
+    let mut value = serde_json::from_str(&json).map_err(|error| DatabaseError::Invalid(error.to_string()))?;
     replace_nul(&mut value);
     Ok(value.to_string())
+}
+
+/// Returns keys as [`rows`], each with its key in `value ->> 0`.
+pub(super) fn keys<T: Serialize>(keys: impl Iterator<Item = T>) -> Result<String, DatabaseError> {
+    rows(&keys.map(|key| [key]).collect::<Vec<_>>())
+}
+
+/// Returns an item as it is after it was stored.
+pub(super) fn storable(item: &Item) -> Result<Cow<'_, Item>, DatabaseError> {
+    let Item { id, site, url, title, fields, scraped_at_ms: _ } = item;
+    let mut texts = [id, site, url, title].into_iter().chain(fields.keys());
+    if !texts.any(|text| text.contains('\0')) && !fields.values().any(has_nul) {
+        return Ok(Cow::Borrowed(item));
+    }
+    let [item] = parse(&rows(&[item])?)?;
+    Ok(Cow::Owned(item))
+}
+
+/// Returns a value as JSON.
+pub(super) fn json(value: &impl Serialize) -> Result<String, DatabaseError> {
+    serde_json::to_string(value).map_err(|error| DatabaseError::Invalid(error.to_string()))
+}
+
+/// Reads JSON from the database.
+///
+/// # Errors
+/// [`DatabaseError::Unavailable`] if it has another form, which only a change by hand can cause.
+pub(super) fn parse<T: DeserializeOwned>(json: &str) -> Result<T, DatabaseError> {
+    serde_json::from_str(json).map_err(|error| DatabaseError::Unavailable(format!("stored JSON: {error}")))
+}
+
+fn has_nul(value: &Value) -> bool {
+    match value {
+        Value::String(string) => string.contains('\0'),
+        Value::Array(values) => values.iter().any(has_nul),
+        Value::Object(map) => map.iter().any(|(key, value)| key.contains('\0') || has_nul(value)),
+        Value::Null | Value::Bool(_) | Value::Number(_) => false,
+    }
 }
 
 fn replace_nul(value: &mut Value) {

@@ -14,7 +14,7 @@ pub(super) struct Write {
     /// Milliseconds since the Unix epoch, by the database's clock.
     pub(super) now_ms: i64,
     pub(super) term: i64,
-    dialect: &'static Dialect,
+    pub(super) dialect: &'static Dialect,
 }
 
 impl Write {

@@ -31,8 +31,12 @@ fn text(text: &str) -> String {
 /// Returns sender and recipients.
 pub(super) fn parties(settings: &MailSettings) -> Result<(Mailbox, Vec<Mailbox>), MailSettingsError> {
     let from = mailbox(&settings.from)?;
-    let to = settings.to.iter().map(|address| mailbox(address)).collect::<Result<Vec<_>, _>>()?;
+    let to = mailboxes(&settings.to)?;
     if to.is_empty() { Err(MailSettingsError::NoRecipient) } else { Ok((from, to)) }
+}
+
+pub(super) fn mailboxes(addresses: &[String]) -> Result<Vec<Mailbox>, MailSettingsError> {
+    addresses.iter().map(|address| mailbox(address)).collect()
 }
 
 /// Reads `name@example.org` or `Name <name@example.org>`.
@@ -44,7 +48,12 @@ fn mailbox(address: &str) -> Result<Mailbox, MailSettingsError> {
 }
 
 /// Builds the message.
-pub(super) fn message(from: &Mailbox, to: &[Mailbox], mail: &OutgoingMail) -> Result<Message, MailError> {
+pub(super) fn message(
+    from: &Mailbox,
+    to: &[Mailbox],
+    mail: &OutgoingMail,
+    own_html: Option<&str>,
+) -> Result<Message, MailError> {
     let mut builder = Message::builder()
         .from(from.clone())
         .subject(line(&mail.subject, SUBJECT_LEN_MAX))
@@ -53,7 +62,7 @@ pub(super) fn message(from: &Mailbox, to: &[Mailbox], mail: &OutgoingMail) -> Re
         builder = builder.to(recipient.clone());
     }
     let plain = text(&mail.text);
-    let html = html(&plain);
+    let html = own_html.map_or_else(|| html(&plain), text);
     builder
         .multipart(MultiPart::alternative_plain_html(plain, html))
         .map_err(|error| MailError::Invalid(error.to_string()))
@@ -105,7 +114,7 @@ mod tests {
     fn formatted(name: &str, mail: &OutgoingMail) -> Vec<u8> {
         let email: lettre::Address = "symphony@example.org".parse().unwrap();
         let from = Mailbox::new(Some(line(name, usize::MAX)), email.clone());
-        message(&from, &[Mailbox::new(None, email)], mail).unwrap().formatted()
+        message(&from, &[Mailbox::new(None, email)], mail, None).unwrap().formatted()
     }
 
     #[test]
@@ -162,7 +171,10 @@ mod tests {
         let from: Mailbox = "a@example.org".parse().unwrap();
         for id in ["", "a b", "a>", "a@b", "a\r\nb", "ä", ".a", "a..b", &"x".repeat(65)] {
             assert!(
-                matches!(message(&from, std::slice::from_ref(&from), &mail(id, "", "")), Err(MailError::Invalid(_))),
+                matches!(
+                    message(&from, std::slice::from_ref(&from), &mail(id, "", ""), None),
+                    Err(MailError::Invalid(_))
+                ),
                 "{id:?}"
             );
         }

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use crate::PathPattern;
+use crate::{AlertSettings, PathPattern};
 
 /// The added keys of all sections.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -19,6 +19,13 @@ pub struct Additions {
     pub ftp: FtpAdditions,
     /// Keys of `[retention]`.
     pub retention: RetentionAdditions,
+    /// Keys of `[web]`.
+    pub web: WebAdditions,
+    /// Keys of `[mail]`.
+    pub mail: MailAdditions,
+    /// The list `[[alerts]]`.
+    #[serde(skip)]
+    pub alerts: Vec<AlertSettings>,
 }
 
 /// The added keys of `[node]`.
@@ -113,4 +120,27 @@ pub struct RetentionAdditions {
     /// Other people's files on the FTP server, after they were stored; none for ever.
     #[serde(with = "crate::limit")]
     pub ftp_foreign: Option<Duration>,
+    /// The history of items; none for ever.
+    #[serde(with = "crate::limit")]
+    pub changes: Option<Duration>,
+}
+
+/// The added keys of `[web]`.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+#[non_exhaustive]
+pub struct WebAdditions {
+    /// Base URL at which users reach the pages, for the links in mails.
+    pub public_url: Option<String>,
+}
+
+/// The added keys of `[mail]`.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+#[non_exhaustive]
+pub struct MailAdditions {
+    /// Whether each run that has changed something causes a mail. By default it does unless there are `[[alerts]]`.
+    pub run_digest: Option<bool>,
+    /// Whether each of the scraper's reports causes a mail, as other files do.
+    pub reports: bool,
 }

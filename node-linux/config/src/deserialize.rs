@@ -53,6 +53,11 @@ impl ValueError {
         error.within(Segment::Key(key.to_owned())).within(Segment::Key(section.to_owned()))
     }
 
+    /// Returns the error for a section that is not among the `known` ones.
+    pub(crate) fn unknown_section(section: &str, origin: &Origin, known: &'static [&'static str]) -> Self {
+        Self::unknown_field(section, known).at(origin).within(Segment::Key(section.to_owned()))
+    }
+
     fn at(mut self, origin: &Origin) -> Self {
         self.0.origin.get_or_insert_with(|| origin.clone());
         self

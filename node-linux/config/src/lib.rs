@@ -12,6 +12,7 @@
 //! This crate is a part of the program `symphony`. Only that is an interface: names here may change in any release.
 
 mod additions;
+mod alerts;
 mod compat;
 mod deserialize;
 pub mod duration;
@@ -20,6 +21,7 @@ mod error;
 mod ftp;
 mod known;
 mod limit;
+mod lists;
 mod load;
 mod mail;
 mod origin;
@@ -37,7 +39,10 @@ mod text_file;
 mod tree;
 mod validate;
 
-pub use additions::{Additions, CheckScope, FtpAdditions, NodeAdditions, RetentionAdditions};
+pub use additions::{
+    Additions, CheckScope, FtpAdditions, MailAdditions, NodeAdditions, RetentionAdditions, WebAdditions,
+};
+pub use alerts::AlertSettings;
 pub use error::ConfigError;
 pub use ftp::{ftp_client, ftp_server};
 pub use load::{Loaded, Setting, Sources};

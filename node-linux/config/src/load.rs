@@ -9,7 +9,7 @@ use crate::{
     deserialize::{self, ValueError},
     environment,
     error::Problem,
-    known,
+    known, lists,
     origin::{Origin, Place, Source},
     path::Path,
     secret_file, sites, text_file,
@@ -131,6 +131,9 @@ impl Loaded {
                 section.extend(added);
             }
         }
+        if !self.additions.alerts.is_empty() {
+            shown.insert(lists::ALERTS.to_owned(), toml::Value::try_from(&self.additions.alerts)?);
+        }
         Ok(shown)
     }
 
@@ -148,6 +151,12 @@ impl Loaded {
         let shown = self.shown().unwrap_or_default();
         let mut origins = Vec::new();
         for (section, entry) in &self.tree {
+            if let Value::Array(tables) = &entry.node.value {
+                origins.extend(tables.iter().enumerate().map(|(index, table)| {
+                    let value = shown.get(section).and_then(|list| list.get(index)).map(toml::Value::to_string);
+                    (format!("{section}[{index}]"), value.unwrap_or_default(), table.origin.brief())
+                }));
+            }
             let Value::Table(keys) = &entry.node.value else { continue };
             for (key, entry) in keys {
                 let value = shown.get(section).and_then(|section| section.get(key));
@@ -161,7 +170,9 @@ impl Loaded {
 
 /// Converts a tree. Sites and added keys are converted by themselves, because [`Config`] cannot hold them.
 fn convert(mut tree: Table) -> Result<(Config, Additions, Vec<SiteSettings>), Problem> {
-    let additions = take_additions(&mut tree)?;
+    let alerts = lists::take(&mut tree, lists::ALERTS)?;
+    lists::refuse_unknown_sections(&tree)?;
+    let additions = Additions { alerts, ..take_additions(&mut tree)? };
     let sites = sites::take(&mut tree)?;
     let mut config: Config = deserialize::from_table(tree)?;
     config.scraper.sites = sites.iter().filter_map(Site::of).collect();
@@ -197,7 +208,8 @@ fn parse(source: &Arc<Source>) -> Result<Table, ConfigError> {
 
 /// Returns whether the line may have a secret. It may also continue the value of an earlier line.
 fn may_show_secret(place: &Place) -> bool {
-    let secret = |line: &str| ["url", "password", "token", "headers", "proxy"].iter().any(|word| line.contains(word));
+    let secret =
+        |line: &str| ["url", "password", "token", "headers", "proxy", "webhook"].iter().any(|word| line.contains(word));
     let line = place.line();
     let table = place.lines_before().rev().find(|line| line.trim_start().starts_with('['));
     secret(line)

@@ -4,7 +4,7 @@ use std::path::Path as FilePath;
 
 use crate::{
     error::Problem,
-    known,
+    known, lists,
     path::Path,
     sites, text_file,
     tree::{Table, TableEntry, Value},
@@ -15,7 +15,7 @@ const SIZE_MAX: u64 = 64 << 10;
 
 const SUFFIX: &str = "_file";
 
-/// Replaces every `key_file` of a section, of a site and of its headers by `key` with the content of the file, without
+/// Replaces every `key_file` of a section, a rule, a site and its headers by `key` with the content of the file, without
 /// newlines at its end.
 pub(crate) fn resolve(layer: &mut Table, problems: &mut Vec<Problem>) {
     for (section, entry) in layer.iter_mut() {
@@ -23,6 +23,9 @@ pub(crate) fn resolve(layer: &mut Table, problems: &mut Vec<Problem>) {
         for key in known::keys(section) {
             resolve_key(keys, key, &Path::default().key(section), problems);
         }
+    }
+    for (path, table) in lists::tables(layer, lists::ALERTS) {
+        resolve_key(table, "webhook", &path, problems);
     }
     for (path, site) in sites::tables(layer) {
         resolve_all(site, &path, problems);

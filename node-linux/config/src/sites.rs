@@ -5,6 +5,7 @@ use serde::Deserialize;
 use crate::{
     SiteSettings, deserialize,
     error::Problem,
+    lists,
     path::Path,
     tree::{self, Table, Value},
 };
@@ -34,12 +35,7 @@ pub(crate) fn take(root: &mut Table) -> Result<Vec<SiteSettings>, Problem> {
 pub(crate) fn tables(root: &mut Table) -> Vec<(Path, &mut Table)> {
     let Some(entry) = section(root).and_then(|section| section.get_mut(KEY)) else { return Vec::new() };
     entry.node = entry.node.clone().parsed();
-    let Value::Array(sites) = &mut entry.node.value else { return Vec::new() };
-    let tables = sites.iter_mut().enumerate().filter_map(|(index, site)| match &mut site.value {
-        Value::Table(table) => Some((Path::new(SECTION, KEY).index(index), table)),
-        _ => None,
-    });
-    tables.collect()
+    lists::tables_of(&mut entry.node.value, &Path::new(SECTION, KEY))
 }
 
 fn section(root: &mut Table) -> Option<&mut Table> {

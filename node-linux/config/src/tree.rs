@@ -125,21 +125,23 @@ pub(crate) fn merge(weaker: &mut Table, stronger: Table) {
 
 /// Returns the source of the value at `path`, or of the nearest table around it.
 pub(crate) fn origin(root: &Table, path: &Path) -> Origin {
-    let [Segment::Key(section), Segment::Key(key), rest @ ..] = path.segments() else { return Origin::Default };
-    let section = root.get(section).map(|entry| &entry.node.value);
-    let Some(Value::Table(section)) = section else { return Origin::Default };
-    let Some(entry) = section.get(key) else { return Origin::Default };
-    let mut node = &entry.node;
+    let [Segment::Key(section), key, rest @ ..] = path.segments() else { return Origin::Default };
+    let Some(mut node) = root.get(section).and_then(|section| child(&section.node, key)) else {
+        return Origin::Default;
+    };
     for segment in rest {
-        let inner = match (&node.value, segment) {
-            (Value::Table(table), Segment::Key(key)) => table.get(key).map(|entry| &entry.node),
-            (Value::Array(nodes), Segment::Index(index)) => nodes.get(*index),
-            _ => None,
-        };
-        let Some(inner) = inner else { break };
+        let Some(inner) = child(node, segment) else { break };
         node = inner;
     }
     node.origin.clone()
+}
+
+fn child<'a>(node: &'a TreeNode, segment: &Segment) -> Option<&'a TreeNode> {
+    match (&node.value, segment) {
+        (Value::Table(table), Segment::Key(key)) => table.get(key).map(|entry| &entry.node),
+        (Value::Array(nodes), Segment::Index(index)) => nodes.get(*index),
+        _ => None,
+    }
 }
 
 fn to_table(table: DeTable<'_>, origin: &dyn Fn(std::ops::Range<usize>) -> Origin) -> Table {

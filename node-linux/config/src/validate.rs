@@ -1,5 +1,6 @@
 //! Checks the configuration beyond types: relations between keys, addresses, patterns, and the required keys of a role.
 
+mod alerts;
 mod log;
 mod node;
 pub(crate) mod site;
@@ -36,6 +37,7 @@ pub(crate) fn problems(
     web_and_manager(&mut check, config);
     ftp(&mut check, config, role);
     mail(&mut check, config);
+    alerts::check(&mut check, additions);
     scraper(&mut check, config, sites, role);
     shop(&mut check, config);
     tls(&mut check, config);

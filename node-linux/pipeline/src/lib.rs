@@ -2,7 +2,9 @@
 //!
 //! This crate is a part of the program `symphony`. Only that is an interface: names here may change in any release.
 
+pub mod alerts;
 mod cached;
+mod change_feed;
 pub mod compat;
 mod database;
 mod error;

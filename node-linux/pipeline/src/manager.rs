@@ -21,6 +21,7 @@ mod tests;
 mod trace_api;
 mod traffic;
 mod unavailable;
+mod webhooks;
 mod write_check;
 
 use std::sync::LazyLock;
@@ -35,8 +36,12 @@ pub use parts::{ManagerError, ManagerRole};
 
 /// The OpenAPI document of a manager.
 pub(crate) static OPENAPI: LazyLock<serde_json::Value> = LazyLock::new(|| {
-    let groups =
-        vec![("Problems", dead_api::describe()), ("Traces", trace_api::describe()), ("Leader", leader_api::describe())];
+    let groups = vec![
+        ("Changes", crate::change_feed::describe()),
+        ("Problems", dead_api::describe()),
+        ("Traces", trace_api::describe()),
+        ("Leader", leader_api::describe()),
+    ];
     symphony_service::openapi::document(
         "Symphony manager",
         "A manager passes items and files on to the leader.",

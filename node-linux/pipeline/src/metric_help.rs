@@ -25,6 +25,11 @@ pub fn describe() {
         "Files from the FTP server that were uploaded to the leader, or given up."
     );
     describe_counter!("symphony_manager_mails_total", "Attempts to send a mail.");
+    describe_counter!("symphony_manager_webhooks_total", "Attempts to post alerts to a webhook.");
+    describe_counter!(
+        "symphony_alerts_total",
+        "Alerts that the leader has bundled into mails or requests to webhooks."
+    );
     describe_gauge!("symphony_manager_ftp_bytes", "Size of the files in the latest listing of the FTP server.");
     describe_gauge!(
         "symphony_manager_ftp_look_timestamp_seconds",

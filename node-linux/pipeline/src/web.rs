@@ -3,19 +3,24 @@
 mod authority;
 mod cluster;
 mod database_health;
-mod failure;
+mod duty;
+pub(crate) mod failure;
 mod files;
 mod items;
 pub mod leadership;
 mod managers;
 mod openapi;
+mod outbox;
 mod pages;
 mod retention;
+mod runs;
 mod server;
 mod shared_database;
 mod state;
 mod ticks;
 mod watchdog;
+
+use std::sync::Arc;
 
 use symphony_adapters::{
     database::Database,
@@ -24,13 +29,13 @@ use symphony_adapters::{
     tls::Tls,
 };
 use symphony_cluster::{NodeError, RunningNode, election, keys::Hangups};
-use symphony_config::{self as config, Config, RetentionPolicy};
+use symphony_config::{self as config, Additions, Config, RetentionPolicy};
 use symphony_raft::{Command, Term};
 use symphony_service::{ServiceError, listen};
 use tokio::sync::{mpsc, watch};
 use tokio_util::sync::CancellationToken;
 
-use crate::{PipelineError, database::open_database};
+use crate::{PipelineError, alerts::Alerting, database::open_database};
 use leadership::PromotionConfig;
 use managers::Managers;
 use pages::Console;
@@ -49,13 +54,19 @@ pub struct WebNode {
     bearer: Bearer,
     health: Health,
     retention: config::Retention,
+    alerting: Alerting,
 }
 
 /// Runs the role until `shutdown`.
-pub async fn run(config: &Config, policy: RetentionPolicy, shutdown: CancellationToken) -> Result<(), PipelineError> {
+pub async fn run(
+    config: &Config,
+    additions: &Additions,
+    policy: RetentionPolicy,
+    shutdown: CancellationToken,
+) -> Result<(), PipelineError> {
     let hangups = Hangups::listen().map_err(ServiceError::system("wait for SIGHUP"))?;
     let (listener, tls) = listen::open(config.web.listen, config).await?;
-    match WebNode::start(config, &tls, listener, false, &shutdown).await? {
+    match WebNode::start(config, additions, &tls, listener, false, &shutdown).await? {
         Some(node) => node.serve(hangups, policy, None, shutdown).await,
         None => Ok(()),
     }
@@ -67,6 +78,7 @@ impl WebNode {
     /// With `may_found`, a node without state does not ask whether the other members run a cluster already.
     pub async fn start(
         config: &Config,
+        additions: &Additions,
         tls: &Tls,
         listener: Listener,
         may_found: bool,
@@ -83,6 +95,7 @@ impl WebNode {
         let started = RunningNode::start(prepared, config, config.web.url.as_deref(), tls, &health, listener, shutdown);
         let Some((node, listener)) = started.await? else { return Ok(None) };
         let database = database.of_cluster(&config.node.cluster, node.origin());
+        let alerting = Alerting::new(config, additions, &url);
         let (raise, raises) = mpsc::channel(1);
         let promotion = PromotionConfig {
             url,
@@ -93,7 +106,7 @@ impl WebNode {
             health: health.clone(),
         };
         let retention = config.retention.clone();
-        Ok(Some(Self { listener, database, node, promotion, raises, bearer, health, retention }))
+        Ok(Some(Self { listener, database, node, promotion, raises, bearer, health, retention, alerting }))
     }
 
     /// Returns the election as this node sees it.
@@ -109,7 +122,7 @@ impl WebNode {
         dev: Option<DevControl>,
         shutdown: CancellationToken,
     ) -> Result<(), PipelineError> {
-        let Self { listener, database, mut node, promotion, raises, bearer, health, retention } = self;
+        let Self { listener, database, mut node, promotion, raises, bearer, health, retention, alerting } = self;
         let (mut status, commander) = (node.driver().status(), node.driver().commander());
         let scheme = listener.scheme();
         let own_url = format!("{scheme}://{}", config::reachable(listen::address(&listener)?));
@@ -126,7 +139,7 @@ impl WebNode {
         let console = Console { web: state.clone(), cluster: cluster.clone(), managers: managers.clone(), dev, scheme };
         let routes = routes.merge(managers.routes()).merge(pages::console_routes(console, &stop));
         let server = async {
-            let served = server::serve_with(listener, state, policy, routes, stop.clone()).await;
+            let served = server::serve_with(listener, state, policy, Arc::new(alerting), routes, stop.clone()).await;
             // If the server fails, stop the node.
             shutdown.cancel();
             served

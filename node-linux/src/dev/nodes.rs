@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, mem, net::SocketAddr};
 
 use symphony_adapters::{driver::Status, http::Listener, task, tls::Tls};
 use symphony_cluster::keys::Hangups;
-use symphony_config::{Config, RetentionPolicy};
+use symphony_config::{Additions, Config, RetentionPolicy};
 use symphony_pipeline::{
     PipelineError,
     web::{DevControl, WebNode},
@@ -35,6 +35,7 @@ pub(super) enum NodeError {
 
 pub(super) struct Nodes {
     tls: Tls,
+    additions: Additions,
     policy: RetentionPolicy,
     control: DevControl,
     setups: BTreeMap<u16, NodeSetup>,
@@ -66,6 +67,7 @@ impl Nodes {
     pub(super) fn new(
         planned: BTreeMap<u16, PlannedNode>,
         tls: Tls,
+        additions: Additions,
         policy: RetentionPolicy,
         control_url: String,
         csrf: String,
@@ -77,7 +79,7 @@ impl Nodes {
             states.insert(id, NodeState::Bound(listener));
         }
         let control = DevControl { url: control_url, csrf, nodes: seen.subscribe() };
-        Self { tls, policy, control, setups, states: Mutex::new(states), seen }
+        Self { tls, additions, policy, control, setups, states: Mutex::new(states), seen }
     }
 
     pub(super) async fn start_all(&self) -> Result<(), PipelineError> {
@@ -116,7 +118,8 @@ impl Nodes {
         let stop = CancellationToken::new();
         let listener = listen::with_hosts(Listener::from(listener), &setup.config);
         // The nodes start one after the other, so the later ones could not answer a question.
-        let node = WebNode::start(&setup.config, &self.tls, listener, true, &stop).await.map_err(failed)?;
+        let node =
+            WebNode::start(&setup.config, &self.additions, &self.tls, listener, true, &stop).await.map_err(failed)?;
         let Some(node) = node else { return Err(NodeError::Stopped(id)) };
         let status = node.status();
         let task =

@@ -2,8 +2,11 @@
 
 use sqlx::{AnyConnection, AssertSqlSafe, Connection};
 use symphony_adapters::database::{Counts, Database, Outcome};
+use symphony_model::alert::{Event, Watch};
 
-use super::{dead_files::state, dead_letters::letter, files::file, incoming, leader, promises};
+use super::{
+    alerts::rule, changes::run, dead_files::state, dead_letters::letter, files::file, incoming, leader, promises,
+};
 
 promises![
     no_data_changes_without_a_token,
@@ -78,7 +81,7 @@ async fn the_current_token_lets_writes_pass_and_ends_with_its_transaction(url: S
         execute(&mut session, "DELETE FROM token").await.unwrap();
     }
     execute(&mut session, "COMMIT").await.unwrap();
-    assert_eq!(all_rows(&mut session).await, Vec::<i64>::from([0; 7]));
+    assert_eq!(all_rows(&mut session).await, [[0; 7].as_slice(), &[1; 5]].concat());
     assert_refused(&mut session, WRITES[0]).await;
 }
 
@@ -173,7 +176,10 @@ async fn filled(url: &str) -> (Database, AnyConnection) {
     let database = Database::open(url).await.unwrap();
     let leader = leader(5, 1);
     database.promote(&leader).await.unwrap();
-    database.store_items(&leader.token, &[incoming(1)]).await.unwrap();
+    database.store_items_with_alerts(&leader.token, &[incoming(1)], &[rule("new", &[Event::New])]).await.unwrap();
+    database.store_run(&leader.token, &run(1, &[], None)).await.unwrap();
+    let watch = Watch { item_id: "a".into(), recipient: String::new(), price_below: None, back_in_stock: true };
+    database.set_watch(&leader.token, &watch).await.unwrap();
     database.store_file(&leader.token, &file("/a", b"content")).await.unwrap();
     database.give_up_file(&leader.token, &state("/b", 1), "too large").await.unwrap();
     database.keep_letters(&[letter("m", None)]).await.unwrap();
@@ -205,7 +211,8 @@ async fn assert_refused(session: &mut AnyConnection, write: &str) {
 
 async fn all_rows(session: &mut AnyConnection) -> Vec<i64> {
     let mut counts = Vec::new();
-    for table in ["inbox", "items", "files", "file_ledger", "dead_files", "dead_letters", "mails"] {
+    let written = ["inbox", "items", "files", "file_ledger", "dead_files", "dead_letters", "mails"];
+    for table in written.into_iter().chain(["changes", "change_ids", "sites", "watches", "alerts"]) {
         let count = AssertSqlSafe(format!("SELECT COUNT(*) FROM {table}"));
         counts.push(sqlx::query_scalar(count).fetch_one(&mut *session).await.unwrap());
     }

@@ -8,25 +8,38 @@ use crate::item::Item;
 /// Clocks that differ by less agree, in milliseconds.
 const CLOCK_TOLERANCE_MS: i64 = 5_000;
 
-/// Returns whether a state is later than one that came before it in the same batch.
-pub(super) fn is_later(item: &Item, before: &Item, now_ms: i64) -> bool {
-    let ahead = |item: &Item| item.scraped_at_ms.saturating_sub(now_ms);
-    let is_from_better_clock = ahead(before) > CLOCK_TOLERANCE_MS && ahead(item) < ahead(before) / 2;
-    item.scraped_at_ms >= before.scraped_at_ms || is_from_better_clock
+/// Returns whether a time is certainly wrong, because it lies after the arrival at the database.
+pub(super) fn is_ahead(at_ms: i64, arrived_at_ms: i64) -> bool {
+    at_ms.saturating_sub(arrived_at_ms) > CLOCK_TOLERANCE_MS
 }
 
-/// Returns the condition that the row `excluded` is later than the row of `items`.
+/// Sorts the states of an item by their times. If one of them is wrong, they stay in the order of their arrival.
+pub(super) fn sort<T>(states: &mut [T], at_ms: impl Fn(&T) -> i64, now_ms: i64) {
+    if !states.iter().any(|state| is_ahead(at_ms(state), now_ms)) {
+        states.sort_by_key(at_ms);
+    }
+}
+
+/// Returns whether a state at `at_ms` is later than one at `before_ms` that came before it in the same batch.
+pub(super) fn is_later(at_ms: i64, before_ms: i64, now_ms: i64) -> bool {
+    at_ms >= before_ms || (is_ahead(before_ms, now_ms) && is_less_ahead(at_ms, now_ms, before_ms, now_ms))
+}
+
+/// Returns whether a state at `at_ms` is later than the stored one.
 ///
 /// A stored state from the future yields to one that was scraped after its arrival. The exception is a state that is at
 /// least half as far ahead: that is an earlier one from the same clock.
-pub(super) fn is_later_than_stored() -> String {
-    // Each time is halved before the subtraction, so that an extreme time in a message cannot overflow.
-    format!(
-        "(items.scraped_at_ms < excluded.scraped_at_ms \
-         OR (items.scraped_at_ms > items.stored_at_ms + {CLOCK_TOLERANCE_MS} \
-         AND excluded.scraped_at_ms >= items.stored_at_ms - {CLOCK_TOLERANCE_MS} \
-         AND excluded.scraped_at_ms < excluded.stored_at_ms + (items.scraped_at_ms / 2 - items.stored_at_ms / 2)))"
-    )
+pub(super) fn is_later_than_stored(at_ms: i64, stored: &Item, stored_at_ms: i64, now_ms: i64) -> bool {
+    let before_ms = stored.scraped_at_ms;
+    at_ms > before_ms
+        || (is_ahead(before_ms, stored_at_ms)
+            && !is_ahead(stored_at_ms, at_ms)
+            && is_less_ahead(at_ms, now_ms, before_ms, stored_at_ms))
+}
+
+/// Returns whether a time is less than half as far ahead of its arrival as an earlier one.
+fn is_less_ahead(at_ms: i64, arrived_at_ms: i64, before_ms: i64, before_arrived_at_ms: i64) -> bool {
+    at_ms.saturating_sub(arrived_at_ms) < before_ms.saturating_sub(before_arrived_at_ms) / 2
 }
 
 /// Logs the item of a batch that is furthest in the future, if any is.

@@ -171,7 +171,7 @@ impl Mails {
     /// Returns whether the next mail can follow at once.
     async fn send_and_settle(&self, mail: &ClaimedMail, claim: Lease) -> bool {
         let Some(attempt) = self.send(mail, false, claim).await else { return false };
-        self.settle(mail.id, || self.database.settle_mail(mail, &attempt.outcome)).await;
+        settle(mail.id, || self.database.settle_mail(mail, &attempt.outcome)).await;
         !attempt.is_trouble()
     }
 
@@ -186,20 +186,20 @@ impl Mails {
             }
             return PauseReason::Digest;
         }
-        self.settle(digest.id, || self.database.settle_digest(digest, &attempt.outcome)).await;
+        settle(digest.id, || self.database.settle_digest(digest, &attempt.outcome)).await;
         if attempt.is_trouble() { PauseReason::Trouble } else { PauseReason::Digest }
     }
 
     /// Sends a mail to those who lack it. Returns none if the database does not tell who, or the claim is almost over.
     async fn send(&self, claimed: &ClaimedMail, as_digest: bool, claim: Lease) -> Option<Attempt> {
         let ClaimedMail { id, mail, attempts, .. } = claimed;
-        let served = timeout(DATABASE_TIMEOUT, self.database.mail_accepted_for(*id)).await;
-        let (Ok(Ok(mut served)), Some(_)) = (served, claim.remaining()) else {
+        let envelope = timeout(DATABASE_TIMEOUT, self.database.mail_envelope(*id)).await;
+        let (Ok(Ok((envelope, mut served))), Some(_)) = (envelope, claim.remaining()) else {
             tracing::info!(key = mail.key, "cannot send this mail within its claim; it is sent when the claim ends");
             return None;
         };
         let outgoing = OutgoingMail { id: format!("row-{id}"), subject: mail.subject.clone(), text: mail.body.clone() };
-        let sent = self.mailer.send_except(&outgoing, &served).await;
+        let sent = self.mailer.send_except(&outgoing, &envelope.to, envelope.html.as_deref(), &served).await;
         let has_receipt = sent.is_ok();
         let (result, accepted) = match sent {
             Ok(receipt) => (receipt.result(), receipt.accepted),
@@ -207,7 +207,7 @@ impl Mails {
         };
         if result.is_err() && !accepted.is_empty() {
             served.extend(accepted);
-            self.settle(*id, || self.database.set_mail_accepted_for(*id, as_digest, &served)).await;
+            settle(*id, || self.database.set_mail_accepted_for(*id, as_digest, &served)).await;
         }
         let outcome = result.map_or_else(|error| after_failure(&error, *attempts, &served), |()| MailOutcome::Sent);
         match &outcome {
@@ -228,19 +228,20 @@ impl Mails {
         }
         Some(Attempt { outcome, has_receipt })
     }
+}
 
-    async fn settle<S: Future<Output = Result<(), DatabaseError>>>(&self, id: i64, settlement: impl Fn() -> S) {
-        let mut backoff = Backoff::new(Duration::from_millis(200), Duration::from_secs(5));
-        for _ in 0..SETTLE_ATTEMPTS_MAX {
-            match timeout(DATABASE_TIMEOUT, settlement()).await {
-                Ok(Ok(())) => return,
-                Ok(Err(error)) => tracing::debug!(id, %error, "cannot store the outcome of a mail yet"),
-                Err(_) => tracing::debug!(id, "cannot store the outcome of a mail yet: the database does not answer"),
-            }
-            sleep(backoff.next_wait()).await;
+/// Stores the outcome for a row of the outbox, with some attempts.
+pub(super) async fn settle<S: Future<Output = Result<(), DatabaseError>>>(id: i64, settlement: impl Fn() -> S) {
+    let mut backoff = Backoff::new(Duration::from_millis(200), Duration::from_secs(5));
+    for _ in 0..SETTLE_ATTEMPTS_MAX {
+        match timeout(DATABASE_TIMEOUT, settlement()).await {
+            Ok(Ok(())) => return,
+            Ok(Err(error)) => tracing::debug!(id, %error, "cannot store the outcome of a mail yet"),
+            Err(_) => tracing::debug!(id, "cannot store the outcome of a mail yet: the database does not answer"),
         }
-        tracing::warn!(id, "cannot store the outcome of a mail; it is sent again when its claim ends");
+        sleep(backoff.next_wait()).await;
     }
+    tracing::warn!(id, "cannot store the outcome of a mail; it is sent again when its claim ends");
 }
 
 /// Returns a digest as a mail, with all subjects and then all texts.
@@ -272,9 +273,16 @@ fn after_failure(error: &MailError, attempts_before: u32, served: &[String]) -> 
     let text = if served.is_empty() { error.to_string() } else { format!("{error}; sent to {}", served.join(", ")) };
     match error {
         MailError::Permanent { .. } | MailError::Invalid(_) => MailOutcome::Dead { error: text },
-        _ if attempts_before.saturating_add(1) >= SEND_ATTEMPTS_MAX => MailOutcome::Dead { error: text },
-        _ => MailOutcome::Retry { delay: retry_delay(attempts_before), error: text },
+        _ => after_temporary_failure(text, attempts_before),
     }
+}
+
+/// Returns another attempt, unless this was the last.
+pub(super) fn after_temporary_failure(error: String, attempts_before: u32) -> MailOutcome {
+    if attempts_before.saturating_add(1) >= SEND_ATTEMPTS_MAX {
+        return MailOutcome::Dead { error };
+    }
+    MailOutcome::Retry { delay: retry_delay(attempts_before), error }
 }
 
 /// Returns the wait before the next attempt.
@@ -286,7 +294,8 @@ fn count(outcome: &'static str) {
     counter!("symphony_manager_mails_total", "outcome" => outcome).increment(1);
 }
 
-async fn drained(shutdown: &CancellationToken) {
+/// Returns when the time to finish after `shutdown` is over.
+pub(super) async fn drained(shutdown: &CancellationToken) {
     shutdown.cancelled().await;
     sleep(DRAIN_TIMEOUT).await;
 }

@@ -38,6 +38,7 @@ use super::{
     route::Route,
     trace_api,
     traffic::Traffic,
+    webhooks::Webhooks,
     write_check::WriteCheck,
 };
 
@@ -205,6 +206,9 @@ impl ManagerRole {
             };
             parts.spawn(mails.run(stop.clone()).map(Ok));
         }
+        let webhooks = Webhooks::new(database.clone(), route.clone(), tls.clone());
+        parts.spawn(webhooks.run(stop.clone()).map(Ok));
+        let changes = crate::change_feed::routes(database.clone());
         let inquiries = dead_api::routes(letters.clone(), database.clone(), route.clone())
             .merge(trace_api::routes(database.clone(), letters.clone()));
         let (broker, database) = ((broker, health.dependency("broker")), (database, health.dependency("database")));
@@ -219,6 +223,7 @@ impl ManagerRole {
             .route("/openapi.json", get(|| async { Json(&*super::OPENAPI) }))
             .merge(operations(&health))
             .merge(api)
+            .merge(changes)
             .merge(pipeline.routes())
             .merge(traffic.routes())
             .merge(live.routes(stop));

@@ -12,7 +12,7 @@ use super::{WebState, authority};
 const RETRY_AFTER: Duration = Duration::from_secs(1);
 
 /// Returns the response to a failed read.
-pub(super) fn of_read(error: &DatabaseError) -> Problem {
+pub(crate) fn of_read(error: &DatabaseError) -> Problem {
     match error {
         DatabaseError::Invalid(detail) => Problem::bad_request(detail),
         error => unavailable(error),

@@ -3,8 +3,10 @@
 mod download;
 mod upload;
 
+use std::sync::Arc;
+
 use axum::{
-    Json,
+    Extension, Json,
     body::Body,
     extract::{Multipart, Path, Query, State},
     http::{HeaderMap, HeaderValue, StatusCode, header},
@@ -15,12 +17,13 @@ use symphony_adapters::{database::DatabaseError, direction::is_mark, http::Probl
 use symphony_model::{
     api::{FORMAT_HEADER, FileResponse},
     records::{Outcome, Page, StoredFile},
+    run::is_report,
 };
 use symphony_service::openapi::Operation;
 use tokio::sync::Semaphore;
 
 use super::{WebState, authority::Authorized, failure, items};
-use crate::wording;
+use crate::{alerts::Alerting, wording};
 
 /// Largest content, in bytes.
 const CONTENT_SIZE_MAX: usize = 64 * 1024 * 1024;
@@ -32,12 +35,14 @@ static UPLOADS: Semaphore = Semaphore::const_new(1);
 /// `POST /v1/files`: stores a file under the term of the request; 201 if it is new, 200 if not.
 pub(super) async fn store(
     State(web): State<WebState>,
+    Extension(alerting): Extension<Arc<Alerting>>,
     headers: HeaderMap,
     Authorized(token, form): Authorized<Multipart>,
 ) -> Result<Response, Problem> {
     let _permit = UPLOADS.acquire().await;
     let file = upload::read(form, headers.contains_key(FORMAT_HEADER)).await?;
-    let outcome = web.database.store_file_with_mail(&token, &file, wording::new_file(&file)).await;
+    let mail = (alerting.mails_reports || !is_report(&file.path)).then(|| wording::new_file(&file));
+    let outcome = web.database.store_file_with_optional_mail(&token, &file, mail).await;
     if let Err(error @ DatabaseError::Invalid(_)) = &outcome {
         return Err(upload::wrong_hash(file).await.unwrap_or_else(|| failure::of_write(&web, &token, error)));
     }

@@ -5,13 +5,14 @@ use std::sync::LazyLock;
 use symphony_cluster::election;
 use symphony_service::openapi;
 
-use super::{cluster, files, items};
+use super::{cluster, files, items, runs};
 
 /// The OpenAPI document of a web node.
 pub(super) static OPENAPI: LazyLock<serde_json::Value> = LazyLock::new(|| {
     let this_node = [cluster::describe(), election::probes::describe(), election::api::describe()];
     let groups = vec![
         ("Items", items::describe()),
+        ("Changes", [crate::change_feed::describe(), runs::describe()].into_iter().flatten().collect()),
         ("Files", files::describe()),
         ("Cluster", symphony_cluster::operate::describe()),
         ("Members", election::members::describe()),

@@ -1,4 +1,4 @@
-//! Deletes old data from the database, on the leader.
+//! The leader's care of old data: deletes the expired, and brings those of earlier releases up to date.
 
 use std::time::Duration;
 
@@ -8,41 +8,65 @@ use symphony_config::RetentionPolicy;
 use symphony_model::records::{Deleted, Token};
 use tokio::time::{Instant, sleep};
 
-use super::{WebState, ticks::every};
+use super::{WebState, duty::Duty};
 use crate::gauge::as_gauge;
 
 /// Time between searches for old data.
 const LOOK_EVERY: Duration = Duration::from_secs(10);
 
+/// Time between searches for items of an earlier release.
+const SUMMARIZE_EVERY: Duration = Duration::from_secs(2);
+
 /// Largest difference between the clocks of the database and this machine. If one of them is wrong, everything may look
 /// old.
 const CLOCKS_APART_MAX: Duration = Duration::from_secs(3600);
 
-/// Deletes old data while this node leads, until dropped.
-pub(super) async fn run(web: WebState, policy: RetentionPolicy) {
-    let mut ticks = every(LOOK_EVERY);
-    let mut has_failed = false;
+/// Deletes old data while this node leads, until dropped. `changes_kept` is `retention.changes`.
+pub(super) async fn run(web: WebState, policy: RetentionPolicy, changes_kept: Option<Duration>) {
+    let mut duty = Duty::new(&web, LOOK_EVERY, "cannot delete old data; trying again");
     loop {
-        ticks.tick().await;
-        let Some(token) = web.leadership.current().promoted else { continue };
-        let failure = match delete_expired(&web, &policy, &token).await {
-            Ok(()) => None,
-            Err(DatabaseError::Fenced(_)) => {
-                web.leadership.fenced(&token);
-                None
-            }
-            Err(error) => Some(error),
-        };
-        if let Some(error) = failure.as_ref().filter(|_| !has_failed) {
-            tracing::warn!(%error, "cannot delete old data; trying again");
+        let token = duty.next().await;
+        duty.ended(&token, delete_expired(&web, &policy, changes_kept, &token).await);
+    }
+}
+
+/// Brings the items that an earlier release has written up to date while this node leads, until dropped.
+pub(super) async fn summarize(web: WebState) {
+    let mut duty = Duty::new(&web, SUMMARIZE_EVERY, "cannot prepare the items of an earlier release; trying again");
+    loop {
+        let token = duty.next().await;
+        duty.ended(&token, in_steps(|| async { Ok(web.database.summarize_items(&token).await? > 0) }).await);
+    }
+}
+
+/// Repeats a step until it returns false, with pauses of the same length for other writes.
+async fn in_steps<S: Future<Output = Result<bool, DatabaseError>>>(step: impl Fn() -> S) -> Result<(), DatabaseError> {
+    loop {
+        let begun = Instant::now();
+        if !step().await? {
+            return Ok(());
         }
-        has_failed = failure.is_some();
+        sleep(begun.elapsed()).await;
     }
 }
 
 /// Deletes in steps, with pauses of the same length for other writes.
-async fn delete_expired(web: &WebState, policy: &RetentionPolicy, token: &Token) -> Result<(), DatabaseError> {
-    check_clock(web.database.now_ms().await?)?;
+async fn delete_expired(
+    web: &WebState,
+    policy: &RetentionPolicy,
+    changes_kept: Option<Duration>,
+    token: &Token,
+) -> Result<(), DatabaseError> {
+    let now_ms = web.database.now_ms().await?;
+    check_clock(now_ms)?;
+    if let Some(kept_ms) = changes_kept.and_then(|kept| i64::try_from(kept.as_millis()).ok()) {
+        in_steps(|| async {
+            let deleted = web.database.delete_changes(token, now_ms - kept_ms).await?;
+            counter!("symphony_deleted_total", "kind" => "change").increment(deleted);
+            Ok(deleted > 0)
+        })
+        .await?;
+    }
     let mut total = Deleted::default();
     for (limits, since_ms) in policy.periods(web.database.retention_start_ms().await?) {
         let expired = web.database.expired(&limits.into()).await?;

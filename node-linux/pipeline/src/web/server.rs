@@ -3,10 +3,10 @@
 //! Every node answers reads. Only the promoted leader accepts writes. The others answer 421 with the leader that they
 //! know.
 
-use std::{io, time::Duration};
+use std::{io, sync::Arc, time::Duration};
 
 use axum::{
-    Json, Router,
+    Extension, Json, Router,
     extract::DefaultBodyLimit,
     routing::{get, post},
 };
@@ -18,8 +18,10 @@ use symphony_config::RetentionPolicy;
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 
-use super::{WebState, cluster, database_health, files, items, openapi::OPENAPI, pages, retention, ticks::every};
-use crate::gauge::as_gauge;
+use super::{
+    WebState, cluster, database_health, files, items, openapi::OPENAPI, outbox, pages, retention, runs, ticks::every,
+};
+use crate::{alerts::Alerting, change_feed, gauge::as_gauge};
 
 /// Time between counts of items and files.
 const COUNT_EVERY: Duration = Duration::from_secs(5);
@@ -35,13 +37,14 @@ pub async fn serve(
     shutdown: CancellationToken,
 ) -> io::Result<()> {
     let policy = web.retention.clone().into();
-    serve_with(listener.into(), web, policy, others, shutdown).await
+    serve_with(listener.into(), web, policy, Arc::default(), others, shutdown).await
 }
 
 pub(super) async fn serve_with(
     listener: Listener,
     web: WebState,
     policy: RetentionPolicy,
+    alerting: Arc<Alerting>,
     others: Router,
     shutdown: CancellationToken,
 ) -> io::Result<()> {
@@ -49,15 +52,21 @@ pub(super) async fn serve_with(
     let watching = [
         task::spawn(database_health::watch(web.clone(), dependency)),
         task::spawn(count_rows(web.clone())),
-        task::spawn(retention::run(web.clone(), policy)),
+        task::spawn(retention::run(web.clone(), policy, alerting.changes_kept)),
+        task::spawn(retention::summarize(web.clone())),
+        task::spawn(outbox::run(web.clone(), Arc::clone(&alerting))),
     ];
-    let served = http::serve(listener, router(web).merge(others), shutdown).await;
+    let served = http::serve(listener, router_with(web, alerting).merge(others), shutdown).await;
     watching.iter().for_each(JoinHandle::abort);
     served
 }
 
 /// Returns the routes of the web role.
 pub fn router(web: WebState) -> Router {
+    router_with(web, Arc::default())
+}
+
+fn router_with(web: WebState, alerting: Arc<Alerting>) -> Router {
     let operations = http::operations(&web.health);
     let machines = Router::new()
         .route(
@@ -69,13 +78,16 @@ pub fn router(web: WebState) -> Router {
             "/v1/files",
             get(files::list).merge(post(files::store).layer(DefaultBodyLimit::max(files::BODY_SIZE_MAX))),
         )
+        .route("/v1/runs", post(runs::store))
+        .merge(change_feed::routes(web.database.clone()))
         .route("/v1/files/{sha256}", get(files::one))
         .route("/v1/files/{sha256}/content", get(files::content))
         .route("/openapi.json", get(|| async { Json(&*OPENAPI) }))
         .route("/v1/status", get(cluster::status))
         .route("/leader", get(cluster::leader).options(cluster::leader))
         .route("/leader/events", get(cluster::events))
-        .route("/follower", get(cluster::follower).options(cluster::follower));
+        .route("/follower", get(cluster::follower).options(cluster::follower))
+        .layer(Extension(alerting));
     http::require_token_to_change(machines, web.bearer.clone()).merge(pages::routes()).with_state(web).merge(operations)
 }
 

@@ -3,22 +3,10 @@
 //! A report has the name `SITE-TIME-MARK[-partNNNofNNN].json` or `.csv`, lies in `ftp.folder` itself, and begins as
 //! the scraper's format does. All releases agree on these. A file must have all three.
 
+pub(super) use symphony_model::run::has_report_name as has_name;
+
 /// Bytes at the beginning of a file that tell a report.
 pub(super) const HEAD_LEN: u32 = 4096;
-
-/// Returns whether a path below `ftp.folder` could be that of a report.
-pub(super) fn has_name(path: &str) -> bool {
-    let Some((stem, "json" | "csv")) = path.rsplit_once('.') else { return false };
-    let is_part = |part: &str| has_shape(part, "part000of000");
-    let stem = stem.rsplit_once('-').filter(|(_, last)| is_part(last)).map_or(stem, |(stem, _)| stem);
-    let mut parts = stem.rsplitn(3, '-');
-    let (Some(mark), Some(time), Some(site)) = (parts.next(), parts.next(), parts.next()) else { return false };
-    mark.len() == 8
-        && mark.bytes().all(|byte| matches!(byte, b'0'..=b'9' | b'a'..=b'f'))
-        && has_shape(time, "00000000T000000Z")
-        && !site.is_empty()
-        && site.bytes().all(|byte| matches!(byte, b'0'..=b'9' | b'a'..=b'z' | b'_' | b'-'))
-}
 
 /// Returns whether a file with the name of a report begins like one.
 pub(super) fn has_head(path: &str, head: &[u8]) -> bool {
@@ -31,12 +19,6 @@ pub(super) fn has_head(path: &str, head: &[u8]) -> bool {
     let mut members = head.lines().filter_map(|line| Some(line.strip_prefix("  \"")?.split_once('"')?.0));
     head.starts_with('{')
         && ["site", "started_at", "finished_at", "statistics"].iter().all(|name| members.any(|member| member == *name))
-}
-
-/// Compares a text with a shape in which `0` stands for a digit.
-fn has_shape(text: &str, shape: &str) -> bool {
-    let fits = |(byte, wanted): (u8, u8)| if wanted == b'0' { byte.is_ascii_digit() } else { byte == wanted };
-    text.len() == shape.len() && text.bytes().zip(shape.bytes()).all(fits)
 }
 
 #[cfg(test)]

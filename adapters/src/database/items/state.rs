@@ -1,0 +1,155 @@
+//! The stored state of an item, and how a message changes it.
+
+use serde::{Deserialize, Serialize};
+use symphony_model::{
+    change::{Change, ChangeKind, ChangedValues},
+    stock::Stock,
+};
+
+use super::order;
+use crate::item::{Item, Money};
+
+/// Whether a message was received before, which decides what it may change.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(in crate::database) enum MessageKind {
+    /// It replaces an older state of its item.
+    New,
+    /// It has an old id, but another time. The id of a message is derived from its item's content and the message
+    /// before, so a scraper that has lost its state uses old ids again. If the item has returned to an earlier state,
+    /// the message replaces the stored one. Otherwise it confirms the stored one.
+    Repeated,
+}
+
+/// Which columns of a row must be written.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Dirty {
+    Nothing,
+    Notes,
+    All,
+}
+
+/// A row of `items`.
+pub(super) struct ItemState {
+    pub(super) item: Item,
+    pub(super) stored_at_ms: i64,
+    pub(super) revision: i64,
+    pub(super) notes: Notes,
+    pub(super) dirty: Dirty,
+}
+
+/// What earlier messages have told about an item. The migrations describe these columns.
+#[derive(Default, Serialize)]
+pub(super) struct Notes {
+    pub(super) confirmed_at_ms: Option<i64>,
+    pub(super) gone_at_ms: Option<i64>,
+    pub(super) old_price: Option<Money>,
+    pub(super) price_changed_at_ms: Option<i64>,
+    pub(super) price_change: Option<i64>,
+    pub(super) last_known: Option<LastKnown>,
+}
+
+/// The price and the stock that an item has stopped showing. Many shops show no price for an item that is sold out.
+#[derive(Default, PartialEq, Serialize, Deserialize)]
+pub(super) struct LastKnown {
+    price: Option<Money>,
+    stock: Option<Stock>,
+}
+
+impl ItemState {
+    /// Returns the state of a new item, and its change.
+    pub(super) fn new(item: Item, now_ms: i64) -> (Self, Change) {
+        let state = Self { item, stored_at_ms: now_ms, revision: 1, notes: Notes::default(), dirty: Dirty::All };
+        let values = ChangedValues::between(None, &state.item);
+        let change = state.change(ChangeKind::New, state.item.scraped_at_ms, values, now_ms);
+        (state, change)
+    }
+
+    /// Applies a message, and returns the change that it makes. Messages may arrive out of order, so an older state
+    /// never replaces a newer one.
+    pub(super) fn apply(&mut self, item: Item, kind: MessageKind, now_ms: i64) -> Option<Change> {
+        let at_ms = item.scraped_at_ms;
+        let Item { id: _, site, url, title, fields, scraped_at_ms: stored_ms } = &self.item;
+        let differs = (site, url, title, fields) != (&item.site, &item.url, &item.title, &item.fields);
+        // Retention deletes old ids, so a message that looks new may have been stored before. It then has the same time
+        // and content as its item.
+        let is_correction = kind == MessageKind::New && differs && at_ms == *stored_ms;
+        if self.is_confirmed_after(at_ms) || !(is_correction || self.is_before(at_ms, now_ms)) {
+            return None;
+        }
+        let has_returned = |gone_ms: &mut i64| {
+            at_ms > *gone_ms || order::is_ahead(*gone_ms, now_ms) && !order::is_ahead(at_ms, now_ms)
+        };
+        let is_back = self.notes.gone_at_ms.take_if(has_returned).is_some();
+        let values = self.compared_with(&item);
+        if kind == MessageKind::Repeated && !differs {
+            // A delayed message from before must not replace this state. A time in the future counts as now.
+            self.notes.confirmed_at_ms = Some(at_ms.min(now_ms));
+            self.dirty = self.dirty.max(Dirty::Notes);
+        } else {
+            self.note(&values, at_ms);
+            self.revision += i64::from(kind == MessageKind::New);
+            (self.item, self.stored_at_ms, self.dirty) = (item, now_ms, Dirty::All);
+        }
+        let kind = if is_back { ChangeKind::Back } else { ChangeKind::Changed };
+        (is_back || values.differ()).then(|| self.change(kind, at_ms, values, now_ms))
+    }
+
+    /// Marks the item as gone, unless it was seen after `at_ms`.
+    pub(super) fn leave(&mut self, at_ms: i64, now_ms: i64) -> Option<Change> {
+        if self.notes.gone_at_ms.is_some() || self.is_confirmed_after(at_ms) || !self.is_before(at_ms, now_ms) {
+            return None;
+        }
+        (self.notes.gone_at_ms, self.dirty) = (Some(at_ms), self.dirty.max(Dirty::Notes));
+        let values = ChangedValues { stock: None, ..self.compared_with(&self.item) };
+        Some(self.change(ChangeKind::Gone, at_ms, values, now_ms))
+    }
+
+    /// Drops the notes that an earlier release has made untrue by replacing the item. `latest` is its latest change.
+    pub(super) fn summarize(&mut self, latest: Option<&Change>) {
+        let Notes { confirmed_at_ms, gone_at_ms, .. } = self.notes;
+        let gone_at_ms = gone_at_ms.filter(|gone_ms| *gone_ms >= self.item.scraped_at_ms);
+        self.notes = Notes { confirmed_at_ms, gone_at_ms, ..Notes::default() };
+        let price = self.item.price().map(|(_, price)| price);
+        if let Some(latest) = latest.filter(|latest| latest.values.price == price) {
+            self.note(&latest.values, latest.at_ms);
+        }
+        self.dirty = self.dirty.max(Dirty::Notes);
+    }
+
+    fn is_confirmed_after(&self, at_ms: i64) -> bool {
+        self.notes.confirmed_at_ms.is_some_and(|confirmed_ms| confirmed_ms > at_ms)
+    }
+
+    fn is_before(&self, at_ms: i64, now_ms: i64) -> bool {
+        if self.dirty == Dirty::All {
+            order::is_later(at_ms, self.item.scraped_at_ms, now_ms)
+        } else {
+            order::is_later_than_stored(at_ms, &self.item, self.stored_at_ms, now_ms)
+        }
+    }
+
+    fn compared_with(&self, item: &Item) -> ChangedValues {
+        let mut values = ChangedValues::between(Some(&self.item), item);
+        if let Some(last) = &self.notes.last_known {
+            values.old_price = values.old_price.or_else(|| last.price.clone());
+            values.old_stock = values.old_stock.or(last.stock);
+        }
+        values
+    }
+
+    fn note(&mut self, values: &ChangedValues, at_ms: i64) {
+        if let Some((old, _)) = values.prices() {
+            self.notes.old_price = Some(old.clone());
+            (self.notes.price_changed_at_ms, self.notes.price_change) = (Some(at_ms), values.price_change());
+        }
+        let price = values.old_price.clone().filter(|_| values.price.is_none());
+        let stock = values.old_stock.filter(|_| values.stock.is_none());
+        self.notes.last_known = Some(LastKnown { price, stock }).filter(|last| *last != LastKnown::default());
+    }
+
+    /// Returns a change of this item, which has no id yet.
+    fn change(&self, kind: ChangeKind, at_ms: i64, values: ChangedValues, now_ms: i64) -> Change {
+        let (item_id, site) = (self.item.id.clone(), self.item.site.clone());
+        Change { id: 0, kind, item_id, site, at_ms, stored_at_ms: now_ms, values }
+    }
+}

@@ -1,0 +1,133 @@
+//! The list `[[alerts]]`: which changes are reported, and to whom.
+
+use std::{fmt, time::Duration};
+
+use serde::{
+    Deserialize, Deserializer, Serialize, Serializer,
+    de::{Error, Visitor},
+};
+use symphony_model::{
+    alert::{Channel, Event, Limit, Rule},
+    item::Money,
+    text::fold,
+};
+
+use crate::Secret;
+
+/// A rule. `docs/alerts.md` describes its keys.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct AlertSettings {
+    pub(crate) name: Option<String>,
+    pub(crate) site: Option<String>,
+    pub(crate) text: Option<String>,
+    pub(crate) field: Option<String>,
+    pub(crate) value: Option<String>,
+    price_below: Option<PriceLimit>,
+    price_fell: Option<Percentage>,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    back_in_stock: bool,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    out_of_stock: bool,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    new: bool,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    gone: bool,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    changed: Vec<String>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(crate) to: Vec<String>,
+    pub(crate) webhook: Option<Secret>,
+    #[serde(with = "crate::duration::option")]
+    digest: Option<Duration>,
+}
+
+impl AlertSettings {
+    /// Returns the rule. `index` is its place in the list, from 0.
+    pub fn rule(&self, index: usize) -> Rule {
+        let events = [
+            (self.back_in_stock, Event::BackInStock),
+            (self.out_of_stock, Event::OutOfStock),
+            (self.new, Event::New),
+            (self.gone, Event::Gone),
+        ];
+        Rule {
+            channel: Channel {
+                rule: self.name.clone().unwrap_or_else(|| format!("alerts[{index}]")),
+                to: self.to.clone(),
+                webhook: self.webhook.as_ref().map(|url| url.expose().trim().to_owned()),
+            },
+            digest: self.digest.unwrap_or_default(),
+            site: self.site.clone(),
+            words: self.text.iter().flat_map(|text| text.split_whitespace()).map(fold).collect(),
+            field: self.field.clone(),
+            value: self.value.as_deref().map(fold),
+            price_below: self.price_below.as_ref().and_then(|limit| Limit::of(&limit.0)),
+            price_fell: self.price_fell.map(|fall| fall.0),
+            changed: self.changed.clone(),
+            events: events.into_iter().filter_map(|(is_set, event)| is_set.then_some(event)).collect(),
+        }
+    }
+}
+
+/// A price with its currency, such as `"200 EUR"`.
+#[derive(Clone, Debug, PartialEq)]
+struct PriceLimit(Money);
+
+/// A share in hundredths of a percent, which is written as `10`, `2.5` or `"10%"`.
+#[derive(Clone, Copy, Debug, PartialEq)]
+struct Percentage(i64);
+
+impl<'de> Deserialize<'de> for PriceLimit {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let text = deserializer.deserialize_any(TextOrNumber("a price such as \"200 EUR\""))?;
+        text.parse().map(Self).map_err(Error::custom)
+    }
+}
+
+impl Serialize for PriceLimit {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.collect_str(&format_args!("{} {}", self.0.amount, self.0.currency))
+    }
+}
+
+impl<'de> Deserialize<'de> for Percentage {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        const EXPECTED: &str = "a percentage from 0 to 100, such as 10";
+        let text = deserializer.deserialize_any(TextOrNumber(EXPECTED))?;
+        let percent = text.trim().trim_end_matches('%').trim_end().replace(',', ".").parse::<f64>().ok();
+        match percent.filter(|percent| (0.0..=100.0).contains(percent)) {
+            Some(percent) => Ok(Self((percent * 100.0).round() as i64)),
+            None => Err(Error::custom(format!("expected {EXPECTED}, found {text:?}"))),
+        }
+    }
+}
+
+impl Serialize for Percentage {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.collect_str(&format_args!("{}%", self.0 as f64 / 100.0))
+    }
+}
+
+/// Reads a text or a number as text. It holds a description of the expected value.
+struct TextOrNumber(&'static str);
+
+impl Visitor<'_> for TextOrNumber {
+    type Value = String;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.0)
+    }
+
+    fn visit_i64<E: Error>(self, number: i64) -> Result<String, E> {
+        Ok(number.to_string())
+    }
+
+    fn visit_f64<E: Error>(self, number: f64) -> Result<String, E> {
+        Ok(number.to_string())
+    }
+
+    fn visit_str<E: Error>(self, text: &str) -> Result<String, E> {
+        Ok(text.to_owned())
+    }
+}

@@ -1,0 +1,52 @@
+//! Checks `[[alerts]]`, and the address for the links in mails.
+
+use std::collections::BTreeSet;
+
+use super::{Check, text};
+use crate::{Additions, lists, path::Path};
+
+pub(super) fn check(check: &mut Check<'_>, additions: &Additions) {
+    if let Some(url) = &additions.web.public_url {
+        check.accept(text::http_url(url), &Path::new("web", "public_url"));
+    }
+    let mut names = BTreeSet::new();
+    for (index, settings) in additions.alerts.iter().enumerate() {
+        let (path, rule) = (Path::default().key(lists::ALERTS).index(index), settings.rule(index));
+        let name = &rule.channel.rule;
+        check.require(
+            names.insert(name.clone()),
+            &path.key("name"),
+            format!("another rule is called {name:?} already"),
+        );
+        let texts =
+            [("name", &settings.name), ("site", &settings.site), ("text", &settings.text), ("field", &settings.field)];
+        for (key, text) in texts {
+            check.require(
+                text.as_ref().is_none_or(|text| !text.trim().is_empty()),
+                &path.key(key),
+                "must not be empty",
+            );
+        }
+        check.require(
+            settings.value.is_none() || settings.field.is_some(),
+            &path.key("value"),
+            "needs `field` as well",
+        );
+        let has_event = rule.price_below.is_some()
+            || rule.price_fell.is_some()
+            || !rule.changed.is_empty()
+            || !rule.events.is_empty();
+        let message = "needs an event: price_below, price_fell, back_in_stock, out_of_stock, new, gone or changed";
+        check.require(has_event, &path, message);
+        for (index, address) in settings.to.iter().enumerate() {
+            check.accept(text::mail_address(address), &path.key("to").index(index));
+        }
+        if let Some(url) = &rule.channel.webhook {
+            if let Err(message) = text::url(url, &["http", "https"], &[]) {
+                check.secret_problem(&path.key("webhook"), message);
+            }
+            let message = "a rule has either `to` or `webhook`: write two rules for both";
+            check.require(settings.to.is_empty(), &path.key("to"), message);
+        }
+    }
+}

@@ -1,0 +1,189 @@
+//! A change in one line, such as "Oak table: €249 → €199, −20 %".
+
+use std::{cmp::Reverse, fmt};
+
+use serde_json::Value;
+use symphony_model::{
+    change::{Change, ChangeKind, ChangedValues, FieldChange},
+    item::Money,
+    price::percent,
+    stock::{self, Stock},
+};
+
+/// Longest title, and longest value of a field, in characters.
+const TITLE_LEN_MAX: usize = 80;
+const VALUE_LEN_MAX: usize = 40;
+
+/// Most parts of a line.
+const PARTS_MAX: usize = 4;
+
+/// A change in words.
+#[derive(Debug)]
+pub struct Line<'a> {
+    pub(super) change: &'a Change,
+}
+
+impl<'a> Line<'a> {
+    /// Returns the line of a change.
+    pub fn new(change: &'a Change) -> Self {
+        Self { change }
+    }
+
+    /// Returns the lines of changes, with the best news first: falls of prices by their size, then returns to stock.
+    pub(super) fn ranked(changes: &'a [Change]) -> Vec<Self> {
+        let mut lines: Vec<_> = changes.iter().map(Self::new).collect();
+        lines.sort_by_cached_key(|Self { change: Change { kind, values, id, .. } }| {
+            let price_change = values.price_change().unwrap_or_default();
+            let turn = turn(values);
+            let is_back = *kind == ChangeKind::Back || turn == Some(Stock::InStock);
+            let is_plain = *kind == ChangeKind::Changed && turn.is_none() && values.prices().is_none();
+            (price_change.min(0), !is_back, is_plain, *kind == ChangeKind::New, Reverse(price_change), *id)
+        });
+        lines
+    }
+
+    pub(super) fn title(&self) -> String {
+        let ChangedValues { title, url, .. } = &self.change.values;
+        shorten(if title.trim().is_empty() { url } else { title }, TITLE_LEN_MAX)
+    }
+
+    /// Returns the news, the most important first.
+    pub(super) fn news(&self) -> String {
+        let Change { kind, values, .. } = self.change;
+        let price = values.price.as_ref().map(plain);
+        let mut parts = match kind {
+            ChangeKind::New => {
+                let stock = values.stock.filter(|stock| *stock != Stock::InStock).map(|stock| stock.words().to_owned());
+                return ["new".to_owned()].into_iter().chain(price).chain(stock).collect::<Vec<_>>().join(", ");
+            }
+            ChangeKind::Gone => {
+                return price.map_or_else(|| "gone".to_owned(), |price| format!("gone, last at {price}"));
+            }
+            ChangeKind::Back => vec!["back on offer".to_owned()],
+            ChangeKind::Changed => Vec::new(),
+        };
+        parts.extend(values.prices().map(|(old, new)| price_move(old, new)));
+        parts.extend(
+            turn(values).map(|stock| if stock == Stock::InStock { "back in stock" } else { stock.words() }.into()),
+        );
+        if !parts.is_empty() && values.prices().is_none() && values.stock != Some(Stock::OutOfStock) {
+            parts.extend(price);
+        }
+        parts.extend(other_fields(values));
+        if parts.len() > PARTS_MAX {
+            let more = parts.split_off(PARTS_MAX - 1).len();
+            parts.push(format!("and {more} more fields"));
+        }
+        parts.join(", ")
+    }
+}
+
+impl fmt::Display for Line<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}: {}", self.title(), self.news())
+    }
+}
+
+/// Returns the new stock if it differs from the last known one.
+fn turn(values: &ChangedValues) -> Option<Stock> {
+    values.stock.filter(|stock| *stock != values.old_stock.unwrap_or(Stock::InStock))
+}
+
+fn price_move(old: &Money, new: &Money) -> String {
+    let share = new.change_from(old).map(|change| format!(", {}", percent(change))).unwrap_or_default();
+    format!("{} → {}{share}", plain(old), plain(new)).replace('\u{a0}', " ")
+}
+
+/// Returns the changes that the price and the stock do not tell.
+fn other_fields(values: &ChangedValues) -> Vec<String> {
+    let is_told = |name: &str, FieldChange { old, new }: &FieldChange| {
+        let is_price = values.prices().is_some() && new.as_ref().and_then(Money::of) == values.price;
+        // The scraper's `old_price` is the crossed-out price, which appears and vanishes with a reduction.
+        let is_crossed_out = values.prices().is_some() && name == "old_price";
+        let is_title =
+            values.old_title.is_some() && old.as_ref().and_then(Value::as_str) == values.old_title.as_deref();
+        is_price || is_crossed_out || is_title || (turn(values).is_some() && stock::FIELDS.contains(&name))
+    };
+    let fields = values.fields.iter().filter(|(name, change)| !is_told(name, change)).map(|(name, change)| {
+        let [old, new] = [&change.old, &change.new].map(|value| shorten(&text(value.as_ref()), VALUE_LEN_MAX));
+        let name = shorten(name, VALUE_LEN_MAX);
+        if old == new { format!("{name} has changed") } else { format!("{name} {old} → {new}") }
+    });
+    let title = values.old_title.iter().map(|old| format!("renamed from “{}”", shorten(old, TITLE_LEN_MAX)));
+    title.chain(fields).chain(values.old_url.iter().map(|_| "new address".to_owned())).collect()
+}
+
+fn text(value: Option<&Value>) -> String {
+    match value {
+        None | Some(Value::Null) => "none".to_owned(),
+        Some(Value::String(text)) => text.clone(),
+        Some(Value::Array(values)) => values.iter().map(|value| text(Some(value))).collect::<Vec<_>>().join(" / "),
+        Some(value) => Money::of(value).map_or_else(|| value.to_string(), |money| plain(&money)),
+    }
+}
+
+/// Returns a price without the zeros of a whole amount.
+fn plain(price: &Money) -> String {
+    let whole = price.amount.split_once('.').filter(|(_, cents)| cents.bytes().all(|digit| digit == b'0'));
+    let amount = whole.map_or(price.amount.as_str(), |(whole, _)| whole).to_owned();
+    shorten(&Money { amount, currency: price.currency.clone() }.to_string(), TITLE_LEN_MAX)
+}
+
+/// Returns the start of a text, in one line.
+pub(super) fn shorten(text: &str, len_max: usize) -> String {
+    let words = text.split(|char: char| char.is_whitespace() || char.is_control()).filter(|word| !word.is_empty());
+    let mut chars = words.flat_map(|word| [' '].into_iter().chain(word.chars())).skip(1);
+    let start: String = chars.by_ref().take(len_max).collect();
+    if chars.next().is_some() { format!("{}…", start.trim_end()) } else { start }
+}
+
+#[cfg(test)]
+pub(super) mod tests {
+    use serde_json::json;
+    use symphony_model::item::Item;
+
+    use super::*;
+
+    pub(in crate::alerts) fn change(kind: ChangeKind, title: &str, old: Value, new: Value) -> Change {
+        let item = |fields| {
+            let url = "https://shop.example/oak";
+            let item =
+                json!({"id": "a 1", "site": "shop", "url": url, "title": title, "fields": fields, "scraped_at_ms": 1});
+            serde_json::from_value::<Item>(item).unwrap()
+        };
+        let values = ChangedValues::between((kind != ChangeKind::New).then_some(&item(old)), &item(new));
+        Change { id: 1, kind, item_id: "a 1".into(), site: "shop".into(), at_ms: 1, stored_at_ms: 1, values }
+    }
+
+    pub(in crate::alerts) fn offer(price: &str, stock: u8) -> Value {
+        json!({"price": price.parse::<Money>().unwrap(), "stock": stock})
+    }
+
+    #[test]
+    fn a_line_tells_the_news() {
+        use ChangeKind::{Back, Changed, Gone, New};
+        for (kind, old, new, news) in [
+            (Changed, offer("€249.00", 1), offer("€199.00", 1), "€249 → €199, −20 %"),
+            (Changed, offer("€249", 1), offer("199.90 CHF", 1), "€249 → 199.90 CHF"),
+            (Changed, offer("€5", 0), offer("€5", 2), "back in stock, €5"),
+            (Changed, offer("€5", 2), offer("€5", 0), "out of stock"),
+            (Changed, offer("€5", 2), offer("€5", 1), "stock 2 → 1"),
+            (Changed, json!({"tags": ["a", "b\nc"]}), json!({}), "tags a / b c → none"),
+            (New, json!({}), offer("€5", 0), "new, €5, out of stock"),
+            (Gone, offer("€5", 1), offer("€5", 1), "gone, last at €5"),
+            (Back, offer("€5", 1), offer("€5", 1), "back on offer, €5"),
+        ] {
+            assert_eq!(Line::new(&change(kind, "Oak table", old, new)).to_string(), format!("Oak table: {news}"));
+        }
+    }
+
+    #[test]
+    fn the_largest_fall_comes_first() {
+        let changes = [("rise", "€6", 1), ("stock", "€5", 2), ("small", "€4", 1), ("large", "€1", 1)]
+            .map(|(title, price, stock)| change(ChangeKind::Changed, title, offer("€5", 1), offer(price, stock)));
+        assert_eq!(
+            Line::ranked(&changes).iter().map(Line::title).collect::<Vec<_>>(),
+            ["large", "small", "rise", "stock"]
+        );
+    }
+}

@@ -1,0 +1,34 @@
+//! `GET /v1/changes`: the history of items as a feed for programs. Web nodes and managers serve it.
+
+use axum::{
+    Json, Router,
+    extract::{Query, State},
+    http::StatusCode,
+    routing::get,
+};
+use symphony_adapters::{database::Database, http::Problem};
+use symphony_model::change::{ChangeFeed, ChangeQuery};
+use symphony_service::openapi::Operation;
+
+use crate::web::failure;
+
+const LOST: &str = "retention has deleted changes after this cursor, or the database was replaced or restored: get a \
+                    cursor with cursor=now, read /v1/items, and continue from that cursor";
+
+/// Returns the route.
+pub(crate) fn routes<S>(database: Database) -> Router<S> {
+    Router::new().route("/v1/changes", get(feed)).with_state(database)
+}
+
+async fn feed(State(database): State<Database>, Query(query): Query<ChangeQuery>) -> Result<Json<ChangeFeed>, Problem> {
+    let full = |text: Option<String>| text.filter(|text| !text.is_empty());
+    let query = ChangeQuery { site: full(query.site), item: full(query.item), cursor: full(query.cursor), ..query };
+    let feed = database.change_feed(&query).await.map_err(|error| failure::of_read(&error))?;
+    feed.map(Json).ok_or_else(|| Problem::new(StatusCode::GONE).with_detail(LOST))
+}
+
+/// Describes the route for OpenAPI.
+pub(crate) fn describe() -> Vec<Operation> {
+    let feed = Operation::get::<ChangeFeed>("/v1/changes", "List the changes after a cursor, the oldest first");
+    vec![feed.query::<ChangeQuery>().fails(410, "Changes after the cursor are lost.")]
+}

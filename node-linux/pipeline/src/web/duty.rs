@@ -1,0 +1,54 @@
+//! Work that a node does at intervals while it leads.
+
+use std::time::Duration;
+
+use symphony_adapters::database::DatabaseError;
+use symphony_model::records::Token;
+use tokio::time::Interval;
+
+use super::{WebState, leadership::LeadershipHandle, ticks::every};
+
+/// The turns of such work.
+pub(super) struct Duty {
+    leadership: LeadershipHandle,
+    ticks: Interval,
+    /// The log line for the first of several failures.
+    complaint: &'static str,
+    has_failed: bool,
+}
+
+impl Duty {
+    pub(super) fn new(web: &WebState, interval: Duration, complaint: &'static str) -> Self {
+        Self { leadership: web.leadership.clone(), ticks: every(interval), complaint, has_failed: false }
+    }
+
+    /// Waits for the next turn in which this node leads, and returns its token.
+    pub(super) async fn next(&mut self) -> Token {
+        loop {
+            self.ticks.tick().await;
+            if let Some(token) = self.leadership.current().promoted {
+                return token;
+            }
+        }
+    }
+
+    /// Lets the next turn begin at once.
+    pub(super) fn hurry(&mut self) {
+        self.ticks.reset_immediately();
+    }
+
+    /// Takes the result of a turn. If another leader holds the fence, the promotion of this node ends.
+    pub(super) fn ended(&mut self, token: &Token, result: Result<(), DatabaseError>) {
+        let had_failed = std::mem::take(&mut self.has_failed);
+        match result {
+            Ok(()) => {}
+            Err(DatabaseError::Fenced(_)) => self.leadership.fenced(token),
+            Err(error) => {
+                self.has_failed = true;
+                if !had_failed {
+                    tracing::warn!(%error, "{}", self.complaint);
+                }
+            }
+        }
+    }
+}

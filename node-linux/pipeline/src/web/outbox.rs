@@ -1,0 +1,74 @@
+//! Turns ended runs and waiting alerts into mails and requests to webhooks, on the leader. Managers send them.
+
+use std::{collections::HashMap, sync::Arc, time::Duration};
+
+use symphony_adapters::database::{Bundle, Database, DatabaseError};
+use symphony_model::records::Token;
+use tokio::time::Instant;
+
+use super::{WebState, duty::Duty};
+use crate::alerts::Alerting;
+
+/// Time between searches for alerts that are due.
+const EVERY: Duration = Duration::from_secs(1);
+
+/// Pause of a rule after a mail with several alerts, so that a long burst causes few mails.
+const AFTER_BURST: Duration = Duration::from_secs(15);
+
+/// Fills the outbox while this node leads, until dropped.
+pub(super) async fn run(web: WebState, alerting: Arc<Alerting>) {
+    let mut duty = Duty::new(&web, EVERY, "cannot turn alerts into mails; trying again");
+    let mut paused = HashMap::new();
+    loop {
+        let token = tokio::select! {
+            token = duty.next() => token,
+            () = alerting.run_ended.notified() => {
+                duty.hurry();
+                continue;
+            }
+        };
+        // One of the two may keep failing, which must not hold up the other.
+        let digests = close_digests(&web.database, &alerting, &token).await;
+        let has_more = bundle_alerts(&web.database, &alerting, &token, &mut paused).await;
+        if matches!(digests, Ok(true)) || matches!(has_more, Ok(true)) {
+            duty.hurry();
+        }
+        duty.ended(&token, digests.and(has_more).map(drop));
+    }
+}
+
+/// Returns whether more digests may be due.
+async fn close_digests(database: &Database, alerting: &Alerting, token: &Token) -> Result<bool, DatabaseError> {
+    let digests = database.due_digests().await?;
+    for digest in &digests {
+        let mail = (alerting.mails_runs && digest.changes.total() > 0).then(|| alerting.notices.of_run(digest));
+        database.close_digest(token, digest, mail).await?;
+    }
+    Ok(!digests.is_empty())
+}
+
+/// Bundles the alerts of each channel that is not `paused`. Returns whether a webhook may have more.
+async fn bundle_alerts(
+    database: &Database,
+    alerting: &Alerting,
+    token: &Token,
+    paused: &mut HashMap<String, Instant>,
+) -> Result<bool, DatabaseError> {
+    paused.retain(|_, since| since.elapsed() < AFTER_BURST);
+    let mut has_more = false;
+    for hash in database.due_channels().await? {
+        if paused.contains_key(&hash) {
+            continue;
+        }
+        let bundled =
+            database.bundle_alerts(token, &hash, |channel, bundle| alerting.notices.of_alerts(channel, bundle));
+        let Some((channel, count)) = bundled.await? else { continue };
+        metrics::counter!("symphony_alerts_total").increment(count);
+        if channel.webhook.is_some() {
+            has_more |= count >= Bundle::WEBHOOK_ALERTS_MAX.into();
+        } else if count > 1 {
+            paused.insert(hash, Instant::now());
+        }
+    }
+    Ok(has_more)
+}

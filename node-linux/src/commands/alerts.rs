@@ -1,0 +1,202 @@
+//! `symphony alerts test`: shows which of the latest changes each rule would have reported.
+
+mod sample;
+
+use std::{
+    collections::{HashMap, hash_map::Entry},
+    fmt::Write as _,
+    process::ExitCode,
+    time::Duration,
+};
+
+use clap::{Args, Subcommand};
+use serde::Serialize;
+use symphony_adapters::http::{ClientError, WebClient};
+use symphony_config::Sources;
+use symphony_model::{
+    alert::{Alert, Examined, Rule},
+    change::{Change, ChangeFeed},
+    item::Item,
+    text,
+};
+use symphony_pipeline::alerts::{self, Line, encoded, many};
+
+use super::manager::{self, ManagerTarget, format_time};
+use crate::output::{self, one_line};
+
+/// Longest request to the manager.
+const TIMEOUT: Duration = Duration::from_secs(20);
+
+/// Changes in one request. Large items must fit into the client's limit for a response.
+const PAGE_LEN: u32 = 50;
+
+/// Most alerts that the text shows for a rule.
+const SHOWN_MAX: usize = 10;
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum AlertsCommand {
+    /// Show which of the latest changes each rule of this configuration would have reported
+    Test(TestOptions),
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct TestOptions {
+    #[command(flatten)]
+    manager: ManagerTarget,
+    /// Name of a rule [default: all]
+    #[arg(value_name = "RULE")]
+    rule: Option<String>,
+    /// Number of the latest changes to try
+    #[arg(long, value_name = "NUMBER", default_value_t = 1000, value_parser = clap::value_parser!(u32).range(1..=100_000))]
+    last: u32,
+    /// Send a sample to the recipients or the webhook of each rule, from this machine
+    #[arg(long)]
+    send: bool,
+}
+
+/// The output of the command.
+#[derive(Serialize)]
+struct Trial {
+    /// Number of the changes that were tried.
+    changes: usize,
+    rules: Vec<RuleTrial>,
+}
+
+#[derive(Serialize)]
+struct RuleTrial {
+    rule: String,
+    /// The oldest first.
+    alerts: Vec<Alert>,
+    /// What became of the sample.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    sample: Option<String>,
+}
+
+impl AlertsCommand {
+    pub(crate) fn manager(&self) -> &ManagerTarget {
+        let Self::Test(options) = self;
+        &options.manager
+    }
+
+    pub(crate) fn run(&self, sources: &Sources) -> ExitCode {
+        let Self::Test(options) = self;
+        let loaded = match sources.load() {
+            Ok(loaded) => loaded,
+            Err(error) => return output::refuse(&error),
+        };
+        let rules = match chosen(alerts::rules(loaded.additions()), options.rule.as_deref()) {
+            Ok(rules) => rules,
+            Err(error) => return output::fail(error),
+        };
+        let mut has_failed = false;
+        let request = async |client: &WebClient, url: &str| {
+            let mut trial = try_rules(client, url, &rules, options.last).await?;
+            for (rule, tried) in rules.iter().zip(&mut trial.rules).filter(|_| options.send) {
+                let sent = sample::send(&loaded, url, &rule.channel, tried.alerts.last()).await;
+                has_failed |= sent.is_err();
+                tried.sample = Some(sent.unwrap_or_else(|error| format!("not sent: {error}")));
+            }
+            Ok(trial)
+        };
+        let code = manager::run(&options.manager, sources, request, describe);
+        if has_failed { ExitCode::FAILURE } else { code }
+    }
+}
+
+/// Returns the rule with this name, or else all.
+fn chosen(mut rules: Vec<Rule>, name: Option<&str>) -> Result<Vec<Rule>, String> {
+    if rules.is_empty() {
+        return Err(
+            "the configuration has no [[alerts]]: add a rule, or name the file of the web nodes with --config".into()
+        );
+    }
+    if let Some(name) = name {
+        let names: Vec<_> = rules.iter().map(|rule| format!("{:?}", rule.channel.rule)).collect();
+        rules.retain(|rule| rule.channel.rule == name);
+        if rules.is_empty() {
+            return Err(format!("no rule is called {name:?}; the rules are {}", names.join(", ")));
+        }
+    }
+    Ok(rules)
+}
+
+async fn try_rules(client: &WebClient, url: &str, rules: &[Rule], last: u32) -> Result<Trial, ClientError> {
+    let changes = latest(client, url, last).await?;
+    let new = |rule: &Rule| RuleTrial { rule: rule.channel.rule.clone(), alerts: Vec::new(), sample: None };
+    let mut trial = Trial { changes: changes.len(), rules: rules.iter().map(new).collect() };
+    let mut items = HashMap::new();
+    for change in &changes {
+        let examined = Examined::new(change);
+        for (rule, tried) in rules.iter().zip(&mut trial.rules) {
+            let events: Vec<_> = rule.events(&examined).collect();
+            if events.is_empty() {
+                continue;
+            }
+            if rule.field.is_some() || !rule.words.is_empty() {
+                let item: &Item = match items.entry(&change.item_id) {
+                    Entry::Occupied(known) => known.into_mut(),
+                    Entry::Vacant(place) => place.insert(
+                        client.get_json(url, &format!("/v1/items/{}", encoded(&change.item_id)), TIMEOUT).await?,
+                    ),
+                };
+                let item = after(change, item, &changes);
+                if !rule.chooses(&item, &text::of_item(&item)) {
+                    continue;
+                }
+            }
+            tried.alerts.push(Alert { events, change: change.clone() });
+        }
+    }
+    Ok(trial)
+}
+
+/// Returns the `last` changes, the oldest first.
+async fn latest(client: &WebClient, url: &str, last: u32) -> Result<Vec<Change>, ClientError> {
+    let (mut changes, mut cursor) = (Vec::new(), format!("-{last}"));
+    loop {
+        let path = format!("/v1/changes?limit={PAGE_LEN}&cursor={}", encoded(&cursor));
+        let ChangeFeed { rows, next, more } = client.get_json(url, &path, TIMEOUT).await?;
+        changes.extend(rows);
+        if !more || changes.len() >= last as usize {
+            changes.truncate(last as usize);
+            return Ok(changes);
+        }
+        cursor = next;
+    }
+}
+
+/// Returns an item as it was after one of the `changes`, by undoing the later ones.
+fn after(change: &Change, item: &Item, changes: &[Change]) -> Item {
+    let mut item = Item { title: change.values.title.clone(), ..item.clone() };
+    let later = changes.iter().rev().take_while(|later| later.id > change.id);
+    for (name, field) in later.filter(|later| later.item_id == change.item_id).flat_map(|later| &later.values.fields) {
+        match &field.old {
+            Some(old) => item.fields.insert(name.clone(), old.clone()),
+            None => item.fields.remove(name),
+        };
+    }
+    item
+}
+
+fn describe(trial: &Trial) -> String {
+    let mut text = String::new();
+    // Writing to a string cannot fail.
+    for RuleTrial { rule, alerts, sample } in &trial.rules {
+        let _ = writeln!(
+            text,
+            "{}: {} of the latest {}",
+            one_line(rule),
+            alerts.len(),
+            many(trial.changes as u64, "change")
+        );
+        for Alert { change, .. } in alerts.iter().rev().take(SHOWN_MAX) {
+            let line = one_line(&format!("{}  {}", change.site, Line::new(change)));
+            let _ = writeln!(text, "  {}  {line}", format_time(change.at_ms));
+        }
+        if alerts.len() > SHOWN_MAX {
+            let _ = writeln!(text, "  and {} earlier; --json shows all", alerts.len() - SHOWN_MAX);
+        }
+        text.extend(sample.iter().map(|sample| format!("  sample {}\n", one_line(sample))));
+    }
+    text
+}

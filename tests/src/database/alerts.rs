@@ -1,0 +1,181 @@
+//! Alerts and digests: each is written once, with its change or its run.
+
+use std::time::Duration;
+
+use symphony_adapters::database::{Bundle, Database, MailText, Token};
+use symphony_model::{
+    alert::{Channel, Envelope, Event, Limit, Rule, Watch},
+    change::ChangeKind,
+    run::{RunFinding, RunResult},
+};
+
+use super::{
+    assert_fenced,
+    changes::{all, priced, run},
+    incoming, item, leader, open_as_leader, promises,
+};
+
+promises![
+    an_alert_survives_its_leader_and_is_bundled_once,
+    a_watch_reports_its_item_until_it_is_removed,
+    a_digest_waits_for_its_time_and_keeps_its_changes,
+    a_webhook_gets_all_alerts_in_order_and_no_mail_server_gets_them,
+    the_alerts_of_a_first_run_wait_for_its_end,
+    a_digest_of_a_run_waits_for_its_items_and_is_written_once,
+    a_site_that_breaks_or_recovers_causes_one_mail,
+];
+
+const CLAIM: Duration = Duration::from_secs(600);
+
+pub(super) fn rule(name: &str, events: &[Event]) -> Rule {
+    Rule { channel: Channel { rule: name.into(), ..Channel::default() }, events: events.to_vec(), ..Rule::default() }
+}
+
+fn text(subject: impl ToString) -> MailText {
+    MailText { subject: subject.to_string(), body: String::new() }
+}
+
+/// Names the number of a mail's alerts, or the ids of the changes for a webhook.
+fn word(channel: &Channel, bundle: Bundle) -> (MailText, Envelope) {
+    let envelope = Envelope { to: channel.to.clone(), html: None, webhook: channel.webhook.clone() };
+    match bundle {
+        Bundle::Mail(changes) => (text(changes.total()), envelope),
+        Bundle::Webhook(alerts) => {
+            let (first, last) = (&alerts[0], &alerts[alerts.len() - 1]);
+            (text(format!("{:?} {} to {}", first.events, first.change.id, last.change.id)), envelope)
+        }
+    }
+}
+
+/// Bundles all due alerts, and returns the subjects of the mails that were not returned before.
+async fn mails(database: &Database, token: &Token) -> Vec<String> {
+    while let Some(hash) = database.due_channels().await.unwrap().pop() {
+        database.bundle_alerts(token, &hash, word).await.unwrap();
+    }
+    let claimed = database.claim_mails(token, 100, CLAIM).await.unwrap().into_iter();
+    claimed.filter(|row| !row.mail.key.starts_with("leader-")).map(|row| row.mail.subject).collect()
+}
+
+async fn close_digests(database: &Database, token: &Token) {
+    for digest in database.due_digests().await.unwrap() {
+        let mail =
+            (digest.changes.total() > 0).then(|| (text(format!("{:?}", digest.changes.counts)), Envelope::default()));
+        // The answer to the first attempt may be lost.
+        database.close_digest(token, &digest, mail.clone()).await.unwrap();
+        database.close_digest(token, &digest, mail).await.unwrap();
+    }
+}
+
+async fn an_alert_survives_its_leader_and_is_bundled_once(url: String) {
+    let (database, old) = open_as_leader(&url).await;
+    let rules = [Rule { price_below: Limit::of(&"€200".parse().unwrap()), ..rule("cheap", &[]) }];
+    let batch = [priced(1, "€249"), priced(2, "€199"), priced(3, "€190"), priced(4, "€249"), priced(5, "€150")];
+    database.store_items_with_alerts(&old, &batch, &rules).await.unwrap();
+    let next = leader(2, 2);
+    database.promote(&next).await.unwrap();
+    database.store_items_with_alerts(&next.token, &batch, &rules).await.unwrap();
+    let hash = database.due_channels().await.unwrap().remove(0);
+    assert_fenced(database.bundle_alerts(&old, &hash, word).await, Some(&next));
+    assert_eq!(mails(&database, &next.token).await, ["2"]);
+    assert_eq!(database.bundle_alerts(&next.token, &hash, word).await.unwrap(), None);
+}
+
+async fn a_watch_reports_its_item_until_it_is_removed(url: String) {
+    let (database, token) = open_as_leader(&url).await;
+    database.store_items(&token, &[priced(1, "€249"), incoming(2)]).await.unwrap();
+    let watch = |limit: &str| Watch {
+        item_id: item(1).id,
+        recipient: "a@example.org".into(),
+        price_below: limit.parse().ok(),
+        back_in_stock: true,
+    };
+    for watch in [watch(""), watch("€200")] {
+        database.set_watch(&token, &watch).await.unwrap();
+        assert_eq!(database.watches(&item(1).id).await.unwrap(), [watch]);
+    }
+    database.store_items(&token, &[priced(2, "€199"), priced(3, "€249")]).await.unwrap();
+    database.remove_watch(&token, &item(1).id, "a@example.org").await.unwrap();
+    database.store_items(&token, &[priced(4, "€199")]).await.unwrap();
+    let hash = database.due_channels().await.unwrap().remove(0);
+    let (channel, count) = database.bundle_alerts(&token, &hash, word).await.unwrap().unwrap();
+    assert_eq!((channel.to, count), (vec!["a@example.org".to_owned()], 1));
+    assert_eq!(database.claim_digest(&token, 2, 100, CLAIM).await.unwrap(), None, "the recipients differ");
+    let alert = database.claim_mails(&token, 100, CLAIM).await.unwrap().pop().unwrap();
+    assert_eq!(database.mail_envelope(alert.id).await.unwrap().0.to, ["a@example.org"]);
+}
+
+async fn a_digest_waits_for_its_time_and_keeps_its_changes(url: String) {
+    let (database, token) = open_as_leader(&url).await;
+    let daily = Rule { digest: Duration::from_secs(86_400), ..rule("new", &[Event::New]) };
+    database.store_items_with_alerts(&token, &[incoming(1), incoming(2)], &[daily]).await.unwrap();
+    assert_eq!(mails(&database, &token).await, [""; 0]);
+    assert_eq!(database.delete_changes(&token, i64::MAX).await.unwrap(), 0);
+    // One due alert takes the others with it.
+    database.store_items_with_alerts(&token, &[incoming(3)], &[rule("new", &[Event::New])]).await.unwrap();
+    assert_eq!(mails(&database, &token).await, ["3"]);
+    assert_eq!(database.delete_changes(&token, i64::MAX).await.unwrap(), 3);
+}
+
+async fn a_webhook_gets_all_alerts_in_order_and_no_mail_server_gets_them(url: String) {
+    let (database, token) = open_as_leader(&url).await;
+    let mut hook = rule("hook", &[Event::New]);
+    hook.channel.webhook = Some("http://127.0.0.1/hook".into());
+    database.store_items_with_alerts(&token, &(1..=250).map(incoming).collect::<Vec<_>>(), &[hook]).await.unwrap();
+    while let Some(hash) = database.due_channels().await.unwrap().pop() {
+        database.bundle_alerts(&token, &hash, word).await.unwrap();
+    }
+    assert_eq!(database.claim_digest(&token, 2, 100, CLAIM).await.unwrap(), None);
+    assert_eq!(mails(&database, &token).await, [""; 0]);
+    let requests = database.claim_webhooks(&token, 100, CLAIM).await.unwrap();
+    let subjects: Vec<_> = requests.iter().map(|row| &row.mail.subject).collect();
+    assert_eq!(subjects, ["[New] 1 to 100", "[New] 101 to 200", "[New] 201 to 250"]);
+}
+
+async fn the_alerts_of_a_first_run_wait_for_its_end(url: String) {
+    let (database, token) = open_as_leader(&url).await;
+    let rules = [rule("new", &[Event::New])];
+    database.store_run(&token, &run(1, &[], None)).await.unwrap();
+    for first in [0, 400] {
+        let batch: Vec<_> = (first..first + 400).map(incoming).collect();
+        database.store_items_with_alerts(&token, &batch, &rules).await.unwrap();
+        close_digests(&database, &token).await;
+        assert_eq!(mails(&database, &token).await, [""; 0]);
+    }
+    database.store_run(&token, &run(1, &[], Some(RunResult::default()))).await.unwrap();
+    close_digests(&database, &token).await;
+    assert_eq!(mails(&database, &token).await, ["{New: 800}", "800"]);
+
+    database.store_run(&token, &run(2, &[], None)).await.unwrap();
+    database.store_items_with_alerts(&token, &[incoming(800)], &rules).await.unwrap();
+    assert_eq!(mails(&database, &token).await, ["1"], "later runs hold nothing");
+}
+
+async fn a_digest_of_a_run_waits_for_its_items_and_is_written_once(url: String) {
+    let (database, token) = open_as_leader(&url).await;
+    let result = |items_new, items_gone| Some(RunResult { items_new, items_gone, ..RunResult::default() });
+    database.store_items(&token, &[incoming(1)]).await.unwrap();
+    let asked = std::time::Instant::now();
+    database.store_run(&token, &run(500, &[], result(2, 0))).await.unwrap();
+    // The database waits for ten seconds.
+    assert!(database.due_digests().await.unwrap().is_empty() || asked.elapsed() > Duration::from_secs(9));
+    database.store_items(&token, &[incoming(2)]).await.unwrap();
+    for message in [run(500, &[], result(2, 0)), run(2_000, &[], result(0, 0)), run(3_000, &[1], result(0, 1))] {
+        for _ in 0..2 {
+            database.store_run(&token, &message).await.unwrap();
+            close_digests(&database, &token).await;
+        }
+    }
+    assert_eq!(mails(&database, &token).await, ["{New: 2}", "{Gone: 1}"]);
+    assert_eq!(all(&database).await.last().unwrap().kind, ChangeKind::Gone);
+}
+
+async fn a_site_that_breaks_or_recovers_causes_one_mail(url: String) {
+    let (database, token) = open_as_leader(&url).await;
+    // The fourth and the sixth message are late repetitions.
+    for (started_at_ms, broken) in [(1, false), (2, true), (3, true), (1, false), (4, false), (3, true), (5, false)] {
+        let result = RunResult { findings: vec![RunFinding { broken, text: "a\0".into() }], ..RunResult::default() };
+        let mail = (text(started_at_ms), Envelope::default());
+        database.store_run_with_alerts(&token, &run(started_at_ms, &[], Some(result)), &[], Some(mail)).await.unwrap();
+    }
+    assert_eq!(mails(&database, &token).await, ["2", "4"]);
+}
