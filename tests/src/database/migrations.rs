@@ -3,9 +3,12 @@
 use std::{fs, path::Path};
 
 use sqlx::{AnyConnection, Connection as _, migrate::Migrator};
-use symphony_adapters::database::{Database, DatabaseError, LedgerEntry};
+use symphony_adapters::database::{Database, DatabaseError, ItemQuery, LedgerEntry};
+
+use symphony_model::change::ChangeKind;
 
 use super::{
+    changes::{all, priced},
     dead_files::state,
     guard::{carry, execute, is_sqlite},
     open_as_leader, promises,
@@ -15,6 +18,7 @@ use super::{
 promises![
     a_database_from_before_there_were_limits_is_brought_up_to_date,
     retention_starts_when_its_migration_came_to_an_existing_database,
+    the_prices_in_the_inbox_become_changes_and_outlive_it,
     release_0_1_finds_no_migration_that_it_does_not_know,
     a_failed_migration_leaves_the_database_of_the_earlier_release,
     what_a_later_release_has_added_is_ignored_and_what_it_has_changed_is_refused,
@@ -59,6 +63,48 @@ async fn retention_starts_when_its_migration_came_to_an_existing_database(url: S
         execute(&mut session, &update).await.unwrap();
     }
     assert_eq!(Database::open(&url).await.unwrap().retention_start_ms().await.unwrap(), Some(86_400_000));
+}
+
+async fn the_prices_in_the_inbox_become_changes_and_outlive_it(url: String) {
+    let mut session = open_as(RELEASE_0_1, &url).await;
+    let price = |amount| format!(r#"{{"amount":"{amount}","currency":"EUR"}}"#);
+    let messages = [(1, 249), (3, 199), (2, 249)]
+        .map(|(at_ms, amount)| format!("('m{at_ms}', '', 1, {at_ms}, '00000001', {at_ms}, '{}')", price(amount)));
+    for statement in [
+        "INSERT INTO fence (resource, term, holder, url, raised_at_ms) VALUES ('leader', 1, 1, 'http://one', 0)",
+        "BEGIN",
+        &carry(&url, 1, 1),
+        &format!(
+            "INSERT INTO items (id, site, url, title, fields, search_text, scraped_at_ms, first_stored_at_ms, \
+             stored_at_ms, term, revision) VALUES ('00000001', 'shop', 'u', 'Café', '{{\"price\":{}}}', 'café', 3, 1, 3, 1, 3)",
+            price(199)
+        ),
+        &format!(
+            "INSERT INTO inbox (message_id, body_hash, term, stored_at_ms, item_id, scraped_at_ms, price) VALUES {}",
+            messages.join(", ")
+        ),
+        if is_sqlite(&url) { "DELETE FROM token" } else { "SELECT 1" },
+        "COMMIT",
+    ] {
+        execute(&mut session, statement).await.unwrap();
+    }
+
+    let (database, token) = open_as_leader(&url).await;
+    assert_eq!(database.delete_expired(&token, &EVERYTHING).await.unwrap().messages, 3);
+    let before = database.item("00000001").await.unwrap();
+    for summarized in [1, 0] {
+        assert_eq!(database.summarize_items(&token).await.unwrap(), summarized);
+    }
+    let found = database.items(&ItemQuery { search: Some("cafe".into()), ..ItemQuery::default() }).await.unwrap();
+    assert_eq!(found.rows, Vec::from_iter(before));
+    let change: i64 = sqlx::query_scalar("SELECT price_change FROM items").fetch_one(&mut session).await.unwrap();
+    assert_eq!(change, -2008);
+
+    database.store_items(&token, &[priced(4, "€99.50")]).await.unwrap();
+    let changes = all(&database).await;
+    let changes: Vec<_> = changes.iter().map(|it| (it.id, it.kind, it.at_ms, it.values.price_change())).collect();
+    let changed = ChangeKind::Changed;
+    assert_eq!(changes, [(1, ChangeKind::New, 1, None), (2, changed, 3, Some(-2008)), (3, changed, 4, Some(-5000))]);
 }
 
 async fn release_0_1_finds_no_migration_that_it_does_not_know(url: String) {
