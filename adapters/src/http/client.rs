@@ -14,6 +14,7 @@ use reqwest::{
 };
 use rustls::ClientConfig;
 use serde::de::DeserializeOwned;
+use symphony_model::run::{RunMessage, RunResponse};
 use url::form_urlencoded;
 
 use super::{
@@ -133,6 +134,15 @@ impl WebClient {
     ) -> Result<ItemsResponse, ClientError> {
         let post = self.authorized(self.client.post(join(base_url, "/v1/items"))).timeout(ITEMS_TIMEOUT);
         read(check(send(post.header(TERM_HEADER, token_term).json(request)).await?).await?).await
+    }
+
+    /// Stores a message about a run: `POST /v1/runs`.
+    ///
+    /// # Errors
+    /// Any [`ClientError`]. A node of release 0.1 refuses the request with 404 or 405.
+    pub async fn store_run(&self, base_url: &str, term: u64, run: &RunMessage) -> Result<RunResponse, ClientError> {
+        let post = self.authorized(self.client.post(join(base_url, "/v1/runs"))).timeout(ITEMS_TIMEOUT);
+        read(check(send(post.header(TERM_HEADER, term).json(run)).await?).await?).await
     }
 
     /// Stores a file: `POST /v1/files`.

@@ -21,6 +21,10 @@ pub fn describe() {
     describe_gauge!("symphony_dead_letters", "Dead letters, in the queue and in the database.");
     describe_counter!("symphony_manager_messages_total", "Messages that the manager has finished with.");
     describe_counter!(
+        "symphony_manager_run_messages_total",
+        "Messages about runs that the leader has stored, or that were dropped because it is too old for them."
+    );
+    describe_counter!(
         "symphony_manager_files_total",
         "Files from the FTP server that were uploaded to the leader, or given up."
     );

@@ -1,7 +1,7 @@
 //! Reads items from the queue and uploads them to the leader. A message is acknowledged only once its item is stored.
 //!
 //! A batch consists of everything that arrived while the previous one was uploaded. A single item is uploaded at once,
-//! and batches grow with the load.
+//! and batches grow with the load. A message about a run ends a batch, and is uploaded after it.
 //!
 //! A message that returns to the queue counts as delivered, and RabbitMQ allows few deliveries under a policy. So the
 //! pump holds the messages that a ready leader fails to store, and tries them again. It returns them if there is no
@@ -9,11 +9,12 @@
 
 mod acknowledge;
 mod entry;
+mod runs;
 #[cfg(test)]
 mod tests;
 mod upload;
 
-use std::{sync::Arc, time::Duration};
+use std::{collections::VecDeque, sync::Arc, time::Duration};
 
 use futures_util::FutureExt as _;
 use symphony_adapters::{
@@ -24,8 +25,15 @@ use symphony_model::api::ItemsRequest;
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
-pub(super) use self::upload::{Timeouts, Uploader};
-use self::{entry::Entry, upload::Uploaded};
+pub(super) use self::{
+    entry::is_about_run,
+    upload::{Timeouts, Uploader},
+};
+use self::{
+    entry::{Content, Entry},
+    runs::RunEntry,
+    upload::Uploaded,
+};
 use super::{dead_letters::DeadLetters, pipeline_api::Backlog};
 
 /// Size of the message bodies at which a batch is full, in bytes. The last message may exceed it.
@@ -45,11 +53,43 @@ pub(super) struct Pump {
     dead_letters: DeadLetters,
     /// Items that are being uploaded, or are held.
     pub(super) backlog: Backlog,
+    /// Number of messages that were read.
+    read: u64,
+}
+
+/// Messages that are read and not stored.
+#[derive(Default)]
+struct Held {
+    /// Items, in the parts in which they are uploaded.
+    items: Vec<Vec<Entry>>,
+    runs: VecDeque<RunEntry>,
+}
+
+impl Held {
+    fn items_len(&self) -> usize {
+        self.items.iter().map(Vec::len).sum()
+    }
+
+    fn len(&self) -> usize {
+        self.items_len() + self.runs.len()
+    }
+
+    fn is_empty(&self) -> bool {
+        self.items.is_empty() && self.runs.is_empty()
+    }
+
+    /// Returns the deliveries in the order in which they came.
+    fn into_deliveries(self) -> Vec<Delivery> {
+        let items = self.items.into_iter().flatten().map(|entry| (entry.number, entry.delivery));
+        let mut all: Vec<_> = items.chain(self.runs.into_iter().map(|run| (run.number, run.delivery))).collect();
+        all.sort_by_key(|(number, _)| *number);
+        all.into_iter().map(|(_, delivery)| delivery).collect()
+    }
 }
 
 impl Pump {
     pub(super) fn new(broker: Arc<dyn Broker>, prefetch: u16, uploader: Uploader, dead_letters: DeadLetters) -> Self {
-        Self { broker, prefetch: prefetch.max(1), uploader, dead_letters, backlog: Backlog::default() }
+        Self { broker, prefetch: prefetch.max(1), uploader, dead_letters, backlog: Backlog::default(), read: 0 }
     }
 
     /// Runs until `shutdown`. Then finishes the request in flight and returns all other messages to the queue.
@@ -61,7 +101,7 @@ impl Pump {
                     let held = self.upload_from(&mut *consumer, &mut backoff, &shutdown).await;
                     // Otherwise, this consumer would get the messages again.
                     drop(consumer);
-                    acknowledge::requeue_all(held.into_iter().flatten().map(|entry| entry.delivery).collect()).await;
+                    acknowledge::requeue_all(held.into_deliveries()).await;
                     self.backlog.set(0);
                 }
                 Err(error) => tracing::error!(%error, "cannot read the queue"),
@@ -83,8 +123,8 @@ impl Pump {
         consumer: &mut dyn Consumer,
         backoff: &mut Backoff,
         shutdown: &CancellationToken,
-    ) -> Vec<Vec<Entry>> {
-        let (mut held, mut held_since) = (Vec::new(), Instant::now());
+    ) -> Held {
+        let (mut held, mut held_since) = (Held::default(), Instant::now());
         let mut retry = Backoff::new(HOLD_BACKOFF.0, HOLD_BACKOFF.1);
         loop {
             let first = tokio::select! {
@@ -98,19 +138,19 @@ impl Pump {
                 retry.reset();
             }
             if let Some(first) = first {
-                held.extend(Some(self.batch(first, consumer).await).filter(|batch| !batch.is_empty()));
+                self.batch(first, consumer, &mut held).await;
             }
             if held.is_empty() {
                 continue;
             }
-            self.backlog.set(held.iter().map(Vec::len).sum());
-            match self.uploader.upload(&mut held, shutdown).await {
+            self.backlog.set(held.items_len());
+            match self.upload(&mut held, shutdown).await {
                 Uploaded::Done => backoff.reset(),
                 Uploaded::Nothing if shutdown.run_until_cancelled(self.uploader.has_leader()).await == Some(true) => {}
                 Uploaded::Nothing | Uploaded::Stopped => return held,
             }
-            let len = held.iter().map(Vec::len).sum();
-            self.backlog.set(len);
+            self.backlog.set(held.items_len());
+            let len = held.len();
             // After a lost connection, the held messages arrive once more.
             if len > usize::from(self.prefetch) || (len > 0 && held_since.elapsed() > HOLD_TIME_MAX) {
                 return held;
@@ -118,22 +158,47 @@ impl Pump {
         }
     }
 
-    /// Returns the items of a delivery and of all others that have arrived, up to the limits of a batch. Messages that are
-    /// no item become dead letters.
-    async fn batch(&self, first: Delivery, consumer: &mut dyn Consumer) -> Vec<Entry> {
+    /// Uploads the items, and then the messages about runs.
+    async fn upload(&mut self, held: &mut Held, shutdown: &CancellationToken) -> Uploaded {
+        let mut items = None;
+        if !held.items.is_empty() {
+            items = Some(self.uploader.upload(&mut held.items, shutdown).await);
+            self.backlog.set(held.items_len());
+        }
+        let stored = items == Some(Uploaded::Done);
+        // Without a leader, the items have used up the time for an upload.
+        let is_stuck = items == Some(Uploaded::Nothing)
+            && (held.runs.is_empty() || shutdown.run_until_cancelled(self.uploader.has_leader()).await != Some(true));
+        let runs = if is_stuck {
+            None
+        } else {
+            Box::pin(self.uploader.upload_runs(&mut held.runs, &held.items, stored, shutdown)).await
+        };
+        // A stored run does not show that the leader can store items.
+        runs.filter(|runs| *runs != Uploaded::Done).or(items).or(runs).unwrap_or(Uploaded::Nothing)
+    }
+
+    /// Adds a delivery and all others that have arrived to `held`, up to the limits of a batch. Messages that cannot be
+    /// read become dead letters.
+    async fn batch(&mut self, first: Delivery, consumer: &mut dyn Consumer, held: &mut Held) {
         // While one half of the prefetch is uploaded, the other half arrives.
         let len_max = usize::from(self.prefetch).div_ceil(2).min(ItemsRequest::ENTRIES_MAX);
         let (mut batch, mut size) = (Vec::new(), 0);
         let mut next = Some(first);
         while let Some(delivery) = next {
             size += delivery.message.body.len();
-            match Entry::parse(delivery) {
-                Ok(entry) => batch.push(entry),
-                Err((delivery, reason)) => acknowledge::reject(delivery, &reason, &self.dead_letters).await,
+            self.read += 1;
+            match Content::of(&delivery.message) {
+                Ok(Content::Item(item)) => batch.push(Entry::new(delivery, item, self.read)),
+                Ok(Content::Run(run)) => {
+                    held.runs.push_back(Entry::new(delivery, run, self.read));
+                    break;
+                }
+                Err(reason) => acknowledge::reject(delivery, &reason, &self.dead_letters).await,
             }
             let is_full = batch.len() >= len_max || size >= BATCH_SIZE_MAX;
             next = if is_full { None } else { consumer.next().now_or_never() };
         }
-        batch
+        held.items.extend(Some(batch).filter(|batch| !batch.is_empty()));
     }
 }

@@ -19,7 +19,7 @@ use tokio::{
 use tokio_util::sync::CancellationToken;
 
 use super::store::{LetterStore, item_id};
-use crate::manager::write_check::WriteCheck;
+use crate::manager::{pump::is_about_run, write_check::WriteCheck};
 
 /// Time between checks for letters.
 const INTERVAL: Duration = Duration::from_secs(5);
@@ -93,12 +93,12 @@ impl Collector {
     }
 }
 
-/// Publishes an item again that was only delivered too often: each outage and each restart counts a delivery. Returns
-/// every other letter.
+/// Publishes a message again that was only delivered too often: each outage and each restart counts a delivery.
+/// Returns every other letter.
 async fn revive(server: &dyn QueueServer, taken: TakenLetter) -> Option<DeadLetter> {
     let message = &taken.letter.message;
-    let is_valid = taken.is_over_delivery_limit && !message.id.is_empty() && item_id(message).is_some();
-    if is_valid && server.publish_letter(message).await.is_ok() {
+    let is_valid = !message.id.is_empty() && (is_about_run(message) || item_id(message).is_some());
+    if taken.is_over_delivery_limit && is_valid && server.publish_letter(message).await.is_ok() {
         tracing::info!(message_id = message.id, "a message has reached the broker's delivery limit: published again");
         return None;
     }

@@ -22,6 +22,12 @@ pub(super) async fn ack(delivery: Delivery) {
     finish("acked", &id, delivery.ack()).await;
 }
 
+/// Removes a message about a run from the queue. It has a metric of its own.
+pub(super) async fn ack_run(delivery: Delivery) {
+    let id = delivery.message.id.clone();
+    settle("acked", &id, delivery.ack()).await;
+}
+
 /// Returns messages to the queue.
 pub(super) async fn requeue_all(deliveries: Vec<Delivery>) {
     let requeue = |delivery: Delivery| async move {
@@ -41,11 +47,16 @@ pub(super) async fn reject(delivery: Delivery, reason: &str, dead_letters: &Dead
 }
 
 async fn finish(outcome: &'static str, id: &str, acknowledged: impl Future<Output = Result<(), BrokerError>>) -> bool {
+    let is_settled = settle(outcome, id, acknowledged).await;
+    if is_settled {
+        counter!("symphony_manager_messages_total", "outcome" => outcome).increment(1);
+    }
+    is_settled
+}
+
+async fn settle(outcome: &'static str, id: &str, acknowledged: impl Future<Output = Result<(), BrokerError>>) -> bool {
     let error = match timeout(ACKNOWLEDGE_TIMEOUT, acknowledged).await {
-        Ok(Ok(())) => {
-            counter!("symphony_manager_messages_total", "outcome" => outcome).increment(1);
-            return true;
-        }
+        Ok(Ok(())) => return true,
         Ok(Err(error)) => error.to_string(),
         Err(_) => format!("no answer within {ACKNOWLEDGE_TIMEOUT:?}"),
     };

@@ -1,31 +1,33 @@
-//! An item on its way from the queue to the leader, with the message that brought it.
+//! An item or a message about a run on its way from the queue to the leader, with the delivery that brought it.
 
 use symphony_adapters::{
     broker::{Delivery, Message},
     unix_time::now_ms,
 };
-use symphony_model::item::Item;
+use symphony_model::{item::Item, run::RunMessage};
 use symphony_service::format::unknown::Parsed;
+use tokio::time::Instant;
 
-/// An unacknowledged message and its item.
-pub(super) struct Entry {
+/// An unacknowledged message and its content.
+pub(super) struct Entry<T = Item> {
     pub(super) delivery: Delivery,
-    pub(super) item: Item,
+    pub(super) content: T,
+    /// Place among the messages that the pump has read.
+    pub(super) number: u64,
+    pub(super) arrived: Instant,
     /// Milliseconds since the Unix epoch.
     pub(super) delivered_at_ms: i64,
 }
 
-impl Entry {
-    /// Parses a message.
-    ///
-    /// # Errors
-    /// Returns the delivery with the reason if the message is no item.
-    #[expect(clippy::result_large_err, reason = "the caller rejects the delivery")]
-    pub(super) fn parse(delivery: Delivery) -> Result<Self, (Delivery, String)> {
-        match parse(&delivery.message) {
-            Ok(item) => Ok(Self { delivery, item, delivered_at_ms: now_ms() }),
-            Err(reason) => Err((delivery, reason)),
-        }
+/// The content of a message.
+pub(super) enum Content {
+    Item(Item),
+    Run(RunMessage),
+}
+
+impl<T> Entry<T> {
+    pub(super) fn new(delivery: Delivery, content: T, number: u64) -> Self {
+        Self { delivery, content, number, arrived: Instant::now(), delivered_at_ms: now_ms() }
     }
 
     pub(super) fn message_id(&self) -> &str {
@@ -33,20 +35,38 @@ impl Entry {
     }
 }
 
-fn parse(message: &Message) -> Result<Item, String> {
-    if message.id.is_empty() {
-        return Err("the message has no id".into());
+impl Content {
+    /// Parses a message.
+    ///
+    /// # Errors
+    /// The reason for the dead letter.
+    pub(super) fn of(message: &Message) -> Result<Self, String> {
+        if message.id.is_empty() {
+            return Err("the message has no id".into());
+        }
+        if message.id.len() > Message::PROPERTY_LEN_MAX {
+            return Err(format!("the id has {} bytes, more than {}", message.id.len(), Message::PROPERTY_LEN_MAX));
+        }
+        // Other programs can publish messages that ours would refuse.
+        if message.body.len() > Message::BODY_LEN_MAX {
+            return Err(format!("the body has {} bytes, more than {}", message.body.len(), Message::BODY_LEN_MAX));
+        }
+        if is_about_run(message) {
+            let run = serde_json::from_slice::<Parsed<RunMessage>>(&message.body);
+            let run = run.map_err(|error| format!("not a message about a run: {error}"))?;
+            return Ok(Self::Run(run.accept("message about a run")));
+        }
+        let json = Item::json_of(&message.content_type, &message.body)?;
+        if let Ok(item) = serde_json::from_slice::<Parsed<Item>>(json) {
+            return Ok(Self::Item(item.accept("message in the queue")));
+        }
+        // This explains why it is no item of this version.
+        Item::from_message(&message.content_type, &message.body).map(Self::Item)
     }
-    if message.id.len() > Message::PROPERTY_LEN_MAX {
-        return Err(format!("the id has {} bytes, more than {}", message.id.len(), Message::PROPERTY_LEN_MAX));
-    }
-    // Other programs can publish messages that ours would refuse.
-    if message.body.len() > Message::BODY_LEN_MAX {
-        return Err(format!("the body has {} bytes, more than {}", message.body.len(), Message::BODY_LEN_MAX));
-    }
-    if let Ok(item) = serde_json::from_slice::<Parsed<Item>>(Item::json_of(&message.content_type, &message.body)?) {
-        return Ok(item.accept("message in the queue"));
-    }
-    // This explains why it is no item of this version.
-    Item::from_message(&message.content_type, &message.body)
+}
+
+/// Returns whether a message has the media type of a run, in any case and with any parameters.
+pub(in crate::manager) fn is_about_run(message: &Message) -> bool {
+    let media_type = message.content_type.split(';').next().unwrap_or_default();
+    media_type.trim().eq_ignore_ascii_case(RunMessage::CONTENT_TYPE)
 }

@@ -1,5 +1,7 @@
 //! The pump between a queue and a web node that fails in many ways.
 
+mod runs;
+
 use std::{sync::Arc, time::Duration};
 
 use symphony_adapters::{broker::Message, database::Database, http::Health};

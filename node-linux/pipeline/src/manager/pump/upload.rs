@@ -10,6 +10,7 @@ use symphony_adapters::{
 use symphony_model::{
     api::{ItemResult, ItemsRequest},
     records::{Incoming, Leader, Outcome},
+    run::RunMessage,
 };
 use tokio::time::{Instant, sleep, timeout_at};
 use tokio_util::sync::CancellationToken;
@@ -46,12 +47,14 @@ pub(in crate::manager) struct Uploader {
     client: WebClient,
     route: Route,
     check: WriteCheck,
-    dead_letters: DeadLetters,
+    pub(super) dead_letters: DeadLetters,
     leader_health: Dependency,
     deliveries_max: u64,
     /// How often each message has failed while others were stored, by id. The broker's count includes outages.
     suspects: HashMap<String, u64>,
-    timeouts: Timeouts,
+    pub(super) timeouts: Timeouts,
+    /// The latest term whose leader took no messages about runs.
+    pub(super) unsupported_in: Option<u64>,
 }
 
 /// Outcome of a batch.
@@ -65,10 +68,18 @@ pub(super) enum Uploaded {
     Stopped,
 }
 
+/// Content of one request.
+pub(super) enum Request<'a> {
+    Items(ItemsRequest),
+    Run(&'a RunMessage),
+}
+
 /// Outcome of one request, after all its attempts.
-enum Response {
-    /// The leader stored the items, or knows them.
+pub(super) enum Response {
+    /// The leader stored the content, or knows it. There is a result for each item.
     Results(Vec<ItemResult>),
+    /// The leader of this term has no route for messages about runs.
+    Unsupported { term: u64 },
     /// The leader refuses the content.
     Refused(String),
     /// The leader is ready and the database commits, but the request fails.
@@ -86,7 +97,17 @@ impl Uploader {
         timeouts: Timeouts,
     ) -> Self {
         let (client, route, suspects) = (check.client.clone(), check.route.clone(), HashMap::new());
-        Self { client, route, check, dead_letters, leader_health, deliveries_max, suspects, timeouts }
+        Self {
+            client,
+            route,
+            check,
+            dead_letters,
+            leader_health,
+            deliveries_max,
+            suspects,
+            timeouts,
+            unsupported_in: None,
+        }
     }
 
     /// Returns whether a leader is ready now.
@@ -131,7 +152,7 @@ impl Uploader {
         let (mut failed, mut stored) = (Vec::new(), false);
         let mut outcome = Uploaded::Nothing;
         while let Some(mut part) = parts.pop() {
-            match self.post(&part, give_up, shutdown).await {
+            match self.post(&Request::Items(request(&part)), give_up, shutdown).await {
                 Response::Results(results) => {
                     // Items that have failed so far are tried once more, after all others.
                     if !std::mem::replace(&mut stored, true) {
@@ -149,11 +170,12 @@ impl Uploader {
                     outcome = Uploaded::Done;
                     self.reject(part, &reason).await;
                 }
-                Response::Failed(reason) if stored && self.count_failure(&part) => {
-                    let max = self.deliveries_max;
-                    self.reject(part, &format!("not stored in {max} deliveries; the last error: {reason}")).await;
+                Response::Failed(reason)
+                    if stored && part.iter().any(|entry| self.count_failure(entry.message_id())) =>
+                {
+                    self.reject(part, &self.given_up(&reason)).await;
                 }
-                Response::Failed(_) => failed.push(part),
+                Response::Failed(_) | Response::Unsupported { .. } => failed.push(part),
                 Response::None(why) => {
                     failed.push(part);
                     outcome = why;
@@ -165,9 +187,13 @@ impl Uploader {
         outcome
     }
 
-    /// Counts a failure of the only entry in `part`. Returns whether that was its last.
-    fn count_failure(&mut self, part: &[Entry]) -> bool {
-        let Some(id) = part.first().map(Entry::message_id) else { return false };
+    /// Returns the reason for the dead letter of a message that has failed too often.
+    pub(super) fn given_up(&self, last_error: &str) -> String {
+        format!("not stored in {} deliveries; the last error: {last_error}", self.deliveries_max)
+    }
+
+    /// Counts a failure of a message. Returns whether that was its last.
+    pub(super) fn count_failure(&mut self, id: &str) -> bool {
         let failures = self.suspects.remove(id).unwrap_or(0) + 1;
         if self.suspects.len() >= SUSPECTS_MAX {
             self.suspects.clear();
@@ -178,9 +204,8 @@ impl Uploader {
         failures >= self.deliveries_max
     }
 
-    /// Posts entries until there is a response about their content.
-    async fn post(&self, entries: &[Entry], give_up: Instant, shutdown: &CancellationToken) -> Response {
-        let request = request(entries);
+    /// Posts a request until there is a response about its content.
+    pub(super) async fn post(&self, request: &Request<'_>, give_up: Instant, shutdown: &CancellationToken) -> Response {
         let mut backoff = Backoff::new(RETRY_BACKOFF.0, RETRY_BACKOFF.1);
         let mut failures = 0;
         let mut routes = self.route.subscribe();
@@ -194,20 +219,22 @@ impl Uploader {
                 return Response::None(Uploaded::Nothing);
             };
             routes.mark_unchanged();
-            let posted = self.client.store_items(&leader.url, leader.token.term, &request);
             let response = tokio::select! {
-                response = self.route.ask(&leader, posted) => response,
+                response = self.route.ask(&leader, self.send(&leader, request)) => response,
                 () = self.drained(shutdown) => return Response::None(Uploaded::Stopped),
             };
-            match response.and_then(|response| results_of(entries, response.results)) {
+            match response {
                 Ok(results) => {
                     self.leader_health.up();
-                    tracing::debug!(items = entries.len(), term = leader.token.term, "items stored");
+                    tracing::debug!(items = results.len(), term = leader.token.term, "{} stored", request.name());
                     return Response::Results(results);
                 }
                 Err(ClientError::Refused { status, problem }) if problem.is_about_content() => {
                     self.leader_health.up();
                     return Response::Refused(format!("{status}: {}", problem.detail.unwrap_or(problem.title)));
+                }
+                Err(ClientError::Refused { status: 404 | 405, .. }) if matches!(request, Request::Run(_)) => {
+                    return Response::Unsupported { term: leader.token.term };
                 }
                 Err(ClientError::NotLeader { term, leader: other }) => {
                     tracing::info!(asked = leader.token.term, ?term, "the node does not lead any more");
@@ -215,7 +242,7 @@ impl Uploader {
                     self.route.follow_node(other);
                 }
                 Err(error) => {
-                    tracing::warn!(url = leader.url, %error, items = entries.len(), "items not stored yet");
+                    tracing::warn!(url = leader.url, %error, items = request.items(), "{} not stored yet", request.name());
                     self.leader_health.down(format!("{}: {error}", leader.url));
                     failures += 1;
                     if failures >= ATTEMPTS_MAX
@@ -236,6 +263,14 @@ impl Uploader {
             if Instant::now() >= give_up {
                 return Response::None(Uploaded::Nothing);
             }
+        }
+    }
+
+    async fn send(&self, leader: &Leader, request: &Request<'_>) -> Result<Vec<ItemResult>, ClientError> {
+        let (url, term) = (&leader.url, leader.token.term);
+        match request {
+            Request::Items(items) => results_of(items, self.client.store_items(url, term, items).await?.results),
+            Request::Run(run) => self.client.store_run(url, term, run).await.map(|_| Vec::new()),
         }
     }
 
@@ -271,18 +306,35 @@ impl Uploader {
     }
 }
 
+impl Request<'_> {
+    /// Returns what the log calls the content.
+    fn name(&self) -> &'static str {
+        match self {
+            Self::Items(_) => "items",
+            Self::Run(_) => "run",
+        }
+    }
+
+    fn items(&self) -> usize {
+        match self {
+            Self::Items(request) => request.items.len(),
+            Self::Run(_) => 0,
+        }
+    }
+}
+
 fn request(entries: &[Entry]) -> ItemsRequest {
     let incoming = |entry: &Entry| Incoming {
         queued_at_ms: entry.delivery.published_at_ms,
         delivered_at_ms: Some(entry.delivered_at_ms),
-        ..Incoming::new(entry.message_id(), entry.item.clone())
+        ..Incoming::new(entry.message_id(), entry.content.clone())
     };
     ItemsRequest { items: entries.iter().map(incoming).collect() }
 }
 
-/// Returns the results if there is one for each entry, in order.
-fn results_of(entries: &[Entry], results: Vec<ItemResult>) -> Result<Vec<ItemResult>, ClientError> {
-    let ids = entries.iter().map(Entry::message_id);
+/// Returns the results if there is one for each item, in order.
+fn results_of(request: &ItemsRequest, results: Vec<ItemResult>) -> Result<Vec<ItemResult>, ClientError> {
+    let ids = request.items.iter().map(|incoming| incoming.message_id.as_str());
     if ids.eq(results.iter().map(|result| result.message_id.as_str())) {
         Ok(results)
     } else {

@@ -17,6 +17,7 @@ use symphony_adapters::http::Problem;
 use symphony_model::{
     api::{FileResponse, ItemResult, ItemsRequest, ItemsResponse, LeaderInfo, TERM_HEADER},
     records::{Leader, Outcome, Token},
+    run::{RunMessage, RunResponse},
 };
 use tokio::{net::TcpListener, time::sleep};
 use tokio_util::task::AbortOnDropHandle;
@@ -55,10 +56,11 @@ pub(in crate::manager) struct Script {
     pub(in crate::manager) is_ready: bool,
     /// Number of readiness checks.
     pub(in crate::manager) looks: usize,
-    /// Items and paths that determine the outcome of each POST with them.
+    /// Items, sites of runs and paths that determine the outcome of each POST with them.
     pub(in crate::manager) poison: Vec<(String, Mood)>,
     /// Terms and message ids of every POST.
     pub(in crate::manager) posts: Vec<(u64, Vec<String>)>,
+    /// Ids of the stored items and sites of the stored runs, in order.
     pub(in crate::manager) stored: Vec<String>,
     /// Paths of the received files.
     pub(in crate::manager) files: Vec<String>,
@@ -84,6 +86,7 @@ impl StandIn {
         }));
         let router = Router::new()
             .route("/v1/items", post(items))
+            .route("/v1/runs", post(runs))
             .route("/v1/files", post(files))
             .route("/leader", get(leader))
             .route("/readyz", get(readiness))
@@ -175,6 +178,19 @@ async fn items(
     };
     let results = ids.into_iter().map(|message_id| ItemResult { message_id, outcome }).collect();
     Json(ItemsResponse { term, results }).into_response()
+}
+
+async fn runs(State((_, script)): State<SharedScript>, headers: HeaderMap, Json(run): Json<RunMessage>) -> Response {
+    let mut script = script.lock().unwrap();
+    script.posts.push((headers[TERM_HEADER].to_str().unwrap().parse().unwrap(), vec![run.site.clone()]));
+    match script.poison.iter().find(|(site, _)| *site == run.site).map(|(_, mood)| mood.clone()) {
+        Some(Mood::Status(status)) => StatusCode::from_u16(status).unwrap().into_response(),
+        Some(_) => Problem::content(StatusCode::UNPROCESSABLE_ENTITY, "bad").into_response(),
+        None => {
+            script.stored.push(run.site);
+            Json(RunResponse { term: script.term, gone: 0 }).into_response()
+        }
+    }
 }
 
 async fn files(State((_, script)): State<SharedScript>, mut form: Multipart) -> Response {

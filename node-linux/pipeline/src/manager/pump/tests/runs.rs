@@ -1,0 +1,81 @@
+//! Messages about runs between the items.
+
+use symphony_model::run::RunMessage;
+
+use super::*;
+
+/// Returns a message whose id and site are `name`.
+fn run(name: &str) -> Message {
+    let run = RunMessage { site: name.into(), started_at_ms: 1, gone: Vec::new(), result: None };
+    let body = serde_json::to_vec(&run).unwrap().into();
+    Message { id: name.into(), content_type: RunMessage::CONTENT_TYPE.into(), body }
+}
+
+/// Starts a pump with these messages. Names that begin with `run` are about runs.
+async fn pump(names: &[&str], poison: &[(&str, Mood)], timeouts: Timeouts) -> (Running, StandIn) {
+    let broker = RecordingBroker::default();
+    for name in names {
+        broker.put(if name.starts_with("run") { run(name) } else { message(name) });
+    }
+    let web = StandIn::start(7, []).await;
+    web.set(|script| script.poison = poison.iter().map(|(name, mood)| ((*name).into(), mood.clone())).collect());
+    let running = Running::start(&broker, timeouts);
+    running.route.offer(web.leader(1)).unwrap();
+    (running, web)
+}
+
+#[tokio::test]
+async fn runs_and_items_are_stored_in_the_order_of_the_queue() {
+    let names = ["run1", "a", "b", "run2", "run3", "c"];
+    let (running, web) = pump(&names, &[], long()).await;
+    running.finished(6).await;
+    assert_eq!(web.set(|script| script.stored.clone()), names);
+    assert_eq!(running.broker.acked().len(), 6);
+    assert!(web.posts().iter().all(|(term, _)| *term == 7));
+    running.stop().await;
+}
+
+#[tokio::test]
+async fn a_run_waits_for_an_earlier_item_that_fails_for_a_while() {
+    let (running, web) = pump(&["a", "run1"], &[("a", Mood::Status(500))], long()).await;
+    // More than the attempts of one upload.
+    eventually(async || web.posts().len() > 4).await;
+    web.set(|script| script.poison.clear());
+    running.finished(2).await;
+    assert_eq!(web.set(|script| script.stored.clone()), ["a", "run1"]);
+    running.stop().await;
+}
+
+#[tokio::test]
+async fn a_run_overtakes_an_item_that_keeps_failing_and_does_not_make_it_a_dead_letter() {
+    let timeouts = Timeouts { upload: Duration::from_secs(1), ..long() };
+    let (running, web) = pump(&["a", "run1", "run2", "run3", "run4"], &[("a", Mood::Status(500))], timeouts).await;
+    eventually(async || running.broker.acked().len() == 4).await;
+    web.set(|script| script.poison.clear());
+    running.finished(5).await;
+    assert_eq!(running.broker.rejected().len(), 0);
+    running.stop().await;
+}
+
+#[tokio::test]
+async fn runs_are_dropped_if_the_leader_has_no_route_for_them() {
+    let poison = [("run1", Mood::Status(404)), ("run2", Mood::Status(405))];
+    let (mut running, web) = pump(&["run1", "a", "run2", "b"], &poison, long()).await;
+    running.finished(4).await;
+    assert_eq!((web.stored(), web.posts().len()), (vec!["a".to_owned(), "b".to_owned()], 4));
+    assert!(running.broker.rejected().is_empty() && running.mails.try_next().is_none());
+    assert!(running.health.is_ready());
+    running.stop().await;
+}
+
+#[tokio::test]
+async fn a_run_that_can_never_be_stored_is_a_dead_letter_and_holds_no_item_back() {
+    let poison = [("run1", Mood::Content), ("run2", Mood::Status(500))];
+    let timeouts = Timeouts { upload: Duration::from_secs(1), ..long() };
+    let (running, web) = pump(&["run1", "run2", "a", "run3"], &poison, timeouts).await;
+    running.broker.put(Message { body: "{}".into(), ..run("run4") });
+    running.finished(5).await;
+    assert!(running.broker.rejected().keys().eq(["run1", "run2", "run4"]));
+    assert_eq!(web.set(|script| script.stored.clone()), ["a", "run3"]);
+    running.stop().await;
+}
