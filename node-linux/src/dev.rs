@@ -50,7 +50,7 @@ pub(crate) async fn run(
     let started = Instant::now();
     // Other users must not read the data.
     create_private_files();
-    let mut plan = Plan::make(&options.data, config).await?;
+    let mut plan = Plan::make(&options.data, config, options.once).await?;
     sites::choose(&mut plan, &options.addresses, sites);
     if options.once {
         // A second run would count the same items again.
@@ -162,7 +162,8 @@ async fn start(
     spawn(parts, role.run_with(manager, additions, policy, stop.clone()).map_err(PipelineError::from));
 
     let (findings, told) = watch::channel(LatestFindings::new());
-    let wiring = Wiring { tls, broker: broker.clone(), upload, progress, findings, shutdown: stop.clone() };
+    let wiring =
+        Wiring { tls, broker: broker.clone(), reports_runs: true, upload, progress, findings, shutdown: stop.clone() };
     let (stop, scraped) = (stop.clone(), CancellationToken::new());
     let ended = scraped.clone();
     spawn::<DevError>(parts, async move {

@@ -96,7 +96,8 @@ def data_and_interfaces_stay(old, new, cluster):
     assert_kept(metrics, interface.metrics(cluster) | known, "metrics")
     cluster.stop("manager")
     run(new, cluster.folder, "scraper", "--once")
-    assert not Sqlite(cluster.folder / "queue.db").rows("broker_message"), "the scraper has not understood its journal"
+    waiting = {row["content_type"] for row in Sqlite(cluster.folder / "queue.db").rows("broker_message")}
+    assert waiting == {"application/vnd.symphony.run+json"}, "the scraper has not understood its journal"
 
 
 def a_rolling_upgrade_loses_nothing(old, new, cluster):

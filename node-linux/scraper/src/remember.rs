@@ -8,6 +8,7 @@ pub(crate) mod layout;
 pub(crate) mod ledger;
 pub(crate) mod pages;
 pub(crate) mod routes;
+pub(crate) mod run_start;
 pub(crate) mod seen;
 pub(crate) mod sort;
 pub(crate) mod spool;

@@ -17,11 +17,11 @@ use tokio::{sync::watch, time};
 use tokio_util::sync::CancellationToken;
 
 use crate::{
-    Progress, ScrapeError, Upload, UploadError,
+    Progress, ScrapeError, Upload, UploadError, Wiring,
     deliver::published_api,
     progress::{stages, terminal},
     remember::trace,
-    run_sites,
+    run_wired,
 };
 
 /// Time between checks of the broker.
@@ -56,7 +56,9 @@ pub async fn run(config: Config, sites: &[SiteSettings], shutdown: CancellationT
     let operations = task::spawn(serve(listener, router, stopped.clone()));
     let shown = task::spawn(terminal::show(seen));
     let upload = Arc::new(FtpUpload::new(&config.ftp, &tls));
-    let result = run_sites(&config.scraper, sites, &tls, broker.clone(), upload, progress, shutdown).await;
+    let findings = watch::Sender::default();
+    let wiring = Wiring { tls, broker: broker.clone(), reports_runs: true, upload, progress, findings, shutdown };
+    let result = run_wired(&config.scraper, sites, wiring).await;
     health.set_draining();
     probe.abort();
     stopped.cancel();

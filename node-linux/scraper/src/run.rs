@@ -5,13 +5,14 @@ use std::{
     path::{Path, PathBuf},
     sync::{
         Arc,
-        atomic::{AtomicBool, Ordering},
+        atomic::{AtomicBool, AtomicI64, Ordering},
     },
-    time::Instant,
+    time::{Duration, Instant},
 };
 
 use symphony_adapters::{broker::Broker, task, tls::Tls, unix_time::now_ms};
 use symphony_config::SiteSettings;
+use symphony_model::run::RunResult;
 use time::OffsetDateTime;
 use tokio::sync::{Notify, mpsc, watch};
 use tokio_util::sync::CancellationToken;
@@ -22,6 +23,7 @@ use crate::{
         again::SiteFolder,
         publish::{Publisher, QUEUE_MAX},
         report::Report,
+        runs::{self, RunEnd, RunReporter},
         upload::Outgoing,
     },
     digest::Digest,
@@ -37,11 +39,12 @@ use crate::{
         statistics::Statistics,
     },
     remember::{
-        gone,
+        gone::{self, Unseen},
         journal::{self, Journal},
         ledger::Ledger,
         pages::Pages,
         routes::{Past, Routes},
+        run_start,
         sort::{Sorted, Sorter},
     },
 };
@@ -58,6 +61,8 @@ pub(crate) struct SiteRunner {
     meter: Meter,
     /// Whether a run has ended, and no other has begun.
     is_resting: watch::Sender<bool>,
+    /// When the latest run started, for runs that cannot use the state folder.
+    started_at_ms: AtomicI64,
     around: Arc<Surroundings>,
 }
 
@@ -66,6 +71,7 @@ pub(crate) struct Surroundings {
     pub(crate) state: PathBuf,
     pub(crate) tls: Tls,
     pub(crate) broker: Arc<dyn Broker>,
+    pub(crate) reports_runs: bool,
     pub(crate) progress: Arc<watch::Sender<Progress>>,
     pub(crate) findings: watch::Sender<LatestFindings>,
     pub(crate) arrived: Arc<Notify>,
@@ -83,6 +89,20 @@ struct Crawled {
     failure: Option<ScrapeError>,
 }
 
+/// The state of a site at the start of a run.
+struct Opened {
+    journal: Journal,
+    ledger: Ledger,
+    pages: Pages,
+}
+
+/// A run that was not interrupted.
+struct Finished {
+    findings: Findings,
+    failure: Option<ScrapeError>,
+    end: RunEnd,
+}
+
 impl SiteRunner {
     /// # Errors
     /// [`ScrapeError::Configuration`].
@@ -94,6 +114,7 @@ impl SiteRunner {
             folder: around.state.join(&plan.slug),
             meter: Meter::new(&site.name, Arc::clone(&around.progress)),
             is_resting: watch::Sender::default(),
+            started_at_ms: AtomicI64::new(0),
             around: Arc::clone(around),
             plan: Arc::new(plan),
         })
@@ -116,17 +137,32 @@ impl SiteRunner {
         }
     }
 
-    /// Scrapes the site once.
+    /// Scrapes the site once. The next run is due after `every`.
     ///
     /// # Errors
     /// [`ScrapeError::State`], [`ScrapeError::Unreachable`], [`ScrapeError::NoItems`].
-    pub(crate) async fn run(&self) -> Result<(), ScrapeError> {
+    pub(crate) async fn run(&self, every: Option<Duration>) -> Result<(), ScrapeError> {
         self.meter.started();
         self.is_resting.send_if_modified(std::mem::take);
-        let (findings, result) = match self.run_metered().await {
-            Ok((findings, failure)) => (findings.into_list(), failure.map_or(Ok(()), Err)),
-            Err(error) => (Vec::new(), Err(ScrapeError::State { folder: self.folder.clone(), error })),
+        let Surroundings { broker, reports_runs, shutdown, .. } = &*self.around;
+        let started = (OffsetDateTime::now_utc(), Instant::now());
+        let earliest_ms = now_ms().max(self.started_at_ms.load(Ordering::Relaxed).saturating_add(1));
+        let opened = self.open(earliest_ms).await;
+        let started_at_ms = opened.as_ref().map_or(earliest_ms, |opened| opened.ledger.run_start_ms);
+        self.started_at_ms.store(started_at_ms, Ordering::Relaxed);
+        let reporter = reports_runs.then(|| RunReporter::new(&**broker, &self.plan.name, started_at_ms));
+        let (findings, result, mut end) = match self.run_metered(opened, started, reporter.as_ref()).await {
+            Ok(Some(Finished { findings, failure, end })) => {
+                (findings.into_list(), failure.map_or(Ok(()), Err), Some(end))
+            }
+            Ok(None) => (Vec::new(), Ok(()), None),
+            Err(error) => {
+                (Vec::new(), Err(ScrapeError::State { folder: self.folder.clone(), error }), Some(RunEnd::default()))
+            }
         };
+        if let Some(end) = &mut end {
+            end.result.findings = runs::findings(&findings, result.as_ref().err());
+        }
         for finding in &findings {
             tracing::warn!(site = self.plan.name, "{finding}");
         }
@@ -134,30 +170,49 @@ impl SiteRunner {
         self.around.findings.send_modify(|latest| drop(latest.insert(self.plan.name.clone(), findings)));
         self.meter.finished(result.as_ref().err(), broken.as_deref());
         // An interrupted run has not written its items.
-        if !self.around.shutdown.is_cancelled() {
+        if !shutdown.is_cancelled() {
             self.is_resting.send_replace(true);
+        }
+        if let Some((reporter, end)) = reporter.zip(end) {
+            reporter.end(end, every, shutdown).await;
         }
         result
     }
 
-    async fn run_metered(&self) -> io::Result<(Findings, Option<ScrapeError>)> {
-        let started = (OffsetDateTime::now_utc(), Instant::now());
-        let Some(crawled) = self.crawl().await? else { return Ok((Findings::default(), None)) };
+    /// Reads the state of the site, and notes the start of a run at `earliest_ms` or later.
+    async fn open(&self, earliest_ms: i64) -> io::Result<Opened> {
+        let (folder, fingerprint) = (self.folder.clone(), self.plan.fingerprint);
+        task::blocking(move || {
+            std::fs::create_dir_all(&folder)?;
+            // The journal comes first, because it refuses a folder of a later format.
+            let (journal, mut ledger) = Journal::open(&folder)?;
+            ledger.run_start_ms = run_start::advance(&folder, &ledger, earliest_ms)?;
+            Ok(Opened { journal, ledger, pages: Pages::open(&folder.join("pages"), fingerprint)? })
+        })
+        .await?
+    }
+
+    /// Returns none after a shutdown.
+    async fn run_metered(
+        &self,
+        opened: io::Result<Opened>,
+        started: (OffsetDateTime, Instant),
+        reporter: Option<&RunReporter<'_>>,
+    ) -> io::Result<Option<Finished>> {
+        let opened = opened?;
+        if let Some(reporter) = reporter {
+            reporter.try_start(&self.around.shutdown).await;
+        }
+        let Some(crawled) = self.crawl(opened, reporter).await? else { return Ok(None) };
         let (folder, arrived) = (self.folder.clone(), Arc::clone(&self.around.arrived));
-        task::blocking(move || crawled.settle(&folder, started, &arrived)).await?
+        task::blocking(move || crawled.settle(&folder, started, &arrived)).await?.map(Some)
     }
 
     /// Crawls the site, and publishes its news. Returns none after a shutdown.
-    async fn crawl(&self) -> io::Result<Option<Crawled>> {
+    async fn crawl(&self, opened: Opened, reporter: Option<&RunReporter<'_>>) -> io::Result<Option<Crawled>> {
         let Surroundings { broker, shutdown, .. } = &*self.around;
-        let publisher = Publisher { broker, meter: &self.meter, shutdown, away: AtomicBool::new(false) };
-        let (folder, fingerprint) = (self.folder.clone(), self.plan.fingerprint);
-        let open = move || {
-            std::fs::create_dir_all(&folder)?;
-            // The journal comes first, because it refuses a folder of a later format.
-            io::Result::Ok((Journal::open(&folder)?, Pages::open(&folder.join("pages"), fingerprint)?))
-        };
-        let ((mut journal, mut ledger), pages) = task::blocking(open).await??;
+        let publisher = Publisher { broker, reporter, meter: &self.meter, shutdown, away: AtomicBool::new(false) };
+        let Opened { mut journal, mut ledger, pages } = opened;
         if !self.send_pending(&publisher, &mut journal, &mut ledger).await? {
             return Ok(None);
         }
@@ -254,10 +309,11 @@ impl Crawled {
         folder: &Path,
         (started_at, clock): (OffsetDateTime, Instant),
         arrived: &Notify,
-    ) -> io::Result<(Findings, Option<ScrapeError>)> {
+    ) -> io::Result<Finished> {
         let Self { mut sorted, tools, past, routes, mut statistics, failure } = self;
         let (plan, complete) = (&*tools.plan, statistics.complete && failure.is_none());
-        let (items_gone, items_unconfirmed) = gone::mark(&mut sorted, plan, (&past, &routes), complete, now_ms());
+        let Unseen { newly_gone: items_gone, unconfirmed: items_unconfirmed, gone } =
+            gone::mark(&mut sorted, plan, (&past, &routes), complete, now_ms());
         let Sorted { ledger, seen, mut findings, statistics: items, .. } = sorted;
         let published = || seen.ids().filter_map(|id| ledger.published.get(&id));
         statistics = Statistics {
@@ -298,9 +354,13 @@ impl Crawled {
             file: &file,
             items: &items,
         };
-        if failure.is_none() && Outgoing::new(folder).put(&plan.slug, &report, data, ledger.digest())? > 0 {
+        let reports = match failure {
+            None => Outgoing::new(folder).put(&plan.slug, &report, data, ledger.digest())?,
+            Some(_) => Vec::new(),
+        };
+        if !reports.is_empty() {
             arrived.notify_one();
         }
-        Ok((findings, failure))
+        Ok(Finished { findings, failure, end: RunEnd { result: RunResult { reports, ..statistics.result() }, gone } })
     }
 }

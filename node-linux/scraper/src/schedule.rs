@@ -10,6 +10,7 @@
 //! - `items.jsonl`: the last seen values of each item, and `routes.jsonl`: the pages that lead to it;
 //! - `outgoing/`: files that wait for their upload, and `delivered.json`: the last uploaded data. If a run finds the
 //!   same items, nothing is uploaded;
+//! - `run-start`: the time at which the latest run started;
 //! - `mark`: a part of the file names that distinguishes this scraper from others.
 //!
 //! Beside these folders, the file `queue-mark` identifies the queue in RabbitMQ that has confirmed the items.
@@ -58,6 +59,8 @@ pub struct Wiring {
     pub tls: Tls,
     /// Receives the items.
     pub broker: Arc<dyn Broker>,
+    /// Whether `broker` also receives messages about runs. A broker of another program may expect only items.
+    pub reports_runs: bool,
     /// Receives the report of each run.
     pub upload: Arc<dyn Upload>,
     /// Receives the progress.
@@ -70,7 +73,8 @@ pub struct Wiring {
 
 /// Scrapes all sites, once or every [`config::Scraper::every`], until `shutdown` is cancelled.
 ///
-/// Waits for an unavailable broker or file server while it runs. A TLS provider must be installed.
+/// Publishes only items, and no messages about runs. Waits for an unavailable broker or file server while it runs. A
+/// TLS provider must be installed.
 ///
 /// # Errors
 /// [`ScrapeError::Configuration`], [`ScrapeError::StateInUse`] and [`ScrapeError::LaterFormat`] at the start. Other
@@ -100,18 +104,19 @@ pub async fn run_sites(
     progress: watch::Sender<Progress>,
     shutdown: CancellationToken,
 ) -> Result<(), ScrapeError> {
-    let findings = watch::Sender::default();
-    run_wired(settings, sites, Wiring { tls: tls.clone(), broker, upload, progress, findings, shutdown }).await
+    let (tls, findings) = (tls.clone(), watch::Sender::default());
+    run_wired(settings, sites, Wiring { tls, broker, reports_runs: false, upload, progress, findings, shutdown }).await
 }
 
-/// Works like [`run_sites`], and also sends the findings of each run.
+/// Works like [`run_sites`], and can also tell of each run.
 pub async fn run_wired(settings: &config::Scraper, sites: &[SiteSettings], wiring: Wiring) -> Result<(), ScrapeError> {
-    let Wiring { tls, broker, upload, progress, findings, shutdown } = wiring;
+    let Wiring { tls, broker, reports_runs, upload, progress, findings, shutdown } = wiring;
     let (progress, arrived) = (Arc::new(progress), Arc::new(Notify::new()));
     let around = Arc::new(Surroundings {
         state: settings.state.clone(),
         tls,
         broker,
+        reports_runs,
         progress: Arc::clone(&progress),
         findings,
         arrived: Arc::clone(&arrived),
@@ -173,7 +178,7 @@ async fn repeat(
     around: &Surroundings,
 ) -> Result<(), ScrapeError> {
     loop {
-        let result = join_all(sites.iter().map(|site| run_in_turn(site, turns))).await.into_iter().collect();
+        let result = join_all(sites.iter().map(|site| run_in_turn(site, every, turns))).await.into_iter().collect();
         around.progress.send_modify(|progress| progress.runs_finished += 1);
         let Some(every) = every else { return result };
         if let Err(error) = result {
@@ -187,9 +192,9 @@ async fn repeat(
     }
 }
 
-async fn run_in_turn(site: &SiteRunner, turns: &Semaphore) -> Result<(), ScrapeError> {
+async fn run_in_turn(site: &SiteRunner, every: Option<Duration>, turns: &Semaphore) -> Result<(), ScrapeError> {
     let _turn = turns.acquire().await;
-    Box::pin(site.run()).await.inspect_err(|error| tracing::warn!(%error, "site failed"))
+    Box::pin(site.run(every)).await.inspect_err(|error| tracing::warn!(%error, "site failed"))
 }
 
 /// Refuses a state folder in which any site, also a removed one, has a later format.

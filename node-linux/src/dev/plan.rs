@@ -34,6 +34,8 @@ pub(super) const MANAGER_FILE: &str = "manager-url";
 
 /// Default time between price changes, which is short for the demonstration.
 const PRICE_CHANGE_EVERY: Duration = Duration::from_secs(20);
+/// The same for a single pass, which is to find every product however long it takes.
+const PRICE_CHANGE_EVERY_ONCE: Duration = Duration::from_secs(24 * 3600);
 
 /// Most ports that are tried for each address of a web node, and the distance between them. None is an ephemeral port,
 /// because the node must get it back after a stop.
@@ -83,7 +85,7 @@ pub(super) struct Addresses {
 
 impl Plan {
     /// Takes shop and manager from the configuration, and puts everything else on this machine.
-    pub(super) async fn make(data: &Path, mut config: Config) -> Result<Self, DevError> {
+    pub(super) async fn make(data: &Path, mut config: Config, once: bool) -> Result<Self, DevError> {
         data::prepare(data)?;
         let shop = take(8093).await?;
         let manager = take(8000).await?;
@@ -114,7 +116,7 @@ impl Plan {
             control: address(&control)?,
         };
         if config.shop.price_change_every == config::Shop::default().price_change_every {
-            config.shop.price_change_every = PRICE_CHANGE_EVERY;
+            config.shop.price_change_every = if once { PRICE_CHANGE_EVERY_ONCE } else { PRICE_CHANGE_EVERY };
         }
         config.scraper.state = data.join("scraper");
         config.manager.ftp_every = config.manager.ftp_every.min(FTP_EVERY);

@@ -15,6 +15,7 @@ mod preview;
 mod proxy;
 mod recorder;
 mod requests;
+mod runs;
 mod shop;
 mod site;
 mod tracked;

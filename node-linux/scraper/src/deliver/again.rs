@@ -56,7 +56,8 @@ pub(crate) async fn publish(
     Ok(published)
 }
 
-/// Returns a message with the time of the last one, so that it replaces no later state.
+/// Returns a message with the time of the last one, so that it replaces no later state, and brings no gone item back.
+/// If the database lacked a gone item, the next complete run marks it as gone.
 ///
 /// Its id is that of the last message, extended by the content. The same id would be refused for an item that has moved
 /// to another page since.

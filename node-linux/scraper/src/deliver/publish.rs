@@ -19,6 +19,7 @@ use symphony_model::item::Item;
 use tokio::{io, sync::mpsc, time::timeout};
 use tokio_util::sync::CancellationToken;
 
+use super::runs::RunReporter;
 use crate::{
     progress::Meter,
     remember::{
@@ -43,6 +44,8 @@ const GRACE: Duration = Duration::from_secs(3);
 /// Publishes items.
 pub(crate) struct Publisher<'a> {
     pub(crate) broker: &'a Arc<dyn Broker>,
+    /// Its start precedes the items.
+    pub(crate) reporter: Option<&'a RunReporter<'a>>,
     pub(crate) meter: &'a Meter,
     pub(crate) shutdown: &'a CancellationToken,
     /// Whether the last attempt failed. Only changes are logged.
@@ -159,6 +162,9 @@ impl Publisher<'_> {
 
     /// Returns why no queue accepts the message, if that is so.
     async fn publish_or_bury(&self, message: &Message) -> Result<Option<String>, BrokerError> {
+        if let Some(reporter) = self.reporter {
+            reporter.start().await?;
+        }
         match self.broker.publish(message).await {
             Ok(()) => Ok(None),
             Err(BrokerError::Unfit(fault)) => {

@@ -71,18 +71,18 @@ impl Outgoing {
         Self { folder: state.join("outgoing"), last: state.join("delivered.json"), mark: state.join("mark") }
     }
 
-    /// Writes the files of a run, and returns their number. Writes nothing if the data are the same as last time, or if
+    /// Writes the files of a run, and returns their names. Writes nothing if the data are the same as last time, or if
     /// the run is incomplete and the `known` items have not changed. Blocks.
     ///
     /// # Errors
     /// Errors of the file system.
-    pub(crate) fn put(&self, slug: &str, report: &Report<'_>, data: Digest, known: Digest) -> io::Result<usize> {
+    pub(crate) fn put(&self, slug: &str, report: &Report<'_>, data: Digest, known: Digest) -> io::Result<Vec<String>> {
         let last = files::read(&self.last)?.and_then(|bytes| serde_json::from_slice::<Last>(&bytes).ok());
         let (data, known) = (data.to_string(), known.to_string());
         let is_unchanged = |last: &Last| last.data == data || (!report.statistics.complete && last.known == known);
         if last.as_ref().is_some_and(is_unchanged) {
             tracing::debug!(site = report.site, "nothing has changed since the last upload");
-            return Ok(0);
+            return Ok(Vec::new());
         }
         std::fs::create_dir_all(&self.folder)?;
         files::remove_parts(&self.folder)?;
@@ -93,20 +93,21 @@ impl Outgoing {
                 files = waiting.len(),
                 "too much waits for its upload: nothing is added"
             );
-            return Ok(0);
+            return Ok(Vec::new());
         }
         // Two runs within a second need different names.
         let earliest = last.map_or(i64::MIN, |last| last.stamp.saturating_add(1));
         let stamp = report.started_at.unix_timestamp().max(earliest);
         let name = format!("{slug}-{}-{}", file_stamp(stamp)?, self.mark()?);
-        let parts = report.parts();
-        for part in &parts {
-            let path = |ending: &str| self.folder.join(format!("{name}{}.{ending}", part.suffix()));
-            files::replace(&path("json"), |file| report.write_json(part, file))?;
-            files::replace(&path("csv"), |file| report.write_csv(part, file))?;
+        let mut names = Vec::new();
+        for part in &report.parts() {
+            let [json, csv] = ["json", "csv"].map(|ending| format!("{name}{}.{ending}", part.suffix()));
+            files::replace(&self.folder.join(&json), |file| report.write_json(part, file))?;
+            files::replace(&self.folder.join(&csv), |file| report.write_csv(part, file))?;
+            names.extend([json, csv]);
         }
         files::replace(&self.last, |file| Ok(serde_json::to_writer(file, &Last { data, known, stamp })?))?;
-        Ok(2 * parts.len())
+        Ok(names)
     }
 
     /// Returns the part of the file names that distinguishes this scraper from another with the same site.

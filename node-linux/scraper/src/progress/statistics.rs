@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use serde::Serialize;
+use symphony_model::run::RunResult;
 
 /// Statistics of one run over one site.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
@@ -51,6 +52,12 @@ pub(crate) struct Statistics {
 }
 
 impl Statistics {
+    /// Returns the figures that the leader keeps.
+    pub(crate) fn result(&self) -> RunResult {
+        let Self { complete, items_seen, items_new, items_changed, items_gone, errors, .. } = *self;
+        RunResult { complete, items_seen, items_new, items_changed, items_gone, errors, ..RunResult::default() }
+    }
+
     pub(crate) fn log(&self, site: &str) {
         tracing::info!(
             target: "symphony_scraper::run",

@@ -6,6 +6,7 @@ use super::{
     sort::Sorted,
 };
 use crate::{
+    digest::Digest,
     plan::{FieldPlan, SitePlan},
     progress::findings::Severity,
 };
@@ -14,15 +15,25 @@ use crate::{
 /// the list has probably become shorter.
 const LIST_DOUBT_MS: i64 = 24 * 3600 * 1000;
 
-/// Records what a run at `now_ms` has seen, and what is gone. Returns the numbers of the items that are newly gone, and
-/// of those that are unconfirmed. After a crawl that is not `complete`, none is gone.
+/// The known items that a run has not seen.
+pub(crate) struct Unseen {
+    /// Number of those that this run is the first to find gone.
+    pub(crate) newly_gone: u64,
+    /// Number of those that may still exist.
+    pub(crate) unconfirmed: u64,
+    /// All that are gone, also since earlier runs. It is empty after a crawl that was not complete.
+    pub(crate) gone: Vec<Digest>,
+}
+
+/// Records what a run at `now_ms` has seen, and what is gone. After a crawl that is not `complete`, no further item is
+/// gone.
 pub(crate) fn mark(
     sorted: &mut Sorted,
     plan: &SitePlan,
     (past, routes): (&Past, &Routes),
     complete: bool,
     now_ms: i64,
-) -> (u64, u64) {
+) -> Unseen {
     let Sorted { ledger, seen, unreadable, findings, .. } = sorted;
     let is_confirmed =
         |published: &Published| published.trail.as_ref().map(|trail| past.confirms_absence(routes, trail));
@@ -45,6 +56,8 @@ pub(crate) fn mark(
             *(if published.gone { &mut gone } else { &mut unconfirmed }) += 1;
         }
     }
+    let all_gone = ledger.published.iter().filter(|(_, published)| complete && published.gone).map(|(id, _)| *id);
+    let unseen = Unseen { newly_gone: gone, unconfirmed, gone: all_gone.collect() };
     ledger.forget(complete, now_ms);
     if unconfirmed > 0 && complete {
         let is_most = unconfirmed > seen.ids().count() as u64;
@@ -58,5 +71,5 @@ pub(crate) fn mark(
         );
         findings.add(if is_most { Severity::Broken } else { Severity::Warning }, sentence);
     }
-    (gone, unconfirmed)
+    unseen
 }

@@ -29,6 +29,8 @@ pub(crate) struct Ledger {
     pub(crate) pending: BTreeMap<Digest, Publication>,
     /// When items were last forgotten, in milliseconds since the Unix epoch.
     pub(crate) forgot_at_ms: Option<i64>,
+    /// When the current run started, in milliseconds since the Unix epoch. It is not in the journal.
+    pub(crate) run_start_ms: i64,
     /// The lines that are not understood, or only in part.
     pub(crate) foreign: ForeignLines,
     /// The items of those lines. They are never forgotten, because such a line would bring an old state back.
@@ -99,7 +101,7 @@ pub(crate) enum News {
     Unchanged,
     /// The item is new.
     New(Publication),
-    /// The content has changed.
+    /// The content has changed, or the item was gone and is back.
     Changed(Publication),
 }
 
@@ -119,13 +121,16 @@ impl Ledger {
     /// The message id depends on the item, its content and the previous message. A retry has the same id, while a price
     /// that rises and falls back gives three messages. So does an item that returns after it was forgotten. The time is
     /// always later than that of the previous message, even if the clock was set back, because the database keeps the
-    /// latest state.
+    /// latest state. For the same reason, an item that may have been gone is later than the start of every run.
     pub(crate) fn record(&mut self, id: Digest, mut item: Item, trail: Trail, may_move: bool) -> News {
         let content = Digest::of_content(&item);
         let before = self.published.get(&id);
+        if before.map_or(self.forgot_at_ms.is_some(), |before| before.gone) {
+            item.scraped_at_ms = item.scraped_at_ms.max(self.run_start_ms.saturating_add(1));
+        }
         if let Some(before) = before {
             let has_moved = |old: &Trail| may_move && old.place != trail.place && old.values == trail.values;
-            if before.content == content || before.trail.as_ref().is_some_and(has_moved) {
+            if !before.gone && (before.content == content || before.trail.as_ref().is_some_and(has_moved)) {
                 self.insert(id, Published { content, trail: Some(trail), ..before.clone() });
                 return News::Unchanged;
             }
@@ -263,6 +268,22 @@ pub(crate) mod tests {
             ids.insert(first.message_id);
         }
         assert_eq!(ids.len(), 4);
+    }
+
+    #[test]
+    fn an_item_that_is_back_is_news_and_later_than_the_run_that_missed_it() {
+        let mut ledger = Ledger::default();
+        let first = publication(&mut ledger, item("a", "1", 100));
+        ledger.published.get_mut(&id("a")).unwrap().gone = true;
+        ledger.run_start_ms = 900;
+        let back = publication(&mut ledger, item("a", "1", 200));
+        assert_ne!(back.message_id, first.message_id);
+        assert_eq!(back.item.scraped_at_ms, 901);
+        assert_eq!(news(&mut ledger, item("a", "1", 300)), News::Unchanged);
+
+        ledger.forget(true, i64::MAX);
+        ledger.run_start_ms = 2000;
+        assert_eq!(publication(&mut ledger, item("a", "1", 400)).item.scraped_at_ms, 2001);
     }
 
     #[test]

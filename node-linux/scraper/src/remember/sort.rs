@@ -231,6 +231,7 @@ impl Sorter {
         seen.add(id, &item, trail.values)?;
         self.meter.seen();
         statistics.items_seen += 1;
+        let content_before = ledger.published.get(&id).map(|before| before.content);
         let was_listed = ledger.published.get(&id).and_then(|before| before.trail.as_ref()).is_some_and(|it| it.listed);
         let publication = match ledger.record(id, item, trail, listed || was_listed || canonical.is_some()) {
             News::Unchanged => {
@@ -243,7 +244,7 @@ impl Sorter {
             }
             News::Changed(publication) => {
                 statistics.items_changed += 1;
-                if standing == Standing::Positional {
+                if standing == Standing::Positional && content_before != Some(publication.content) {
                     let sentence = "an item of a list without `key` has changed, or another has taken its position: set \
                                     `key` to tell";
                     findings.warn(sentence, &publication.item.url);
