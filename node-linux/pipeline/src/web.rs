@@ -115,11 +115,13 @@ impl WebNode {
         let own_url = format!("{scheme}://{}", config::reachable(listen::address(&listener)?));
         let manager_urls = promotion.managers.clone();
         let stop = CancellationToken::new();
-        let (leadership, promoter) = leadership::start(promotion, status.clone(), stop.clone());
+        let (own_cluster, cluster) = watch::channel(None);
+        let (leadership, promoter) = leadership::start_in(promotion, cluster, status.clone(), stop.clone());
         let state = WebState { database: database.clone(), leadership: leadership.clone(), bearer, health, retention };
         let health = state.health.clone();
         let (cluster, routes) =
             node.operate(move || leadership.current().promoted.is_some() && database_health::is_up(&health));
+        own_cluster.send_replace(Some(cluster.clone()));
         let comparison = shared_database::watch(state.clone(), cluster.clone(), node.client().without_token());
         let comparison = stop.run_until_cancelled(Box::pin(comparison));
         let managers = Managers::new(&manager_urls, node.client().clone(), state.clone());

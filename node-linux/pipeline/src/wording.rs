@@ -2,12 +2,13 @@
 
 use symphony_model::records::{DeadFile, FileState, Leader, MailText, NewFile, Token};
 
-/// Returns the mail about a change of leader.
-pub(crate) fn new_leader(leader: &Leader) -> MailText {
+/// Returns the mail about a change of leader, with the `reason` from the history if that is known.
+pub(crate) fn new_leader(leader: &Leader, reason: Option<&str>) -> MailText {
     let Leader { token: Token { term, holder }, url } = leader;
+    let reason = reason.map(|reason| format!("Reason: {reason}.\n")).unwrap_or_default();
     MailText {
         subject: format!("Node {holder} leads in term {term}"),
-        body: format!("Node {holder} was elected leader in term {term}.\nIts address is {url}\n"),
+        body: format!("Node {holder} was elected leader in term {term}.\n{reason}Its address is {url}\n"),
     }
 }
 
@@ -83,6 +84,6 @@ mod tests {
         let outbox = database.claim_mails(&leader.token, 9, Duration::from_secs(1)).await.unwrap();
         let texts: Vec<_> =
             outbox.into_iter().map(|row| MailText { subject: row.mail.subject, body: row.mail.body }).collect();
-        assert_eq!(texts, [new_leader(&leader), new_file(&file), dead_file(&dead, &reason)]);
+        assert_eq!(texts, [new_leader(&leader, None), new_file(&file), dead_file(&dead, &reason)]);
     }
 }

@@ -43,6 +43,12 @@ impl Cluster {
         self.records.borrow().changes()
     }
 
+    /// Returns the change that began `term`, as far as this node knows it without asking the others.
+    pub async fn change_in(&self, term: u64) -> Option<LeaderChange> {
+        self.learn_from_driver().await.ok()?;
+        self.known_history().into_iter().rfind(|change| change.term == term)
+    }
+
     /// Returns when the latest leadership ended, if its leader has recorded that.
     pub fn leadership_ended_ms(&self) -> Option<i64> {
         Some(self.records.borrow().latest(1).pop()?.end?.at_ms)

@@ -15,7 +15,10 @@ use symphony_adapters::{
     http::{Health, WebClient},
     lease::BootTime,
 };
-use symphony_cluster::election::waiting::{Standing, Standings};
+use symphony_cluster::{
+    election::waiting::{Standing, Standings},
+    operate::Cluster,
+};
 use symphony_model::{
     api::LeaderInfo,
     records::{Leader, Token},
@@ -28,7 +31,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::compat::leadership::{Promotion, Views};
 use announce::Announcer;
-use promotion::Promoter;
+use promotion::{DatabaseFence, Promoter};
 
 /// Who leads, and whether this node may write.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -158,9 +161,20 @@ impl Promotion for PromotionConfig {
         election: watch::Receiver<Status>,
         shutdown: CancellationToken,
     ) -> (LeadershipHandle, JoinHandle<()>) {
-        let Self { url, managers, database, client, raise, health } = self;
-        let announcer = Announcer { managers, client };
-        let promoter = Promoter { url, fence: database, announcer, raise, ownership: health.dependency("fence") };
-        promotion::start(promoter, election, shutdown)
+        let (_, no_cluster) = watch::channel(None);
+        start_in(self, no_cluster, election, shutdown)
     }
+}
+
+/// Works like [`start`]. The mail about a new leader has the reason from the history of `cluster`.
+pub(super) fn start_in(
+    config: PromotionConfig,
+    cluster: watch::Receiver<Option<Cluster>>,
+    election: watch::Receiver<Status>,
+    shutdown: CancellationToken,
+) -> (LeadershipHandle, JoinHandle<()>) {
+    let PromotionConfig { url, managers, database, client, raise, health } = config;
+    let (fence, announcer) = (DatabaseFence { database, cluster }, Announcer { managers, client });
+    let promoter = Promoter { url, fence, announcer, raise, ownership: health.dependency("fence") };
+    promotion::start(promoter, election, shutdown)
 }

@@ -10,6 +10,7 @@ use symphony_adapters::{
     http::Dependency,
     task,
 };
+use symphony_cluster::operate::{Cluster, ReasonCode};
 use symphony_model::{
     api::LeaderInfo,
     records::{Leader, Token},
@@ -27,6 +28,8 @@ use crate::wording;
 
 /// Longest request to the database.
 const FENCE_TIMEOUT: Duration = Duration::from_secs(5);
+/// Longest wait for the reason of an election. It is in the memory of this process, and normally there at once.
+const REASON_TIMEOUT: Duration = Duration::from_millis(50);
 /// Backoff between requests to the database.
 const RETRY_MIN: Duration = Duration::from_millis(50);
 const RETRY_MAX: Duration = Duration::from_secs(2);
@@ -42,14 +45,30 @@ pub(super) trait Fence: Send + Sync + 'static {
     async fn leader(&self) -> Result<Option<Leader>, DatabaseError>;
 }
 
+/// The fence in the database. Raising it adds the mail about the new leader to the outbox.
+pub(super) struct DatabaseFence {
+    pub(super) database: Database,
+    /// The cluster whose history knows why a leader was elected. Other programs have none.
+    pub(super) cluster: watch::Receiver<Option<Cluster>>,
+}
+
+impl DatabaseFence {
+    async fn reason(&self, term: u64) -> Option<String> {
+        let cluster = self.cluster.clone().wait_for(Option::is_some).await.ok()?.clone()?;
+        let change = cluster.change_in(term).await?;
+        (change.reason_code != Some(ReasonCode::HistoryBegins)).then_some(change.reason)
+    }
+}
+
 #[async_trait]
-impl Fence for Database {
+impl Fence for DatabaseFence {
     async fn promote(&self, leader: &Leader) -> Result<(), DatabaseError> {
-        self.take_over(leader, wording::new_leader(leader)).await
+        let reason = timeout(REASON_TIMEOUT, self.reason(leader.token.term)).await.ok().flatten();
+        self.database.take_over(leader, wording::new_leader(leader, reason.as_deref())).await
     }
 
     async fn leader(&self) -> Result<Option<Leader>, DatabaseError> {
-        Self::leader(self).await
+        self.database.leader().await
     }
 }
 
