@@ -38,7 +38,7 @@ struct Model {
     usual_euros: u64,
 }
 
-/// A product. Its price changes over time: see [`crate::price::Price::of`].
+/// A product. Its price and its supply change over time: see [`crate::price`] and [`crate::supply`].
 #[derive(Clone, Copy)]
 pub(crate) struct Product<'a> {
     pub(crate) shelf: &'a Shelf,
@@ -176,16 +176,6 @@ impl Product<'_> {
 
     pub(crate) fn reviews(&self) -> u64 {
         3 + mix(self.seed, 15) % 400
-    }
-
-    /// Returns the number in stock. One product in ten is sold out, and two are almost.
-    pub(crate) fn stock(&self) -> u64 {
-        let random = mix(self.seed, 16);
-        match random % 10 {
-            0 => 0,
-            1 | 2 => 1 + random / 10 % 3,
-            _ => 4 + random / 10 % 60,
-        }
     }
 }
 

@@ -5,7 +5,7 @@ use crate::{catalogue::Product, page::SHOP_NAME, price::Price};
 /// Returns the script element of a product's page. `base` is the URL of the shop.
 ///
 /// All texts come from the shop's own words, which need no escaping in JSON or in a script.
-pub(crate) fn script(product: Product<'_>, price: Price, base: &str) -> String {
+pub(crate) fn script(product: Product<'_>, price: Price, stock: u64, base: &str) -> String {
     let old_price = price.old_cents.map(|cents| {
         format!(
             r#",
@@ -33,7 +33,7 @@ pub(crate) fn script(product: Product<'_>, price: Price, base: &str) -> String {
         gtin = product.gtin(),
         slug = product.slug(),
         price = decimal(price.cents),
-        availability = if product.stock() == 0 { "OutOfStock" } else { "InStock" },
+        availability = if stock == 0 { "OutOfStock" } else { "InStock" },
         old_price = old_price.unwrap_or_default(),
     )
 }

@@ -3,6 +3,7 @@
 //! This crate is a part of the program `symphony`. Only that is an interface: names here may change in any release.
 
 mod catalogue;
+mod clock;
 mod conditional;
 mod image;
 mod json_ld;
@@ -12,6 +13,7 @@ mod price;
 mod product;
 mod server;
 mod sitemap;
+mod supply;
 #[cfg(test)]
 mod tests;
 mod words;

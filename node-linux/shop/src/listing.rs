@@ -4,8 +4,10 @@ use std::{collections::BTreeSet, fmt::Write as _};
 
 use crate::{
     catalogue::{Catalogue, Product},
+    clock::Moment,
     page::{escape, frame, grid},
-    price::{Period, Price},
+    price::Price,
+    supply,
 };
 
 /// Products on one page of a department.
@@ -13,7 +15,7 @@ const PAGE_SIZE: usize = 24;
 /// Pages before and after the current one that have a link, besides the first and the last.
 const PAGES_NEARBY: usize = 2;
 
-pub(crate) fn home(catalogue: &Catalogue, now: Period) -> String {
+pub(crate) fn home(catalogue: &Catalogue, now: Moment) -> String {
     let mut main = String::from(
         "<section class=\"hero\"><div><h1>Good things for<br>home and away</h1><p>Pans, lamps, blankets and a tent or \
          two, from small workshops that we know by name.</p>\
@@ -30,7 +32,10 @@ pub(crate) fn home(catalogue: &Catalogue, now: Period) -> String {
         );
     }
     main.push_str("</section>\n");
-    let on_sale = |product: &Product<'_>| product.stock() > 0 && Price::of(*product, now).old_cents.is_some();
+    let on_sale = |product: &Product<'_>| {
+        let is_available = supply::is_offered(*product, now.season) && supply::stock(*product, now.season) > 0;
+        is_available && Price::of(*product, now.period).old_cents.is_some()
+    };
     let sales: Vec<_> =
         catalogue.shelves().iter().filter_map(|shelf| shelf.range(0..shelf.len).find(on_sale)).collect();
     if !sales.is_empty() {
@@ -39,12 +44,13 @@ pub(crate) fn home(catalogue: &Catalogue, now: Period) -> String {
     frame("Good things for home and away", "", None, &main)
 }
 
-/// Returns one page of a department with the products on it; none if there is no such page.
+/// Returns one page of a department with its products; none if there is no such page. A dropped product keeps its
+/// place, so that no other moves to another page.
 pub(crate) fn category<'a>(
     catalogue: &'a Catalogue,
     slug: &str,
     number: usize,
-    now: Period,
+    now: Moment,
 ) -> Option<(String, Vec<Product<'a>>)> {
     let shelf = catalogue.shelves().iter().find(|shelf| shelf.department.slug == slug)?;
     let department = shelf.department;

@@ -4,7 +4,9 @@ use std::fmt::Write as _;
 
 use crate::{
     catalogue::{Catalogue, Product},
-    price::{Period, Price, format_cents},
+    clock::Moment,
+    price::{Price, format_cents},
+    supply,
     words::DEPARTMENTS,
 };
 
@@ -30,18 +32,18 @@ pub(crate) fn frame(title: &str, head: &str, current: Option<&str>, main: &str) 
          <a class=\"basket\" href=\"/cart\" rel=\"nofollow\">Basket <span>0</span></a></header>\n\
          <main>\n{main}\n</main>\n\
          <footer><div><strong>{shop}</strong><p>Good things for home and away.</p></div>\
-         <div><p>A demonstration shop: nothing here can be bought, and prices change by themselves.</p></div>\
+         <div><p>A demonstration shop: nothing here can be bought, and prices and stock change by themselves.</p></div>\
          </footer>\n</body>\n</html>\n",
         title = escape(title),
     )
 }
 
-/// Returns a grid of products.
-pub(crate) fn grid(products: &[Product<'_>], now: Period) -> String {
+/// Returns a grid of the products that are offered.
+pub(crate) fn grid(products: &[Product<'_>], now: Moment) -> String {
     let mut html = String::from("<ul class=\"grid\">\n");
-    for &product in products {
-        let price = Price::of(product, now);
-        let badge = match (price.percent_off(), product.stock()) {
+    for &product in products.iter().filter(|product| supply::is_offered(**product, now.season)) {
+        let price = Price::of(product, now.period);
+        let badge = match (price.percent_off(), supply::stock(product, now.season)) {
             (_, 0) => "<span class=\"badge sold\">Sold out</span>".to_owned(),
             (Some(percent), _) => format!("<span class=\"badge\">−{percent}%</span>"),
             (None, _) => String::new(),

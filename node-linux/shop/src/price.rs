@@ -1,54 +1,9 @@
 //! Prices. Each depends on the product and on the number of periods since the shop opened.
 
-use std::time::Duration;
-
-use time::OffsetDateTime;
-
-use crate::catalogue::{Product, mix};
-
-/// Number of price periods since the shop opened.
-pub(crate) type Period = u64;
-
-/// Converts between time and periods.
-pub(crate) struct Clock {
-    opened_at: OffsetDateTime,
-    every: Duration,
-}
-
-impl Clock {
-    /// Counts from the full second, so that dates in headers and in the sitemap are exact without a fraction.
-    pub(crate) fn start(now: OffsetDateTime, every: Duration) -> Self {
-        let opened_at = now.replace_nanosecond(0).unwrap_or(now);
-        Self { opened_at, every: every.max(Duration::from_millis(1)) }
-    }
-
-    pub(crate) fn opened_at(&self) -> OffsetDateTime {
-        self.opened_at
-    }
-
-    pub(crate) fn now(&self) -> Period {
-        let age = Duration::try_from(OffsetDateTime::now_utc() - self.opened_at).unwrap_or_default();
-        Period::try_from(age.as_millis() / self.every.as_millis().max(1)).unwrap_or(Period::MAX)
-    }
-
-    /// Returns when a price of these products last changed.
-    pub(crate) fn changed_at<'a>(
-        &self,
-        products: impl IntoIterator<Item = Product<'a>>,
-        now: Period,
-    ) -> OffsetDateTime {
-        let mut period = 0;
-        for product in products {
-            period = period.max(last_change(product, now));
-            // No change is later. One of about thirty products has changed just now, so a long list ends early.
-            if period == now {
-                break;
-            }
-        }
-        let age = u32::try_from(period).ok().and_then(|period| self.every.checked_mul(period)).unwrap_or_default();
-        self.opened_at.checked_add(age.try_into().unwrap_or_default()).unwrap_or(self.opened_at)
-    }
-}
+use crate::{
+    catalogue::{Product, mix},
+    clock::Period,
+};
 
 /// The price of a product in a period.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -101,7 +56,7 @@ fn revision(product: Product<'_>, now: Period) -> u64 {
     now.saturating_add(offset(product)) / interval(product)
 }
 
-fn last_change(product: Product<'_>, now: Period) -> Period {
+pub(crate) fn last_change(product: Product<'_>, now: Period) -> Period {
     (revision(product, now) * interval(product)).saturating_sub(offset(product))
 }
 

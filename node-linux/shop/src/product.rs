@@ -2,22 +2,24 @@
 
 use crate::{
     catalogue::Product,
+    clock::Moment,
     json_ld,
     page::{escape, frame, price_tags, stars},
-    price::{Period, Price},
+    price::Price,
+    supply,
 };
 
 /// Returns the page. `base` is the URL of the shop.
-pub(crate) fn page(product: Product<'_>, now: Period, base: &str) -> String {
+pub(crate) fn page(product: Product<'_>, now: Moment, base: &str) -> String {
     let (department, name, description) = (product.shelf.department, product.name(), escape(&product.description()));
-    let price = Price::of(product, now);
+    let (price, stock_count) = (Price::of(product, now.period), supply::stock(product, now.season));
     let saving = price.percent_off().map(|percent| format!("<span class=\"badge\">−{percent}%</span>"));
-    let (stock_class, stock) = match product.stock() {
+    let (stock_class, stock) = match stock_count {
         0 => ("none", "Sold out".to_owned()),
-        1..=3 => ("low", format!("Only {} left", product.stock())),
+        1..=3 => ("low", format!("Only {stock_count} left")),
         some => ("some", format!("{some} in stock")),
     };
-    let disabled = if product.stock() == 0 { " aria-disabled=\"true\"" } else { "" };
+    let disabled = if stock_count == 0 { " aria-disabled=\"true\"" } else { "" };
     let main = format!(
         "<nav class=\"crumbs\" aria-label=\"Breadcrumb\"><a href=\"/\">Home</a> / \
          <a href=\"/category/{department_slug}\">{department}</a> / <span>{name}</span></nav>\n\
@@ -44,15 +46,17 @@ pub(crate) fn page(product: Product<'_>, now: Period, base: &str) -> String {
         rating = product.rating(),
         reviews = product.reviews(),
         price = price_tags(price),
-        stock_count = product.stock(),
         related = related(product),
     );
-    let head =
-        format!("<meta name=\"description\" content=\"{description}\">\n{}", json_ld::script(product, price, base));
+    let head = format!(
+        "<meta name=\"description\" content=\"{description}\">\n{}",
+        json_ld::script(product, price, stock_count, base)
+    );
     frame(&name, &head, Some(department.slug), &main)
 }
 
-/// Returns other products of the department, without prices, so the page changes only with its own price.
+/// Returns other products of the department, dropped ones too and without prices, so the page changes only with its own
+/// product.
 fn related(product: Product<'_>) -> String {
     let shelf = product.shelf;
     let others = (1..shelf.len).take(4).filter_map(|step| shelf.get((product.index + step) % shelf.len));

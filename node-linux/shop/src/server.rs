@@ -1,4 +1,4 @@
-//! HTTP server of the shop: products in eight categories, with prices that change over time.
+//! HTTP server of the shop: products in eight categories, with prices, stock and a range that change over time.
 //!
 //! The pages depend only on the settings and on the age of the shop.
 
@@ -18,7 +18,7 @@ use time::OffsetDateTime;
 use tokio_util::sync::CancellationToken;
 
 use crate::{
-    catalogue::Catalogue, conditional::Document, image, listing, page, price::Clock, product, sitemap::Sitemap,
+    catalogue::Catalogue, clock::Clock, conditional::Document, image, listing, page, product, sitemap::Sitemap, supply,
 };
 
 /// Serves the shop, its health and its metrics until `shutdown`.
@@ -145,7 +145,7 @@ async fn category(
 
 async fn product_page(State(shop): State<Arc<ShopState>>, Path(slug): Path<String>, headers: HeaderMap) -> Response {
     let now = shop.clock.now();
-    match shop.catalogue.by_slug(&slug) {
+    match shop.catalogue.by_slug(&slug).filter(|product| supply::is_offered(*product, now.season)) {
         Some(product) => {
             let html = product::page(product, now, &shop.base(&headers));
             Document::html(html, shop.clock.changed_at([product], now)).answer(&headers)

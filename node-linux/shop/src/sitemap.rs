@@ -6,7 +6,8 @@ use time::{OffsetDateTime, format_description::well_known::Rfc3339};
 
 use crate::{
     catalogue::Catalogue,
-    price::{Clock, Period},
+    clock::{Clock, Moment},
+    supply,
 };
 
 /// Most URLs that the protocol allows in one file.
@@ -14,11 +15,11 @@ const URLS_MAX: usize = 50_000;
 /// Products in each file of an index, which then has about 1.3 MB.
 const PART_LEN: usize = 10_000;
 
-/// The sitemap in one period.
+/// The sitemap at one moment.
 pub(crate) struct Sitemap<'a> {
     pub(crate) catalogue: &'a Catalogue,
     pub(crate) clock: &'a Clock,
-    pub(crate) now: Period,
+    pub(crate) now: Moment,
     /// URL of the shop, without a slash at its end.
     pub(crate) base: &'a str,
 }
@@ -56,7 +57,7 @@ impl Sitemap<'_> {
                 let _ = writeln!(entries, "<url><loc>{base}/category/{}</loc></url>", shelf.department.slug);
             }
         }
-        for product in self.catalogue.range(products) {
+        for product in self.catalogue.range(products).filter(|product| supply::is_offered(*product, self.now.season)) {
             let lastmod = lastmod(self.clock.changed_at([product], self.now));
             let _ = writeln!(entries, "<url><loc>{base}/product/{}</loc>{lastmod}</url>", product.slug());
         }

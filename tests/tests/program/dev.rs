@@ -56,8 +56,8 @@ fn one_command_takes_a_whole_shop_to_the_database_again_and_again() {
 #[tokio::test(flavor = "multi_thread")]
 async fn every_item_arrives_once_though_the_leader_is_stopped_in_mid_flow() {
     let folder = tempfile::tempdir().unwrap();
-    // One run, long enough to be interrupted.
-    let settings = ["--set", "shop.products=900", "--set", "scraper.every=1h"];
+    // One run, long enough to be interrupted. The shop drops no product meanwhile.
+    let settings = ["--set=shop.products=900", "--set=shop.price_change_every=1h", "--set=scraper.every=1h"];
     let mut dev = Dev::start(folder.path(), "dev", &settings).await;
     let visitor = Visitor::new();
     let products = visitor.products(&dev.base("shop")).await;
