@@ -50,7 +50,7 @@ pub(crate) async fn run(
     let started = Instant::now();
     // Other users must not read the data.
     create_private_files();
-    let mut plan = Plan::make(&options.data, config, options.once).await?;
+    let mut plan = Plan::make(options, config).await?;
     sites::choose(&mut plan, &options.addresses, sites);
     if options.once {
         // A second run would count the same items again.
@@ -67,7 +67,7 @@ pub(crate) async fn run(
     if !options.json {
         spawn(&mut parts, report::print_events(pipeline.clone(), !options.once, stop.clone()));
     }
-    let watch = data::Watch::start(&options.data)?;
+    let watch = data::Watch::start(&options.data, &options.servers)?;
     let result = tokio::select! {
         () = shutdown.cancelled() => Ok(()),
         () = watch.until_lost() => Ok(()),

@@ -97,6 +97,36 @@ fn the_commented_parts_of_the_example_work_and_name_every_key() {
 }
 
 #[test]
+fn the_rule_of_the_example_works_and_names_every_key() {
+    let (_, rest) = EXAMPLE.split_once("# [[alerts]]\n").unwrap();
+    let rule: String = rest.lines().map_while(|line| line.strip_prefix("# ")).flat_map(|line| [line, "\n"]).collect();
+    load_text(&format!("[[alerts]]\n{rule}")).unwrap();
+    let error = load_text("[[alerts]]\nbad = 1").unwrap_err();
+    let (_, keys) = error.lines().next().unwrap().split_once("the keys are ").expect(&error);
+    assert!(keys.split(", ").all(|key| rule.contains(&format!("{key} = "))), "{keys}");
+}
+
+#[test]
+fn a_wrong_rule_is_refused_with_its_line_and_the_remedy() {
+    for (text, line, advice) in [
+        ("[[alerts]]\nprice_below = 200", 2, "200 EUR"),
+        ("[[alerts]]\nprice_below = '1,299 EUR'", 2, "ambiguous"),
+        ("[[alerts]]\nprice_fell = -10", 2, "from 0 to 100"),
+        ("[[alerts]]\nnew = true\n[[alerts]]\nsite = 'a'", 3, "needs an event"),
+        ("[[alerts]]\nnew = true\nvalue = 'a'", 3, "`field`"),
+        ("[[alerts]]\nnew = true\nto = ['ann']", 3, "mail address"),
+        ("[[alerts]]\nnew = true\nwebhook = 'hooks/hunter2'", 3, "https://"),
+        ("[[alerts]]\nname = 'a'\nnew = true\n[[alerts]]\nname = 'a'\ngone = true", 5, "another rule"),
+        ("[alerts]\nnew = true", 1, "[[alerts]]"),
+        ("[[alert]]\nnew = true", 1, "`alerts`"),
+    ] {
+        let error = load_text(text).unwrap_err();
+        assert!(error.contains(&format!("FILE:{line}")) && error.contains(advice), "{text}: {error}");
+        assert!(!error.contains("hunter2"), "{error}");
+    }
+}
+
+#[test]
 fn what_is_shown_reads_back_as_the_same_configuration() {
     let text = "[node]\nmembers = [{ id = 1, address = \"a:1\" }]\n[scraper]\nevery = \"90s\"\n[[scraper.sites]]\n\
                 name = \"a\"\nstart = [\"http://a/\"]\nfields.price = { selector = \".p\", type = \"money\" }\n";

@@ -7,12 +7,12 @@ use std::{
     time::Duration,
 };
 
-use super::DevError;
+use super::{DevError, options::OwnServer};
 
 /// Prefixes of the names that `dev` uses in the folder.
 const OWN_NAMES: [&str; 9] =
     ["api.token", "cluster.keys", "ftp", "mail", "manager-url", "node-", "queue.db", "scraper", "symphony.db"];
-/// The databases. If one is deleted, everything written to it is lost.
+/// The shared database and the queue. If one is deleted, everything written to it is lost.
 const DATABASES: [&str; 2] = ["symphony.db", "queue.db"];
 /// Time between checks.
 const LOOK_INTERVAL: Duration = Duration::from_secs(1);
@@ -63,8 +63,9 @@ impl Watch {
     ///
     /// # Errors
     /// [`DevError::Data`].
-    pub(super) fn start(folder: &Path) -> Result<Self, DevError> {
-        let paths = [folder.to_owned()].into_iter().chain(DATABASES.map(|name| folder.join(name)));
+    pub(super) fn start(folder: &Path, servers: &[OwnServer]) -> Result<Self, DevError> {
+        let own = DATABASES.into_iter().skip(servers.contains(&OwnServer::Database).into());
+        let paths = [folder.to_owned()].into_iter().chain(own.map(|name| folder.join(name)));
         let watched = paths.map(|path| identity(&path).map(|identity| (path, identity))).collect::<io::Result<_>>();
         let watched = watched.map_err(|source| DevError::Data { folder: folder.to_owned(), source })?;
         Ok(Self { watched })

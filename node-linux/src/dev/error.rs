@@ -18,6 +18,8 @@ pub(crate) enum DevError {
     DataLost(PathBuf),
     #[error("not everything arrived within {seconds} s: {missing}")]
     Incomplete { seconds: u64, missing: String },
+    #[error("--use mail needs mail.url and mail.to: set them in symphony.toml")]
+    NoMailServer,
     #[error("this is no full pass: {0}")]
     Partial(String),
     #[error(transparent)]

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use clap::Args;
+use clap::{Args, ValueEnum};
 use url::Url;
 
 use crate::options::Options;
@@ -26,4 +26,16 @@ pub(crate) struct DevOptions {
     /// Print the figures as JSON
     #[arg(long, requires = "once")]
     pub(crate) json: bool,
+    /// Use these servers of the configuration instead of files in the data folder
+    #[arg(long = "use", value_name = "SERVER", value_delimiter = ',')]
+    pub(crate) servers: Vec<OwnServer>,
+}
+
+/// A configured server that `dev` uses on request. By default, it touches none.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+pub(crate) enum OwnServer {
+    /// mail.url
+    Mail,
+    /// database.url
+    Database,
 }

@@ -17,7 +17,10 @@ use symphony_pipeline::PipelineError;
 use symphony_service::{ServiceError, listen};
 use tokio::net::{TcpListener, TcpSocket};
 
-use super::{DevError, data};
+use super::{
+    DevError, data,
+    options::{DevOptions, OwnServer},
+};
 
 /// Web nodes, by id.
 const NODES: [u16; 3] = [1, 2, 3];
@@ -85,7 +88,11 @@ pub(super) struct Addresses {
 
 impl Plan {
     /// Takes shop and manager from the configuration, and puts everything else on this machine.
-    pub(super) async fn make(data: &Path, mut config: Config, once: bool) -> Result<Self, DevError> {
+    pub(super) async fn make(options: &DevOptions, mut config: Config) -> Result<Self, DevError> {
+        let DevOptions { data, once, servers, .. } = options;
+        if servers.contains(&OwnServer::Mail) && config.mail.url.is_none() {
+            return Err(DevError::NoMailServer);
+        }
         data::prepare(data)?;
         let shop = take(8093).await?;
         let manager = take(8000).await?;
@@ -93,8 +100,12 @@ impl Plan {
         let web = [hold_web(8081).await?, hold_web(8082).await?, hold_web(8083).await?];
 
         config.broker.url = Secret::from(sqlite(data, "queue.db"));
-        config.database.url = Secret::from(sqlite(data, "symphony.db"));
-        config.mail.url = Some(Secret::from(format!("file:{}", data.join("mail").display())));
+        if !servers.contains(&OwnServer::Database) {
+            config.database.url = Secret::from(sqlite(data, "symphony.db"));
+        }
+        if !servers.contains(&OwnServer::Mail) {
+            config.mail.url = Some(Secret::from(format!("file:{}", data.join("mail").display())));
+        }
         if config.mail.to.is_empty() {
             config.mail.to = vec!["you@localhost".into()];
         }
@@ -116,7 +127,7 @@ impl Plan {
             control: address(&control)?,
         };
         if config.shop.price_change_every == config::Shop::default().price_change_every {
-            config.shop.price_change_every = if once { PRICE_CHANGE_EVERY_ONCE } else { PRICE_CHANGE_EVERY };
+            config.shop.price_change_every = if *once { PRICE_CHANGE_EVERY_ONCE } else { PRICE_CHANGE_EVERY };
         }
         config.scraper.state = data.join("scraper");
         config.manager.ftp_every = config.manager.ftp_every.min(FTP_EVERY);

@@ -47,7 +47,10 @@ pub(super) fn print_table(plan: &Plan) {
         row(&format!("web-{id}"), format!("http://{}/app/", node.address), &format!("elects on UDP {election}"));
     }
     row("ftp", format!("ftp://{}/", addresses.ftp), "processed data on their way");
-    row("mail", plan.data.join("mail").display().to_string(), "one file a mail");
+    match plan.config.mail.url.as_ref().and_then(|url| url.expose().strip_prefix("file:")) {
+        Some(folder) => row("mail", folder.to_owned(), "one file a mail"),
+        None => row("mail", plan.config.mail.to.join(","), "through the server of mail.url"),
+    }
     row("token", plan.token_file.display().to_string(), "for POST: Authorization: Bearer …");
     row("control", format!("http://{}/v1/dev/nodes", addresses.control), "POST …/leader/stop, …/1/stop, …/1/start");
     println!("\nOpen http://{}/app/cluster, stop the leader, and watch another take over. Or:", addresses.manager);

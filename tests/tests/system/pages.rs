@@ -1,5 +1,6 @@
 //! Checks the documentation: its commands run, its links resolve, and the files and functions that it names exist.
 
+mod alerts;
 mod limits;
 mod markdown;
 mod reader;
@@ -33,6 +34,8 @@ const RUNNERS: &[(&str, &str, Runner)] = &[
     ("README.md", "Run the tests", Scripts(&[".ci/steps/test"])),
     ("README.md", "With Docker Compose", Reads("tests/compose/run")),
     ("CONTRIBUTING.md", "", Scripts(&[".ci/steps/dev", ".ci/steps/test", ".ci/steps/format", ".ci/steps/lint"])),
+    ("docs/alerts.md", "A first alert", Here(&["aiosmtpd", "python3"], alerts::on_sqlite)),
+    ("docs/alerts.md", "With PostgreSQL", Here(&["aiosmtpd", "python3", "initdb", "postgres"], alerts::on_postgresql)),
     ("docs/cluster.md", "", Here(&["openssl"], reader::founds_a_cluster)),
     ("docs/compose.md", "", Reads("tests/compose/run")),
     ("docs/configuration.md", "", Here(&["curl", "openssl"], reader::configures)),

@@ -96,3 +96,69 @@ impl Webhooks {
         settle(*id, || self.database.settle_mail(row, &outcome)).await;
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use std::sync::{Arc, Mutex};
+
+    use axum::{
+        Router,
+        extract::Path,
+        http::{HeaderMap, StatusCode},
+        routing::post,
+    };
+    use serde_json::{Value, json};
+    use symphony_model::{
+        alert::{Channel, Event, Rule},
+        records::{Incoming, Leader, Token},
+    };
+
+    use super::*;
+    use crate::alerts::Notices;
+
+    #[tokio::test]
+    async fn a_request_is_repeated_with_its_key_or_given_up_without_its_url() {
+        let received = Arc::new(Mutex::new(Vec::new()));
+        let log = Arc::clone(&received);
+        let receive = async move |Path(status): Path<u16>, headers: HeaderMap, body: String| {
+            log.lock().unwrap().push((status, headers["idempotency-key"].clone(), body));
+            StatusCode::from_u16(status).unwrap()
+        };
+        let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let address = listener.local_addr().unwrap();
+        tokio::spawn(axum::serve(listener, Router::new().route("/secret/{status}", post(receive))).into_future());
+
+        let folder = tempfile::tempdir().unwrap();
+        let database = Database::open(&format!("sqlite:{}/data", folder.path().display())).await.unwrap();
+        let token = Token { term: 1, holder: 1 };
+        database.promote(&Leader { token: token.clone(), url: String::new() }).await.unwrap();
+        let rules = [204, 404, 503].map(|status| {
+            let webhook = Some(format!("http://{address}/secret/{status}"));
+            let channel = Channel { rule: status.to_string(), to: Vec::new(), webhook };
+            Rule { channel, events: vec![Event::New], ..Rule::default() }
+        });
+        let item = json!({"id": "a", "site": "s", "url": "u", "title": "Lamp", "fields": {}, "scraped_at_ms": 1});
+        let batch = [Incoming::new("m", serde_json::from_value(item).unwrap())];
+        database.store_items_with_alerts(&token, &batch, &rules).await.unwrap();
+        for hash in database.due_channels().await.unwrap() {
+            let word = |channel: &_, bundle| Notices::new("").of_alerts(channel, bundle);
+            database.bundle_alerts(&token, &hash, word).await.unwrap();
+        }
+
+        let webhooks = Webhooks::new(database.clone(), Route::new(), Tls::new(None).unwrap());
+        while received.lock().unwrap().len() < 4 {
+            for row in database.claim_webhooks(&token, AT_ONCE, CLAIM_FOR).await.unwrap() {
+                webhooks.post(&row).await;
+            }
+            sleep(Duration::from_millis(50)).await;
+        }
+        let (dead, total) = database.dead_mails(9).await.unwrap();
+        assert!(total == 1 && dead[0].error.contains("404") && !format!("{dead:?}").contains("secret"), "{dead:?}");
+        let mut received = received.lock().unwrap().clone();
+        received.sort();
+        assert_eq!(received.iter().map(|request| request.0).collect::<Vec<_>>(), [204, 404, 503, 503]);
+        assert!(received[2] == received[3] && received[0].1 != received[1].1);
+        let body: Value = serde_json::from_str(&received[0].2).unwrap();
+        assert_eq!((&body["text"], &body["alerts"][0]["events"]), (&json!("Lamp: new"), &json!(["new"])));
+    }
+}

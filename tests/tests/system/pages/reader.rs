@@ -36,7 +36,7 @@ impl Place {
         Self { folder: tempfile::tempdir().unwrap(), stand: Stand::new() }
     }
 
-    fn path(&self, name: &str) -> PathBuf {
+    pub(super) fn path(&self, name: &str) -> PathBuf {
         self.folder.path().join(name)
     }
 
@@ -62,8 +62,13 @@ impl Place {
 
     /// Starts `symphony dev`, and returns the addresses that it prints.
     fn dev(&self) -> RunningPipeline {
+        self.dev_as("symphony dev")
+    }
+
+    /// The same for a command with options.
+    pub(super) fn dev_as(&self, command: &str) -> RunningPipeline {
         let _ports = crate::DEFAULT_PORTS.lock();
-        let mut process = self.start("dev", "exec symphony dev", &[]);
+        let mut process = self.start("dev", &format!("exec {command}"), &[]);
         let is_up = wait_until(PATIENCE, || !process.is_running() || process.table().is_some());
         assert!(is_up && process.is_running(), "{}{}", process.output(), process.log());
         let table = process.table().unwrap();
@@ -73,8 +78,8 @@ impl Place {
 }
 
 /// A running pipeline.
-struct RunningPipeline {
-    manager: String,
+pub(super) struct RunningPipeline {
+    pub(super) manager: String,
     control: String,
     _process: Symphony,
 }
