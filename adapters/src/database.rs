@@ -25,6 +25,7 @@ mod mails;
 mod migrations;
 mod obstacle;
 mod open;
+mod overview;
 mod pool;
 mod postgres;
 mod retention;
@@ -45,6 +46,8 @@ use std::{
 
 #[doc(hidden)]
 pub use self::postgres::PostgresUrl;
+#[doc(hidden)]
+pub use self::search::ItemScan;
 use self::{dialect::Dialect, pool::Pool};
 pub use self::{error::DatabaseError, lock::Lock};
 pub use crate::compat::names::database::*;

@@ -33,6 +33,13 @@ use crate::{
     tls::{self, Tls, TlsError},
 };
 
+/// Returns whether a text is one mail address without a name.
+#[doc(hidden)]
+#[must_use]
+pub fn is_address(text: &str) -> bool {
+    text.parse::<lettre::Address>().is_ok() && text.parse::<Mailbox>().is_ok()
+}
+
 /// Longest error message, in characters.
 const MESSAGE_LEN_MAX: usize = 300;
 

@@ -8,6 +8,8 @@ pub mod api;
 #[doc(hidden)]
 pub mod change;
 pub mod item;
+#[doc(hidden)]
+pub mod listing;
 pub mod pipeline;
 #[doc(hidden)]
 pub mod price;
@@ -17,5 +19,7 @@ pub mod run;
 pub mod schema;
 #[doc(hidden)]
 pub mod stock;
+#[doc(hidden)]
+pub mod table;
 #[doc(hidden)]
 pub mod text;

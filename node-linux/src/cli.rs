@@ -13,6 +13,7 @@ use crate::{
         cert::CertCommand,
         config::ConfigCommand,
         dead::{DlqCommand, FilesCommand, MailCommand},
+        export::{self, ExportOptions},
         generate::GenerateCommand,
         health::HealthOptions,
         init::InitOptions,
@@ -32,6 +33,7 @@ Examples:
   symphony dev                      run the whole pipeline in one process
   symphony preview URL              show the product and the price at an address
   symphony dev URL                  track them
+  symphony export -o items.xlsx     save all items as a spreadsheet
   symphony web -c web.toml --id 2   run web node 2 of a cluster
   symphony config example           print all keys with their defaults
   symphony config check web         check the configuration of a web node
@@ -74,6 +76,9 @@ pub(crate) enum Command {
     /// Show what a site or a saved page yields; needs no configuration, and writes nothing
     #[command(after_help = preview::EXAMPLES)]
     Preview(PreviewOptions),
+    /// Save items, changes, sites or files as CSV, XLSX or JSON Lines
+    #[command(after_help = export::EXAMPLES)]
+    Export(ExportOptions),
     #[command(flatten)]
     Operate(OperateCommand),
     /// Check or show the configuration, without its secrets
@@ -154,6 +159,7 @@ impl Cli {
             Command::Member { command } => (Some(command.options()), None, Vec::new()),
             Command::Value { command } => (Some(command.options()), None, Vec::new()),
             Command::Preview(preview) => (Some(&preview.options), None, Vec::new()),
+            Command::Export(export) => (Some(&export.options), None, Vec::new()),
             Command::Trace(trace) => (Some(&trace.manager.options), None, Vec::new()),
             Command::Dlq { command } => (Some(&command.manager().options), None, Vec::new()),
             Command::Mail { command } => (Some(&command.manager().options), None, Vec::new()),

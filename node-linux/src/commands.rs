@@ -3,6 +3,7 @@
 pub mod cert;
 pub(crate) mod config;
 pub(crate) mod dead;
+pub(crate) mod export;
 pub(crate) mod generate;
 pub(crate) mod health;
 pub(crate) mod init;

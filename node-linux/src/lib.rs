@@ -70,6 +70,7 @@ pub fn main() -> ExitCode {
         Command::Member { command } => command.run(&sources),
         Command::Value { command } => command.run(&sources),
         Command::Preview(options) => preview::run(&options, &sources),
+        Command::Export(options) => commands::export::run(&options, &sources),
         Command::Trace(options) => trace::run(&options, &sources),
         Command::Packet { command } => packet::run(&command, &sources),
     }

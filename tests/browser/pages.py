@@ -6,6 +6,7 @@ are saved in that folder.
 
 import hashlib
 import hmac
+import io
 import os
 import re
 import shutil
@@ -14,10 +15,13 @@ import sqlite3
 import sys
 import time
 from contextlib import closing, contextmanager
+from datetime import datetime
 
+import openpyxl
 from aiosmtpd.controller import Controller
 from axe_playwright_python.sync_playwright import Axe
-from playwright.sync_api import expect, sync_playwright
+from openpyxl.utils.escape import unescape
+from playwright.sync_api import Browser, expect, sync_playwright
 
 from processes import DEADLINE, Dev, Roles, get, post, wait_for
 
@@ -98,11 +102,11 @@ def test_pages_show_the_work_of_dev(browser):
         activate(page, "Items")
         inspect(page, "items")
         page.locator(".title > a").first.click()
-        expect(page.locator(".steps b")).to_have_text(["Scraped", "Queued", "Delivered", "Stored", "Filed", "Mailed"])
-        reload_until(page, ".steps .done time", 6)
+        expect(page.locator(".steps b")).to_have_text(["Scraped", "Queued", "Delivered", "Stored", "Filed"])
+        reload_until(page, ".steps .done time", 5)
         inspect(page, "item")
 
-        for hours, amount in [(9, "20.00"), (2, "15.00"), (6, "10.00"), (5, "10.00")]:
+        for hours, amount in [(9, "20.00"), (6, "10.00"), (5, "10.00"), (2, "15.00")]:
             at_ms = int(time.time() - hours * 3600) * 1000
             dev.store(str(hours), scraped_at_ms=at_ms, fields={"price": {"amount": amount, "currency": "EUR"}})
         page.goto(f"{dev.manager}/app/items/1")
@@ -110,11 +114,75 @@ def test_pages_show_the_work_of_dev(browser):
         expect(page.locator(".scale span")).to_have_text(["€20.00", "€10.00"])
         screenshot(page, "prices")
 
+        for name in ["Changes", "Sites", "Files"]:
+            activate(page, name)
+            inspect(page, name.lower())
+        expect(page.locator(".title")).to_have_count(0)
+        activate(page, "Reports of runs")
+        expect(page.locator(".title > a").first).to_contain_text("shop-")
+        inspect(page, "reports")
+
         activate(page, "API")
         tab_to(page, "POST/v1/items")
         page.keyboard.press("Enter")
         expect(page.locator("details[open]")).to_contain_text("which is the idempotency key")
         inspect(page, "api")
+
+
+def test_an_alert_is_set_on_the_page_of_an_item_through_the_manager(browser: Browser) -> None:
+    for route in ["redirect", "proxy"]:
+        with Roles(route=route) as roles, mail_server(roles.address["mail"]) as mailbox:
+            mailbox.is_open = True
+            roles.store("first", fields={"price": {"amount": "249", "currency": "EUR"}})
+            follower = next(url for url in roles.nodes.values() if url != roles.leader()["url"])
+            with window(browser, f"{follower}/app/items/1", tolerated="status of 403") as page:
+                activate(page, "Open this item at the leader")
+                expect(page.get_by_role("link", name="Log in to set an alert")).to_be_visible()
+
+                page.goto(f"{roles.manager}/app/items/1")
+                activate(page, "Log in to set an alert")
+                for token in ["a guess", roles.token]:
+                    page.get_by_label("API token").fill(token)
+                    activate(page, "Log in")
+                page.get_by_label("Tell me when the price is below").fill("199,99")
+                page.get_by_label("Mail address").fill("buyer@localhost")
+                activate(page, "Set alert")
+                expect(page.locator("#alerts li")).to_contain_text("buyer@localhost when the price falls below €199.99")
+
+                roles.store("second", scraped_at_ms=2, fields={"price": {"amount": "199", "currency": "EUR"}})
+                wait_for("the alert", lambda: b"To: buyer@localhost" in mailbox.received)
+                page.reload()
+                expect(page.locator("#alerts li")).to_contain_text("below the limit already")
+                if route == "proxy":
+                    inspect(page, "alerts")
+                activate(page, "Remove the alert")
+                expect(page.locator("#alerts li")).to_have_count(0)
+                for target in ["//example.org/app/", "https://example.org", "/app/\\example.org"]:
+                    answer = post(f"{roles.manager if route == 'proxy' else follower}/app/login", data={"token": roles.token, "next": target})
+                    assert answer.headers["Location"] == "/app/problems", target
+
+
+def test_a_spreadsheet_gets_the_values_of_an_export(browser: Browser) -> None:
+    long = "".join(f"{number} 😀<&>\n" for number in range(9000))
+    fields = {"price": {"amount": "12.30", "currency": "EUR"}, "gtin": "0012", "large": 2**60, "long": long, "odd": "\x01_x0041_"}
+    with Roles() as roles:
+        roles.store("first", title="=1+1", fields=fields, scraped_at_ms=1_800_000_000_000)
+        with window(browser, f"{roles.manager}/app/?search=0012") as page, page.expect_download() as download:
+            page.get_by_role("link", name="XLSX").click()
+            workbook = download.value.path().read_bytes()
+        assert get(f"{roles.manager}/v1/items").json()["rows"] == [get(f"{roles.manager}/v1/export/items.jsonl").json()]
+
+    [sheet] = openpyxl.load_workbook(io.BytesIO(workbook)).worksheets
+    headings, row = sheet.rows
+    cells = {heading.value: cell for heading, cell in zip(headings, row)}
+    assert (cells["title"].value, cells["title"].data_type) == ("=1+1", "s")
+    assert [cells[name].value for name in ["price", "price_currency", "gtin", "large"]] == [12.3, "EUR", "0012", str(2**60)]
+    assert cells["scraped_at"].value == datetime(2027, 1, 15, 8)
+    assert unescape(str(cells["odd"].value)) == fields["odd"]
+    text = str(cells["long"].value)
+    while continued := re.search(r" \[continued in column (\w+)\]$", text):
+        text = text[: continued.start()] + sheet[f"{continued[1]}2"].value
+    assert text == long and all(len(str(cell.value).encode("utf-16-le")) <= 2 * 32_767 for cell in row)
 
 
 def test_pages_work_without_javascript(browser):
@@ -166,6 +234,7 @@ def test_only_an_operator_can_retry_problems(browser):
         with window(browser, f"{roles.manager}/app/problems") as page:
             reload_until(page, ".card.bad", 3)
             assert "text/csv" not in page.content()
+            expect(page.locator("nav .count")).to_have_text(re.compile("^[4-9]$"))
             inspect(page, "login")
             page.get_by_label("API token").fill(roles.token)
             activate(page, "Log in")

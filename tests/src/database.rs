@@ -5,6 +5,7 @@ mod fence;
 mod files;
 mod guard;
 mod items;
+mod lists;
 mod mails;
 mod migrations;
 mod pages;
@@ -41,6 +42,7 @@ pub fn cases() -> Vec<Case> {
         retention::cases(),
         items::cases(),
         pages::cases(),
+        lists::cases(),
         files::cases(),
         dead_files::cases(),
         dead_letters::cases(),

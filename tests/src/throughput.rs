@@ -1,7 +1,7 @@
 //! Benchmarks the pipeline from publication to committed row.
 //!
 //! It measures the rate, compared with the queue alone and the database alone; the latency; the manager's memory with a
-//! long queue; and response times with a long table.
+//! long queue; response times with long tables; and the memory of an export.
 //!
 //! RabbitMQ, PostgreSQL, the manager and the web node run as separate processes on this machine.
 
@@ -63,7 +63,8 @@ pub async fn measure(settings: &Settings) -> Report {
     ];
     stage.empty().await;
     let pages = [pages::with_rows(&stage, SMALL.1).await, pages::with_rows(&stage, settings.large).await];
-    let report = Report::new([broker, database, pipeline], &latencies, (SMALL, settings.large), memory, &pages);
+    let export = pages::memory_of_export(&mut stage).await;
+    let report = Report::new([broker, database, pipeline], &latencies, (SMALL, settings.large), memory, &pages, export);
     stage.stop();
     report
 }

@@ -16,6 +16,14 @@ const LIST: &str = "files";
 
 const COLUMNS: &str = "sha256, path, size, content_type, modified_at_ms, stored_at_ms, term";
 
+/// Expressions that are 1 for the path of a report, and 0 for others. They must be those of the indexes.
+const IS_REPORT_POSTGRES: &str =
+    "(CAST(path ~ '-[0-9]{8}T[0-9]{6}Z-[0-9a-f]{8}(-part[0-9]{3}of[0-9]{3})?[.](csv|json)$' AS INTEGER))";
+const IS_REPORT_SQLITE: &str = "(replace(path, '.json', '.csv') GLOB
+    '*-[12][0-9][0-9][0-9][01]???T[0-2]?????Z-[0-9a-f][0-9a-f][0-9a-f][0-9a-f][0-9a-f][0-9a-f][0-9a-f][0-9a-f].csv'
+    OR replace(path, '.json', '.csv') GLOB
+    '*-[12][0-9][0-9][0-9][01]???T[0-2]?????Z-[0-9a-f][0-9a-f][0-9a-f][0-9a-f][0-9a-f][0-9a-f][0-9a-f][0-9a-f]-part???of???.csv')";
+
 /// Bytes that are hashed before other tasks of the runtime may run.
 const HASH_CHUNK_LEN: usize = 256 * 1024;
 
@@ -90,23 +98,25 @@ async fn insert(database: &Database, write: &mut Write, file: &NewFile, size: i6
 }
 
 impl Database {
-    /// As [`Database::files`]. A file whose content came under another path first is returned with that path.
+    /// As [`Database::files`], for only the scraper's `reports`, for only other files, or for all. A file whose content
+    /// came under another path first is returned with that path.
     ///
     /// # Errors
     /// [`DatabaseError::Invalid`] for an invalid cursor or limit.
     #[doc(hidden)]
-    pub async fn files_with_first_paths(
+    pub async fn listed_files(
         &self,
+        reports: Option<bool>,
         cursor: Option<&str>,
         limit: Option<u32>,
     ) -> Result<Page<(StoredFile, Option<String>)>, DatabaseError> {
         let limit = cursor::limit(limit)?;
         let end = cursor.map(|cursor| Cursor::decode(LIST, cursor)).transpose()?;
         let end = end.unwrap_or(Cursor { stored_at_ms: i64::MAX, key: String::new() });
-        let firsts = firsts(self, &end, limit + 1).await?;
+        let firsts = firsts(self, reports, &end, limit + 1).await?;
         // Older copies belong to later pages, so the ledger is not searched for them.
         let since_ms = firsts.get(limit as usize).map_or(i64::MIN, |oldest| oldest.stored_at_ms);
-        let mut files = copies(self, since_ms, &end, limit + 1).await?;
+        let mut files = copies(self, reports, since_ms, &end, limit + 1).await?;
         files.extend(firsts.into_iter().map(|file| (file, None)));
         files.sort_by_cached_key(|file| {
             let Cursor { stored_at_ms, key } = position(file);
@@ -148,14 +158,20 @@ pub(super) async fn list(
     cursor: Option<&str>,
     limit: Option<u32>,
 ) -> Result<Page<StoredFile>, DatabaseError> {
-    let Page { rows, next } = database.files_with_first_paths(cursor, limit).await?;
+    let Page { rows, next } = database.listed_files(None, cursor, limit).await?;
     Ok(Page { rows: rows.into_iter().map(|(file, _)| file).collect(), next })
 }
 
 /// Returns the latest contents before `end`, each under its first path.
-async fn firsts(database: &Database, end: &Cursor, limit: u32) -> Result<Vec<StoredFile>, DatabaseError> {
+async fn firsts(
+    database: &Database,
+    reports: Option<bool>,
+    end: &Cursor,
+    limit: u32,
+) -> Result<Vec<StoredFile>, DatabaseError> {
+    let kind = of_kind(database, "files", reports);
     let select = format!(
-        "SELECT {COLUMNS} FROM files WHERE (stored_at_ms, sha256) < ($1, $2) \
+        "SELECT {COLUMNS} FROM files WHERE (stored_at_ms, sha256) < ($1, $2) {kind} \
          ORDER BY stored_at_ms DESC, sha256 DESC LIMIT {limit}"
     );
     let query = sqlx::query(AssertSqlSafe(select)).bind(end.stored_at_ms).bind(end.key.as_str());
@@ -167,14 +183,16 @@ async fn firsts(database: &Database, end: &Cursor, limit: u32) -> Result<Vec<Sto
 /// for a content, however often it was fetched.
 async fn copies(
     database: &Database,
+    reports: Option<bool>,
     since_ms: i64,
     end: &Cursor,
     limit: u32,
 ) -> Result<Vec<(StoredFile, Option<String>)>, DatabaseError> {
+    let kind = of_kind(database, "entry", reports);
     let select = format!(
         "SELECT entry.sha256, entry.path, entry.size, files.content_type, entry.modified_at_ms, entry.stored_at_ms, \
          entry.term, files.path FROM file_ledger AS entry JOIN files ON files.sha256 = entry.sha256 \
-         WHERE entry.stored_at_ms BETWEEN $3 AND $1 AND entry.path <> files.path \
+         WHERE entry.stored_at_ms BETWEEN $3 AND $1 AND entry.path <> files.path {kind} \
          AND (entry.stored_at_ms, entry.sha256 || entry.path) < ($1, $2) \
          AND NOT EXISTS (SELECT 1 FROM file_ledger AS later \
          WHERE later.sha256 = entry.sha256 AND later.path = entry.path \
@@ -187,6 +205,13 @@ async fn copies(
         Ok((stored((sha256, path, size, content_type, modified_at_ms, stored_at_ms, term))?, Some(first_path)))
     };
     rows.into_iter().map(copy).collect()
+}
+
+/// Returns the further condition that a row of `table` is a report, or is none.
+fn of_kind(database: &Database, table: &str, reports: Option<bool>) -> String {
+    let is_report = if database.is_sqlite() { IS_REPORT_SQLITE } else { IS_REPORT_POSTGRES };
+    let is_report = is_report.replace("(path", &format!("({table}.path"));
+    reports.map(|reports| format!("AND {is_report} = {}", u8::from(reports))).unwrap_or_default()
 }
 
 fn position((file, first_path): &(StoredFile, Option<String>)) -> Cursor {
@@ -239,4 +264,15 @@ async fn sha256(content: &[u8]) -> String {
         tokio::task::yield_now().await;
     }
     hex::encode(hasher.finalize())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn reports_are_told_by_the_indexed_expressions() {
+        assert!(include_str!("../../migrations/sqlite/0022_lists.sql").contains(IS_REPORT_SQLITE));
+        assert!(include_str!("../../migrations/postgres/0022_lists.sql").contains(IS_REPORT_POSTGRES));
+    }
 }

@@ -55,6 +55,7 @@ pub(super) const SQLITE: &[Embedded] = &[
     (19, "recipients", include_str!("../../migrations/sqlite/0019_recipients.sql")),
     (20, "confirmed", include_str!("../../migrations/sqlite/0020_confirmed.sql")),
     (21, "changes", include_str!("../../migrations/sqlite/0021_changes.sql")),
+    (22, "lists", include_str!("../../migrations/sqlite/0022_lists.sql")),
 ];
 
 pub(super) const POSTGRES: &[Embedded] = &[
@@ -76,6 +77,7 @@ pub(super) const POSTGRES: &[Embedded] = &[
     (19, "recipients", include_str!("../../migrations/postgres/0019_recipients.sql")),
     (20, "confirmed", include_str!("../../migrations/postgres/0020_confirmed.sql")),
     (21, "changes", include_str!("../../migrations/postgres/0021_changes.sql")),
+    (22, "lists", include_str!("../../migrations/postgres/0022_lists.sql")),
 ];
 
 /// The migrations that a database lacks.

@@ -1,6 +1,7 @@
 //! Client of web nodes and managers.
 
 mod dead;
+mod download;
 mod json;
 mod members;
 
@@ -16,6 +17,8 @@ use rustls::ClientConfig;
 use serde::de::DeserializeOwned;
 use url::form_urlencoded;
 
+#[doc(hidden)]
+pub use self::download::Download;
 use super::{
     Bearer,
     api::{

@@ -35,8 +35,12 @@ pub use parts::{ManagerError, ManagerRole};
 
 /// The OpenAPI document of a manager.
 pub(crate) static OPENAPI: LazyLock<serde_json::Value> = LazyLock::new(|| {
-    let groups =
-        vec![("Problems", dead_api::describe()), ("Traces", trace_api::describe()), ("Leader", leader_api::describe())];
+    let groups = vec![
+        ("Items", crate::web::reading::describe()),
+        ("Problems", dead_api::describe()),
+        ("Traces", trace_api::describe()),
+        ("Leader", leader_api::describe()),
+    ];
     symphony_service::openapi::document(
         "Symphony manager",
         "A manager passes items and files on to the leader.",

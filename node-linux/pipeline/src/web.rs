@@ -3,6 +3,7 @@
 mod authority;
 mod cluster;
 mod database_health;
+mod export;
 mod failure;
 mod files;
 mod items;
@@ -10,6 +11,7 @@ pub mod leadership;
 mod managers;
 mod openapi;
 mod pages;
+pub(crate) mod reading;
 mod retention;
 mod server;
 mod shared_database;
@@ -31,6 +33,7 @@ use tokio::sync::{mpsc, watch};
 use tokio_util::sync::CancellationToken;
 
 use crate::{PipelineError, database::open_database};
+pub use export::ExportFormat;
 use leadership::PromotionConfig;
 use managers::Managers;
 use pages::Console;

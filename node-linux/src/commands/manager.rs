@@ -63,14 +63,19 @@ pub(super) fn run<T: Serialize>(
     text: impl FnOnce(&T) -> String,
 ) -> ExitCode {
     with_config(sources, async |config| {
-        let dev = RunningDev::find(config);
-        let url = options.url.as_ref().map(|url| url.base(usual_scheme(config), config.manager.listen.port()));
-        let url = url.or_else(|| dev.as_ref()?.manager.clone());
-        let url = url.unwrap_or_else(|| config.local_url(config.manager.listen));
-        // Without a token, the manager answers that it needs one.
-        let client = WebClient::with_tls(&config.tls.client()?, RunningDev::bearer_for(&url, dev, config))?;
+        let (client, url) = client(options.url.as_ref(), config)?;
         print_answer(options.json, &request(&client, &url).await.map_err(RequestError::at(&url))?, text)
     })
+}
+
+/// Returns a client for the manager, and its base URL.
+pub(super) fn client(url: Option<&ServerUrl>, config: &Config) -> Result<(WebClient, String), RequestError> {
+    let dev = RunningDev::find(config);
+    let url = url.map(|url| url.base(usual_scheme(config), config.manager.listen.port()));
+    let url = url.or_else(|| dev.as_ref()?.manager.clone());
+    let url = url.unwrap_or_else(|| config.local_url(config.manager.listen));
+    // Without a token, the manager answers that it needs one.
+    Ok((WebClient::with_tls(&config.tls.client()?, RunningDev::bearer_for(&url, dev, config))?, url))
 }
 
 /// Loads the configuration, runs a command, and prints its error.

@@ -20,7 +20,7 @@ async fn pages(fields: Value) -> Pages {
     Pages { list: leader.html("/app/").await, item: leader.html(&format!("/app/items/{}", incoming.item.id)).await }
 }
 
-fn texts(page: &str, selector: &str) -> Vec<String> {
+pub(crate) fn texts(page: &str, selector: &str) -> Vec<String> {
     let selector = Selector::parse(selector).unwrap();
     Html::parse_document(page).select(&selector).map(|element| element.text().collect()).collect()
 }
@@ -73,7 +73,8 @@ async fn a_search_does_not_find_the_sources() {
 #[tokio::test]
 async fn availability_is_shown_in_words_and_filtered_by_its_code() {
     let Pages { list, item } = pages(json!({"availability": "out_of_stock", "note": "in_stock"})).await;
-    assert_eq!(texts(&list, ".facts li"), ["Availability Out of stock", "Note in_stock"]);
+    assert_eq!(texts(&list, ".facts li"), ["Note in_stock"]);
+    assert_eq!(texts(&list, "td.state"), ["Out of stock"]);
     assert_eq!(texts(&item, ".fields .value"), ["Out of stock", "in_stock"]);
     assert!(item.contains("field=availability&amp;value=out_of_stock"), "{item}");
 }

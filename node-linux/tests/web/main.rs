@@ -1,11 +1,14 @@
 //! The web role over real HTTP and a real SQLite database.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, clippy::indexing_slicing, reason = "a test may fail")]
 
+mod exports;
 mod fields;
 mod formats;
 mod large_files;
+mod offers;
 #[path = "../support/poll.rs"]
 mod poll;
+mod watches;
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -49,6 +52,7 @@ const DEADLINE: Duration = Duration::from_secs(20);
 
 struct Node {
     url: String,
+    database: Database,
     election: watch::Sender<Status>,
     leadership: LeadershipHandle,
     _stop: DropGuard,
@@ -71,14 +75,14 @@ impl Node {
         };
         let (leadership, _task) = leadership::start(promotion, status, stop.clone());
         let state = WebState {
-            database,
+            database: database.clone(),
             leadership: leadership.clone(),
             bearer: bearer(),
             health: Health::new(),
             retention: config::Retention::default(),
         };
         tokio::spawn(web::serve(listener, state, Router::new(), stop.clone()));
-        Self { url, election, leadership, _stop: stop.drop_guard() }
+        Self { url, database, election, leadership, _stop: stop.drop_guard() }
     }
 
     async fn start_leader(term: u64, folder: &TempDir) -> Self {

@@ -1,7 +1,8 @@
-//! Measures how the web node's response times depend on the length of the table.
+//! Measures how the web node's response times depend on the length of the tables, and the memory of an export.
 
 use std::{collections::BTreeMap, time::Instant};
 
+use sha2::{Digest as _, Sha256};
 use sqlx::AssertSqlSafe;
 
 use super::{
@@ -10,48 +11,81 @@ use super::{
 };
 
 /// Number of requests for each page.
-const LOOKS: usize = 41;
+const LOOKS: usize = 21;
 
 /// Median response times in milliseconds, by the name of the query.
 pub(super) type Pages = BTreeMap<&'static str, f64>;
 
-/// Fills the table with this many rows, and times each query.
+/// Fills the tables for this many items, and times each query of the API and each page.
 pub(super) async fn with_rows(stage: &Stage, rows: usize) -> Pages {
     let one = rows / 2 + 1;
-    let fill = format!(
-        "BEGIN; {TAKE_TOKEN}; TRUNCATE items; INSERT INTO items SELECT lpad(to_hex(n), 8, '0'), 'shop', \
-         'http://shop/products/' || n, 'Product ' || n, \
-         jsonb_build_object('category', 'Lamps', 'serial', 'serial-' || n) \
-         || CASE n WHEN {one} THEN '{{\"odd one\": true}}'::JSONB ELSE '{{}}'::JSONB END, \
-         E'product ' || n || E'\\nlamps\\nserial-' || n || CASE n WHEN {one} THEN E'\\nzeppelin' ELSE '' END \
-         || CASE hashint4(n) % 100 WHEN 0 THEN E'\\nairship' ELSE '' END, \
-         n, n, n, 1, 1 FROM generate_series(1, {rows}) AS n; COMMIT",
-    );
+    let fill = include_str!("rows.sql").replace("$ROWS", &rows.to_string()).replace("$ONE", &one.to_string());
     let mut session = stage.session().await;
-    for script in [fill, "VACUUM ANALYZE items".to_owned()] {
+    for script in [format!("BEGIN; {TAKE_TOKEN}; {fill} COMMIT"), "VACUUM ANALYZE".to_owned()] {
         sqlx::raw_sql(AssertSqlSafe(script)).execute(&mut session).await.expect("rows");
     }
-    // A cursor that points to the middle of the table, in the format of the API.
-    let deep = format!("cursor={}", hex::encode(format!("items.{one}.{one:08x}")));
+    let id = hex::encode(&Sha256::digest(one.to_string())[..8]);
+    // Cursors that point to the middle of their lists.
+    let deep = format!("cursor={}", hex::encode(format!("items.{one}.{id}")));
+    let deep_price = hex::encode(format!("price_asc.500000000.EUR\0{id}"));
     let mut pages = Pages::new();
-    for (what, query) in [
-        ("list", String::new()),
-        ("list, deep", deep.clone()),
-        ("search, common", "search=lamps".to_owned()),
-        ("search, common, deep", format!("search=lamps&{deep}")),
-        ("search, one in a hundred", "search=airship".to_owned()),
-        ("search, rare", "search=zeppelin".to_owned()),
-        ("search, rare number", format!("search=product+{one}")),
-        ("search, none", "search=dirigible".to_owned()),
-        ("search, two letters, none", "search=qq".to_owned()),
-        ("field, common", "field=category&value=Lamps".to_owned()),
-        ("field, rare", format!("field=serial&value=serial-{one}")),
-        ("field, one item's", "field=odd+one".to_owned()),
-        ("field, none", "field=colour".to_owned()),
+    for (what, path) in [
+        ("list", "/v1/items".to_owned()),
+        ("list, deep", format!("/v1/items?{deep}")),
+        ("search, common", "/v1/items?search=lamps".to_owned()),
+        ("search, common, deep", format!("/v1/items?search=lamps&{deep}")),
+        ("search, one in a hundred", "/v1/items?search=airship".to_owned()),
+        ("search, rare", "/v1/items?search=zeppelin".to_owned()),
+        ("search, rare number", format!("/v1/items?search=product+{one}")),
+        ("search, none", "/v1/items?search=dirigible".to_owned()),
+        ("search, two letters, none", "/v1/items?search=qq".to_owned()),
+        ("field, common", "/v1/items?field=category&value=Lamps".to_owned()),
+        ("field, rare", format!("/v1/items?field=serial&value=serial-{one}")),
+        ("field, one item's", "/v1/items?field=odd+one".to_owned()),
+        ("field, none", "/v1/items?field=colour".to_owned()),
+        ("Items", "/app/".to_owned()),
+        ("Items, with gone ones", "/app/?gone=true".to_owned()),
+        ("Items, small site", "/app/?site=tiny".to_owned()),
+        ("Items, by title", "/app/?sort=title&gone=true".to_owned()),
+        ("Items, by price", "/app/?sort=price_desc".to_owned()),
+        ("Items, by price, deep", format!("/app/?sort=price_asc&cursor={deep_price}")),
+        ("Items, by price, common", "/app/?sort=price_asc&search=lamps".to_owned()),
+        ("Items, by price, rare", "/app/?sort=price_asc&search=zeppelin".to_owned()),
+        ("Items, by fall", "/app/?sort=change_asc".to_owned()),
+        ("Items, by fall, one site", "/app/?sort=change_asc&site=other".to_owned()),
+        ("Item", format!("/app/items/{id}")),
+        ("Changes", "/app/changes".to_owned()),
+        ("Changes, deep", format!("/app/changes?cursor={}", rows * 5)),
+        ("Changes, small site", "/app/changes?site=tiny".to_owned()),
+        ("Changes, large site", "/app/changes?site=shop&kind=changed".to_owned()),
+        ("Changes, rare kind", "/app/changes?kind=gone".to_owned()),
+        ("Sites", "/app/sites".to_owned()),
+        ("Files", "/app/files".to_owned()),
+        ("Files, reports", "/app/files?reports=true".to_owned()),
+        ("Problems", "/app/problems".to_owned()),
+        ("Pipeline", "/app/pipeline".to_owned()),
+        ("Cluster", "/app/cluster".to_owned()),
+        ("API", "/app/api".to_owned()),
     ] {
-        pages.insert(what, time(stage, &format!("{}/v1/items?limit=50&{query}", stage.node())).await);
+        pages.insert(what, time(stage, &format!("{}{path}", stage.node())).await);
     }
     pages
+}
+
+/// Exports all items through a new manager, and returns the peak memory of that whole process in bytes.
+///
+/// The formats read the items alike, and XLSX has the most to do with them.
+pub(super) async fn memory_of_export(stage: &mut Stage) -> u64 {
+    stage.start_manager().await;
+    let client = reqwest::Client::builder().no_proxy().build().expect("a client");
+    let answer = client.get(format!("{}/v1/export/items.xlsx", stage.manager())).send().await;
+    let mut answer = answer.and_then(reqwest::Response::error_for_status).expect("an export");
+    let mut most = 0;
+    while answer.chunk().await.expect("a complete export").is_some() {
+        most = stage.memory_of_manager().max(most);
+    }
+    stage.stop_manager();
+    most
 }
 
 async fn time(stage: &Stage, url: &str) -> f64 {

@@ -22,6 +22,9 @@ const PAGE_RATIO_MAX: f64 = 3.0;
 /// without an index scans 10,000 items for a page, but the short table has only 1,000.
 const PAGE_MORE_MS_MAX: f64 = 25.0;
 
+/// Most memory of a process that exports the long table, in bytes.
+const EXPORT_MEMORY_MAX: u64 = 50_000_000;
+
 /// The results. Rates are in items per second, times in milliseconds, and memory in bytes.
 #[derive(Clone, Debug, Serialize)]
 pub struct Report {
@@ -43,10 +46,12 @@ pub struct Report {
     pub memory: [u64; 2],
     /// Memory with the long queue divided by memory with the short one.
     pub memory_ratio: f64,
-    /// Rows of the short and of the long table.
+    /// Items in the short and in the long table. There are ten times as many changes.
     pub rows: [usize; 2],
     /// Response times with the short and with the long table, by the name of the query.
     pub pages_ms: BTreeMap<&'static str, [f64; 2]>,
+    /// Peak memory of a manager that exports the long table.
+    pub export_memory: u64,
     /// A description of each missed target.
     pub missed: Vec<String>,
 }
@@ -58,6 +63,7 @@ impl Report {
         (small, large): ((usize, usize), usize),
         memory: [u64; 2],
         [short, long]: &[Pages; 2],
+        export_memory: u64,
     ) -> Self {
         let rank = |share: f64| {
             let index = (latencies.len() as f64 * share).ceil() as usize;
@@ -76,6 +82,7 @@ impl Report {
             memory_ratio: memory[1] as f64 / memory[0] as f64,
             rows: [small.1, large],
             pages_ms: pages.collect(),
+            export_memory,
             missed: Vec::new(),
         };
         report.missed = report.missed();
@@ -103,6 +110,9 @@ impl Report {
                 missed.push(format!("{what}: {long:.1} ms in the long table, {short:.1} ms in the short one"));
             }
         }
+        if self.export_memory >= EXPORT_MEMORY_MAX {
+            missed.push(format!("the export takes {} bytes, not less than {EXPORT_MEMORY_MAX}", self.export_memory));
+        }
         missed
     }
 
@@ -123,7 +133,12 @@ impl Report {
             format!("rows                       {:>9} {:>9}", self.rows[0], self.rows[1]),
         ];
         let pages = self.pages_ms.iter();
-        lines.extend(pages.map(|(what, [short, long])| format!("{what:<26} {short:>9.1} {long:>9.1} ms")));
+        lines.extend(
+            pages.map(|(what, [short, long])| {
+                format!("{what:<26} {short:>9.1} {long:>9.1} ms, ratio {:.1}", long / short)
+            }),
+        );
+        lines.push(format!("memory during an export    {:>19} kB", self.export_memory / 1024));
         lines.join("\n")
     }
 }
@@ -134,7 +149,14 @@ mod tests {
 
     fn report(pipeline: f64, latency: f64, memory: u64, page: f64) -> Report {
         let pages = |time| Pages::from([("list", 2.0), ("search", time)]);
-        Report::new([9_000.0, 5_000.0, pipeline], &[latency], ((1, 1), 10), [1_000, memory], &[pages(2.0), pages(page)])
+        Report::new(
+            [9_000.0, 5_000.0, pipeline],
+            &[latency],
+            ((1, 1), 10),
+            [1_000, memory],
+            &[pages(2.0), pages(page)],
+            0,
+        )
     }
 
     #[test]
@@ -149,8 +171,9 @@ mod tests {
             (report(5_000.0, 1.0, 1_101, 2.0), "memory"),
             (report(5_000.0, 1.0, 899, 2.0), "memory"),
             (report(5_000.0, 1.0, 1_000, 31.1), "search: 31.1 ms"),
+            (Report { export_memory: 50_000_000, ..report(5_000.0, 1.0, 1_000, 2.0) }, "the export"),
         ] {
-            assert!(matches!(report.missed.as_slice(), [one] if one.contains(words)), "{:?}", report.missed);
+            assert!(matches!(report.missed().as_slice(), [one] if one.contains(words)), "{:?}", report.missed());
         }
     }
 }

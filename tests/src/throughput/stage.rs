@@ -77,6 +77,11 @@ impl Stage {
         self.cluster.urls()[&1].clone()
     }
 
+    /// Returns the base URL of the manager.
+    pub(super) fn manager(&self) -> &str {
+        &self.cluster.manager
+    }
+
     /// Starts the manager, and waits until it knows the leader. It polls the FTP server only once an hour.
     pub(super) async fn start_manager(&mut self) {
         let never = ("SYMPHONY_MANAGER__FTP_EVERY", "1h".to_owned());

@@ -1,6 +1,8 @@
 //! The conditions of a search, and which of them the index covers.
 
-use super::super::{DatabaseError, ItemQuery, value};
+use symphony_model::{listing::ItemSelection, text::fold};
+
+use super::super::{DatabaseError, value};
 
 /// Most words in one search. Each is compared with every text.
 const WORDS_MAX: usize = 16;
@@ -17,7 +19,7 @@ const NUMBER_LEN_MAX: usize = 15;
 /// Conditions on items. Empty values, as HTML forms send them, are no conditions.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(super) struct Filter {
-    /// Words that the item's text must contain, in lower case.
+    /// Words that the item's text must contain, in lower case and without accents.
     pub(super) words: Vec<String>,
     pub(super) site: Option<String>,
     pub(super) field: Option<String>,
@@ -29,7 +31,7 @@ impl Filter {
     ///
     /// # Errors
     /// [`DatabaseError::Invalid`] for a text that is too long, and for a value without a field.
-    pub(super) fn new(query: &ItemQuery) -> Result<Self, DatabaseError> {
+    pub(super) fn new(query: &ItemSelection) -> Result<Self, DatabaseError> {
         let filter = Self {
             words: words(query.search.as_deref())?,
             site: term("site", query.site.as_deref())?,
@@ -40,11 +42,6 @@ impl Filter {
             (None, Some(_)) => Err(DatabaseError::Invalid("a value needs the name of its field".into())),
             _ => Ok(filter),
         }
-    }
-
-    /// Returns whether there is a condition besides the site.
-    pub(super) fn narrows(&self) -> bool {
-        !self.words.is_empty() || self.field.is_some()
     }
 
     /// Returns the texts that a matching item must contain and that the index can find.
@@ -81,7 +78,7 @@ fn term(what: &str, term: Option<&str>) -> Result<Option<String>, DatabaseError>
 }
 
 fn words(search: Option<&str>) -> Result<Vec<String>, DatabaseError> {
-    let search = term("search", search)?.unwrap_or_default().to_lowercase();
+    let search = fold(&term("search", search)?.unwrap_or_default());
     let words: Vec<_> = search.split_whitespace().map(str::to_owned).collect();
     if words.len() > WORDS_MAX {
         return Err(DatabaseError::Invalid(format!("search has more than {WORDS_MAX} words")));
@@ -111,11 +108,15 @@ mod tests {
     fn only_texts_that_the_index_can_find_are_searched_in_it() {
         let indexed = |search: &str, field: &str, value: &str| -> Vec<String> {
             let some = |text: &str| Some(text.to_owned());
-            let query =
-                ItemQuery { search: some(search), field: some(field), value: some(value), ..ItemQuery::default() };
+            let query = ItemSelection {
+                search: some(search),
+                field: some(field),
+                value: some(value),
+                ..ItemSelection::default()
+            };
             Filter::new(&query).unwrap().indexed_texts().collect()
         };
-        assert_eq!(indexed("Ab äÖü abcd", "", ""), ["äöü", "abcd"]);
+        assert_eq!(indexed("Ab äÖü abcd", "", ""), ["aou", "abcd"]);
         assert_eq!(indexed("", "price", "12.30"), ["12.30"]);
         assert_eq!(indexed("", "name", "Lamp"), ["lamp"]);
         for other_form in ["[1, 2]", "{\"a\": 1}", "1e21", "1000000000000000000000"] {

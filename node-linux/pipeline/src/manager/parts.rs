@@ -207,6 +207,7 @@ impl ManagerRole {
         }
         let inquiries = dead_api::routes(letters.clone(), database.clone(), route.clone())
             .merge(trace_api::routes(database.clone(), letters.clone()));
+        let reading = crate::web::reading::routes(database.clone());
         let (broker, database) = ((broker, health.dependency("broker")), (database, health.dependency("database")));
         parts.spawn(probe::run(broker, database, letters, stop.clone()).map(Ok));
 
@@ -219,6 +220,7 @@ impl ManagerRole {
             .route("/openapi.json", get(|| async { Json(&*super::OPENAPI) }))
             .merge(operations(&health))
             .merge(api)
+            .merge(reading)
             .merge(pipeline.routes())
             .merge(traffic.routes())
             .merge(live.routes(stop));

@@ -1,14 +1,14 @@
-//! `/v1/items`: stored items, for programs.
+//! `POST /v1/items`: stores items.
 
 use axum::{
     Json,
-    extract::{Path, Query, State},
+    extract::State,
     http::{HeaderMap, HeaderValue, header},
 };
 use symphony_adapters::http::Problem;
 use symphony_model::{
     api::{ItemResult, ItemsRequest, ItemsResponse},
-    records::{ItemQuery, Outcome, Page, StoredItem},
+    records::Outcome,
 };
 use symphony_service::{format::request::JsonBody, openapi::Operation};
 use url::form_urlencoded::Serializer;
@@ -51,49 +51,6 @@ pub(super) fn label(outcome: Outcome) -> &'static str {
     }
 }
 
-/// `GET /v1/items`: a page of items, with a link to the next page.
-pub(super) async fn list(
-    State(web): State<WebState>,
-    Query(query): Query<ItemQuery>,
-) -> Result<(HeaderMap, Json<Page<StoredItem>>), Problem> {
-    let query = without_blanks(query);
-    let page = web.database.items(&query).await.map_err(|error| failure::of_read(&error))?;
-    let headers = link_to_next("/v1/items", page.next.as_deref(), |link| {
-        let limit = query.limit.map(|limit| limit.to_string());
-        for (name, value) in [
-            ("search", &query.search),
-            ("site", &query.site),
-            ("field", &query.field),
-            ("value", &query.value),
-            ("limit", &limit),
-        ] {
-            if let Some(value) = value {
-                link.append_pair(name, value);
-            }
-        }
-    });
-    Ok((headers, Json(page)))
-}
-
-/// `GET /v1/items/{id}`.
-pub(super) async fn one(State(web): State<WebState>, Path(id): Path<String>) -> Result<Json<StoredItem>, Problem> {
-    let item = web.database.item(&id).await.map_err(|error| failure::of_read(&error))?;
-    item.map(Json).ok_or_else(|| Problem::not_found("there is no item of this id"))
-}
-
-/// Removes empty fields: browsers send them for empty inputs of a form.
-pub(super) fn without_blanks(query: ItemQuery) -> ItemQuery {
-    let full = |text: Option<String>| text.filter(|text| !text.trim().is_empty());
-    ItemQuery {
-        search: full(query.search),
-        site: full(query.site),
-        field: full(query.field),
-        value: full(query.value),
-        cursor: full(query.cursor),
-        limit: query.limit,
-    }
-}
-
 /// Returns the `Link` header (RFC 8288) to the next page of the same query.
 pub(super) fn link_to_next(
     path: &str,
@@ -115,8 +72,6 @@ pub(super) fn link_to_next(
 /// Describes the routes for OpenAPI.
 pub(super) fn describe() -> Vec<Operation> {
     vec![
-        Operation::get::<Page<StoredItem>>("/v1/items", "List or search items, the latest first").query::<ItemQuery>(),
-        Operation::get::<StoredItem>("/v1/items/{id}", "Get an item").segment::<String>("id", "Id of the item."),
         super::authority::describe(Operation::change::<ItemsResponse>("post", "/v1/items", "Store a batch of items"))
             .takes::<ItemsRequest>(),
     ]
@@ -133,11 +88,5 @@ mod tests {
         });
         assert_eq!(headers[header::LINK], "</v1/items?search=tea+%26+%22cake%22%0D%0A&cursor=a+b>; rel=\"next\"");
         assert!(link_to_next("/v1/items", None, |_| {}).is_empty());
-    }
-
-    #[test]
-    fn an_empty_field_of_a_form_asks_for_nothing() {
-        let query = ItemQuery { search: Some(" ".into()), site: Some("shop".into()), ..ItemQuery::default() };
-        assert_eq!(without_blanks(query), ItemQuery { site: Some("shop".into()), ..ItemQuery::default() });
     }
 }

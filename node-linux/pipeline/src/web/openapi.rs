@@ -11,7 +11,7 @@ use super::{cluster, files, items};
 pub(super) static OPENAPI: LazyLock<serde_json::Value> = LazyLock::new(|| {
     let this_node = [cluster::describe(), election::probes::describe(), election::api::describe()];
     let groups = vec![
-        ("Items", items::describe()),
+        ("Items", super::reading::describe().into_iter().chain(items::describe()).collect()),
         ("Files", files::describe()),
         ("Cluster", symphony_cluster::operate::describe()),
         ("Members", election::members::describe()),

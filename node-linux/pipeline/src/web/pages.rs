@@ -1,6 +1,7 @@
 //! HTML pages under `/app`. They work without scripts and load nothing from other sites.
 
 mod api;
+mod changes;
 mod chart;
 mod cluster;
 mod console;
@@ -10,15 +11,20 @@ mod history;
 mod item;
 mod items;
 mod layout;
+mod list;
 mod live;
 mod login;
+mod offer;
 mod overview;
 mod pipeline;
+mod prices;
 mod problems;
 mod session;
+mod sites;
 mod time;
 mod timeline;
 mod value;
+mod watch;
 
 use std::sync::LazyLock;
 
@@ -46,20 +52,27 @@ use super::WebState;
 /// Allows our own style sheet and icon, and nothing else. Each page adds what it needs.
 const CONTENT_SECURITY_POLICY: &str =
     "default-src 'none'; style-src 'self'; img-src 'self'; base-uri 'none'; frame-ancestors 'none'";
-const STYLE: &str = concat!(include_str!("pages/style.css"), include_str!("pages/console.css"));
+const STYLE: &str =
+    concat!(include_str!("pages/style.css"), include_str!("pages/console.css"), include_str!("pages/offers.css"));
 static STYLE_URL: LazyLock<String> = LazyLock::new(|| versioned("/app/style.css", STYLE));
 const SCRIPT: &str = include_str!("pages/live.js");
 static SCRIPT_URL: LazyLock<String> = LazyLock::new(|| versioned("/app/live.js", SCRIPT));
 const ICON: &str = include_str!("pages/icon.svg");
 
 /// Returns the routes of the pages that need only the database, and a redirect from `/`.
-pub(super) fn routes() -> Router<WebState> {
+pub(super) fn routes(web: &WebState) -> Router<WebState> {
+    let overviews = Extension(Overviews::default());
+    let data = super::export::routes("/app").route("/app/items/{id}/json", get(super::reading::one));
     Router::new()
         .route("/", get(|| async { Redirect::temporary("/app/") }))
         .route("/app", get(|| async { Redirect::temporary("/app/") }))
-        .route("/app/", get(items::page).layer(Extension(Overviews::default())))
+        .route("/app/", get(items::page).layer(overviews.clone()))
+        .route("/app/changes", get(changes::page).layer(overviews))
+        .route("/app/sites", get(sites::page))
         .route("/app/items/{id}", get(item::page))
-        .route("/app/items/{id}/json", get(super::items::one))
+        .route("/app/items/{id}/watch", post(watch::set))
+        .route("/app/items/{id}/unwatch", post(watch::remove))
+        .merge(data.with_state(web.database.clone()))
         .route("/app/files", get(files::page))
         .route("/app/files/{sha256}", get(super::files::content))
         .route("/app/style.css", get(|| async { asset("text/css; charset=utf-8", STYLE) }))
@@ -76,7 +89,7 @@ pub(super) fn console_routes(console: Console, stop: &CancellationToken) -> Rout
         .merge(LivePage::Pipeline.routes(&console, stop))
         .route("/app/problems", get(problems::page))
         .route("/app/problems/retry", post(problems::retry))
-        .route("/app/login", post(login::log_in))
+        .route("/app/login", get(login::page).post(login::log_in))
         .route("/app/logout", post(login::log_out))
         .with_state(console)
 }
@@ -158,7 +171,7 @@ fn asset(media_type: &'static str, text: &'static str) -> impl IntoResponse {
 }
 
 async fn not_found(State(web): State<WebState>, uri: Uri) -> Page {
-    let frame = Frame::new(&web.leadership.current(), Section::Other);
+    let frame = Frame::read(&web, Section::Other).await;
     let advice = format!("There is no page at {}.", uri.path());
     Page::error(&frame, StatusCode::NOT_FOUND, "Page not found", &advice)
 }

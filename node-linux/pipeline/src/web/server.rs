@@ -60,11 +60,8 @@ pub(super) async fn serve_with(
 pub fn router(web: WebState) -> Router {
     let operations = http::operations(&web.health);
     let machines = Router::new()
-        .route(
-            "/v1/items",
-            get(items::list).merge(post(items::store).layer(DefaultBodyLimit::max(items::BODY_SIZE_MAX))),
-        )
-        .route("/v1/items/{id}", get(items::one))
+        .route("/v1/items", post(items::store).layer(DefaultBodyLimit::max(items::BODY_SIZE_MAX)))
+        .merge(super::reading::routes(web.database.clone()))
         .route(
             "/v1/files",
             get(files::list).merge(post(files::store).layer(DefaultBodyLimit::max(files::BODY_SIZE_MAX))),
@@ -76,7 +73,10 @@ pub fn router(web: WebState) -> Router {
         .route("/leader", get(cluster::leader).options(cluster::leader))
         .route("/leader/events", get(cluster::events))
         .route("/follower", get(cluster::follower).options(cluster::follower));
-    http::require_token_to_change(machines, web.bearer.clone()).merge(pages::routes()).with_state(web).merge(operations)
+    http::require_token_to_change(machines, web.bearer.clone())
+        .merge(pages::routes(&web))
+        .with_state(web)
+        .merge(operations)
 }
 
 /// Counts items and files for the metrics, until dropped.

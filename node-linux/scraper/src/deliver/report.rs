@@ -9,7 +9,7 @@ use std::{
 };
 
 use serde::Serialize;
-use symphony_model::item::Item;
+use symphony_model::{item::Item, table::BYTE_ORDER_MARK};
 use time::{OffsetDateTime, format_description::well_known::Rfc3339};
 
 use crate::{progress::statistics::Statistics, remember::spool::Span};
@@ -105,14 +105,13 @@ impl Report<'_> {
 
     /// Writes a line for each item.
     pub(crate) fn write_csv(&self, part: &Part<'_>, output: &mut dyn Write) -> io::Result<()> {
-        let columns = columns::columns(self.summary);
-        // Without a byte order mark, Excel reads the file in the system's code page.
-        output.write_all("\u{feff}".as_bytes())?;
+        let columns = columns::Columns::new(self.summary);
+        output.write_all(BYTE_ORDER_MARK.as_bytes())?;
         let mut writer = csv::Writer::from_writer(output);
-        writer.write_record(columns.iter().map(columns::Column::heading))?;
+        writer.write_record(columns.headings())?;
         for span in part.items {
             let item: Item = serde_json::from_slice(&span.read(self.file)?)?;
-            writer.write_record(columns.iter().map(|column| column.cell(&item)))?;
+            writer.write_record(columns.cells(&item))?;
         }
         writer.flush()
     }

@@ -11,6 +11,7 @@ use symphony_extract::{
     number,
     text::{fold, text_of},
 };
+pub use symphony_model::table::as_text;
 use url::Url;
 
 use super::document::{Document, Part};
@@ -116,19 +117,6 @@ impl<'a> FieldReader<'a> {
             self.doubts.insert(format!("{}: {doubt}", field.setting()));
         }
         reading.price.map(|price| price.to_json())
-    }
-}
-
-/// Returns the value of a field as text.
-pub fn as_text(value: &Value) -> String {
-    match value {
-        Value::String(text) => text.clone(),
-        Value::Array(values) => values.iter().map(as_text).collect::<Vec<_>>().join(", "),
-        Value::Object(money) => {
-            let part = |name: &str| money.get(name).and_then(Value::as_str).unwrap_or_default();
-            format!("{} {}", part("amount"), part("currency"))
-        }
-        other => other.to_string(),
     }
 }
 

@@ -40,7 +40,7 @@ pub(super) fn routes() -> Router<WebState> {
 }
 
 async fn page(State(web): State<WebState>) -> Page {
-    Page::ok(layout::page(&Frame::new(&web.leadership.current(), Section::Api), "API", &CONTENT))
+    Page::ok(layout::page(&Frame::read(&web, Section::Api).await, "API", &CONTENT))
 }
 
 /// Renders an OpenAPI document whose schemas are not recursive.

@@ -7,7 +7,6 @@ use symphony_adapters::driver::Status;
 use symphony_cluster::operate::Cluster;
 use tokio::sync::watch;
 
-use super::layout::{Frame, Section};
 use crate::web::{WebState, managers::Managers};
 
 /// The sources of the pages for operators. Cheap to clone.
@@ -20,12 +19,6 @@ pub(in crate::web) struct Console {
     pub(crate) dev: Option<DevControl>,
     /// Scheme of this node's URL.
     pub(crate) scheme: &'static str,
-}
-
-impl Console {
-    pub(super) fn frame(&self, section: Section) -> Frame {
-        Frame::new(&self.web.leadership.current(), section)
-    }
 }
 
 /// The target of the buttons that stop and start the nodes of `dev`.

@@ -1,15 +1,14 @@
-//! The page `/app/files`, a list of files.
+//! The page `/app/files`, a list of files. The scraper's reports have their own, because every run adds some.
 
 use axum::extract::{Query, State};
 use maud::{Markup, html};
 use serde::Deserialize;
 use symphony_model::records::{Page as Rows, StoredFile};
-use url::form_urlencoded::Serializer;
 
 use super::{
     Page,
     layout::{self, Frame, Section},
-    time, value,
+    list, time, value,
 };
 use crate::web::WebState;
 
@@ -20,37 +19,51 @@ type FileRow = (StoredFile, Option<String>);
 #[derive(Debug, Default, Deserialize)]
 #[serde(default)]
 pub(super) struct FilesQuery {
+    reports: bool,
     cursor: Option<String>,
 }
 
 /// `GET /app/files`.
 pub(super) async fn page(State(web): State<WebState>, Query(query): Query<FilesQuery>) -> Page {
-    let frame = Frame::new(&web.leadership.current(), Section::Files);
-    let cursor = query.cursor.as_deref().filter(|cursor| !cursor.is_empty());
+    let frame = Frame::read(&web, Section::Files).await;
+    let cursor = list::filled(query.cursor);
     let kept = web.retention.of_files().unwrap_or_default();
-    match web.database.files_with_first_paths(cursor, None).await {
-        Ok(rows) => Page::ok(layout::page(&frame, "Files", &render(cursor, &rows, time::now_ms(), &kept))),
+    match web.database.listed_files(Some(query.reports), cursor.as_deref(), None).await {
+        Ok(rows) => Page::ok(layout::page(&frame, "Files", &render(query.reports, cursor.is_none(), &rows, &kept))),
         Err(error) => Page::database_error(&frame, &error),
     }
 }
 
-fn render(cursor: Option<&str>, page: &Rows<FileRow>, now_ms: i64, kept: &str) -> Markup {
+fn render(shows_reports: bool, is_first: bool, page: &Rows<FileRow>, kept: &str) -> Markup {
+    let parameters = [("reports", if shows_reports { "true" } else { "false" })];
     html! {
         div.heading {
             h1 { "Files" }
-            p.muted { "Processed data, as fetched from the FTP server. " (kept) }
+            p.muted { "As fetched from the FTP server. " (kept) }
         }
-        @if page.rows.is_empty() {
-            div.notice {
-                h2 { @if cursor.is_some() { "No more files" } @else { "No files yet" } }
-                p { "Files appear here after the scraper has uploaded them and the manager has fetched them." }
+        div.remarks {
+            nav.tabs aria-label="Kinds of files" {
+                a href="/app/files" aria-current=[(!shows_reports).then_some("page")] { "Uploaded files" }
+                a href="/app/files?reports=true" aria-current=[shows_reports.then_some("page")] { "Reports of runs" }
             }
-        } @else {
-            (table(&page.rows, now_ms))
+            @if !page.rows.is_empty() { (list::exports("files", &parameters)) }
         }
-        nav.pages aria-label="Pages" {
-            @if cursor.is_some() { a.button.quiet href="/app/files" { "← First page" } }
-            @if let Some(next) = &page.next { a.button rel="next" href=(url(next)) { "Next page →" } }
+        @if !page.rows.is_empty() {
+            (table(&page.rows, time::now_ms()))
+            (list::pages("/app/files", &parameters, is_first, page.next.as_deref()))
+        } @else {
+            div.notice {
+                @if !is_first {
+                    h2 { "No more files" }
+                } @else if shows_reports {
+                    h2 { "No reports yet" }
+                    p { "After a run, the scraper uploads all items of the site as CSV and JSON." }
+                } @else {
+                    h2 { "No uploaded files" }
+                    p { "Files that people or programs put on the FTP server appear here." }
+                    p { a.button href="/app/files?reports=true" { "Show the scraper's reports" } }
+                }
+            }
         }
     }
 }
@@ -93,14 +106,5 @@ fn name(file: &StoredFile) -> &str {
 }
 
 fn download_url(file: &StoredFile, is_copy: bool) -> String {
-    let url = format!("/app/files/{}", file.sha256);
-    if is_copy {
-        format!("{url}?{}", Serializer::new(String::new()).append_pair("path", &file.path).finish())
-    } else {
-        url
-    }
-}
-
-fn url(cursor: &str) -> String {
-    format!("/app/files?{}", Serializer::new(String::new()).append_pair("cursor", cursor).finish())
+    list::url(&format!("/app/files/{}", file.sha256), is_copy.then_some(("path", file.path.as_str())))
 }

@@ -9,23 +9,22 @@ use super::time;
 pub(super) fn steps(trace: &Trace, now_ms: i64) -> Markup {
     let Some(message) = trace.messages.iter().max_by_key(|message| message.scraped_at_ms) else { return html! {} };
     let file = trace.files.first();
-    let (mailed_at_ms, not_mailed) = match file.map(|file| (file.mail.as_deref(), file.mail_settled_at_ms)) {
-        Some((Some("sent"), at_ms)) => (at_ms, "not recorded"),
-        Some((Some("dead"), _)) => (None, "given up"),
-        Some((None, _)) => (None, "not recorded"),
-        Some((Some(_), _)) | None => (None, "not yet"),
-    };
+    // A report has its own mail only with `mail.reports`.
+    let mailed = file.and_then(|file| match file.mail.as_deref()? {
+        "sent" => Some(("Mailed", file.mail_settled_at_ms, "not recorded")),
+        "dead" => Some(("Mailed", None, "given up")),
+        _ => Some(("Mailed", None, "not yet")),
+    });
     let steps = [
         ("Scraped", message.scraped_at_ms, "not recorded"),
         ("Queued", message.queued_at_ms, "not recorded"),
         ("Delivered", message.delivered_at_ms, "not recorded"),
         ("Stored", Some(message.stored_at_ms), "not recorded"),
         ("Filed", file.map(|file| file.stored_at_ms), "not yet"),
-        ("Mailed", mailed_at_ms, not_mailed),
     ];
     html! {
         ol.steps aria-label="Steps of the latest change" {
-            @for (name, at_ms, missing) in steps {
+            @for (name, at_ms, missing) in steps.into_iter().chain(mailed) {
                 li.done[at_ms.is_some()] {
                     b { (name) }
                     @if let Some(at_ms) = at_ms {

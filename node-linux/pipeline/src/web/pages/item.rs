@@ -1,99 +1,151 @@
-//! The page `/app/items/{id}`, one item with all its fields and its history.
+//! The page `/app/items/{id}`, one item with its prices, its alerts, its fields and its history.
 
 use std::time::Duration;
 
 use axum::{
     extract::{Path, State},
-    http::StatusCode,
+    http::{HeaderMap, HeaderValue, StatusCode, header},
+    response::{IntoResponse as _, Response},
 };
 use maud::{Markup, html};
 use serde_json::Value;
-use symphony_model::records::{ItemQuery, StoredItem, Trace};
+use symphony_adapters::database::DatabaseError;
+use symphony_model::{
+    change::{Change, ChangeQuery},
+    listing::{ItemSelection, ListedItem},
+    records::{Page as Rows, Trace},
+};
 use tokio::{sync::Semaphore, time::timeout};
 
 use super::{
-    Page, chart, fields, history, items,
+    Page, changes, chart, fields, history, items,
     layout::{self, Frame, Section},
-    time, value,
+    list, offer, prices, time, value,
+    watch::{Refusal, WatchSection},
 };
 use crate::web::WebState;
 
+/// Changes that the page shows.
+const CHANGES_SHOWN: Option<u32> = Some(5);
 /// Longest value with a link to other items that have it, in bytes.
 const SHARED_SIZE_MAX: usize = 60;
 /// Traces that are read at once. A trace searches the content of files, which must not occupy the connections of
 /// writes.
 static TRACES: Semaphore = Semaphore::const_new(1);
-/// Longest wait for other traces. After that, the page has no steps and no chart.
+/// Longest wait for other traces. After that, the page has no steps.
 const TRACE_WAIT_MAX: Duration = Duration::from_secs(2);
 
 /// `GET /app/items/{id}`.
-pub(super) async fn page(State(web): State<WebState>, Path(id): Path<String>) -> Page {
-    let frame = Frame::new(&web.leadership.current(), Section::Items);
-    let trace = async {
-        let Ok(_permit) = timeout(TRACE_WAIT_MAX, TRACES.acquire()).await else { return Ok(None) };
-        web.database.trace(&id).await
-    };
-    match tokio::try_join!(web.database.item(&id), trace) {
-        Ok((Some(item), trace)) => {
-            Page::ok(layout::page(&frame, items::title(&item), &render(&item, trace.as_ref(), time::now_ms())))
-        }
-        Ok(_) => {
-            let advice = "It may be stored under another id.";
-            Page::error(&frame, StatusCode::NOT_FOUND, "Item not found", advice)
-        }
-        Err(error) => Page::database_error(&frame, &error),
-    }
+pub(super) async fn page(State(web): State<WebState>, Path(id): Path<String>, headers: HeaderMap) -> Response {
+    respond(&web, &id, &headers, None).await
 }
 
-fn render(row: &StoredItem, trace: Option<&Trace>, now_ms: i64) -> Markup {
-    let item = &row.item;
+/// Returns the page, with the reason if its form was refused.
+pub(super) async fn respond(web: &WebState, id: &str, headers: &HeaderMap, refusal: Option<&Refusal>) -> Response {
+    let frame = Frame::read(web, Section::Items).await;
+    let page = match Box::pin(content(web, id, headers, refusal)).await {
+        Ok(Some((title, content))) => {
+            let status = refusal.map_or(StatusCode::OK, |refusal| refusal.status);
+            Page { status, ..Page::ok(layout::page(&frame, &title, &content)) }
+        }
+        Ok(None) => Page::error(&frame, StatusCode::NOT_FOUND, "Item not found", "It may be stored under another id."),
+        Err(error) => Page::database_error(&frame, &error),
+    };
+    let mut response = page.into_response();
+    // After a login, the page shows mail addresses.
+    if headers.contains_key(header::COOKIE) {
+        response.headers_mut().insert(header::CACHE_CONTROL, HeaderValue::from_static("no-store"));
+    }
+    response
+}
+
+/// Returns the title and the content of the page; none if there is no such item.
+async fn content(
+    web: &WebState,
+    id: &str,
+    headers: &HeaderMap,
+    refusal: Option<&Refusal>,
+) -> Result<Option<(String, Markup)>, DatabaseError> {
+    let Some(row) = web.database.listed_item(id).await? else { return Ok(None) };
+    let trace = async {
+        let Ok(_permit) = timeout(TRACE_WAIT_MAX, TRACES.acquire()).await else { return Ok(None) };
+        web.database.trace(id).await
+    };
+    let (steps, trace) = tokio::try_join!(prices::history(&web.database, &row), trace)?;
+    let query = ChangeQuery { item: Some(id.to_owned()), limit: CHANGES_SHOWN, ..ChangeQuery::default() };
+    let latest = web.database.latest_changes(&query).await?;
+    let alerts = WatchSection { web, headers, item: &row, price: prices::latest(&steps), refusal }.render().await?;
+    let (item, now_ms) = (&row.stored.item, time::now_ms());
+    let title = items::title(&item.title, &item.url);
+    let content = html! {
+        nav.path aria-label="Breadcrumb" { a href="/app/" { "Items" } " / " (site_link(&item.site)) }
+        article.item {
+            div.heading {
+                h1 { (title) }
+                @if item.price().is_some() { p.price { (items::marked_price(item)) } }
+            }
+            div.offer { p { (value::source(&item.url)) } p { (offer::change(&row)) " " (offer::availability(&row)) } }
+            @if let Some(at_ms) = row.gone_at_ms {
+                p.banner.bad { "This item has left its site. It was missed on " (time::full(at_ms)) ". These are its last values." }
+            }
+            (chart::prices(&steps, now_ms))
+            (alerts)
+            (details(&row, &query, &latest, trace.as_ref(), now_ms))
+        }
+    };
+    Ok(Some((title.to_owned(), content)))
+}
+
+fn details(row: &ListedItem, query: &ChangeQuery, latest: &Rows<Change>, trace: Option<&Trace>, now_ms: i64) -> Markup {
+    let (row, item) = (&row.stored, &row.stored.item);
     let mut shown = fields::in_order(item);
     // The heading shows the title, but not its source.
     shown.retain(|(name, field)| field.as_str() != Some(&item.title) || item.source(name).is_some());
     html! {
-        nav.path aria-label="Breadcrumb" { a href="/app/" { "Items" } " / " (site_link(&item.site)) }
-        article.item {
-            div.heading {
-                h1 { (items::title(row)) }
-                @if item.price().is_some() { p.price { (items::marked_price(row)) } }
-            }
-            p { (value::source(&item.url)) }
-            section.fields aria-labelledby="fields" {
-                h2 #fields { "Fields" }
-                @if shown.is_empty() {
-                    p.muted { "The title is the only field." }
-                } @else {
-                    dl {
-                        @for (name, field) in &shown {
-                            dt { (fields::label(name)) }
-                            dd { (field_value(name, field)) (similar(name, field)) (fields::source(item, name)) }
-                        }
-                    }
-                    @if shown.iter().any(|(name, _)| fields::is_guessed(item, name)) { (fields::legend()) }
-                }
-            }
-            @if let Some(trace) = trace { (chart::prices(&trace.messages, now_ms)) }
-            section aria-labelledby="history" {
-                h2 #history { "History" }
-                @match trace {
-                    Some(trace) => (history::steps(trace, now_ms)),
-                    None => p.muted { "The database is busy. Reload the page to see all steps and prices." },
-                }
+        section.fields aria-labelledby="fields" {
+            h2 #fields { "Fields" }
+            @if shown.is_empty() {
+                p.muted { "The title is the only field." }
+            } @else {
                 dl {
-                    dt { "First stored" }
-                    dd { (time::full(row.first_stored_at_ms)) }
-                    dt { "Last changed" }
-                    dd { (time::full(row.stored_at_ms)) " (" (time::ago(row.stored_at_ms, now_ms)) ")" }
-                    dt { "Revision" }
-                    dd { (value::count(row.revision)) ", under term " (row.term) }
-                    dt { "Last scraped" }
-                    dd { (time::full(item.scraped_at_ms)) }
-                    dt { "Identity" }
-                    dd { code { (item.id) } }
+                    @for (name, field) in &shown {
+                        dt { (fields::label(name)) }
+                        dd { (field_value(name, field)) (similar(name, field)) (fields::source(item, name)) }
+                    }
+                }
+                @if shown.iter().any(|(name, _)| fields::is_guessed(item, name)) { (fields::legend()) }
+            }
+        }
+        @if !latest.rows.is_empty() {
+            section aria-labelledby="changes" {
+                h2 #changes { "Changes" }
+                (changes::table(&latest.rows, false, false, now_ms))
+                div.remarks {
+                    p { @if latest.next.is_some() { a href=(changes::url(query)) { "All changes of this item" } } }
+                    (list::exports("changes", &[("item", &item.id)]))
                 }
             }
-            p { a href={ "/app/items/" (items::path_segment(&item.id)) "/json" } { "This item as JSON" } }
         }
+        section aria-labelledby="history" {
+            h2 #history { "History" }
+            @match trace {
+                Some(trace) => (history::steps(trace, now_ms)),
+                None => p.muted { "The database is busy. Reload the page to see all steps." },
+            }
+            dl {
+                dt { "First stored" }
+                dd { (time::full(row.first_stored_at_ms)) }
+                dt { "Last changed" }
+                dd { (time::full(row.stored_at_ms)) " (" (time::ago(row.stored_at_ms, now_ms)) ")" }
+                dt { "Revision" }
+                dd { (value::count(row.revision)) ", under term " (row.term) }
+                dt { "Last scraped" }
+                dd { (time::full(item.scraped_at_ms)) }
+                dt { "Identity" }
+                dd { code { (item.id) } }
+            }
+        }
+        p { a href={ (items::item_url(&item.id)) "/json" } { "This item as JSON" } }
     }
 }
 
@@ -104,8 +156,8 @@ fn field_value(name: &str, field: &Value) -> Markup {
 }
 
 fn site_link(site: &str) -> Markup {
-    let query = ItemQuery { site: Some(site.to_owned()), ..ItemQuery::default() };
-    html! { a href=(items::url(&query, None)) { (site) } }
+    let query = ItemSelection { site: Some(site.to_owned()), ..items::present() };
+    html! { a href=(items::url(&query)) { (site) } }
 }
 
 /// Returns a link to all items with the same value, if that is a short text such as a category.
@@ -114,6 +166,6 @@ fn similar(name: &str, field: &Value) -> Markup {
     else {
         return html! {};
     };
-    let query = ItemQuery { field: Some(name.to_owned()), value: Some(text.to_owned()), ..ItemQuery::default() };
-    html! { " " a.similar href=(items::url(&query, None)) aria-label={ "Items with the same " (fields::label(name)) } { "see all" } }
+    let query = ItemSelection { field: Some(name.to_owned()), value: Some(text.to_owned()), ..items::present() };
+    html! { " " a.similar href=(items::url(&query)) aria-label={ "Items with the same " (fields::label(name)) } { "see all" } }
 }

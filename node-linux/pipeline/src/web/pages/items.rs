@@ -1,4 +1,4 @@
-//! The page `/app/`, a list of items with search and filters.
+//! The page `/app/`, a list of items with search, filters and sorting.
 
 use axum::{
     Extension,
@@ -7,16 +7,21 @@ use axum::{
 use maud::{Markup, html};
 use serde::Deserialize;
 use serde_json::Value;
-use symphony_model::records::{ItemQuery, Page as Rows, StoredItem};
-use url::form_urlencoded::Serializer;
+use symphony_model::{
+    item::Item,
+    listing::{ItemSelection, ItemSort, ListedItem},
+    records::Page as Rows,
+    stock::{self, Stock},
+};
 
 use super::{
     Page, fields,
     layout::{self, Frame, Section},
+    list, offer,
     overview::{Overview, Overviews},
     time, value,
 };
-use crate::web::{WebState, items::without_blanks};
+use crate::web::WebState;
 
 /// Most fields shown below a title.
 const FACTS_MAX: usize = 4;
@@ -29,6 +34,9 @@ pub(super) struct ItemsQuery {
     site: Option<String>,
     field: Option<String>,
     value: Option<String>,
+    /// Whether gone items are shown.
+    gone: bool,
+    sort: ItemSort,
     cursor: Option<String>,
 }
 
@@ -38,117 +46,167 @@ pub(super) async fn page(
     Extension(overviews): Extension<Overviews>,
     Query(query): Query<ItemsQuery>,
 ) -> Page {
-    let frame = Frame::new(&web.leadership.current(), Section::Items);
-    let ItemsQuery { search, site, field, value, cursor } = query;
-    let query = without_blanks(ItemQuery { search, site, field, value, cursor, limit: None });
-    match tokio::try_join!(web.database.items(&query), overviews.latest(&web.database)) {
+    let frame = Frame::read(&web, Section::Items).await;
+    let ItemsQuery { search, site, field, value, gone, sort, cursor } = query;
+    let selection = ItemSelection { search, site, field, value, hide_gone: !gone, sort }.without_blanks();
+    let cursor = list::filled(cursor);
+    let items = web.database.listed_items(&selection, cursor.as_deref(), None);
+    match tokio::try_join!(items, overviews.latest(&web.database)) {
         Ok((page, overview)) => {
-            Page::ok(layout::page(&frame, "Items", &render(&query, &page, &overview, time::now_ms())))
+            Page::ok(layout::page(&frame, "Items", &render(&selection, cursor.is_none(), &page, &overview)))
         }
         Err(error) => Page::database_error(&frame, &error),
     }
 }
 
-fn render(query: &ItemQuery, page: &Rows<StoredItem>, overview: &Overview, now_ms: i64) -> Markup {
+/// Returns the selection of the page without a query.
+pub(super) fn present() -> ItemSelection {
+    ItemSelection { hide_gone: true, ..ItemSelection::default() }
+}
+
+/// Returns the URL of the first page of a selection.
+pub(super) fn url(selection: &ItemSelection) -> String {
+    list::url("/app/", parameters(selection))
+}
+
+/// Returns the URL of the page of an item.
+pub(super) fn item_url(id: &str) -> String {
+    // Forms encode a space as `+`, which stands for itself in a path.
+    format!(
+        "/app/items/{}",
+        url::form_urlencoded::byte_serialize(id.as_bytes()).collect::<String>().replace('+', "%20")
+    )
+}
+
+/// Returns the title, or the URL of an item without one.
+pub(super) fn title<'a>(title: &'a str, url: &'a str) -> &'a str {
+    if title.trim().is_empty() { url } else { title.trim() }
+}
+
+/// Returns the price, with a mark if it is guessed; nothing for an item without one.
+pub(super) fn marked_price(item: &Item) -> Markup {
+    html! {
+        @if let Some((_, price)) = item.price() { (value::prominent(&price.to_string())) }
+        @if has_guessed_price(item) { " " (fields::guessed()) }
+    }
+}
+
+/// Returns the parameters of the page, whose default differs from that of the API.
+fn parameters(selection: &ItemSelection) -> Vec<(&str, &str)> {
+    let others = selection.parameters().filter(|(name, _)| *name != "hide_gone");
+    others.chain((!selection.hide_gone).then_some(("gone", "true"))).collect()
+}
+
+fn render(selection: &ItemSelection, is_first: bool, page: &Rows<ListedItem>, overview: &Overview) -> Markup {
     html! {
         div.heading {
             h1 { "Items" }
             p.muted { (value::count(overview.items)) " stored" }
         }
-        (search_form(query, &overview.sites))
-        (chips(query))
-        @let more = page.next.as_ref();
-        @if !page.rows.is_empty() {
-            (table(&page.rows, overview.sites.len() > 1, now_ms))
-        } @else if more.is_none() {
-            (nothing(query))
+        (search_form(selection, &overview.sites))
+        (chips(selection))
+        @if page.rows.is_empty() && page.next.is_none() {
+            (nothing(selection, is_first, overview))
         } @else {
-            div.notice {
-                h2 { "Nothing matches so far" }
-                p { "Only the latest items were searched. Older ones may match." }
-            }
-        }
-        @if more.is_some() || !page.rows.is_empty() {
-            nav.pages aria-label="Pages" {
-                @if query.cursor.is_some() { a.button.quiet href=(url(query, None)) { "← First page" } }
-                @if let Some(next) = more {
-                    a.button rel="next" href=(url(query, Some(next))) { "Next page →" }
-                } @else {
-                    p.muted { "End of the list" }
+            div.remarks { p { (left_out(selection.sort)) } (list::exports("items", &selection.parameters().collect::<Vec<_>>())) }
+            @if page.rows.is_empty() {
+                div.notice {
+                    h2 { "Nothing matches so far" }
+                    p { "Only a part of the list was searched. The next page continues the search." }
                 }
+            } @else {
+                (table(&page.rows, overview.sites.len() > 1, time::now_ms()))
             }
+            (list::pages("/app/", &parameters(selection), is_first, page.next.as_deref()))
         }
     }
 }
 
-fn search_form(query: &ItemQuery, sites: &[String]) -> Markup {
+fn search_form(selection: &ItemSelection, sites: &[String]) -> Markup {
     html! {
         form.search role="search" action="/app/" method="get" {
             div.field.grows {
                 label for="search" { "Search" }
-                input #search type="search" name="search" value=[query.search.as_deref()]
+                input #search type="search" name="search" value=[selection.search.as_deref()]
                     placeholder="Words in a title or a field" autocomplete="off" maxlength="200";
             }
-            @if sites.len() > 1 || query.site.is_some() {
-                div.field {
-                    label for="site" { "Site" }
-                    select #site name="site" {
-                        option value="" { "All sites" }
-                        @for site in sites {
-                            option value=(site) selected[query.site.as_ref() == Some(site)] { (site) }
-                        }
+            (list::site_field(sites, selection.site.as_ref()))
+            div.field {
+                label for="sort" { "Sort by" }
+                select #sort name="sort" {
+                    @for sort in ItemSort::ALL {
+                        option value=(sort.name()) selected[sort == selection.sort] { (sort_label(sort)) }
                     }
                 }
             }
-            @if let (Some(field), Some(value)) = (&query.field, &query.value) {
-                input type="hidden" name="field" value=(field);
-                input type="hidden" name="value" value=(value);
-            }
-            button type="submit" { "Search" }
+            label.check { input type="checkbox" name="gone" value="true" checked[!selection.hide_gone]; "Show gone items" }
+            @if let Some(field) = &selection.field { input type="hidden" name="field" value=(field); }
+            @if let Some(value) = &selection.value { input type="hidden" name="value" value=(value); }
+            button type="submit" { "Show" }
         }
     }
 }
 
-/// Returns the active filters, each with a link that removes it.
-fn chips(query: &ItemQuery) -> Markup {
-    let without = |change: fn(&mut ItemQuery)| {
-        let mut other = query.clone();
+fn sort_label(sort: ItemSort) -> &'static str {
+    match sort {
+        ItemSort::Latest => "Latest change",
+        ItemSort::Title => "Title",
+        ItemSort::PriceAsc => "Lowest price",
+        ItemSort::PriceDesc => "Highest price",
+        ItemSort::ChangeAsc => "Largest fall",
+        ItemSort::ChangeDesc => "Largest rise",
+    }
+}
+
+/// Tells which items have no place in an order.
+fn left_out(sort: ItemSort) -> &'static str {
+    match sort {
+        ItemSort::Latest | ItemSort::Title => "",
+        ItemSort::PriceAsc | ItemSort::PriceDesc => {
+            "This order lists items with a price, one currency after the other."
+        }
+        ItemSort::ChangeAsc | ItemSort::ChangeDesc => "This order lists items whose price has changed.",
+    }
+}
+
+fn chips(selection: &ItemSelection) -> Markup {
+    let without = |change: fn(&mut ItemSelection)| {
+        let mut other = selection.clone();
         change(&mut other);
-        url(&other, None)
+        url(&other)
     };
     let mut chips = Vec::new();
-    if let Some(search) = &query.search {
-        chips.push((format!("“{search}”"), without(|query| query.search = None)));
+    if let Some(search) = &selection.search {
+        chips.push((format!("“{search}”"), without(|other| other.search = None)));
     }
-    if let Some(site) = &query.site {
-        chips.push((format!("Site: {site}"), without(|query| query.site = None)));
+    if let Some(site) = &selection.site {
+        chips.push((format!("Site: {site}"), without(|other| other.site = None)));
     }
-    if let (Some(field), Some(value)) = (&query.field, &query.value) {
-        let remove = without(|query| (query.field, query.value) = (None, None));
-        let value = fields::words(field, Some(value)).unwrap_or(value);
-        chips.push((format!("{}: {value}", fields::label(field)), remove));
+    if let Some(field) = &selection.field {
+        let value = selection.value.as_deref();
+        let value = fields::words(field, value).or(value).unwrap_or("any");
+        chips.push((
+            format!("{}: {value}", fields::label(field)),
+            without(|other| (other.field, other.value) = (None, None)),
+        ));
     }
-    html! {
-        @if !chips.is_empty() {
-            ul.chips aria-label="Filters" {
-                @for (text, remove) in &chips {
-                    li { a href=(remove) { span.text { (text) } span.lift aria-label="Remove" { "×" } } }
-                }
-            }
-        }
-    }
+    list::chips(&chips)
 }
 
-fn nothing(query: &ItemQuery) -> Markup {
+fn nothing(selection: &ItemSelection, is_first: bool, overview: &Overview) -> Markup {
     html! {
         div.notice {
-            @if query.cursor.is_some() {
+            @if !is_first {
                 h2 { "No more items" }
-                p { a.button href=(url(query, None)) { "First page" } }
-            } @else if *query != ItemQuery::default() {
+                p { a.button href=(url(selection)) { "First page" } }
+            } @else if overview.items > 0 || *selection != present() {
                 h2 { "Nothing matches" }
-                p { "An item matches if its title and fields contain all words." }
-                p { a.button href="/app/" { "All items" } }
+                @if selection.search.is_some() { p { "An item matches if its title and fields contain all words." } }
+                p { (left_out(selection.sort)) }
+                @if selection.hide_gone {
+                    p { a href=(url(&ItemSelection { hide_gone: false, ..selection.clone() })) { "Show gone items, too" } }
+                }
+                @if *selection != present() { p { a.button href="/app/" { "All items" } } }
             } @else {
                 h2 { "No items yet" }
                 p { "Items appear here after the scraper has found them and the leader has stored them." }
@@ -157,45 +215,52 @@ fn nothing(query: &ItemQuery) -> Markup {
     }
 }
 
-fn table(rows: &[StoredItem], shows_site: bool, now_ms: i64) -> Markup {
-    let shows_price = rows.iter().any(|row| price(row).is_some());
+fn table(rows: &[ListedItem], shows_site: bool, now_ms: i64) -> Markup {
+    let shows_price = rows.iter().any(|row| row.stored.item.price().is_some());
+    let shows_change = rows.iter().any(|row| row.old_price.is_some());
+    let shows_stock = rows.iter().any(|row| row.stock.is_some() || row.gone_at_ms.is_some());
     html! {
         table.items {
             thead {
                 tr {
                     th scope="col" { "Item" }
                     @if shows_price { th.number scope="col" { "Price" } }
-                    @if shows_site { th scope="col" { "Site" } }
+                    @if shows_change { th.shift scope="col" { "Change" } }
+                    @if shows_stock { th.state scope="col" { "Availability" } }
+                    @if shows_site { th.site scope="col" { "Site" } }
                     th.moment scope="col" { "Updated" }
                 }
             }
             tbody {
                 @for row in rows {
-                    tr {
-                        td.title {
-                            a href={ "/app/items/" (path_segment(&row.item.id)) } { (title(row)) }
-                            (facts(row))
-                        }
-                        @if shows_price { td.number { (marked_price(row)) } }
-                        @if shows_site { td.site { (row.item.site) } }
-                        td.moment { (time::ago(row.stored_at_ms, now_ms)) }
+                    @let item = &row.stored.item;
+                    tr.gone[row.gone_at_ms.is_some()] {
+                        td.title { a href=(item_url(&item.id)) { (title(&item.title, &item.url)) } (facts(item)) }
+                        @if shows_price { td.number { (marked_price(item)) } }
+                        @if shows_change { td.shift { (offer::change(row)) } }
+                        @if shows_stock { td.state { (offer::availability(row)) } }
+                        @if shows_site { td.site { (item.site) } }
+                        td.moment { (time::ago(row.stored.stored_at_ms, now_ms)) }
                     }
                 }
             }
         }
-        @if rows.iter().any(has_guessed_price) { (fields::legend()) }
+        @if rows.iter().any(|row| has_guessed_price(&row.stored.item)) { (fields::legend()) }
     }
 }
 
-/// Returns a few short fields, which distinguish items with the same title.
-fn facts(row: &StoredItem) -> Markup {
-    let price_name = price(row).map(|(name, _)| name);
-    let short =
-        |name, field: &Value| fields::words(name, field.as_str()).map(str::to_owned).or_else(|| value::short(field));
-    let facts: Vec<_> = fields::in_order(&row.item)
+/// Returns a few short fields, which distinguish items with the same title. Those with a column are left out.
+fn facts(item: &Item) -> Markup {
+    let price_name = item.price().map(|(name, _)| name);
+    let has_column = |name, field: &Value| {
+        Some(name) == price_name
+            || field.as_str() == Some(&item.title)
+            || (stock::FIELDS.contains(&name) && Stock::of_value(field).is_some())
+    };
+    let facts: Vec<_> = fields::in_order(item)
         .into_iter()
-        .filter(|(name, field)| Some(*name) != price_name && field.as_str() != Some(&row.item.title))
-        .filter_map(|(name, field)| Some((fields::label(name), short(name, field)?)))
+        .filter(|(name, field)| !has_column(name, field))
+        .filter_map(|(name, field)| Some((fields::label(name), value::short(field)?)))
         .take(FACTS_MAX)
         .collect();
     html! {
@@ -207,51 +272,8 @@ fn facts(row: &StoredItem) -> Markup {
     }
 }
 
-/// Returns the name of the field with the price, and the price as text.
-pub(super) fn price(row: &StoredItem) -> Option<(&str, String)> {
-    row.item.price().map(|(name, price)| (name, value::price(&price)))
-}
-
-/// Returns the price, with a mark if it is guessed; nothing for an item without one.
-pub(super) fn marked_price(row: &StoredItem) -> Markup {
-    html! {
-        @if let Some((_, price)) = price(row) { (value::prominent(&price)) }
-        @if has_guessed_price(row) { " " (fields::guessed()) }
-    }
-}
-
-fn has_guessed_price(row: &StoredItem) -> bool {
-    row.item.price().is_some_and(|(name, _)| fields::is_guessed(&row.item, name))
-}
-
-/// Returns the title, or the URL of an item without one.
-pub(super) fn title(row: &StoredItem) -> &str {
-    let title = row.item.title.trim();
-    if title.is_empty() { &row.item.url } else { title }
-}
-
-/// Returns the URL of the page of `query` that starts at `cursor`.
-pub(super) fn url(query: &ItemQuery, cursor: Option<&str>) -> String {
-    let mut parameters = Serializer::new(String::new());
-    for (name, value) in [
-        ("search", query.search.as_deref()),
-        ("site", query.site.as_deref()),
-        ("field", query.field.as_deref()),
-        ("value", query.value.as_deref()),
-        ("cursor", cursor),
-    ] {
-        if let Some(value) = value {
-            parameters.append_pair(name, value);
-        }
-    }
-    let parameters = parameters.finish();
-    if parameters.is_empty() { "/app/".to_owned() } else { format!("/app/?{parameters}") }
-}
-
-/// Encodes a text as one segment of a path.
-pub(super) fn path_segment(text: &str) -> String {
-    // Forms encode a space as `+`, which stands for itself in a path.
-    url::form_urlencoded::byte_serialize(text.as_bytes()).collect::<String>().replace('+', "%20")
+fn has_guessed_price(item: &Item) -> bool {
+    item.price().is_some_and(|(name, _)| fields::is_guessed(item, name))
 }
 
 #[cfg(test)]
@@ -262,18 +284,14 @@ mod tests {
 
     #[test]
     fn the_price_is_the_field_of_that_name_or_the_first_that_is_money() {
-        let row = |fields: Value| -> StoredItem {
-            serde_json::from_value(json!({
-                "id": "1", "site": "shop", "url": "http://shop/1", "title": "Lamp", "fields": fields, "scraped_at_ms": 0,
-                "first_stored_at_ms": 0, "stored_at_ms": 0, "term": 1, "revision": 1,
-            }))
-            .unwrap()
+        let price = |fields: Value| {
+            let item =
+                json!({"id": "1", "site": "s", "url": "u", "title": "Lamp", "fields": fields, "scraped_at_ms": 0});
+            marked_price(&serde_json::from_value(item).unwrap()).into_string()
         };
         let money = |amount: &str| json!({"amount": amount, "currency": "EUR"});
-        let both = row(json!({"old_price": money("18.50"), "price": money("13.85")}));
-        assert_eq!(price(&both), Some(("price", "€13.85".to_owned())));
-        let other = row(json!({"name": "Lamp", "price": "on request", "rent": money("2.00")}));
-        assert_eq!(price(&other), Some(("rent", "€2.00".to_owned())));
-        assert_eq!(price(&row(json!({"name": "Lamp"}))), None);
+        assert_eq!(price(json!({"old_price": money("18.50"), "price": money("13.85")})), "€13.85");
+        assert_eq!(price(json!({"name": "Lamp", "price": "on request", "rent": money("2.00")})), "€2.00");
+        assert_eq!(price(json!({"name": "Lamp"})), "");
     }
 }

@@ -1,14 +1,25 @@
 //! The frame of every page: HTML head, and a header with the state of the cluster.
 
+use std::time::Duration;
+
 use maud::{DOCTYPE, Markup, html};
 use symphony_adapters::direction::is_mark;
+use tokio::time::timeout;
 
-use crate::web::leadership::Leadership;
+use crate::web::{WebState, leadership::Leadership};
+
+/// Highest number of problems in the menu.
+const PROBLEMS_MAX: u64 = 999;
+
+/// Longest wait for that number. The pages for operators must work without the database.
+const PROBLEMS_WAIT_MAX: Duration = Duration::from_millis(300);
 
 /// Entry of the main menu that a page belongs to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Section {
     Items,
+    Changes,
+    Sites,
     Files,
     Cluster,
     Pipeline,
@@ -25,9 +36,20 @@ pub(super) struct Frame {
     term: u64,
     leader: Option<u16>,
     leads: bool,
+    /// Dead letters, mails and files; zero if their number is unknown.
+    problems: u64,
 }
 
 impl Frame {
+    /// Returns the header with the number of problems.
+    pub(super) async fn read(web: &WebState, section: Section) -> Self {
+        let problems = timeout(PROBLEMS_WAIT_MAX, Box::pin(web.database.problem_count(PROBLEMS_MAX + 1))).await;
+        Self {
+            problems: problems.map_or(0, Result::unwrap_or_default),
+            ..Self::new(&web.leadership.current(), section)
+        }
+    }
+
     pub(super) fn new(leadership: &Leadership, section: Section) -> Self {
         Self {
             section,
@@ -35,6 +57,7 @@ impl Frame {
             term: leadership.term,
             leader: leadership.leader,
             leads: leadership.promoted.is_some(),
+            problems: 0,
         }
     }
 }
@@ -59,6 +82,8 @@ pub(super) fn page(frame: &Frame, title: &str, main: &Markup) -> Markup {
                         a.brand href="/app/" { img src="/app/icon.svg" alt="" width="22" height="22"; "Symphony" }
                         nav aria-label="Main" {
                             (link(frame, Section::Items, "/app/", "Items"))
+                            (link(frame, Section::Changes, "/app/changes", "Changes"))
+                            (link(frame, Section::Sites, "/app/sites", "Sites"))
                             (link(frame, Section::Files, "/app/files", "Files"))
                             (link(frame, Section::Cluster, "/app/cluster", "Cluster"))
                             (link(frame, Section::Pipeline, "/app/pipeline", "Pipeline"))
@@ -87,7 +112,14 @@ pub(super) fn without_marks(markup: Markup) -> String {
 
 fn link(frame: &Frame, section: Section, target: &str, text: &str) -> Markup {
     let current = (frame.section == section).then_some("page");
-    html! { a href=(target) aria-current=[current] { (text) } }
+    html! {
+        a href=(target) aria-current=[current] {
+            (text)
+            @if section == Section::Problems && frame.problems > 0 {
+                " " span.count { (frame.problems.min(PROBLEMS_MAX)) @if frame.problems > PROBLEMS_MAX { "+" } }
+            }
+        }
+    }
 }
 
 /// Returns this node, the leader and the term.

@@ -13,7 +13,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::{
     Console, DevControl, Page, SCRIPT_URL, cluster,
-    layout::{self, Section},
+    layout::{self, Frame, Section},
     pipeline,
 };
 use crate::origin::origin;
@@ -67,7 +67,8 @@ impl LivePage {
             (content)
             script type="module" src=(*SCRIPT_URL) {}
         };
-        Page { live_origins: Some(origins.join(" ")), ..Page::ok(layout::page(&console.frame(section), title, &main)) }
+        let frame = Frame::read(&console.web, section).await;
+        Page { live_origins: Some(origins.join(" ")), ..Page::ok(layout::page(&frame, title, &main)) }
     }
 
     async fn content(self, console: &Console) -> Markup {
@@ -99,7 +100,8 @@ impl LivePage {
         let mut pause = SETTLED_AFTER;
         loop {
             let content = self.content(console).await;
-            let content = html! { (layout::cluster(&console.frame(Section::Other))) (content) };
+            let frame = Frame::new(&console.web.leadership.current(), Section::Other);
+            let content = html! { (layout::cluster(&frame)) (content) };
             feed.publish(&layout::without_marks(content));
             sleep(pause).await;
             pause = feed.interval();

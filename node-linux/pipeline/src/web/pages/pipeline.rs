@@ -61,7 +61,7 @@ fn card(stage: &Stage) -> Markup {
         StageName::Leader => ("The only writer", "items"),
         StageName::Database => ("Stores items", "items"),
         StageName::Files => ("Data of each run, from the FTP server", "files"),
-        StageName::Mails => ("News of files, leaders and problems", "mails"),
+        StageName::Mails => ("Alerts, and news of runs, leaders and problems", "mails"),
     };
     let figure = |figure: Option<u64>| figure.map_or_else(|| "–".to_owned(), value::count);
     html! {

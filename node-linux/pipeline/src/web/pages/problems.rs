@@ -20,7 +20,8 @@ use symphony_model::{
 
 use super::{
     Console, Page,
-    layout::{self, Section},
+    layout::{self, Frame, Section},
+    login,
     session::Session,
     time, value,
 };
@@ -101,20 +102,12 @@ pub(super) async fn retry(
     }
 }
 
-/// Accepts a form only within a session, and only with the field `csrf` of that session.
+/// Returns the page with status 403 unless [`Session::check`] accepts a form.
 pub(super) async fn authorize(console: &Console, headers: &HeaderMap, csrf: &str) -> Result<(), Page> {
-    let reason = match Session::of(&console.web.bearer, headers) {
-        Some(session) if session.accepts_csrf(csrf) => return Ok(()),
-        Some(_) => "Nothing was changed: the form came from another site or an earlier session.",
-        None => "Nothing was changed: you are not logged in.",
-    };
-    Err(refuse(console, headers, reason).await)
-}
-
-/// Counts an unauthorized request, and returns the page with status 403.
-pub(super) async fn refuse(console: &Console, headers: &HeaderMap, reason: &str) -> Page {
-    metrics::counter!("symphony_unauthorized_requests_total").increment(1);
-    failure(console, headers, StatusCode::FORBIDDEN, reason).await
+    match Session::check(&console.web.bearer, headers, csrf) {
+        Ok(()) => Ok(()),
+        Err(reason) => Err(failure(console, headers, StatusCode::FORBIDDEN, reason).await),
+    }
 }
 
 /// Returns the page with an error at its top.
@@ -152,7 +145,7 @@ async fn render(console: &Console, headers: &HeaderMap, banner: Markup) -> Page 
         (banner)
         (content)
     };
-    Page::ok(layout::page(&console.frame(Section::Problems), "Problems", &main))
+    Page::ok(layout::page(&Frame::read(&console.web, Section::Problems).await, "Problems", &main))
 }
 
 async fn numbers_and_login(console: &Console) -> Markup {
@@ -170,20 +163,7 @@ async fn numbers_and_login(console: &Console) -> Markup {
         }
         section.part {
             h2 { "Log in to see the reasons and to retry" }
-            form.search method="post" action="/app/login" {
-                div.field.grows {
-                    label for="token" { "API token" }
-                    input #token type="password" name="token" required autocomplete="current-password" aria-describedby="hint";
-                }
-                button { "Log in" }
-            }
-            p.muted #hint {
-                @if console.dev.is_some() {
-                    (value::prose("The token is in the file `api.token` of the data folder, by default `symphony-data`."))
-                } @else {
-                    (value::prose("The token is `api.token` in the configuration of web nodes and managers."))
-                }
-            }
+            (login::form(console, None))
         }
     }
 }

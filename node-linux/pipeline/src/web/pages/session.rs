@@ -36,19 +36,25 @@ impl<'a> Session<'a> {
         })
     }
 
+    /// Accepts a form only within a session, and only with the field `csrf` of that session. The error is for the user.
+    pub(super) fn check(bearer: &'a Bearer, headers: &HeaderMap, csrf: &str) -> Result<(), &'static str> {
+        let reason = match Self::of(bearer, headers) {
+            Some(session) if bearer.verify(&session.claim("form"), csrf) => return Ok(()),
+            Some(_) => "Nothing was changed: the form came from another site or an earlier session.",
+            None => "Nothing was changed: you are not logged in.",
+        };
+        metrics::counter!("symphony_unauthorized_requests_total").increment(1);
+        Err(reason)
+    }
+
     /// Returns the signed value of the cookie.
     pub(super) fn cookie_value(&self) -> String {
         format!("{}.{}", self.ends_at_ms, self.bearer.sign(&self.claim("session")))
     }
 
-    /// Returns the hidden field that each form needs for [`Self::accepts_csrf`].
+    /// Returns the hidden field that each form needs for [`Self::check`].
     pub(super) fn csrf_field(&self) -> Markup {
         html! { input type="hidden" name="csrf" value=(self.bearer.sign(&self.claim("form"))); }
-    }
-
-    /// Returns whether the field `csrf` of a form belongs to this session.
-    pub(super) fn accepts_csrf(&self, csrf: &str) -> bool {
-        self.bearer.verify(&self.claim("form"), csrf)
     }
 
     fn claim(&self, purpose: &str) -> String {

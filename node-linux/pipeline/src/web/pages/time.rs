@@ -19,6 +19,18 @@ pub(super) fn ago(moment_ms: i64, now_ms: i64) -> Markup {
     element(moment_ms, &relative(moment_ms, now_ms))
 }
 
+/// Returns the wait for a time. The time itself is in the tooltip.
+pub(super) fn ahead(moment_ms: i64, now_ms: i64) -> Markup {
+    let text = match moment_ms.saturating_sub(now_ms) {
+        ..1000 => "now".to_owned(),
+        wait @ ..MINUTE_MS => format!("in {} s", wait / 1000),
+        wait if wait < 2 * HOUR_MS => format!("in {} min", wait / MINUTE_MS),
+        wait if wait < 2 * DAY_MS => format!("in {} h", wait / HOUR_MS),
+        wait => format!("in {} days", wait / DAY_MS),
+    };
+    element(moment_ms, &text)
+}
+
 /// Returns a time to the second.
 pub(super) fn full(moment_ms: i64) -> Markup {
     element(moment_ms, &format(moment_ms, FULL))

@@ -33,14 +33,17 @@ pub(super) fn short(value: &Value) -> Option<String> {
     }
 }
 
-/// Returns an amount of money with its currency; `None` for any other value.
-fn money(value: &Value) -> Option<String> {
-    Money::of(value).as_ref().map(price)
+/// Returns a whole value as plain text.
+pub(super) fn text(value: &Value) -> String {
+    match value {
+        Value::Array(values) => values.iter().map(text).collect::<Vec<_>>().join(", "),
+        value => plain(value),
+    }
 }
 
-/// Returns an amount with the sign of its currency.
-pub(super) fn price(money: &Money) -> String {
-    money.to_string()
+/// Returns an amount of money with its currency; `None` for any other value.
+fn money(value: &Value) -> Option<String> {
+    Money::of(value).as_ref().map(Money::to_string)
 }
 
 /// Returns a price for large or bold type, in which a note on its currency stays small.
@@ -115,7 +118,8 @@ fn http_url(text: &str) -> Option<Url> {
     Url::parse(text).ok().filter(|url| matches!(url.scheme(), "http" | "https"))
 }
 
-fn shorten(text: &str) -> String {
+/// Returns the first [`SHORT_CHARS_MAX`] characters of a text.
+pub(super) fn shorten(text: &str) -> String {
     match text.char_indices().nth(SHORT_CHARS_MAX) {
         Some((end, _)) => format!("{}…", text.get(..end).unwrap_or(text).trim_end()),
         None => text.to_owned(),

@@ -1,0 +1,48 @@
+//! The largest recent falls of prices.
+
+use symphony_model::listing::ListedItem;
+
+use super::{
+    super::{Database, DatabaseError, value},
+    list::for_each,
+    order::Order,
+    row::{self, ItemRow},
+    values::Values,
+};
+
+/// The indexes of the falls have a range for each hour.
+const HOUR_MS: i64 = 3_600_000;
+
+impl Database {
+    /// Returns up to `limit` present items whose latest change of price is a fall, the largest first.
+    ///
+    /// The fall must be from the hour of `now_ms`, or one of the `hours` before. The next hour counts too, because the
+    /// times are by the scraper's clock.
+    ///
+    /// # Errors
+    /// [`DatabaseError::Unavailable`].
+    #[doc(hidden)]
+    pub async fn largest_falls(
+        &self,
+        site: Option<&str>,
+        now_ms: i64,
+        hours: u16,
+        limit: u16,
+    ) -> Result<Vec<ListedItem>, DatabaseError> {
+        let mut values = Values::default();
+        let site = site.map(|site| values.bind(value::text(site))).transpose()?;
+        let site = site.map(|site| format!("AND site = {site}")).unwrap_or_default();
+        let now = now_ms / HOUR_MS;
+        let hours: Vec<_> = (now - i64::from(hours)..=now + 1).map(|hour| hour.to_string()).collect();
+        let first = format!("ORDER BY price_change, id LIMIT {limit}");
+        let of_hour = format!(
+            "FROM items WHERE gone_at_ms IS NULL AND price_micros IS NOT NULL AND price_change < 0 \
+             {site} AND price_changed_at_ms / {HOUR_MS} = one.column1 {first}"
+        );
+        let falls = for_each(self, &hours, "price_change, id", &of_hour);
+        let select =
+            format!("{} WHERE id IN (SELECT id FROM ({falls}) AS falls {first}) {first}", row::select(Order::ID));
+        let rows: Vec<ItemRow> = self.session().await?.fetch_all(values.into_query(select)).await?;
+        rows.into_iter().map(|found| Ok(row::read(found)?.0)).collect()
+    }
+}

@@ -1,0 +1,212 @@
+//! A page of a list of items, in a time that does not depend on the number of items.
+//!
+//! If the text index finds few matches, all of them are read. Otherwise the list is read in order, along an index. A
+//! search then reads only a window of the next items. That usually fills a page. If not, the page is short, and the
+//! next one continues after the window.
+//!
+//! The indexes of the orders begin with the site, and present and gone items have one each. So a list is merged from
+//! ranges of these indexes: one or two for each of its sites.
+
+use symphony_model::listing::{ItemSelection, ListedItem};
+
+use super::{
+    super::{Database, DatabaseError, session::Session},
+    all_of,
+    filter::Filter,
+    index::{self, Estimate},
+    matching,
+    order::{Order, Position},
+    row::{self, ItemRow},
+    site_names,
+    values::Values,
+};
+
+/// Items in a window, of all sites together.
+const WINDOW_LEN: usize = 10_000;
+
+/// Fewest items of each site in a window.
+const SITE_WINDOW_LEN_MIN: usize = 1_000;
+
+/// Most matches for which the text index is used. They are spread over the table, while the items of a window are next
+/// to each other.
+const MATCHES_MAX: i64 = 2_000;
+
+const IS_PRESENT: &str = "gone_at_ms IS NULL";
+const IS_GONE: &str = "gone_at_ms IS NOT NULL";
+
+/// A selection of items in an order.
+pub(super) struct ItemList<'a> {
+    database: &'a Database,
+    filter: Filter,
+    hides_gone: bool,
+    /// The order that the selection asks for. It leaves out items that have no place in it.
+    pub(super) sort: Order,
+    /// The order in which the items are read.
+    pub(super) order: Order,
+}
+
+/// Items with their positions in [`ItemList::sort`].
+pub(super) struct Found {
+    pub(super) rows: Vec<(ListedItem, Position)>,
+    /// The position in [`ItemList::order`] after which the list continues.
+    pub(super) next: Option<Position>,
+    /// Bytes of the largest item.
+    pub(super) size_max: usize,
+}
+
+/// The ranges of indexes that hold a list: one for each combination of a site and a state.
+struct Ranges {
+    /// None if the index does not begin with the site.
+    sites: Option<Vec<String>>,
+    /// Conditions for present and gone items.
+    states: &'static [&'static str],
+}
+
+impl<'a> ItemList<'a> {
+    pub(super) fn new(database: &'a Database, selection: &ItemSelection) -> Result<Self, DatabaseError> {
+        let order = Order::of(selection.sort);
+        Ok(Self { database, filter: Filter::new(selection)?, hides_gone: selection.hide_gone, sort: order, order })
+    }
+
+    /// Returns up to `limit` items after a position.
+    pub(super) async fn page(&self, after: Option<&Position>, limit: usize) -> Result<Found, DatabaseError> {
+        let mut session = self.database.session().await?;
+        let Estimate { matches, common } =
+            Estimate::new(self.database.dialect, &mut session, &self.filter, MATCHES_MAX + 1).await?;
+        let (mut values, mut window_end) = (Values::default(), None);
+        let candidates = if matches <= MATCHES_MAX {
+            self.by_text_index(&mut values, after, &common)?
+        } else {
+            let ranges = self.ranges(&mut session).await?;
+            if ranges.sites.as_ref().is_some_and(Vec::is_empty) {
+                return Ok(Found { rows: Vec::new(), next: None, size_max: 0 });
+            }
+            let mut conditions = matching(&mut values, self.database.dialect, &self.filter, &[])?;
+            if self.order == Order::ID {
+                conditions.extend(self.scope(&mut values)?);
+            }
+            if !conditions.is_empty() {
+                window_end = self.end_of_window(&mut session, &ranges, after).await?;
+            }
+            if let Some(end) = &window_end {
+                conditions.push(format!("NOT {}", self.order.is_after(&mut values, end)?));
+            }
+            let (by, window_len) = (self.order.by(), ranges.window_len());
+            self.merged(&mut values, &ranges, after, |range| match conditions.as_slice() {
+                [] => format!("{range} LIMIT {limit} + 1"),
+                conditions => format!(
+                    "FROM (SELECT * {range} LIMIT {window_len}) AS items {} {by} LIMIT {limit} + 1",
+                    all_of(conditions)
+                ),
+            })?
+        };
+        let (select, by) = (row::select(self.sort), self.order.by());
+        let first = format!("SELECT id FROM ({candidates}) AS candidates {by} LIMIT {limit} + 1");
+        let rows: Vec<ItemRow> =
+            session.fetch_all(values.into_query(format!("{select} WHERE id IN ({first}) {by}"))).await?;
+        let (has_more, size_max) = (rows.len() > limit, row::size_max(&rows));
+        let rows: Vec<_> = rows.into_iter().take(limit).map(row::read).collect::<Result<_, _>>()?;
+        let last = rows.last().filter(|_| has_more).map(|(_, position)| position.clone());
+        Ok(Found { rows, next: last.or(window_end), size_max })
+    }
+
+    /// Returns the query for the keys of all matches.
+    fn by_text_index(
+        &self,
+        values: &mut Values,
+        after: Option<&Position>,
+        common: &[String],
+    ) -> Result<String, DatabaseError> {
+        let dialect = self.database.dialect;
+        let mut others = self.scope(values)?;
+        others.extend(after.map(|after| self.order.is_after(values, after)).transpose()?);
+        // IS TRUE keeps the planner from the indexes of the orders.
+        let mut conditions: Vec<_> = others.iter().map(|condition| format!("({condition}) IS TRUE")).collect();
+        conditions.extend(matching(values, dialect, &self.filter, common)?);
+        conditions.extend(index::conditions(&dialect.text_index, values, &self.filter)?);
+        Ok(format!("SELECT {} FROM items {}", self.order.columns(), all_of(&conditions)))
+    }
+
+    /// Returns the conditions that the ranges of [`ItemList::sort`] stand for.
+    fn scope(&self, values: &mut Values) -> Result<Vec<String>, DatabaseError> {
+        let site = self.filter.site.as_deref().map(|site| values.bind(site)).transpose()?;
+        let conditions = [site.map(|site| format!("site = {site}")), self.hides_gone.then(|| IS_PRESENT.to_owned())];
+        Ok(conditions.into_iter().chain([self.sort.has_place()]).flatten().collect())
+    }
+
+    async fn ranges(&self, session: &mut Session) -> Result<Ranges, DatabaseError> {
+        let site = self.filter.site.clone().map(|site| vec![site]);
+        let states: &[&str] = match (self.order, self.hides_gone) {
+            (Order::ID, _) => return Ok(Ranges { sites: None, states: &["true"] }),
+            (Order::LATEST, false) => return Ok(Ranges { sites: site, states: &["true"] }),
+            (_, false) => &[IS_PRESENT, IS_GONE],
+            (_, true) => &[IS_PRESENT],
+        };
+        let sites = match site {
+            Some(site) => site,
+            None => site_names(session).await?,
+        };
+        Ok(Ranges { sites: Some(sites), states })
+    }
+
+    /// Returns the position at which the first of the ranges' windows ends; none if all reach the end of the list.
+    async fn end_of_window(
+        &self,
+        session: &mut Session,
+        ranges: &Ranges,
+        after: Option<&Position>,
+    ) -> Result<Option<Position>, DatabaseError> {
+        let (mut values, len) = (Values::default(), ranges.window_len());
+        let ends = self.merged(&mut values, ranges, after, |range| format!("{range} LIMIT 1 OFFSET {len} - 1"))?;
+        let first = format!("SELECT {}, id FROM ({ends}) AS ends {} LIMIT 1", self.order.position(), self.order.by());
+        let first: Option<(String, i64, String)> = session.fetch_optional(values.into_query(first)).await?;
+        Ok(first.map(|(text, number, id)| Position { text, number, id }))
+    }
+
+    /// Returns the query for the keys of some items of each range. `some` limits the clauses that read a range in
+    /// order, from `FROM` on.
+    fn merged(
+        &self,
+        values: &mut Values,
+        ranges: &Ranges,
+        after: Option<&Position>,
+        some: impl Fn(&str) -> String,
+    ) -> Result<String, DatabaseError> {
+        let mut conditions: Vec<_> = self.order.has_place().into_iter().collect();
+        conditions.extend(after.map(|after| self.order.is_after(values, after)).transpose()?);
+        let sites = ranges.sites.iter().flatten().map(|site| values.bind(site.as_str()));
+        let sites = sites.collect::<Result<Vec<_>, _>>()?;
+        if !sites.is_empty() {
+            conditions.push("site = one.column1".to_owned());
+        }
+        let columns = self.order.columns();
+        let of_state = |state: &&str| {
+            let conditions = [conditions.as_slice(), &[(*state).to_owned()]].concat();
+            let some = some(&format!("FROM items {} {}", all_of(&conditions), self.order.by()));
+            match sites.as_slice() {
+                [] => format!("SELECT * FROM (SELECT {columns} {some}) AS chosen"),
+                sites => for_each(self.database, sites, &columns, &some),
+            }
+        };
+        Ok(ranges.states.iter().map(of_state).collect::<Vec<_>>().join(" UNION ALL "))
+    }
+}
+
+impl Ranges {
+    /// Returns the items of each range in a window.
+    fn window_len(&self) -> usize {
+        (WINDOW_LEN / self.sites.as_ref().map_or(1, Vec::len).max(1)).max(SITE_WINDOW_LEN_MIN)
+    }
+}
+
+/// Returns a query that reads `columns` of some items once for each of the `values`. `some` has the clauses from `FROM`
+/// on, and calls the value `one.column1`.
+pub(super) fn for_each(database: &Database, values: &[String], columns: &str, some: &str) -> String {
+    let each = format!("(VALUES ({})) AS one", values.join("), ("));
+    if database.dialect.is_sqlite() {
+        // SQLite has no LATERAL.
+        format!("SELECT {columns} FROM {each} CROSS JOIN items WHERE number IN (SELECT number {some})")
+    } else {
+        format!("SELECT chosen.* FROM {each}, LATERAL (SELECT {columns} {some}) AS chosen")
+    }
+}

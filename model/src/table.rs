@@ -1,0 +1,154 @@
+//! Items as the rows of a table, for the scraper's reports and for exports. Text from shops stays text.
+
+use std::collections::BTreeSet;
+
+use serde_json::Value;
+use time::{OffsetDateTime, format_description::well_known::Rfc3339};
+
+use crate::item::{Item, Money};
+
+/// Starts a CSV file. Without it, Excel reads the file in the system's code page.
+pub const BYTE_ORDER_MARK: &str = "\u{feff}";
+
+/// The value of a cell.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Cell {
+    /// No value.
+    Empty,
+    /// Any text.
+    Text(String),
+    /// A number, as JSON writes it.
+    Number(String),
+    /// Milliseconds since the Unix epoch.
+    Time(i64),
+}
+
+impl Cell {
+    /// Returns a cell with a text.
+    pub fn text(text: impl Into<String>) -> Self {
+        Self::Text(text.into())
+    }
+
+    /// Returns the amount and the currency of a price.
+    pub fn money(price: Option<&Money>) -> [Self; 2] {
+        let Some(price @ Money { amount, currency }) = price else { return [Self::Empty, Self::Empty] };
+        let amount = if price.micros().is_some() { Self::Number(amount.clone()) } else { Self::text(amount) };
+        [amount, Self::text(currency)]
+    }
+
+    /// Returns the cell for a CSV file. A spreadsheet takes no part of it for a formula.
+    pub fn into_csv(self) -> String {
+        match self {
+            Self::Empty => String::new(),
+            Self::Text(text) => inert(&text),
+            Self::Number(number) => number,
+            Self::Time(at_ms) => {
+                let at = OffsetDateTime::from_unix_timestamp(at_ms.div_euclid(1000)).ok();
+                at.and_then(|at| at.format(&Rfc3339).ok()).unwrap_or_else(|| at_ms.to_string())
+            }
+        }
+    }
+
+    fn of_value(value: &Value) -> Self {
+        match value {
+            Value::Null => Self::Empty,
+            Value::Number(number) => Self::Number(number.to_string()),
+            value => Self::Text(as_text(value)),
+        }
+    }
+}
+
+/// The columns of the fields of items. Money takes two.
+#[derive(Debug)]
+pub struct FieldColumns {
+    /// The name of each field, and whether it holds money.
+    fields: Vec<(String, bool)>,
+}
+
+impl FieldColumns {
+    /// Takes the name of each field, and whether it holds money.
+    pub fn new<'a>(fields: impl IntoIterator<Item = (&'a str, bool)>) -> Self {
+        Self { fields: fields.into_iter().map(|(name, is_money)| (name.to_owned(), is_money)).collect() }
+    }
+
+    /// Returns the headings of a table with other columns before and after these. A field with the name of another
+    /// column gets the prefix `field_`.
+    pub fn headings(&self, before: &[&str], after: &[&str]) -> Vec<String> {
+        let owned = |heading: &&str| (*heading).to_owned();
+        let mut taken: BTreeSet<_> = before.iter().chain(after).map(owned).collect();
+        let mut headings: Vec<_> = before.iter().map(owned).collect();
+        for (name, is_money) in &self.fields {
+            for mut heading in [name.clone()].into_iter().chain(is_money.then(|| format!("{name}_currency"))) {
+                while !taken.insert(heading.clone()) {
+                    heading = format!("field_{heading}");
+                }
+                headings.push(heading);
+            }
+        }
+        headings.extend(after.iter().map(owned));
+        headings
+    }
+
+    /// Returns whether a field has a column.
+    pub fn has(&self, name: &str) -> bool {
+        self.fields.iter().any(|(known, _)| known == name)
+    }
+
+    /// Returns the cells of an item.
+    pub fn cells(&self, item: &Item) -> Vec<Cell> {
+        let mut cells = Vec::new();
+        for (name, is_money) in &self.fields {
+            let value = item.fields.get(name).unwrap_or(&Value::Null);
+            match is_money.then(|| Money::of(value)) {
+                Some(Some(price)) => cells.extend(Cell::money(Some(&price))),
+                Some(None) => cells.extend([Cell::of_value(value), Cell::Empty]),
+                None => cells.push(Cell::of_value(value)),
+            }
+        }
+        cells
+    }
+}
+
+/// Returns the value of a field as text.
+pub fn as_text(value: &Value) -> String {
+    match (value, Money::of(value)) {
+        (_, Some(Money { amount, currency })) => format!("{amount} {currency}"),
+        (Value::String(text), _) => text.clone(),
+        (Value::Array(values), _) => values.iter().map(as_text).collect::<Vec<_>>().join(", "),
+        (other, _) => other.to_string(),
+    }
+}
+
+/// Puts an apostrophe before each part of a text that a spreadsheet would read as a formula.
+///
+/// A spreadsheet that expects another separator than the comma does not see the quotes around a cell. It starts a new
+/// cell after each such separator and each line break.
+fn inert(text: &str) -> String {
+    let mut marked = String::with_capacity(text.len());
+    for part in text.split_inclusive([';', '\t', '\r', '\n']) {
+        let start = part.trim_start_matches(|char: char| char == '"' || char.is_whitespace());
+        if start.starts_with(['=', '+', '-', '@', '＝', '＋', '－', '＠']) {
+            marked.push('\'');
+        }
+        marked.push_str(part);
+    }
+    marked
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn no_separator_starts_a_formula() {
+        for (text, expected) in [
+            ("a;=2+2;b", "a;'=2+2;b"),
+            ("a;\"=2+2\"", "a;'\"=2+2\""),
+            (" =1\t@2\r\n+3; -4", "' =1\t'@2\r\n'+3;' -4"),
+            ("＝1", "'＝1"),
+            ("red; green, 2+2=4;", "red; green, 2+2=4;"),
+        ] {
+            assert_eq!(inert(text), expected);
+        }
+    }
+}

@@ -1,0 +1,257 @@
+//! Writes a workbook (ECMA-376, part 1) as a stream.
+//!
+//! The crates for this format keep a sheet in memory or in a temporary file until it is complete.
+
+use std::{
+    fmt::Write as _,
+    io::{self, Write},
+    iter::Peekable,
+    ops::Range,
+};
+
+use flate2::{Compression, write::DeflateEncoder};
+use rawzip::{CompressionMethod, ZipArchiveWriter};
+use symphony_model::table::Cell;
+
+/// Most rows of a sheet in Excel, with the headings. Further rows go to the next sheet.
+const SHEET_ROWS_MAX: usize = 1_048_576;
+
+/// Bytes of XML after which a sheet ends, too. Not every reader accepts a part of 4 GiB.
+const SHEET_SIZE_MAX: usize = 2_000_000_000;
+
+/// Most UTF-16 units of a text in one cell. Excel's limit of 32,767 leaves room for the notes about a continuation.
+const CELL_LEN_MAX: usize = 32_000;
+
+/// Most digits that a spreadsheet keeps of a number. Longer numbers are written as text.
+const DIGITS_MAX: usize = 15;
+
+/// The times that a spreadsheet shows as dates: from 1970 to the year 9999.
+const DATES_MS: Range<i64> = 0..253_402_300_800_000;
+const DAY_MS: f64 = 86_400_000.0;
+/// The number of 1 January 1970 among a spreadsheet's days.
+const EPOCH_DAY: f64 = 25_569.0;
+
+const DECLARATION: &str = r#"<?xml version="1.0" encoding="UTF-8" standalone="yes"?>"#;
+const MAIN: &str = "http://schemas.openxmlformats.org/spreadsheetml/2006/main";
+const PACKAGE: &str = "http://schemas.openxmlformats.org/package/2006";
+const RELATION: &str = "http://schemas.openxmlformats.org/officeDocument/2006/relationships";
+const MEDIA_TYPE: &str = "application/vnd.openxmlformats-officedocument.spreadsheetml";
+
+/// The styles of cells: 0 is plain, 1 a heading, 2 a time, and 3 text that stays text when a user edits it.
+const STYLES: &str = r#"<numFmts count="1"><numFmt numFmtId="164" formatCode="yyyy\-mm\-dd\ hh:mm:ss"/></numFmts>
+<fonts count="2"><font><sz val="11"/><name val="Calibri"/></font><font><b/><sz val="11"/><name val="Calibri"/></font></fonts>
+<fills count="2"><fill><patternFill patternType="none"/></fill><fill><patternFill patternType="gray125"/></fill></fills>
+<borders count="1"><border/></borders><cellStyleXfs count="1"><xf/></cellStyleXfs>
+<cellXfs count="4"><xf xfId="0"/><xf xfId="0" fontId="1" applyFont="1" quotePrefix="1"/>
+<xf xfId="0" numFmtId="164" applyNumberFormat="1"/><xf xfId="0" quotePrefix="1"/></cellXfs>
+<cellStyles count="1"><cellStyle name="Normal" xfId="0" builtinId="0"/></cellStyles>"#;
+const HEADING: u8 = 1;
+const TIME: u8 = 2;
+const TEXT: u8 = 3;
+
+type Rows<'a> = &'a mut dyn Iterator<Item = io::Result<Vec<Cell>>>;
+
+/// Writes a table. After an error, the archive has no directory.
+pub(super) fn write(output: &mut dyn Write, headings: &[&str], rows: Rows<'_>) -> io::Result<()> {
+    write_sheets_of(SHEET_ROWS_MAX, output, headings, rows)
+}
+
+fn write_sheets_of(rows_max: usize, output: &mut dyn Write, headings: &[&str], rows: Rows<'_>) -> io::Result<()> {
+    let mut archive = ZipArchiveWriter::new(output);
+    let (mut rows, mut number) = (rows.peekable(), 0);
+    let [mut types, mut sheets, mut relations] = [const { String::new() }; 3];
+    while number == 0 || rows.peek().is_some() {
+        number += 1;
+        let name = format!("worksheets/sheet{number}.xml");
+        part(&mut archive, &format!("xl/{name}"), |xml| sheet(xml, headings, &mut rows, rows_max))?;
+        types += &format!(r#"<Override PartName="/xl/{name}" ContentType="{MEDIA_TYPE}.worksheet+xml"/>"#);
+        sheets += &format!(r#"<sheet name="Part {number}" sheetId="{number}" r:id="sheet{number}"/>"#);
+        relations += &relation(&format!("sheet{number}"), "worksheet", &name);
+    }
+    relations += &relation("styles", "styles", "styles.xml");
+    let all = |relations| format!(r#"<Relationships xmlns="{PACKAGE}/relationships">{relations}</Relationships>"#);
+    let types = format!(
+        r#"<Types xmlns="{PACKAGE}/content-types">{types}
+<Default Extension="rels" ContentType="application/vnd.openxmlformats-package.relationships+xml"/>
+<Override PartName="/xl/workbook.xml" ContentType="{MEDIA_TYPE}.sheet.main+xml"/>
+<Override PartName="/xl/styles.xml" ContentType="{MEDIA_TYPE}.styles+xml"/></Types>"#
+    );
+    let workbook = format!(r#"<workbook xmlns="{MAIN}" xmlns:r="{RELATION}"><sheets>{sheets}</sheets></workbook>"#);
+    for (name, content) in [
+        ("xl/styles.xml", format!(r#"<styleSheet xmlns="{MAIN}">{STYLES}</styleSheet>"#)),
+        ("xl/workbook.xml", workbook),
+        ("xl/_rels/workbook.xml.rels", all(relations)),
+        ("_rels/.rels", all(relation("workbook", "officeDocument", "xl/workbook.xml"))),
+        ("[Content_Types].xml", types),
+    ] {
+        part(&mut archive, name, |xml| xml.write_all(content.as_bytes()))?;
+    }
+    archive.finish().map(drop).map_err(io::Error::other)
+}
+
+fn relation(id: &str, kind: &str, target: &str) -> String {
+    format!(r#"<Relationship Id="{id}" Type="{RELATION}/{kind}" Target="{target}"/>"#)
+}
+
+/// Adds a file of XML to the archive.
+fn part(
+    archive: &mut ZipArchiveWriter<&mut dyn Write>,
+    name: &str,
+    content: impl FnOnce(&mut dyn Write) -> io::Result<()>,
+) -> io::Result<()> {
+    let file = archive.new_file(name).compression_method(CompressionMethod::DEFLATE);
+    let (mut entry, settings) = file.start().map_err(io::Error::other)?;
+    let mut xml = settings.wrap(DeflateEncoder::new(&mut entry, Compression::fast()));
+    xml.write_all(DECLARATION.as_bytes())?;
+    content(&mut xml)?;
+    let (encoder, descriptor) = xml.finish().map_err(io::Error::other)?;
+    encoder.finish()?;
+    entry.finish(descriptor).map(drop).map_err(io::Error::other)
+}
+
+/// Writes the headings, which stay in view, and as many rows as fit.
+fn sheet(xml: &mut dyn Write, headings: &[&str], rows: &mut Peekable<Rows<'_>>, rows_max: usize) -> io::Result<()> {
+    write!(
+        xml,
+        r#"<worksheet xmlns="{MAIN}"><sheetViews><sheetView workbookViewId="0">
+<pane ySplit="1" topLeftCell="A2" activePane="bottomLeft" state="frozen"/></sheetView></sheetViews>
+<sheetFormatPr defaultColWidth="20" defaultRowHeight="15"/><sheetData>"#
+    )?;
+    xml.write_all(row(1, headings.iter().copied().map(Cell::text).collect(), HEADING).as_bytes())?;
+    let mut size = 0;
+    for (number, cells) in (2..=rows_max).zip(rows) {
+        let row = row(number, cells?, TEXT);
+        xml.write_all(row.as_bytes())?;
+        size += row.len();
+        if size > SHEET_SIZE_MAX {
+            break;
+        }
+    }
+    xml.write_all(b"</sheetData></worksheet>")
+}
+
+/// Returns a row. The rest of a text that is too long follows in further cells at its end.
+fn row(number: usize, cells: Vec<Cell>, text_style: u8) -> String {
+    let (mut xml, mut continued, mut free) = (String::new(), String::new(), cells.len());
+    let text_cell = |xml: &mut String, index: usize, text: &str| {
+        let place = column(index);
+        *xml += &format!(r#"<c r="{place}{number}" s="{text_style}" t="inlineStr"><is><t xml:space="preserve">"#);
+        escape(xml, text);
+        *xml += "</t></is></c>";
+    };
+    for (index, cell) in cells.into_iter().enumerate() {
+        let value_cell =
+            |style, value: &str| format!(r#"<c r="{}{number}" s="{style}"><v>{value}</v></c>"#, column(index));
+        let text = match cell {
+            Cell::Empty => continue,
+            Cell::Number(value) if is_exact(&value) => {
+                xml += &value_cell(0, &value);
+                continue;
+            }
+            Cell::Time(at_ms) if DATES_MS.contains(&at_ms) => {
+                xml += &value_cell(TIME, &(EPOCH_DAY + at_ms as f64 / DAY_MS).to_string());
+                continue;
+            }
+            Cell::Text(text) => text,
+            other => other.into_csv(),
+        };
+        let (mut target, mut place, mut rest) = (&mut xml, index, text.as_str());
+        while let Some((start, end)) = split(rest) {
+            text_cell(target, place, &format!("{start} [continued in column {}]", column(free)));
+            (target, place, rest) = (&mut continued, free, end);
+            free += 1;
+        }
+        text_cell(target, place, rest);
+    }
+    format!(r#"<row r="{number}">{xml}{continued}</row>"#)
+}
+
+fn is_exact(number: &str) -> bool {
+    let digits = number.split(['e', 'E']).next().unwrap_or(number).replace(['-', '.'], "");
+    digits.trim_start_matches('0').len() <= DIGITS_MAX
+}
+
+/// Splits a text that does not fit into a cell.
+fn split(text: &str) -> Option<(&str, &str)> {
+    let mut len = 0;
+    let (end, _) = (text.len() > CELL_LEN_MAX).then(|| {
+        text.char_indices().find(|(_, char)| {
+            len += char.len_utf16();
+            len > CELL_LEN_MAX
+        })
+    })??;
+    Some(text.split_at(end))
+}
+
+/// Returns the letters of a column: A for 0, AA for 26.
+fn column(index: usize) -> String {
+    let letter = char::from(b'A' + (index % 26) as u8);
+    match index / 26 {
+        0 => letter.into(),
+        before => format!("{}{letter}", column(before - 1)),
+    }
+}
+
+/// Appends a text. Characters that XML lacks are written as `_xHHHH_` (section 22.9.2.19), and so is the start of a text
+/// that looks like this.
+fn escape(xml: &mut String, text: &str) {
+    let is_escape = |rest: &[u8]| matches!(rest, [b'_', b'x', _, _, _, _, b'_', ..]);
+    for (index, char) in text.char_indices() {
+        match char {
+            '&' => xml.push_str("&amp;"),
+            '<' => xml.push_str("&lt;"),
+            '>' => xml.push_str("&gt;"),
+            '\r' => xml.push_str("&#13;"),
+            '_' if text.as_bytes().get(index..).is_some_and(is_escape) => xml.push_str("_x005F_"),
+            '\t' | '\n' => xml.push(char),
+            '\0'..' ' | '\u{fffe}' | '\u{ffff}' => {
+                // Writing to a string cannot fail.
+                let _ = write!(xml, "_x{:04X}_", u32::from(char));
+            }
+            _ => xml.push(char),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::io::Read as _;
+
+    use super::*;
+
+    /// Returns the XML of each sheet.
+    fn sheets(workbook: &[u8]) -> Vec<String> {
+        let archive = rawzip::ZipArchive::from_slice(workbook).unwrap();
+        let (mut entries, mut sheets) = (archive.entries(), Vec::new());
+        while let Some(entry) = entries.next_entry().unwrap() {
+            let mut xml = String::new();
+            let data = archive.get_entry(entry.wayfinder()).unwrap().data();
+            flate2::read::DeflateDecoder::new(data).read_to_string(&mut xml).unwrap();
+            sheets.extend(xml.contains("<sheetData>").then_some(xml));
+        }
+        sheets
+    }
+
+    #[test]
+    fn rows_beyond_a_sheet_go_to_the_next() {
+        for (rows, expected) in [(0, &[""][..]), (4, &["01", "23"]), (5, &["01", "23", "4"])] {
+            let (mut workbook, mut rows) = (Vec::new(), (0..rows).map(|row| Ok(vec![Cell::Number(row.to_string())])));
+            write_sheets_of(3, &mut workbook, &["n"], &mut rows).unwrap();
+            let values = |xml: &String| xml.split("<v>").skip(1).map(|value| &value[..1]).collect::<String>();
+            assert_eq!(sheets(&workbook).iter().map(values).collect::<Vec<_>>(), expected);
+        }
+    }
+
+    #[test]
+    fn a_workbook_that_broke_off_cannot_be_opened() {
+        let (mut workbook, mut rows) =
+            (Vec::new(), [Ok(vec![Cell::text("a")]), Err(io::Error::other("away"))].into_iter());
+        assert!(write(&mut workbook, &["n"], &mut rows).is_err());
+        assert!(rawzip::ZipArchive::from_slice(&workbook).is_err());
+    }
+
+    #[test]
+    fn columns_are_named_by_letters() {
+        assert_eq!([0, 25, 26, 701, 702].map(column), ["A", "Z", "AA", "ZZ", "AAA"]);
+    }
+}

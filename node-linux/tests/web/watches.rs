@@ -1,0 +1,101 @@
+//! The form "Tell me when…" on the page of an item.
+
+use reqwest::Response;
+use symphony_adapters::unix_time::now_ms;
+
+use crate::{Node, bearer, browser, fields::texts, offers::offer, until};
+
+/// The cookie and the field `csrf` of a user who has logged in.
+struct Visitor {
+    cookie: String,
+    csrf: String,
+}
+
+impl Visitor {
+    fn new() -> Self {
+        let ends_at_ms = now_ms() + 3_600_000;
+        let sign = |purpose| bearer().sign(&format!("{purpose} {ends_at_ms}"));
+        Self { cookie: format!("symphony_session={ends_at_ms}.{}", sign("session")), csrf: sign("form") }
+    }
+
+    async fn post(&self, node: &Node, action: &str, fields: &[(&str, &str)]) -> Response {
+        let mut form = url::form_urlencoded::Serializer::new(String::new());
+        form.extend_pairs(fields).append_pair("csrf", &self.csrf).append_pair("currency", "EUR");
+        let request = browser().post(format!("{}/app/items/1/{action}", node.url)).header("cookie", &self.cookie);
+        request.header("content-type", "application/x-www-form-urlencoded").body(form.finish()).send().await.unwrap()
+    }
+
+    async fn sees(&self, node: &Node, selector: &str) -> Vec<String> {
+        let request = browser().get(format!("{}/app/items/1", node.url)).header("cookie", &self.cookie);
+        texts(&request.send().await.unwrap().text().await.unwrap(), selector)
+    }
+}
+
+async fn leader_with_an_item(folder: &tempfile::TempDir) -> Node {
+    let leader = Node::start_leader(1, folder).await;
+    leader.store(1, &[offer(1, "249 EUR", "out_of_stock", 1)]).await.unwrap();
+    leader
+}
+
+#[tokio::test]
+async fn a_watch_is_set_replaced_and_removed() {
+    let folder = tempfile::tempdir().unwrap();
+    let (leader, visitor) = (leader_with_an_item(&folder).await, Visitor::new());
+    let ann = ("recipient", "a@example.org");
+    assert_eq!(visitor.post(&leader, "watch", &[("price_below", " 199,90 "), ann]).await.status(), 303);
+    assert_eq!(visitor.sees(&leader, "#alerts li b, .remark").await, ["a@example.org", "€199.90"]);
+    assert!(!leader.html("/app/items/1").await.contains("a@example.org"));
+
+    visitor.post(&leader, "watch", &[("price_below", "€300"), ann]).await;
+    visitor.post(&leader, "watch", &[("back_in_stock", "true")]).await;
+    assert_eq!(visitor.sees(&leader, "#alerts li b").await, ["the usual recipients", "a@example.org", "€300"]);
+    assert!(
+        matches!(visitor.sees(&leader, ".remark").await.as_slice(), [one] if one.contains("below the limit already"))
+    );
+
+    assert_eq!(visitor.post(&leader, "unwatch", &[ann]).await.status(), 303);
+    assert_eq!(visitor.sees(&leader, "#alerts li b").await, ["the usual recipients"]);
+}
+
+#[tokio::test]
+async fn a_form_with_a_mistake_sets_nothing_and_keeps_its_values() {
+    let folder = tempfile::tempdir().unwrap();
+    let (leader, visitor) = (leader_with_an_item(&folder).await, Visitor::new());
+    for (price, recipient, advice) in [
+        ("", "", "Enter a price"),
+        ("1.299", "", "ambiguous"),
+        ("cheap", "", "no amount"),
+        ("0", "", "No price can fall"),
+        ("200 USD", "", "must be in EUR"),
+        ("200", "ann", "no mail address"),
+        ("200", "a@example.org, b@example.org", "no mail address"),
+        ("200", "a@example.org\nb@example.org", "no mail address"),
+    ] {
+        let response = visitor.post(&leader, "watch", &[("price_below", price), ("recipient", recipient)]).await;
+        assert_eq!(response.status(), 422, "{price} {recipient}");
+        let page = response.text().await.unwrap();
+        assert!(texts(&page, "[role=alert]")[0].contains(advice), "{price} {recipient}: {page}");
+        assert!(page.contains(&format!("name=\"price_below\" value=\"{price}\"")), "{page}");
+    }
+    assert!(visitor.sees(&leader, "#alerts li").await.is_empty());
+}
+
+#[tokio::test]
+async fn only_a_session_at_the_leader_changes_watches() {
+    let folder = tempfile::tempdir().unwrap();
+    let (leader, visitor) = (leader_with_an_item(&folder).await, Visitor::new());
+    let follower = Node::start(2, &folder, Vec::new()).await;
+    follower.follow(1, 1);
+    until("the follower knows the leader", async || follower.leadership.current().leader_url.is_some()).await;
+    for action in ["watch", "unwatch"] {
+        for (node, visitor, status) in [
+            (&leader, Visitor { cookie: String::new(), ..Visitor::new() }, 403),
+            (&leader, Visitor { csrf: String::new(), ..Visitor::new() }, 403),
+            (&follower, Visitor::new(), 421),
+        ] {
+            assert_eq!(visitor.post(node, action, &[("price_below", "200")]).await.status(), status);
+        }
+    }
+    assert!(visitor.sees(&leader, "#alerts li").await.is_empty());
+    assert!(follower.html("/app/items/1").await.contains(&format!("href=\"{}/app/items/1#alerts\"", leader.url)));
+}
