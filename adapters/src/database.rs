@@ -5,6 +5,8 @@
 //!
 //! Both databases run the same statements, through `sqlx::Any`. The few differences are in `dialect`.
 
+mod alerts;
+mod changes;
 #[doc(hidden)]
 pub mod check;
 mod connection;
@@ -29,12 +31,14 @@ mod overview;
 mod pool;
 mod postgres;
 mod retention;
+mod runs;
 mod search;
 mod session;
 mod sqlite;
 mod status;
 mod trace;
 mod value;
+mod watches;
 mod writable;
 mod write;
 
@@ -45,9 +49,7 @@ use std::{
 };
 
 #[doc(hidden)]
-pub use self::postgres::PostgresUrl;
-#[doc(hidden)]
-pub use self::search::ItemScan;
+pub use self::{alerts::Bundle, postgres::PostgresUrl, runs::RunDigest, search::ItemScan};
 use self::{dialect::Dialect, pool::Pool};
 pub use self::{error::DatabaseError, lock::Lock};
 pub use crate::compat::names::database::*;
@@ -151,12 +153,12 @@ impl Database {
         write::leader(&mut self.session().await?).await
     }
 
-    /// Stores a batch of items in one transaction. Returns an outcome for each, in the same order.
+    /// Stores a batch of items and their changes in one transaction. Returns an outcome for each, in the same order.
     ///
     /// # Errors
     /// [`DatabaseError::Fenced`]: nothing was stored.
     pub async fn store_items(&self, token: &Token, batch: &[Incoming]) -> Result<Vec<Outcome>, DatabaseError> {
-        items::store(self, token, batch).await
+        self.store_items_with_alerts(token, batch, &[]).await
     }
 
     /// Returns a page of items, the latest first.
@@ -193,7 +195,7 @@ impl Database {
         file: &NewFile,
         mail: MailText,
     ) -> Result<Outcome, DatabaseError> {
-        files::store(self, token, file, mail).await
+        files::store(self, token, file, Some(mail)).await
     }
 
     /// Returns whether a file that is now on the FTP server is stored already, by its path, size and modification time.
@@ -364,7 +366,7 @@ impl Database {
         limit: u32,
         claim_for: Duration,
     ) -> Result<Vec<ClaimedMail>, DatabaseError> {
-        mails::claim(self, token, limit, claim_for).await
+        mails::claim(self, token, "webhook IS NULL", limit, claim_for).await
     }
 
     /// Claims a digest for the time `claim_for`: several mails that are sent as one.

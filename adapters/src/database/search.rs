@@ -9,14 +9,12 @@ mod row;
 mod scan;
 mod values;
 
-use serde_json::Value;
 use sqlx::AssertSqlSafe;
 use symphony_model::listing::{ItemSelection, ListedItem};
 
 pub use self::scan::ItemScan;
 use self::{filter::Filter, index::has_text, list::ItemList, order::Order, row::ItemRow, values::Values};
 use super::{Database, DatabaseError, ItemQuery, Page, StoredItem, cursor, dialect::Dialect, session::Session, value};
-use crate::item::Item;
 
 impl Database {
     /// Returns a page of a list of items.
@@ -48,15 +46,6 @@ impl Database {
         let found: Option<ItemRow> = self.session().await?.fetch_optional(query.bind(value::text(id))).await?;
         Ok(found.map(row::read).transpose()?.map(|(item, _)| item))
     }
-}
-
-/// Returns the text that is searched: title and fields in lower case, one line each.
-pub(super) fn text_of(item: &Item) -> String {
-    let mut text = item.title.to_lowercase();
-    for (_, value) in item.values() {
-        push_text(&mut text, value);
-    }
-    text
 }
 
 pub(super) async fn get(database: &Database, id: &str) -> Result<Option<StoredItem>, DatabaseError> {
@@ -112,17 +101,4 @@ async fn site_names(session: &mut Session) -> Result<Vec<String>, DatabaseError>
     );
     let rows: Vec<(String,)> = session.fetch_all(query).await?;
     Ok(rows.into_iter().map(|row| row.0).collect())
-}
-
-fn push_text(text: &mut String, value: &Value) {
-    match value {
-        Value::Null => {}
-        Value::Bool(_) | Value::Number(_) => *text += &format!("\n{value}"),
-        Value::String(string) => {
-            text.push('\n');
-            *text += &string.to_lowercase();
-        }
-        Value::Array(values) => values.iter().for_each(|value| push_text(text, value)),
-        Value::Object(map) => map.values().for_each(|value| push_text(text, value)),
-    }
 }

@@ -21,6 +21,7 @@ mod tests;
 mod trace_api;
 mod traffic;
 mod unavailable;
+mod webhooks;
 mod write_check;
 
 use std::sync::LazyLock;
@@ -37,6 +38,7 @@ pub use parts::{ManagerError, ManagerRole};
 pub(crate) static OPENAPI: LazyLock<serde_json::Value> = LazyLock::new(|| {
     let groups = vec![
         ("Items", crate::web::reading::describe()),
+        ("Changes", crate::change_feed::describe()),
         ("Problems", dead_api::describe()),
         ("Traces", trace_api::describe()),
         ("Leader", leader_api::describe()),

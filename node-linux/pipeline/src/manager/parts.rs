@@ -38,6 +38,7 @@ use super::{
     route::Route,
     trace_api,
     traffic::Traffic,
+    webhooks::Webhooks,
     write_check::WriteCheck,
 };
 
@@ -205,6 +206,9 @@ impl ManagerRole {
             };
             parts.spawn(mails.run(stop.clone()).map(Ok));
         }
+        let webhooks = Webhooks::new(database.clone(), route.clone(), tls.clone());
+        parts.spawn(webhooks.run(stop.clone()).map(Ok));
+        let changes = crate::change_feed::routes(database.clone());
         let inquiries = dead_api::routes(letters.clone(), database.clone(), route.clone())
             .merge(trace_api::routes(database.clone(), letters.clone()));
         let reading = crate::web::reading::routes(database.clone());
@@ -221,6 +225,7 @@ impl ManagerRole {
             .merge(operations(&health))
             .merge(api)
             .merge(reading)
+            .merge(changes)
             .merge(pipeline.routes())
             .merge(traffic.routes())
             .merge(live.routes(stop));
