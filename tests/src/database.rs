@@ -7,6 +7,7 @@ mod fence;
 mod files;
 mod guard;
 mod items;
+mod lists;
 mod mails;
 mod migrations;
 mod pages;
@@ -45,6 +46,7 @@ pub fn cases() -> Vec<Case> {
         changes::cases(),
         alerts::cases(),
         pages::cases(),
+        lists::cases(),
         files::cases(),
         dead_files::cases(),
         dead_letters::cases(),

@@ -1,6 +1,7 @@
 //! Client of web nodes and managers.
 
 mod dead;
+mod download;
 mod json;
 mod members;
 
@@ -17,6 +18,8 @@ use serde::de::DeserializeOwned;
 use symphony_model::run::{RunMessage, RunResponse};
 use url::form_urlencoded;
 
+#[doc(hidden)]
+pub use self::download::Download;
 use super::{
     Bearer,
     api::{

@@ -37,6 +37,7 @@ pub use parts::{ManagerError, ManagerRole};
 /// The OpenAPI document of a manager.
 pub(crate) static OPENAPI: LazyLock<serde_json::Value> = LazyLock::new(|| {
     let groups = vec![
+        ("Items", crate::web::reading::describe()),
         ("Changes", crate::change_feed::describe()),
         ("Problems", dead_api::describe()),
         ("Traces", trace_api::describe()),

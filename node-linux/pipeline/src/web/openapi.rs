@@ -11,7 +11,7 @@ use super::{cluster, files, items, runs};
 pub(super) static OPENAPI: LazyLock<serde_json::Value> = LazyLock::new(|| {
     let this_node = [cluster::describe(), election::probes::describe(), election::api::describe()];
     let groups = vec![
-        ("Items", items::describe()),
+        ("Items", super::reading::describe().into_iter().chain(items::describe()).collect()),
         ("Changes", [crate::change_feed::describe(), runs::describe()].into_iter().flatten().collect()),
         ("Files", files::describe()),
         ("Cluster", symphony_cluster::operate::describe()),
