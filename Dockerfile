@@ -14,6 +14,7 @@ COPY node-linux/Cargo.toml node-linux/
 COPY node-linux/cluster/Cargo.toml node-linux/cluster/
 COPY node-linux/config/Cargo.toml node-linux/config/
 COPY node-linux/extract/Cargo.toml node-linux/extract/
+COPY node-linux/feed/Cargo.toml node-linux/feed/
 COPY node-linux/pipeline/Cargo.toml node-linux/pipeline/
 COPY node-linux/scraper/Cargo.toml node-linux/scraper/
 COPY node-linux/service/Cargo.toml node-linux/service/

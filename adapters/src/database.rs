@@ -30,6 +30,7 @@ mod open;
 mod overview;
 mod pool;
 mod postgres;
+mod price_lists;
 mod retention;
 mod runs;
 mod search;
@@ -49,7 +50,13 @@ use std::{
 };
 
 #[doc(hidden)]
-pub use self::{alerts::Bundle, postgres::PostgresUrl, runs::RunDigest, search::ItemScan};
+pub use self::{
+    alerts::Bundle,
+    postgres::PostgresUrl,
+    price_lists::{FetchedFile, ListStep},
+    runs::RunDigest,
+    search::ItemScan,
+};
 use self::{dialect::Dialect, pool::Pool};
 pub use self::{error::DatabaseError, lock::Lock};
 pub use crate::compat::names::database::*;

@@ -33,6 +33,8 @@ pub struct Rule {
     pub price_fell: Option<i64>,
     /// Fields for [`Event::Changed`]. `title` and `url` count as fields, and `*` stands for all.
     pub changed: Vec<String>,
+    /// The site for [`Event::Cheaper`].
+    pub cheaper_than: Option<String>,
     /// The other events that it reports.
     pub events: Vec<Event>,
 }
@@ -74,6 +76,8 @@ pub enum Event {
     Gone,
     /// One of the chosen fields has changed.
     Changed,
+    /// Another site has become cheaper than the chosen one, for the same GTIN.
+    Cheaper,
 }
 
 /// A change that a rule reports.
@@ -158,6 +162,10 @@ impl<'a> Examined<'a> {
             Event::OutOfStock => {
                 is_known && values.stock == Some(Stock::OutOfStock) && values.old_stock != values.stock
             }
+            Event::Cheaper => rule.cheaper_than.as_ref().is_some_and(|chosen| {
+                values.undercuts.iter().any(|offer| offer.site == *chosen)
+                    || (self.change.site == *chosen && !values.undercut_by.is_empty())
+            }),
             Event::New => *kind == ChangeKind::New,
             Event::Gone => *kind == ChangeKind::Gone,
             Event::Changed => {
@@ -177,7 +185,7 @@ impl Rule {
     /// Returns the events of a change that this rule reports, if it [chooses](Rule::chooses) the item.
     pub fn events<'a>(&'a self, examined: &'a Examined<'_>) -> impl Iterator<Item = Event> + 'a {
         let is_of_site = self.site.as_ref().is_none_or(|site| *site == examined.change.site);
-        let events = [Event::PriceBelow, Event::PriceFell, Event::Changed].iter().chain(&self.events);
+        let events = [Event::PriceBelow, Event::PriceFell, Event::Changed, Event::Cheaper].iter().chain(&self.events);
         events.copied().filter(move |event| is_of_site && examined.is(*event, self))
     }
 

@@ -95,6 +95,23 @@ pub struct ChangedValues {
     /// When the state before the change was scraped.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub old_at_ms: Option<i64>,
+    /// Offers of other sites with the same GTIN that the item has become cheaper than.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub undercuts: Vec<Offer>,
+    /// Those that have become cheaper than the item by this change.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub undercut_by: Vec<Offer>,
+}
+
+/// The price of an item.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct Offer {
+    /// Name of its site.
+    pub site: String,
+    /// Id of the item.
+    pub item_id: String,
+    /// The price.
+    pub price: Money,
 }
 
 /// A field before and after a change. A side on which the item lacks the field is left out.
@@ -133,6 +150,8 @@ impl ChangedValues {
             stock: Stock::of(new),
             old_stock: old.and_then(Stock::of),
             old_at_ms: old.map(|old| old.scraped_at_ms),
+            undercuts: Vec::new(),
+            undercut_by: Vec::new(),
         }
     }
 

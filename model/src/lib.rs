@@ -7,6 +7,10 @@ pub mod alert;
 pub mod api;
 #[doc(hidden)]
 pub mod change;
+#[doc(hidden)]
+pub mod feed;
+#[doc(hidden)]
+pub mod gtin;
 pub mod item;
 #[doc(hidden)]
 pub mod listing;

@@ -23,6 +23,13 @@ impl Money {
         is_plain.then(|| format!("{whole}{fraction:0<PLACES$.PLACES$}").parse().ok())?
     }
 
+    /// Returns the price with this amount in millionths. It has at least two decimal places.
+    pub fn of_micros(micros: i64, currency: String) -> Self {
+        let (sign, size) = (if micros < 0 { "-" } else { "" }, micros.unsigned_abs());
+        let fraction = format!("{:0PLACES$}", size % 1_000_000);
+        Self { amount: format!("{sign}{}.{:0<2}", size / 1_000_000, fraction.trim_end_matches('0')), currency }
+    }
+
     /// Compares two prices; none if their currencies differ, or one is no number.
     pub fn compare(&self, other: &Self) -> Option<Ordering> {
         (self.currency == other.currency).then(|| Some(self.micros()?.cmp(&other.micros()?)))?

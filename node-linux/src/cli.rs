@@ -74,7 +74,7 @@ pub(crate) struct Cli {
 pub(crate) enum Command {
     #[command(flatten)]
     Role(RoleCommand),
-    /// Show what a site or a saved page yields; needs no configuration, and writes nothing
+    /// Show what a site, a saved page or a price list yields; needs no configuration, and writes nothing
     #[command(after_help = preview::EXAMPLES)]
     Preview(PreviewOptions),
     /// Save items, changes, sites or files as CSV, XLSX or JSON Lines

@@ -38,6 +38,8 @@ pub(super) struct Dialect {
     pub(super) rows_estimated: &'static str,
     /// The elements of the JSON array `$1` as rows, in the column `value`.
     pub(super) rows: &'static str,
+    /// Joins each row of `wanted` with the items whose ids `$SELECT` returns for it.
+    pub(super) join_items: &'static str,
     /// The index that finds items by their text.
     pub(super) text_index: TextIndex,
     /// Condition: the item has the field `$FIELD`.
@@ -100,6 +102,7 @@ pub(super) static SQLITE: Dialect = Dialect {
     // Rows are deleted from the oldest on, so there are few gaps between the first and the last.
     rows_estimated: "((SELECT COALESCE(MAX(rowid), 0) FROM $TABLE) - (SELECT COALESCE(MIN(rowid), 1) - 1 FROM $TABLE))",
     rows: "json_each($1)",
+    join_items: "CROSS JOIN items ON items.id IN ($SELECT)",
     text_index: TextIndex::Fts5,
     // `json_each` instead of a JSON path, because a field may have any name.
     has_field: "EXISTS (SELECT 1 FROM json_each(items.fields) AS field WHERE field.key = $FIELD)",
@@ -148,6 +151,7 @@ pub(super) static POSTGRES: Dialect = Dialect {
     content_part_len: 8 * 1024 * 1024,
     rows_estimated: "(SELECT CAST(reltuples AS BIGINT) FROM pg_class WHERE oid = '$TABLE'::regclass)",
     rows: "jsonb_array_elements($1::jsonb)",
+    join_items: "CROSS JOIN LATERAL ($SELECT) AS found JOIN items ON items.id = found.id",
     text_index: TextIndex::Trigram,
     has_field: "fields ? $FIELD",
     field_is: "COALESCE(fields -> $FIELD ->> 'amount', fields ->> $FIELD) = $VALUE",

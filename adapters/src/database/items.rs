@@ -1,5 +1,6 @@
 //! Storing items. A message that is delivered several times changes its item once.
 
+mod offers;
 mod order;
 mod state;
 mod update;
@@ -12,7 +13,7 @@ use sqlx::AssertSqlSafe;
 use symphony_model::alert::Rule;
 
 use self::state::MessageKind;
-pub(super) use self::update::Update;
+pub(super) use self::{offers::OFFERS_MAX, update::Update};
 use super::{Database, DatabaseError, Incoming, Outcome, Token, value, write::Write};
 use crate::item::{Item, Money};
 
@@ -51,6 +52,7 @@ impl Database {
         order::warn_of_future(new.map(|(item, _)| &**item), write.now_ms);
         if !messages.is_empty() {
             let mut update = Update::begin(&mut write, messages.keys(), rules).await?;
+            update.compare_offers(messages.values().flatten().map(|(item, _)| &**item)).await?;
             for mut of_item in messages.into_values() {
                 order::sort(&mut of_item, |(item, _)| item.scraped_at_ms, update.now_ms());
                 of_item.into_iter().for_each(|(item, kind)| update.apply(item.into_owned(), kind));

@@ -56,6 +56,7 @@ pub(super) const SQLITE: &[Embedded] = &[
     (20, "confirmed", include_str!("../../migrations/sqlite/0020_confirmed.sql")),
     (21, "changes", include_str!("../../migrations/sqlite/0021_changes.sql")),
     (22, "lists", include_str!("../../migrations/sqlite/0022_lists.sql")),
+    (23, "feeds", include_str!("../../migrations/sqlite/0023_feeds.sql")),
 ];
 
 pub(super) const POSTGRES: &[Embedded] = &[
@@ -78,6 +79,7 @@ pub(super) const POSTGRES: &[Embedded] = &[
     (20, "confirmed", include_str!("../../migrations/postgres/0020_confirmed.sql")),
     (21, "changes", include_str!("../../migrations/postgres/0021_changes.sql")),
     (22, "lists", include_str!("../../migrations/postgres/0022_lists.sql")),
+    (23, "feeds", include_str!("../../migrations/postgres/0023_feeds.sql")),
 ];
 
 /// The migrations that a database lacks.

@@ -27,7 +27,7 @@ impl Database {
         Ok(sites.into_values().collect())
     }
 
-    /// Returns the number of dead letters, mails and files. It counts up to `limit` of them.
+    /// Returns the number of dead letters, mails and files, and of price lists that need an operator. It counts up to `limit` of them.
     ///
     /// # Errors
     /// [`DatabaseError::Unavailable`].
@@ -35,7 +35,8 @@ impl Database {
     pub async fn problem_count(&self, limit: u64) -> Result<u64, DatabaseError> {
         let count = format!(
             "SELECT COUNT(*) FROM (SELECT 1 FROM dead_letters UNION ALL SELECT 1 FROM dead_files \
-             UNION ALL SELECT 1 FROM mails WHERE state = 'dead' LIMIT {limit}) AS problems"
+             UNION ALL SELECT 1 FROM mails WHERE state = 'dead' \
+             UNION ALL SELECT 1 FROM price_lists WHERE state IN ('held', 'refused') LIMIT {limit}) AS problems"
         );
         let count = self.session().await?.fetch_optional(sqlx::query(AssertSqlSafe(count))).await?;
         let (count,): (i64,) = count.unwrap_or_default();

@@ -93,7 +93,10 @@ pub(super) async fn delete(
     since_ms: i64,
 ) -> Result<Deleted, DatabaseError> {
     let step = |rows, before_ms| delete_step(database, token, rows, since_ms..before_ms);
-    let files = ExpiringRows { limit: STEP_FILES, ..ExpiringRows::of("files", "sha256", "stored_at_ms") };
+    let unneeded =
+        "sha256 NOT IN (SELECT sha256 FROM price_lists WHERE state IN ('waiting', 'held', 'accepted', 'storing'))";
+    let files =
+        ExpiringRows { limit: STEP_FILES, condition: unneeded, ..ExpiringRows::of("files", "sha256", "stored_at_ms") };
     let ledger = ExpiringRows::of("file_ledger", "path, size, modified_at_ms, sha256", "gone_at_ms");
     // An entry also gives its content a name in the list of files, for as long as a file would stay.
     let unlisted = format!(

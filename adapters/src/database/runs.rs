@@ -132,7 +132,7 @@ impl Database {
 }
 
 /// Notes that a run has started. While the first run of a site lasts, a digest is pending, which holds its alerts.
-async fn start(write: &mut Write, site: &str, started_at_ms: i64) -> Result<(), DatabaseError> {
+pub(super) async fn start(write: &mut Write, site: &str, started_at_ms: i64) -> Result<(), DatabaseError> {
     let query = sqlx::query(
         "INSERT INTO sites (name, started_at_ms, stored_at_ms, digested, digest_due_at_ms) \
          SELECT $1, $2, $3, imported, $4 FROM change_ids WHERE true \
@@ -145,7 +145,7 @@ async fn start(write: &mut Write, site: &str, started_at_ms: i64) -> Result<(), 
 }
 
 /// Stores the result of a run, unless it is known or a later run has ended.
-async fn finish(
+pub(super) async fn finish(
     write: &mut Write,
     site: &str,
     started_at_ms: i64,

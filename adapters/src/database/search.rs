@@ -14,7 +14,10 @@ use symphony_model::listing::{ItemSelection, ListedItem};
 
 pub use self::scan::ItemScan;
 use self::{filter::Filter, index::has_text, list::ItemList, order::Order, row::ItemRow, values::Values};
-use super::{Database, DatabaseError, ItemQuery, Page, StoredItem, cursor, dialect::Dialect, session::Session, value};
+use super::{
+    Database, DatabaseError, ItemQuery, Page, StoredItem, cursor, dialect::Dialect, items::OFFERS_MAX,
+    session::Session, value,
+};
 
 impl Database {
     /// Returns a page of a list of items.
@@ -34,6 +37,18 @@ impl Database {
         let found = list.page(after.as_ref(), limit as usize).await?;
         let rows = found.rows.into_iter().map(|(item, _)| item).collect();
         Ok(Page { rows, next: found.next.map(|next| list.order.encode(&next)) })
+    }
+
+    /// Returns up to 50 items with this [`symphony_model::gtin`] that are not gone.
+    ///
+    /// # Errors
+    /// [`DatabaseError::Unavailable`].
+    #[doc(hidden)]
+    pub async fn items_with_gtin(&self, gtin: &str) -> Result<Vec<ListedItem>, DatabaseError> {
+        let select = format!("{} WHERE gtin = $1 AND gone_at_ms IS NULL LIMIT {OFFERS_MAX}", row::select(Order::ID));
+        let found: Vec<ItemRow> =
+            self.session().await?.fetch_all(sqlx::query(AssertSqlSafe(select)).bind(gtin)).await?;
+        found.into_iter().map(|found| Ok(row::read(found)?.0)).collect()
     }
 
     /// Returns an item by its id.

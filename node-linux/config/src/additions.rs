@@ -5,6 +5,7 @@
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
+use symphony_model::feed::FeedSettings;
 
 use crate::{AlertSettings, PathPattern};
 
@@ -26,6 +27,9 @@ pub struct Additions {
     /// The list `[[alerts]]`.
     #[serde(skip)]
     pub alerts: Vec<AlertSettings>,
+    /// The list `[[feeds]]`.
+    #[serde(skip)]
+    pub feeds: Vec<FeedSettings>,
 }
 
 /// The added keys of `[node]`.

@@ -25,6 +25,7 @@ pub struct AlertSettings {
     pub(crate) value: Option<String>,
     price_below: Option<PriceLimit>,
     price_fell: Option<Percentage>,
+    cheaper_than: Option<String>,
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     back_in_stock: bool,
     #[serde(skip_serializing_if = "std::ops::Not::not")]
@@ -64,6 +65,7 @@ impl AlertSettings {
             value: self.value.as_deref().map(fold),
             price_below: self.price_below.as_ref().and_then(|limit| Limit::of(&limit.0)),
             price_fell: self.price_fell.map(|fall| fall.0),
+            cheaper_than: self.cheaper_than.clone(),
             changed: self.changed.clone(),
             events: events.into_iter().filter_map(|(is_set, event)| is_set.then_some(event)).collect(),
         }

@@ -13,9 +13,10 @@ use crate::{
 };
 
 pub(crate) const ALERTS: &str = "alerts";
+pub(crate) const FEEDS: &str = "feeds";
 
 /// The names of all sections and lists.
-static NAMES: LazyLock<Vec<&str>> = LazyLock::new(|| [known::sections(), &[ALERTS]].concat());
+static NAMES: LazyLock<Vec<&str>> = LazyLock::new(|| [known::sections(), &[ALERTS, FEEDS]].concat());
 
 /// Removes a list from a tree, and converts it.
 pub(crate) fn take<T: DeserializeOwned>(root: &mut Table, name: &str) -> Result<Vec<T>, Problem> {

@@ -134,6 +134,9 @@ impl Loaded {
         if !self.additions.alerts.is_empty() {
             shown.insert(lists::ALERTS.to_owned(), toml::Value::try_from(&self.additions.alerts)?);
         }
+        if !self.additions.feeds.is_empty() {
+            shown.insert(lists::FEEDS.to_owned(), toml::Value::try_from(&self.additions.feeds)?);
+        }
         Ok(shown)
     }
 
@@ -171,8 +174,9 @@ impl Loaded {
 /// Converts a tree. Sites and added keys are converted by themselves, because [`Config`] cannot hold them.
 fn convert(mut tree: Table) -> Result<(Config, Additions, Vec<SiteSettings>), Problem> {
     let alerts = lists::take(&mut tree, lists::ALERTS)?;
+    let feeds = lists::take(&mut tree, lists::FEEDS)?;
     lists::refuse_unknown_sections(&tree)?;
-    let additions = Additions { alerts, ..take_additions(&mut tree)? };
+    let additions = Additions { alerts, feeds, ..take_additions(&mut tree)? };
     let sites = sites::take(&mut tree)?;
     let mut config: Config = deserialize::from_table(tree)?;
     config.scraper.sites = sites.iter().filter_map(Site::of).collect();

@@ -11,6 +11,19 @@ use serde::{Deserialize, Serialize};
 pub struct PathPattern(String);
 
 impl PathPattern {
+    /// Returns the levels of subfolders that the pattern names.
+    #[must_use]
+    pub fn depth(&self) -> usize {
+        self.0.trim_matches('/').matches('/').count()
+    }
+
+    /// Returns whether the end of a path matches, for a node that does not know `ftp.folder`.
+    #[must_use]
+    pub fn matches_end(&self, path: &str) -> bool {
+        let start = path.rmatch_indices('/').nth(self.depth()).map_or(0, |(slash, _)| slash + 1);
+        path.get(start..).is_some_and(|end| self.matches(end))
+    }
+
     /// Returns whether a path below `ftp.folder` matches. It neither begins nor ends with `/`.
     #[must_use]
     pub fn matches(&self, path: &str) -> bool {

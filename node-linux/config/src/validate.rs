@@ -1,6 +1,7 @@
 //! Checks the configuration beyond types: relations between keys, addresses, patterns, and the required keys of a role.
 
 mod alerts;
+mod feeds;
 mod log;
 mod node;
 pub(crate) mod site;
@@ -38,6 +39,7 @@ pub(crate) fn problems(
     ftp(&mut check, config, role);
     mail(&mut check, config);
     alerts::check(&mut check, additions);
+    feeds::check(&mut check, additions, sites);
     scraper(&mut check, config, sites, role);
     shop(&mut check, config);
     tls(&mut check, config);

@@ -29,7 +29,7 @@ pub struct Decoded<'a> {
 pub fn decode<'a>(body: &'a [u8], content_type: Option<&str>, url: &Url) -> Decoded<'a> {
     let (encoding, mark) = Encoding::for_bom(body).unwrap_or_else(|| {
         let declared = content_type.and_then(of_header).or_else(|| of_markup(body, content_type));
-        (declared.unwrap_or_else(|| guess(body, url)), 0)
+        (declared.unwrap_or_else(|| guess(body, url.domain())), 0)
     });
     let (text, damaged) = encoding.decode_without_bom_handling(body.get(mark..).unwrap_or_default());
     Decoded { text, encoding, damaged }
@@ -143,7 +143,8 @@ fn label_after(text: &[u8], name: &str) -> Option<&'static Encoding> {
     Encoding::for_label(take_until(&mut rest, is_delimiter))
 }
 
-fn guess(body: &[u8], url: &Url) -> &'static Encoding {
+/// Guesses the encoding of a text from its bytes, and from the domain that it came from.
+pub fn guess(body: &[u8], domain: Option<&str>) -> &'static Encoding {
     if is_mostly_utf8(body) {
         return UTF_8;
     }
@@ -151,7 +152,7 @@ fn guess(body: &[u8], url: &Url) -> &'static Encoding {
     let mut detector = EncodingDetector::new(Iso2022JpDetection::Deny);
     detector.feed(body.get(..end).unwrap_or(body), end >= body.len());
     // The detector panics on a domain with a dot, a capital or a letter that is not ASCII.
-    let domain = url.domain().and_then(|host| host.rsplit('.').find(|label| !label.is_empty()));
+    let domain = domain.and_then(|host| host.rsplit('.').find(|label| !label.is_empty()));
     let domain = domain.filter(|it| it.bytes().all(|byte| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'-')));
     detector.guess(domain.map(str::as_bytes), Utf8Detection::Deny)
 }

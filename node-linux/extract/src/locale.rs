@@ -8,8 +8,10 @@ use std::cell::OnceCell;
 use scraper::{ElementRef, Html};
 use url::Url;
 
-pub use self::currency::{Currency, UnknownCurrency};
-use self::sign::Sign;
+pub use self::{
+    currency::{Currency, UnknownCurrency},
+    sign::Sign,
+};
 
 /// Domains of countries that are mostly used as words.
 const GENERIC_DOMAINS: &[&str] =

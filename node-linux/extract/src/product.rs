@@ -29,6 +29,7 @@ use scraper::Html;
 use serde_json::Value;
 use url::Url;
 
+pub use self::entry::gtin;
 use self::{
     address::Addresses, entry::Entry, metadata::Metadata, page::Page, schema::Structured, shown::Shown,
     subject::Evidence,

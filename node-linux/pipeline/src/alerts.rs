@@ -2,13 +2,14 @@
 
 mod letter;
 mod line;
+mod list_notices;
 mod notices;
 pub mod webhook;
 
 use std::time::Duration;
 
-use symphony_config::{Additions, Config};
-use symphony_model::alert::Rule;
+use symphony_config::{Additions, Config, PathPattern};
+use symphony_model::{alert::Rule, feed::FeedSettings, run::is_report};
 use tokio::sync::Notify;
 
 pub use self::{
@@ -16,9 +17,11 @@ pub use self::{
     notices::{Notices, encoded, many},
 };
 
-/// What a leader reports.
+/// What a leader reads and reports.
 pub(crate) struct Alerting {
     pub(crate) rules: Vec<Rule>,
+    /// The price lists that become items.
+    pub(crate) feeds: Vec<FeedSettings>,
     pub(crate) notices: Notices,
     /// Whether each run that has changed something causes a mail.
     pub(crate) mails_runs: bool,
@@ -36,12 +39,19 @@ impl Alerting {
         let pages = additions.web.public_url.as_ref().or(config.web.managers.first());
         Self {
             rules: rules(additions),
+            feeds: additions.feeds.clone(),
             notices: Notices::new(pages.map_or(own_url, String::as_str)),
             mails_runs: additions.mail.run_digest.unwrap_or(additions.alerts.is_empty()),
             mails_reports: additions.mail.reports,
             changes_kept: additions.retention.changes,
             run_ended: Notify::new(),
         }
+    }
+
+    /// Returns the first feed whose pattern fits a path. The scraper's reports belong to none.
+    pub(crate) fn feed_of(&self, path: &str) -> Option<&FeedSettings> {
+        let fits = |feed: &&FeedSettings| PathPattern::try_from(feed.path.clone()).is_ok_and(|it| it.matches_end(path));
+        self.feeds.iter().filter(|_| !is_report(path)).find(fits)
     }
 }
 

@@ -34,6 +34,7 @@ pub fn describe() {
         "symphony_alerts_total",
         "Alerts that the leader has bundled into mails or requests to webhooks."
     );
+    describe_counter!("symphony_price_lists_total", "Price lists that the leader has finished with, or holds.");
     describe_gauge!("symphony_manager_ftp_bytes", "Size of the files in the latest listing of the FTP server.");
     describe_gauge!(
         "symphony_manager_ftp_look_timestamp_seconds",

@@ -6,6 +6,7 @@ mod database_health;
 mod duty;
 mod export;
 pub(crate) mod failure;
+mod feeds;
 mod files;
 mod items;
 pub mod leadership;

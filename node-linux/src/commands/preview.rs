@@ -1,4 +1,6 @@
-//! `symphony preview`: shows what a site or a saved page yields.
+//! `symphony preview`: shows what a site, a saved page or a price list yields.
+
+mod price_list;
 
 use std::{fmt::Write as _, fs::File, io::Read as _, num::NonZeroUsize, path::Path, process::ExitCode};
 
@@ -20,8 +22,9 @@ Examples:
   symphony preview https://shop.example/ --pages 20     the first products of a shop
   symphony preview saved.html --url https://shop.example/oak-table
   symphony preview --site shop                          a site of the configuration
+  symphony preview prices.xlsx                          a supplier's price list
 
-The exit code is 1 if there is no item.";
+The exit code is 1 if there is no item, or if a price list has rows that cannot be read.";
 
 /// The address of a saved page without `--url`. The domain is reserved, and says nothing about a currency.
 const NOWHERE: &str = "https://shop.invalid/";
@@ -36,13 +39,13 @@ const VALUE_CHARS_MAX: usize = 72;
 pub(crate) struct PreviewOptions {
     #[command(flatten)]
     pub(crate) options: Options,
-    /// Address of a page, or a saved page, which is read without any request [default: `start` of --site]
+    /// Address of a page, or a saved page or a price list, which are read without any request [default: `start` of --site]
     #[arg(value_name = "URL|FILE", required_unless_present = "site")]
     source: Option<String>,
     /// Address that the saved page came from
     #[arg(long, value_name = "URL", value_parser = config::page_url, requires = "source")]
     url: Option<Url>,
-    /// Use the settings of this site in the configuration; if that has no sites, only the name
+    /// Use the settings of this site or feed in the configuration; if that has none, only the name
     #[arg(long, value_name = "NAME")]
     site: Option<String>,
     /// Most pages to visit
@@ -58,6 +61,11 @@ pub(crate) fn run(options: &PreviewOptions, sources: &Sources) -> ExitCode {
         Ok(loaded) => loaded,
         Err(error) => return output::refuse(&error),
     };
+    if let Some(path) = options.source.as_deref().filter(|source| !is_address(source) && options.url.is_none())
+        && price_list::is_one(path)
+    {
+        return price_list::run(path, options, &loaded.additions().feeds);
+    }
     let (site, preview) = match look(options, &loaded) {
         Ok(result) => result,
         Err(error) => return output::fail(one_line(&error)),

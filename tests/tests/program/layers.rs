@@ -5,15 +5,16 @@ use std::{fs, path::Path};
 use toml::Table;
 
 /// The folder of each crate, and the crates that it may use.
-const LAYERS: [(&str, &str); 10] = [
+const LAYERS: [(&str, &str); 11] = [
     ("core", ""),
     ("model", ""),
     ("node-linux/extract", ""),
+    ("node-linux/feed", "model extract"),
     ("adapters", "raft model"),
     ("node-linux/config", "raft model extract adapters"),
     ("node-linux/service", "raft model adapters config"),
     ("node-linux/cluster", "raft model adapters config service"),
-    ("node-linux/pipeline", "raft model adapters config service cluster"),
+    ("node-linux/pipeline", "raft model adapters config service cluster feed"),
     ("node-linux/scraper", "model extract adapters config service"),
     ("node-linux/shop", "adapters config service"),
 ];

@@ -5,9 +5,16 @@ use std::collections::{BTreeMap, HashMap, btree_map::Entry};
 use serde::Serialize;
 use serde_json::Value;
 use sqlx::AssertSqlSafe;
-use symphony_model::{alert::Rule, change::Change, text};
+use symphony_model::{
+    alert::Rule,
+    change::{Change, ChangeKind},
+    gtin, text,
+};
 
-use super::state::{Dirty, ItemState, MessageKind, Notes};
+use super::{
+    offers::Offers,
+    state::{Dirty, ItemState, MessageKind, Notes},
+};
 use crate::{
     database::{DatabaseError, alerts::Raised, changes, value, watches, write::Write},
     item::Item,
@@ -18,7 +25,8 @@ const SORT_TITLE_LEN: usize = 40;
 
 /// Columns that only change with the item's content. Those of [`NOTES`] are written whenever the row is.
 const CONTENT: [&str; 8] = ["site", "url", "title", "fields", "scraped_at_ms", "stored_at_ms", "term", "revision"];
-const NOTES: [&str; 11] = [
+const NOTES: [&str; 12] = [
+    "gtin",
     "search_text",
     "sort_title",
     "price_currency",
@@ -39,6 +47,7 @@ pub(in crate::database) struct Update<'a> {
     /// The watches of these items, as rules.
     watches: HashMap<String, Vec<Rule>>,
     rules: &'a [Rule],
+    offers: Offers,
     last_id: i64,
     changes: Vec<Change>,
     alerts: Raised,
@@ -67,11 +76,54 @@ impl<'a> Update<'a> {
                 watches.entry(watch.item_id.clone()).or_default().push(Rule::from(&watch));
             }
         }
-        Ok(Self { write, states, watches, rules, last_id, changes: Vec::new(), alerts: Raised::default() })
+        Ok(Self {
+            write,
+            states,
+            watches,
+            rules,
+            offers: Offers::default(),
+            last_id,
+            changes: Vec::new(),
+            alerts: Raised::default(),
+        })
     }
 
     pub(super) fn now_ms(&self) -> i64 {
         self.write.now_ms
+    }
+
+    /// Reads the offers with the GTINs of these items, so that their changes tell which of them they undercut.
+    pub(super) async fn compare_offers(&mut self, items: impl Iterator<Item = &Item>) -> Result<(), DatabaseError> {
+        let gtins = items.filter_map(gtin::of).collect();
+        self.offers = Offers::read(self.write, gtins).await?;
+        Ok(())
+    }
+
+    /// Applies the rows of a price list. Those that say nothing new cause no write. If `fields` are given, an item keeps
+    /// its other fields.
+    pub(in crate::database) async fn apply_rows(
+        &mut self,
+        rows: Vec<Item>,
+        fields: Option<&[String]>,
+    ) -> Result<(), DatabaseError> {
+        let news = rows.into_iter().filter_map(|mut row| {
+            let Some(state) = self.states.get(&row.id) else { return Some(row) };
+            if let Some(fields) = fields {
+                complete(&mut row, fields, &state.item);
+            }
+            let stored = &state.item;
+            let is_same = (&stored.url, &stored.title, &stored.fields) == (&row.url, &row.title, &row.fields);
+            (!is_same || state.notes.gone_at_ms.is_some()).then_some(row)
+        });
+        let news: Vec<_> = news.collect();
+        self.compare_offers(news.iter()).await?;
+        news.into_iter().for_each(|row| self.apply(row, MessageKind::New));
+        Ok(())
+    }
+
+    /// Returns the number of the changes of these kinds so far.
+    pub(in crate::database) fn count(&self, kinds: &[ChangeKind]) -> u64 {
+        self.changes.iter().filter(|change| kinds.contains(&change.kind)).count() as u64
     }
 
     pub(super) fn apply(&mut self, item: Item, kind: MessageKind) {
@@ -120,12 +172,27 @@ impl<'a> Update<'a> {
 
     fn record(&mut self, change: Change) {
         self.last_id += 1;
-        let change = Change { id: self.last_id, ..change };
+        let mut change = Change { id: self.last_id, ..change };
         if let Some(state) = self.states.get(&change.item_id) {
+            self.offers.compare(&state.item, &mut change);
             let rules = self.rules.iter().chain(self.watches.get(&change.item_id).into_iter().flatten());
             self.alerts.examine(&change, &state.item, rules);
         }
         self.changes.push(change);
+    }
+}
+
+/// Adds the stored values for which a row has no column.
+fn complete(row: &mut Item, columns: &[String], stored: &Item) {
+    let lacks = |name: &str| !columns.iter().any(|column| column == name);
+    row.fields.extend(
+        stored.fields.iter().filter(|(name, _)| lacks(name)).map(|(name, value)| (name.clone(), value.clone())),
+    );
+    if lacks("name") {
+        row.title.clone_from(&stored.title);
+    }
+    if lacks("url") {
+        row.url.clone_from(&stored.url);
     }
 }
 
@@ -141,6 +208,7 @@ struct ItemRow<'a> {
     stored_at_ms: i64,
     term: i64,
     revision: i64,
+    gtin: Option<String>,
     search_text: String,
     sort_title: String,
     price_currency: Option<String>,
@@ -165,6 +233,7 @@ impl<'a> ItemRow<'a> {
             stored_at_ms: *stored_at_ms,
             term,
             revision: *revision,
+            gtin: gtin::of(item),
             search_text: text::of_item(item),
             sort_title: text::fold(item.title.trim_start()).chars().take(SORT_TITLE_LEN).collect(),
             price_currency,

@@ -34,9 +34,11 @@ pub(super) fn check(check: &mut Check<'_>, additions: &Additions) {
         );
         let has_event = rule.price_below.is_some()
             || rule.price_fell.is_some()
+            || rule.cheaper_than.is_some()
             || !rule.changed.is_empty()
             || !rule.events.is_empty();
-        let message = "needs an event: price_below, price_fell, back_in_stock, out_of_stock, new, gone or changed";
+        let message =
+            "needs an event: price_below, price_fell, cheaper_than, back_in_stock, out_of_stock, new, gone or changed";
         check.require(has_event, &path, message);
         for (index, address) in settings.to.iter().enumerate() {
             check.accept(text::mail_address(address), &path.key("to").index(index));

@@ -7,7 +7,7 @@ use crate::line::{is_gap, is_letter};
 
 /// A sign, word or code beside an amount.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Sign {
+pub struct Sign {
     /// The codes of the currencies that use it, the usual one first.
     codes: &'static str,
     /// Whether it also has another meaning, like `ALL` or `R`.
@@ -15,6 +15,17 @@ pub(crate) struct Sign {
 }
 
 impl Sign {
+    /// Returns the sign that a text consists of.
+    pub fn whole(text: &str) -> Option<Self> {
+        let ending = || Self::ending(text).filter(|(_, rest)| rest.is_empty());
+        Self::starting(text).filter(|(_, rest)| matches!(*rest, "" | ")")).or_else(ending).map(|(sign, _)| sign)
+    }
+
+    /// Returns whether it also has another meaning, like `ALL` or `R`.
+    pub fn is_weak(self) -> bool {
+        self.weak
+    }
+
     /// Returns the sign at the start of a text, and the rest.
     pub(crate) fn starting(text: &str) -> Option<(Self, &str)> {
         let (sign, rest) = spelling_starting(text)?;
@@ -53,7 +64,8 @@ impl Sign {
         Some((self.in_country(country)?, rest))
     }
 
-    pub(crate) fn of_currency(currency: Currency) -> Self {
+    /// Returns the code of a currency as a sign.
+    pub fn of_currency(currency: Currency) -> Self {
         Self { codes: currency.0, weak: false }
     }
 
@@ -63,16 +75,18 @@ impl Sign {
         narrow(self, other).or_else(|| narrow(other, self)).map(Self::of_currency)
     }
 
-    pub(crate) fn stands_for(self, currency: Currency) -> bool {
+    /// Returns whether a currency uses this sign.
+    pub fn stands_for(self, currency: Currency) -> bool {
         self.codes.contains(currency.0)
     }
 
-    pub(crate) fn only_currency(self) -> Option<Currency> {
+    /// Returns the currency if no other uses this sign.
+    pub fn only_currency(self) -> Option<Currency> {
         (self.codes.len() == 3).then_some(Currency(self.codes))
     }
 
     /// Returns the currency that the sign means if nothing else is known.
-    pub(crate) fn usual_currency(self) -> Currency {
+    pub fn usual_currency(self) -> Currency {
         self.codes.get(..3).map_or(Currency::UNKNOWN, Currency)
     }
 

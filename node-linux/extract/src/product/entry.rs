@@ -143,7 +143,7 @@ pub(super) fn clean(text: &str) -> Option<String> {
 }
 
 /// Returns the digits of a GTIN whose check digit is right (GS1 General Specifications, 7.9.1).
-pub(super) fn gtin(text: &str) -> Option<String> {
+pub fn gtin(text: &str) -> Option<String> {
     let digits: String = prefix(text, 40).chars().filter(|char| !matches!(char, ' ' | '-')).collect();
     let weighted = digits.chars().rev().zip([1, 3].into_iter().cycle());
     let sum = weighted.map(|(digit, weight)| Some(digit.to_digit(10)? * weight)).sum::<Option<u32>>()?;

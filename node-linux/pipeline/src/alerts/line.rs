@@ -4,7 +4,7 @@ use std::{cmp::Reverse, fmt};
 
 use serde_json::Value;
 use symphony_model::{
-    change::{Change, ChangeKind, ChangedValues, FieldChange},
+    change::{Change, ChangeKind, ChangedValues, FieldChange, Offer},
     item::Money,
     price::percent,
     stock::{self, Stock},
@@ -54,7 +54,13 @@ impl<'a> Line<'a> {
         let mut parts = match kind {
             ChangeKind::New => {
                 let stock = values.stock.filter(|stock| *stock != Stock::InStock).map(|stock| stock.words().to_owned());
-                return ["new".to_owned()].into_iter().chain(price).chain(stock).collect::<Vec<_>>().join(", ");
+                return ["new".to_owned()]
+                    .into_iter()
+                    .chain(price)
+                    .chain(stock)
+                    .chain(rivals(values))
+                    .collect::<Vec<_>>()
+                    .join(", ");
             }
             ChangeKind::Gone => {
                 return price.map_or_else(|| "gone".to_owned(), |price| format!("gone, last at {price}"));
@@ -69,6 +75,7 @@ impl<'a> Line<'a> {
         if !parts.is_empty() && values.prices().is_none() && values.stock != Some(Stock::OutOfStock) {
             parts.extend(price);
         }
+        parts.extend(rivals(values));
         parts.extend(other_fields(values));
         if parts.len() > PARTS_MAX {
             let more = parts.split_off(PARTS_MAX - 1).len();
@@ -87,6 +94,16 @@ impl fmt::Display for Line<'_> {
 /// Returns the new stock if it differs from the last known one.
 fn turn(values: &ChangedValues) -> Option<Stock> {
     values.stock.filter(|stock| *stock != values.old_stock.unwrap_or(Stock::InStock))
+}
+
+/// Returns the cheapest offer that the item has passed, and the cheapest that has passed it.
+fn rivals(values: &ChangedValues) -> impl Iterator<Item = String> {
+    let cheapest = |offers: &[Offer]| {
+        let offer = offers.iter().min_by_key(|offer| offer.price.micros())?;
+        Some(format!("{} ({})", shorten(&offer.site, VALUE_LEN_MAX), plain(&offer.price)))
+    };
+    let passed = cheapest(&values.undercuts).map(|offer| format!("cheaper than {offer}"));
+    passed.into_iter().chain(cheapest(&values.undercut_by).map(|offer| format!("dearer than {offer}")))
 }
 
 fn price_move(old: &Money, new: &Money) -> String {

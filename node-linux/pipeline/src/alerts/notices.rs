@@ -140,7 +140,7 @@ impl Notices {
         self.link(&format!("/app/items/{}", encoded(id)))
     }
 
-    fn link(&self, path: &str) -> Option<String> {
+    pub(super) fn link(&self, path: &str) -> Option<String> {
         (!self.pages.is_empty()).then(|| format!("{}{path}", self.pages))
     }
 }

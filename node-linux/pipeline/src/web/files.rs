@@ -41,7 +41,9 @@ pub(super) async fn store(
 ) -> Result<Response, Problem> {
     let _permit = UPLOADS.acquire().await;
     let file = upload::read(form, headers.contains_key(FORMAT_HEADER)).await?;
-    let mail = (alerting.mails_reports || !is_report(&file.path)).then(|| wording::new_file(&file));
+    // The mails about a price list tell what it has changed.
+    let is_news = if is_report(&file.path) { alerting.mails_reports } else { alerting.feed_of(&file.path).is_none() };
+    let mail = is_news.then(|| wording::new_file(&file));
     let outcome = web.database.store_file_with_optional_mail(&token, &file, mail).await;
     if let Err(error @ DatabaseError::Invalid(_)) = &outcome {
         return Err(upload::wrong_hash(file).await.unwrap_or_else(|| failure::of_write(&web, &token, error)));

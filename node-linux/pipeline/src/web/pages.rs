@@ -17,8 +17,10 @@ mod login;
 mod offer;
 mod overview;
 mod pipeline;
+mod price_list;
 mod prices;
 mod problems;
+mod same_product;
 mod session;
 mod sites;
 mod time;
@@ -75,6 +77,7 @@ pub(super) fn routes(web: &WebState) -> Router<WebState> {
         .merge(data.with_state(web.database.clone()))
         .route("/app/files", get(files::page))
         .route("/app/files/{sha256}", get(super::files::content))
+        .route("/app/files/{sha256}/rows", get(price_list::page))
         .route("/app/style.css", get(|| async { asset("text/css; charset=utf-8", STYLE) }))
         .merge(api::routes())
         .route("/app/live.js", get(|| async { asset("text/javascript; charset=utf-8", SCRIPT) }))
@@ -89,6 +92,7 @@ pub(super) fn console_routes(console: Console, stop: &CancellationToken) -> Rout
         .merge(LivePage::Pipeline.routes(&console, stop))
         .route("/app/problems", get(problems::page))
         .route("/app/problems/retry", post(problems::retry))
+        .route("/app/problems/lists", post(price_list::decide))
         .route("/app/login", get(login::page).post(login::log_in))
         .route("/app/logout", post(login::log_out))
         .with_state(console)

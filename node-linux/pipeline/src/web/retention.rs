@@ -67,6 +67,7 @@ async fn delete_expired(
         })
         .await?;
     }
+    web.database.forget_price_lists(token).await?;
     let mut total = Deleted::default();
     for (limits, since_ms) in policy.periods(web.database.retention_start_ms().await?) {
         let expired = web.database.expired(&limits.into()).await?;

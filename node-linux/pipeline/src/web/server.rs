@@ -19,7 +19,8 @@ use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 
 use super::{
-    WebState, cluster, database_health, files, items, openapi::OPENAPI, outbox, pages, retention, runs, ticks::every,
+    WebState, cluster, database_health, feeds, files, items, openapi::OPENAPI, outbox, pages, retention, runs,
+    ticks::every,
 };
 use crate::{alerts::Alerting, change_feed, gauge::as_gauge};
 
@@ -54,6 +55,7 @@ pub(super) async fn serve_with(
         task::spawn(count_rows(web.clone())),
         task::spawn(retention::run(web.clone(), policy, alerting.changes_kept)),
         task::spawn(retention::summarize(web.clone())),
+        task::spawn(feeds::run(web.clone(), Arc::clone(&alerting))),
         task::spawn(outbox::run(web.clone(), Arc::clone(&alerting))),
     ];
     let served = http::serve(listener, router_with(web, alerting).merge(others), shutdown).await;

@@ -3,14 +3,17 @@
 use axum::extract::{Query, State};
 use maud::{Markup, html};
 use serde::Deserialize;
-use symphony_model::records::{Page as Rows, StoredFile};
+use symphony_model::{
+    records::{Page as Rows, StoredFile},
+    run::is_report,
+};
 
 use super::{
     Page,
     layout::{self, Frame, Section},
     list, time, value,
 };
-use crate::web::WebState;
+use crate::{alerts::list_page, web::WebState};
 
 /// A file, and the path under which its content came first, if that is another one.
 type FileRow = (StoredFile, Option<String>);
@@ -84,6 +87,9 @@ fn table(rows: &[FileRow], now_ms: i64) -> Markup {
                         td.title {
                             a href=(download_url(file, first_path.is_some())) download { (name(file)) }
                             ul.facts {
+                                @if symphony_feed::has_list_name(&file.path) && !is_report(&file.path) {
+                                    li { a href=(list_page(&file.sha256)) { "Rows and items" } }
+                                }
                                 li { (file.content_type) }
                                 li { span.name { "From" } " " (file.path) }
                                 @if let Some(first_path) = first_path {

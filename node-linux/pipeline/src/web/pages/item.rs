@@ -20,7 +20,7 @@ use tokio::{sync::Semaphore, time::timeout};
 use super::{
     Page, changes, chart, fields, history, items,
     layout::{self, Frame, Section},
-    list, offer, prices, time, value,
+    list, offer, prices, same_product, time, value,
     watch::{Refusal, WatchSection},
 };
 use crate::web::WebState;
@@ -76,6 +76,7 @@ async fn content(
     let latest = web.database.latest_changes(&query).await?;
     let alerts = WatchSection { web, headers, item: &row, price: prices::latest(&steps), refusal }.render().await?;
     let (item, now_ms) = (&row.stored.item, time::now_ms());
+    let others = same_product::section(&web.database, item, now_ms).await?;
     let title = items::title(&item.title, &item.url);
     let content = html! {
         nav.path aria-label="Breadcrumb" { a href="/app/" { "Items" } " / " (site_link(&item.site)) }
@@ -89,6 +90,7 @@ async fn content(
                 p.banner.bad { "This item has left its site. It was missed on " (time::full(at_ms)) ". These are its last values." }
             }
             (chart::prices(&steps, now_ms))
+            (others)
             (alerts)
             (details(&row, &query, &latest, trace.as_ref(), now_ms))
         }

@@ -21,7 +21,7 @@ use symphony_model::{
 use super::{
     Console, Page,
     layout::{self, Frame, Section},
-    login,
+    login, price_list,
     session::Session,
     time, value,
 };
@@ -111,7 +111,7 @@ pub(super) async fn authorize(console: &Console, headers: &HeaderMap, csrf: &str
 }
 
 /// Returns the page with an error at its top.
-async fn failure(console: &Console, headers: &HeaderMap, status: StatusCode, reason: &str) -> Page {
+pub(super) async fn failure(console: &Console, headers: &HeaderMap, status: StatusCode, reason: &str) -> Page {
     let banner = html! { p.banner.bad role="alert" { (reason) } };
     Page { status, ..render(console, headers, banner).await }
 }
@@ -135,6 +135,7 @@ async fn render(console: &Console, headers: &HeaderMap, banner: Markup) -> Page 
         Some(session) => lists(console, session).await,
         None => numbers_and_login(console).await,
     };
+    let price_lists = price_list::problems(&console.web, session.as_ref()).await;
     let main = html! {
         div.heading {
             h1 { "Problems" }
@@ -143,6 +144,7 @@ async fn render(console: &Console, headers: &HeaderMap, banner: Markup) -> Page 
             }
         }
         (banner)
+        (price_lists)
         (content)
     };
     Page::ok(layout::page(&Frame::read(&console.web, Section::Problems).await, "Problems", &main))

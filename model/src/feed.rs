@@ -1,0 +1,232 @@
+//! Suppliers' price lists: how they are read, and what became of them.
+
+use std::{collections::BTreeMap, fmt};
+
+use serde::{Deserialize, Serialize};
+
+/// A table of `[[feeds]]`. `docs/feeds.md` describes its keys. The database stores it with each list, as JSON.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct FeedSettings {
+    /// Name of the feed, which is the site of its items.
+    pub name: String,
+    /// Pattern for the paths of its files.
+    pub path: String,
+    /// Whether a list has only the items that have changed.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub changes_only: bool,
+    /// Name of the file in a ZIP archive.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub file: Option<String>,
+    /// Name of the sheet in a workbook.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub sheet: Option<String>,
+    /// Encoding of a text file.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub encoding: Option<String>,
+    /// Currency of prices that name none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub currency: Option<String>,
+    /// Decimal separator.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub decimal: Option<String>,
+    /// Headings of the columns that identify an item.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub key: Vec<String>,
+    /// Headings of columns. An empty one says that there is no such column.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub columns: BTreeMap<ColumnRole, String>,
+}
+
+/// What a column means.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum ColumnRole {
+    /// The supplier's article number.
+    Sku,
+    /// EAN or UPC.
+    Gtin,
+    /// Name of the product.
+    Name,
+    /// Its price.
+    Price,
+    /// Currency of the price.
+    Currency,
+    /// Stock, as a number or in words.
+    Availability,
+    /// Address of its page.
+    Url,
+}
+
+impl ColumnRole {
+    /// Returns the name in the settings, which is also that of the field.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Sku => "sku",
+            Self::Gtin => "gtin",
+            Self::Name => "name",
+            Self::Price => "price",
+            Self::Currency => "currency",
+            Self::Availability => "availability",
+            Self::Url => "url",
+        }
+    }
+}
+
+/// How a file was read. The database stores this as JSON.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct ListReport {
+    /// Why the whole list cannot be used, with the remedy.
+    pub refusal: Option<String>,
+    /// The format in words, such as `CSV with semicolons, UTF-8`.
+    pub format: String,
+    /// The columns that have a heading or a value.
+    pub columns: Vec<ListColumn>,
+    /// Rows that are items.
+    pub items: u64,
+    /// Rows that cannot be read.
+    pub bad_rows: u64,
+    /// Rows below the headings that are no items, such as totals.
+    pub skipped_rows: u64,
+    /// The first of the bad rows.
+    pub problems: Vec<RowProblem>,
+    /// Doubts about the whole list, with their remedies.
+    pub warnings: Vec<String>,
+    /// The first rows that are not empty.
+    pub first_rows: Vec<ShownRow>,
+}
+
+/// A column, and the field that it becomes.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ListColumn {
+    /// Its letter in a spreadsheet.
+    pub letter: String,
+    /// Its heading.
+    pub heading: String,
+    /// Name of the field.
+    pub field: String,
+}
+
+/// Why a row cannot be read.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RowProblem {
+    /// Number of the row in a spreadsheet, from 1.
+    pub row: u32,
+    /// Letter and heading of the column, if the problem has one.
+    pub column: Option<String>,
+    /// The problem and its remedy.
+    pub text: String,
+}
+
+impl fmt::Display for RowProblem {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match &self.column {
+            Some(column) => write!(f, "row {}, column {column}: {}", self.row, self.text),
+            None => write!(f, "row {}: {}", self.row, self.text),
+        }
+    }
+}
+
+/// A row as it is in the file, and what became of it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ShownRow {
+    /// Number of the row, from 1.
+    pub row: u32,
+    /// The start of each cell, from column A.
+    pub cells: Vec<String>,
+    /// What became of it, in words.
+    pub outcome: String,
+    /// Id of its item, if it is one.
+    pub item_id: Option<String>,
+    /// Whether it cannot be read.
+    pub is_bad: bool,
+}
+
+/// Where a list stands.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum ListState {
+    /// It is not read yet.
+    Waiting,
+    /// It lacks most of the feed's items, and waits for an operator.
+    Held,
+    /// An operator has accepted it, and it is not read yet.
+    Accepted,
+    /// It is checked, and its items are being stored. If the leader changes, the next one continues.
+    Storing,
+    /// Its items are stored.
+    Stored,
+    /// It cannot be read. Nothing has changed.
+    Refused,
+    /// A newer list of its feed is stored. Nothing has changed.
+    Outdated,
+    /// An operator has dismissed it. Nothing has changed.
+    Dismissed,
+}
+
+impl ListState {
+    /// Returns the name in JSON and in the database.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Waiting => "waiting",
+            Self::Held => "held",
+            Self::Accepted => "accepted",
+            Self::Storing => "storing",
+            Self::Stored => "stored",
+            Self::Refused => "refused",
+            Self::Outdated => "outdated",
+            Self::Dismissed => "dismissed",
+        }
+    }
+}
+
+/// A version of a file that belongs to a feed.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct PriceList {
+    /// Id of the row.
+    pub id: i64,
+    /// The settings that it is read with.
+    pub settings: FeedSettings,
+    /// Path on the FTP server.
+    pub path: String,
+    /// SHA-256 of the content.
+    pub sha256: String,
+    /// Modification time on the FTP server.
+    pub modified_at_ms: i64,
+    /// Where it stands.
+    pub state: ListState,
+    /// Attempts to read it that a leader has begun.
+    pub attempts: i64,
+    /// When its items count as seen; 0 until they are being stored.
+    pub started_at_ms: i64,
+    /// The rows up to this one are stored.
+    pub stored_row: i64,
+    /// What it has changed, or would change.
+    pub effect: ListEffect,
+    /// How it was read.
+    pub report: ListReport,
+}
+
+/// Numbers of items.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct ListEffect {
+    /// Items that the feed had before.
+    pub before: u64,
+    /// Those of them that the list lacks.
+    pub missing: u64,
+    /// Items that are new.
+    pub new: u64,
+    /// Items that have changed or are back.
+    pub changed: u64,
+    /// Items that were marked as gone.
+    pub gone: u64,
+}
+
+impl PriceList {
+    /// Returns the name of the file.
+    pub fn file_name(&self) -> &str {
+        self.path.rsplit('/').next().unwrap_or(&self.path)
+    }
+}

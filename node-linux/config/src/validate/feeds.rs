@@ -1,0 +1,43 @@
+//! Checks `[[feeds]]`.
+
+use std::collections::BTreeSet;
+
+use symphony_extract::locale::Currency;
+
+use super::{Check, site::decimal_separator};
+use crate::{Additions, PathPattern, SiteSettings, lists, path::Path};
+
+/// Longest name of a feed, in bytes.
+const NAME_SIZE_MAX: usize = 100;
+
+pub(super) fn check(check: &mut Check<'_>, additions: &Additions, sites: &[SiteSettings]) {
+    let mut names: BTreeSet<_> = sites.iter().map(|site| &site.name).collect();
+    for (index, feed) in additions.feeds.iter().enumerate() {
+        let path = Path::default().key(lists::FEEDS).index(index);
+        let name = &feed.name;
+        let is_plain = !name.trim().is_empty() && name.len() <= NAME_SIZE_MAX && !name.contains(char::is_control);
+        check.require(is_plain, &path.key("name"), format!("expected a name of 1 to {NAME_SIZE_MAX} bytes"));
+        check.require(
+            names.insert(name),
+            &path.key("name"),
+            format!("a site or another feed is called {name:?} already"),
+        );
+        let pattern = PathPattern::try_from(feed.path.clone()).and_then(|pattern| match pattern.depth() {
+            depth if depth <= additions.ftp.depth.into() => Ok(()),
+            depth => Err(format!("names a subfolder, which the manager fetches only with ftp.depth = {depth}")),
+        });
+        check.accept(pattern, &path.key("path"));
+        if let Some(currency) = &feed.currency {
+            check.accept(
+                currency.parse::<Currency>().map(drop).map_err(|error| error.to_string()),
+                &path.key("currency"),
+            );
+        }
+        if let Some(decimal) = &feed.decimal {
+            check.accept(decimal_separator(decimal).map(drop), &path.key("decimal"));
+        }
+        let is_known = |label: &String| encoding_rs::Encoding::for_label_no_replacement(label.as_bytes()).is_some();
+        let message = "expected an encoding such as \"utf-8\", \"windows-1252\" or \"utf-16le\"";
+        check.require(feed.encoding.as_ref().is_none_or(is_known), &path.key("encoding"), message);
+    }
+}

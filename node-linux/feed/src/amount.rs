@@ -1,0 +1,79 @@
+//! Reads a number with both decimal separators, so that its column can decide.
+
+use symphony_extract::locale::Separator;
+use symphony_model::item::Money;
+
+/// Most decimal places of a price. A spreadsheet computes more.
+const PLACES_MAX: usize = 6;
+
+/// Most digits before them.
+const DIGITS_MAX: usize = 12;
+
+/// The values that a number can have, each with at least two decimal places.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) struct Amount {
+    with_point: Option<String>,
+    with_comma: Option<String>,
+}
+
+impl Amount {
+    /// Reads digits and separators. Returns none if they are no number either way.
+    pub(crate) fn of_text(text: &str) -> Option<Self> {
+        let amount = Self { with_point: read(text, '.', ','), with_comma: read(text, ',', '.') };
+        (amount.with_point.is_some() || amount.with_comma.is_some()).then_some(amount)
+    }
+
+    /// Reads a number of a workbook.
+    pub(crate) fn of_number(text: &str) -> Option<Self> {
+        let value = read(text, '.', ',')?;
+        Some(Self { with_point: Some(value.clone()), with_comma: Some(value) })
+    }
+
+    /// Returns the separator if only one is possible.
+    pub(crate) fn separator(&self) -> Option<Separator> {
+        match (&self.with_point, &self.with_comma) {
+            (Some(_), None) => Some(Separator::Point),
+            (None, Some(_)) => Some(Separator::Comma),
+            _ => None,
+        }
+    }
+
+    /// Returns the largest of its values that is a whole number.
+    pub(crate) fn whole(&self) -> Option<i64> {
+        self.with_point.iter().chain(&self.with_comma).filter_map(|value| value.strip_suffix(".00")?.parse().ok()).max()
+    }
+
+    /// Returns the value with a separator; without one, the value that both give.
+    pub(crate) fn value(self, separator: Option<Separator>) -> Option<String> {
+        match separator {
+            Some(Separator::Point) => self.with_point,
+            Some(Separator::Comma) => self.with_comma,
+            None => self.with_point.filter(|value| Some(value) == self.with_comma.as_ref()),
+        }
+    }
+}
+
+fn read(text: &str, decimal: char, thousands: char) -> Option<String> {
+    let is_digits = |text: &str| text.bytes().all(|byte| byte.is_ascii_digit());
+    let (whole, fraction) = text.split_once(decimal).unwrap_or((text, ""));
+    let groups: Vec<_> = whole.split([thousands, ' ', '\'', '’']).collect();
+    let is_grouped = match groups.as_slice() {
+        [] | [_] => true,
+        // India writes 12,34,567.
+        [first, middle @ .., last] => {
+            let has_len = |len| middle.iter().all(|group| group.len() == len);
+            let has_one_kind = !whole.contains(thousands) || !whole.contains([' ', '\'', '’']);
+            (1..=3).contains(&first.len())
+                && !first.starts_with('0')
+                && last.len() == 3
+                && has_one_kind
+                && (has_len(3) || (thousands == ',' && has_len(2)))
+        }
+    };
+    let whole = groups.concat();
+    if !is_grouped || !is_digits(&whole) || !is_digits(fraction) || whole.trim_start_matches('0').len() > DIGITS_MAX {
+        return None;
+    }
+    let tenths_of_micros: u64 = format!("0{whole}{fraction:0<len$.len$}", len = PLACES_MAX + 1).parse().ok()?;
+    Some(Money::of_micros(i64::try_from((tenths_of_micros + 5) / 10).ok()?, String::new()).amount)
+}

@@ -1,0 +1,56 @@
+//! Finds the encoding of a text file.
+
+use std::io::{BufRead as _, BufReader, Read as _};
+
+use encoding_rs::{Encoding, UTF_8, UTF_16BE, UTF_16LE, WINDOWS_1252};
+
+use crate::{archive::Source, refusal::Refusal};
+
+/// Most bytes of cells with other characters than ASCII that are examined.
+const SAMPLE_SIZE_MAX: usize = 256 * 1024;
+
+/// The usual characters of lists in English, German, French and Spanish. A few of them could as well be Czech or Polish
+/// letters in another code page, and a detector cannot tell from a short list.
+const WESTERN: &str = "äöüßÄÖÜéèêëàâçîïôûùœÉÈÊÀÇŒñÑáíóúÁÍÓÚ€£°ºªµ®™©–—…’‘“”„«»×²§½¼¾Ø¿¡\u{a0}";
+
+/// Returns the encoding by the byte order mark, the setting, or the bytes.
+pub(crate) fn detect(source: &mut Source, setting: Option<&str>) -> Result<&'static Encoding, Refusal> {
+    let head = source.head()?;
+    let zeros = |start| head.iter().skip(start).step_by(2).filter(|byte| **byte == 0).count();
+    let marked = Encoding::for_bom(&head).map(|(encoding, _)| encoding);
+    if let Some(encoding) = marked.or_else(|| Encoding::for_label(setting?.as_bytes())) {
+        return Ok(encoding);
+    }
+    // In UTF-16, every other byte of digits and Latin letters is zero.
+    match (zeros(0), zeros(1)) {
+        (even, odd) if odd > head.len() / 8 && odd > 4 * even => return Ok(UTF_16LE),
+        (even, odd) if even > head.len() / 8 && even > 4 * odd => return Ok(UTF_16BE),
+        _ => {}
+    }
+    let sample = sample(source)?;
+    let is_western = || WINDOWS_1252.decode(&sample).0.chars().all(|char| char.is_ascii() || WESTERN.contains(char));
+    Ok(match str::from_utf8(&sample) {
+        Ok(_) => UTF_8,
+        Err(_) if is_western() => WINDOWS_1252,
+        Err(_) => symphony_extract::encoding::guess(&sample, None),
+    })
+}
+
+/// Returns the first cells that are not ASCII, wherever they are in the file.
+fn sample(source: &mut Source) -> Result<Vec<u8>, Refusal> {
+    let mut reader = BufReader::new(source.reader()?);
+    let (mut sample, mut part) = (Vec::new(), Vec::new());
+    while sample.len() < SAMPLE_SIZE_MAX && reader.by_ref().take(64 * 1024).read_to_end(&mut part)? > 0 {
+        // Finishes a character that the part has cut.
+        while let Some(&byte @ 0x80..0xc0) = reader.fill_buf()?.first().filter(|_| part.len() < 64 * 1024 + 3) {
+            part.push(byte);
+            reader.consume(1);
+        }
+        if !part.is_ascii() {
+            let cells = part.split(|byte| b";,\t\r\n".contains(byte)).filter(|cell| !cell.is_ascii());
+            sample.extend(cells.flat_map(|cell| cell.iter().chain(b"\n")));
+        }
+        part.clear();
+    }
+    Ok(sample)
+}

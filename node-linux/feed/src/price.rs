@@ -1,0 +1,136 @@
+//! Reads the price of a row. Its decimal separator is that of the whole column.
+
+use symphony_extract::locale::{Currency, Separator, Sign};
+use symphony_model::item::Money;
+
+use crate::{
+    amount::Amount,
+    refusal::start_of,
+    table::Cell,
+    vocabulary::{NO_PRICE, compact, place},
+};
+
+/// What the cells of a column have shown about all of them.
+#[derive(Debug, Default)]
+pub(crate) struct Evidence {
+    points: u64,
+    commas: u64,
+    /// The first two signs of currencies that differ.
+    signs: Vec<Sign>,
+}
+
+/// How the cells of a column are read.
+#[derive(Debug)]
+pub(crate) struct PriceColumn {
+    separator: Option<Separator>,
+    /// Whether some cells contradict the others.
+    is_mixed: bool,
+    /// The currencies for cells that name none, or only by a shared sign such as `$`. The best comes first.
+    hints: Vec<Sign>,
+}
+
+/// A price, and whether something has stated its currency.
+pub(crate) struct Price {
+    pub(crate) money: Money,
+    pub(crate) is_certain: bool,
+}
+
+impl Evidence {
+    /// Notes the cells of the price and the currency in a row.
+    pub(crate) fn add(&mut self, price: &Cell, currency: Option<&Cell>) {
+        let Some((amount, sign)) = split(price) else { return };
+        match amount.separator() {
+            Some(Separator::Point) => self.points += 1,
+            Some(Separator::Comma) => self.commas += 1,
+            None => {}
+        }
+        if let Some(sign) =
+            currency.and_then(sign_of).or(sign).filter(|sign| self.signs.len() < 2 && !self.signs.contains(sign))
+        {
+            self.signs.push(sign);
+        }
+    }
+
+    /// Decides. `setting` is the decimal separator of the settings, and `stated` are currencies for the whole column.
+    pub(crate) fn decide(self, setting: Option<Separator>, stated: impl Iterator<Item = Sign>) -> PriceColumn {
+        let Self { points, commas, signs } = self;
+        let usual = (points != commas).then_some(if points > commas { Separator::Point } else { Separator::Comma });
+        let common = Some(signs).filter(|signs| signs.len() == 1).unwrap_or_default();
+        let is_mixed = setting.is_none() && points > 0 && commas > 0;
+        PriceColumn { separator: setting.or(usual), is_mixed, hints: stated.chain(common).collect() }
+    }
+}
+
+impl PriceColumn {
+    /// Returns the price in a cell; none if the supplier gives none. The error is the problem with its remedy.
+    pub(crate) fn read(&self, cell: &Cell, currency: Option<Sign>) -> Result<Option<Price>, String> {
+        let text = || start_of(&cell.text);
+        let Some((amount, sign)) = split(cell) else {
+            let word = compact(&cell.text);
+            let is_withheld = (word.is_empty() && !cell.text.contains('#')) || place(NO_PRICE, &word).is_some();
+            return if is_withheld {
+                Ok(None)
+            } else {
+                Err(format!("{:?} is no price: correct the cell, or leave it empty", text()))
+            };
+        };
+        let own = amount.separator();
+        let Some(amount) = amount.value(self.separator.filter(|_| own.is_some() || !self.is_mixed)) else {
+            return Err(match (own, self.separator) {
+                (None, _) => {
+                    format!("{:?} may have a decimal or a thousands separator: set `decimal` to \",\" or \".\"", text())
+                }
+                (Some(_), None) => {
+                    format!("{:?}: the column has both decimal separators: correct it, or set `decimal`", text())
+                }
+                (Some(_), Some(_)) => {
+                    format!("{:?} has another decimal separator than the column: correct the cell", text())
+                }
+            });
+        };
+        // Lists have 0 for products whose price is on request.
+        if amount == "0.00" {
+            return Ok(None);
+        }
+        let stated = || sign.iter().chain(&currency);
+        let fits = |currency: &Currency| stated().all(|sign| sign.stands_for(*currency));
+        let exact = stated().chain(&self.hints).filter_map(|sign| sign.only_currency()).find(fits);
+        let usual = stated().chain(&self.hints).map(|sign| sign.usual_currency()).find(fits);
+        let Some(currency) = exact.or(usual).or_else(|| stated().next().is_none().then_some(Currency::UNKNOWN)) else {
+            return Err(format!("{:?} has another currency than the row's column of currencies: correct one", text()));
+        };
+        Ok(Some(Price { money: Money { amount, currency: currency.code().to_owned() }, is_certain: exact.is_some() }))
+    }
+}
+
+/// Returns the currency in a cell of the column of currencies.
+pub(crate) fn sign_of(cell: &Cell) -> Option<Sign> {
+    cell.text.parse().map(Sign::of_currency).ok().or_else(|| Sign::whole(&cell.text))
+}
+
+/// Splits a cell into its amount and the sign of its currency. Returns none if it holds anything else.
+fn split(cell: &Cell) -> Option<(Amount, Option<Sign>)> {
+    if cell.is_number {
+        return Some((Amount::of_number(&cell.text)?, cell.sign));
+    }
+    let text = cell.text.as_str();
+    let first = text.find(|char: char| char.is_ascii_digit())?;
+    let (before, _) = text.split_at(first);
+    // `.50` is an amount, but the dot of `Fr.50` belongs to its word.
+    let bare = before.strip_suffix(['.', ',']).filter(|rest| !rest.ends_with(char::is_alphabetic));
+    let (before, rest) = text.split_at(bare.map_or(first, str::len));
+    let (number, after) = rest.split_at(rest.rfind(|char: char| char.is_ascii_digit())? + 1);
+    // `12,-` is a whole amount, and tells the decimal separator.
+    let dash = after.strip_prefix([',', '.']).filter(|rest| rest.starts_with(['-', '–', '—']));
+    let amount = match dash.and(after.get(..1)) {
+        Some(separator) => Amount::of_text(&format!("{number}{separator}00"))?,
+        None => Amount::of_text(number)?,
+    };
+    let after = dash.map_or(after, |rest| rest.trim_start_matches(['-', '–', '—']));
+    let sign = match (before.trim(), after.trim()) {
+        ("", "") => None,
+        (sign, "") | ("", sign) => Some(Sign::whole(sign)?),
+        (before, after) => Some(Sign::whole(&format!("{before} {after}"))?),
+    };
+    Some((amount, sign))
+}

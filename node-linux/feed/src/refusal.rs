@@ -1,0 +1,43 @@
+//! Why a whole list cannot be used.
+
+use std::io;
+
+use thiserror::Error;
+
+/// A sentence with the reason and the remedy.
+#[derive(Clone, Debug, PartialEq, Eq, Error)]
+#[error("{0}")]
+pub struct Refusal(pub(crate) String);
+
+impl Refusal {
+    pub(crate) fn damaged(cause: impl std::fmt::Display) -> Self {
+        Self(format!("the file is damaged, cut off or protected by a password ({cause}): save and upload it again"))
+    }
+}
+
+/// Lets a reader refuse a list.
+impl From<Refusal> for io::Error {
+    fn from(refusal: Refusal) -> Self {
+        Self::other(refusal)
+    }
+}
+
+impl From<io::Error> for Refusal {
+    fn from(error: io::Error) -> Self {
+        error.downcast().unwrap_or_else(Self::damaged)
+    }
+}
+
+/// Returns names in quotes, with commas between them.
+pub(crate) fn quoted<T: AsRef<str>>(names: impl IntoIterator<Item = T>) -> String {
+    let names = names.into_iter().take(20).map(|name| format!("{:?}", start_of(name.as_ref())));
+    names.collect::<Vec<_>>().join(", ")
+}
+
+/// Returns as much of a text from the file as a message shows.
+pub(crate) fn start_of(text: &str) -> String {
+    match text.char_indices().nth(60) {
+        Some((end, _)) => format!("{}…", text.split_at(end).0),
+        None => text.to_owned(),
+    }
+}

@@ -1,0 +1,83 @@
+//! Turns the files of `[[feeds]]` into items, on the leader.
+
+mod import;
+
+use std::{collections::HashSet, sync::Arc, time::Duration};
+
+use symphony_adapters::database::{Database, DatabaseError, FetchedFile};
+use symphony_model::records::Token;
+
+pub(super) use self::import::{check, content};
+use super::{WebState, duty::Duty};
+use crate::alerts::Alerting;
+
+/// Time between searches for lists.
+const EVERY: Duration = Duration::from_secs(1);
+
+/// Longest time between the time of a stored file and its commit, in milliseconds.
+const COMMIT_MS: i64 = 120_000;
+
+/// The search for files in one term. It begins with the oldest, so a new feed finds the files that came before it.
+struct Search {
+    token: Token,
+    since_ms: i64,
+    /// The files since then that are known.
+    seen: HashSet<FetchedFile>,
+}
+
+/// Reads lists while this node leads, until dropped.
+pub(super) async fn run(web: WebState, alerting: Arc<Alerting>) {
+    let mut duty = Duty::new(&web, EVERY, "cannot store a price list; trying again");
+    let mut search = None;
+    loop {
+        let token = duty.next().await;
+        let turn = async {
+            find_lists(&web.database, &alerting, &token, &mut search).await?;
+            let Some((list, has_newer)) = web.database.next_price_list().await? else { return Ok(false) };
+            Box::pin(import::import(&web.database, &alerting, &token, list, has_newer)).await.map(|()| true)
+        };
+        let has_worked = turn.await;
+        if matches!(has_worked, Ok(true)) {
+            alerting.run_ended.notify_one();
+            duty.hurry();
+        }
+        duty.ended(&token, has_worked.map(drop));
+    }
+}
+
+async fn find_lists(
+    database: &Database,
+    alerting: &Alerting,
+    token: &Token,
+    search: &mut Option<Search>,
+) -> Result<(), DatabaseError> {
+    if alerting.feeds.is_empty() {
+        return Ok(());
+    }
+    let search = match search {
+        Some(search) if search.token == *token => search,
+        _ => {
+            for feed in &alerting.feeds {
+                database.renew_price_lists(token, feed).await?;
+            }
+            search.insert(Search { token: token.clone(), since_ms: i64::MIN, seen: HashSet::new() })
+        }
+    };
+    let (settled_ms, mut from_ms) = (database.now_ms().await? - COMMIT_MS, search.since_ms);
+    loop {
+        let files = database.fetched_files(from_ms).await?;
+        let last_ms = files.last().map_or(from_ms, |file| file.stored_at_ms);
+        for file in files {
+            if let Some(feed) = alerting.feed_of(&file.path).filter(|_| !search.seen.contains(&file)) {
+                database.add_price_list(token, feed, &file).await?;
+                search.seen.insert(file);
+            }
+        }
+        if std::mem::replace(&mut from_ms, last_ms) == last_ms {
+            break;
+        }
+    }
+    search.since_ms = settled_ms;
+    search.seen.retain(|file| file.stored_at_ms >= settled_ms);
+    Ok(())
+}

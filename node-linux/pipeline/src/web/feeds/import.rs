@@ -1,0 +1,196 @@
+//! One price list: checks all of it, and then stores its items in steps.
+
+use std::ops::ControlFlow;
+
+use bytes::Bytes;
+use symphony_adapters::{
+    database::{Database, DatabaseError, ListStep},
+    task,
+};
+use symphony_feed::{CheckedList, Scope};
+use symphony_model::{
+    feed::{FeedSettings, ListEffect, ListReport, ListState, PriceList},
+    item::Item,
+    records::Token,
+};
+use tokio::{
+    sync::mpsc,
+    time::{Instant, sleep},
+};
+
+use crate::alerts::Alerting;
+
+/// Most items in one transaction, and the size of their texts at which it is full. Other writes wait that long.
+const STEP_ITEMS: usize = 500;
+const STEP_SIZE: usize = 512 * 1024;
+
+/// Bytes of a file that one query reads.
+const PART_LEN: u32 = 4 << 20;
+
+/// Attempts to read a list. One that needs more memory than the node has must not end one leader after the other.
+const READ_ATTEMPTS_MAX: i64 = 3;
+
+/// Works on a list until it is stored or set aside. After an error, the next call continues.
+pub(super) async fn import(
+    database: &Database,
+    alerting: &Alerting,
+    token: &Token,
+    mut list: PriceList,
+    has_newer: bool,
+) -> Result<(), DatabaseError> {
+    let import = Import { database, alerting, token };
+    let is_begun = list.state == ListState::Storing;
+    if has_newer && !is_begun {
+        return import.set_aside(list, ListState::Outdated).await;
+    }
+    let (report, checked) = import.read(&list).await?;
+    list.report = report;
+    let Some(checked) = checked else { return import.set_aside(list, ListState::Refused).await };
+    let (mut before, mut missing) = (0, Vec::new());
+    if !list.settings.changes_only && !checked.has_damaged_key() {
+        let visit = |id: String| {
+            before += 1;
+            missing.extend(Some(id).filter(|id| !checked.mentions(id)));
+        };
+        database.visit_present_ids(&list.settings.name, visit).await?;
+    }
+    if !is_begun {
+        list.effect = ListEffect { before, missing: missing.len() as u64, ..ListEffect::default() };
+        list.stored_row = 0;
+    }
+    if list.state == ListState::Waiting && list.effect.missing > before / 2 {
+        return import.set_aside(list, ListState::Held).await;
+    }
+    import.store(list, checked, missing).await
+}
+
+/// Returns the content of a stored file; nothing if it is deleted.
+pub(in crate::web) async fn content(database: &Database, sha256: &str) -> Result<Bytes, DatabaseError> {
+    let size = database.file(sha256).await?.map_or(0, |file| file.size);
+    let mut content = Vec::with_capacity(usize::try_from(size).unwrap_or_default());
+    while (content.len() as u64) < size {
+        let part = database.file_content(sha256, content.len() as u64, PART_LEN).await?;
+        if part.is_empty() {
+            return Ok(Bytes::new());
+        }
+        content.extend(part);
+    }
+    Ok(content.into())
+}
+
+/// Reads a file on a thread that may block.
+pub(in crate::web) async fn check(
+    content: Bytes,
+    settings: FeedSettings,
+    scope: Scope,
+) -> (ListReport, Option<CheckedList>) {
+    let checked = task::blocking(move || symphony_feed::check(content, &settings, scope)).await;
+    checked.unwrap_or_else(|_| refused("the file is damaged: save and upload it again"))
+}
+
+fn refused(reason: &str) -> (ListReport, Option<CheckedList>) {
+    (ListReport { refusal: Some(reason.to_owned()), ..ListReport::default() }, None)
+}
+
+struct Import<'a> {
+    database: &'a Database,
+    alerting: &'a Alerting,
+    token: &'a Token,
+}
+
+impl Import<'_> {
+    async fn read(&self, list: &PriceList) -> Result<(ListReport, Option<CheckedList>), DatabaseError> {
+        let Self { database, token, .. } = self;
+        // A list that is begun has been read before, and must be completed.
+        if list.attempts >= READ_ATTEMPTS_MAX && list.state != ListState::Storing {
+            return Ok(refused(
+                "three leaders have ended while they read it: give the web nodes more memory, and retry",
+            ));
+        }
+        let content = content(database, &list.sha256).await?;
+        database.count_list_attempts(token, list.id, list.attempts + 1).await?;
+        let checked = check(content, list.settings.clone(), Scope::Whole).await;
+        database.count_list_attempts(token, list.id, 0).await?;
+        Ok(checked)
+    }
+
+    async fn set_aside(&self, mut list: PriceList, state: ListState) -> Result<(), DatabaseError> {
+        list.state = state;
+        let mail = self.alerting.notices.of_list(&list);
+        self.database.set_list_aside(self.token, &mut list, mail).await?;
+        log(&list);
+        Ok(())
+    }
+
+    async fn store(
+        &self,
+        mut list: PriceList,
+        mut checked: CheckedList,
+        mut missing: Vec<String>,
+    ) -> Result<(), DatabaseError> {
+        let Self { database, alerting, token } = self;
+        let fields = list.settings.changes_only.then(|| checked.fields());
+        let (batches, mut received) = mpsc::channel(1);
+        let after = u32::try_from(list.stored_row).unwrap_or(u32::MAX);
+        let reading = task::blocking(move || send_in_batches(&mut checked, after, &batches));
+        // This owns the receiver, so the reading ends with it.
+        let storing = async move {
+            let mut has_rows = true;
+            while list.state != ListState::Stored {
+                let mut rows = Vec::new();
+                if has_rows {
+                    let stopped = || DatabaseError::Unavailable("a checked list cannot be read again".into());
+                    (rows, has_rows) = received.recv().await.ok_or_else(stopped)?;
+                }
+                let gone =
+                    if has_rows { Vec::new() } else { missing.split_off(missing.len().saturating_sub(STEP_ITEMS)) };
+                let (step, begun) = (ListStep { rows, gone, is_last: !has_rows && missing.is_empty() }, Instant::now());
+                let how = (alerting.rules.as_slice(), fields.as_deref());
+                database.store_list_step(token, &mut list, step, how, |list| alerting.notices.of_list(list)).await?;
+                // SQLite does not queue its writers. They try again at intervals, and need a gap.
+                if database.is_sqlite() {
+                    sleep(begun.elapsed() / 2).await;
+                }
+            }
+            log(&list);
+            Ok(())
+        };
+        tokio::join!(reading, storing).1
+    }
+}
+
+/// Sends the items below row `after`, each batch with whether more follow.
+fn send_in_batches(checked: &mut CheckedList, after: u32, batches: &mpsc::Sender<(Vec<(u32, Item)>, bool)>) {
+    let (mut batch, mut size) = (Vec::new(), 0);
+    let read = checked.items(after, |row, item| {
+        if batch.len() >= STEP_ITEMS || size >= STEP_SIZE {
+            size = 0;
+            if batches.blocking_send((std::mem::take(&mut batch), true)).is_err() {
+                return ControlFlow::Break(());
+            }
+        }
+        size += item.fields.iter().map(|(name, value)| name.len() + value.as_str().map_or(0, str::len)).sum::<usize>();
+        batch.push((row, item));
+        ControlFlow::Continue(())
+    });
+    if read.is_ok() {
+        // Without a receiver, there is nothing more to do.
+        let _ = batches.blocking_send((batch, false));
+    }
+}
+
+fn log(list: &PriceList) {
+    let PriceList { settings, path, state, effect, report, .. } = list;
+    let (feed, state, refusal) = (&settings.name, state.name(), &report.refusal);
+    tracing::info!(
+        feed,
+        path,
+        state,
+        refusal,
+        items = report.items,
+        bad_rows = report.bad_rows,
+        ?effect,
+        "price list read"
+    );
+    metrics::counter!("symphony_price_lists_total", "outcome" => state).increment(1);
+}

@@ -1,0 +1,154 @@
+//! `symphony preview FILE` for a supplier's price list.
+
+use std::{
+    fs::File,
+    io::{self, BufWriter, Read as _, Write as _},
+    ops::ControlFlow,
+    path::Path,
+    process::ExitCode,
+};
+
+use symphony_adapters::direction::escape_marks;
+use symphony_config::PathPattern;
+use symphony_feed::{CheckedList, Scope};
+use symphony_model::{
+    feed::{FeedSettings, ListReport},
+    text::fold,
+};
+use symphony_pipeline::alerts::many;
+
+use super::PreviewOptions;
+use crate::{
+    commands::table::{self, Cell, WARNING},
+    output::{self, one_line},
+};
+
+/// Largest file that the manager fetches, in bytes.
+const FILE_SIZE_MAX: u64 = 64 << 20;
+
+/// Most bad rows that are named.
+const PROBLEMS_MAX: usize = 20;
+
+/// Longest text of a row, in characters.
+const ROW_CHARS_MAX: usize = 70;
+
+/// Returns whether a file is meant as a price list, and not as a saved page or answer.
+pub(super) fn is_one(path: &str) -> bool {
+    let mut head = Vec::new();
+    let _ = File::open(path).and_then(|file| file.take(512).read_to_end(&mut head));
+    let is_markup = String::from_utf8_lossy(&head)
+        .trim_start_matches(['\u{feff}', ' ', '\t', '\r', '\n'])
+        .starts_with(['<', '{', '[']);
+    symphony_feed::has_list_name(path) && !(is_markup && path.ends_with(".txt"))
+}
+
+pub(super) fn run(path: &str, options: &PreviewOptions, feeds: &[FeedSettings]) -> ExitCode {
+    let (settings, content) = match settings(path, options.site.as_deref(), feeds).and_then(|it| Ok((it, read(path)?)))
+    {
+        Ok(found) => found,
+        Err(error) => return output::fail(one_line(&error)),
+    };
+    let (report, list) = symphony_feed::check(content.into(), &settings, Scope::Whole);
+    let printed = match list {
+        Some(list) if options.json => print_items(list),
+        None if options.json => ExitCode::SUCCESS,
+        _ => output::print(&describe(&report, &settings, feeds.contains(&settings))),
+    };
+    report.warnings.iter().for_each(|warning| output::warn(one_line(warning)));
+    for problem in report.problems.iter().take(PROBLEMS_MAX).filter(|_| report.refusal.is_none()) {
+        output::complain(format_args!("error: {}", one_line(&problem.to_string())));
+    }
+    match (&report.refusal, report.bad_rows, report.items) {
+        (Some(refusal), ..) => output::fail(one_line(refusal)),
+        (None, 1.., _) => output::fail(format_args!("{} would be left out", many(report.bad_rows, "row"))),
+        (None, 0, 0) => output::fail("the list has no item"),
+        (None, 0, _) => printed,
+    }
+}
+
+/// Returns the feed with this name, or else the one whose pattern fits, or else a new one.
+fn settings(path: &str, name: Option<&str>, feeds: &[FeedSettings]) -> Result<FeedSettings, String> {
+    let file = Path::new(path).file_name().unwrap_or_default().to_string_lossy();
+    let fits = |feed: &&FeedSettings| match name {
+        Some(name) => feed.name == name,
+        None => PathPattern::try_from(feed.path.rsplit('/').next().unwrap_or_default().to_owned())
+            .is_ok_and(|it| it.matches(&file)),
+    };
+    if let Some(feed) = feeds.iter().find(fits) {
+        return Ok(feed.clone());
+    }
+    if let Some(name) = name.filter(|_| !feeds.is_empty()) {
+        let names: Vec<_> = feeds.iter().map(|feed| feed.name.as_str()).collect();
+        return Err(format!("the configuration has no feed {name:?}; it has {}", names.join(", ")));
+    }
+    // The next list probably has another date or number in its name.
+    let start = file.split(|char: char| char.is_ascii_digit() || char == '.').next().unwrap_or_default();
+    let start = start.trim_end_matches(|char: char| !char.is_alphabetic());
+    let ending = file.rsplit('.').next().unwrap_or_default();
+    let own = if start.is_empty() {
+        "supplier".to_owned()
+    } else {
+        fold(start).replace(|char: char| !char.is_alphanumeric(), "-")
+    };
+    Ok(FeedSettings {
+        name: name.map_or(own, str::to_owned),
+        path: format!("{start}*.{ending}"),
+        ..FeedSettings::default()
+    })
+}
+
+fn read(path: &str) -> Result<Vec<u8>, String> {
+    let mut content = Vec::new();
+    let file = File::open(path).and_then(|file| file.take(FILE_SIZE_MAX + 1).read_to_end(&mut content));
+    match file.map_err(|error| format!("cannot read {path}: {error}"))? as u64 {
+        ..=FILE_SIZE_MAX => Ok(content),
+        _ => Err(format!("{path} is larger than 64 MiB, the limit for a file: pack it with gzip or as a ZIP file")),
+    }
+}
+
+fn print_items(mut list: CheckedList) -> ExitCode {
+    let (mut out, mut written) = (BufWriter::new(io::stdout().lock()), Ok(()));
+    let read = list.items(0, |_, item| {
+        written = serde_json::to_string(&item)
+            .map_err(io::Error::from)
+            .and_then(|line| writeln!(out, "{}", escape_marks(&line)));
+        if written.is_ok() { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
+    });
+    match (read, written.and_then(|()| out.flush())) {
+        (Err(refusal), _) => output::fail(refusal),
+        (_, Err(error)) if error.kind() != io::ErrorKind::BrokenPipe => output::fail(error),
+        _ => ExitCode::SUCCESS,
+    }
+}
+
+/// Returns the columns, the first rows, and the settings to paste.
+fn describe(report: &ListReport, settings: &FeedSettings, is_configured: bool) -> String {
+    let mut parts = Vec::new();
+    parts.extend((!report.format.is_empty()).then(|| format!("Read as {}.\n", one_line(&report.format))));
+    if !report.columns.is_empty() {
+        let columns = report.columns.iter().map(|it| [&it.letter, &it.heading, &it.field].map(Cell::plain));
+        parts.push(table::format(["COLUMN", "HEADING", "FIELD"], columns));
+    }
+    if !report.first_rows.is_empty() {
+        let rows = report.first_rows.iter().map(|row| {
+            let mut cells = row.cells.join(" | ");
+            if let Some((end, _)) = cells.char_indices().nth(ROW_CHARS_MAX) {
+                cells.replace_range(end.., "…");
+            }
+            let outcome = if row.is_bad { Cell::styled("cannot be read", WARNING) } else { Cell::plain(&row.outcome) };
+            [Cell::plain(row.row.to_string()), Cell::plain(cells), outcome]
+        });
+        parts.push(table::format(["ROW", "CELLS", "READ AS"], rows));
+    }
+    if report.refusal.is_none() {
+        let (bad, other) = (many(report.bad_rows, "bad row"), many(report.skipped_rows, "other row"));
+        parts.push(format!("{}, {bad}, {other}.\n", many(report.items, "item")));
+    }
+    if is_configured {
+        parts.push(format!("These are the settings of the feed {:?}.\n", settings.name));
+    } else if !report.first_rows.is_empty() {
+        let block = toml::to_string(settings).unwrap_or_default();
+        parts.push(format!("To track it, add this to symphony.toml:\n\n[[feeds]]\n{block}"));
+    }
+    parts.join("\n")
+}
