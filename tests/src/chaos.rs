@@ -3,8 +3,11 @@
 //! RabbitMQ, PostgreSQL and every role run as separate processes. A fault strikes while a scraper runs in a loop. Then
 //! the pipeline drains, and an [`Account`] compares the published messages with the database and the queues. It relies
 //! on primary records, not on metrics: the scraper's files, the tables, and PostgreSQL's commit timestamps.
+//!
+//! Meanwhile, two rules send alerts by mail and to a webhook, and a reader follows the feed of changes.
 
 mod account;
+mod alerts;
 mod broker;
 mod cut;
 mod database;
@@ -13,6 +16,7 @@ mod feed;
 mod frozen;
 mod leader;
 mod manager;
+mod reader;
 mod report;
 mod scraper;
 mod world;
@@ -23,6 +27,8 @@ use std::{
 };
 
 pub use account::{Account, Difference, audit, difference, prepare};
+pub use alerts::AlertAccount;
+pub use reader::FeedAccount;
 pub use report::{ChaosReport, FaultFigures};
 
 use symphony_sim::rng::Rng;

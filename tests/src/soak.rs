@@ -36,12 +36,13 @@ const GRACE: Duration = Duration::from_secs(60);
 
 /// One scrape and some price changes a second, with retention limits that are reached during the warm-up. Election
 /// timeouts are long, because the machine may be busy.
-const SETTINGS: [&str; 10] = [
+const SETTINGS: [&str; 11] = [
     "scraper.every=1s",
     "shop.price_change_every=1s",
     "retention.ftp=20s",
     "retention.files=20s",
     "retention.history=20s",
+    "retention.changes=20s",
     "retention.dead=20s",
     "node.election_timeout_min=1500ms",
     "node.election_timeout_max=3s",

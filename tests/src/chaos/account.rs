@@ -12,6 +12,8 @@ use serde_json::Value;
 use sqlx::{Connection as _, PgConnection};
 use symphony_adapters::item::Item;
 
+use super::{AlertAccount, FeedAccount};
+
 /// Time limit for claiming a due mail. It exceeds the manager's longest backoff.
 const MAIL_WAIT_MAX: Duration = Duration::from_secs(120);
 
@@ -94,8 +96,9 @@ pub(super) struct Mails {
 /// until the claim expires.
 pub(super) async fn mails(database: &str, received: &BTreeSet<String>) -> sqlx::Result<Mails> {
     let mut session = PgConnection::connect(database).await?;
-    let sent: Vec<(String,)> =
-        sqlx::query_as("SELECT subject FROM mails WHERE state = 'sent'").fetch_all(&mut session).await?;
+    let sent: Vec<(String,)> = sqlx::query_as("SELECT subject FROM mails WHERE state = 'sent' AND webhook IS NULL")
+        .fetch_all(&mut session)
+        .await?;
     let stuck: i64 = sqlx::query_scalar(
         "SELECT COUNT(*) FROM mails WHERE state = 'dead' OR state = 'waiting' AND GREATEST(due_at_ms, claimed_until_ms) \
          + $1 < EXTRACT(EPOCH FROM clock_timestamp()) * 1000",
@@ -106,6 +109,35 @@ pub(super) async fn mails(database: &str, received: &BTreeSet<String>) -> sqlx::
     session.close().await?;
     let lost = sent.iter().filter(|(subject,)| !received.contains(subject)).count() as u64;
     Ok(Mails { lost, stuck: u64::try_from(stuck).unwrap_or(0) })
+}
+
+/// How far the leader and the manager have come with runs, changes and alerts.
+#[derive(Debug)]
+pub(super) struct Told {
+    /// Start of the latest run whose result is stored.
+    pub(super) run: i64,
+    /// Id of the latest change.
+    pub(super) change: i64,
+    /// Alerts and mails that could be sent now. A mail that a killed manager had claimed is not among them, nor are
+    /// the alerts of a rule that may be pausing after its mail.
+    pub(super) due: i64,
+    /// The items that are gone.
+    pub(super) gone: Vec<String>,
+}
+
+pub(super) async fn told(database: &str) -> sqlx::Result<Told> {
+    let mut session = PgConnection::connect(database).await?;
+    let query = sqlx::query_as(
+        "SELECT (SELECT COALESCE(MAX(result_started_at_ms), 0) FROM sites), (SELECT COALESCE(MAX(id), 0) FROM changes), \
+         (SELECT COUNT(*) FROM alerts WHERE channel LIKE '%by-webhook%' \
+             OR NOT EXISTS (SELECT FROM mails WHERE recipients IS NOT NULL)) \
+         + (SELECT COUNT(*) FROM mails WHERE state = 'waiting' \
+             AND GREATEST(due_at_ms, claimed_until_ms) < EXTRACT(EPOCH FROM clock_timestamp()) * 1000), \
+         ARRAY(SELECT id FROM items WHERE gone_at_ms IS NOT NULL)",
+    );
+    let (run, change, due, gone) = query.fetch_one(&mut session).await?;
+    session.close().await?;
+    Ok(Told { run, change, due, gone })
 }
 
 /// Counts of the database's contents.
@@ -199,6 +231,12 @@ pub struct Account {
     pub doubled: u64,
     /// Items that differ from their last scraped state.
     pub differing: u64,
+    /// Items that are gone only for the scraper, or only in the database.
+    pub gone_differing: u64,
+    /// The history and the alerts.
+    pub alerts: AlertAccount,
+    /// The feed of changes.
+    pub feed: FeedAccount,
     /// Rows written by a stale leader.
     pub stale: u64,
     /// Files that are not in the database.
@@ -241,6 +279,8 @@ impl Account {
             missing, foreign, doubled, differing, stale, files_missing, mails_lost, mails_stuck, queued, ..
         } = self;
         [missing, foreign, doubled, differing, stale, files_missing, mails_lost, mails_stuck, queued] == [&0; 9]
+            && [self.gone_differing, self.feed.wrong] == [0; 2]
+            && self.alerts.is_right()
             && self.bad == self.dead
             && self.dead_unexpected == 0
             && self.scraper_failed.is_none()

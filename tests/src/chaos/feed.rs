@@ -1,7 +1,7 @@
 //! Runs a scraper in a loop.
 
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     fs,
     path::{Path, PathBuf},
     sync::{
@@ -32,6 +32,9 @@ const DISK_SIZE: usize = 16 * 1024 * 1024;
 
 /// Where the scraper keeps its state, on its disk.
 const STATE: &str = "disk-scraper/state";
+
+/// The scraper logs this if the broker was away for the end of a run.
+const END_NOT_REPORTED: &str = "has not taken the end of this run";
 
 /// The scraper, its disk, and the results of its runs.
 pub(super) struct Scraper {
@@ -66,6 +69,16 @@ impl Scraper {
         self.published.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
+    /// Returns when the latest run started, and the items that are gone by the journal.
+    pub(super) fn latest_run(&self) -> (i64, BTreeSet<String>) {
+        let read = |name| fs::read_to_string(self.disk.path().join("state/shop").join(name)).unwrap_or_default();
+        let journal = read("journal.jsonl");
+        let lines = journal.lines().filter_map(|line| serde_json::from_str::<Value>(line).ok());
+        let gone = lines.filter(|line| line["sent"]["gone"] == true);
+        let gone = gone.map(|line| line["sent"]["id"].as_str().expect("an id").to_owned());
+        (read("run-start").trim().parse().unwrap_or_default(), gone.collect())
+    }
+
     /// Allows runs to fail, and waits until one has failed.
     pub(super) async fn fails(&self) {
         self.may_fail.store(true, SeqCst);
@@ -81,18 +94,20 @@ impl Scraper {
         self.may_fail.store(false, SeqCst);
     }
 
-    async fn run(&self) -> Result<(), String> {
+    /// Returns whether the queue has the end of the run.
+    async fn run(&self) -> Result<bool, String> {
         let state = [("SYMPHONY_SCRAPER__STATE", STATE.to_owned())];
         let program = self.program.display().to_string();
         let scraper = self.cluster.start_by(&program, "scraper", "scraper", &["--once"], &state);
         let result = ended(scraper).await;
         self.read_journal();
+        let is_reported = result.as_ref().is_ok_and(|log| !log.contains(END_NOT_REPORTED));
         match result {
-            Ok(()) => self.succeeded.fetch_add(1, SeqCst),
+            Ok(_) => self.succeeded.fetch_add(1, SeqCst),
             Err(_) if self.may_fail.load(SeqCst) => self.failed.fetch_add(1, SeqCst),
             Err(error) => return Err(error),
         };
-        Ok(())
+        Ok(is_reported)
     }
 
     /// Collects the message ids from the journal. A run publishes an item once, and first sends the messages that the
@@ -131,15 +146,14 @@ impl Feed {
     pub(super) fn start(scraper: Arc<Scraper>) -> Self {
         let (stop, stopped) = watch::channel(false);
         let task = tokio::spawn(async move {
-            while !*stopped.borrow() {
-                scraper.run().await?;
-            }
+            // Only the second run brings changed prices.
+            while !(scraper.run().await? && *stopped.borrow() && scraper.succeeded.load(SeqCst) > 1) {}
             Ok(())
         });
         Self { stop, task }
     }
 
-    /// Waits for the current run to end, and starts no other.
+    /// Waits for the current run to end, and starts another only if the queue lacks that end.
     ///
     /// # Errors
     /// A run failed.
@@ -149,7 +163,8 @@ impl Feed {
     }
 }
 
-async fn ended(mut scraper: Symphony) -> Result<(), String> {
+/// Returns the log of a run that has succeeded.
+async fn ended(mut scraper: Symphony) -> Result<String, String> {
     let begun = Instant::now();
     while scraper.is_running() {
         if begun.elapsed() > RUN_TIME_MAX {
@@ -158,7 +173,7 @@ async fn ended(mut scraper: Symphony) -> Result<(), String> {
         sleep(Duration::from_millis(20)).await;
     }
     match scraper.wait() {
-        Some(0) => Ok(()),
+        Some(0) => Ok(scraper.log()),
         code => Err(format!("the scraper ended with {code:?}:\n{}", scraper.log())),
     }
 }

@@ -54,13 +54,28 @@ impl FaultFigures {
     /// Formats the result as one line.
     #[must_use]
     pub fn text(&self) -> String {
-        let Account { missing, foreign, doubled, stale, mails_lost, queued, bad, dead, .. } = &self.account;
+        let Account { missing, foreign, doubled, stale, mails_lost, queued, bad, dead, alerts, feed, .. } =
+            &self.account;
         let verdict = if self.right { "right" } else { "WRONG" };
         format!(
             "{:<30} {:>3} strikes {:>6.1} s {:>6} scraped {:>6} stored {:>3} terms {:>4} recognised; so far {missing} \
              missing, {foreign} foreign, {doubled} doubled, {stale} stale, {mails_lost} mails lost, {queued} queued, \
-             {dead} of {bad} dead: {verdict}",
-            self.fault, self.strikes, self.seconds, self.scraped, self.stored, self.terms, self.recognised
+             {dead} of {bad} dead; of {} alerts {} mailed, {} posted, {} lost, {} surplus; {} changes read, {} wrong: \
+             {verdict}",
+            self.fault,
+            self.strikes,
+            self.seconds,
+            self.scraped,
+            self.stored,
+            self.terms,
+            self.recognised,
+            alerts.expected,
+            alerts.mailed,
+            alerts.posted,
+            alerts.lost,
+            alerts.surplus,
+            feed.read,
+            feed.wrong + alerts.changes_wrong
         )
     }
 }

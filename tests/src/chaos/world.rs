@@ -24,19 +24,14 @@ use tokio::{
 
 use super::{
     account::{self, Account, Scraped, Stored, audit, difference, differing, prepare},
+    alerts::{self, Webhook},
     feed::{Feed, Scraper},
+    reader::Reader,
 };
 use crate::{
     cluster::{Cluster, GRACE},
     proxy::Proxy,
-    servers::{
-        PASSIVE_PORTS,
-        disk::Disk,
-        free_port,
-        postgres::Postgres,
-        rabbitmq::RabbitMq,
-        smtp::{SmtpServer, subjects},
-    },
+    servers::{PASSIVE_PORTS, disk::Disk, free_port, postgres::Postgres, rabbitmq::RabbitMq, smtp::SmtpServer},
     symphony::{PATIENCE, Symphony, Visitor, until},
 };
 
@@ -75,6 +70,8 @@ pub(super) struct World {
     pub(super) disks: BTreeMap<u16, Disk>,
     pub(super) scraper: Arc<Scraper>,
     smtp: SmtpServer,
+    webhook: Webhook,
+    reader: Reader,
     files: PathBuf,
     /// A direct connection to the broker, without the proxy.
     broker: Arc<dyn Broker>,
@@ -102,8 +99,10 @@ impl World {
         let database = block_in_place(|| postgres.create_database());
         Database::open(&database).await.expect("a schema").close().await;
         prepare(&database).await;
+        alerts::prepare(&database).await;
 
         let smtp = block_in_place(SmtpServer::start);
+        let webhook = Webhook::start().await;
         let (shop_address, ftp) = (format!("127.0.0.1:{}", free_port()), free_port());
         let (passive_min, passive_max) = (PASSIVE_PORTS.start(), PASSIVE_PORTS.end());
         let more = format!(
@@ -111,9 +110,10 @@ impl World {
              [ftp]\naddress = \"127.0.0.1:{ftp}\"\nuser = \"symphony\"\npassword = \"any-password\"\n\n\
              [ftp_server]\nlisten = \"127.0.0.1:{ftp}\"\noperations = \"127.0.0.1:{}\"\nroot = \"files\"\n\
              user = \"symphony\"\npassword = \"any-password\"\npassive_port_min = {passive_min}\npassive_port_max = {passive_max}\n\n\
-             [mail]\nurl = \"smtp://{}?tls=none\"\nfrom = \"symphony@example.org\"\nto = [\"ops@example.org\"]\n",
+             [mail]\nurl = \"smtp://{}?tls=none\"\nfrom = \"symphony@example.org\"\nto = [\"ops@example.org\"]\n\n{}",
             free_port(),
-            smtp.address()
+            smtp.address(),
+            webhook.rules()
         );
         let site = config::Site { delay: PAGE_EVERY, ..shop::site(&format!("http://{shop_address}")) };
         let cluster = Arc::new(Cluster::new(program, NODES, &rabbitmq.url(), &database, &more, site));
@@ -136,6 +136,8 @@ impl World {
             disks,
             scraper: Arc::new(Scraper::new(Arc::clone(&cluster))),
             smtp,
+            webhook,
+            reader: Reader::start(&cluster.manager),
             files,
             bad: BTreeSet::new(),
             _fixed: vec![cluster.start("shop", &[]), cluster.start("ftp", &[])],
@@ -269,6 +271,7 @@ impl World {
     pub(super) async fn settle(&mut self, scraper: Result<(), String>) -> Account {
         self.ready().await;
         let scraped = Scraped::read(&self.files, self.scraper.published());
+        let (run, gone) = self.scraper.latest_run();
         let begun = Instant::now();
         loop {
             let stored = self.stored().await;
@@ -277,7 +280,9 @@ impl World {
             let dead = self.patiently("the dead letters", async || self.kept_letters().await).await.len();
             // `ready` includes messages that wait for redelivery.
             let settled = depth.is_ok_and(|depth| dead >= self.bad.len() && depth.dead == 0 && depth.ready == 0);
-            if (all && settled) || begun.elapsed() > SETTLE_TIME_MAX {
+            let told = self.patiently("the runs", async || account::told(&self.database).await).await;
+            let is_told = (told.run == run || scraper.is_err()) && told.due == 0 && self.reader.latest() >= told.change;
+            if (all && settled && is_told) || begun.elapsed() > SETTLE_TIME_MAX {
                 break;
             }
             sleep(AUDIT_PAUSE).await;
@@ -286,8 +291,10 @@ impl World {
         block_in_place(|| manager.stop(GRACE));
         let stored = self.stored().await;
         let difference = difference(&self.database, &scraped.published).await.expect("the database");
-        let received = self.smtp.received().iter().flat_map(|mail| subjects(mail)).collect();
-        let mails = account::mails(&self.database, &received).await.expect("the database");
+        let received = self.smtp.decoded();
+        let subjects = received.iter().flat_map(|mail| mail.subjects().into_iter().chain([mail.subject.clone()]));
+        let mails = account::mails(&self.database, &subjects.collect()).await.expect("the database");
+        let told = account::told(&self.database).await.expect("the database");
         let letters = self.patiently("the dead letters", async || self.kept_letters().await).await;
         let depth = self.patiently("the depth", async || self.broker.depth().await).await;
         self.latest = Account {
@@ -297,6 +304,9 @@ impl World {
             foreign: difference.foreign,
             doubled: difference.doubled,
             differing: differing(&self.database, &scraped.latest).await.expect("the database"),
+            gone_differing: gone.symmetric_difference(&told.gone.into_iter().collect()).count() as u64,
+            alerts: self.webhook.account(&self.database, &received).await.expect("the database"),
+            feed: self.reader.account(&self.database).await.expect("the database"),
             stale: stored.stale,
             files_missing: scraped.files.abs_diff(stored.files),
             mails_lost: mails.lost,

@@ -7,6 +7,7 @@ use std::{
     process::Command,
 };
 
+use serde::Deserialize;
 use tempfile::TempDir;
 
 use super::{certificates::Certificate, find_program, free_port, process::Process};
@@ -22,6 +23,19 @@ pub struct SmtpServer {
     certificate: Option<Certificate>,
     /// TLS from the first byte, or STARTTLS.
     is_wrapped: bool,
+}
+
+/// A mail as its reader sees it.
+#[derive(Clone, Debug, Deserialize)]
+pub struct ReceivedMail {
+    /// The recipients of the envelope.
+    pub to: Vec<String>,
+    /// The header `Message-ID`.
+    pub message_id: String,
+    /// The subject.
+    pub subject: String,
+    /// The plain text.
+    pub text: String,
 }
 
 impl SmtpServer {
@@ -103,11 +117,25 @@ impl SmtpServer {
     /// If they cannot be read.
     #[must_use]
     pub fn received(&self) -> Vec<String> {
+        self.paths().iter().map(|path| fs::read_to_string(path).expect("a mail in UTF-8")).collect()
+    }
+
+    /// Returns the same mails, decoded by Python's library.
+    ///
+    /// # Panics
+    /// If they cannot be read.
+    #[must_use]
+    pub fn decoded(&self) -> Vec<ReceivedMail> {
+        let read = |path: &PathBuf| fs::read(path.with_extension("json")).expect("a decoded mail");
+        self.paths().iter().map(|path| serde_json::from_slice(&read(path)).expect("JSON")).collect()
+    }
+
+    fn paths(&self) -> Vec<PathBuf> {
         let entries = fs::read_dir(self.mails()).expect("the folder of mails");
         let mut paths: Vec<_> = entries.map(|entry| entry.expect("a mail").path()).collect();
         paths.retain(|path| path.extension().is_some_and(|extension| extension == "eml"));
         paths.sort();
-        paths.iter().map(|path| fs::read_to_string(path).expect("a mail in UTF-8")).collect()
+        paths
     }
 
     fn mails(&self) -> PathBuf {
@@ -115,13 +143,12 @@ impl SmtpServer {
     }
 }
 
-/// Returns the subjects of all mails that a digest stands for, or of the mail itself.
-#[must_use]
-pub fn subjects(mail: &str) -> Vec<String> {
-    // The same text follows in HTML.
-    let plain = mail.split("text/html").next().unwrap_or_default();
-    let listed: Vec<_> = plain.lines().filter_map(|line| line.strip_prefix("  - ")).collect();
-    let own = mail.lines().filter_map(|line| line.strip_prefix("Subject: ")).take(1);
-    let subjects = if listed.is_empty() { own.collect() } else { listed };
-    subjects.into_iter().map(|subject| subject.trim().to_owned()).collect()
+impl ReceivedMail {
+    /// Returns the subjects of all mails that a digest of the outbox stands for, or of the mail itself.
+    #[must_use]
+    pub fn subjects(&self) -> Vec<String> {
+        let listed: Vec<_> = self.text.lines().filter_map(|line| line.strip_prefix("  - ")).collect();
+        let subjects = if listed.is_empty() { vec![&*self.subject] } else { listed };
+        subjects.into_iter().map(|subject| subject.trim().to_owned()).collect()
+    }
 }

@@ -6,7 +6,24 @@ hang-rcpt, hang-data: no answer ever comes. keep-drop, keep-hang: the same fault
 """
 
 import asyncio
+import email
+import email.policy
+import json
 import os
+
+
+def write_decoded(path: str, recipients: list[str], content: bytes) -> None:
+    """Writes a mail as its reader sees it."""
+    mail = email.message_from_bytes(content, policy=email.policy.default)
+    text = mail.get_body(preferencelist=("plain",))
+    decoded = {
+        "to": recipients,
+        "message_id": str(mail["Message-ID"]),
+        "subject": str(mail["Subject"]),
+        "text": text.get_content() if text else "",
+    }
+    with open(path, "w", encoding="utf-8") as file:
+        json.dump(decoded, file)
 
 
 class Keeper:
@@ -37,10 +54,11 @@ class Keeper:
                 return self.drop(server)
             if name == "hang-data":
                 await asyncio.Event().wait()
-        path = os.path.join(self.folder, f"{len(os.listdir(self.folder)):04}")
+        path = os.path.join(self.folder, f"{len(os.listdir(self.folder)):06}")
         with open(path, "wb") as file:
             file.write(f"{envelope.mail_from} -> {' '.join(envelope.rcpt_tos)}\r\n".encode())
             file.write(envelope.content)
+        write_decoded(path + ".json", envelope.rcpt_tos, envelope.content)
         os.rename(path, path + ".eml")
         if "keep-drop" in names:
             return self.drop(server)

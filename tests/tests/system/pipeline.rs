@@ -25,7 +25,7 @@ use symphony_tests::{
         free_port,
         postgres::Postgres,
         rabbitmq::RabbitMq,
-        smtp::{SmtpServer, subjects},
+        smtp::{ReceivedMail, SmtpServer},
         trial,
         vsftpd::Vsftpd,
     },
@@ -69,9 +69,12 @@ async fn the_leader_dies_in_mid_flow() {
 
     let first = scrape(&cluster, &visitor).await;
     first.finish();
+    assert_eq!(visitor.products(&shop).await, PRODUCTS);
+    // From now on, the shop changes.
+    roles.remove("shop").unwrap().stop(GRACE);
+    roles.insert("shop".to_owned(), cluster.start("shop", &["--set", "shop.price_change_every=20ms"]));
     let first = servers.data(1).await;
     assert_eq!(first.published, PRODUCTS);
-    assert_eq!(visitor.products(&shop).await, PRODUCTS);
     servers.arrived(PRODUCTS).await;
     for url in cluster.urls().values() {
         assert_same(&visitor, url, &first).await;
@@ -81,6 +84,7 @@ async fn the_leader_dies_in_mid_flow() {
     assert_errors_are_problems(&cluster, &visitor).await;
 
     // Prices have changed by now. Kill the leader while it stores the changes from a second run.
+    until("the shop to be ready again", || ready(&visitor, &shop)).await;
     let second = scrape(&cluster, &visitor).await;
     let old = leader(&cluster, &visitor).await;
     until("changed items", || async { (servers.changed().await > PRODUCTS / 10).then_some(()) }).await;
@@ -104,9 +108,14 @@ async fn the_leader_dies_in_mid_flow() {
     assert!(new.term > old.term, "{old:?} {new:?}");
 
     second.finish();
-    let second = servers.data(2).await;
+    let mut second = servers.data(2).await;
+    let gone = PRODUCTS - second.items.len();
+    // A product that the shop has dropped stays in the database.
+    second.items = first.items.clone().into_iter().chain(second.items).collect();
     assert!(second.published > PRODUCTS / 2, "prices of {} products changed", second.published);
     servers.arrived(first.published + second.published).await;
+    let marked = "SELECT COUNT(*) FROM items WHERE gone_at_ms IS NOT NULL";
+    until("the gone items", || async { (servers.count(marked).await == gone).then_some(()) }).await;
     roles.insert(format!("web-{}", old.node), cluster.start_node(old.node));
     for url in cluster.urls().values() {
         until(&format!("{url} to be ready"), || ready(&visitor, url)).await;
@@ -179,9 +188,10 @@ impl Servers {
 
     fn cluster(&self, shop: &str) -> Cluster {
         let more = format!(
-            "[shop]\nlisten = \"{shop}\"\nproducts = {PRODUCTS}\nprice_change_every = \"100ms\"\n\n\
+            "[shop]\nlisten = \"{shop}\"\nproducts = {PRODUCTS}\nprice_change_every = \"1d\"\n\n\
              [ftp]\naddress = \"{}\"\nuser = \"{}\"\npassword = \"any\"\nfolder = \"data\"\n\n\
-             [mail]\nurl = \"smtp://{}?tls=none\"\nfrom = \"symphony@example.org\"\nto = [\"ops@example.org\"]\n",
+             [mail]\nurl = \"smtp://{}?tls=none\"\nfrom = \"symphony@example.org\"\nto = [\"ops@example.org\"]\n\
+             reports = true\n",
             self.ftp.address(),
             Vsftpd::USER,
             self.smtp.address()
@@ -200,7 +210,7 @@ impl Servers {
         assert_eq!((&statistics["complete"], &statistics["errors"]), (&json!(true), &json!(0)), "{statistics}");
         let count = |name: &str| usize::try_from(statistics[name].as_u64().unwrap()).unwrap();
         let items: Vec<Item> = serde_json::from_value(document["items"].clone()).unwrap();
-        assert_eq!(items.len(), PRODUCTS);
+        assert_eq!(items.len() + count("items_gone"), PRODUCTS);
         Data {
             published: count("items_new") + count("items_changed"),
             items: items.into_iter().map(|item| (item.id.clone(), item)).collect(),
@@ -297,7 +307,7 @@ async fn assert_same(visitor: &Visitor, url: &str, data: &Data) {
 }
 
 /// Waits until both files of each run are in the database, and compares them with vsftpd's copies. Then waits for the
-/// mails about the files and the leaders.
+/// mails about the files, the leaders and the changes of each run.
 async fn files_and_mails_arrive(servers: &Servers, cluster: &Cluster, visitor: &Visitor, runs: usize) {
     let url = cluster.urls().into_values().next_back().unwrap();
     let files = until("the files", || async {
@@ -312,9 +322,10 @@ async fn files_and_mails_arrive(servers: &Servers, cluster: &Cluster, visitor: &
         assert!(content == fs::read(servers.ftp.home().join("data").join(name)).unwrap(), "{name:?}");
     }
     let mails = until("the mails", || async {
-        let subjects: Vec<String> = servers.smtp.received().iter().flat_map(|mail| subjects(mail)).collect();
-        let about_leaders = subjects.iter().filter(|subject| subject.contains("leads in term")).count();
-        (about_leaders >= runs && subjects.len() > about_leaders).then_some(subjects)
+        let subjects: Vec<String> = servers.smtp.decoded().iter().flat_map(ReceivedMail::subjects).collect();
+        let with = |words| subjects.iter().filter(|subject| subject.contains(words)).count();
+        let (leaders, files) = (with("leads in term"), with("New file"));
+        (leaders >= runs && files == 2 * runs && subjects.len() >= leaders + files + runs).then_some(subjects)
     })
     .await;
     println!("{mails:?}");

@@ -41,7 +41,7 @@ async fn no_filter_shows_a_secret() {
     let shop_address = format!("127.0.0.1:{}", free_port());
     let more = format!(
         "[log]\nfilter = \"trace\"\n\n[tls]\nca = {:?}\n\n\
-         [shop]\nlisten = \"{shop_address}\"\nproducts = {PRODUCTS}\n\n\
+         [shop]\nlisten = \"{shop_address}\"\nproducts = {PRODUCTS}\nprice_change_every = \"1d\"\n\n\
          [ftp]\naddress = \"{}\"\nuser = \"{}\"\npassword = \"{FTP_PASSWORD}\"\nfolder = \"data\"\n\n\
          [mail]\nurl = \"smtp://mailer:{MAIL_PASSWORD}@{}?tls=required\"\nfrom = \"symphony@example.org\"\n\
          to = [\"ops@example.org\"]\n",

@@ -247,7 +247,7 @@ async fn pipeline() {
     let shop_address = format!("127.0.0.1:{}", free_port());
     let more = format!(
         "[tls]\nca = {:?}\ncertificate = {:?}\nkey = {:?}\n\n\
-         [shop]\nlisten = \"{shop_address}\"\nproducts = {PRODUCTS}\n\n\
+         [shop]\nlisten = \"{shop_address}\"\nproducts = {PRODUCTS}\nprice_change_every = \"1d\"\n\n\
          [ftp]\naddress = \"{}\"\nuser = \"{}\"\npassword = \"any\"\nfolder = \"data\"\ntls = \"required\"\n\n\
          [mail]\nurl = \"smtp://{}?tls=required\"\nfrom = \"symphony@example.org\"\nto = [\"ops@example.org\"]\n",
         certificates.ca(),

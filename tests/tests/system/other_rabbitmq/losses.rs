@@ -39,7 +39,8 @@ pub(super) async fn a_manager_asks_its_scrapers_for_what_the_database_lacks(node
     let url = node.url_of("guest", "purged");
     let (roles, _scraper, _shop) = scraped(&url).await;
     let (_connection, channel) = channel(&url).await;
-    for _ in 0..LOST {
+    // The first message is the start of the run.
+    for _ in 0..=LOST {
         channel.basic_get(QUEUE.into(), lapin::options::BasicGetOptions { no_ack: true }).await.unwrap().unwrap();
     }
     let scrapers = [("SYMPHONY_MANAGER__SCRAPERS", format!("[{:?}]", roles.cluster.scraper))];
@@ -55,7 +56,7 @@ pub(super) async fn a_manager_asks_its_scrapers_for_what_the_database_lacks(node
     assert_eq!(roles.counter(&roles.cluster.scraper, AGAIN).await, LOST);
 }
 
-/// Starts a shop and a scraper, and returns when all products are in the queue.
+/// Starts a shop and a scraper, and returns when the whole run is in the queue.
 async fn scraped(url: &str) -> (Roles, Symphony, DropGuard) {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let roles = Roles::with_site(url, shop::site(&format!("http://{}", listener.local_addr().unwrap())));
@@ -66,5 +67,9 @@ async fn scraped(url: &str) -> (Roles, Symphony, DropGuard) {
     let scraper = roles.cluster.start("scraper", &[]);
     let published = async || roles.counter(&roles.cluster.scraper, "symphony_scraper_items_published_total").await;
     until("the products in the queue", async || (published().await == PRODUCTS).then_some(())).await;
+    // The start and the result of the run are messages too.
+    let queue = ready(url, QUEUE).await;
+    settles_at(&queue, PRODUCTS as u64 + 2, 0).await;
+    queue.close().await;
     (roles, scraper, closing.drop_guard())
 }
