@@ -3,12 +3,14 @@
 //! It measures the rate, compared with the queue alone and the database alone; the latency; the manager's memory with a
 //! long queue; and response times with a long table.
 //!
-//! RabbitMQ, PostgreSQL, the manager and the web node run as separate processes on this machine.
+//! RabbitMQ, PostgreSQL, the manager and the web node run as separate processes on this machine. The web node records
+//! the history of the items, and checks each against a thousand alert rules.
 
 mod bare;
 mod memory;
 mod pages;
 mod report;
+mod rules;
 mod stage;
 
 use std::time::{Duration, Instant};
@@ -50,6 +52,7 @@ pub async fn measure(settings: &Settings) -> Report {
         stage.empty().await;
         stage.start_manager().await;
         pipeline.push(rate(settings.items, through_the_pipeline(&stage, settings.items)).await);
+        stage.assert_history_and_alerts(settings.items).await;
         stage.empty().await;
     }
     let [broker, database, pipeline] = [broker, database, pipeline].map(median);

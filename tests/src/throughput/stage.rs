@@ -14,6 +14,7 @@ use symphony_adapters::{
 };
 use tokio::task::{JoinSet, block_in_place};
 
+use super::rules;
 use crate::{
     cluster::Cluster,
     contract::broker::ready,
@@ -50,7 +51,8 @@ impl Stage {
         let rabbitmq = block_in_place(RabbitMq::started);
         let postgres = block_in_place(|| Postgres::start_with(&["track_commit_timestamp=on"]));
         let database = block_in_place(|| postgres.create_database());
-        let cluster = Cluster::new(program, 1, &rabbitmq.url(), &database, "", shop::site("http://127.0.0.1:1"));
+        let cluster =
+            Cluster::new(program, 1, &rabbitmq.url(), &database, &rules::toml(), shop::site("http://127.0.0.1:1"));
         let broker = ready(&rabbitmq.url(), &Self::queue()).await;
         let web = cluster.start_node(1);
         let mut stage = Self {
@@ -155,6 +157,14 @@ impl Stage {
         }
     }
 
+    /// Asserts that the leader has recorded a change for each of these items, and that rules have reported some.
+    pub(super) async fn assert_history_and_alerts(&self, items: usize) {
+        let query = "SELECT (SELECT COUNT(*) FROM changes), \
+                     EXISTS (SELECT FROM alerts) OR EXISTS (SELECT FROM mails WHERE recipients IS NOT NULL)";
+        let found: (i64, bool) = sqlx::query_as(query).fetch_one(&mut self.session().await).await.expect("counts");
+        assert_eq!(found, (items as i64, items > rules::FIRST_REPORTED), "changes and alerts");
+    }
+
     /// Returns the milliseconds from publication to commit of every stored item, in ascending order.
     pub(super) async fn latencies(&self) -> Vec<f64> {
         let query = "SELECT (EXTRACT(EPOCH FROM pg_xact_commit_timestamp(xmin)) * 1000 - queued_at_ms)::FLOAT8 AS ms \
@@ -168,8 +178,10 @@ impl Stage {
         channel.queue_purge(Self::queue().into(), QueuePurgeOptions::default()).await.expect("an empty queue");
         connection.close(200, "done".into()).await.expect("the connection should close");
         let mut session = self.session().await;
-        for script in [format!("BEGIN; {TAKE_TOKEN}; TRUNCATE items, inbox; COMMIT"), "VACUUM ANALYZE items".to_owned()]
-        {
+        for script in [
+            format!("BEGIN; {TAKE_TOKEN}; TRUNCATE items, inbox, changes, alerts, mails; COMMIT"),
+            "VACUUM ANALYZE items".to_owned(),
+        ] {
             sqlx::raw_sql(sqlx::AssertSqlSafe(script)).execute(&mut session).await.expect("empty tables");
         }
     }
