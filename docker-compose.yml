@@ -50,6 +50,7 @@ x-web-environment: &web-environment
     {id=${WEB2_ID:-2},address="web2.election:7400",url="https://web2:8080"},
     {id=${WEB3_ID:-3},address="web3.election:7400",url="https://web3:8080"}]
   SYMPHONY_NODE__JOIN: ${SYMPHONY_JOIN:-}
+  SYMPHONY_WEB__PUBLIC_URL: ${SYMPHONY_PUBLIC_URL:-https://localhost:8000}
   SYMPHONY_HEALTH: web
   SYMPHONY_API__TOKEN_FILE: /run/symphony/api.token
   SYMPHONY_DATABASE__URL_FILE: /run/symphony/database.url
