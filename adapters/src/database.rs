@@ -32,6 +32,7 @@ mod postgres;
 mod retention;
 mod runs;
 mod search;
+mod sent_mails;
 mod session;
 mod sqlite;
 mod status;

@@ -43,7 +43,7 @@ struct Pass {
     peak_rss_mb: u64,
 }
 
-/// Returns when the site is scraped, every item stored, the file delivered and the mail written; never without
+/// Returns when the site is scraped, every item stored, the file delivered and the mails written; never without
 /// `--once`.
 pub(super) async fn pass(pipeline: &Pipeline, started: Instant, options: &DevOptions) -> Result<(), DevError> {
     if !options.once {
@@ -96,12 +96,13 @@ async fn look(pipeline: &Pipeline, started_at_ms: i64) -> Result<(Vec<String>, C
     let uploaded = totals.files_uploaded.min(FILES_CHECKED_MAX.into());
     let latest = pipeline.database.files(None, Some(FILES_CHECKED_MAX)).await?.rows;
     let delivered = latest.iter().filter(|file| file.stored_at_ms >= started_at_ms).count() as u64;
+    let unwritten = pipeline.database.due_digests().await?.len() + pipeline.database.due_channels().await?.len();
     let counts = pipeline.database.counts().await?;
     let scraped = totals.items_seen.saturating_sub(totals.items_refused);
     let missing = [
         ("items", unsettled.max(scraped.saturating_sub(counts.items))),
         ("files", uploaded.saturating_sub(delivered).max(totals.files_uploaded.saturating_sub(counts.files))),
-        ("mails", counts.mails_waiting.max(u64::from(counts.mails_sent == 0))),
+        ("mails", (counts.mails_waiting + unwritten as u64).max(u64::from(counts.mails_sent == 0))),
     ];
     let missing = missing.into_iter().filter(|(_, count)| *count > 0).map(|(what, count)| format!("{count} {what}"));
     Ok((missing.collect(), counts))

@@ -8,7 +8,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use symphony_adapters::broker::Broker as _;
+use symphony_adapters::{broker::Broker as _, unix_time::now_ms};
 use symphony_model::records::Counts;
 use symphony_scraper::Severity;
 use time::{OffsetDateTime, macros::format_description};
@@ -22,6 +22,8 @@ use tokio_util::sync::CancellationToken;
 const LOOK_INTERVAL: Duration = Duration::from_millis(200);
 /// Longest wait for a figure, so that a stalled database does not delay other lines.
 const FIGURE_TIMEOUT: Duration = Duration::from_millis(500);
+/// Most subjects of mails that one check prints.
+const SUBJECTS_MAX: u32 = 20;
 
 pub(super) fn print_table(plan: &Plan) {
     let addresses = &plan.addresses;
@@ -65,9 +67,10 @@ pub(super) async fn print_events(
     stop: CancellationToken,
 ) -> Result<(), DevError> {
     let mut before = Snapshot::default();
+    let started_at_ms = now_ms();
     let mut stalls = Stalls::default();
     loop {
-        let mut now = Snapshot::of(&pipeline, &before).await;
+        let mut now = Snapshot::of(&pipeline, &before, started_at_ms).await;
         now.findings.extend(findings(&pipeline, |_| warns));
         let stalled = stalls.look(&pipeline.health.report(), &pipeline.progress.borrow(), Instant::now());
         for line in now.since(&before).into_iter().chain(stalled) {
@@ -101,6 +104,8 @@ struct Snapshot {
     of_ended_runs: (u64, u64),
     uploaded: u64,
     counts: Counts,
+    /// The subjects of the latest mails since the start, by id.
+    mails: BTreeMap<i64, String>,
     waiting: u64,
     dead: u64,
     /// What the latest runs have found wrong, as lines.
@@ -108,12 +113,16 @@ struct Snapshot {
 }
 
 impl Snapshot {
-    async fn of(pipeline: &Pipeline, before: &Self) -> Self {
+    async fn of(pipeline: &Pipeline, before: &Self, started_at_ms: i64) -> Self {
         let progress = pipeline.progress.borrow().clone();
         // If a figure is late, the next check shows it.
         let counts = match timeout(FIGURE_TIMEOUT, pipeline.database.counts()).await {
             Ok(Ok(counts)) => counts,
             _ => before.counts,
+        };
+        let mails = match timeout(FIGURE_TIMEOUT, pipeline.database.sent_mails(started_at_ms, SUBJECTS_MAX)).await {
+            Ok(Ok(mails)) => mails.into_iter().collect(),
+            _ => before.mails.clone(),
         };
         let (waiting, dead) = match timeout(FIGURE_TIMEOUT, pipeline.broker.depth()).await {
             Ok(Ok(depth)) => (depth.ready, depth.dead),
@@ -132,6 +141,7 @@ impl Snapshot {
             },
             uploaded: progress.totals.files_uploaded,
             counts,
+            mails,
             waiting,
             dead,
             findings: BTreeSet::new(),
@@ -178,13 +188,8 @@ impl Snapshot {
                 self.counts.files
             ));
         }
-        if self.counts.mails_sent > before.counts.mails_sent {
-            lines.push(format!(
-                "mail     {} sent, {} in all",
-                self.counts.mails_sent - before.counts.mails_sent,
-                self.counts.mails_sent
-            ));
-        }
+        let sent = self.mails.iter().filter(|(id, _)| !before.mails.contains_key(id));
+        lines.extend(sent.map(|(_, subject)| format!("mail     {}", one_line(subject))));
         if self.dead > before.dead {
             lines.push(format!("queue    {} messages set aside as undeliverable", self.dead - before.dead));
         }

@@ -30,8 +30,8 @@ const GRACE: Duration = Duration::from_secs(60);
 /// Time limit for a full pass. It is longer than the limit of `dev` itself.
 const PASS_TIME_MAX: Duration = Duration::from_secs(360);
 
-#[test]
-fn one_command_takes_a_whole_shop_to_the_database_again_and_again() {
+#[tokio::test]
+async fn one_command_takes_a_whole_shop_to_the_database_again_and_again() {
     let folder = tempfile::tempdir().unwrap();
     let mut terms = Vec::new();
     for round in 1..=2 {
@@ -50,7 +50,24 @@ fn one_command_takes_a_whole_shop_to_the_database_again_and_again() {
     }
     assert!(terms[0] >= 1 && terms[1] > terms[0], "terms only rise: {terms:?}");
     let mails = folder.path().join("data/mail").read_dir().unwrap().count();
-    assert!(mails >= 3, "a mail for each leader and one for the files, not {mails}");
+    assert!(mails >= 3, "a mail for each leader and one for the first run, not {mails}");
+    let mut database = open(&folder.path().join("data/symphony.db")).await;
+    let others = sqlx::query_scalar("SELECT subject FROM mails WHERE key NOT LIKE 'leader-%' AND state = 'sent'");
+    assert_eq!(others.fetch_all(&mut database).await.ok(), Some(vec!["240 new items (shop)".to_owned()]));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_terminal_shows_the_mail_about_a_fallen_price() {
+    let folder = tempfile::tempdir().unwrap();
+    let settings = ["--set=shop.products=24", "--set=shop.price_change_every=500ms", "--set=scraper.every=500ms"];
+    let mut dev = Dev::start(folder.path(), "dev", &settings).await;
+    let tells_of_fall = |line: &str| ["  mail  ", " → €", ", −"].iter().all(|part| line.contains(part));
+    until("a line about a fall", async || dev.process.output().lines().any(tells_of_fall).then_some(())).await;
+    dev.process.stop(GRACE);
+    let mut database = open(&folder.path().join("data/symphony.db")).await;
+    let query = sqlx::query_scalar("SELECT body FROM mails WHERE subject LIKE '%−%'");
+    let body: String = query.fetch_one(&mut database).await.unwrap();
+    assert!(body.contains(&format!("{}/app/items/", dev.base("start"))), "{body}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -113,6 +130,12 @@ async fn every_item_arrives_once_though_the_leader_is_stopped_in_mid_flow() {
     let mut database = open(&folder.path().join("data/symphony.db")).await;
     let inbox: i64 = sqlx::query_scalar("SELECT COUNT(*) FROM inbox").fetch_one(&mut database).await.unwrap();
     assert_eq!(usize::try_from(inbox), Ok(products), "each message must be stored once");
+    let about_leader = async |database: &mut SqliteConnection, term: u64| -> String {
+        let query = sqlx::query_scalar("SELECT body FROM mails WHERE subject LIKE '% leads in term ' || $1");
+        query.bind(term.to_string()).fetch_one(database).await.unwrap()
+    };
+    let (first, second) = (about_leader(&mut database, old.term).await, about_leader(&mut database, new.term).await);
+    assert!(first.contains("Reason: ") && second.contains(&format!("Reason: node {} ", old.id)), "{first}{second}");
     let queue = format!("sqlite:{}", folder.path().join("data/queue.db").display());
     let queue = broker::open(&queue, &config::Broker::default().queue).await.unwrap();
     assert_eq!(queue.depth().await.unwrap(), Depth::default(), "messages or dead letters remain");
@@ -141,6 +164,7 @@ async fn a_web_page_in_the_users_browser_can_neither_read_nor_change_anything() 
         ("control", "POST", "/v1/dev/nodes/1/stop"),
         ("control", "POST", "/v1/dev/nodes/1/start"),
         ("web-1", "POST", "/v1/items"),
+        ("web-1", "POST", "/v1/runs"),
         ("web-1", "POST", "/v1/files"),
         ("web-1", "POST", "/v1/election/transfer"),
         ("web-1", "POST", "/v1/election/pause"),
