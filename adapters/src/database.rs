@@ -27,6 +27,7 @@ mod mails;
 mod migrations;
 mod obstacle;
 mod open;
+mod overview;
 mod pool;
 mod postgres;
 mod retention;
@@ -49,7 +50,7 @@ use std::{
 };
 
 #[doc(hidden)]
-pub use self::{alerts::Bundle, postgres::PostgresUrl, runs::RunDigest};
+pub use self::{alerts::Bundle, postgres::PostgresUrl, runs::RunDigest, search::ItemScan};
 use self::{dialect::Dialect, pool::Pool};
 pub use self::{error::DatabaseError, lock::Lock};
 pub use crate::compat::names::database::*;
