@@ -34,6 +34,7 @@ mod price_lists;
 mod retention;
 mod runs;
 mod search;
+mod sent_mails;
 mod session;
 mod sqlite;
 mod status;
