@@ -221,8 +221,8 @@ fn differences(values: &ChangedValues) -> Markup {
     }
     let money = |value: &Option<Value>| value.as_ref().and_then(Money::of);
     for (name, FieldChange { old, new }) in &values.fields {
-        let has_column = values.prices().is_some() && money(old) == values.old_price && money(new) == values.price;
-        if !has_column {
+        let is_price = money(old) == values.old_price && money(new) == values.price;
+        if values.prices().is_none() || !(is_price || name == fields::CROSSED_OUT_PRICE) {
             let text = |value: &Option<Value>| match value {
                 Some(value) => fields::words(name, value.as_str()).map_or_else(|| value::text(value), str::to_owned),
                 None => String::new(),

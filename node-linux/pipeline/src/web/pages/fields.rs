@@ -9,6 +9,9 @@ use super::value;
 /// The fields of an item that was read automatically, the most important first.
 const AUTOMATIC: [&str; 8] = ["name", "price", "old_price", "availability", "brand", "sku", "gtin", "image"];
 
+/// The price that a shop shows crossed out. Beside a recorded old price, it would confuse.
+pub(super) const CROSSED_OUT_PRICE: &str = "old_price";
+
 /// Returns the fields by name, after the automatic ones if the item has any.
 pub(super) fn in_order(item: &Item) -> Vec<(&str, &Value)> {
     let mut fields: Vec<_> = item.values().collect();

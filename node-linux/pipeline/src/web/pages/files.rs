@@ -61,7 +61,7 @@ fn render(shows_reports: bool, is_first: bool, page: &Rows<FileRow>, kept: &str)
                 } @else {
                     h2 { "No uploaded files" }
                     p { "Files that people or programs put on the FTP server appear here." }
-                    p { a.button href="/app/files?reports=true" { "Show the scraper's reports" } }
+                    p { a.button href="/app/files?reports=true" { "Show the reports" } }
                 }
             }
         }

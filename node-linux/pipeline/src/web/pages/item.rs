@@ -86,7 +86,7 @@ async fn content(
             }
             div.offer { p { (value::source(&item.url)) } p { (offer::change(&row)) " " (offer::availability(&row)) } }
             @if let Some(at_ms) = row.gone_at_ms {
-                p.banner.bad { "This item has left its site. It was missed on " (time::full(at_ms)) ". These are its last values." }
+                p.banner.bad { "This item has left its site. A run found it missing on " (time::full(at_ms)) ". These are its last values." }
             }
             (chart::prices(&steps, now_ms))
             (alerts)

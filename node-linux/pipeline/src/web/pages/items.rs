@@ -24,7 +24,7 @@ use super::{
 use crate::web::WebState;
 
 /// Most fields shown below a title.
-const FACTS_MAX: usize = 4;
+const FACTS_MAX: usize = 3;
 
 /// Query of the URL. Unknown parameters are ignored, because links from other sites may add some.
 #[derive(Debug, Default, Deserialize)]
@@ -249,20 +249,25 @@ fn table(rows: &[ListedItem], shows_site: bool, now_ms: i64) -> Markup {
     }
 }
 
-/// Returns a few short fields, which distinguish items with the same title. Those with a column are left out.
+/// Returns a few short fields, which distinguish items with the same title. Those with a column are left out,
+/// and a long text is shown only if there is nothing else.
 fn facts(item: &Item) -> Markup {
     let price_name = item.price().map(|(name, _)| name);
     let has_column = |name, field: &Value| {
         Some(name) == price_name
+            || name == fields::CROSSED_OUT_PRICE
             || field.as_str() == Some(&item.title)
             || (stock::FIELDS.contains(&name) && Stock::of_value(field).is_some())
     };
-    let facts: Vec<_> = fields::in_order(item)
+    let (long, mut facts): (Vec<_>, Vec<_>) = fields::in_order(item)
         .into_iter()
         .filter(|(name, field)| !has_column(name, field))
         .filter_map(|(name, field)| Some((fields::label(name), value::short(field)?)))
-        .take(FACTS_MAX)
-        .collect();
+        .partition(|(_, text)| text.ends_with('…'));
+    if facts.is_empty() {
+        facts.extend(long.into_iter().take(1));
+    }
+    facts.truncate(FACTS_MAX);
     html! {
         @if !facts.is_empty() {
             ul.facts {
