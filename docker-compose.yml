@@ -138,6 +138,9 @@ services:
       <<: [*environment, *tls]
       SYMPHONY_HEALTH: ftp
       SYMPHONY_FTP_SERVER__PASSWORD_FILE: /run/symphony/ftp.password
+    configs:
+      - { source: symphony, target: /etc/symphony/symphony.toml }
+      - { source: demo-supplier, target: /var/lib/symphony/ftp/demo-supplier.csv }
     volumes: [ftp:/var/lib/symphony/ftp, secrets-ftp:/run/symphony:ro]
     networks: [files]
     depends_on: { init: { condition: service_completed_successfully } }
@@ -373,6 +376,7 @@ services:
 
 configs:
   symphony: { file: "${SYMPHONY_TOML:-./deploy/compose/symphony.toml}" }
+  demo-supplier: { file: ./node-linux/shop/demo-supplier.csv }
   rabbitmq: { file: ./deploy/compose/rabbitmq.conf }
   postgres-access: { file: ./deploy/compose/pg_hba.conf }
   postgres-init: { file: ./deploy/compose/postgres-init.sh }

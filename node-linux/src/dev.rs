@@ -4,6 +4,7 @@ mod buttons;
 mod control;
 mod data;
 mod error;
+mod feeds;
 mod nodes;
 mod once;
 pub(crate) mod options;
@@ -42,7 +43,7 @@ use plan::Plan;
 pub(crate) async fn run(
     options: &DevOptions,
     config: Config,
-    additions: Additions,
+    mut additions: Additions,
     sites: Vec<SiteSettings>,
     policy: RetentionPolicy,
     shutdown: CancellationToken,
@@ -52,6 +53,7 @@ pub(crate) async fn run(
     create_private_files();
     let mut plan = Plan::make(options, config).await?;
     sites::choose(&mut plan, &options.addresses, sites);
+    let own_lists = feeds::choose(&plan, options, &mut additions.feeds)?;
     if options.once {
         // A second run would count the same items again.
         plan.config.scraper.every = None;
@@ -59,7 +61,7 @@ pub(crate) async fn run(
         plan.config.manager.ftp_every = plan.config.manager.ftp_every.min(once::LISTING_INTERVAL);
     }
     if !options.json {
-        report::print_table(&plan);
+        report::print_table(&plan, &own_lists);
     }
     let stop = CancellationToken::new();
     let mut parts = JoinSet::new();

@@ -6,6 +6,7 @@ pub mod cluster;
 pub mod contract;
 pub mod database;
 pub mod failover;
+pub mod feeds;
 pub mod footprint;
 pub mod nodes;
 pub mod proxy;

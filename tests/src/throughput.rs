@@ -1,12 +1,13 @@
 //! Benchmarks the pipeline from publication to committed row.
 //!
 //! It measures the rate, compared with the queue alone and the database alone; the latency; the manager's memory with a
-//! long queue; response times with long tables; and the memory of an export.
+//! long queue; response times with long tables; the memory of an export; and the time and memory of a price list.
 //!
 //! RabbitMQ, PostgreSQL, the manager and the web node run as separate processes on this machine. The web node records
 //! the history of the items, and checks each against a thousand alert rules.
 
 mod bare;
+mod list;
 mod memory;
 mod pages;
 mod report;
@@ -65,9 +66,11 @@ pub async fn measure(settings: &Settings) -> Report {
         memory::with_messages_waiting(&mut stage, settings.large).await,
     ];
     stage.empty().await;
+    let list = list::measure(&stage, settings.large).await;
     let pages = [pages::with_rows(&stage, SMALL.1).await, pages::with_rows(&stage, settings.large).await];
     let export = pages::memory_of_export(&mut stage).await;
-    let report = Report::new([broker, database, pipeline], &latencies, (SMALL, settings.large), memory, &pages, export);
+    let report =
+        Report::new([broker, database, pipeline], &latencies, (SMALL, settings.large), memory, &pages, export, list);
     stage.stop();
     report
 }

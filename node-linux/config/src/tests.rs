@@ -107,7 +107,7 @@ fn the_rule_of_the_example_works_and_names_every_key() {
 }
 
 #[test]
-fn a_wrong_rule_is_refused_with_its_line_and_the_remedy() {
+fn a_wrong_rule_or_feed_is_refused_with_its_line_and_the_remedy() {
     for (text, line, advice) in [
         ("[[alerts]]\nprice_below = 200", 2, "200 EUR"),
         ("[[alerts]]\nprice_below = '1,299 EUR'", 2, "ambiguous"),
@@ -117,6 +117,9 @@ fn a_wrong_rule_is_refused_with_its_line_and_the_remedy() {
         ("[[alerts]]\nnew = true\nto = ['ann']", 3, "mail address"),
         ("[[alerts]]\nnew = true\nwebhook = 'hooks/hunter2'", 3, "https://"),
         ("[[alerts]]\nname = 'a'\nnew = true\n[[alerts]]\nname = 'a'\ngone = true", 5, "another rule"),
+        ("[[feeds]]\nname = 'a'\npath = 'in/*.csv'", 3, "ftp.depth = 1"),
+        ("[[feeds]]\nname = 'a'\npath = '*'\ncurrency = 'Euro'", 4, "EUR"),
+        ("[[feeds]]\nname = 'a'\npath = '*'\ncolumns.cost = 'EK'", 4, "\"price\""),
         ("[alerts]\nnew = true", 1, "[[alerts]]"),
         ("[[alert]]\nnew = true", 1, "`alerts`"),
     ] {

@@ -24,6 +24,9 @@ use tokio_util::sync::CancellationToken;
 
 pub use server::{serve, site};
 
+/// The price list of a supplier for some of the shop's products, as a German spreadsheet saves it.
+pub const SUPPLIER_LIST: &str = include_str!("../demo-supplier.csv");
+
 /// Runs the role until `shutdown`.
 pub async fn run(config: Config, shutdown: CancellationToken) -> Result<(), ServiceError> {
     let (listener, _) = listen::open(config.shop.listen, &config).await?;

@@ -33,13 +33,15 @@ pub(crate) fn page(product: Product<'_>, now: Moment, base: &str) -> String {
          <p class=\"description\" itemprop=\"description\">{description}</p>\n\
          <p class=\"stock {stock_class}\" data-stock=\"{stock_count}\">{stock}</p>\n\
          <p><a class=\"button\" href=\"/cart?add={sku}\" rel=\"nofollow\"{disabled}>Add to basket</a></p>\n\
-         <dl><dt>Article no.</dt><dd itemprop=\"sku\">{sku}</dd><dt>Delivery</dt><dd>2–4 working days</dd>\
+         <dl><dt>Article no.</dt><dd itemprop=\"sku\">{sku}</dd>\
+         <dt>EAN</dt><dd itemprop=\"gtin13\">{gtin}</dd><dt>Delivery</dt><dd>2–4 working days</dd>\
          <dt>Returns</dt><dd>30 days, free of charge</dd></dl>\n</div>\n</article>\n\
          <section><h2>Goes well with</h2>{related}</section>",
         department_slug = department.slug,
         department = escape(department.name),
         name = escape(&name),
         sku = product.sku(),
+        gtin = product.gtin(),
         slug = product.slug(),
         saving = saving.unwrap_or_default(),
         stars = stars(product),

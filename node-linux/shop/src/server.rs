@@ -59,6 +59,7 @@ pub fn site(url: &str) -> config::Site {
         fields: [
             ("name", field("h1", None, config::FieldKind::Text, true)),
             ("sku", field("[itemprop=sku]", None, config::FieldKind::Text, true)),
+            ("gtin", field("[itemprop=gtin13]", None, config::FieldKind::Text, false)),
             ("category", field("[itemprop=category]", None, config::FieldKind::Text, false)),
             ("price", field(".price", None, config::FieldKind::Money, true)),
             ("old_price", field(".old-price", None, config::FieldKind::Money, false)),

@@ -110,3 +110,12 @@ async fn a_page_of_a_large_department_links_to_few_others() {
     let numbers: Vec<String> = page.select(&pages).map(|link| link.text().collect()).collect();
     assert!(numbers == ["1", "998", "999", "1001", "1002", "2605"], "{} links", numbers.len());
 }
+
+#[test]
+fn the_supplier_lists_products_of_the_usual_shop() {
+    let catalogue = crate::catalogue::Catalogue::new(config::Shop::default().products);
+    let is_listed = |text: &String| super::SUPPLIER_LIST.contains(text);
+    let listed =
+        catalogue.products().map(|product| format!(";{};{};", product.gtin(), product.name())).filter(is_listed);
+    assert_eq!(listed.count(), 12);
+}

@@ -152,11 +152,12 @@ impl Plan {
         })
     }
 
-    /// Writes the token and the URLs of this run. Call it when it is certain that no other process uses the data.
+    /// Writes the secrets and the URLs of this run. Call it when it is certain that no other process uses the data.
     pub(super) fn write_token(&self) -> Result<(), DevError> {
         let unusable = |source| DevError::Data { folder: self.data.clone(), source };
         write_secret(&self.data.join(URLS_FILE), &self.config.manager.web.join("\n")).map_err(unusable)?;
         write_secret(&self.data.join(MANAGER_FILE), &format!("http://{}", self.addresses.manager)).map_err(unusable)?;
+        write_secret(&self.data.join("ftp.password"), self.config.ftp.password.expose()).map_err(unusable)?;
         write_secret(&self.token_file, self.config.api.token.expose()).map_err(unusable)
     }
 }

@@ -25,7 +25,8 @@ const FIGURE_TIMEOUT: Duration = Duration::from_millis(500);
 /// Most subjects of mails that one check prints.
 const SUBJECTS_MAX: u32 = 20;
 
-pub(super) fn print_table(plan: &Plan) {
+/// Prints the addresses. `own_lists` names the files that become items.
+pub(super) fn print_table(plan: &Plan, own_lists: &str) {
     let addresses = &plan.addresses;
     let row = |what: &str, whereabouts: String, why: &str| println!("  {what:<9} {whereabouts:<34} {why}");
     println!("symphony dev, data in {}\n", plan.data.display());
@@ -49,6 +50,7 @@ pub(super) fn print_table(plan: &Plan) {
         row(&format!("web-{id}"), format!("http://{}/app/", node.address), &format!("elects on UDP {election}"));
     }
     row("ftp", format!("ftp://{}/", addresses.ftp), "processed data on their way");
+    row("lists", plan.config.ftp_server.root.display().to_string(), &format!("drop price lists here: {own_lists}"));
     match plan.config.mail.url.as_ref().and_then(|url| url.expose().strip_prefix("file:")) {
         Some(folder) => row("mail", folder.to_owned(), "one file a mail"),
         None => row("mail", plan.config.mail.to.join(","), "through the server of mail.url"),

@@ -2,22 +2,25 @@
 
 use std::time::Duration;
 
+use serde_json::json;
 use symphony_adapters::database::{Bundle, Database, MailText, Token};
 use symphony_model::{
     alert::{Channel, Envelope, Event, Limit, Rule, Watch},
     change::ChangeKind,
+    item::Money,
     run::{RunFinding, RunResult},
 };
 
 use super::{
     assert_fenced,
-    changes::{all, priced, run},
+    changes::{all, priced, run, state},
     incoming, item, leader, open_as_leader, promises,
 };
 
 promises![
     an_alert_survives_its_leader_and_is_bundled_once,
     a_watch_reports_its_item_until_it_is_removed,
+    an_offer_that_passes_that_of_another_site_is_reported_once,
     a_digest_waits_for_its_time_and_keeps_its_changes,
     a_webhook_gets_all_alerts_in_order_and_no_mail_server_gets_them,
     the_alerts_of_a_first_run_wait_for_its_end,
@@ -102,6 +105,30 @@ async fn a_watch_reports_its_item_until_it_is_removed(url: String) {
     assert_eq!(database.claim_digest(&token, 2, 100, CLAIM).await.unwrap(), None, "the recipients differ");
     let alert = database.claim_mails(&token, 100, CLAIM).await.unwrap().pop().unwrap();
     assert_eq!(database.mail_envelope(alert.id).await.unwrap().0.to, ["a@example.org"]);
+}
+
+async fn an_offer_that_passes_that_of_another_site_is_reported_once(url: String) {
+    let (database, token) = open_as_leader(&url).await;
+    let rules = [Rule { cheaper_than: Some("mine".into()), ..rule("undercut", &[]) }];
+    let steps = [
+        ("mine", "€10", false),
+        ("acme", "€11", false),
+        ("dollars", "$1", false),
+        ("acme", "€10", false),
+        ("acme", "€9", true),
+        ("acme", "€8", false),
+        ("mine", "€7", false),
+        ("mine", "€9", true),
+    ];
+    for (at_ms, (site, price, is_reported)) in (1..).zip(steps) {
+        // The same product, as a UPC and as an EAN.
+        let gtin = if site == "mine" { "036000291452" } else { "0036000291452" };
+        let mut message = state(at_ms, json!({"gtin": gtin, "price": price.parse::<Money>().unwrap()}));
+        (message.item.id, message.item.site) = (site.into(), site.into());
+        database.store_items_with_alerts(&token, &[message], &rules).await.unwrap();
+        assert_eq!(mails(&database, &token).await.len(), usize::from(is_reported), "{site} {price}");
+    }
+    assert_eq!(database.items_with_gtin("00036000291452").await.unwrap().len(), 3);
 }
 
 async fn a_digest_waits_for_its_time_and_keeps_its_changes(url: String) {

@@ -1,8 +1,11 @@
 //! The schema's triggers refuse unfenced writes. These tests bypass the adapter and use plain SQL.
 
 use sqlx::{AnyConnection, AssertSqlSafe, Connection};
-use symphony_adapters::database::{Counts, Database, Outcome};
-use symphony_model::alert::{Event, Watch};
+use symphony_adapters::database::{Counts, Database, FetchedFile, Outcome};
+use symphony_model::{
+    alert::{Event, Watch},
+    feed::FeedSettings,
+};
 
 use super::{
     alerts::rule, changes::run, dead_files::state, dead_letters::letter, files::file, incoming, leader, promises,
@@ -81,7 +84,7 @@ async fn the_current_token_lets_writes_pass_and_ends_with_its_transaction(url: S
         execute(&mut session, "DELETE FROM token").await.unwrap();
     }
     execute(&mut session, "COMMIT").await.unwrap();
-    assert_eq!(all_rows(&mut session).await, [[0; 7].as_slice(), &[1; 5]].concat());
+    assert_eq!(all_rows(&mut session).await, [[0; 7].as_slice(), &[1; 6]].concat());
     assert_refused(&mut session, WRITES[0]).await;
 }
 
@@ -180,6 +183,8 @@ async fn filled(url: &str) -> (Database, AnyConnection) {
     database.store_run(&leader.token, &run(1, &[], None)).await.unwrap();
     let watch = Watch { item_id: "a".into(), recipient: String::new(), price_below: None, back_in_stock: true };
     database.set_watch(&leader.token, &watch).await.unwrap();
+    let list = FetchedFile { path: "/list".into(), sha256: "s".into(), modified_at_ms: 1, stored_at_ms: 1 };
+    database.add_price_list(&leader.token, &FeedSettings::default(), &list).await.unwrap();
     database.store_file(&leader.token, &file("/a", b"content")).await.unwrap();
     database.give_up_file(&leader.token, &state("/b", 1), "too large").await.unwrap();
     database.keep_letters(&[letter("m", None)]).await.unwrap();
@@ -212,7 +217,7 @@ async fn assert_refused(session: &mut AnyConnection, write: &str) {
 async fn all_rows(session: &mut AnyConnection) -> Vec<i64> {
     let mut counts = Vec::new();
     let written = ["inbox", "items", "files", "file_ledger", "dead_files", "dead_letters", "mails"];
-    for table in written.into_iter().chain(["changes", "change_ids", "sites", "watches", "alerts"]) {
+    for table in written.into_iter().chain(["changes", "change_ids", "sites", "watches", "alerts", "price_lists"]) {
         let count = AssertSqlSafe(format!("SELECT COUNT(*) FROM {table}"));
         counts.push(sqlx::query_scalar(count).fetch_one(&mut *session).await.unwrap());
     }

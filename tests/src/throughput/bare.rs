@@ -12,6 +12,7 @@ use lapin::{
     types::FieldTable,
 };
 use sqlx::Connection as _;
+use symphony_model::item::Item;
 
 use super::stage::{Stage, TAKE_TOKEN, message};
 use crate::database::item;
@@ -69,10 +70,15 @@ pub(super) async fn publish(stage: &Stage, items: usize) {
 
 /// Inserts rows into `items`, one batch per transaction. Unlike the pipeline, it stores no message ids.
 pub(super) async fn into_the_table(stage: &Stage, items: usize) {
+    rows_into_the_table(stage, items, BATCH, item).await;
+}
+
+/// The same for other items, and another number of them in a transaction.
+pub(super) async fn rows_into_the_table(stage: &Stage, items: usize, batch: usize, item: fn(usize) -> Item) {
     let mut session = stage.session().await;
-    for first in (0..items).step_by(BATCH) {
+    for first in (0..items).step_by(batch) {
         let mut columns: [Vec<String>; 6] = Default::default();
-        for item in (first..items.min(first + BATCH)).map(item) {
+        for item in (first..items.min(first + batch)).map(item) {
             let search_text = format!("{} {} {:?}", item.title, item.url, item.fields).to_lowercase();
             let fields = serde_json::to_string(&item.fields).expect("JSON");
             for (column, value) in

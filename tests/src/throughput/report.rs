@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, ops::RangeInclusive};
 
 use serde::Serialize;
 
-use super::{pages::Pages, rules::RULES};
+use super::{list::ListResult, pages::Pages, rules::RULES};
 
 /// Lowest rate of the pipeline, as a share of the slower baseline (queue alone or table alone).
 const SHARE_MIN: f64 = 0.85;
@@ -24,6 +24,12 @@ const PAGE_MORE_MS_MAX: f64 = 25.0;
 
 /// Most memory of a process that exports the long table, in bytes.
 const EXPORT_MEMORY_MAX: u64 = 50_000_000;
+
+/// Longest time of a price list, as a multiple of the time of the same rows in the table alone.
+const LIST_RATIO_MAX: f64 = 2.0;
+
+/// Most memory of the web node that reads it, in bytes.
+const LIST_MEMORY_MAX: u64 = 300_000_000;
 
 /// The results. Rates are in items per second, times in milliseconds, and memory in bytes.
 #[derive(Clone, Debug, Serialize)]
@@ -52,6 +58,8 @@ pub struct Report {
     pub pages_ms: BTreeMap<&'static str, [f64; 2]>,
     /// Peak memory of a manager that exports the long table.
     pub export_memory: u64,
+    /// A price list with as many rows as the long table.
+    pub list: ListResult,
     /// A description of each missed target.
     pub missed: Vec<String>,
 }
@@ -64,6 +72,7 @@ impl Report {
         memory: [u64; 2],
         [short, long]: &[Pages; 2],
         export_memory: u64,
+        list: ListResult,
     ) -> Self {
         let rank = |share: f64| {
             let index = (latencies.len() as f64 * share).ceil() as usize;
@@ -83,6 +92,7 @@ impl Report {
             rows: [small.1, large],
             pages_ms: pages.collect(),
             export_memory,
+            list,
             missed: Vec::new(),
         };
         report.missed = report.missed();
@@ -113,6 +123,11 @@ impl Report {
         if self.export_memory >= EXPORT_MEMORY_MAX {
             missed.push(format!("the export takes {} bytes, not less than {EXPORT_MEMORY_MAX}", self.export_memory));
         }
+        let ListResult { ratio, memory, .. } = self.list;
+        if !(..=LIST_RATIO_MAX).contains(&ratio) || memory >= LIST_MEMORY_MAX {
+            missed
+                .push(format!("the price list takes {ratio:.2} times as long as the table alone, and {memory} bytes"));
+        }
         missed
     }
 
@@ -139,6 +154,10 @@ impl Report {
             }),
         );
         lines.push(format!("memory during an export    {:>19} kB", self.export_memory / 1024));
+        let ListResult { seconds, ratio, memory, again_seconds } = self.list;
+        lines.push(format!("price list                 {seconds:>19.1} s, ratio {ratio:.2} to the table alone"));
+        lines.push(format!("with one row changed       {again_seconds:>19.1} s"));
+        lines.push(format!("web node's peak memory     {:>19} kB", memory / 1024));
         lines.join("\n")
     }
 }
@@ -156,6 +175,7 @@ mod tests {
             [1_000, memory],
             &[pages(2.0), pages(page)],
             0,
+            ListResult::default(),
         )
     }
 
@@ -171,6 +191,10 @@ mod tests {
             (report(5_000.0, 1.0, 1_101, 2.0), "memory"),
             (report(5_000.0, 1.0, 899, 2.0), "memory"),
             (report(5_000.0, 1.0, 1_000, 31.1), "search: 31.1 ms"),
+            (
+                Report { list: ListResult { ratio: 2.1, ..ListResult::default() }, ..report(5_000.0, 1.0, 1_000, 2.0) },
+                "list",
+            ),
             (Report { export_memory: 50_000_000, ..report(5_000.0, 1.0, 1_000, 2.0) }, "the export"),
         ] {
             assert!(matches!(report.missed().as_slice(), [one] if one.contains(words)), "{:?}", report.missed());

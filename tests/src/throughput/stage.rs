@@ -14,7 +14,7 @@ use symphony_adapters::{
 };
 use tokio::task::{JoinSet, block_in_place};
 
-use super::rules;
+use super::{list, rules};
 use crate::{
     cluster::Cluster,
     contract::broker::ready,
@@ -51,8 +51,14 @@ impl Stage {
         let rabbitmq = block_in_place(RabbitMq::started);
         let postgres = block_in_place(|| Postgres::start_with(&["track_commit_timestamp=on"]));
         let database = block_in_place(|| postgres.create_database());
-        let cluster =
-            Cluster::new(program, 1, &rabbitmq.url(), &database, &rules::toml(), shop::site("http://127.0.0.1:1"));
+        let cluster = Cluster::new(
+            program,
+            1,
+            &rabbitmq.url(),
+            &database,
+            &(rules::toml() + list::FEED),
+            shop::site("http://127.0.0.1:1"),
+        );
         let broker = ready(&rabbitmq.url(), &Self::queue()).await;
         let web = cluster.start_node(1);
         let mut stage = Self {
@@ -105,10 +111,17 @@ impl Stage {
 
     /// Returns the manager's resident anonymous memory in bytes. Mapped files do not count.
     pub(super) fn memory_of_manager(&self) -> u64 {
-        let id = self.manager.as_ref().expect("a manager").id();
-        let status = std::fs::read_to_string(format!("/proc/{id}/status")).expect("the manager's process status");
-        let line = status.lines().find_map(|line| line.strip_prefix("RssAnon:")).expect("a line with RssAnon");
-        line.trim().trim_end_matches(" kB").parse::<u64>().expect("a number") * 1024
+        memory(self.manager.as_ref().expect("a manager"), "RssAnon:")
+    }
+
+    /// Returns the most resident memory that the web node has ever had, in bytes.
+    pub(super) fn peak_memory_of_node(&self) -> u64 {
+        memory(&self.web, "VmHWM:")
+    }
+
+    /// Returns the URL of the database.
+    pub(super) fn database(&self) -> &str {
+        &self.database
     }
 
     /// Opens a connection to the database.
@@ -196,6 +209,13 @@ impl Stage {
         self.stop_manager();
         block_in_place(|| self.web.stop(PATIENCE));
     }
+}
+
+/// Returns a size from the status of a process, in bytes.
+fn memory(process: &Symphony, name: &str) -> u64 {
+    let status = std::fs::read_to_string(format!("/proc/{}/status", process.id())).expect("the status of the process");
+    let line = status.lines().find_map(|line| line.strip_prefix(name)).expect("a line with this name");
+    line.trim().trim_end_matches(" kB").parse::<u64>().expect("a number") * 1024
 }
 
 /// Publishes an item, and retries until it is confirmed. The database recognises duplicates by their message id.

@@ -7,6 +7,7 @@ mod dead_disk;
 mod dead_letters;
 mod embedded_queue;
 mod exec;
+mod feeds;
 mod files;
 mod frozen;
 mod ftp_clients;
@@ -57,6 +58,7 @@ fn main() -> ExitCode {
         dead_letters::trials(),
         embedded_queue::trials(),
         exec::trials(),
+        feeds::trials(),
         files::trials(),
         frozen::trials(),
         ftp_clients::trials(),

@@ -1,6 +1,7 @@
 //! Checks the documentation: its commands run, its links resolve, and the files and functions that it names exist.
 
 mod alerts;
+mod feeds;
 mod limits;
 mod markdown;
 mod reader;
@@ -44,6 +45,7 @@ const RUNNERS: &[(&str, &str, Runner)] = &[
         "",
         Scripts(&[".ci/run", ".ci/steps/chaos", ".ci/steps/simulate", ".ci/steps/soak", ".github/workflows/ci.yml"]),
     ),
+    ("docs/feeds.md", "", Here(&["curl"], feeds::uploads_workbooks)),
     ("docs/firmware.md", "Watch it in the browser", Scripts(&["tests/firmware/simulator.py"])),
     ("docs/firmware.md", "Three nodes in C", Scripts(&["tests/firmware/c-library"])),
     ("docs/firmware.md", "Try it without a board", Board(reader::emulates_a_board)),

@@ -73,15 +73,16 @@ impl Place {
         assert!(is_up && process.is_running(), "{}{}", process.output(), process.log());
         let table = process.table().unwrap();
         let authority = |name: &str| table[name].split('/').nth(2).unwrap().to_owned();
-        RunningPipeline { manager: authority("start"), control: authority("control"), _process: process }
+        RunningPipeline { ftp: authority("ftp"), manager: authority("start"), control: authority("control"), process }
     }
 }
 
 /// A running pipeline.
 pub(super) struct RunningPipeline {
+    pub(super) ftp: String,
     pub(super) manager: String,
     control: String,
-    _process: Symphony,
+    pub(super) process: Symphony,
 }
 
 impl RunningPipeline {

@@ -1,0 +1,26 @@
+//! Stores price lists as a manager would, and waits for the leader to read them.
+
+use sha2::{Digest as _, Sha256};
+use symphony_adapters::database::{Database, NewFile};
+use symphony_model::feed::{ListState, PriceList};
+
+use crate::symphony::until;
+
+/// Stores a file under the present leader, and returns its SHA-256.
+pub async fn upload(database: &Database, path: &str, modified_at_ms: i64, content: String) -> String {
+    let sha256 = hex::encode(Sha256::digest(&content));
+    let (path, content_type) = (path.to_owned(), "text/csv".to_owned());
+    let file = NewFile { path, modified_at_ms, content_type, sha256, content: content.into() };
+    until("a leader that stores the file", async || {
+        let leader = database.leader().await.ok()??;
+        database.store_file_with_optional_mail(&leader.token, &file, None).await.ok()
+    })
+    .await;
+    file.sha256
+}
+
+/// Returns the latest list with this content, unless the leader has yet to finish with it.
+pub async fn settled(database: &Database, sha256: &str) -> Option<PriceList> {
+    let latest = database.price_lists_of_file(sha256).await.ok()?.into_iter().next();
+    latest.filter(|list| !matches!(list.state, ListState::Waiting | ListState::Accepted | ListState::Storing))
+}

@@ -1,0 +1,172 @@
+//! Price lists on three web nodes: they take effect completely or not at all.
+
+use libtest_mimic::Trial;
+use reqwest::StatusCode;
+use serde_json::json;
+use symphony_adapters::database::Database;
+use symphony_model::{
+    change::{ChangeKind, ChangeQuery},
+    feed::{ListState, PriceList},
+};
+use symphony_tests::{
+    cluster::{Cluster, GRACE, TOKEN},
+    contract::block_on,
+    feeds::{settled, upload},
+    servers::{postgres, postgres::Postgres, trial},
+    symphony::{Visitor, until},
+};
+
+use crate::PROGRAM;
+
+/// Rows of a list that takes many transactions.
+const LONG: usize = 6_000;
+
+const FEEDS: &str =
+    "[[feeds]]\nname = 'full'\npath = 'full*'\n[[feeds]]\nname = 'news'\npath = 'news*'\nchanges_only = true\n";
+
+pub(crate) fn trials() -> Vec<Trial> {
+    let with = |name: &str, test: fn(&str)| {
+        let on_sqlite = move || {
+            let folder = tempfile::tempdir().unwrap();
+            test(&format!("sqlite:{}/data.db", folder.path().display()));
+        };
+        let on_postgres = move || {
+            let server = Postgres::start();
+            test(&server.create_database());
+        };
+        [
+            trial(&format!("feeds::{name}, on SQLite"), &[], on_sqlite),
+            trial(&format!("feeds::{name}, on PostgreSQL"), postgres::PROGRAMS, on_postgres),
+        ]
+    };
+    let failover = with("the_next_leader_completes_a_list", the_next_leader_completes_a_list);
+    failover
+        .into_iter()
+        .chain(with("only_a_list_that_is_in_order_changes_items", only_a_list_in_order_changes_items))
+        .collect()
+}
+
+fn cluster(nodes: u16, url: &str) -> Cluster {
+    Cluster::new(PROGRAM, nodes, "amqp://127.0.0.1:1", url, FEEDS, symphony::shop::site("http://127.0.0.1:1"))
+}
+
+fn rows(numbers: impl Iterator<Item = usize>) -> String {
+    numbers
+        .fold("sku;name;price\n".to_owned(), |list, number| list + &format!("{number};Lamp {number};{number},50 €\n"))
+}
+
+async fn read(database: &Database, path: &str, modified_at_ms: i64, content: String) -> PriceList {
+    let sha256 = upload(database, path, modified_at_ms, content).await;
+    until("the end of a list", async || {
+        settled(database, &sha256).await.filter(|it| it.modified_at_ms == modified_at_ms)
+    })
+    .await
+}
+
+/// Returns the number of all changes.
+async fn changes(database: &Database) -> usize {
+    let now = ChangeQuery { cursor: Some("now".into()), ..ChangeQuery::default() };
+    database.change_feed(&now).await.unwrap().unwrap().next.parse().unwrap()
+}
+
+fn the_next_leader_completes_a_list(url: &str) {
+    let cluster = cluster(3, url);
+    let mut nodes = [1, 2, 3].map(|id| cluster.start_node(id));
+    block_on(async {
+        let database = until("the database", async || Database::open(url).await.ok()).await;
+        let sha256 = upload(&database, "/full.csv", 1, rows(1..=LONG)).await;
+        until("the first step", async || (changes(&database).await > 0).then_some(())).await;
+        let leader = database.leader().await.unwrap().unwrap().token.holder;
+        nodes[usize::from(leader) - 1].kill();
+        assert!(changes(&database).await < LONG, "the list was stored before its leader could be killed");
+
+        let list = until("the rest", async || settled(&database, &sha256).await).await;
+        assert_eq!((list.state, list.effect.new, changes(&database).await), (ListState::Stored, LONG as u64, LONG));
+        read(&database, "/full.csv", 2, rows(1..=LONG).replace(";77,50", ";70,00")).await;
+        assert_eq!(changes(&database).await, LONG + 1, "one row has changed");
+    });
+}
+
+fn only_a_list_in_order_changes_items(url: &str) {
+    let cluster = cluster(1, url);
+    let mut node = cluster.start_node(1);
+    block_on(async {
+        let database = until("the database", async || Database::open(url).await.ok()).await;
+        let (visitor, base) = (Visitor::new(), cluster.urls()[&1].clone());
+        let page = async |path: &str| visitor.get(&format!("{base}{path}")).await.text().await.unwrap();
+        let outcome = async |at_ms, content: String| {
+            let before = changes(&database).await;
+            let list = read(&database, &format!("/full-{at_ms}.csv"), at_ms, content).await;
+            (list.state, changes(&database).await - before, list)
+        };
+        assert!(matches!(outcome(10, rows(1..=10)).await, (ListState::Stored, 10, _)));
+        assert!(matches!(outcome(9, rows(1..=11)).await, (ListState::Outdated, 0, _)));
+        assert!(matches!(outcome(11, rows(1..=11) + "12;\"Lamp;1").await, (ListState::Refused, 0, _)));
+
+        // Item 10 is gone, and item 3 stays as it is.
+        let (_, count, list) = outcome(12, rows(1..=9).replace("3,50", "soon")).await;
+        assert_eq!((list.state, count, list.effect.gone), (ListState::Stored, 1, 1));
+        assert!(page(&format!("/app/files/{}/rows", list.sha256)).await.contains("Row 4, column C"));
+
+        let (_, count, held) = outcome(13, rows(1..=4)).await;
+        assert_eq!((held.state, count, database.problem_count(9).await.unwrap()), (ListState::Held, 0, 1));
+        assert!(page("/app/problems").await.contains("lacks 5 of"));
+        let accept = |csrf: &str| {
+            let post = visitor.client().post(format!("{base}/app/problems/lists"));
+            post.header("content-type", "application/x-www-form-urlencoded")
+                .body(format!("csrf={csrf}&accept={}", held.id))
+        };
+        assert_eq!(accept("").send().await.unwrap().status(), StatusCode::FORBIDDEN);
+        let (cookie, csrf) = log_in(&visitor, &base, TOKEN).await;
+        assert_eq!(accept(&csrf).header("cookie", cookie).send().await.unwrap().status(), StatusCode::SEE_OTHER);
+        let accepted = until("the accepted list", async || settled(&database, &held.sha256).await).await;
+        assert_eq!((accepted.state, accepted.effect.gone), (ListState::Stored, 5));
+        // The content is known, but the file is new.
+        assert!(matches!(outcome(14, rows(1..=10)).await, (ListState::Stored, 6, _)));
+
+        read(&database, "/news.csv", 1, rows(1..=5)).await;
+        let news = read(&database, "/news.csv", 2, "sku;price\n2;1 €\n".into()).await;
+        assert_eq!((news.state, news.effect.changed, news.effect.gone), (ListState::Stored, 1, 0));
+        let latest = database.latest_changes(&ChangeQuery::default()).await.unwrap().rows.remove(0);
+        let fields: Vec<_> = latest.values.fields.keys().collect();
+        assert_eq!(
+            (latest.kind, &*latest.values.title, json!(fields)),
+            (ChangeKind::Changed, "Lamp 2", json!(["price"]))
+        );
+
+        // Other settings make the leader read a refused list again.
+        let unclear = read(&database, "/full-15.csv", 15, rows(1..=10).replace(",50 ", ",500 ")).await;
+        assert_eq!(unclear.state, ListState::Refused);
+        node.stop(GRACE);
+        let file = cluster.folder().join("symphony.toml");
+        let settings =
+            std::fs::read_to_string(&file).unwrap().replace("path = 'full*'", "path = 'full*'\ndecimal = ','");
+        std::fs::write(file, settings).unwrap();
+        node = cluster.start_node(1);
+        let again = async || settled(&database, &unclear.sha256).await.filter(|list| list.state == ListState::Stored);
+        assert_eq!(until("the second reading", again).await.report.items, 10);
+
+        let token = database.leader().await.unwrap().unwrap().token;
+        let mails = database.claim_mails(&token, 99, std::time::Duration::from_secs(1)).await.unwrap();
+        let about_lists = mails.iter().filter(|row| row.mail.key.starts_with("list-")).map(|row| &row.mail.subject);
+        let expected = [
+            "full-9.csv is older than the stored list (full)",
+            "full-11.csv cannot be read (full)",
+            "full-12.csv has 1 row that cannot be read (full)",
+            "full-13.csv lacks most items, and waits for you (full)",
+            "full-15.csv cannot be read (full)",
+        ];
+        assert_eq!(about_lists.collect::<Vec<_>>(), expected);
+    });
+}
+
+/// Returns the cookie of a session, and the field `csrf` of its forms.
+async fn log_in(visitor: &Visitor, base: &str, token: &str) -> (String, String) {
+    let post =
+        visitor.client().post(format!("{base}/app/login")).header("content-type", "application/x-www-form-urlencoded");
+    let answer = post.body(format!("token={token}")).send().await.unwrap();
+    let cookie = answer.headers()["set-cookie"].to_str().unwrap().split(';').next().unwrap().to_owned();
+    let page = visitor.client().get(format!("{base}/app/problems")).header("cookie", &cookie).send().await.unwrap();
+    let page = page.text().await.unwrap();
+    (cookie, page.split_once("name=\"csrf\" value=\"").unwrap().1.split('"').next().unwrap().to_owned())
+}
