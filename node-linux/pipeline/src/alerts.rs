@@ -12,6 +12,7 @@ use symphony_config::{Additions, Config, PathPattern};
 use symphony_model::{alert::Rule, feed::FeedSettings, run::is_report};
 use tokio::sync::Notify;
 
+pub(crate) use self::list_notices::{list_page, standing};
 pub use self::{
     line::Line,
     notices::{Notices, encoded, many},
