@@ -43,11 +43,16 @@ RUN --mount=type=cache,target=/usr/local/cargo/registry,sharing=locked \
     && cargo rustc --locked --profile image -p symphony --bin symphony -- -C link-arg=-Wl,-z,pack-relative-relocs$fold \
     && cp target/image/symphony /symphony
 
-FROM debian:trixie-slim
+FROM debian:trixie-slim AS system
 # Number, not name: Kubernetes checks it against runAsNonRoot.
 RUN groupadd --gid 10001 symphony \
     && useradd --uid 10001 --gid symphony --no-create-home --home-dir /var/lib/symphony --shell /usr/sbin/nologin symphony \
     && install -d -o symphony -g symphony -m 700 /var/lib/symphony /var/lib/symphony/ftp
+# The program has its own character sets, and those of the C library take 8 MB. Only a copy leaves them behind.
+RUN rm -r /usr/lib/*/gconv
+
+FROM scratch
+COPY --from=system / /
 # For sites and servers with certificates of public authorities.
 COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/
 COPY --from=build /symphony /usr/local/bin/symphony
