@@ -29,6 +29,16 @@ impl Amount {
         Some(Self { with_point: Some(value.clone()), with_comma: Some(value) })
     }
 
+    /// Reads a number such as `1.29950E+03`. Returns none if it lacks the digits of the cents, which rounding may have
+    /// dropped.
+    pub(crate) fn of_scientific(text: &str) -> Option<Self> {
+        let (digits, power) = text.split_once(['E', 'e'])?;
+        let (whole, fraction) = digits.split_once(['.', ','])?;
+        let has_cents = i64::try_from(fraction.len()).ok()? >= i64::from(power.parse::<i8>().ok()?) + 2;
+        let number = format!("{whole}.{fraction}e{power}").parse::<f64>().ok().filter(|_| has_cents)?;
+        Self::of_number(&number.to_string())
+    }
+
     /// Returns the separator if only one is possible.
     pub(crate) fn separator(&self) -> Option<Separator> {
         match (&self.with_point, &self.with_comma) {

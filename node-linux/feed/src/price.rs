@@ -67,7 +67,7 @@ impl PriceColumn {
         let text = || start_of(&cell.text);
         let Some((amount, sign)) = split(cell) else {
             let word = compact(&cell.text);
-            let is_withheld = (word.is_empty() && !cell.text.contains('#')) || place(NO_PRICE, &word).is_some();
+            let is_withheld = !cell.text.contains('#') && (word.is_empty() || place(NO_PRICE, &word).is_some());
             return if is_withheld {
                 Ok(None)
             } else {
@@ -124,7 +124,7 @@ fn split(cell: &Cell) -> Option<(Amount, Option<Sign>)> {
     let dash = after.strip_prefix([',', '.']).filter(|rest| rest.starts_with(['-', '–', '—']));
     let amount = match dash.and(after.get(..1)) {
         Some(separator) => Amount::of_text(&format!("{number}{separator}00"))?,
-        None => Amount::of_text(number)?,
+        None => Amount::of_text(number).or_else(|| Amount::of_scientific(number))?,
     };
     let after = dash.map_or(after, |rest| rest.trim_start_matches(['-', '–', '—']));
     let sign = match (before.trim(), after.trim()) {

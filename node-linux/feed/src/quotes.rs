@@ -19,6 +19,8 @@ pub(crate) struct Lines<R> {
     row_size: usize,
     /// Whether the quotes of this cell have held a line break.
     has_break: bool,
+    /// A fault that follows the text that was returned last. The rows before it are still of use.
+    fault: Option<Refusal>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -32,7 +34,16 @@ enum Place {
 
 impl<R> Lines<R> {
     pub(crate) fn new(inner: R, separator: u8) -> Self {
-        Self { inner, separator, place: Place::CellStart, previous: b'\n', row: 1, row_size: 0, has_break: false }
+        Self {
+            inner,
+            separator,
+            place: Place::CellStart,
+            previous: b'\n',
+            row: 1,
+            row_size: 0,
+            has_break: false,
+            fault: None,
+        }
     }
 
     /// Returns the byte that takes the place of this one.
@@ -78,6 +89,9 @@ impl<R> Lines<R> {
 impl<R: Read> Read for Lines<R> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         loop {
+            if let Some(fault) = &self.fault {
+                return Err(fault.clone().into());
+            }
             let mut len = self.inner.read(buffer)?;
             if len == 0 {
                 match (self.place, buffer.first_mut()) {
@@ -89,7 +103,8 @@ impl<R: Read> Read for Lines<R> {
             let bytes = std::cell::Cell::from_mut(&mut *buffer).as_slice_of_cells();
             let (mut places, mut kept) = (bytes.iter(), 0);
             for byte in bytes.iter().take(len) {
-                if let Some((byte, place)) = self.convert(byte.get())?.and_then(|byte| Some((byte, places.next()?))) {
+                let Ok(converted) = self.convert(byte.get()).map_err(|fault| self.fault = Some(fault)) else { break };
+                if let Some((byte, place)) = converted.and_then(|byte| Some((byte, places.next()?))) {
                     place.set(byte);
                     kept += 1;
                 }

@@ -74,7 +74,7 @@ pub(crate) const TOTALS: &str = "total totals subtotal grandtotal sum summe gesa
                                  zwischensumme ergebnis totaux totalgeneral soustotal somme suma totales sumatotal";
 
 /// What stands in the place of a price that is not given. A dash has no letters, and counts too.
-pub(crate) const NO_PRICE: &str = "onrequest priceonrequest poa tba tbd call aufanfrage preisaufanfrage aa surdemande \
+pub(crate) const NO_PRICE: &str = "onrequest priceonrequest poa na tba tbd call aufanfrage preisaufanfrage aa surdemande \
                                    prixsurdemande surdevis nousconsulter consultar aconsultar bajopedido";
 
 /// Returns a text in the form of these lists.

@@ -158,13 +158,15 @@ fn only_a_plain_amount_is_a_price() {
         "12. Mai",
         "2026-05-12",
         "1E3",
+        "1.23E+03",
         "#N/A",
         "###",
         "1 2",
     ] {
         assert_eq!(prices(&["1", cell], json!({}))[1], "bad", "{cell}");
     }
-    assert_eq!(prices(&["", "0,00", "auf Anfrage", "-"], json!({})), ["-"; 4]);
+    assert_eq!(prices(&["", "0,00", "auf Anfrage", "-", "n/a"], json!({})), ["-"; 5]);
+    assert_eq!(prices(&["1.29950E+03", "1,99e1", "1,990e1"], json!({})), ["1299.50 XXX", "bad", "19.90 XXX"]);
 }
 
 #[test]
