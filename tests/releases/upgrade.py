@@ -30,11 +30,16 @@ def snapshot(database):
 
 
 def assert_rows_kept(before, database):
-    """Later releases may add rows and columns."""
+    """Later releases may add rows and columns, and lines to the text that is searched."""
     for table, rows in before.items():
-        columns = list(rows[0])
+        columns = [name for name in rows[0] if name != "search_text"]
         old, new = ({repr([row[name] for name in columns]) for row in side} for side in (rows, database.rows(table)))
         assert_kept(old, new, f"rows of {table}")
+    old, new = (
+        {(row["id"], line) for row in side for line in row["search_text"].splitlines()}
+        for side in (before["items"], database.rows("items"))
+    )
+    assert_kept(old, new, "lines that are searched")
 
 
 def settings_and_commands_stay(old, new, folder):

@@ -155,7 +155,8 @@ pub struct Stored {
     pub terms: u64,
 }
 
-/// Installs a trigger that records every promotion for [`audit`].
+/// Installs triggers that record every promotion for [`audit`], and the term in which an item was marked as gone. The
+/// item's row keeps the term of its content.
 ///
 /// # Panics
 /// If the database has no schema yet, or is unavailable.
@@ -164,7 +165,13 @@ pub async fn prepare(database: &str) {
     let script = "CREATE TABLE promotions (term BIGINT PRIMARY KEY); \
          CREATE FUNCTION note_promotion() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN \
              INSERT INTO promotions VALUES (NEW.term) ON CONFLICT DO NOTHING; RETURN NULL; END $$; \
-         CREATE TRIGGER note_promotion AFTER INSERT OR UPDATE ON fence FOR EACH ROW EXECUTE FUNCTION note_promotion()";
+         CREATE TRIGGER note_promotion AFTER INSERT OR UPDATE ON fence FOR EACH ROW EXECUTE FUNCTION note_promotion(); \
+         CREATE TABLE departures (term BIGINT); \
+         CREATE FUNCTION note_departure() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN \
+             INSERT INTO departures VALUES (split_part(current_setting('symphony.token'), ':', 1)::BIGINT); \
+             RETURN NULL; END $$; \
+         CREATE TRIGGER note_departure AFTER UPDATE ON items FOR EACH ROW WHEN (NEW.gone_at_ms IS NOT NULL) \
+             EXECUTE FUNCTION note_departure()";
     sqlx::raw_sql(script).execute(&mut session).await.unwrap();
     session.close().await.unwrap();
 }
@@ -179,7 +186,8 @@ pub async fn audit(database: &str) -> sqlx::Result<Stored> {
     let (messages, effects, stale, files, terms): (i64, i64, i64, i64, i64) = sqlx::query_as(
         "WITH ends AS (SELECT term, LEAD(pg_xact_commit_timestamp(xmin)) OVER (ORDER BY term) AS ended FROM promotions), \
          written AS (SELECT term, pg_xact_commit_timestamp(xmin) AS at FROM inbox \
-             UNION ALL SELECT term, pg_xact_commit_timestamp(xmin) FROM items \
+             UNION ALL SELECT term, pg_xact_commit_timestamp(xmin) FROM items WHERE gone_at_ms IS NULL \
+             UNION ALL SELECT term, pg_xact_commit_timestamp(xmin) FROM departures \
              UNION ALL SELECT term, pg_xact_commit_timestamp(xmin) FROM files \
              UNION ALL SELECT term, pg_xact_commit_timestamp(xmin) FROM file_ledger \
              UNION ALL SELECT term, pg_xact_commit_timestamp(xmin) FROM dead_files) \

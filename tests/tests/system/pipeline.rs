@@ -324,8 +324,7 @@ async fn files_and_mails_arrive(servers: &Servers, cluster: &Cluster, visitor: &
     let mails = until("the mails", || async {
         let subjects: Vec<String> = servers.smtp.decoded().iter().flat_map(ReceivedMail::subjects).collect();
         let with = |words| subjects.iter().filter(|subject| subject.contains(words)).count();
-        let (leaders, files) = (with("leads in term"), with("New file"));
-        (leaders >= runs && files == 2 * runs && subjects.len() >= leaders + files + runs).then_some(subjects)
+        (with("leads in term") >= runs && with("New file") == 2 * runs && with("(shop)") >= runs).then_some(subjects)
     })
     .await;
     println!("{mails:?}");

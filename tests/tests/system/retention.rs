@@ -74,7 +74,8 @@ async fn everything_gets_old(ftp: Vsftpd, case: Case) {
     publish(&queue).await;
     let more = format!(
         "[ftp]\naddress = \"{}\"\nuser = \"{}\"\npassword = \"any\"\nfolder = \".\"\n\n\
-         [mail]\nurl = \"file:mails\"\nfrom = \"symphony@example.org\"\nto = [\"ops@example.org\"]\n",
+         [mail]\nurl = \"file:mails\"\nfrom = \"symphony@example.org\"\nto = [\"ops@example.org\"]\n\
+         reports = true\n",
         ftp.address(),
         Vsftpd::USER
     );
