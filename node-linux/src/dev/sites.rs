@@ -12,18 +12,22 @@ use super::plan::Plan;
 /// Default time between runs. It is short, because somebody is watching.
 const EVERY: Duration = Duration::from_secs(30);
 
+/// The same for the demonstration shop. Its prices have changed by the second run, which ends in the first minute.
+const SHOP_EVERY: Duration = Duration::from_secs(20);
+
 /// The same for a site on the internet whose pages are found automatically.
 const PUBLIC_EVERY: Duration = Duration::from_secs(3600);
 
 /// Takes the addresses, or else the configured sites, or else the demonstration shop.
 pub(super) fn choose(plan: &mut Plan, addresses: &[Url], configured: Vec<SiteSettings>) {
+    let every = if addresses.is_empty() && configured.is_empty() { SHOP_EVERY } else { EVERY };
     plan.sites = match (addresses, configured.is_empty()) {
         ([], true) => vec![demonstration(plan)],
         ([], false) => configured,
         _ => by_host(addresses),
     };
     if plan.config.scraper.every.is_none() {
-        plan.config.scraper.every = Some(EVERY);
+        plan.config.scraper.every = Some(every);
         let is_public = |start: &String| Url::parse(start).is_ok_and(|url| is_public_host(&url));
         for site in plan.sites.iter_mut().filter(|site| site.fields.is_none() && site.start.iter().any(is_public)) {
             site.every.get_or_insert(PUBLIC_EVERY);
