@@ -19,8 +19,8 @@ use crate::servers::smtp::ReceivedMail;
 /// Recipient of the rule that sends mails.
 const BUYER: &str = "buyer@example.org";
 
-/// Records each alert that leaves the table `alerts`, and each mail, with their transactions. A mail lists only the first
-/// of many alerts, so its text cannot tell which it stands for.
+/// Records each alert that leaves the table `alerts`, and each mail, with their transactions. A mail lists only the
+/// first of many alerts, so its text cannot tell which it stands for.
 const TRIGGERS: &str = "CREATE TABLE bundled (channel TEXT, change_id BIGINT, xact XID8); \
     CREATE TABLE mailed (key TEXT, xact XID8); \
     CREATE FUNCTION note_bundled() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN \

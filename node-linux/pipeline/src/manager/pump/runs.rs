@@ -19,9 +19,9 @@ pub(super) type RunEntry = Entry<RunMessage>;
 impl Uploader {
     /// Uploads `runs` in their order, and leaves those that are not stored. Returns none if it has sent no request.
     ///
-    /// A message waits for earlier items that are `held`, but only for the time of an upload. A bad item may be held for
-    /// ever, and the messages behind it would use up the prefetch. For the same reason, a message's failures count after
-    /// that time, or else only if items were `stored` just now.
+    /// A message waits for earlier items that are `held`, but only for the time of an upload. A bad item may be held
+    /// for ever, and the messages behind it would use up the prefetch. For the same reason, a message's failures count
+    /// after that time, or else only if items were `stored` just now.
     pub(super) async fn upload_runs(
         &mut self,
         runs: &mut VecDeque<RunEntry>,
