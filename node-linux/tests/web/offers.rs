@@ -68,7 +68,9 @@ async fn the_chart_has_the_whole_history_and_no_line_while_the_item_is_gone() {
         leader.html("/app/items/1").await.split("<path d=\"").nth(1).unwrap().split('"').next().unwrap().to_owned()
     };
     assert_eq!(path().await, "M0.0 0.0H10.0V100.0H20.0V50.0H50.0");
-    leader.store(1, &[offer(1, "20 EUR", "in_stock", 300)]).await.unwrap();
+    // It returns with its last message, as from a scraper that has lost its state.
+    let back = Incoming { message_id: "1 501".into(), ..offer(1, "20 EUR", "out_of_stock", 300) };
+    leader.store(1, &[back]).await.unwrap();
     assert_eq!(path().await, "M0.0 0.0H10.0V100.0H20.0V50.0H50.0M70.0 50.0H100.0");
     assert_eq!(texts(&leader.html("/app/items/1").await, "#lowest b, circle.lowest"), ["€10", "€10"]);
     leader.store(1, &[offer(1, "5 USD", "in_stock", 100)]).await.unwrap();
@@ -86,8 +88,9 @@ async fn a_broken_site_comes_first_with_its_remedy() {
         let result = json!({"finished_at_ms": 2, "next_at_ms": next_at_ms, "complete": true, "findings": findings});
         report(&leader, json!({"site": site, "started_at_ms": 1, "result": result})).await;
     }
+    report(&leader, json!({"site": "d", "started_at_ms": now_ms() - 30 * HOUR_MS})).await;
     let page = leader.html("/app/sites").await;
-    assert_eq!(texts(&page, ".sites header"), ["cbroken", "boverdue", "aworks", "shopunknown"]);
+    assert_eq!(texts(&page, ".sites header"), ["cbroken", "boverdue", "doverdue", "aworks", "shopunknown"]);
     assert_eq!(texts(&page, ".bad .finding code"), [".price"]);
     assert_eq!(texts(&page, ".good dd")[1], "in 3 h");
 }

@@ -74,9 +74,9 @@ async fn a_search_ignores_accents(url: String) {
 /// With ten sites, a window has 1,000 items of each. The first site has more.
 async fn a_sorted_search_continues_after_each_window(url: String) {
     let (database, token) = open_as_leader(&url).await;
-    let is_match = |number: &usize| number % 250 == 7 || number % 250 == 0;
+    let is_match = |number: &usize| number % 250 == 7 || number.is_multiple_of(250);
     let entry = |number: usize| {
-        let site = if number % 250 == 0 { number / 250 } else { 0 };
+        let site = if number.is_multiple_of(250) { number / 250 } else { 0 };
         let title = format!("{number:04} {}", if is_match(&number) { "xy" } else { "" });
         message(&title.clone(), Item { site: format!("site {site}"), title, ..item(number) })
     };

@@ -33,6 +33,8 @@ pub struct ItemScan<'a> {
     list: ItemList<'a>,
     rest: Rest,
     batch_len: usize,
+    /// Bytes of the largest item so far.
+    size_max: usize,
 }
 
 enum Rest {
@@ -54,7 +56,8 @@ impl Database {
     ) -> Result<ItemScan<'_>, DatabaseError> {
         let mut list = ItemList::new(self, selection)?;
         list.order = Order::ID;
-        let mut scan = ItemScan { database: self, list, rest: Rest::After(None), batch_len: BATCH_LEN_MIN };
+        let mut scan =
+            ItemScan { database: self, list, rest: Rest::After(None), batch_len: BATCH_LEN_MIN, size_max: 0 };
         let mut positions = Vec::new();
         while let Some(rows) = scan.read().await? {
             for (item, position) in rows {
@@ -96,6 +99,9 @@ impl ItemScan<'_> {
                 (rows, size_max)
             }
         };
+        self.size_max = self.size_max.max(size_max);
+        // A sorted list may have its large items side by side. In the order of the ids, which are hashes, sizes are mixed.
+        let size_max = if matches!(self.rest, Rest::Sorted(_)) { self.size_max } else { size_max };
         if let Some(len) = BATCH_SIZE.checked_div(size_max) {
             self.batch_len = len.min(2 * self.batch_len).clamp(BATCH_LEN_MIN, BATCH_LEN_MAX);
         }

@@ -34,9 +34,11 @@ pub(super) async fn history(database: &Database, row: &ListedItem) -> Result<Vec
         let Page { rows, next } = database.latest_changes(&query).await?;
         for Change { kind, at_ms, values, .. } in rows {
             let is_gone = kind == ChangeKind::Gone;
-            if let Some(present) = present.take_if(|present| present.at_ms > at_ms || !is_gone) {
+            // The present state is a step of its own only if no change has recorded it.
+            if let Some(present) = present.take_if(|present| present.at_ms > at_ms) {
                 prepend(&mut steps, present);
             }
+            present = present.filter(|_| is_gone);
             prepend(&mut steps, PriceStep { at_ms, price: values.price.filter(|_| !is_gone), is_gone });
             // An item that is back was gone since an unknown time, so its old price has no end.
             let old = values.old_at_ms.zip(values.old_price).filter(|_| kind != ChangeKind::Back);

@@ -20,6 +20,9 @@ use crate::web::WebState;
 /// Time after which a run that has not begun is overdue. Clocks differ, and its message may wait in the queue.
 const OVERDUE_AFTER_MS: i64 = 5 * 60_000;
 
+/// Time after which a run that has not ended is overdue. A scraper that dies during a run reports no end.
+const RUN_TIME_USUAL_MAX_MS: i64 = 24 * 3_600_000;
+
 /// The state of a site, the worst last.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Condition {
@@ -56,17 +59,20 @@ fn render(mut sites: Vec<SiteState>, now_ms: i64) -> Markup {
 
 fn condition(site: &SiteState, now_ms: i64) -> Condition {
     match &site.last_run {
-        None => Condition::Unknown,
         Some(run) if run.is_broken() => Condition::Broken,
-        Some(_) if is_overdue(site, now_ms) => Condition::Overdue,
+        _ if is_overdue(site, now_ms) => Condition::Overdue,
+        None => Condition::Unknown,
         Some(run) if !run.complete || run.errors > 0 => Condition::Incomplete,
         Some(_) => Condition::Works,
     }
 }
 
 fn is_overdue(site: &SiteState, now_ms: i64) -> bool {
-    let next_at_ms = site.last_run.as_ref().and_then(|run| run.next_at_ms).filter(|_| site.running_since_ms.is_none());
-    next_at_ms.is_some_and(|at_ms| now_ms.saturating_sub(at_ms) > OVERDUE_AFTER_MS)
+    match (site.running_since_ms, site.last_run.as_ref().and_then(|run| run.next_at_ms)) {
+        (Some(since_ms), _) => now_ms.saturating_sub(since_ms) > RUN_TIME_USUAL_MAX_MS,
+        (None, Some(next_at_ms)) => now_ms.saturating_sub(next_at_ms) > OVERDUE_AFTER_MS,
+        (None, None) => false,
+    }
 }
 
 fn card(site: &SiteState, now_ms: i64) -> Markup {
@@ -86,6 +92,13 @@ fn card(site: &SiteState, now_ms: i64) -> Markup {
                 (Some(run), _) => (last_run(site, run, now_ms)),
                 (None, Some(since_ms)) => p.muted { "Its first run began " (time::ago(since_ms, now_ms)) "." },
                 (None, None) => p.muted { "It has items, but no scraper has reported a run." },
+            }
+            @if is_overdue(site, now_ms) {
+                p.finding {
+                    @if site.running_since_ms.is_some() { "The run has not ended." } @else { "The next run has not begun." }
+                    " Check the scraper and the queue on the page "
+                    a href="/app/pipeline" { "Pipeline" } ", unless the site was removed from the configuration."
+                }
             }
             footer {
                 a href=(items::url(&ItemSelection { site: name(), ..items::present() })) { "Items of " (site.name) }
@@ -129,12 +142,6 @@ fn last_run(site: &SiteState, run: &RunResult, now_ms: i64) -> Markup {
                 }
             }
             div { dt { "Failed pages" } dd { (value::count(run.errors)) } }
-        }
-        @if is_overdue(site, now_ms) {
-            p.finding {
-                "The next run has not begun. Check the scraper and the queue on the page "
-                a href="/app/pipeline" { "Pipeline" } ", unless the site was removed from the configuration."
-            }
         }
         @for finding in &run.findings { p.finding.alarm[finding.broken] { (value::prose(&value::capitalized(&finding.text))) } }
     }
