@@ -39,7 +39,7 @@ async fn no_request_is_sent_anywhere_but_to_the_leader() {
             "/@evil",
             "/app@evil/",
             "/application",
-            "/v1/items",
+            "/v1/files",
         ] {
             let (status, location) = running.raw(target).await;
             // A client's request target can only become a path below /app/ on the leader.
