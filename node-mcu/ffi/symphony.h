@@ -13,6 +13,11 @@
 //
 //   cc -I dist/host main.c dist/host/libsymphony.a
 //
+// The folder is also a package for CMake. Pass it as -DSymphony_DIR=FOLDER, and write:
+//
+//   find_package(Symphony REQUIRED)
+//   target_link_libraries(firmware PRIVATE Symphony::symphony)
+//
 // A NODE
 //
 // The library has no sockets, clock, threads, callbacks or malloc. You write the functions that begin with my_ here:
@@ -100,6 +105,10 @@
 // 0. While a voter lacks this flag, a new leader's lease begins one election timeout late.
 #define SY_EXCLUSIVE_LEASES 1
 
+// A flag of sy_options: accept a timing that looks like milliseconds. That is one whose shortest election timeout is below
+// 20 ms, or is at least 1,000 heartbeat intervals.
+#define SY_ANY_TIMING 4
+
 // The longest datagram, in bytes. Heartbeats and votes have fewer than 100.
 #define SY_DATAGRAM_MAX ((96 + (4 * SY_MEMBERS_MAX)) + SY_VALUE_MAX)
 
@@ -116,7 +125,7 @@
 #define SY_VERSION_MAJOR 0
 
 // The second number. It rises with every addition.
-#define SY_VERSION_MINOR 3
+#define SY_VERSION_MINOR 4
 
 // Both numbers in one. A program works with a library of this version, and with every later one.
 #define SY_VERSION ((SY_VERSION_MAJOR * 1000) + SY_VERSION_MINOR)
@@ -387,6 +396,14 @@ typedef enum {
     SY_ERROR_LIBRARY_VERSION = -105,
     // A later version of the library has written the state. Keep the state, and run that version.
     SY_ERROR_STATE_LATER_FORMAT = -106,
+    // A secret is all 0xff, like erased flash. Was the key written to this device?
+    SY_ERROR_KEY_ERASED = -107,
+    // The term is 2^63 or more, and would soon end all elections. Is it erased flash, or a negative number?
+    SY_ERROR_TERM_TOO_LARGE = -108,
+    // The last member is all zeros. Is member_count too large? List a member with the id 0 first.
+    SY_ERROR_MEMBER_UNSET = -109,
+    // The timing seems to be in milliseconds, but its unit is microseconds. If it is right, use SY_ANY_TIMING.
+    SY_ERROR_TIMING_UNIT = -110,
 } sy_error;
 
 // The memory of a node. Do not copy it: two copies could vote twice in one term.
@@ -397,7 +414,7 @@ typedef struct {
 
 // A member of the cluster.
 typedef struct {
-    // Its id, unique in the cluster.
+    // Its id, unique in the cluster. Count from 1: an entry of zeros at the end of a list is taken for a wrong count.
     uint16_t id;
     // An sy_member_kind, such as SY_VOTER.
     uint8_t kind;
@@ -458,7 +475,7 @@ typedef struct {
 
 // Further settings, for sy_start_with(). All zeros give the behaviour of sy_start().
 typedef struct {
-    // SY_EXCLUSIVE_LEASES, or 0.
+    // SY_EXCLUSIVE_LEASES, SY_ANY_TIMING, both, or 0.
     uint32_t flags;
     // For a node that joins: the `origin` in the sy_document of the cluster, or 0 for any. Set it after a recovery, so
     // that the node cannot join the old cluster.
@@ -604,8 +621,8 @@ extern "C" {
 // `state` holds the bytes of the latest SY_SAVE. Pass NULL and 0 only if the node has never run. A node whose state is
 // lost or damaged needs a new id, because it has forgotten its vote.
 //
-// Errors: SY_ERROR_CONFIG_*, SY_ERROR_STATE_*, SY_ERROR_KEYS, SY_ERROR_NOT_RANDOM, SY_ERROR_NODE_SIZE,
-// SY_ERROR_LIBRARY_VERSION.
+// Errors: SY_ERROR_CONFIG_*, SY_ERROR_STATE_*, SY_ERROR_KEYS, SY_ERROR_KEY_ERASED, SY_ERROR_MEMBER_UNSET,
+// SY_ERROR_TIMING_UNIT, SY_ERROR_NOT_RANDOM, SY_ERROR_NODE_SIZE, SY_ERROR_LIBRARY_VERSION.
 int32_t sy_start(sy_node *node, size_t node_size, uint64_t now_us, const sy_config *config, const uint8_t *state, size_t state_size);
 
 // Does what sy_start() does, with `options` unless that is NULL.
@@ -673,6 +690,8 @@ int32_t sy_set_reluctant(sy_node *node, uint64_t now_us, bool is_reluctant);
 
 // Enters `term` if it is later than the node's own. Use it if a device remembers the term of its leader, and all nodes
 // were replaced.
+//
+// Errors: SY_ERROR_TERM_TOO_LARGE.
 int32_t sy_raise_term(sy_node *node, uint64_t now_us, uint64_t term);
 
 // Replaces the keys. They are not part of the state, so store them yourself.
@@ -682,7 +701,7 @@ int32_t sy_raise_term(sy_node *node, uint64_t now_us, uint64_t term);
 // 2. send = new, accept = old
 // 3. send = new, accept = zeros
 //
-// Errors: SY_ERROR_KEYS.
+// Errors: SY_ERROR_KEYS, SY_ERROR_KEY_ERASED.
 int32_t sy_set_keys(sy_node *node, const sy_keys *keys);
 
 // Changes one member, the shared value, or both. Only the leader can do that. Pass NULL for what stays as it is.
@@ -712,6 +731,8 @@ int32_t sy_recover(uint8_t *state, size_t capacity, size_t *size, const uint8_t 
 
 // Does what sy_recover() does, and continues above `term`. Pass the highest term of an earlier recovery that this survivor
 // has missed: otherwise both would have the same terms.
+//
+// Errors: those of sy_recover(), and SY_ERROR_TERM_TOO_LARGE.
 int32_t sy_recover_above(uint8_t *state, size_t capacity, size_t *size, const uint8_t *value, size_t value_size, uint64_t term);
 
 // Fills `document` with the members and the shared value. The latest change may not be committed yet.

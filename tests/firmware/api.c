@@ -38,7 +38,7 @@ static int32_t start(sy_config with) {
 static void run(void) {
     sy_output out;
     for (uint64_t end = now + 3000000; now < end; now += 2000) {
-        for (int id = 1; id <= 4; id++) {
+        for (int id = 0; id <= 4; id++) {
             while (sy_poll(&nodes[id], now, &out) == SY_OK && out.kind != SY_WAIT) {
                 if (out.kind == SY_SAVE && !is_flash_broken) {
                     saved[id] = out;
@@ -105,6 +105,51 @@ static void mistakes_are_refused(void) {
     assert(strstr(sy_text(SY_ERROR_DATAGRAM_TOO_LONG), "whole buffer") && strstr(sy_text(12345), "Unknown"));
 }
 
+static void erased_keys_are_refused(void) {
+    sy_config wrong = config(1);
+    memset(wrong.keys.accept.secret, 0xff, 32);
+    assert(start(wrong) == SY_ERROR_KEY_ERASED);
+    wrong.keys = (sy_keys){.send = wrong.keys.accept};
+    assert(start(wrong) == SY_ERROR_KEY_ERASED && sy_set_keys(&nodes[1], &wrong.keys) == SY_ERROR_KEY_ERASED);
+    assert(strstr(sy_text(SY_ERROR_KEY_ERASED), "erased") && leader() != SY_NOBODY);
+}
+
+static void the_last_terms_are_refused(void) {
+    uint64_t terms[] = {UINT64_MAX - 1, (uint64_t)-5000, (uint64_t)INT64_MAX + 1};
+    sy_output before = saved[1];
+    size_t size = before.size;
+    for (int i = 0; i < 3; i++) {
+        assert(sy_raise_term(&nodes[1], now, terms[i]) == SY_ERROR_TERM_TOO_LARGE);
+        assert(sy_recover_above(saved[1].data, SY_STATE_MAX, &size, NULL, 0, terms[i]) == SY_ERROR_TERM_TOO_LARGE);
+    }
+    assert(sy_raise_term(&nodes[1], now, UINT64_MAX) == SY_ERROR_TERM_TOO_LARGE);
+    assert(size == before.size && memcmp(saved[1].data, before.data, size) == 0 && status(1).term < 100);
+    assert(sy_raise_term(&nodes[1], now, INT64_MAX) == SY_OK && leader() != SY_NOBODY);
+}
+
+static void a_wrong_count_is_told_from_a_member_0(void) {
+    sy_config wrong;
+    REFUSED(member_count = 4, SY_ERROR_MEMBER_UNSET);
+    REFUSED(member_count = 5, SY_ERROR_MEMBER_UNSET);
+    memset(saved, 0, sizeof saved);
+    REFUSED(member_count = 4, SY_ERROR_MEMBER_UNSET);
+    // Node 1 has met node 0, so the order of its list no longer matters.
+    EACH(id) sy_stop(&nodes[id]);
+    sy_config pair = config(1);
+    pair.member_count = 2;
+    pair.members[0].id = 0;
+    pair.members[1].id = 1;
+    assert(start(pair) == SY_OK);
+    pair.id = 0;
+    pair.salt++;
+    assert(start(pair) == SY_OK);
+    run();
+    pair.id = pair.members[0].id = 1;
+    pair.members[1].id = 0;
+    assert(start(pair) == SY_OK);
+    sy_stop(&nodes[0]);
+}
+
 static void a_later_state_is_told_from_a_damaged_one(void) {
     assert(sy_library_version() == SY_VERSION);
     size_t size = saved[1].size;
@@ -138,6 +183,19 @@ static void commands_move_the_leadership(void) {
 
 static int32_t start_with(sy_config with, sy_options options) {
     return sy_start_with(&nodes[with.id], sizeof(sy_node), now, &with, &options, saved[with.id].data, saved[with.id].size);
+}
+
+static void milliseconds_are_refused(void) {
+    // The rows of the guide's table, and a heartbeat interval alone.
+    sy_timing timings[] = {{500, 3000, 6000, 1}, {2000, 10000, 20000, 1}, {500, 2000, 4000, 1}, {250, 1000000, 2000000, 1}};
+    sy_config wrong;
+    for (int i = 0; i < 4; i++) {
+        REFUSED(timing = timings[i], SY_ERROR_TIMING_UNIT);
+        assert(start_with(wrong, (sy_options){.flags = SY_ANY_TIMING | SY_EXCLUSIVE_LEASES}) == SY_OK);
+    }
+    REFUSED(timing = ((sy_timing){250, 1000, 2000, 1}), SY_ERROR_CONFIG_TIMEOUT_OUT_OF_RANGE);
+    wrong.timing = (sy_timing){5000, 20000, 40000, 1};
+    assert(start(wrong) == SY_OK);
 }
 
 static void an_exclusive_lease_lasts_until_its_release(void) {
@@ -222,6 +280,10 @@ static void a_survivor_is_recovered(void) {
 int main(void) {
     void (*tests[])(void) = {
         mistakes_are_refused,
+        erased_keys_are_refused,
+        the_last_terms_are_refused,
+        a_wrong_count_is_told_from_a_member_0,
+        milliseconds_are_refused,
         a_later_state_is_told_from_a_damaged_one,
         the_status_explains_an_election,
         commands_move_the_leadership,

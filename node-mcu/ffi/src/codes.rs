@@ -245,4 +245,12 @@ pub enum sy_error {
     SY_ERROR_LIBRARY_VERSION = -105,
     /// A later version of the library has written the state. Keep the state, and run that version.
     SY_ERROR_STATE_LATER_FORMAT = -106,
+    /// A secret is all 0xff, like erased flash. Was the key written to this device?
+    SY_ERROR_KEY_ERASED = -107,
+    /// The term is 2^63 or more, and would soon end all elections. Is it erased flash, or a negative number?
+    SY_ERROR_TERM_TOO_LARGE = -108,
+    /// The last member is all zeros. Is member_count too large? List a member with the id 0 first.
+    SY_ERROR_MEMBER_UNSET = -109,
+    /// The timing seems to be in milliseconds, but its unit is microseconds. If it is right, use SY_ANY_TIMING.
+    SY_ERROR_TIMING_UNIT = -110,
 }

@@ -5,8 +5,8 @@ use core::mem::MaybeUninit;
 use symphony_raft::{Change, Command, Instant, MemberChange, NodeId, Term};
 
 use crate::{
-    SY_NOBODY, bytes, bytes_mut, code,
-    codes::sy_error::SY_ERROR_ARGUMENT,
+    Error, SY_NOBODY, bytes, bytes_mut, code,
+    codes::sy_error::{SY_ERROR_ARGUMENT, SY_ERROR_TERM_TOO_LARGE},
     config::{sy_keys, sy_member, sy_member_kind::SY_NON_MEMBER},
     node::{running_mut, sy_node},
     output::sy_version,
@@ -55,9 +55,11 @@ pub extern "C" fn sy_set_reluctant(node: Option<&mut sy_node>, now_us: u64, is_r
 
 /// Enters `term` if it is later than the node's own. Use it if a device remembers the term of its leader, and all nodes
 /// were replaced.
+///
+/// Errors: SY_ERROR_TERM_TOO_LARGE.
 #[unsafe(no_mangle)]
 pub extern "C" fn sy_raise_term(node: Option<&mut sy_node>, now_us: u64, term: u64) -> i32 {
-    command(node, now_us, Command::RaiseTerm(Term(term)))
+    checked_term(term).map_or_else(|error| error.0, |term| command(node, now_us, Command::RaiseTerm(term)))
 }
 
 /// Replaces the keys. They are not part of the state, so store them yourself.
@@ -67,7 +69,7 @@ pub extern "C" fn sy_raise_term(node: Option<&mut sy_node>, now_us: u64, term: u
 /// 2. send = new, accept = old
 /// 3. send = new, accept = zeros
 ///
-/// Errors: SY_ERROR_KEYS.
+/// Errors: SY_ERROR_KEYS, SY_ERROR_KEY_ERASED.
 #[unsafe(no_mangle)]
 pub extern "C" fn sy_set_keys(node: Option<&mut sy_node>, keys: Option<&sy_keys>) -> i32 {
     code(|| {
@@ -136,6 +138,8 @@ pub unsafe extern "C" fn sy_recover(
 
 /// Does what sy_recover() does, and continues above `term`. Pass the highest term of an earlier recovery that this survivor
 /// has missed: otherwise both would have the same terms.
+///
+/// Errors: those of sy_recover(), and SY_ERROR_TERM_TOO_LARGE.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn sy_recover_above(
     state: *mut u8,
@@ -154,9 +158,16 @@ pub unsafe extern "C" fn sy_recover_above(
         // SAFETY: as above.
         let value = if value.is_null() { old.value() } else { unsafe { bytes(value, value_size) }? };
         state.recover_above(value, Term(term))?;
+        // After the recovery, which has its own error for the very last term. The caller's bytes are unchanged so far.
+        checked_term(term)?;
         *size = state.encode(buffer)?.len();
         Ok(())
     })
+}
+
+/// Refuses the upper half of all terms. No command lowers a term, and after the last one there are no more elections.
+fn checked_term(term: u64) -> Result<Term, Error> {
+    i64::try_from(term).map(|_| Term(term)).map_err(|_| SY_ERROR_TERM_TOO_LARGE.into())
 }
 
 fn command(node: Option<&mut sy_node>, now_us: u64, command: Command) -> i32 {

@@ -6,7 +6,7 @@ use crate::{
     Error,
     codes::sy_error::*,
     required,
-    sizes::{Config, SY_MEMBERS_MAX},
+    sizes::{Config, SY_MEMBERS_MAX, State},
 };
 
 /// The configuration of a node. Only `id`, `seed` and `salt` differ between the nodes that found a cluster.
@@ -37,7 +37,7 @@ pub struct sy_config {
 #[repr(C)]
 #[derive(Clone, Copy, Default)]
 pub struct sy_options {
-    /// SY_EXCLUSIVE_LEASES, or 0.
+    /// SY_EXCLUSIVE_LEASES, SY_ANY_TIMING, both, or 0.
     pub flags: u32,
     /// For a node that joins: the `origin` in the sy_document of the cluster, or 0 for any. Set it after a recovery, so
     /// that the node cannot join the old cluster.
@@ -51,11 +51,15 @@ pub struct sy_options {
 /// 0. While a voter lacks this flag, a new leader's lease begins one election timeout late.
 pub const SY_EXCLUSIVE_LEASES: u32 = 1;
 
+/// A flag of sy_options: accept a timing that looks like milliseconds. That is one whose shortest election timeout is below
+/// 20 ms, or is at least 1,000 heartbeat intervals.
+pub const SY_ANY_TIMING: u32 = 4;
+
 /// A member of the cluster.
 #[repr(C)]
 #[derive(Clone, Copy, Default)]
 pub struct sy_member {
-    /// Its id, unique in the cluster.
+    /// Its id, unique in the cluster. Count from 1: an entry of zeros at the end of a list is taken for a wrong count.
     pub id: u16,
     /// An sy_member_kind, such as SY_VOTER.
     pub kind: u8,
@@ -112,13 +116,18 @@ pub struct sy_timing {
 }
 
 impl sy_config {
-    pub(crate) fn check(&self) -> Result<Config, Error> {
+    pub(crate) fn check(&self, options: sy_options, state: &State) -> Result<Config, Error> {
         let listed = self.members.get(..self.member_count.into()).ok_or(SY_ERROR_CONFIG_PEERS_MAX_TOO_SMALL)?;
         let mut members = [Member::voter(0); SY_MEMBERS_MAX];
         for (member, listed) in members.iter_mut().zip(listed) {
             *member = listed.check()?;
         }
         let members = required(members.get(..listed.len()))?;
+        // A cluster that already runs with a member 0 keeps working.
+        let knows_id_0 = self.id == 0 || state.peers().iter().any(|peer| peer.id.0 == 0 && peer.incarnation.boot.0 > 0);
+        if members.last() == Some(&Member::voter(0)) && !knows_id_0 {
+            return Err(SY_ERROR_MEMBER_UNSET.into());
+        }
         let timing = Timing {
             heartbeat_interval: Duration::from_micros(self.timing.heartbeat_us),
             election_timeout_min: Duration::from_micros(self.timing.election_timeout_min_us),
@@ -126,14 +135,25 @@ impl sy_config {
             clock_drift_max_percent: self.timing.clock_drift_max_percent,
         };
         let build = if self.joins { Config::join } else { Config::new };
-        Ok(build(ClusterId(self.cluster), NodeId(self.id), members, timing, self.keys.check()?, self.seed)?)
+        let config = build(ClusterId(self.cluster), NodeId(self.id), members, timing, self.keys.check()?, self.seed)?;
+        if options.flags & SY_ANY_TIMING == 0 && self.timing.seems_to_be_in_milliseconds() {
+            return Err(SY_ERROR_TIMING_UNIT.into());
+        }
+        options.apply(config)
+    }
+}
+
+impl sy_timing {
+    /// Finds a timing that is all in milliseconds, and one with only its heartbeat interval in them.
+    const fn seems_to_be_in_milliseconds(&self) -> bool {
+        self.election_timeout_min_us < 20_000 || self.heartbeat_us.saturating_mul(1000) <= self.election_timeout_min_us
     }
 }
 
 impl sy_options {
-    pub(crate) fn apply(self, config: Config) -> Result<Config, Error> {
+    fn apply(self, config: Config) -> Result<Config, Error> {
         let config = config.expecting_origin(self.expected_origin);
-        match self.flags {
+        match self.flags & !SY_ANY_TIMING {
             0 => Ok(config),
             SY_EXCLUSIVE_LEASES => Ok(config.with_exclusive_leases()),
             _ => Err(SY_ERROR_ARGUMENT.into()),
@@ -170,6 +190,9 @@ impl From<MemberKind> for sy_member_kind {
 
 impl sy_keys {
     pub(crate) fn check(&self) -> Result<KeyRing, Error> {
+        if [&self.send, &self.accept].iter().any(|key| key.secret == [0xff; 32]) {
+            return Err(SY_ERROR_KEY_ERASED.into());
+        }
         let key = |key: &sy_key| (key.secret != [0; 32]).then(|| Key::new(key.id, key.secret));
         match (key(&self.send), key(&self.accept)) {
             (Some(send), None) => Ok(KeyRing::new(send)),

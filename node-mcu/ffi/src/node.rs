@@ -27,8 +27,8 @@ pub struct sy_node {
 /// `state` holds the bytes of the latest SY_SAVE. Pass NULL and 0 only if the node has never run. A node whose state is
 /// lost or damaged needs a new id, because it has forgotten its vote.
 ///
-/// Errors: SY_ERROR_CONFIG_*, SY_ERROR_STATE_*, SY_ERROR_KEYS, SY_ERROR_NOT_RANDOM, SY_ERROR_NODE_SIZE,
-/// SY_ERROR_LIBRARY_VERSION.
+/// Errors: SY_ERROR_CONFIG_*, SY_ERROR_STATE_*, SY_ERROR_KEYS, SY_ERROR_KEY_ERASED, SY_ERROR_MEMBER_UNSET,
+/// SY_ERROR_TIMING_UNIT, SY_ERROR_NOT_RANDOM, SY_ERROR_NODE_SIZE, SY_ERROR_LIBRARY_VERSION.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn sy_start(
     node: *mut sy_node,
@@ -68,7 +68,7 @@ pub unsafe extern "C" fn sy_start_with(
             // SAFETY: the caller passes that many bytes.
             _ => decode_state(unsafe { bytes(state, state_size) }?)?,
         };
-        let config = options.copied().unwrap_or_default().apply(config.check()?)?;
+        let config = config.check(options.copied().unwrap_or_default(), &state)?;
         // SAFETY: an `sy_node` has the size and the alignment for a `Running`: see `layout`.
         unsafe {
             (&raw mut (*running).node).write(Node::new(config, state, Instant::from_micros(now_us)));
