@@ -1,7 +1,7 @@
-/* W5500-EVB-Pico2: 2 MiB of flash. The last five sectors of 4 KiB are the node's state and a spare one (main.rs). */
+/* W5500-EVB-Pico2: 2 MiB of flash. The last seven sectors of 4 KiB are settings, state and a spare one (main.rs). */
 MEMORY
 {
-  FLASH : ORIGIN = 0x10000000, LENGTH = 2048K - 20K
+  FLASH : ORIGIN = 0x10000000, LENGTH = 2048K - 28K
   RAM   : ORIGIN = 0x20000000, LENGTH = 512K
 }
 

@@ -2,7 +2,9 @@
 
 use core::future::{Future, pending};
 
-use symphony_raft::{Command, Duration, Event};
+use symphony_raft::{Command, Duration, Event, Node};
+
+use crate::capacity::{PEERS_MAX, VALUE_MAX};
 
 /// The longest time between two calls of [`Board::feed_watchdog`], unless a state is being saved.
 pub const FEED_INTERVAL_MAX: Duration = Duration::from_secs(1);
@@ -11,6 +13,10 @@ pub const FEED_INTERVAL_MAX: Duration = Duration::from_secs(1);
 pub trait Board {
     /// Shows an event.
     fn on_event(&mut self, _event: &Event) {}
+
+    /// Reads the lease and the status. It is called after every poll of the node, before the result is carried out, and
+    /// at least every [`FEED_INTERVAL_MAX`]. It must return at once.
+    fn on_status(&mut self, _status: &Status<'_>) {}
 
     /// Feeds the watchdog. It is called at least every [`FEED_INTERVAL_MAX`], but not while a state is being saved. So
     /// the watchdog must wait for as long as the flash takes to erase a page, and some seconds more.
@@ -27,4 +33,26 @@ pub trait Board {
     fn command(&mut self) -> impl Future<Output = Command> {
         pending()
     }
+}
+
+/// A running node, as [`Board::on_status`] sees it.
+#[derive(Clone, Copy, Debug)]
+#[non_exhaustive]
+pub struct Status<'a> {
+    /// The node, with its role, term, leader, peers, alarms and counters.
+    pub node: &'a Node<PEERS_MAX, VALUE_MAX>,
+    /// The saves that have failed in a row. A node that cannot save cannot vote, so a person must replace the board.
+    pub failed_saves: u32,
+}
+
+impl Status<'_> {
+    /// Returns how much longer, from now on, this node is certain to be the only leader: see [`Node::lease`].
+    #[must_use]
+    pub fn lease(&self) -> Option<Duration> {
+        self.node.lease(now())
+    }
+}
+
+pub(crate) fn now() -> symphony_raft::Instant {
+    embassy_time::Instant::now().into()
 }

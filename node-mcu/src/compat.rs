@@ -1,6 +1,8 @@
-//! The names of release 0.0.
+//! The names of release 0.0, and the flash of releases 0.0 and 0.1.
 
 #![allow(deprecated, reason = "these items use each other")]
+
+pub(crate) mod map;
 
 use embedded_storage_async::nor_flash::NorFlash;
 use symphony_core::Saved;

@@ -1,11 +1,12 @@
-//! The cluster of the example boards. Enter your own members, network and timing here.
+//! Settings that are compiled in. An image uses them if it was built with `BOARD_KEY`, and its flash has none. Enter your
+//! own members, network and timing here.
 
 use core::net::{Ipv4Addr, SocketAddrV4};
 
 use heapless::Vec;
 use symphony_raft::{ClusterId, Duration, KEY_SIZE, Key, KeyRing, Member, NodeId, Timing};
 
-use crate::Settings;
+use crate::{Medium, Settings, Setup, Wifi};
 
 /// The id of this board.
 const ID: u16 = 3;
@@ -34,6 +35,7 @@ pub const WIFI: Timing = Timing {
 };
 
 /// A locally administered Ethernet address, for boards that have none of their own.
+#[deprecated(since = "0.2.0", note = "it is the same on all boards: use `Settings::hardware_address`")]
 pub const HARDWARE_ADDRESS: [u8; 6] = [0x02, 0, 0, 0, ID.to_be_bytes()[0], ID.to_be_bytes()[1]];
 
 /// The id of the key, and its 64 hexadecimal digits, as in the servers' key file.
@@ -57,6 +59,19 @@ pub fn settings(timing: Timing) -> Settings {
         prefix_length: 24,
         gateway: Some(Ipv4Addr::new(192, 168, 1, 1)),
     }
+}
+
+/// Returns the settings, with `WIFI_NAME` and `WIFI_PASSWORD`, if the image was built with a key.
+pub(crate) fn built_in(medium: Medium) -> Option<Setup> {
+    SECRET?;
+    Some(match medium {
+        Medium::Ethernet => Setup { settings: settings(ETHERNET), wifi: None },
+        Medium::Wifi => {
+            let (name, password) = (option_env!("WIFI_NAME")?, option_env!("WIFI_PASSWORD")?);
+            let wifi = Wifi { name: name.try_into().ok()?, password: password.try_into().ok()? };
+            Setup { settings: settings(WIFI), wifi: Some(wifi) }
+        }
+    })
 }
 
 #[allow(clippy::indexing_slicing, clippy::panic, reason = "it runs in the compiler")]

@@ -1,25 +1,41 @@
-//! The part of the firmware that all boards share: the loop around a node of `symphony-raft`, its sockets, and the
-//! storage of its state in flash.
+//! The part of the firmware that all boards share: the loop around a node of `symphony-raft`, its sockets, its state and
+//! settings in flash, and the serial console that asks for the settings.
 //!
-//! A board adds a network driver, a time driver and a flash driver. `rp2040` and `stm32f429` are complete programs for
-//! boards that can be bought; QEMU emulates the board of `lm3s6965`.
+//! A board adds drivers for network, time, flash and a serial port, and passes them to [`Firmware`]. A program that gets
+//! its settings in another way calls [`run`]. `rp2040` and `stm32f429` are complete programs for boards that can be
+//! bought; QEMU emulates the board of `lm3s6965`.
 
 #![no_std]
 #![forbid(unsafe_code)]
 
+mod arp;
 mod board;
 mod button;
 mod capacity;
 mod compat;
+mod console;
 pub mod example;
+mod firmware;
 mod node;
+mod pages;
+mod report;
+mod ring;
+mod saver;
+mod serial;
+mod setup;
+mod setup_storage;
 mod sockets;
 mod start;
 mod storage;
+#[cfg(feature = "w5500")]
+pub mod w5500;
 
-pub use board::{Board, FEED_INTERVAL_MAX};
+pub use board::{Board, FEED_INTERVAL_MAX, Status};
 pub use button::Button;
 pub use capacity::{MEMBERS_MAX, PEERS_MAX, VALUE_MAX};
 pub use compat::*;
+pub use firmware::{Firmware, Random};
+pub use setup::{Medium, Setup, SetupError, Wifi};
+pub use setup_storage::SetupStorage;
 pub use start::{Settings, StartError, run};
 pub use storage::{SAVES_PER_PAGE, Storage, StorageError};

@@ -1,37 +1,41 @@
 //! The loop around a node.
 
-use embassy_futures::select::{Either3, select3};
+use embassy_futures::select::{Either4, select4};
 use embassy_time::Timer;
-use embedded_storage_async::nor_flash::NorFlash;
 use symphony_raft::{DatagramError, Duration, Event, Instant, Node, Output, secure::Envelope};
 
 use crate::{
-    board::{Board, FEED_INTERVAL_MAX},
+    board::{Board, FEED_INTERVAL_MAX, Status, now},
     capacity::{DATAGRAM_SIZE, PEERS_MAX, VALUE_MAX},
-    sockets::Sockets,
-    storage::Storage,
+    saver::Saver,
+    sockets::{Evidence, Sockets},
 };
 
 /// The shortest time between two log lines about refused datagrams.
 const REFUSALS_INTERVAL: Duration = Duration::from_secs(1);
 
+/// The longest wait while a datagram waits for a hardware address, so that lost ARP requests are repeated.
+const RESOLVE_INTERVAL: Duration = Duration::from_millis(250);
+
 /// Runs a node for ever, and logs its events.
-pub(crate) async fn run<F: NorFlash<Error: defmt::Format>>(
+pub(crate) async fn run(
     mut node: Node<PEERS_MAX, VALUE_MAX>,
     mut sockets: Sockets<'_>,
-    mut storage: Storage<F>,
-    mut board: impl Board,
+    saver: &Saver,
+    board: &mut impl Board,
 ) -> ! {
     let mut refusals = Refusals { count: 0, log_at: Instant::MIN };
     let mut buffer = [0; DATAGRAM_SIZE];
     loop {
-        board.feed_watchdog();
-        match node.poll(now(), &mut buffer) {
-            Output::Save(state) => match storage.save(&state).await {
-                Ok(()) => node.handle_saved(now(), &state),
-                Err(error) => defmt::error!("cannot save the state: {}", error),
-            },
-            Output::Send { to, datagram } => sockets.send(to, datagram),
+        // A flash driver that hangs must restart the board too.
+        if !saver.is_busy() {
+            board.feed_watchdog();
+        }
+        let output = node.poll(now(), &mut buffer);
+        board.on_status(&Status { node: &node, failed_saves: saver.failures() });
+        match output {
+            Output::Save(state) => saver.request(state),
+            Output::Send { to, datagram } => sockets.send(to, datagram, node.state().peers()).await,
             Output::Event(event) => {
                 match &event {
                     Event::Alarm(alarm) => defmt::error!("{}", alarm),
@@ -41,16 +45,24 @@ pub(crate) async fn run<F: NorFlash<Error: defmt::Format>>(
                 board.on_event(&event);
             }
             Output::Wait(time) => {
-                let timer = Timer::after(time.min(FEED_INTERVAL_MAX).into());
-                match select3(sockets.receive(&mut buffer), timer, board.command()).await {
-                    Either3::First((datagram, source)) => {
-                        match node.handle_datagram(now(), datagram).and_then(|()| Envelope::read(datagram)) {
-                            Ok(envelope) => sockets.learn(envelope.header.from, source, node.state().peers()),
-                            Err(error) => refusals.log(error),
+                let time_max = if sockets.resolve_waiting() { RESOLVE_INTERVAL } else { FEED_INTERVAL_MAX };
+                let timer = Timer::after(time.min(time_max).into());
+                match select4(saver.saved(), sockets.receive(&mut buffer), timer, board.command()).await {
+                    Either4::First(state) => node.handle_saved(now(), &state),
+                    Either4::Second((datagram, source)) => {
+                        let evidence =
+                            match node.handle_datagram(now(), datagram).inspect_err(|error| refusals.log(*error)) {
+                                Ok(()) => Evidence::AuthenticDatagram,
+                                // Only a datagram in the name of a peer gets this error.
+                                Err(DatagramError::Session) => Evidence::RefusedDatagram,
+                                Err(_) => continue,
+                            };
+                        if let Ok(envelope) = Envelope::read(datagram) {
+                            sockets.learn(envelope.header.from, source, evidence, node.state().peers()).await;
                         }
                     }
-                    Either3::Second(()) => {}
-                    Either3::Third(command) => {
+                    Either4::Third(()) => {}
+                    Either4::Fourth(command) => {
                         if let Err(error) = node.handle_command(now(), command) {
                             defmt::warn!("{} refused: {}", command, error);
                         }
@@ -68,10 +80,6 @@ fn log_membership(node: &Node<PEERS_MAX, VALUE_MAX>) {
         Some(own) => defmt::info!("document {}: this board is a {} among {} members", number, own.kind, count),
         None => defmt::warn!("document {}: this board is not a member", number),
     }
-}
-
-fn now() -> Instant {
-    embassy_time::Instant::now().into()
 }
 
 /// Counts refused datagrams, and logs them at most once in [`REFUSALS_INTERVAL`]. Anybody can send such datagrams, and

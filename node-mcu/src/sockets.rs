@@ -2,31 +2,42 @@
 //!
 //! One socket receives all datagrams. Each peer has its own socket for sending, with room for one datagram. The network
 //! stack holds a datagram back while it resolves the peer's hardware address, so with a shared socket a peer that is
-//! switched off would hold back datagrams to the others.
+//! switched off would hold back datagrams to the others. For the same reason, [`crate::arp`] resolves the addresses.
 //!
 //! A board cannot resolve names, and its settings do not list members that were added later. So it sends to such a
 //! member at the address from which the member's latest authentic datagram came. Servers know the addresses of all
 //! members, and so they speak first. Of two boards, the newer one must have the older one in its settings.
+//!
+//! After the board's restart, such a member's datagrams are refused until a handshake, and the member asks for one only
+//! after several election timeouts. So until then the board believes a refused datagram, and sends its own request to
+//! that source. A forger can delay the handshake with that, but gains nothing else.
 
 use core::{
     future::poll_fn,
     task::{Context, Poll, Waker},
 };
 
+use embassy_futures::yield_now;
 use embassy_net::{
-    IpEndpoint, Stack,
+    IpAddress, IpEndpoint, Stack,
     udp::{BindError, PacketMetadata, RecvError, UdpSocket},
 };
 use heapless::Vec;
 use symphony_raft::{KnownPeer, NodeId};
 
-use crate::capacity::{DATAGRAM_SIZE, PEERS_MAX};
+use crate::{
+    arp::Requests,
+    capacity::{DATAGRAM_SIZE, PEERS_MAX},
+};
 
 /// The largest number of sockets of a node.
 pub(crate) const SOCKETS_MAX: usize = 1 + PEERS_MAX;
 
 /// The number of received datagrams that can wait for the node.
 const RECEIVED_MAX: usize = 8;
+
+/// The room for a request for a handshake, in bytes.
+const REQUEST_SIZE_MAX: usize = 96;
 
 /// The memory of the sockets.
 #[derive(Debug)]
@@ -51,23 +62,48 @@ impl Buffers {
     }
 }
 
+/// The source of a peer's address. It is replaced only by one from the same source or a later one in this list.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Evidence {
+    RefusedDatagram,
+    AuthenticDatagram,
+    Settings,
+}
+
 /// A socket for sending, and the peer that it is used for.
 struct Link<'a> {
-    peer: Option<(NodeId, IpEndpoint)>,
-    /// The address is from the settings, so datagrams do not change it.
-    is_configured: bool,
+    peer: Option<NodeId>,
+    address: Option<(IpEndpoint, Evidence)>,
+    /// The latest datagram while there is no address. The node would repeat it only after a backoff.
+    unsent: Vec<u8, REQUEST_SIZE_MAX>,
     socket: UdpSocket<'a>,
 }
 
 impl Link<'_> {
-    fn is_for(&self, id: NodeId) -> bool {
-        self.peer.is_some_and(|(peer, _)| peer == id)
+    /// Queues a datagram. It replaces the previous one, if that still waits.
+    fn queue(&mut self, datagram: &[u8]) {
+        let Some((address, _)) = self.address else {
+            self.unsent = Vec::from_slice(datagram).unwrap_or_default();
+            return;
+        };
+        // The previous one is out of date, and may wait for an address at which nobody will ever answer.
+        if !self.socket.may_send() {
+            let endpoint = self.socket.endpoint();
+            self.socket.close();
+            // Only an open socket and the port 0 are refused.
+            let _ = self.socket.bind(endpoint);
+        }
+        let mut context = Context::from_waker(Waker::noop());
+        if !matches!(self.socket.poll_send_to(datagram, address, &mut context), Poll::Ready(Ok(()))) {
+            defmt::trace!("dropped a datagram to {}", address);
+        }
     }
 }
 
 pub(crate) struct Sockets<'a> {
     receiver: UdpSocket<'a>,
     links: Vec<Link<'a>, PEERS_MAX>,
+    requests: &'a Requests,
 }
 
 impl<'a> Sockets<'a> {
@@ -78,6 +114,7 @@ impl<'a> Sockets<'a> {
     pub(crate) fn open(
         stack: Stack<'a>,
         buffers: &'a mut Buffers,
+        requests: &'a Requests,
         port: u16,
         peers: &Vec<(NodeId, IpEndpoint), PEERS_MAX>,
     ) -> Result<Self, BindError> {
@@ -88,10 +125,10 @@ impl<'a> Sockets<'a> {
         let links = send.iter_mut().enumerate().map(|(index, buffer)| {
             let mut socket = UdpSocket::new(stack, &mut [], &mut [], &mut buffer.metadata, &mut buffer.payload);
             socket.bind(port)?;
-            let peer = peers.get(index).copied();
-            Ok(Link { peer, is_configured: peer.is_some(), socket })
+            let (peer, address) = peers.get(index).map(|&(id, address)| (id, (address, Evidence::Settings))).unzip();
+            Ok(Link { peer, address, unsent: Vec::new(), socket })
         });
-        Ok(Self { receiver, links: links.collect::<Result<_, _>>()? })
+        Ok(Self { receiver, links: links.collect::<Result<_, _>>()?, requests })
     }
 
     /// Waits for a datagram, and returns the part of `buffer` that it takes up, and its source.
@@ -122,28 +159,51 @@ impl<'a> Sockets<'a> {
         .await;
     }
 
-    /// Records the source of an authentic datagram from node `id`. A new node gets a socket that none of `peers` uses.
-    pub(crate) fn learn(&mut self, id: NodeId, source: IpEndpoint, peers: &[KnownPeer]) {
-        let is_free = |link: &Link<'_>| !peers.iter().any(|peer| link.is_for(peer.id));
-        if let Some(link) = self.links.iter_mut().find(|link| link.is_for(id)) {
-            if !link.is_configured {
-                link.peer = Some((id, source));
+    /// Records the source of a datagram from node `id`.
+    pub(crate) async fn learn(&mut self, id: NodeId, source: IpEndpoint, evidence: Evidence, peers: &[KnownPeer]) {
+        let Some(link) = self.link_for(id, peers) else { return };
+        if link.address.is_none_or(|(_, known)| known <= evidence) {
+            if link.address.replace((source, evidence)).is_none() {
+                defmt::info!("{} is at {}", id, source);
             }
-        // The search begins at the end, where the sockets without a configured address are.
-        } else if let Some(link) = self.links.iter_mut().rfind(|link| is_free(link)) {
-            defmt::info!("{} is at {}", id, source);
-            (link.peer, link.is_configured) = (Some((id, source)), false);
+            let unsent = core::mem::take(&mut link.unsent);
+            if !unsent.is_empty() {
+                self.send(id, &unsent, peers).await;
+            }
         }
     }
 
-    /// Sends a datagram. Drops it if the stack still holds back the previous one to this peer.
-    pub(crate) fn send(&self, to: NodeId, datagram: &[u8]) {
-        let Some(Link { peer: Some((_, address)), socket, .. }) = self.links.iter().find(|link| link.is_for(to)) else {
-            return;
-        };
-        let mut context = Context::from_waker(Waker::noop());
-        if !matches!(socket.poll_send_to(datagram, *address, &mut context), Poll::Ready(Ok(()))) {
-            defmt::trace!("dropped a datagram to {}", to);
+    /// Sends a datagram, as soon as the peer's addresses are known.
+    pub(crate) async fn send(&mut self, to: NodeId, datagram: &[u8], peers: &[KnownPeer]) {
+        if let Some(link) = self.link_for(to, peers) {
+            link.queue(datagram);
+            // The stack runs in this task.
+            yield_now().await;
         }
+    }
+
+    /// Asks for the hardware addresses that datagrams wait for, and returns whether there are any.
+    pub(crate) fn resolve_waiting(&self) -> bool {
+        let mut is_any = false;
+        for link in self.links.iter().filter(|link| !link.socket.may_send()) {
+            if let Some((IpEndpoint { addr: IpAddress::Ipv4(host), .. }, _)) = link.address {
+                self.requests.resolve(host);
+                is_any = true;
+            }
+        }
+        is_any
+    }
+
+    /// Returns the link of a node. A new node gets one that none of `peers` uses, or else one without an address.
+    fn link_for(&mut self, id: NodeId, peers: &[KnownPeer]) -> Option<&mut Link<'a>> {
+        if let Some(index) = self.links.iter().position(|link| link.peer == Some(id)) {
+            return self.links.get_mut(index);
+        }
+        // The search begins at the end, where the sockets without a configured address are.
+        let free = self.links.iter().rposition(|link| !peers.iter().any(|peer| link.peer == Some(peer.id)));
+        let index = free.or_else(|| self.links.iter().position(|link| link.address.is_none()))?;
+        let link = self.links.get_mut(index)?;
+        (link.peer, link.address, link.unsent) = (Some(id), None, Vec::new());
+        Some(link)
     }
 }

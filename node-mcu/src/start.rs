@@ -4,7 +4,7 @@
 
 use core::{convert::Infallible, net::SocketAddrV4};
 
-use embassy_futures::join::join;
+use embassy_futures::join::join3;
 use embassy_net::{IpEndpoint, Ipv4Address, Ipv4Cidr, StackResources, StaticConfigV4, driver::Driver, udp::BindError};
 use embassy_time::Instant;
 use embedded_storage_async::nor_flash::NorFlash;
@@ -12,9 +12,11 @@ use heapless::Vec;
 use symphony_raft::{ClusterId, Config, ConfigError, KeyRing, Member, Node, NodeId, PersistentState, Timing};
 
 use crate::{
+    arp::{Requests, Resolving},
     board::Board,
-    capacity::{MEMBERS_MAX, PEERS_MAX, VALUE_MAX},
+    capacity::{MEMBERS_MAX, PEERS_MAX, State, VALUE_MAX},
     node,
+    saver::Saver,
     sockets::{Buffers, SOCKETS_MAX, Sockets},
     storage::Storage,
 };
@@ -38,6 +40,29 @@ pub struct Settings {
     pub prefix_length: u8,
     /// The gateway to other networks.
     pub gateway: Option<Ipv4Address>,
+}
+
+impl Settings {
+    /// Returns the address of this board; none if `members` lacks it.
+    #[must_use]
+    pub fn address(&self) -> Option<SocketAddrV4> {
+        self.members.iter().find(|(member, _)| member.id == self.id).map(|(_, address)| *address)
+    }
+
+    /// Returns a locally administered Ethernet address, for a board that has none of its own. It ends with the board's
+    /// IP address, so it is unique on the network, and a replacement inherits it.
+    #[must_use]
+    pub fn hardware_address(&self) -> [u8; 6] {
+        let [a, b, c, d] = self.address().map_or([0; 4], |address| address.ip().octets());
+        [0x02, 0x53, a, b, c, d]
+    }
+
+    pub(crate) fn config(&self, seed: u64) -> Result<Config<PEERS_MAX>, ConfigError> {
+        let members = self.members.iter().map(|(member, _)| *member);
+        let members: Vec<Member, MEMBERS_MAX> = members.filter(|member| !self.join || member.id != self.id).collect();
+        let configure = if self.join { Config::join } else { Config::new };
+        configure(self.cluster, self.id, &members, self.timing, self.keys.clone(), seed)
+    }
 }
 
 /// Why a node could not start.
@@ -64,26 +89,33 @@ pub enum StartError {
 pub async fn run<D: Driver, F: NorFlash<Error: defmt::Format>>(
     settings: &Settings,
     driver: D,
-    storage: Storage<F>,
+    mut storage: Storage<F>,
     state: PersistentState<PEERS_MAX, VALUE_MAX>,
     seed: u64,
-    board: impl Board,
+    mut board: impl Board,
+) -> Result<Infallible, StartError> {
+    run_with(settings, driver, &mut storage, &Saver::new(), state, seed, &mut board).await
+}
+
+/// Does what [`run`] does, for a caller that stops the node later.
+pub(crate) async fn run_with<D: Driver, F: NorFlash<Error: defmt::Format>>(
+    settings: &Settings,
+    driver: D,
+    storage: &mut Storage<F>,
+    saver: &Saver,
+    state: State,
+    seed: u64,
+    board: &mut impl Board,
 ) -> Result<Infallible, StartError> {
     defmt::info!("{} starts in {} after {}", settings.id, state.term(), state.boot());
-    let members = settings.members.iter().map(|(member, _)| *member);
-    let members: Vec<Member, MEMBERS_MAX> =
-        members.filter(|member| !settings.join || member.id != settings.id).collect();
-    let configure = if settings.join { Config::join } else { Config::new };
-    let config = configure(settings.cluster, settings.id, &members, settings.timing, settings.keys.clone(), seed)
-        .map_err(StartError::Config)?;
+    let config = settings.config(seed).map_err(StartError::Config)?;
 
-    let own = settings.members.iter().find(|(member, _)| member.id == settings.id).map(|(_, address)| *address);
-    let own = own.ok_or(StartError::Config(ConfigError::OwnIdMissing))?;
-    let network = embassy_net::Config::ipv4_static(StaticConfigV4 {
-        address: Ipv4Cidr::new(*own.ip(), settings.prefix_length),
-        gateway: settings.gateway,
-        dns_servers: Default::default(),
-    });
+    let own = settings.address().ok_or(StartError::Config(ConfigError::OwnIdMissing))?;
+    let (address, gateway) = (Ipv4Cidr::new(*own.ip(), settings.prefix_length), settings.gateway);
+    let network =
+        embassy_net::Config::ipv4_static(StaticConfigV4 { address, gateway, dns_servers: Default::default() });
+    let requests = Requests::new(address, gateway);
+    let driver = Resolving::new(driver, &requests);
     let mut resources = StackResources::<SOCKETS_MAX>::new();
     let (stack, mut network) = embassy_net::new(driver, network, &mut resources, seed);
 
@@ -91,12 +123,13 @@ pub async fn run<D: Driver, F: NorFlash<Error: defmt::Format>>(
     let peers: Vec<(NodeId, IpEndpoint), PEERS_MAX> =
         peers.map(|(peer, address)| (peer.id, (*address).into())).collect();
     let mut buffers = Buffers::new();
-    let sockets = Sockets::open(stack, &mut buffers, own.port(), &peers).map_err(StartError::Port)?;
+    let sockets = Sockets::open(stack, &mut buffers, &requests, own.port(), &peers).map_err(StartError::Port)?;
     let node = Node::new(config, state, Instant::now().into());
     for (member, _) in settings.members.iter().filter(|_| !settings.join) {
         if !node.document().members().any(|saved| saved == *member) {
             defmt::warn!("the settings have {}, but the cluster's list, which counts, does not", member);
         }
     }
-    join(network.run(), node::run(node, sockets, storage, board)).await.0
+    // The stack comes first, so that it has run whenever the node returns from a yield.
+    join3(network.run(), node::run(node, sockets, saver, board), saver.run(storage)).await.0
 }

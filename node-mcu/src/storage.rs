@@ -1,8 +1,8 @@
 //! The storage of a node's state in flash.
 //!
 //! States are appended to a ring of pages, and a page is erased once in each round. After a loss of power during a
-//! write, the new state fails its checksum and the previous one is read. That is safe, because the node has sent
-//! nothing that depends on the new one.
+//! write or an erasure, the previous state is read. That is safe, because the node has sent nothing that depends on the
+//! new one.
 //!
 //! If the latest state decays later, the previous one is read too, and a vote may be forgotten. Peers tell a node at
 //! its start which vote they got last, so it finds out, unless it reaches none of them before it votes again.
@@ -15,7 +15,7 @@
 //! - when it meets a peer that was restarted;
 //! - when the members or the shared value change.
 //!
-//! A state takes up its own size and 9 bytes, rounded up to words. A page of 1 KiB with words of 4 bytes holds at least
+//! A state takes up its own size and 16 bytes, rounded up to words. A page of 1 KiB with words of 4 bytes holds at least
 //! [`SAVES_PER_PAGE`]. So a ring of P such pages, each of which can be erased E times, is good for
 //! `E × P × SAVES_PER_PAGE` saves:
 //!
@@ -27,34 +27,28 @@
 //! | one election an hour | 548 years | 219 years |
 //! | a peer restarts every second | 111 days | 44 days |
 //! | the board fails at every start, and its watchdog restarts it after 8 s or 30 s | 2 years | 4 years |
-//! | every save fails after a write, and is repeated after a heartbeat interval of 250 ms | 28 days | 11 days |
 //!
 //! So a supervisor should wait before it restarts a failed server: with 30 s, the 44 days become four years.
 //!
 //! The table is for five members without a shared value. With eight members and the longest value, divide by up to six.
 
 use embedded_storage_async::nor_flash::NorFlash;
-use sequential_storage::{
-    Error,
-    cache::{Cache, Uncached},
-    map::{MapConfig, MapConfigError, MapStorage},
-};
 use symphony_raft::PersistentState;
 
-use crate::capacity::{PEERS_MAX, VALUE_MAX};
+use crate::{
+    capacity::{PEERS_MAX, State, VALUE_MAX},
+    compat::map,
+    pages::{Buffer, WORD_MAX},
+    ring::{HEADER_SIZE, Ring},
+};
 
 /// The number of states in a page of 1 KiB with words of 4 bytes, in a cluster of five that shares no value.
-pub const SAVES_PER_PAGE: usize = (1024 - 8) / (8 + (1 + PersistentState::<4>::SIZE_MAX).next_multiple_of(4));
+pub const SAVES_PER_PAGE: usize = 1024 / (HEADER_SIZE + PersistentState::<4>::SIZE_MAX).next_multiple_of(4);
 
 const _: () = assert!(SAVES_PER_PAGE == 6, "the table above is computed with 6");
 
-const STATE_SIZE_MAX: usize = PersistentState::<PEERS_MAX, VALUE_MAX>::SIZE_MAX;
-
-/// The only key in the map.
-const KEY: u8 = 0;
-
-/// The size of key and state, rounded up to the largest word of any flash.
-const BUFFER_SIZE: usize = (1 + STATE_SIZE_MAX).next_multiple_of(32);
+/// The largest record of a state.
+pub(crate) const RECORD_SIZE: usize = (HEADER_SIZE + State::SIZE_MAX).next_multiple_of(WORD_MAX);
 
 /// Why a state could not be read or written.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, defmt::Format)]
@@ -74,7 +68,7 @@ pub enum StorageError<E> {
 
 /// A ring of pages that holds the latest state.
 pub struct Storage<F: NorFlash> {
-    map: MapStorage<u8, F, Cache<Uncached, Uncached, Uncached, u8>>,
+    ring: Ring<F, RECORD_SIZE>,
 }
 
 impl<F: NorFlash> Storage<F> {
@@ -83,48 +77,57 @@ impl<F: NorFlash> Storage<F> {
     /// # Errors
     /// [`StorageError::Range`].
     pub fn new(flash: F, range: core::ops::Range<u32>) -> Result<Self, StorageError<F::Error>> {
-        let config = MapConfig::try_new(range).map_err(|_: MapConfigError| StorageError::Range)?;
-        Ok(Self { map: MapStorage::new(flash, config, Cache::new_uncached()) })
+        Ring::new(flash, range).map(|ring| Self { ring })
     }
 
     /// Reads the latest state, also one of an earlier release; none if the flash is erased, as it is in a new board.
+    /// It reads the whole range, and writes nothing.
     ///
     /// # Errors
     /// [`StorageError`]: the node must not start.
     pub async fn load(&mut self) -> Result<Option<PersistentState<PEERS_MAX, VALUE_MAX>>, StorageError<F::Error>> {
-        let mut buffer = [0; BUFFER_SIZE];
-        let item = self.map.fetch_item::<&[u8]>(&mut buffer, &KEY).await;
-        let bytes = item.map_err(|error| convert(error, StorageError::Unreadable))?;
-        bytes.map(decode).transpose()
+        let mut buffer = Buffer::new();
+        if let Some(bytes) = self.ring.latest(&mut buffer).await? {
+            let state = decode(bytes);
+            if state.is_err() {
+                self.ring.close();
+            }
+            return state.map(Some);
+        }
+        if let Some((page, state)) = map::latest(&mut self.ring.pages, &mut buffer).await? {
+            self.ring.open_after(page);
+            return Ok(Some(state));
+        }
+        let own_until = map::end_of_torn_first_save(&mut self.ring.pages, &mut buffer).await?;
+        self.ring.open_unused(own_until).await.map(|()| None)
     }
 
-    /// Writes a state, and reads it back to check it.
+    /// Writes a state, and reads it back to check it. After [`Self::load`] or another save, it reads nothing else.
     ///
     /// # Errors
-    /// [`StorageError`]: the flash holds either the previous state or this one.
+    /// [`StorageError`]: the flash holds either the previous state or this one. Flash that [`Self::load`] refuses is
+    /// not changed.
     pub async fn save(&mut self, state: &PersistentState<PEERS_MAX, VALUE_MAX>) -> Result<(), StorageError<F::Error>> {
-        let mut encoded = [0; STATE_SIZE_MAX];
-        let encoded: &[u8] = state.encode(&mut encoded).map_err(|_| StorageError::Unwritable)?;
-        let mut buffer = [0; BUFFER_SIZE];
-        let result = self.map.store_item(&mut buffer, &KEY, &encoded).await;
-        result.map_err(|error| convert(error, StorageError::Unwritable))?;
-        if self.load().await?.as_ref() == Some(state) { Ok(()) } else { Err(StorageError::Unwritable) }
+        if !self.ring.is_open() {
+            self.load().await?;
+        }
+        let mut encoded = [0; State::SIZE_MAX];
+        self.ring.append(state.encode(&mut encoded).map_err(|_| StorageError::Unwritable)?).await
+    }
+
+    /// Erases the range, with any contents. A board that has run needs a new id afterwards.
+    ///
+    /// # Errors
+    /// [`StorageError::Flash`].
+    pub async fn erase(&mut self) -> Result<(), StorageError<F::Error>> {
+        self.ring.erase().await
     }
 }
 
-/// Decodes bytes whose checksum the map has checked.
-fn decode<E>(bytes: &[u8]) -> Result<PersistentState<PEERS_MAX, VALUE_MAX>, StorageError<E>> {
-    if PersistentState::<PEERS_MAX, VALUE_MAX>::is_of_later_format(bytes) {
+/// Decodes the payload of an intact record.
+pub(crate) fn decode<E>(bytes: &[u8]) -> Result<State, StorageError<E>> {
+    if State::is_of_later_format(bytes) {
         return Err(StorageError::Later);
     }
-    let state = PersistentState::decode(bytes).or_else(|_| PersistentState::decode_format_1(bytes));
-    state.map_err(|_| StorageError::Unreadable)
-}
-
-/// Returns the error of the flash driver if there is one, or else `otherwise`.
-fn convert<E>(error: Error<E>, otherwise: StorageError<E>) -> StorageError<E> {
-    match error {
-        Error::Storage { value, .. } => StorageError::Flash(value),
-        _ => otherwise,
-    }
+    State::decode(bytes).or_else(|_| State::decode_format_1(bytes)).map_err(|_| StorageError::Unreadable)
 }

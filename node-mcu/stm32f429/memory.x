@@ -1,5 +1,5 @@
-/* Nucleo-F429ZI: 2 MiB of flash in two banks, 192 KiB of RAM. The program is in the first bank. The node's state is
-   at the start of the second, so that the processor runs on while a sector is erased (main.rs). */
+/* Nucleo-F429ZI: 2 MiB of flash in two banks, 192 KiB of RAM. The program is in the first bank. The node's state and
+   the settings are in the second, so that the processor runs on while a sector is erased (main.rs). */
 MEMORY
 {
   FLASH : ORIGIN = 0x08000000, LENGTH = 1024K

@@ -1,8 +1,10 @@
 //! A file on the emulator's host that behaves like the chip's flash.
 //!
-//! QEMU does not emulate the flash controller of this board, so its flash cannot be written. The file `board.flash` in
-//! the emulator's folder, reached through semihosting, replaces three pages of it. It has the same words and pages, and
-//! a write only clears bits. It survives resets, and each write is synced to the host's disk.
+//! QEMU does not emulate the flash controller of this board, so its flash cannot be written. Files in the emulator's
+//! folder, reached through semihosting, replace three pages of it each. They have the same words and pages, and a write
+//! only clears bits. They survive resets, and each write is synced to the host's disk.
+
+use core::ffi::CStr;
 
 use embedded_storage_async::nor_flash::{ErrorType, NorFlash, NorFlashError, NorFlashErrorKind, ReadNorFlash};
 use semihosting::{
@@ -18,33 +20,45 @@ const PAGE_SIZE: usize = 1024;
 const WORD_SIZE: usize = 4;
 const ERASED: u8 = 0xff;
 
-/// The open file.
-pub(crate) struct Flash(File);
+/// The name of a file, and the host's command that syncs it. Semihosting has no such call.
+pub(crate) struct Name(&'static CStr, &'static CStr);
+
+pub(crate) const STATE: Name = Name(c"board.flash", c"sync board.flash");
+pub(crate) const SETUP: Name = Name(c"settings.flash", c"sync settings.flash");
+
+/// An open file.
+pub(crate) struct Flash {
+    file: File,
+    sync: &'static CStr,
+}
 
 impl Flash {
     /// Opens the file. If there is none, creates it as erased flash.
     ///
     /// # Errors
     /// [`FlashError`].
-    pub(crate) async fn open() -> Result<Self, FlashError> {
-        let path = c"board.flash";
+    pub(crate) async fn open(Name(path, sync): Name) -> Result<Self, FlashError> {
         if let Ok(file) = File::options().read(true).write(true).open(path) {
-            return Ok(Self(file));
+            return Ok(Self { file, sync });
         }
         let file = File::options().read(true).write(true).create(true).truncate(true).open(path);
-        let mut flash = Self(file.map_err(|_| FlashError::Host)?);
+        let mut flash = Self { file: file.map_err(|_| FlashError::Host)?, sync };
         flash.erase(PAGES.start, PAGES.end).await?;
         Ok(flash)
     }
 
+    fn sync(&self) -> Result<(), FlashError> {
+        (sys_system(self.sync) == 0).then_some(()).ok_or(FlashError::Host)
+    }
+
     fn read_at(&mut self, offset: u32, bytes: &mut [u8]) -> Result<(), FlashError> {
-        self.0.seek(SeekFrom::Start(offset.into())).map_err(|_| FlashError::Host)?;
-        self.0.read_exact(bytes).map_err(|_| FlashError::Host)
+        self.file.seek(SeekFrom::Start(offset.into())).map_err(|_| FlashError::Host)?;
+        self.file.read_exact(bytes).map_err(|_| FlashError::Host)
     }
 
     fn write_at(&mut self, offset: u32, bytes: &[u8]) -> Result<(), FlashError> {
-        self.0.seek(SeekFrom::Start(offset.into())).map_err(|_| FlashError::Host)?;
-        self.0.write_all(bytes).map_err(|_| FlashError::Host)
+        self.file.seek(SeekFrom::Start(offset.into())).map_err(|_| FlashError::Host)?;
+        self.file.write_all(bytes).map_err(|_| FlashError::Host)
     }
 }
 
@@ -95,7 +109,7 @@ impl NorFlash for Flash {
         for page in (from..to).step_by(PAGE_SIZE) {
             self.write_at(page, &[ERASED; PAGE_SIZE])?;
         }
-        sync()
+        self.sync()
     }
 
     async fn write(&mut self, offset: u32, bytes: &[u8]) -> Result<(), FlashError> {
@@ -109,7 +123,7 @@ impl NorFlash for Flash {
             }
             self.write_at(at, &old)?;
         }
-        sync()
+        self.sync()
     }
 }
 
@@ -119,9 +133,4 @@ fn check(offset: u32, length: usize, unit: usize) -> Result<(), FlashError> {
         return Err(FlashError::NotAligned);
     }
     offset.checked_add(length).filter(|end| *end <= PAGES.end as usize).map(|_| ()).ok_or(FlashError::OutOfBounds)
-}
-
-/// Runs the host's `sync` command, because semihosting has no such call.
-fn sync() -> Result<(), FlashError> {
-    (sys_system(c"sync board.flash") == 0).then_some(()).ok_or(FlashError::Host)
 }

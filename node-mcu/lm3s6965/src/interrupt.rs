@@ -7,6 +7,7 @@ use cortex_m::{interrupt::InterruptNumber, peripheral::NVIC};
 /// The numbers of interrupts in the vector table (data sheet, table 2-9).
 #[derive(Clone, Copy)]
 pub(crate) enum Interrupt {
+    Uart1 = 6,
     Timer0A = 19,
     Ethernet = 42,
 }

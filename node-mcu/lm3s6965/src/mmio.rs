@@ -35,8 +35,10 @@ impl Register {
 pub(crate) enum Peripheral {
     Watchdog = 0x4000_0000,
     GpioA = 0x4000_4000,
+    GpioD = 0x4000_7000,
     GpioF = 0x4002_5000,
     Uart0 = 0x4000_c000,
+    Uart1 = 0x4000_d000,
     Timer0 = 0x4003_0000,
     Ethernet = 0x4004_8000,
     System = 0x400f_e000,

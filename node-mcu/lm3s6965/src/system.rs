@@ -30,8 +30,10 @@ const RCC_DIVISOR_50_MHZ: u32 = 3 << 23;
 
 const RCGC0_WATCHDOG: u32 = 1 << 3;
 const RCGC1_UART0: u32 = 1 << 0;
+const RCGC1_UART1: u32 = 1 << 1;
 const RCGC1_TIMER0: u32 = 1 << 16;
 const RCGC2_GPIO_A: u32 = 1 << 0;
+const RCGC2_GPIO_D: u32 = 1 << 3;
 const RCGC2_GPIO_F: u32 = 1 << 5;
 const RCGC2_ETHERNET: u32 = 1 << 28 | 1 << 30;
 
@@ -48,8 +50,8 @@ pub(crate) fn start() {
     RCC.write(rcc & !RCC_PLL_BYPASS);
 
     RCGC0.set(RCGC0_WATCHDOG);
-    RCGC1.set(RCGC1_UART0 | RCGC1_TIMER0);
-    RCGC2.set(RCGC2_GPIO_A | RCGC2_GPIO_F | RCGC2_ETHERNET);
+    RCGC1.set(RCGC1_UART0 | RCGC1_UART1 | RCGC1_TIMER0);
+    RCGC2.set(RCGC2_GPIO_A | RCGC2_GPIO_D | RCGC2_GPIO_F | RCGC2_ETHERNET);
     // A peripheral can be used three cycles after its clock was switched on.
     delay(16);
 }

@@ -1,0 +1,57 @@
+//! The storage of a board's settings in flash.
+
+use embedded_storage_async::nor_flash::NorFlash;
+
+use crate::{
+    pages::Buffer,
+    ring::{HEADER_SIZE, Ring},
+    setup::Setup,
+    storage::StorageError,
+};
+
+/// The longest text of the settings. With its header, it fills the smallest page of any board.
+pub(crate) const TEXT_SIZE_MAX: usize = RECORD_SIZE - HEADER_SIZE;
+
+const RECORD_SIZE: usize = 1024;
+
+/// A ring of pages that holds the latest settings. After a loss of power during a change, the previous ones are read.
+pub struct SetupStorage<F> {
+    ring: Ring<F, RECORD_SIZE>,
+}
+
+impl<F: NorFlash> SetupStorage<F> {
+    /// Uses a range of the flash, in bytes: at least two whole pages, apart from those of the state.
+    ///
+    /// # Errors
+    /// [`StorageError::Range`].
+    pub fn new(flash: F, range: core::ops::Range<u32>) -> Result<Self, StorageError<F::Error>> {
+        Ring::new(flash, range).map(|ring| Self { ring })
+    }
+
+    pub(crate) async fn load(&mut self) -> Result<Option<Setup>, StorageError<F::Error>> {
+        let mut buffer = Buffer::new();
+        let Some(bytes) = self.ring.latest(&mut buffer).await? else {
+            return self.ring.open_unused(0).await.map(|()| None);
+        };
+        // The console has accepted this text, so only a later version can have written one that is not understood.
+        let text = str::from_utf8(bytes).map_err(|_| StorageError::Later)?;
+        Setup::parse(text.lines()).map(Some).map_err(|_| StorageError::Later)
+    }
+
+    /// Replaces the settings, or any other data in the range: a person has asked for it.
+    pub(crate) async fn save(&mut self, text: &str) -> Result<(), StorageError<F::Error>> {
+        match self.load().await {
+            Ok(_) => {}
+            Err(StorageError::Flash(error)) => return Err(StorageError::Flash(error)),
+            Err(_) => {
+                self.erase().await?;
+                self.load().await?;
+            }
+        }
+        self.ring.append(text.as_bytes()).await
+    }
+
+    pub(crate) async fn erase(&mut self) -> Result<(), StorageError<F::Error>> {
+        self.ring.erase().await
+    }
+}

@@ -1,0 +1,154 @@
+//! Two Ethernet switches, for 10.0.0.0/24 and 10.0.1.0/24, and a gateway between them.
+
+use std::{
+    cell::RefCell,
+    collections::{BTreeMap, VecDeque},
+    net::Ipv4Addr,
+    rc::Rc,
+    task::{Context, Waker},
+};
+
+use embassy_net::driver::{Capabilities, Driver, HardwareAddress, LinkState, RxToken, TxToken};
+
+use crate::Dice;
+
+const ARP: [u8; 2] = [0x08, 0x06];
+const GATEWAY: [u8; 6] = [2, 9, 9, 9, 9, 9];
+
+pub(crate) type Shared = Rc<RefCell<Network>>;
+
+pub(crate) struct Network {
+    pub(crate) sockets: BTreeMap<Ipv4Addr, Socket>,
+    /// The chance in a thousand that a frame is lost.
+    pub(crate) loss: u64,
+    pub(crate) arp_requests: usize,
+    dice: Dice,
+}
+
+/// The socket of a switch, by the address of its host.
+#[derive(Default)]
+pub(crate) struct Socket {
+    pub(crate) frames: VecDeque<Vec<u8>>,
+    pub(crate) hardware: [u8; 6],
+    is_unplugged: bool,
+    waker: Option<Waker>,
+}
+
+pub(crate) fn gateway_of(host: Ipv4Addr) -> Ipv4Addr {
+    Ipv4Addr::new(10, 0, host.octets()[2], 254)
+}
+
+impl Network {
+    pub(crate) fn new(seed: u64) -> Shared {
+        Rc::new(RefCell::new(Self { sockets: BTreeMap::new(), loss: 0, arp_requests: 0, dice: Dice(seed) }))
+    }
+
+    pub(crate) fn set_plugged(&mut self, host: Ipv4Addr, is_plugged: bool) {
+        let socket = self.sockets.entry(host).or_default();
+        socket.is_unplugged = !is_plugged;
+        socket.waker.take().into_iter().for_each(Waker::wake);
+    }
+
+    pub(crate) fn send(&mut self, from: Ipv4Addr, frame: &[u8]) {
+        if self.sockets.get(&from).is_some_and(|socket| socket.is_unplugged) || self.dice.chance(self.loss) {
+            return;
+        }
+        let address = |at: usize| Ipv4Addr::from(<[u8; 4]>::try_from(&frame[at..at + 4]).unwrap());
+        let is_request = frame[12..14] == ARP && frame[21] == 1;
+        self.arp_requests += usize::from(is_request);
+        if is_request && address(38) == gateway_of(from) {
+            let reply = [&frame[6..12], &GATEWAY, &frame[12..21], &[2], &GATEWAY, &frame[38..42], &frame[22..32]];
+            self.deliver(from, &reply.concat());
+        } else if frame[..6] == GATEWAY {
+            let Some(hardware) = self.sockets.get(&address(30)).map(|socket| socket.hardware) else { return };
+            self.deliver(address(30), &[&hardware, &GATEWAY, &frame[12..]].concat());
+        } else {
+            let neighbours = self.sockets.keys().filter(|to| **to != from && gateway_of(**to) == gateway_of(from));
+            neighbours.copied().collect::<Vec<_>>().into_iter().for_each(|to| self.deliver(to, frame));
+        }
+    }
+
+    fn deliver(&mut self, to: Ipv4Addr, frame: &[u8]) {
+        let socket = self.sockets.entry(to).or_default();
+        let is_addressed = frame[..6] == [0xff; 6] || frame[..6] == socket.hardware;
+        if is_addressed && !socket.is_unplugged && socket.frames.len() < 32 {
+            socket.frames.push_back(frame.to_vec());
+            socket.waker.take().into_iter().for_each(Waker::wake);
+        }
+    }
+}
+
+/// The network driver of a host.
+#[derive(Clone)]
+pub(crate) struct Port {
+    network: Shared,
+    host: Ipv4Addr,
+}
+
+impl Port {
+    pub(crate) fn new(network: &Shared, host: Ipv4Addr, hardware: [u8; 6]) -> Self {
+        let sockets = &mut network.borrow_mut().sockets;
+        let socket = sockets.entry(host).or_default();
+        (socket.hardware, socket.frames) = (hardware, VecDeque::new());
+        Self { network: network.clone(), host }
+    }
+
+    fn with_socket<T>(&self, context: &Context<'_>, action: impl FnOnce(&mut Socket) -> T) -> T {
+        let mut network = self.network.borrow_mut();
+        let socket = network.sockets.get_mut(&self.host).unwrap();
+        socket.waker = Some(context.waker().clone());
+        action(socket)
+    }
+}
+
+impl Driver for Port {
+    type RxToken<'a> = Frame;
+    type TxToken<'a> = Self;
+
+    fn receive(&mut self, context: &mut Context<'_>) -> Option<(Frame, Self)> {
+        self.with_socket(context, |socket| socket.frames.pop_front()).map(|frame| (Frame(frame), self.clone()))
+    }
+
+    fn transmit(&mut self, _: &mut Context<'_>) -> Option<Self> {
+        Some(self.clone())
+    }
+
+    fn link_state(&mut self, context: &mut Context<'_>) -> LinkState {
+        if self.with_socket(context, |socket| socket.is_unplugged) { LinkState::Down } else { LinkState::Up }
+    }
+
+    fn capabilities(&self) -> Capabilities {
+        let mut capabilities = Capabilities::default();
+        capabilities.max_transmission_unit = 1514;
+        capabilities
+    }
+
+    fn hardware_address(&self) -> HardwareAddress {
+        HardwareAddress::Ethernet(self.network.borrow().sockets[&self.host].hardware)
+    }
+}
+
+pub(crate) struct Frame(Vec<u8>);
+
+impl RxToken for Frame {
+    fn consume<R, F: FnOnce(&mut [u8]) -> R>(mut self, read: F) -> R {
+        read(&mut self.0)
+    }
+}
+
+impl TxToken for Port {
+    fn consume<R, F: FnOnce(&mut [u8]) -> R>(self, size: usize, write: F) -> R {
+        let mut frame = vec![0; size];
+        let result = write(&mut frame);
+        self.network.borrow_mut().send(self.host, &frame);
+        result
+    }
+}
+
+/// Returns the frame of a ping that has come through the gateway.
+pub(crate) fn ping(from: Ipv4Addr, to: Ipv4Addr) -> Vec<u8> {
+    let mut header = [&[0x45, 0, 0, 28, 0, 0, 0, 0, 64, 1, 0, 0][..], &from.octets(), &to.octets()].concat();
+    let sum: u32 = header.chunks(2).map(|pair| u32::from(pair[0]) << 8 | u32::from(pair[1])).sum();
+    header[10..12].copy_from_slice(&(!((sum + (sum >> 16)) as u16)).to_be_bytes());
+    [&GATEWAY[..], &[0; 6], &[0x08, 0x00], &header, &[8, 0, 0xf7, 0xff, 0, 0, 0, 0]].concat()
+}
