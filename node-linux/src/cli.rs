@@ -10,6 +10,7 @@ use symphony_config::Sources;
 
 use crate::{
     commands::{
+        board::{self, BoardCommand},
         cert::CertCommand,
         config::ConfigCommand,
         dead::{DlqCommand, FilesCommand, MailCommand},
@@ -89,6 +90,12 @@ pub(crate) enum Command {
         #[command(subcommand)]
         command: MemberCommand,
     },
+    /// Make a microcontroller the witness of this cluster, or show its status; setup needs api.token
+    #[command(after_help = board::EXAMPLES)]
+    Board {
+        #[command(subcommand)]
+        command: BoardCommand,
+    },
     /// Show or replace the small value that all members share; changes need api.token
     Value {
         #[command(subcommand)]
@@ -152,6 +159,7 @@ impl Cli {
             Command::Operate(command) => (command.options(), None, Vec::new()),
             Command::Health(health) => (Some(&health.options), None, Vec::new()),
             Command::Member { command } => (Some(command.options()), None, Vec::new()),
+            Command::Board { command } => (command.options(), None, Vec::new()),
             Command::Value { command } => (Some(command.options()), None, Vec::new()),
             Command::Preview(preview) => (Some(&preview.options), None, Vec::new()),
             Command::Trace(trace) => (Some(&trace.manager.options), None, Vec::new()),

@@ -1,5 +1,6 @@
 //! Commands that do one thing and end.
 
+pub(crate) mod board;
 pub mod cert;
 pub(crate) mod config;
 pub(crate) mod dead;

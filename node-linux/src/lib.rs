@@ -68,6 +68,7 @@ pub fn main() -> ExitCode {
         Command::Init(options) => init::run(&options),
         Command::Key { command } => key::run(&command),
         Command::Member { command } => command.run(&sources),
+        Command::Board { command } => command.run(&sources),
         Command::Value { command } => command.run(&sources),
         Command::Preview(options) => preview::run(&options, &sources),
         Command::Trace(options) => trace::run(&options, &sources),

@@ -242,6 +242,12 @@ impl KeyFile {
         keys(self).any(|key| keys(other).any(|theirs| theirs == key))
     }
 
+    /// Returns the word `send` or `receive`, the number and the secret of each key.
+    pub fn secrets(&self) -> impl Iterator<Item = (&'static str, u8, &[u8; 32])> {
+        let entries = [("send", Some(&self.send)), ("receive", self.receive.as_ref())];
+        entries.into_iter().filter_map(|(word, entry)| entry.map(|entry| (word, entry.id, &*entry.secret)))
+    }
+
     /// Returns how far a rotation has come.
     pub fn stage(&self) -> Stage {
         match &self.receive {

@@ -248,7 +248,7 @@ fn parse_address(text: &str) -> Result<String, String> {
     config::host_and_port(text).map(|()| text.to_owned())
 }
 
-fn text(members: &Members) -> String {
+pub(super) fn text(members: &Members) -> String {
     let rows = members.members.iter().map(|member| {
         let state = match member.answered_ms_ago {
             _ if members.leader == Some(member.id) => "leads".to_owned(),
