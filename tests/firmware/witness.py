@@ -13,6 +13,7 @@ import subprocess
 import sys
 import tempfile
 import time
+from collections.abc import Callable
 from pathlib import Path
 
 from emulators import REPOSITORY, Emulator, Qemu, Renode
@@ -71,6 +72,10 @@ class Site:
         """Repeats a command until it succeeds, because a busy machine can outlast its time limits."""
         result = self.programs.wait_for(command, lambda: (last := self.run(command)).returncode == 0 and last)
         return str(result.stdout)
+
+    def repeat(self, command: str, until: Callable[[], bool]) -> None:
+        """Repeats a command that can take effect although it fails."""
+        self.programs.wait_for(f"the effect of {command}", until, lambda: self.run(command))
 
     def fail(self, command: str, reason: str) -> None:
         self.programs.wait_for(reason, lambda: (result := self.run(command)).returncode and reason in result.stdout)
@@ -131,8 +136,8 @@ def the_board_keeps_its_id_until_it_is_erased(site: Site) -> None:
     site.succeed(setup.replace("10.0.0.3", "10.0.0.9"))
     assert (site.status()["id"], site.status()["address"]) == ("3", "10.0.0.9:7400")
     site.fail(f"{setup} --erase", "member remove 3")
-    site.succeed("symphony member remove 3")
-    site.run(f"{setup} --erase")
+    site.repeat("symphony member remove 3", until=lambda: "witness" not in site.succeed("symphony member ls"))
+    site.repeat(f"{setup} --erase", until=lambda: site.status().get("id") != "3")
     assert re.search(r"^4 +witness +0 +10.0.0.3:7400 ", site.succeed(setup), re.MULTILINE)
     print("ok: the board keeps its id at another address, and gets a new one when it is erased")
 
@@ -158,8 +163,7 @@ def the_lease_pin_falls_when_the_firmware_hangs(site: Site, board: Renode) -> No
 
     assert not is_high()
     # The command may not end, because a board that leads has no HTTP interface.
-    promote = "timeout 10 symphony member add 4 10.0.0.3:7400 --kind voter --priority 9"
-    site.programs.wait_for("the pin to rise", is_high, lambda: site.run(promote))
+    site.repeat("timeout 10 symphony member add 4 10.0.0.3:7400 --kind voter --priority 9", until=is_high)
     board.ask("cpu IsHalted true")
     site.programs.wait_for("the pin to fall", lambda: not is_high())
     print("ok: the pin is high during the lease, and falls when the processor hangs")
