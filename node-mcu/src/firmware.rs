@@ -136,7 +136,7 @@ where
         let feed = async {
             loop {
                 board.feed_watchdog();
-                Timer::after(FEED_INTERVAL_MAX.into()).await;
+                Timer::after_micros(FEED_INTERVAL_MAX.as_micros()).await;
             }
         };
         let (Either::First(setup) | Either::Second(setup)) = select(feed, serve).await;

@@ -46,7 +46,7 @@ pub(crate) async fn run(
             }
             Output::Wait(time) => {
                 let time_max = if sockets.resolve_waiting() { RESOLVE_INTERVAL } else { FEED_INTERVAL_MAX };
-                let timer = Timer::after(time.min(time_max).into());
+                let timer = Timer::after_micros(time.min(time_max).as_micros());
                 match select4(saver.saved(), sockets.receive(&mut buffer), timer, board.command()).await {
                     Either4::First(state) => node.handle_saved(now(), &state),
                     Either4::Second((datagram, source)) => {

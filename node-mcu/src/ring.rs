@@ -55,6 +55,13 @@ struct Cursor {
     sequence: u32,
 }
 
+impl Cursor {
+    /// Returns the place of the first record.
+    const fn first(page: u32, free: u32) -> Self {
+        Self { page, free, failures: 0, kept: None, sequence: 1 }
+    }
+}
+
 /// An intact record.
 #[derive(Clone, Copy)]
 struct Found {
@@ -86,13 +93,23 @@ impl<F: NorFlash, const SIZE: usize> Ring<F, SIZE> {
         self.cursor = None;
     }
 
-    /// Reads all pages, and returns the payload of the latest record. If there is one, the ring is open.
+    /// Reads all pages, and returns the payload of the latest record. If there is one, or if all pages are erased,
+    /// the ring is open.
     pub(crate) async fn latest<'b>(
         &mut self,
         buffer: &'b mut Buffer<SIZE>,
     ) -> Result<Option<&'b [u8]>, StorageError<F::Error>> {
         self.close();
-        let Some(Found { page, address, header }) = self.find_latest(buffer).await? else { return Ok(None) };
+        let (mut latest, mut is_erased) = (None, true);
+        for page in self.pages.all() {
+            let end = self.pages.end_of_data(page..page + Pages::<F>::SIZE).await?;
+            is_erased &= end == page;
+            self.find_latest(page..end, &mut latest, buffer).await?;
+        }
+        let Some(Found { page, address, header }) = latest else {
+            self.cursor = is_erased.then_some(Cursor::first(self.pages.first(), Pages::<F>::SIZE));
+            return Ok(None);
+        };
         if header.format != FORMAT {
             return Err(StorageError::Later);
         }
@@ -107,7 +124,7 @@ impl<F: NorFlash, const SIZE: usize> Ring<F, SIZE> {
 
     /// Opens a ring without records, so that the first one spares `page`.
     pub(crate) const fn open_after(&mut self, page: u32) {
-        self.cursor = Some(Cursor { page, free: 0, failures: 0, kept: Some(page), sequence: 1 });
+        self.cursor = Some(Cursor { kept: Some(page), ..Cursor::first(page, 0) });
     }
 
     /// Opens a ring without records, if it holds nothing but torn attempts at the first one. Data below the
@@ -133,7 +150,7 @@ impl<F: NorFlash, const SIZE: usize> Ring<F, SIZE> {
             Some(page) => (page, Pages::<F>::SIZE),
             None => (self.pages.last(), 0),
         };
-        self.cursor = Some(Cursor { page, free, failures: 0, kept: None, sequence: 1 });
+        self.cursor = Some(Cursor::first(page, free));
         Ok(())
     }
 
@@ -180,22 +197,27 @@ impl<F: NorFlash, const SIZE: usize> Ring<F, SIZE> {
         self.cursor = cursor.kept.map(|_| cursor);
     }
 
-    async fn find_latest(&mut self, buffer: &mut Buffer<SIZE>) -> Result<Option<Found>, StorageError<F::Error>> {
-        let mut latest: Option<Found> = None;
-        for page in self.pages.all() {
-            let (mut next, end) = (page, page + Pages::<F>::SIZE);
-            while let Some(address) = self.pages.find(next..end, |word| word.starts_with(&MAGIC)).await? {
-                let header = self.read_record(address, end, buffer).await?;
-                // The length of a damaged record is unknown, so the search goes on at its next word.
-                next = address + Pages::<F>::padded(header.map_or(1, Header::size));
-                if let Some(header) = header
-                    && latest.is_none_or(|latest| header.sequence >= latest.header.sequence)
-                {
-                    latest = Some(Found { page, address, header });
+    /// Replaces `latest` by any later record that begins in `data`, the used part of a page.
+    async fn find_latest(
+        &mut self,
+        data: Range<u32>,
+        latest: &mut Option<Found>,
+        buffer: &mut Buffer<SIZE>,
+    ) -> Result<(), StorageError<F::Error>> {
+        let (page, mut address) = (data.start, data.start);
+        while address < data.end {
+            if let Some(header) = self.read_record(address, page + Pages::<F>::SIZE, buffer).await? {
+                if latest.is_none_or(|latest| header.sequence >= latest.header.sequence) {
+                    *latest = Some(Found { page, address, header });
                 }
+                address += Pages::<F>::padded(header.size());
+            } else {
+                // The length of a damaged record is unknown, so the search goes on at its next word.
+                let rest = address + Pages::<F>::padded(1)..data.end;
+                address = self.pages.find(rest, |word| word.starts_with(&MAGIC)).await?.unwrap_or(data.end);
             }
         }
-        Ok(latest)
+        Ok(())
     }
 
     /// Reads a record into `buffer`, and returns its header if it is intact. Of a later format's record that is longer

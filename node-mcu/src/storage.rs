@@ -94,6 +94,9 @@ impl<F: NorFlash> Storage<F> {
             }
             return state.map(Some);
         }
+        if self.ring.is_open() {
+            return Ok(None);
+        }
         if let Some((page, state)) = map::latest(&mut self.ring.pages, &mut buffer).await? {
             self.ring.open_after(page);
             return Ok(Some(state));
