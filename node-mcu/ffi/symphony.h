@@ -105,8 +105,8 @@
 // 0. While a voter lacks this flag, a new leader's lease begins one election timeout late.
 #define SY_EXCLUSIVE_LEASES 1
 
-// A flag of sy_options: accept a timing that looks like milliseconds. That is one whose shortest election timeout is below
-// 20 ms, or is at least 1,000 heartbeat intervals.
+// A flag of sy_options: accept a timing that looks like milliseconds. That is one whose shortest election timeout is
+// below 20 ms, or is at least 1,000 heartbeat intervals.
 #define SY_ANY_TIMING 4
 
 // The longest datagram, in bytes. Heartbeats and votes have fewer than 100.

@@ -1,5 +1,5 @@
-//! Settings that are compiled in. An image uses them if it was built with `BOARD_KEY`, and its flash has none. Enter your
-//! own members, network and timing here.
+//! Settings that are compiled in. An image uses them if it was built with `BOARD_KEY`, and its flash has none. Enter
+//! your own members, network and timing here.
 
 use core::net::{Ipv4Addr, SocketAddrV4};
 

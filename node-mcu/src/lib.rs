@@ -1,9 +1,9 @@
-//! The part of the firmware that all boards share: the loop around a node of `symphony-raft`, its sockets, its state and
-//! settings in flash, and the serial console that asks for the settings.
+//! The part of the firmware that all boards share: the loop around a node of `symphony-raft`, its sockets, its state
+//! and settings in flash, and the serial console that asks for the settings.
 //!
-//! A board adds drivers for network, time, flash and a serial port, and passes them to [`Firmware`]. A program that gets
-//! its settings in another way calls [`run`]. `rp2040` and `stm32f429` are complete programs for boards that can be
-//! bought; QEMU emulates the board of `lm3s6965`.
+//! A board adds drivers for network, time, flash and a serial port, and passes them to [`Firmware`]. A program that
+//! gets its settings in another way calls [`run`]. `rp2040` and `stm32f429` are complete programs for boards that can
+//! be bought; QEMU emulates the board of `lm3s6965`.
 
 #![no_std]
 #![forbid(unsafe_code)]

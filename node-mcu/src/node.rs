@@ -50,13 +50,13 @@ pub(crate) async fn run(
                 match select4(saver.saved(), sockets.receive(&mut buffer), timer, board.command()).await {
                     Either4::First(state) => node.handle_saved(now(), &state),
                     Either4::Second((datagram, source)) => {
-                        let evidence =
-                            match node.handle_datagram(now(), datagram).inspect_err(|error| refusals.log(*error)) {
-                                Ok(()) => Evidence::AuthenticDatagram,
-                                // Only a datagram in the name of a peer gets this error.
-                                Err(DatagramError::Session) => Evidence::RefusedDatagram,
-                                Err(_) => continue,
-                            };
+                        let result = node.handle_datagram(now(), datagram);
+                        let evidence = match result.inspect_err(|error| refusals.log(*error)) {
+                            Ok(()) => Evidence::AuthenticDatagram,
+                            // Only a datagram in the name of a peer gets this error.
+                            Err(DatagramError::Session) => Evidence::RefusedDatagram,
+                            Err(_) => continue,
+                        };
                         if let Ok(envelope) = Envelope::read(datagram) {
                             sockets.learn(envelope.header.from, source, evidence, node.state().peers()).await;
                         }

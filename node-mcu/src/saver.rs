@@ -1,6 +1,7 @@
 //! Saves states beside the node, so that heartbeats go on while the flash erases a page.
 //!
-//! That works if the flash driver waits without blocking. A chip that runs its program from the same flash stops anyway.
+//! That works if the flash driver waits without blocking. A chip that runs its program from the same flash stops
+//! anyway.
 
 use core::cell::Cell;
 

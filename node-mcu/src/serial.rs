@@ -34,8 +34,8 @@ impl<P: Read + Write> Serial<P> {
         Self { port, line: Vec::new(), is_damaged: false, previous: 0, answer: String::new() }
     }
 
-    /// Waits for a line, which ends with CR, LF or both. Returns none if it is too long, has lost bytes, or is not text.
-    /// Ctrl-C discards the part that has arrived.
+    /// Waits for a line, which ends with CR, LF or both. Returns none if it is too long, has lost bytes, or is not
+    /// text. Ctrl-C discards the part that has arrived.
     pub(crate) async fn read_line(&mut self) -> Option<Line> {
         loop {
             let mut byte = [0];

@@ -15,9 +15,9 @@
 //! - when it meets a peer that was restarted;
 //! - when the members or the shared value change.
 //!
-//! A state takes up its own size and 16 bytes, rounded up to words. A page of 1 KiB with words of 4 bytes holds at least
-//! [`SAVES_PER_PAGE`]. So a ring of P such pages, each of which can be erased E times, is good for
-//! `E × P × SAVES_PER_PAGE` saves:
+//! A state takes up its own size and 16 bytes, rounded up to words. A page of 1 KiB with words of 4 bytes holds at
+//! least [`SAVES_PER_PAGE`]. So a ring of P such pages, each of which can be erased E times, is good for `E × P ×
+//! SAVES_PER_PAGE` saves:
 //!
 //! | | RP2040 with W25Q16 | STM32F429 |
 //! |---|---|---|

@@ -187,7 +187,9 @@ static int32_t start_with(sy_config with, sy_options options) {
 
 static void milliseconds_are_refused(void) {
     // The rows of the guide's table, and a heartbeat interval alone.
-    sy_timing timings[] = {{500, 3000, 6000, 1}, {2000, 10000, 20000, 1}, {500, 2000, 4000, 1}, {250, 1000000, 2000000, 1}};
+    sy_timing timings[] = {
+        {500, 3000, 6000, 1}, {2000, 10000, 20000, 1}, {500, 2000, 4000, 1}, {250, 1000000, 2000000, 1},
+    };
     sy_config wrong;
     for (int i = 0; i < 4; i++) {
         REFUSED(timing = timings[i], SY_ERROR_TIMING_UNIT);

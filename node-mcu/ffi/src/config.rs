@@ -51,8 +51,8 @@ pub struct sy_options {
 /// 0. While a voter lacks this flag, a new leader's lease begins one election timeout late.
 pub const SY_EXCLUSIVE_LEASES: u32 = 1;
 
-/// A flag of sy_options: accept a timing that looks like milliseconds. That is one whose shortest election timeout is below
-/// 20 ms, or is at least 1,000 heartbeat intervals.
+/// A flag of sy_options: accept a timing that looks like milliseconds. That is one whose shortest election timeout is
+/// below 20 ms, or is at least 1,000 heartbeat intervals.
 pub const SY_ANY_TIMING: u32 = 4;
 
 /// A member of the cluster.

@@ -1,9 +1,9 @@
 //! A node on the LM3S6965 evaluation board (Cortex-M3, 256 KiB of flash, 64 KiB of RAM, Ethernet), which QEMU emulates. To
 //! run it: `../run-qemu FOLDER HOST_PORT`.
 //!
-//! The log leaves the board through UART0 as defmt frames, and UART1 is its console. Flash and random bytes come through
-//! semihosting, which needs an emulator or a debugger. If the emulator's folder has a file `board.conf`, the board takes
-//! its settings from there, and has no console. The button SELECT makes the node hand over its leadership.
+//! The log leaves the board through UART0 as defmt frames, and UART1 is its console. Flash and random bytes come
+//! through semihosting, which needs an emulator or a debugger. If the emulator's folder has a file `board.conf`, the
+//! board takes its settings from there, and has no console. The button SELECT makes the node hand over its leadership.
 
 #![no_std]
 #![no_main]

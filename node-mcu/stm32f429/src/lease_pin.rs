@@ -1,8 +1,8 @@
 //! A pin that is high only while the lease holds: PA3, which is A0 on the Arduino connector.
 //!
-//! A timer drives the pin, and keeps it high while its counter is below the compare value. So the pin falls in time even
-//! if the processor hangs or a debugger halts it. The counter wraps after five days, long after the watchdog's reset.
-//! During a reset the pin floats, so give it a pull-down resistor.
+//! A timer drives the pin, and keeps it high while its counter is below the compare value. So the pin falls in time
+//! even if the processor hangs or a debugger halts it. The counter wraps after five days, long after the watchdog's
+//! reset. During a reset the pin floats, so give it a pull-down resistor.
 
 use embassy_stm32::{
     Peri,

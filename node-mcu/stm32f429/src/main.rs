@@ -1,8 +1,8 @@
 //! A complete node on a Nucleo-F429ZI: an STM32F429 (Cortex-M4) with Ethernet of its own.
 //!
-//! As a voter, the board may lead. Its blue LED and its pin A0 show the lease, and its blue button makes it hand over the
-//! leadership. A watchdog restarts it if it hangs. Its console is the serial port of the debugger's USB socket. CI runs
-//! this program in Renode. To flash it: `probe-rs run --chip STM32F429ZITx IMAGE`.
+//! As a voter, the board may lead. Its blue LED and its pin A0 show the lease, and its blue button makes it hand over
+//! the leadership. A watchdog restarts it if it hangs. Its console is the serial port of the debugger's USB socket. CI
+//! runs this program in Renode. To flash it: `probe-rs run --chip STM32F429ZITx IMAGE`.
 
 #![no_std]
 #![no_main]

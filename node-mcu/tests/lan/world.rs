@@ -97,9 +97,8 @@ impl World {
         let (members, gateway) = (members.collect::<String>(), gateway_of(self.boards[&id].address));
         let timing = "heartbeat_ms = 250\nelection_timeout_ms = 1000 2000";
         let cluster = "5a".repeat(16);
-        format!(
-            "cluster = {cluster}\nid = {id}\nsend = 1 {KEY}\n{members}{timing}\nprefix_length = 24\ngateway = {gateway}\n"
-        )
+        let network = format!("prefix_length = 24\ngateway = {gateway}");
+        format!("cluster = {cluster}\nid = {id}\nsend = 1 {KEY}\n{members}{timing}\n{network}\n")
     }
 
     /// Starts a board as its `main` does, or restarts it.
