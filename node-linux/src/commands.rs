@@ -1,6 +1,7 @@
 //! Commands that do one thing and end.
 
 pub(crate) mod alerts;
+pub(crate) mod board;
 pub mod cert;
 pub(crate) mod config;
 pub(crate) mod dead;
