@@ -127,25 +127,25 @@ pub(super) async fn between(
     direction: &'static str,
     limit: u32,
 ) -> Result<Vec<Change>, DatabaseError> {
-    // An index is read as a range of its whole key. With `site = …` and an order by id alone, PostgreSQL would rather
-    // walk the primary key, and read the whole table for a site that has only old changes.
-    let part = |index: &str, key: &str, others: &str| {
-        let order = format!("{index}id").replace(',', &format!(" {direction},"));
+    // With `site = …`, PostgreSQL would rather walk the primary key, and read the whole table for a site that has only
+    // old changes. IN keeps the column in the order, which only its own index provides. A comparison of rows would not
+    // limit the range of the index in either database.
+    let part = |column: &str, key: &str, others: &str| {
         format!(
-            "SELECT * FROM (SELECT {COLUMNS} FROM changes WHERE ({index}id) > ({key}$1) AND ({index}id) <= ({key}$2) \
-             {others} ORDER BY {order} {direction} LIMIT {limit}) AS part"
+            "SELECT * FROM (SELECT {COLUMNS} FROM changes WHERE {column} IN ({key}, {key}) {others} \
+             AND id > $1 AND id <= $2 ORDER BY {column} {direction}, id {direction} LIMIT {limit}) AS part"
         )
     };
-    let of_kind = |kind: &ChangeKind| part("site, kind, ", &format!("$3, '{}', ", kind.name()), "");
+    let of_kind = |kind: &ChangeKind| part("site", "$3", &format!("AND kind = '{}'", kind.name()));
     let parts = match (item, site, kind) {
         (Some(_), ..) => {
             let of_kind = kind.map(|kind| format!("AND kind || '' = '{}'", kind.name())).unwrap_or_default();
-            vec![part("item_id, ", "$4, ", &format!("AND $3 IN ('', site) {of_kind}"))]
+            vec![part("item_id", "$4", &format!("AND $3 IN ('', site) {of_kind}"))]
         }
         (None, Some(_), Some(kind)) => vec![of_kind(kind)],
         (None, Some(_), None) => ChangeKind::ALL.iter().map(of_kind).collect(),
-        (None, None, Some(kind)) => vec![part("kind, ", &format!("'{}', ", kind.name()), "")],
-        (None, None, None) => vec![part("", "", "")],
+        (None, None, Some(kind)) => vec![part("kind", &format!("'{}'", kind.name()), "")],
+        (None, None, None) => vec![format!("SELECT {COLUMNS} FROM changes WHERE id > $1 AND id <= $2")],
     };
     let select = format!("{} ORDER BY id {direction} LIMIT {limit}", parts.join(" UNION ALL "));
     let mut query = sqlx::query(AssertSqlSafe(select)).bind(after).bind(last);

@@ -119,7 +119,7 @@ impl Headings {
         } else if row.filled().count() == 1 && (row.width < self.row.width || !has_key || self.row.filled().count() > 2)
         {
             Some("a single cell")
-        } else if !has_key && !(has(ColumnRole::Price) && labels.iter().any(Option::is_some)) {
+        } else if !has_key && (!has(ColumnRole::Price) || labels.iter().all(Option::is_none)) {
             Some("no product with a price")
         } else {
             None

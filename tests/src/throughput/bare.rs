@@ -12,7 +12,7 @@ use lapin::{
     types::FieldTable,
 };
 use sqlx::Connection as _;
-use symphony_model::item::Item;
+use symphony_model::{item::Item, text};
 
 use super::stage::{Stage, TAKE_TOKEN, message};
 use crate::database::item;
@@ -79,7 +79,7 @@ pub(super) async fn rows_into_the_table(stage: &Stage, items: usize, batch: usiz
     for first in (0..items).step_by(batch) {
         let mut columns: [Vec<String>; 6] = Default::default();
         for item in (first..items.min(first + batch)).map(item) {
-            let search_text = format!("{} {} {:?}", item.title, item.url, item.fields).to_lowercase();
+            let search_text = text::of_item(&item);
             let fields = serde_json::to_string(&item.fields).expect("JSON");
             for (column, value) in
                 columns.iter_mut().zip([item.id, item.site, item.url, item.title, fields, search_text])
@@ -92,7 +92,9 @@ pub(super) async fn rows_into_the_table(stage: &Stage, items: usize, batch: usiz
         sqlx::query(TAKE_TOKEN).execute(&mut *transaction).await.expect("the token");
         sqlx::query(
             "INSERT INTO items (id, site, url, title, fields, search_text, scraped_at_ms, first_stored_at_ms, \
-             stored_at_ms, term, revision) SELECT id, site, url, title, fields::JSONB, search_text, 1000, 1000, 1000, 1, 1 \
+             stored_at_ms, term, revision, summarized_at_ms, sort_title, price_currency, price_micros, gtin) \
+             SELECT id, site, url, title, fields::JSONB, search_text, 1000, 1000, 1000, 1, 1, 1000, lower(title), 'EUR', \
+             (fields::JSONB #>> '{price,amount}')::NUMERIC * 1000000, fields::JSONB ->> 'gtin' \
              FROM UNNEST($1::TEXT[], $2::TEXT[], $3::TEXT[], $4::TEXT[], $5::TEXT[], $6::TEXT[]) \
              AS rows (id, site, url, title, fields, search_text)",
         )
