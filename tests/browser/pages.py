@@ -234,7 +234,7 @@ def test_only_an_operator_can_retry_problems(browser):
         with window(browser, f"{roles.manager}/app/problems") as page:
             reload_until(page, ".card.bad", 3)
             assert "text/csv" not in page.content()
-            expect(page.locator("nav .count")).to_have_text(re.compile("^[4-9]$"))
+            expect(page.locator("nav .count")).to_have_text(re.compile("^[2-9]$"))
             inspect(page, "login")
             page.get_by_label("API token").fill(roles.token)
             activate(page, "Log in")

@@ -36,7 +36,7 @@ pub(super) struct Frame {
     term: u64,
     leader: Option<u16>,
     leads: bool,
-    /// Dead letters, mails and files; zero if their number is unknown.
+    /// Dead letters, mails and files in the database; zero if their number is unknown.
     problems: u64,
 }
 
