@@ -3,7 +3,7 @@
 use std::{
     fmt::Write as _,
     fs, io,
-    net::{Ipv4Addr, SocketAddr, SocketAddrV4, ToSocketAddrs as _},
+    net::{Ipv4Addr, SocketAddr, SocketAddrV4, ToSocketAddrs},
     path::{Path, PathBuf},
     time::Duration,
 };
@@ -138,7 +138,7 @@ pub(super) fn text(
 
 /// Resolves a member's address, because a board cannot. Many machines resolve their own name to the loopback.
 fn reachable_address(member: &MemberInfo) -> Option<SocketAddrV4> {
-    let addresses = member.address.iter().flat_map(|address| address.to_socket_addrs()).flatten();
+    let addresses = member.address.iter().flat_map(ToSocketAddrs::to_socket_addrs).flatten();
     let mut usable = addresses.filter_map(|address| match address {
         SocketAddr::V4(address) if !address.ip().is_loopback() => Some(address),
         _ => None,
