@@ -20,7 +20,6 @@ pub(super) fn choose(plan: &Plan, options: &DevOptions, feeds: &mut Vec<FeedSett
     let has_shop = plan.sites.iter().any(|site| site.is_in_process);
     // A single pass counts the shop's items, and a shop of another size lacks the products of the list.
     if has_shop && !options.once && plan.config.shop.products == config::Shop::default().products {
-        feeds.push(feed(DEMONSTRATION, format!("{DEMONSTRATION}*")));
         let folder = &plan.config.ftp_server.root;
         let path = folder.join(format!("{DEMONSTRATION}.csv"));
         let write = || -> io::Result<()> {
@@ -28,6 +27,8 @@ pub(super) fn choose(plan: &Plan, options: &DevOptions, feeds: &mut Vec<FeedSett
         };
         write().map_err(|source| DevError::Data { folder: folder.clone(), source })?;
     }
+    // An earlier start may have left the file of the demonstration.
+    feeds.push(feed(DEMONSTRATION, format!("{DEMONSTRATION}*")));
     feeds.push(feed("my-supplier", "*".to_owned()));
     Ok("CSV, XLSX or XLS".to_owned())
 }
