@@ -109,9 +109,8 @@ fn a_member_that_is_not_in_the_settings_is_reached_while_another_is_off() {
             assert_eq!(world.enter(3, &(world.settings(3) + "join = yes\nsave")), "ok");
             world.switch_off(1);
             world.switch_off(3);
-            // After a while, the server only asks for a handshake, every four of the longest timeouts.
-            let (pause, limit) =
-                if seed % 2 == 0 { (0, ELECTION + TIMEOUT) } else { (70, 8 * TIMEOUT + OPEN_ELECTION) };
+            // A server without a quorum backs off, until it speaks only once in eight of the longest timeouts.
+            let (pause, limit) = if seed % 2 == 0 { (0, ELECTION + TIMEOUT) } else { (70, 16 * TIMEOUT + ELECTION) };
             world.idle(pause);
             world.switch_on(3);
             assert_eq!(world.expect_leader(limit), 2);
