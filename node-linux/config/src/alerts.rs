@@ -82,8 +82,7 @@ struct Percentage(i64);
 
 impl<'de> Deserialize<'de> for PriceLimit {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let text = deserializer.deserialize_any(TextOrNumber("a price such as \"200 EUR\""))?;
-        text.parse().map(Self).map_err(Error::custom)
+        deserializer.deserialize_any(TextOrNumber("a price such as \"200 EUR\"", |text| text.parse().map(Self)))
     }
 }
 
@@ -96,12 +95,13 @@ impl Serialize for PriceLimit {
 impl<'de> Deserialize<'de> for Percentage {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         const EXPECTED: &str = "a percentage from 0 to 100, such as 10";
-        let text = deserializer.deserialize_any(TextOrNumber(EXPECTED))?;
-        let percent = text.trim().trim_end_matches('%').trim_end().replace(',', ".").parse::<f64>().ok();
-        match percent.filter(|percent| (0.0..=100.0).contains(percent)) {
-            Some(percent) => Ok(Self((percent * 100.0).round() as i64)),
-            None => Err(Error::custom(format!("expected {EXPECTED}, found {text:?}"))),
-        }
+        deserializer.deserialize_any(TextOrNumber(EXPECTED, |text| {
+            let percent = text.trim().trim_end_matches('%').trim_end().replace(',', ".").parse::<f64>().ok();
+            match percent.filter(|percent| (0.0..=100.0).contains(percent)) {
+                Some(percent) => Ok(Self((percent * 100.0).round() as i64)),
+                None => Err(format!("expected {EXPECTED}, found {text:?}")),
+            }
+        }))
     }
 }
 
@@ -111,25 +111,25 @@ impl Serialize for Percentage {
     }
 }
 
-/// Reads a text or a number as text. It holds a description of the expected value.
-struct TextOrNumber(&'static str);
+/// Reads a text or a number. It holds a description of the expected value, and its parser.
+struct TextOrNumber<T>(&'static str, fn(&str) -> Result<T, String>);
 
-impl Visitor<'_> for TextOrNumber {
-    type Value = String;
+impl<T> Visitor<'_> for TextOrNumber<T> {
+    type Value = T;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(self.0)
     }
 
-    fn visit_i64<E: Error>(self, number: i64) -> Result<String, E> {
-        Ok(number.to_string())
+    fn visit_i64<E: Error>(self, number: i64) -> Result<T, E> {
+        self.visit_str(&number.to_string())
     }
 
-    fn visit_f64<E: Error>(self, number: f64) -> Result<String, E> {
-        Ok(number.to_string())
+    fn visit_f64<E: Error>(self, number: f64) -> Result<T, E> {
+        self.visit_str(&number.to_string())
     }
 
-    fn visit_str<E: Error>(self, text: &str) -> Result<String, E> {
-        Ok(text.to_owned())
+    fn visit_str<E: Error>(self, text: &str) -> Result<T, E> {
+        self.1(text).map_err(E::custom)
     }
 }

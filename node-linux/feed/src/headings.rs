@@ -56,6 +56,10 @@ pub(crate) fn find(table: &mut Table, settings: &FeedSettings) -> Result<Found, 
         // With good headings, the next reading meets the fault again. It may also come from the wrong separator.
         if let (Err(fault), (false, 0, _)) = (read, found.score) {
             found.headings = Err(fault);
+            // A fault in the first row says more than the single cell that another separator finds there.
+            if found.rows.is_empty() {
+                found.score = (false, 2, 0);
+            }
         }
         all.push(found);
     }

@@ -52,7 +52,11 @@ async fn one_command_takes_a_whole_shop_to_the_database_again_and_again() {
     let mails = folder.path().join("data/mail").read_dir().unwrap().count();
     assert!(mails >= 3, "a mail for each leader and one for the first run, not {mails}");
     let mut database = open(&folder.path().join("data/symphony.db")).await;
-    let others = sqlx::query_scalar("SELECT subject FROM mails WHERE key NOT LIKE 'leader-%' AND state = 'sent'");
+    // Beside other tests, the shop may get another port in the second round. That changes the address of every item.
+    let others = sqlx::query_scalar(
+        "SELECT subject FROM mails WHERE key NOT LIKE 'leader-%' AND state = 'sent' \
+         AND subject NOT LIKE '%: new address, and 239 more changes (shop)'",
+    );
     assert_eq!(others.fetch_all(&mut database).await.ok(), Some(vec!["240 new items (shop)".to_owned()]));
 }
 
