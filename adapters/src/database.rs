@@ -7,6 +7,8 @@
 
 mod alerts;
 mod changes;
+use symphony_model::alert::Rules;
+
 #[doc(hidden)]
 pub mod check;
 mod connection;
@@ -166,7 +168,7 @@ impl Database {
     /// # Errors
     /// [`DatabaseError::Fenced`]: nothing was stored.
     pub async fn store_items(&self, token: &Token, batch: &[Incoming]) -> Result<Vec<Outcome>, DatabaseError> {
-        self.store_items_with_alerts(token, batch, &[]).await
+        self.store_items_with_alerts(token, batch, &Rules::default()).await
     }
 
     /// Returns a page of items, the latest first.

@@ -1,10 +1,13 @@
 //! Which changes are worth an alert, and where it goes.
 
+mod index;
+
 use std::{cmp::Ordering, time::Duration};
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
+pub use self::index::Rules;
 use crate::{
     change::{Change, ChangeKind},
     item::{Item, Money},

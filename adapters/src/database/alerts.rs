@@ -3,12 +3,12 @@
 //! Both steps are transactions under the fence, so no alert is lost and none is created twice. The second step bundles
 //! the alerts of a rule, so that a burst of changes causes few mails.
 
-use std::{cell::OnceCell, collections::HashMap, time::Duration};
+use std::{cell::LazyCell, collections::HashMap, time::Duration};
 
 use sha2::{Digest as _, Sha256};
 use sqlx::AssertSqlSafe;
 use symphony_model::{
-    alert::{Alert, Channel, Envelope, Event, Examined, Rule},
+    alert::{Alert, Channel, Envelope, Event, Examined, Rule, Rules},
     change::{Change, ChangeKind, ChangeSummary},
     text,
 };
@@ -25,16 +25,19 @@ pub(super) const EXAMPLES_MAX: u32 = 500;
 /// Most channels that are returned at once.
 const CHANNELS_MAX: u32 = 2_000;
 
+/// Channels, and alerts, after which a transaction bundles no more. It keeps a promotion waiting.
+const STEP_MAX: (usize, u64) = (50, 1_000);
+
 /// The alerts that the changes of a transaction have raised.
 #[derive(Default)]
 pub(super) struct Raised(Vec<(i64, Channel, Duration, Vec<Event>)>);
 
 impl Raised {
     /// Adds an alert for each rule that reports a change. `item` is the state after it.
-    pub(super) fn examine<'r>(&mut self, change: &Change, item: &Item, rules: impl Iterator<Item = &'r Rule>) {
-        let (examined, text) = (Examined::new(change), OnceCell::new());
-        for rule in rules {
-            if rule.events(&examined).next().is_some() && rule.chooses(item, text.get_or_init(|| text::of_item(item))) {
+    pub(super) fn examine(&mut self, change: &Change, item: &Item, rules: &Rules, watches: &[Rule]) {
+        let (examined, text) = (LazyCell::new(|| Examined::new(change)), LazyCell::new(|| text::of_item(item)));
+        for rule in rules.candidates(item, || &text).chain(watches) {
+            if rule.events(&examined).next().is_some() && rule.chooses(item, &text) {
                 self.0.push((change.id, rule.channel.clone(), rule.digest, rule.events(&examined).collect()));
             }
         }
@@ -95,57 +98,71 @@ impl Database {
         Ok(rows.into_iter().map(|row| row.0).collect())
     }
 
-    /// Moves the waiting alerts of a channel into a row of `mails`, which `word` writes. Returns the channel and the
-    /// number of alerts, unless there are none.
+    /// Moves the waiting alerts of the first channels into one row of `mails` each, which `word` writes. Returns for
+    /// each of these the channel and the number of its alerts, unless it has none. Call it again for the other channels.
     pub async fn bundle_alerts(
         &self,
         token: &Token,
-        channel_hash: &str,
-        word: impl FnOnce(&Channel, Bundle) -> (MailText, Envelope),
-    ) -> Result<Option<(Channel, u64)>, DatabaseError> {
-        const WAITING: &str = "FROM alerts WHERE channel_hash = $1 AND held_for = ''";
-        let query = |sql: String| sqlx::query(AssertSqlSafe(sql)).bind(channel_hash.to_owned());
+        channel_hashes: &[String],
+        word: impl Fn(&Channel, Bundle) -> (MailText, Envelope),
+    ) -> Result<Vec<Option<(Channel, u64)>>, DatabaseError> {
         let mut write = self.write(token).await?;
-        let first =
-            format!("SELECT channel, change_id {WAITING} ORDER BY change_id LIMIT 1 {}", self.dialect.for_update);
-        let Some((channel, first)): Option<(String, i64)> = write.session.fetch_optional(query(first)).await? else {
-            return write.commit().await.map(|()| None);
-        };
-        let channel: Channel = value::parse(&channel)?;
-        let limit = if channel.webhook.is_some() { Bundle::WEBHOOK_ALERTS_MAX } else { MAIL_ALERTS_MAX };
-        let last =
-            format!("SELECT MAX(change_id) FROM (SELECT change_id {WAITING} ORDER BY change_id LIMIT {limit}) AS due");
-        let (last,): (i64,) = write.session.fetch_optional(query(last)).await?.unwrap_or((first,));
-        let taken = format!("{WAITING} AND change_id <= {last}");
-        let bundle = if channel.webhook.is_some() {
-            let rows: Vec<(i64, String)> =
-                write.session.fetch_all(query(format!("SELECT change_id, events {taken}"))).await?;
-            Bundle::Webhook(alerts(&mut write, rows.into_iter().collect()).await?)
-        } else {
-            let select = format!(
-                "SELECT kind, total, id FROM (SELECT id, kind, COUNT(*) OVER (PARTITION BY kind) AS total, \
-                 ROW_NUMBER() OVER (PARTITION BY kind ORDER BY id) AS place FROM changes \
-                 WHERE id IN (SELECT change_id {taken})) AS ranked WHERE place <= {EXAMPLES_MAX}"
-            );
-            let rows = write.session.fetch_all(query(select)).await?;
-            Bundle::Mail(summary(&mut write, rows).await?)
-        };
-        let (text, envelope) = word(&channel, bundle);
-        // The time tells this alert from one of a database that was restored or replaced.
-        let key = format!("alert-{channel_hash}-{first}-{}", write.now_ms);
-        mails::insert_in(&mut write, &text.with_key(key), &envelope).await?;
-        let count = write.session.execute(query(format!("DELETE {taken}"))).await?;
-        if channel.webhook.is_some() {
-            // The rest of a digest follows at once.
-            let hurry = format!(
-                "UPDATE alerts SET due_at_ms = 0 WHERE (channel_hash, change_id) IN \
-                                 (SELECT channel_hash, change_id {WAITING} ORDER BY change_id LIMIT 1)"
-            );
-            write.session.execute(query(hurry)).await?;
+        let (mut bundled, mut alerts) = (Vec::new(), 0);
+        for hash in channel_hashes.iter().take(STEP_MAX.0) {
+            let of_channel = bundle(&mut write, hash, &word).await?;
+            alerts += of_channel.as_ref().map_or(0, |(_, count)| *count);
+            bundled.push(of_channel);
+            if alerts >= STEP_MAX.1 {
+                break;
+            }
         }
         write.commit().await?;
-        Ok(Some((channel, count)))
+        Ok(bundled)
     }
+}
+
+async fn bundle(
+    write: &mut Write,
+    channel_hash: &str,
+    word: &impl Fn(&Channel, Bundle) -> (MailText, Envelope),
+) -> Result<Option<(Channel, u64)>, DatabaseError> {
+    const WAITING: &str = "FROM alerts WHERE channel_hash = $1 AND held_for = ''";
+    let query = |sql: String| sqlx::query(AssertSqlSafe(sql)).bind(channel_hash.to_owned());
+    let first = format!("SELECT channel, change_id {WAITING} ORDER BY change_id LIMIT 1 {}", write.dialect.for_update);
+    let Some((channel, first)): Option<(String, i64)> = write.session.fetch_optional(query(first)).await? else {
+        return Ok(None);
+    };
+    let channel: Channel = value::parse(&channel)?;
+    let (last, bundle) = if channel.webhook.is_some() {
+        let select =
+            format!("SELECT change_id, events {WAITING} ORDER BY change_id LIMIT {}", Bundle::WEBHOOK_ALERTS_MAX);
+        let rows: Vec<(i64, String)> = write.session.fetch_all(query(select)).await?;
+        (rows.last().map(|row| row.0), Bundle::Webhook(alerts(write, rows.into_iter().collect()).await?))
+    } else {
+        let select = format!(
+            "SELECT kind, total, id, last FROM (SELECT id, kind, COUNT(*) OVER (PARTITION BY kind) AS total, \
+             ROW_NUMBER() OVER (PARTITION BY kind ORDER BY id) AS place, MAX(id) OVER () AS last FROM changes \
+             WHERE id IN (SELECT change_id {WAITING} ORDER BY change_id LIMIT {MAIL_ALERTS_MAX})) AS ranked \
+             WHERE place <= {EXAMPLES_MAX}"
+        );
+        let rows: Vec<(String, i64, i64, i64)> = write.session.fetch_all(query(select)).await?;
+        (rows.last().map(|row| row.3), Bundle::Mail(summary(write, &rows).await?))
+    };
+    let (text, envelope) = word(&channel, bundle);
+    // The time tells this alert from one of a database that was restored or replaced.
+    let key = format!("alert-{channel_hash}-{first}-{}", write.now_ms);
+    mails::insert_in(write, &text.with_key(key), &envelope).await?;
+    let delete = query(format!("DELETE {WAITING} AND change_id <= $2")).bind(last.unwrap_or(first));
+    let count = write.session.execute(delete).await?;
+    if channel.webhook.is_some() {
+        // The rest of a digest follows at once.
+        let hurry = format!(
+            "UPDATE alerts SET due_at_ms = 0 WHERE (channel_hash, change_id) IN \
+             (SELECT channel_hash, change_id {WAITING} ORDER BY change_id LIMIT 1)"
+        );
+        write.session.execute(query(hurry)).await?;
+    }
+    Ok(Some((channel, count)))
 }
 
 /// Reads the changes of alerts. `events` has the JSON of the events for each id.
@@ -156,9 +173,9 @@ async fn alerts(write: &mut Write, events: HashMap<i64, String>) -> Result<Vec<A
     changes.into_iter().map(alert).collect()
 }
 
-/// Reads some changes. Each row has a kind, the number of all changes of that kind, and an id.
-async fn summary(write: &mut Write, rows: Vec<(String, i64, i64)>) -> Result<ChangeSummary, DatabaseError> {
+/// Reads some changes. Each row begins with a kind, the number of all changes of that kind, and an id.
+async fn summary(write: &mut Write, rows: &[(String, i64, i64, i64)]) -> Result<ChangeSummary, DatabaseError> {
     let first = changes::with_ids(write, &rows.iter().map(|row| row.2).collect::<Vec<_>>()).await?;
-    let counts = rows.iter().map(|(kind, total, _)| Ok((changes::parse_kind(kind)?, value::unsigned(*total)?)));
+    let counts = rows.iter().map(|(kind, total, ..)| Ok((changes::parse_kind(kind)?, value::unsigned(*total)?)));
     Ok(ChangeSummary { counts: counts.collect::<Result<_, DatabaseError>>()?, first })
 }

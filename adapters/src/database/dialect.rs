@@ -38,6 +38,8 @@ pub(super) struct Dialect {
     pub(super) rows_estimated: &'static str,
     /// The elements of the JSON array `$1` as rows, in the column `value`.
     pub(super) rows: &'static str,
+    /// Follows a column: it is one of the text [keys](super::value::keys) `$1`.
+    pub(super) is_key: &'static str,
     /// Joins each row of `wanted` with the items whose ids `$SELECT` returns for it.
     pub(super) join_items: &'static str,
     /// The index that finds items by their text.
@@ -102,6 +104,7 @@ pub(super) static SQLITE: Dialect = Dialect {
     // Rows are deleted from the oldest on, so there are few gaps between the first and the last.
     rows_estimated: "((SELECT COALESCE(MAX(rowid), 0) FROM $TABLE) - (SELECT COALESCE(MIN(rowid), 1) - 1 FROM $TABLE))",
     rows: "json_each($1)",
+    is_key: "IN (SELECT value ->> 0 FROM json_each($1))",
     join_items: "CROSS JOIN items ON items.id IN ($SELECT)",
     text_index: TextIndex::Fts5,
     // `json_each` instead of a JSON path, because a field may have any name.
@@ -151,6 +154,8 @@ pub(super) static POSTGRES: Dialect = Dialect {
     content_part_len: 8 * 1024 * 1024,
     rows_estimated: "(SELECT CAST(reltuples AS BIGINT) FROM pg_class WHERE oid = '$TABLE'::regclass)",
     rows: "jsonb_array_elements($1::jsonb)",
+    // With IN, the planner reads all of a table that has fewer than some ten thousand rows.
+    is_key: "= ANY (ARRAY(SELECT value ->> 0 FROM jsonb_array_elements($1::jsonb)))",
     join_items: "CROSS JOIN LATERAL ($SELECT) AS found JOIN items ON items.id = found.id",
     text_index: TextIndex::Trigram,
     has_field: "fields ? $FIELD",

@@ -2,6 +2,7 @@
 
 mod offers;
 mod order;
+mod row;
 mod state;
 mod update;
 
@@ -10,12 +11,12 @@ use std::collections::{BTreeMap, HashMap, HashSet};
 use serde::Serialize;
 use sha2::{Digest, Sha256};
 use sqlx::AssertSqlSafe;
-use symphony_model::alert::Rule;
+use symphony_model::alert::Rules;
 
 use self::state::MessageKind;
 pub(super) use self::{offers::OFFERS_MAX, update::Update};
 use super::{Database, DatabaseError, Incoming, Outcome, Token, value, write::Write};
-use crate::item::{Item, Money};
+use crate::item::Item;
 
 /// Most items that one transaction summarizes.
 const SUMMARY_ROWS: u32 = 500;
@@ -30,7 +31,7 @@ impl Database {
         &self,
         token: &Token,
         batch: &[Incoming],
-        rules: &[Rule],
+        rules: &Rules,
     ) -> Result<Vec<Outcome>, DatabaseError> {
         let entries = batch.iter().map(InboxEntry::new).collect::<Result<Vec<_>, _>>()?;
         let mut write = self.write(token).await?;
@@ -78,7 +79,8 @@ impl Database {
         let mut write = self.write(token).await?;
         let latest: Vec<_> = rows.iter().filter_map(|row| row.1).collect();
         let latest = super::changes::with_ids(&mut write, &latest).await?;
-        let mut update = Update::begin(&mut write, rows.iter().map(|row| &row.0), &[]).await?;
+        let rules = Rules::default();
+        let mut update = Update::begin(&mut write, rows.iter().map(|row| &row.0), &rules).await?;
         update.summarize(&latest);
         update.save().await?;
         write.commit().await?;
@@ -101,6 +103,13 @@ impl<'a> InboxEntry<'a> {
         value::check_key("site of the item", &item.site)?;
         Ok(Self { message_id: value::text(message_id), body_hash: body_hash(item)?, incoming })
     }
+
+    /// Returns the values that [`Inbox::insert`] reads, in its order.
+    fn row(&self) -> impl Serialize {
+        let Incoming { item, queued_at_ms, delivered_at_ms, .. } = self.incoming;
+        let price = item.price().map(|(_, price)| price);
+        (&self.message_id, &self.body_hash, &item.id, item.scraped_at_ms, queued_at_ms, delivered_at_ms, price)
+    }
 }
 
 /// Returns the SHA-256 of an item without the time when it was scraped, because an unchanged page repeats its message.
@@ -122,32 +131,6 @@ struct Inbox {
     first: HashMap<String, (String, Option<i64>)>,
 }
 
-#[derive(Serialize)]
-struct InboxRow<'a> {
-    message_id: &'a str,
-    body_hash: &'a str,
-    item_id: &'a str,
-    scraped_at_ms: i64,
-    queued_at_ms: Option<i64>,
-    delivered_at_ms: Option<i64>,
-    price: Option<Money>,
-}
-
-impl<'a> From<&'a InboxEntry<'_>> for InboxRow<'a> {
-    fn from(entry: &'a InboxEntry<'_>) -> Self {
-        let Incoming { item, queued_at_ms, delivered_at_ms, .. } = entry.incoming;
-        Self {
-            message_id: &entry.message_id,
-            body_hash: &entry.body_hash,
-            item_id: &item.id,
-            scraped_at_ms: item.scraped_at_ms,
-            queued_at_ms: *queued_at_ms,
-            delivered_at_ms: *delivered_at_ms,
-            price: item.price().map(|(_, price)| price),
-        }
-    }
-}
-
 impl Inbox {
     /// Inserts the messages of a batch that are not there yet.
     async fn insert(database: &Database, write: &mut Write, entries: &[InboxEntry<'_>]) -> Result<Self, DatabaseError> {
@@ -156,14 +139,13 @@ impl Inbox {
             first.entry(entry.message_id.as_str()).or_insert(entry);
         }
         // Every batch inserts in the order of the keys, so that two batches cannot deadlock.
-        let rows: Vec<_> = first.values().map(|entry| InboxRow::from(*entry)).collect();
+        let rows: Vec<_> = first.values().map(|entry| entry.row()).collect();
         let json = value::rows(&rows)?;
         let insert = format!(
             "INSERT INTO inbox (message_id, body_hash, term, stored_at_ms, item_id, scraped_at_ms, queued_at_ms, \
              delivered_at_ms, price) \
-             SELECT value ->> 'message_id', value ->> 'body_hash', $2, $3, value ->> 'item_id', \
-             CAST(value ->> 'scraped_at_ms' AS BIGINT), CAST(value ->> 'queued_at_ms' AS BIGINT), \
-             CAST(value ->> 'delivered_at_ms' AS BIGINT), value ->> 'price' FROM {} WHERE true \
+             SELECT value ->> 0, value ->> 1, $2, $3, value ->> 2, CAST(value ->> 3 AS BIGINT), \
+             CAST(value ->> 4 AS BIGINT), CAST(value ->> 5 AS BIGINT), value ->> 6 FROM {} WHERE true \
              ON CONFLICT (message_id) DO NOTHING RETURNING message_id",
             database.dialect.rows
         );
@@ -171,16 +153,14 @@ impl Inbox {
         let new: Vec<(String,)> = write.session.fetch_all(query).await?;
         let mut inbox = Self {
             new: new.into_iter().map(|row| row.0).collect(),
-            first: rows
-                .iter()
-                .map(|row| (row.message_id.to_owned(), (row.body_hash.to_owned(), Some(row.scraped_at_ms))))
+            first: (first.values())
+                .map(|it| (it.message_id.clone(), (it.body_hash.clone(), Some(it.incoming.item.scraped_at_ms))))
                 .collect(),
         };
         if inbox.new.len() < rows.len() {
             let select = format!(
-                "SELECT message_id, body_hash, scraped_at_ms FROM inbox \
-                 WHERE message_id IN (SELECT value ->> 'message_id' FROM {})",
-                database.dialect.rows
+                "SELECT message_id, body_hash, scraped_at_ms FROM inbox WHERE message_id {}",
+                database.dialect.is_key
             );
             let query = sqlx::query(AssertSqlSafe(select)).bind(json);
             let stored: Vec<(String, String, Option<i64>)> = write.session.fetch_all(query).await?;

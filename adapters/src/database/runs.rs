@@ -2,7 +2,7 @@
 
 use sqlx::AssertSqlSafe;
 use symphony_model::{
-    alert::{Envelope, Rule},
+    alert::{Envelope, Rules},
     change::{ChangeKind, ChangeQuery, ChangeSummary},
     run::{RunMessage, RunResult},
 };
@@ -35,7 +35,7 @@ pub struct RunDigest {
 impl Database {
     /// Stores a message about a run, without rules and mails. Returns the number of items that it marks as gone.
     pub async fn store_run(&self, token: &Token, message: &RunMessage) -> Result<u64, DatabaseError> {
-        self.store_run_with_alerts(token, message, &[], None).await
+        self.store_run_with_alerts(token, message, &Rules::default(), None).await
     }
 
     /// As [`Database::store_run`]. The same transaction adds the alerts of `rules` to the outbox, and `turned` if the
@@ -44,7 +44,7 @@ impl Database {
         &self,
         token: &Token,
         message: &RunMessage,
-        rules: &[Rule],
+        rules: &Rules,
         turned: Option<(MailText, Envelope)>,
     ) -> Result<u64, DatabaseError> {
         value::check_key("site", &message.site)?;

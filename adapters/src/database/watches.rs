@@ -49,8 +49,8 @@ pub(super) async fn of_items(
 ) -> Result<Vec<Watch>, DatabaseError> {
     let select = format!(
         "SELECT item_id, recipient, price_below, back_in_stock FROM watches \
-         WHERE item_id IN (SELECT value ->> 0 FROM {}) ORDER BY item_id, recipient",
-        dialect.rows
+         WHERE item_id {} ORDER BY item_id, recipient",
+        dialect.is_key
     );
     let rows: Vec<(String, String, Option<String>, i64)> =
         session.fetch_all(sqlx::query(AssertSqlSafe(select)).bind(ids)).await?;

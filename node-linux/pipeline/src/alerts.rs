@@ -9,7 +9,11 @@ pub mod webhook;
 use std::time::Duration;
 
 use symphony_config::{Additions, Config, PathPattern};
-use symphony_model::{alert::Rule, feed::FeedSettings, run::is_report};
+use symphony_model::{
+    alert::{Rule, Rules},
+    feed::FeedSettings,
+    run::is_report,
+};
 use tokio::sync::Notify;
 
 pub(crate) use self::list_notices::{list_page, standing};
@@ -20,7 +24,7 @@ pub use self::{
 
 /// What a leader reads and reports.
 pub(crate) struct Alerting {
-    pub(crate) rules: Vec<Rule>,
+    pub(crate) rules: Rules,
     /// The price lists that become items.
     pub(crate) feeds: Vec<FeedSettings>,
     pub(crate) notices: Notices,
@@ -39,7 +43,7 @@ impl Alerting {
     pub(crate) fn new(config: &Config, additions: &Additions, own_url: &str) -> Self {
         let pages = additions.web.public_url.as_ref().or(config.web.managers.first());
         Self {
-            rules: rules(additions),
+            rules: Rules::from_iter(rules(additions)),
             feeds: additions.feeds.clone(),
             notices: Notices::new(pages.map_or(own_url, String::as_str)),
             mails_runs: additions.mail.run_digest.unwrap_or(additions.alerts.is_empty()),

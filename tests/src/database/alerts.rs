@@ -5,7 +5,7 @@ use std::time::Duration;
 use serde_json::json;
 use symphony_adapters::database::{Bundle, Database, MailText, Token};
 use symphony_model::{
-    alert::{Channel, Envelope, Event, Limit, Rule, Watch},
+    alert::{Channel, Envelope, Event, Limit, Rule, Rules, Watch},
     change::ChangeKind,
     item::Money,
     run::{RunFinding, RunResult},
@@ -19,6 +19,7 @@ use super::{
 
 promises![
     an_alert_survives_its_leader_and_is_bundled_once,
+    many_rules_and_long_bursts_are_bundled_in_steps_that_lose_nothing,
     a_watch_reports_its_item_until_it_is_removed,
     an_offer_that_passes_that_of_another_site_is_reported_once,
     a_digest_waits_for_its_time_and_keeps_its_changes,
@@ -50,11 +51,15 @@ fn word(channel: &Channel, bundle: Bundle) -> (MailText, Envelope) {
     }
 }
 
+async fn bundle_all(database: &Database, token: &Token) {
+    while let due @ [_, ..] = database.due_channels().await.unwrap().as_slice() {
+        database.bundle_alerts(token, due, word).await.unwrap();
+    }
+}
+
 /// Bundles all due alerts, and returns the subjects of the mails that were not returned before.
 async fn mails(database: &Database, token: &Token) -> Vec<String> {
-    while let Some(hash) = database.due_channels().await.unwrap().pop() {
-        database.bundle_alerts(token, &hash, word).await.unwrap();
-    }
+    bundle_all(database, token).await;
     let claimed = database.claim_mails(token, 100, CLAIM).await.unwrap().into_iter();
     claimed.filter(|row| !row.mail.key.starts_with("leader-")).map(|row| row.mail.subject).collect()
 }
@@ -71,16 +76,29 @@ async fn close_digests(database: &Database, token: &Token) {
 
 async fn an_alert_survives_its_leader_and_is_bundled_once(url: String) {
     let (database, old) = open_as_leader(&url).await;
-    let rules = [Rule { price_below: Limit::of(&"€200".parse().unwrap()), ..rule("cheap", &[]) }];
+    let rules = Rules::from_iter([Rule { price_below: Limit::of(&"€200".parse().unwrap()), ..rule("cheap", &[]) }]);
     let batch = [priced(1, "€249"), priced(2, "€199"), priced(3, "€190"), priced(4, "€249"), priced(5, "€150")];
     database.store_items_with_alerts(&old, &batch, &rules).await.unwrap();
     let next = leader(2, 2);
     database.promote(&next).await.unwrap();
     database.store_items_with_alerts(&next.token, &batch, &rules).await.unwrap();
-    let hash = database.due_channels().await.unwrap().remove(0);
-    assert_fenced(database.bundle_alerts(&old, &hash, word).await, Some(&next));
+    let due = database.due_channels().await.unwrap();
+    assert_fenced(database.bundle_alerts(&old, &due, word).await, Some(&next));
     assert_eq!(mails(&database, &next.token).await, ["2"]);
-    assert_eq!(database.bundle_alerts(&next.token, &hash, word).await.unwrap(), None);
+    assert_eq!(database.bundle_alerts(&next.token, &due, word).await.unwrap(), [None]);
+}
+
+async fn many_rules_and_long_bursts_are_bundled_in_steps_that_lose_nothing(url: String) {
+    let (database, token) = open_as_leader(&url).await;
+    for (rules, items) in [(60, 0..1), (4, 1..601)] {
+        let all: Rules = (0..rules).map(|number| rule(&number.to_string(), &[Event::New])).collect();
+        let batch: Vec<_> = items.map(incoming).collect();
+        database.store_items_with_alerts(&token, &batch, &all).await.unwrap();
+        let due = database.due_channels().await.unwrap();
+        let step = database.bundle_alerts(&token, &due, word).await.unwrap();
+        assert!((2..rules).contains(&step.len()), "{} of {rules}", step.len());
+        assert_eq!(mails(&database, &token).await, vec![batch.len().to_string(); rules]);
+    }
 }
 
 async fn a_watch_reports_its_item_until_it_is_removed(url: String) {
@@ -99,8 +117,8 @@ async fn a_watch_reports_its_item_until_it_is_removed(url: String) {
     database.store_items(&token, &[priced(2, "€199"), priced(3, "€249")]).await.unwrap();
     database.remove_watch(&token, &item(1).id, "a@example.org").await.unwrap();
     database.store_items(&token, &[priced(4, "€199")]).await.unwrap();
-    let hash = database.due_channels().await.unwrap().remove(0);
-    let (channel, count) = database.bundle_alerts(&token, &hash, word).await.unwrap().unwrap();
+    let due = database.due_channels().await.unwrap();
+    let (channel, count) = database.bundle_alerts(&token, &due, word).await.unwrap().remove(0).unwrap();
     assert_eq!((channel.to, count), (vec!["a@example.org".to_owned()], 1));
     assert_eq!(database.claim_digest(&token, 2, 100, CLAIM).await.unwrap(), None, "the recipients differ");
     let alert = database.claim_mails(&token, 100, CLAIM).await.unwrap().pop().unwrap();
@@ -109,7 +127,7 @@ async fn a_watch_reports_its_item_until_it_is_removed(url: String) {
 
 async fn an_offer_that_passes_that_of_another_site_is_reported_once(url: String) {
     let (database, token) = open_as_leader(&url).await;
-    let rules = [Rule { cheaper_than: Some("mine".into()), ..rule("undercut", &[]) }];
+    let rules = Rules::from_iter([Rule { cheaper_than: Some("mine".into()), ..rule("undercut", &[]) }]);
     let steps = [
         ("mine", "€10", false),
         ("acme", "€11", false),
@@ -134,11 +152,14 @@ async fn an_offer_that_passes_that_of_another_site_is_reported_once(url: String)
 async fn a_digest_waits_for_its_time_and_keeps_its_changes(url: String) {
     let (database, token) = open_as_leader(&url).await;
     let daily = Rule { digest: Duration::from_secs(86_400), ..rule("new", &[Event::New]) };
-    database.store_items_with_alerts(&token, &[incoming(1), incoming(2)], &[daily]).await.unwrap();
+    database.store_items_with_alerts(&token, &[incoming(1), incoming(2)], &Rules::from_iter([daily])).await.unwrap();
     assert_eq!(mails(&database, &token).await, [""; 0]);
     assert_eq!(database.delete_changes(&token, i64::MAX).await.unwrap(), 0);
     // One due alert takes the others with it.
-    database.store_items_with_alerts(&token, &[incoming(3)], &[rule("new", &[Event::New])]).await.unwrap();
+    database
+        .store_items_with_alerts(&token, &[incoming(3)], &Rules::from_iter([rule("new", &[Event::New])]))
+        .await
+        .unwrap();
     assert_eq!(mails(&database, &token).await, ["3"]);
     assert_eq!(database.delete_changes(&token, i64::MAX).await.unwrap(), 3);
 }
@@ -147,10 +168,11 @@ async fn a_webhook_gets_all_alerts_in_order_and_no_mail_server_gets_them(url: St
     let (database, token) = open_as_leader(&url).await;
     let mut hook = rule("hook", &[Event::New]);
     hook.channel.webhook = Some("http://127.0.0.1/hook".into());
-    database.store_items_with_alerts(&token, &(1..=250).map(incoming).collect::<Vec<_>>(), &[hook]).await.unwrap();
-    while let Some(hash) = database.due_channels().await.unwrap().pop() {
-        database.bundle_alerts(&token, &hash, word).await.unwrap();
-    }
+    database
+        .store_items_with_alerts(&token, &(1..=250).map(incoming).collect::<Vec<_>>(), &Rules::from_iter([hook]))
+        .await
+        .unwrap();
+    bundle_all(&database, &token).await;
     assert_eq!(database.claim_digest(&token, 2, 100, CLAIM).await.unwrap(), None);
     assert_eq!(mails(&database, &token).await, [""; 0]);
     let requests = database.claim_webhooks(&token, 100, CLAIM).await.unwrap();
@@ -160,7 +182,7 @@ async fn a_webhook_gets_all_alerts_in_order_and_no_mail_server_gets_them(url: St
 
 async fn the_alerts_of_a_first_run_wait_for_its_end(url: String) {
     let (database, token) = open_as_leader(&url).await;
-    let rules = [rule("new", &[Event::New])];
+    let rules = Rules::from_iter([rule("new", &[Event::New])]);
     database.store_run(&token, &run(1, &[], None)).await.unwrap();
     for first in [0, 400] {
         let batch: Vec<_> = (first..first + 400).map(incoming).collect();
@@ -202,7 +224,10 @@ async fn a_site_that_breaks_or_recovers_causes_one_mail(url: String) {
     for (started_at_ms, broken) in [(1, false), (2, true), (3, true), (1, false), (4, false), (3, true), (5, false)] {
         let result = RunResult { findings: vec![RunFinding { broken, text: "a\0".into() }], ..RunResult::default() };
         let mail = (text(started_at_ms), Envelope::default());
-        database.store_run_with_alerts(&token, &run(started_at_ms, &[], Some(result)), &[], Some(mail)).await.unwrap();
+        database
+            .store_run_with_alerts(&token, &run(started_at_ms, &[], Some(result)), &Rules::default(), Some(mail))
+            .await
+            .unwrap();
     }
     assert_eq!(mails(&database, &token).await, ["2", "4"]);
 }

@@ -3,7 +3,7 @@
 use sqlx::{AnyConnection, AssertSqlSafe, Connection};
 use symphony_adapters::database::{Counts, Database, FetchedFile, Outcome};
 use symphony_model::{
-    alert::{Event, Watch},
+    alert::{Event, Rules, Watch},
     feed::FeedSettings,
 };
 
@@ -179,7 +179,10 @@ async fn filled(url: &str) -> (Database, AnyConnection) {
     let database = Database::open(url).await.unwrap();
     let leader = leader(5, 1);
     database.promote(&leader).await.unwrap();
-    database.store_items_with_alerts(&leader.token, &[incoming(1)], &[rule("new", &[Event::New])]).await.unwrap();
+    database
+        .store_items_with_alerts(&leader.token, &[incoming(1)], &Rules::from_iter([rule("new", &[Event::New])]))
+        .await
+        .unwrap();
     database.store_run(&leader.token, &run(1, &[], None)).await.unwrap();
     let watch = Watch { item_id: "a".into(), recipient: String::new(), price_below: None, back_in_stock: true };
     database.set_watch(&leader.token, &watch).await.unwrap();

@@ -38,7 +38,7 @@ pub(super) struct ItemState {
 }
 
 /// What earlier messages have told about an item. The migrations describe these columns.
-#[derive(Default, Serialize)]
+#[derive(Default)]
 pub(super) struct Notes {
     pub(super) confirmed_at_ms: Option<i64>,
     pub(super) gone_at_ms: Option<i64>,

@@ -2,43 +2,21 @@
 
 use std::collections::{BTreeMap, HashMap, btree_map::Entry};
 
-use serde::Serialize;
-use serde_json::Value;
-use sqlx::AssertSqlSafe;
 use symphony_model::{
-    alert::Rule,
+    alert::{Rule, Rules},
     change::{Change, ChangeKind},
-    gtin, text,
+    gtin,
 };
 
 use super::{
     offers::Offers,
-    state::{Dirty, ItemState, MessageKind, Notes},
+    row,
+    state::{ItemState, MessageKind},
 };
 use crate::{
     database::{DatabaseError, alerts::Raised, changes, value, watches, write::Write},
     item::Item,
 };
-
-/// Characters of a title that decide its place in a sorted list.
-const SORT_TITLE_LEN: usize = 40;
-
-/// Columns that only change with the item's content. Those of [`NOTES`] are written whenever the row is.
-const CONTENT: [&str; 8] = ["site", "url", "title", "fields", "scraped_at_ms", "stored_at_ms", "term", "revision"];
-const NOTES: [&str; 12] = [
-    "gtin",
-    "search_text",
-    "sort_title",
-    "price_currency",
-    "price_micros",
-    "summarized_at_ms",
-    "confirmed_at_ms",
-    "gone_at_ms",
-    "old_price",
-    "price_changed_at_ms",
-    "price_change",
-    "last_known",
-];
 
 /// Some items within a transaction. No other transaction changes any item until this one ends.
 pub(in crate::database) struct Update<'a> {
@@ -46,7 +24,7 @@ pub(in crate::database) struct Update<'a> {
     states: BTreeMap<String, ItemState>,
     /// The watches of these items, as rules.
     watches: HashMap<String, Vec<Rule>>,
-    rules: &'a [Rule],
+    rules: &'a Rules,
     offers: Offers,
     last_id: i64,
     changes: Vec<Change>,
@@ -58,18 +36,11 @@ impl<'a> Update<'a> {
     pub(in crate::database) async fn begin(
         write: &'a mut Write,
         ids: impl Iterator<Item = &String>,
-        rules: &'a [Rule],
+        rules: &'a Rules,
     ) -> Result<Self, DatabaseError> {
         let ids = value::keys(ids)?;
         let last_id = changes::lock(write).await?;
-        let select = format!(
-            "SELECT id, site, url, title, CAST(fields AS TEXT), scraped_at_ms, stored_at_ms, revision, confirmed_at_ms, \
-             gone_at_ms, old_price, price_changed_at_ms, price_change, last_known \
-             FROM items WHERE id IN (SELECT value ->> 0 FROM {})",
-            write.dialect.rows
-        );
-        let rows = write.session.fetch_all(sqlx::query(AssertSqlSafe(select)).bind(ids.as_str())).await?;
-        let states: BTreeMap<_, _> = rows.into_iter().map(state).collect::<Result<_, _>>()?;
+        let states = row::read(write, &ids).await?;
         let mut watches: HashMap<_, Vec<_>> = HashMap::new();
         if !states.is_empty() {
             for watch in watches::of_items(&mut write.session, write.dialect, ids).await? {
@@ -157,15 +128,7 @@ impl<'a> Update<'a> {
 
     pub(in crate::database) async fn save(self) -> Result<(), DatabaseError> {
         let Self { write, states, changes, alerts, .. } = self;
-        let (rows, term) = (write.dialect.rows, write.term);
-        for dirty in [Dirty::All, Dirty::Notes] {
-            let states = states.values().filter(|state| state.dirty == dirty);
-            let states: Vec<_> = states.map(|state| ItemRow::new(state, term)).collect();
-            if !states.is_empty() {
-                let statement = if dirty == Dirty::All { upsert(rows) } else { update_notes(rows) };
-                write.session.execute(sqlx::query(AssertSqlSafe(statement)).bind(value::rows(&states)?)).await?;
-            }
-        }
+        row::write(write, &states).await?;
         changes::insert(write, &changes).await?;
         alerts.insert(write, &changes).await
     }
@@ -175,8 +138,8 @@ impl<'a> Update<'a> {
         let mut change = Change { id: self.last_id, ..change };
         if let Some(state) = self.states.get(&change.item_id) {
             self.offers.compare(&state.item, &mut change);
-            let rules = self.rules.iter().chain(self.watches.get(&change.item_id).into_iter().flatten());
-            self.alerts.examine(&change, &state.item, rules);
+            let watches = self.watches.get(&change.item_id).map(Vec::as_slice).unwrap_or_default();
+            self.alerts.examine(&change, &state.item, self.rules, watches);
         }
         self.changes.push(change);
     }
@@ -194,101 +157,4 @@ fn complete(row: &mut Item, columns: &[String], stored: &Item) {
     if lacks("url") {
         row.url.clone_from(&stored.url);
     }
-}
-
-/// The columns of [`CONTENT`] and [`NOTES`].
-#[derive(Serialize)]
-struct ItemRow<'a> {
-    id: &'a str,
-    site: &'a str,
-    url: &'a str,
-    title: &'a str,
-    fields: &'a BTreeMap<String, Value>,
-    scraped_at_ms: i64,
-    stored_at_ms: i64,
-    term: i64,
-    revision: i64,
-    gtin: Option<String>,
-    search_text: String,
-    sort_title: String,
-    price_currency: Option<String>,
-    price_micros: Option<i64>,
-    summarized_at_ms: i64,
-    #[serde(flatten)]
-    notes: &'a Notes,
-}
-
-impl<'a> ItemRow<'a> {
-    fn new(ItemState { item, stored_at_ms, revision, notes, .. }: &'a ItemState, term: i64) -> Self {
-        // A currency is part of an index, so it must be short.
-        let price = item.price().map(|(_, price)| price).filter(|price| price.currency.len() <= SORT_TITLE_LEN);
-        let (price_micros, price_currency) = price.and_then(|price| Some((price.micros()?, price.currency))).unzip();
-        Self {
-            id: &item.id,
-            site: &item.site,
-            url: &item.url,
-            title: &item.title,
-            fields: &item.fields,
-            scraped_at_ms: item.scraped_at_ms,
-            stored_at_ms: *stored_at_ms,
-            term,
-            revision: *revision,
-            gtin: gtin::of(item),
-            search_text: text::of_item(item),
-            sort_title: text::fold(item.title.trim_start()).chars().take(SORT_TITLE_LEN).collect(),
-            price_currency,
-            price_micros,
-            summarized_at_ms: *stored_at_ms,
-            notes,
-        }
-    }
-}
-
-/// Returns the expression for a column of an [`ItemRow`].
-fn member(column: &str) -> String {
-    match column {
-        "fields" => "value -> 'fields'".to_owned(),
-        _ if column.ends_with("_ms") || matches!(column, "term" | "revision" | "price_micros" | "price_change") => {
-            format!("CAST(value ->> '{column}' AS BIGINT)")
-        }
-        _ => format!("value ->> '{column}'"),
-    }
-}
-
-fn list(columns: &[&str], each: impl Fn(&str) -> String) -> String {
-    columns.iter().map(|column| each(column)).collect::<Vec<_>>().join(", ")
-}
-
-fn upsert(rows: &str) -> String {
-    let columns = [CONTENT.as_slice(), &NOTES].concat();
-    format!(
-        "INSERT INTO items (id, first_stored_at_ms, {}) SELECT value ->> 'id', {}, {} FROM {rows} WHERE true \
-         ON CONFLICT (id) DO UPDATE SET {}",
-        columns.join(", "),
-        member("stored_at_ms"),
-        list(&columns, member),
-        list(&columns, |column| format!("{column} = excluded.{column}"))
-    )
-}
-
-fn update_notes(rows: &str) -> String {
-    format!(
-        "UPDATE items SET {} FROM (SELECT value ->> 'id' AS id, {} FROM {rows}) AS noted WHERE items.id = noted.id",
-        list(&NOTES, |column| format!("{column} = noted.{column}")),
-        list(&NOTES, |column| format!("{} AS {column}", member(column)))
-    )
-}
-
-type Text = Option<String>;
-type Number = Option<i64>;
-type StateRow = (String, String, String, String, String, i64, i64, i64, Number, Number, Text, Number, Number, Text);
-
-fn state(row: StateRow) -> Result<(String, ItemState), DatabaseError> {
-    let (id, site, url, title, fields, scraped_at_ms, stored_at_ms, revision, ..) = row;
-    let (.., confirmed_at_ms, gone_at_ms, old_price, price_changed_at_ms, price_change, last_known) = row;
-    let old_price = old_price.as_deref().map(value::parse).transpose()?;
-    let last_known = last_known.as_deref().map(value::parse).transpose()?;
-    let notes = Notes { confirmed_at_ms, gone_at_ms, old_price, price_changed_at_ms, price_change, last_known };
-    let item = Item { id: id.clone(), site, url, title, fields: value::parse(&fields)?, scraped_at_ms };
-    Ok((id, ItemState { item, stored_at_ms, revision, notes, dirty: Dirty::Nothing }))
 }

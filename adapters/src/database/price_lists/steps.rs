@@ -5,7 +5,7 @@
 
 use sqlx::AssertSqlSafe;
 use symphony_model::{
-    alert::{Envelope, Rule},
+    alert::{Envelope, Rules},
     change::ChangeKind,
     feed::{ListState, PriceList},
     run::{RunFinding, RunResult},
@@ -42,7 +42,7 @@ impl Database {
         token: &Token,
         list: &mut PriceList,
         ListStep { rows, gone, is_last }: ListStep,
-        (rules, fields): (&[Rule], Option<&[String]>),
+        (rules, fields): (&Rules, Option<&[String]>),
         mail: impl FnOnce(&PriceList) -> Option<(MailText, Envelope)>,
     ) -> Result<(), DatabaseError> {
         let mut write = self.write(token).await?;

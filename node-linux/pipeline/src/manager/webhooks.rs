@@ -139,11 +139,9 @@ mod tests {
         });
         let item = json!({"id": "a", "site": "s", "url": "u", "title": "Lamp", "fields": {}, "scraped_at_ms": 1});
         let batch = [Incoming::new("m", serde_json::from_value(item).unwrap())];
-        database.store_items_with_alerts(&token, &batch, &rules).await.unwrap();
-        for hash in database.due_channels().await.unwrap() {
-            let word = |channel: &_, bundle| Notices::new("").of_alerts(channel, bundle);
-            database.bundle_alerts(&token, &hash, word).await.unwrap();
-        }
+        database.store_items_with_alerts(&token, &batch, &rules.into_iter().collect()).await.unwrap();
+        let word = |channel: &_, bundle| Notices::new("").of_alerts(channel, bundle);
+        database.bundle_alerts(&token, &database.due_channels().await.unwrap(), word).await.unwrap();
 
         let webhooks = Webhooks::new(database.clone(), Route::new(), Tls::new(None).unwrap());
         while received.lock().unwrap().len() < 4 {

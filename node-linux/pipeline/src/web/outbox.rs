@@ -56,18 +56,19 @@ async fn bundle_alerts(
 ) -> Result<bool, DatabaseError> {
     paused.retain(|_, since| since.elapsed() < AFTER_BURST);
     let mut has_more = false;
-    for hash in database.due_channels().await? {
-        if paused.contains_key(&hash) {
-            continue;
-        }
-        let bundled =
-            database.bundle_alerts(token, &hash, |channel, bundle| alerting.notices.of_alerts(channel, bundle));
-        let Some((channel, count)) = bundled.await? else { continue };
-        metrics::counter!("symphony_alerts_total").increment(count);
-        if channel.webhook.is_some() {
-            has_more |= count >= Bundle::WEBHOOK_ALERTS_MAX.into();
-        } else if count > 1 {
-            paused.insert(hash, Instant::now());
+    let mut due = database.due_channels().await?;
+    due.retain(|hash| !paused.contains_key(hash));
+    while !due.is_empty() {
+        let word = |channel: &_, bundle| alerting.notices.of_alerts(channel, bundle);
+        let bundled = database.bundle_alerts(token, &due, word).await?;
+        for (hash, bundled) in due.drain(..bundled.len()).zip(bundled) {
+            let Some((channel, count)) = bundled else { continue };
+            metrics::counter!("symphony_alerts_total").increment(count);
+            if channel.webhook.is_some() {
+                has_more |= count >= Bundle::WEBHOOK_ALERTS_MAX.into();
+            } else if count > 1 {
+                paused.insert(hash, Instant::now());
+            }
         }
     }
     Ok(has_more)

@@ -145,7 +145,7 @@ impl Import<'_> {
                 let gone =
                     if has_rows { Vec::new() } else { missing.split_off(missing.len().saturating_sub(STEP_ITEMS)) };
                 let (step, begun) = (ListStep { rows, gone, is_last: !has_rows && missing.is_empty() }, Instant::now());
-                let how = (alerting.rules.as_slice(), fields.as_deref());
+                let how = (&alerting.rules, fields.as_deref());
                 database.store_list_step(token, &mut list, step, how, |list| alerting.notices.of_list(list)).await?;
                 // SQLite does not queue its writers. They try again at intervals, and need a gap.
                 if database.is_sqlite() {
