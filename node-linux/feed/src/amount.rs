@@ -48,9 +48,14 @@ impl Amount {
         }
     }
 
-    /// Returns the largest of its values that is a whole number.
-    pub(crate) fn whole(&self) -> Option<i64> {
-        self.with_point.iter().chain(&self.with_comma).filter_map(|value| value.strip_suffix(".00")?.parse().ok()).max()
+    /// Returns it as a whole number: with this separator if that fits, or else in the only way that gives one.
+    pub(crate) fn whole(&self, separator: Option<Separator>) -> Option<i64> {
+        let whole = |value: &Option<String>| value.as_ref()?.strip_suffix(".00")?.parse().ok();
+        match (separator, whole(&self.with_point), whole(&self.with_comma)) {
+            (Some(Separator::Point), point, _) if self.with_point.is_some() => point,
+            (Some(Separator::Comma), _, comma) if self.with_comma.is_some() => comma,
+            (_, point, comma) => point.xor(comma).or(point.filter(|_| point == comma)),
+        }
     }
 
     /// Returns the value with a separator; without one, the value that both give.

@@ -62,6 +62,11 @@ impl Evidence {
 }
 
 impl PriceColumn {
+    /// Returns the decimal separator, if the column leaves no doubt.
+    pub(crate) fn separator(&self) -> Option<Separator> {
+        self.separator.filter(|_| !self.is_mixed)
+    }
+
     /// Returns the price in a cell; none if the supplier gives none. The error is the problem with its remedy.
     pub(crate) fn read(&self, cell: &Cell, currency: Option<Sign>) -> Result<Option<Price>, String> {
         let text = || start_of(&cell.text);

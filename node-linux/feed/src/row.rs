@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
-use symphony_extract::product;
+use symphony_extract::{locale::Separator, product};
 use symphony_model::{
     feed::{ColumnRole, RowProblem},
     item::Item,
@@ -117,7 +117,7 @@ impl Layout {
             add("price", json!(price.money));
         }
         if let Some((_, cell)) = cell(ColumnRole::Availability) {
-            let (stock, detail) = stock(cell);
+            let (stock, detail) = stock(cell, self.prices.separator());
             stock.into_iter().for_each(|stock| add("availability", stock.name().into()));
             detail.into_iter().for_each(|detail| add("stock", detail));
         }
@@ -181,13 +181,13 @@ fn gtin(cell: &Cell) -> Result<Option<String>, String> {
 }
 
 /// Returns the stock in a cell, and what the cell says beyond that: a number of pieces, or an unknown text.
-fn stock(cell: &Cell) -> (Option<Stock>, Option<Value>) {
+fn stock(cell: &Cell, separator: Option<Separator>) -> (Option<Stock>, Option<Value>) {
     let text = cell.text.as_str();
     let digits = text.strip_prefix('-').unwrap_or(text);
     let amount = if cell.is_number { Amount::of_number(digits) } else { Amount::of_text(digits) };
     if let Some(amount) = amount.filter(|_| digits.starts_with(|char: char| char.is_ascii_digit())) {
-        // Pieces are whole, so `1.200` has a thousands separator.
-        let pieces = amount.whole().map(|pieces| if digits == text { pieces } else { -pieces });
+        // Some programs write twelve pieces as `12,000`.
+        let pieces = amount.whole(separator).map(|pieces| if digits == text { pieces } else { -pieces });
         let stock = if digits != text || pieces == Some(0) { Stock::OutOfStock } else { Stock::InStock };
         return (Some(stock), Some(pieces.map_or_else(|| text.into(), Value::from)));
     }

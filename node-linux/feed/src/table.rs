@@ -79,7 +79,19 @@ impl Cell {
         for word in text.split(is_gap).filter(|word| !word.is_empty()) {
             line.extend([if line.is_empty() { "" } else { " " }, word]);
         }
+        // East Asian keyboards type wide digits and letters. Within a text of such a script, they stay.
+        if !line.is_ascii() && line.chars().map(narrow).all(|char| char.is_ascii()) {
+            line = line.chars().map(narrow).collect();
+        }
         Self { text: line, ..Self::default() }
+    }
+}
+
+/// Returns the ASCII character for one of full width, and any other as it is.
+fn narrow(char: char) -> char {
+    match char {
+        '！'..='～' => char::from_u32(u32::from(char) - 0xfee0).unwrap_or(char),
+        _ => char,
     }
 }
 

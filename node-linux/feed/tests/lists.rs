@@ -111,6 +111,11 @@ fn every_ordinary_variant_gives_the_items_of_the_clean_list() {
         ),
         ("spaces", GERMAN.replace(';', " ; ").replace(" ;  weiß", "; weiß").replace(" €", "\u{a0}€").into()),
         ("text as formula", GERMAN.replace("00123", "=\"00123\"").replace("00456", "'00456").into()),
+        (
+            "wide characters",
+            GERMAN.replace("1.299,50 €", "１．２９９，５０ ＥＵＲ").replace("400638", "４００６３８").into(),
+        ),
+        ("pieces with decimals", GERMAN.replace(";12;", ";12,000;").replace(";0;", ";0,000;").into()),
         ("capitals", with_headings(" ARTIKEL NR ;Ean-Code;NAME;preis (netto);LAGERBESTAND")),
         ("French", with_headings("Référence;Code-barres;Désignation;Prix unitaire HT;Disponibilité")),
         ("Spanish", with_headings("Nº de artículo;Código de barras;Descripción;Precio;Existencias")),
@@ -125,6 +130,25 @@ fn every_ordinary_variant_gives_the_items_of_the_clean_list() {
     for (name, content) in variants {
         let (report, items) = read(content);
         assert_eq!((&items, report.bad_rows, &report.warnings), (&clean, 0, &vec![]), "{name}: {report:#?}");
+    }
+}
+
+#[test]
+fn pieces_have_the_separators_of_the_prices_or_stay_text() {
+    for (price, cell, stock) in [
+        ("1,50", "12.000", json!(12_000)),
+        ("1.50", "12.000", json!(12)),
+        ("1,50", "12,500", json!("12,500")),
+        ("1.50", "12,0", json!(12)),
+        ("1", "12,500", json!(12_500)),
+        ("1", "12,000", json!("12,000")),
+    ] {
+        let (_, items) = read(format!("sku;price;stock\n1;{price};{cell}\n"));
+        assert_eq!(
+            (&items[0].fields["stock"], &items[0].fields["availability"]),
+            (&stock, &json!("in_stock")),
+            "{cell}"
+        );
     }
 }
 
