@@ -4,6 +4,9 @@ use std::{collections::BTreeMap, fmt};
 
 use serde::{Deserialize, Serialize};
 
+/// The name of code page 850 in [`FeedSettings::encoding`]. All other names are those of the web.
+pub const DOS_ENCODING: &str = "cp850";
+
 /// A table of `[[feeds]]`. `docs/feeds.md` describes its keys. The database stores it with each list, as JSON.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]

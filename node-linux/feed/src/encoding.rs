@@ -2,9 +2,9 @@
 
 use std::io::{BufRead as _, BufReader, Read as _};
 
-use encoding_rs::{Encoding, UTF_8, UTF_16BE, UTF_16LE, WINDOWS_1252};
+use encoding_rs::{Encoding, MACINTOSH, UTF_8, UTF_16BE, UTF_16LE, WINDOWS_1252};
 
-use crate::{archive::Source, refusal::Refusal};
+use crate::{archive::Source, charset::Charset, refusal::Refusal};
 
 /// Most bytes of cells with other characters than ASCII that are examined.
 const SAMPLE_SIZE_MAX: usize = 256 * 1024;
@@ -14,25 +14,49 @@ const SAMPLE_SIZE_MAX: usize = 256 * 1024;
 const WESTERN: &str = "äöüßÄÖÜéèêëàâçîïôûùœÉÈÊÀÇŒñÑáíóúÁÍÓÚ€£°ºªµ®™©–—…’‘“”„«»×²§½¼¾Ø¿¡\u{a0}";
 
 /// Returns the encoding by the byte order mark, the setting, or the bytes.
-pub(crate) fn detect(source: &mut Source, setting: Option<&str>) -> Result<&'static Encoding, Refusal> {
+pub(crate) fn detect(source: &mut Source, setting: Option<&str>) -> Result<Charset, Refusal> {
     let head = source.head()?;
     let zeros = |start| head.iter().skip(start).step_by(2).filter(|byte| **byte == 0).count();
-    let marked = Encoding::for_bom(&head).map(|(encoding, _)| encoding);
-    if let Some(encoding) = marked.or_else(|| Encoding::for_label(setting?.as_bytes())) {
+    let marked = Encoding::for_bom(&head).map(|(encoding, _)| Charset::Web(encoding));
+    if let Some(encoding) = marked.or_else(|| Charset::of_label(setting?)) {
         return Ok(encoding);
     }
     // In UTF-16, every other byte of digits and Latin letters is zero.
     match (zeros(0), zeros(1)) {
-        (even, odd) if odd > head.len() / 8 && odd > 4 * even => return Ok(UTF_16LE),
-        (even, odd) if even > head.len() / 8 && even > 4 * odd => return Ok(UTF_16BE),
+        (even, odd) if odd > head.len() / 8 && odd > 4 * even => return Ok(Charset::Web(UTF_16LE)),
+        (even, odd) if even > head.len() / 8 && even > 4 * odd => return Ok(Charset::Web(UTF_16BE)),
         _ => {}
     }
     let sample = sample(source)?;
-    let is_western = || WINDOWS_1252.decode(&sample).0.chars().all(|char| char.is_ascii() || WESTERN.contains(char));
-    Ok(match str::from_utf8(&sample) {
-        Ok(_) => UTF_8,
-        Err(_) if is_western() => WINDOWS_1252,
-        Err(_) => symphony_extract::encoding::guess(&sample, None),
+    if str::from_utf8(&sample).is_ok() {
+        return Ok(Charset::Web(UTF_8));
+    }
+    let windows = Charset::Web(WINDOWS_1252).decode(&sample);
+    // Excel also offers "CSV (MS-DOS)" and "CSV (Macintosh)". The latter has no line feeds.
+    let mut older = [Charset::Dos, Charset::Web(MACINTOSH)];
+    if !head.contains(&b'\n') {
+        older.reverse();
+    }
+    let fits = |charset: &Charset| Some(charset.decode(&sample)).is_some_and(|it| is_western(&it) && !is_garbled(&it));
+    Ok(match is_garbled(&windows).then(|| older.into_iter().find(fits)).flatten() {
+        Some(charset) => charset,
+        None if is_western(&windows) => Charset::Web(WINDOWS_1252),
+        None => Charset::Web(symphony_extract::encoding::guess(&sample, None)),
+    })
+}
+
+fn is_western(text: &str) -> bool {
+    text.chars().all(|char| char.is_ascii() || WESTERN.contains(char))
+}
+
+/// Returns whether a word has a character that only a wrong code page puts there.
+fn is_garbled(text: &str) -> bool {
+    let chars: Vec<_> = text.chars().collect();
+    chars.array_windows().any(|[before, char, after]| {
+        let is_sign =
+            char.is_control() || "‚„¤¢†‡ˆ".contains(*char) || ("”¡§".contains(*char) && after.is_alphabetic());
+        let is_capital = "ŠŽŸÄÇÑÜ".contains(*char) && (before.is_lowercase() || after.is_lowercase());
+        !char.is_ascii() && before.is_alphabetic() && (is_sign || is_capital)
     })
 }
 

@@ -7,6 +7,7 @@
 
 mod amount;
 mod archive;
+mod charset;
 mod check;
 mod encoding;
 mod headings;

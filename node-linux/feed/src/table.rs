@@ -3,13 +3,12 @@
 use std::ops::ControlFlow;
 
 use bytes::Bytes;
-use encoding_rs::Encoding;
-use encoding_rs_io::DecodeReaderBytesBuilder;
 use symphony_extract::locale::Sign;
 use symphony_model::feed::FeedSettings;
 
 use crate::{
     archive::{self, Source},
+    charset::Charset,
     encoding,
     quotes::Lines,
     refusal::Refusal,
@@ -61,7 +60,7 @@ pub(crate) enum View {
 
 /// An open file.
 pub(crate) enum Table {
-    Text(Box<Source>, &'static Encoding),
+    Text(Box<Source>, Charset),
     /// With its packing in words.
     Workbook(Box<Workbook>, String),
 }
@@ -140,7 +139,7 @@ impl Table {
             return Ok(Self::Workbook(Box::new(Workbook::open(source.into_workbook()?)?), packing));
         }
         let encoding = encoding::detect(&mut source, settings.encoding.as_deref())?;
-        let (text, ..) = encoding.decode(&head);
+        let text = encoding.decode(&head);
         let controls = text.chars().filter(|char| char.is_control() && !char.is_whitespace()).count();
         if text.trim_start().starts_with(['<', '{']) || text.starts_with("%PDF") || controls > 2 + text.len() / 50 {
             return Err(Refusal("the file is neither CSV nor an Excel workbook: save it as XLSX or CSV".to_owned()));
@@ -154,7 +153,7 @@ impl Table {
             Self::Workbook(workbook, _) => Ok(workbook.sheets(settings.sheet.as_deref())?.map(View::Sheet).collect()),
             Self::Text(source, encoding) => {
                 let head = source.head()?;
-                let head = encoding.decode(&head).0.to_ascii_lowercase();
+                let head = encoding.decode(&head).to_ascii_lowercase();
                 let stated = head.trim_start_matches('"').strip_prefix("sep=").and_then(|rest| rest.bytes().next());
                 let stated = stated.filter(|byte| byte.is_ascii() && !b"\r\n\"".contains(byte));
                 Ok(stated.into_iter().chain(SEPARATORS.map(|(byte, _)| byte)).map(View::Separated).collect())
@@ -182,20 +181,15 @@ impl Table {
         match (self, view) {
             (Self::Workbook(workbook, _), View::Sheet(name)) => workbook.visit(name, visit),
             (Self::Text(source, encoding), View::Separated(separator)) => {
-                visit_text(source, encoding, *separator, visit)
+                visit_text(source, *encoding, *separator, visit)
             }
             _ => Ok(()),
         }
     }
 }
 
-fn visit_text(
-    source: &mut Source,
-    encoding: &'static Encoding,
-    separator: u8,
-    visit: Visitor<'_>,
-) -> Result<(), Refusal> {
-    let text = DecodeReaderBytesBuilder::new().encoding(Some(encoding)).strip_bom(true).build(source.reader()?);
+fn visit_text(source: &mut Source, encoding: Charset, separator: u8, visit: Visitor<'_>) -> Result<(), Refusal> {
+    let text = encoding.reader(source.reader()?);
     let mut parser = csv::ReaderBuilder::new();
     let mut parser =
         parser.has_headers(false).flexible(true).delimiter(separator).from_reader(Lines::new(text, separator));

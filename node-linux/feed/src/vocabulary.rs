@@ -57,7 +57,9 @@ pub(crate) const HEADINGS: [(ColumnRole, &[&str]); 7] = [
              qtyonhand inventory available availableqty qtyavailable quantityavailable bestand lagerbestand verfugbarkeit \
              verfuegbarkeit verfugbar verfuegbar lieferbar lieferbarkeit lieferstatus auflager lagermenge disponibilite \
              disponible dispo enstock quantiteenstock quantitedisponible stockdisponible existencias existencia \
-             disponibilidad inventario",
+             disponibilidad inventario qteenstock qtestock qtedisponible qtedispo stockdispo stockactuel stockactual \
+             cantidaddisponible cantidadenstock unidadesdisponibles stockonhand availablequantity availablestock \
+             unitsinstock quantityonhand verfugbaremenge verfuegbaremenge bestandsmenge lagerstand",
             "qty quantity lager menge quantite qte cantidad",
         ],
     ),

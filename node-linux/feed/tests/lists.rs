@@ -134,6 +134,28 @@ fn every_ordinary_variant_gives_the_items_of_the_clean_list() {
 }
 
 #[test]
+fn the_code_pages_of_dos_and_macintosh_are_told_from_those_of_windows() {
+    let cases: [(&[u8], &str, &str); 10] = [
+        (b"gr\x81n", "\r\n", "grün"),
+        (b"Gr\x94\xe1e", "\r\n", "Größe"),
+        (b"Caf\x82 cr\x8ame", "\r\n", "Café crème"),
+        (b"Ba\xa4o", "\r\n", "Baño"),
+        (b"gr\x9fn", "\n", "grün"),
+        (b"K\x8ase", "\r", "Käse"),
+        (b"Caf\x8e cr\x8fme", "\r", "Café crème"),
+        (b"\x84Linus\x93 \x93Max\x94 l\x92eau", "\r\n", "„Linus“ “Max” l’eau"),
+        (b"Ta\x9aka", "\r\n", "Taška"),
+        (b"eB\xdcRO", "\r\n", "eBÜRO"),
+    ];
+    for (name, end, expected) in cases {
+        let (_, items) = read([b"sku;price;name", end.as_bytes(), b"1;5,50;", name, end.as_bytes()].concat());
+        assert_eq!(items[0].title, expected);
+    }
+    let (_, items) = read_with(*b"sku;price;name\n1;5,50;\x9abung\n", json!({"encoding": "CP850"}));
+    assert_eq!(items[0].title, "Übung");
+}
+
+#[test]
 fn pieces_have_the_separators_of_the_prices_or_stay_text() {
     for (price, cell, stock) in [
         ("1,50", "12.000", json!(12_000)),

@@ -36,7 +36,10 @@ pub(super) fn check(check: &mut Check<'_>, additions: &Additions, sites: &[SiteS
         if let Some(decimal) = &feed.decimal {
             check.accept(decimal_separator(decimal).map(drop), &path.key("decimal"));
         }
-        let is_known = |label: &String| encoding_rs::Encoding::for_label_no_replacement(label.as_bytes()).is_some();
+        let is_known = |label: &String| {
+            encoding_rs::Encoding::for_label_no_replacement(label.as_bytes()).is_some()
+                || label.eq_ignore_ascii_case(symphony_model::feed::DOS_ENCODING)
+        };
         let message = "expected an encoding such as \"utf-8\", \"windows-1252\" or \"utf-16le\"";
         check.require(feed.encoding.as_ref().is_none_or(is_known), &path.key("encoding"), message);
     }
