@@ -4,3 +4,5 @@ COPY ca-certificates.crt /etc/ssl/certs/
 COPY rust /usr/local
 ENV SSL_CERT_FILE=/etc/ssl/certs/ca-certificates.crt CARGO_HTTP_CAINFO=/etc/ssl/certs/ca-certificates.crt \
     CARGO_HOME=/usr/local/cargo
+# As in .ci/run.
+ENV MALLOC_CONF=thp:always,metadata_thp:always

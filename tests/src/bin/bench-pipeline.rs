@@ -21,6 +21,9 @@ struct Arguments {
     /// Use 100,000 messages and rows instead of a million, and measure latency for 5 s instead of 10 s.
     #[arg(long)]
     quick: bool,
+    /// Number of messages in the long queue, and of rows in the long table and the price list.
+    #[arg(long)]
+    large: Option<usize>,
     /// Fail if a target is missed. Use this only on an idle machine.
     #[arg(long)]
     check: bool,
@@ -46,7 +49,7 @@ fn main() -> ExitCode {
         items: arguments.items,
         rounds: arguments.rounds,
         latency_time: Duration::from_secs(if arguments.quick { 5 } else { 10 }),
-        large: if arguments.quick { 100_000 } else { 1_000_000 },
+        large: arguments.large.unwrap_or(if arguments.quick { 100_000 } else { 1_000_000 }),
     };
     let Ok(runtime) = tokio::runtime::Builder::new_multi_thread().enable_all().build() else {
         eprintln!("cannot start the tokio runtime");
