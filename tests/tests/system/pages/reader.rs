@@ -339,7 +339,10 @@ pub(crate) fn saves_and_restores(sections: &[Section]) {
 pub(crate) fn emulates_a_board(sections: &[Section]) {
     let place = Place::new();
     let (elections, operations) = (free_ports(), free_ports());
-    let fitted = |text: &str| text.replace("740", &elections).replace("840", &operations);
+    // In one pass, because a new port can itself contain 840.
+    let fitted = |text: &str| {
+        text.split("740").map(|part| part.replace("840", &operations)).collect::<Vec<_>>().join(&elections)
+    };
     fs::create_dir(place.path("node-mcu")).unwrap();
     fs::create_dir(place.path("target")).unwrap();
     let firmware = repository().join("node-mcu");
