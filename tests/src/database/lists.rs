@@ -19,6 +19,7 @@ promises![
     gone_items_are_left_out_on_request,
     a_search_ignores_accents,
     a_sorted_search_continues_after_each_window,
+    the_largest_falls_may_share_an_hour_or_have_one_each,
     the_largest_falls_are_those_of_present_items_in_the_period,
     a_scan_returns_each_item_once_while_items_change,
     reports_are_listed_apart_from_other_files,
@@ -84,7 +85,25 @@ async fn a_sorted_search_continues_after_each_window(url: String) {
     let selection = ItemSelection { sort: ItemSort::Title, search: Some("xy".into()), ..ItemSelection::default() };
     let expected: Vec<_> = (0..2_400).filter(is_match).map(|number| item(number).id).collect();
     assert!(database.listed_items(&selection, None, None).await.unwrap().rows.len() < expected.len());
-    assert_eq!(all(&database, &selection, 50).await, expected);
+    // All prices are equal, so this order is the reverse. With ten items, a page is full and passes the window's end.
+    let backwards = ItemSelection { sort: ItemSort::PriceDesc, ..selection.clone() };
+    for limit in [3, 10, 50] {
+        assert_eq!(all(&database, &selection, limit).await, expected, "{limit}");
+        assert!(all(&database, &backwards, limit).await.iter().eq(expected.iter().rev()), "{limit}");
+    }
+}
+
+async fn the_largest_falls_may_share_an_hour_or_have_one_each(url: String) {
+    let (database, token) = open_as_leader(&url).await;
+    let now_ms = now_ms();
+    // The id is the new price, and the number is the hours since the fall.
+    for (id, hours) in [("10", 5), ("20", 5), ("30", 2), ("40", 7), ("50", 1), ("60", 3), ("70", 5)] {
+        let batch = [offer(id, "shop", "99 EUR", 1), offer(id, "shop", &format!("{id} EUR"), now_ms - hours * HOUR_MS)];
+        database.store_items(&token, &batch).await.unwrap();
+    }
+    let falls = async |hours, limit| ids(&database.largest_falls(None, now_ms, hours, limit).await.unwrap());
+    assert_eq!(falls(24, 3).await, ["10", "20", "30"]);
+    assert_eq!(falls(4, 2).await, ["30", "50"]);
 }
 
 async fn the_largest_falls_are_those_of_present_items_in_the_period(url: String) {

@@ -4,7 +4,7 @@ use symphony_model::listing::ListedItem;
 
 use super::{
     super::{Database, DatabaseError, value},
-    list::for_each,
+    list::{for_each, values_of},
     order::Order,
     row::{self, ItemRow},
     values::Values,
@@ -35,11 +35,17 @@ impl Database {
         let now = now_ms / HOUR_MS;
         let hours: Vec<_> = (now - i64::from(hours)..=now + 1).map(|hour| hour.to_string()).collect();
         let first = format!("ORDER BY price_change, id LIMIT {limit}");
-        let of_hour = format!(
-            "FROM items WHERE gone_at_ms IS NULL AND price_micros IS NOT NULL AND price_change < 0 \
-             {site} AND price_changed_at_ms / {HOUR_MS} = one.column1 {first}"
-        );
-        let falls = for_each(self, &hours, "price_change, id", &of_hour);
+        let hour = format!("price_changed_at_ms / {HOUR_MS}");
+        let of_hour = |limit: u16| {
+            format!(
+                "FROM items WHERE gone_at_ms IS NULL AND price_micros IS NOT NULL AND price_change < 0 \
+                 {site} AND {hour} = one.column1 ORDER BY price_change, id LIMIT {limit}"
+            )
+        };
+        // Only the hours whose own largest fall is among the first can have any of them.
+        let largest = for_each(self, &values_of(&hours), "price_change, id, price_changed_at_ms", &of_hour(1));
+        let hours = format!("SELECT {hour} AS column1 FROM ({largest}) AS largest {first}");
+        let falls = for_each(self, &hours, "price_change, id", &of_hour(limit));
         let select =
             format!("{} WHERE id IN (SELECT id FROM ({falls}) AS falls {first}) {first}", row::select(Order::ID));
         let rows: Vec<ItemRow> = self.session().await?.fetch_all(values.into_query(select)).await?;

@@ -73,7 +73,7 @@ impl<'a> ItemList<'a> {
         let mut session = self.database.session().await?;
         let Estimate { matches, common } =
             Estimate::new(self.database.dialect, &mut session, &self.filter, MATCHES_MAX + 1).await?;
-        let (mut values, mut window_end) = (Values::default(), None);
+        let (mut values, mut windows) = (Values::default(), None);
         let candidates = if matches <= MATCHES_MAX {
             self.by_text_index(&mut values, after, &common)?
         } else {
@@ -85,29 +85,39 @@ impl<'a> ItemList<'a> {
             if self.order == Order::ID {
                 conditions.extend(self.scope(&mut values)?);
             }
-            if !conditions.is_empty() {
-                window_end = self.end_of_window(&mut session, &ranges, after).await?;
-            }
-            if let Some(end) = &window_end {
-                conditions.push(format!("NOT {}", self.order.is_after(&mut values, end)?));
-            }
             let (by, window_len) = (self.order.by(), ranges.window_len());
-            self.merged(&mut values, &ranges, after, |range| match conditions.as_slice() {
+            let bounds = self.after(&mut values, after)?;
+            let merged = self.merged(&mut values, &ranges, bounds, |range| match conditions.as_slice() {
                 [] => format!("{range} LIMIT {limit} + 1"),
                 conditions => format!(
                     "FROM (SELECT * {range} LIMIT {window_len}) AS items {} {by} LIMIT {limit} + 1",
                     all_of(conditions)
                 ),
-            })?
+            })?;
+            windows = Some(ranges).filter(|_| !conditions.is_empty());
+            merged
         };
         let (select, by) = (row::select(self.sort), self.order.by());
         let first = format!("SELECT id FROM ({candidates}) AS candidates {by} LIMIT {limit} + 1");
         let rows: Vec<ItemRow> =
             session.fetch_all(values.into_query(format!("{select} WHERE id IN ({first}) {by}"))).await?;
         let (has_more, size_max) = (rows.len() > limit, row::size_max(&rows));
-        let rows: Vec<_> = rows.into_iter().take(limit).map(row::read).collect::<Result<_, _>>()?;
-        let last = rows.last().filter(|_| has_more).map(|(_, position)| position.clone());
-        Ok(Found { rows, next: last.or(window_end), size_max })
+        let mut rows: Vec<_> = rows.into_iter().take(limit).map(row::read).collect::<Result<_, _>>()?;
+        let mut next = rows.last().filter(|_| has_more).map(|(_, position)| position.clone());
+        // A full page from a single range lies within its window.
+        if let Some(ranges) = windows.filter(|ranges| !has_more || ranges.len() > 1)
+            && let Some(end) = self.end_of_window(&mut session, &ranges, after, next.as_ref()).await?
+        {
+            // After this end, matches of its range may be missing.
+            rows.retain(|(_, position)| self.order.compare(position, &end).is_le());
+            next = Some(end);
+        }
+        Ok(Found { rows, next, size_max })
+    }
+
+    /// Returns the condition that an item comes after a position, if there is one.
+    fn after(&self, values: &mut Values, position: Option<&Position>) -> Result<Vec<String>, DatabaseError> {
+        position.iter().map(|position| self.order.is_after(values, position)).collect()
     }
 
     /// Returns the query for the keys of all matches.
@@ -119,7 +129,7 @@ impl<'a> ItemList<'a> {
     ) -> Result<String, DatabaseError> {
         let dialect = self.database.dialect;
         let mut others = self.scope(values)?;
-        others.extend(after.map(|after| self.order.is_after(values, after)).transpose()?);
+        others.extend(self.after(values, after)?);
         // IS TRUE keeps the planner from the indexes of the orders.
         let mut conditions: Vec<_> = others.iter().map(|condition| format!("({condition}) IS TRUE")).collect();
         conditions.extend(matching(values, dialect, &self.filter, common)?);
@@ -149,31 +159,34 @@ impl<'a> ItemList<'a> {
         Ok(Ranges { sites: Some(sites), states })
     }
 
-    /// Returns the position at which the first of the ranges' windows ends; none if all reach the end of the list.
+    /// Returns the position at which the first of the ranges' windows ends; none if all reach beyond `last`, or
+    /// to the end of the list.
     async fn end_of_window(
         &self,
         session: &mut Session,
         ranges: &Ranges,
         after: Option<&Position>,
+        last: Option<&Position>,
     ) -> Result<Option<Position>, DatabaseError> {
         let (mut values, len) = (Values::default(), ranges.window_len());
-        let ends = self.merged(&mut values, ranges, after, |range| format!("{range} LIMIT 1 OFFSET {len} - 1"))?;
+        let mut bounds = self.after(&mut values, after)?;
+        bounds.extend(last.map(|last| self.order.is_up_to(&mut values, last)).transpose()?);
+        let ends = self.merged(&mut values, ranges, bounds, |range| format!("{range} LIMIT 1 OFFSET {len} - 1"))?;
         let first = format!("SELECT {}, id FROM ({ends}) AS ends {} LIMIT 1", self.order.position(), self.order.by());
         let first: Option<(String, i64, String)> = session.fetch_optional(values.into_query(first)).await?;
         Ok(first.map(|(text, number, id)| Position { text, number, id }))
     }
 
-    /// Returns the query for the keys of some items of each range. `some` limits the clauses that read a range in
-    /// order, from `FROM` on.
+    /// Returns the query for the keys of some items of each range that meet the `conditions`. `some` limits the clauses
+    /// that read a range in order, from `FROM` on.
     fn merged(
         &self,
         values: &mut Values,
         ranges: &Ranges,
-        after: Option<&Position>,
+        mut conditions: Vec<String>,
         some: impl Fn(&str) -> String,
     ) -> Result<String, DatabaseError> {
-        let mut conditions: Vec<_> = self.order.has_place().into_iter().collect();
-        conditions.extend(after.map(|after| self.order.is_after(values, after)).transpose()?);
+        conditions.extend(self.order.has_place());
         let sites = ranges.sites.iter().flatten().map(|site| values.bind(site.as_str()));
         let sites = sites.collect::<Result<Vec<_>, _>>()?;
         if !sites.is_empty() {
@@ -185,7 +198,7 @@ impl<'a> ItemList<'a> {
             let some = some(&format!("FROM items {} {}", all_of(&conditions), self.order.by()));
             match sites.as_slice() {
                 [] => format!("SELECT * FROM (SELECT {columns} {some}) AS chosen"),
-                sites => for_each(self.database, sites, &columns, &some),
+                sites => for_each(self.database, &values_of(sites), &columns, &some),
             }
         };
         Ok(ranges.states.iter().map(of_state).collect::<Vec<_>>().join(" UNION ALL "))
@@ -193,16 +206,25 @@ impl<'a> ItemList<'a> {
 }
 
 impl Ranges {
+    fn len(&self) -> usize {
+        self.sites.as_ref().map_or(1, Vec::len) * self.states.len()
+    }
+
     /// Returns the items of each range in a window.
     fn window_len(&self) -> usize {
         (WINDOW_LEN / self.sites.as_ref().map_or(1, Vec::len).max(1)).max(SITE_WINDOW_LEN_MIN)
     }
 }
 
-/// Returns a query that reads `columns` of some items once for each of the `values`. `some` has the clauses from `FROM`
-/// on, and calls the value `one.column1`.
-pub(super) fn for_each(database: &Database, values: &[String], columns: &str, some: &str) -> String {
-    let each = format!("(VALUES ({})) AS one", values.join("), ("));
+/// Returns a query for these values, in the column `column1`.
+pub(super) fn values_of(values: &[String]) -> String {
+    format!("VALUES ({})", values.join("), ("))
+}
+
+/// Returns a query that reads `columns` of some items once for each row of the query `values`. `some` has the clauses
+/// from `FROM` on, and calls the value `one.column1`.
+pub(super) fn for_each(database: &Database, values: &str, columns: &str, some: &str) -> String {
+    let each = format!("({values}) AS one");
     if database.dialect.is_sqlite() {
         // SQLite has no LATERAL.
         format!("SELECT {columns} FROM {each} CROSS JOIN items WHERE number IN (SELECT number {some})")
