@@ -75,6 +75,8 @@ use crate::tls::Tls;
 pub struct Database {
     pool: Arc<Pool>,
     dialect: &'static Dialect,
+    /// Lets the writers of SQLite take turns. They would otherwise poll for its lock, and a busy one could starve others.
+    write_turn: Arc<tokio::sync::Mutex<()>>,
     /// Whether commits waited for a standby at the latest health check.
     commits_wait: Arc<AtomicBool>,
     /// Name of the cluster whose leaders write.

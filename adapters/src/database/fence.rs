@@ -31,8 +31,7 @@ pub(super) async fn promote(
     let term = value::integer(leader.token.term)?;
     let now_ms = database.dialect.now_ms;
     database.refuse_if_commits_wait().await?;
-    let mut session = database.session().await?;
-    session.begin(database.dialect.begin).await?;
+    let mut session = database.transaction().await?;
     let own = format!("{}/{:08x}", database.cluster, database.origin);
     let predecessor = other_cluster(&mut session, &own).await?;
     let is_own = predecessor.is_none();

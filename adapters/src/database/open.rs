@@ -40,7 +40,8 @@ pub(super) async fn open(url: &str, ca: Option<&Path>) -> Result<Database, Datab
     }
     let (mut connection, _) = Box::pin(connector.connect()).await?;
     let (dialect, commits_wait) = (connector.dialect(), Arc::default());
-    let database = Database { pool: Pool::new(connector), dialect, commits_wait, cluster: String::new(), origin: 0 };
+    let (pool, write_turn) = (Pool::new(connector), Arc::default());
+    let database = Database { pool, dialect, write_turn, commits_wait, cluster: String::new(), origin: 0 };
     let prepared = Box::pin(prepare(&database, &mut connection)).await;
     // After the timeout, the socket is closed without a word to the server.
     let _ = timeout(STEP_TIMEOUT, connection.close()).await;

@@ -1,18 +1,22 @@
 //! A connection from the pool, with a timeout for each statement.
 
-use std::{future::Future, time::Duration};
+use std::{future::Future, sync::Arc, time::Duration};
 
 use sqlx::{
     Any,
     any::{AnyArguments, AnyRow},
     query::Query,
 };
+use tokio::{sync::OwnedMutexGuard, time::timeout};
 
 use super::{Database, DatabaseError, connection::Answer, pool::Pooled};
 
 /// Longest wait for an answer. PostgreSQL's own `statement_timeout` is shorter, so this one means that the network has
 /// failed.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(20);
+
+/// Longest wait for the other writers of SQLite in this process.
+const TURN_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A connection from the pool. If it is dropped during a statement or a transaction, it is closed and not used again.
 /// The database then rolls the transaction back.
@@ -21,6 +25,7 @@ pub(super) struct Session {
     in_flight: bool,
     in_transaction: bool,
     closes_on_drop: bool,
+    write_turn: Option<OwnedMutexGuard<()>>,
 }
 
 impl Database {
@@ -30,7 +35,21 @@ impl Database {
             in_flight: false,
             in_transaction: false,
             closes_on_drop: false,
+            write_turn: None,
         })
+    }
+
+    /// Returns a session in a transaction that may write.
+    pub(super) async fn transaction(&self) -> Result<Session, DatabaseError> {
+        let mut turn = None;
+        if self.dialect.is_sqlite() {
+            let late = |_| DatabaseError::Unavailable(format!("other writes kept it locked for {TURN_TIMEOUT:?}"));
+            turn = Some(timeout(TURN_TIMEOUT, Arc::clone(&self.write_turn).lock_owned()).await.map_err(late)?);
+        }
+        let mut session = self.session().await?;
+        (session.write_turn, session.in_transaction) = (turn, true);
+        session.raw(self.dialect.begin).await?;
+        Ok(session)
     }
 }
 
@@ -39,11 +58,6 @@ impl Session {
     pub(super) fn closing_on_drop(mut self) -> Self {
         self.closes_on_drop = true;
         self
-    }
-
-    pub(super) async fn begin(&mut self, statement: &'static str) -> Result<(), DatabaseError> {
-        self.in_transaction = true;
-        self.raw(statement).await
     }
 
     pub(super) async fn commit(mut self, statement: &'static str) -> Result<(), DatabaseError> {
@@ -104,7 +118,7 @@ impl Drop for Session {
 }
 
 async fn answer<T>(query: impl Future<Output = sqlx::Result<T>>) -> Result<T, DatabaseError> {
-    match tokio::time::timeout(ANSWER_TIMEOUT, query).await {
+    match timeout(ANSWER_TIMEOUT, query).await {
         Ok(result) => Ok(result?),
         Err(_) => Err(DatabaseError::Unavailable(format!("no answer within {ANSWER_TIMEOUT:?}"))),
     }

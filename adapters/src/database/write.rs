@@ -45,9 +45,7 @@ impl Database {
     /// Begins a transaction for the leader with this token.
     pub(super) async fn write(&self, token: &Token) -> Result<Write, DatabaseError> {
         self.refuse_if_commits_wait().await?;
-        let mut session = self.session().await?;
-        session.begin(self.dialect.begin).await?;
-        Write::begin(session, self.dialect, token).await
+        Write::begin(self.transaction().await?, self.dialect, token).await
     }
 
     /// Begins a transaction for the leader that holds the fence.

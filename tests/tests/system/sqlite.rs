@@ -2,9 +2,11 @@
 
 use std::time::Duration;
 
+use futures_util::future::try_join_all;
 use libtest_mimic::Trial;
 use sha2::{Digest as _, Sha256};
 use symphony_adapters::database::{Database, NewFile, Outcome, Retention};
+use symphony_model::change::ChangeQuery;
 use symphony_tests::database::{assert_fenced, cases, incoming, leader, open_as_leader, promote, run};
 
 pub(crate) fn trials() -> Vec<Trial> {
@@ -24,6 +26,10 @@ pub(crate) fn trials() -> Vec<Trial> {
     }));
     trials.push(Trial::test("sqlite::many_nodes_that_make_the_file_at_once_all_open_it", || {
         run(many_nodes_that_make_the_file_at_once_all_open_it());
+        Ok(())
+    }));
+    trials.push(Trial::test("sqlite::writers_take_turns_in_the_order_in_which_they_come", || {
+        run(writers_take_turns_in_the_order_in_which_they_come());
         Ok(())
     }));
     trials.push(Trial::test("sqlite::a_token_cannot_be_committed", || {
@@ -97,6 +103,16 @@ async fn a_token_cannot_be_committed() {
         let left: i64 = sqlx::query_scalar("SELECT COUNT(*) FROM token").fetch_one(&mut session).await.unwrap();
         assert_eq!(left, 0, "{setting}");
     }
+}
+
+async fn writers_take_turns_in_the_order_in_which_they_come() {
+    let folder = tempfile::tempdir().unwrap();
+    let (database, token) = open_as_leader(&url(&folder)).await;
+    let batches: Vec<_> = (0..20).map(|number| [incoming(number)]).collect();
+    try_join_all(batches.iter().map(|batch| database.store_items(&token, batch))).await.unwrap();
+    let feed = database.change_feed(&ChangeQuery::default()).await.unwrap().unwrap();
+    let stored: Vec<_> = feed.rows.into_iter().map(|change| change.item_id).collect();
+    assert_eq!(stored, batches.into_iter().map(|[entry]| entry.item.id).collect::<Vec<_>>());
 }
 
 async fn deleted_files_make_room_for_new_ones() {
