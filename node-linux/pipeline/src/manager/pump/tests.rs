@@ -1,9 +1,11 @@
 //! The pump between a queue and a web node that fails in many ways.
 
+mod overlap;
 mod runs;
 
 use std::{sync::Arc, time::Duration};
 
+use futures_util::FutureExt as _;
 use symphony_adapters::{broker::Message, database::Database, http::Health};
 use symphony_model::item::Item;
 use tokio::{task::JoinHandle, time::sleep};
@@ -208,7 +210,7 @@ async fn a_change_of_leader_between_batches_loses_nothing() {
     old.set(|script| script.otherwise = Mood::NotLeader(None));
     let running = Running::start(&broker, long());
     running.route.offer(old.leader(1)).unwrap();
-    eventually(async || old.posts().len() >= 2).await;
+    eventually(async || old.posts().len() >= 2 && broker.acked().len() >= BATCH_LEN).await;
     let acked = broker.acked();
     assert_eq!(sorted(acked), old.stored());
     running.route.offer(new.leader(2)).unwrap();

@@ -1,6 +1,10 @@
 //! Uploads a batch to the leader. If a request fails because of one item, the others are stored all the same.
 
-use std::{collections::HashMap, time::Duration};
+use std::{
+    collections::HashMap,
+    sync::{Mutex, PoisonError},
+    time::Duration,
+};
 
 use futures_util::{StreamExt as _, stream};
 use symphony_adapters::{
@@ -32,7 +36,7 @@ const SUSPECTS_MAX: usize = 100_000;
 pub(in crate::manager) struct Timeouts {
     /// Time to find a leader that stores a batch. Then its messages return to the queue, unless a leader is ready.
     pub(in crate::manager) upload: Duration,
-    /// Time for the request in flight when the manager stops.
+    /// Time for the requests in flight when the manager stops.
     pub(in crate::manager) drain: Duration,
 }
 
@@ -51,7 +55,7 @@ pub(in crate::manager) struct Uploader {
     leader_health: Dependency,
     deliveries_max: u64,
     /// How often each message has failed while others were stored, by id. The broker's count includes outages.
-    suspects: HashMap<String, u64>,
+    suspects: Mutex<HashMap<String, u64>>,
     pub(super) timeouts: Timeouts,
     /// The latest term whose leader took no messages about runs.
     pub(super) unsupported_in: Option<u64>,
@@ -96,7 +100,7 @@ impl Uploader {
         deliveries_max: u64,
         timeouts: Timeouts,
     ) -> Self {
-        let (client, route, suspects) = (check.client.clone(), check.route.clone(), HashMap::new());
+        let (client, route, suspects) = (check.client.clone(), check.route.clone(), Mutex::default());
         Self {
             client,
             route,
@@ -147,7 +151,7 @@ impl Uploader {
     /// A request that is refused or fails is split in halves until the bad item is alone. If the leader refuses an item,
     /// its message is a dead letter. If the leader fails to store it, that may be the leader's fault. So a failure
     /// counts only after others were stored, and the message is a dead letter after `deliveries_max` such failures.
-    pub(super) async fn upload(&mut self, parts: &mut Vec<Vec<Entry>>, shutdown: &CancellationToken) -> Uploaded {
+    pub(super) async fn upload(&self, parts: &mut Vec<Vec<Entry>>, shutdown: &CancellationToken) -> Uploaded {
         let give_up = Instant::now() + self.timeouts.upload;
         let (mut failed, mut stored) = (Vec::new(), false);
         let mut outcome = Uploaded::Nothing;
@@ -193,13 +197,14 @@ impl Uploader {
     }
 
     /// Counts a failure of a message. Returns whether that was its last.
-    pub(super) fn count_failure(&mut self, id: &str) -> bool {
-        let failures = self.suspects.remove(id).unwrap_or(0) + 1;
-        if self.suspects.len() >= SUSPECTS_MAX {
-            self.suspects.clear();
+    pub(super) fn count_failure(&self, id: &str) -> bool {
+        let mut suspects = self.suspects.lock().unwrap_or_else(PoisonError::into_inner);
+        let failures = suspects.remove(id).unwrap_or(0) + 1;
+        if suspects.len() >= SUSPECTS_MAX {
+            suspects.clear();
         }
         if failures < self.deliveries_max {
-            self.suspects.insert(id.to_owned(), failures);
+            suspects.insert(id.to_owned(), failures);
         }
         failures >= self.deliveries_max
     }

@@ -5,7 +5,7 @@ use symphony_model::run::RunMessage;
 use super::*;
 
 /// Returns a message whose id and site are `name`.
-fn run(name: &str) -> Message {
+pub(super) fn run(name: &str) -> Message {
     let run = RunMessage { site: name.into(), started_at_ms: 1, gone: Vec::new(), result: None };
     let body = serde_json::to_vec(&run).unwrap().into();
     Message { id: name.into(), content_type: RunMessage::CONTENT_TYPE.into(), body }

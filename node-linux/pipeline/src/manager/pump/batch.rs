@@ -1,0 +1,84 @@
+//! Collects the messages of the queue into batches.
+
+use futures_util::FutureExt as _;
+use symphony_adapters::broker::{Consumer, Delivery};
+use symphony_model::api::ItemsRequest;
+
+use super::{
+    entry::{Content, Entry},
+    runs::RunEntry,
+};
+
+/// Size of the message bodies at which a batch is full, in bytes. The last message may exceed it.
+const BATCH_SIZE_MAX: usize = 1024 * 1024;
+
+/// Consecutive messages of the queue.
+#[derive(Default)]
+pub(super) struct Batch {
+    pub(super) items: Vec<Entry>,
+    /// The last message, unless it is an item.
+    pub(super) end: Option<BatchEnd>,
+    /// Bytes of all bodies.
+    size: usize,
+}
+
+/// A message that ends a batch.
+pub(super) enum BatchEnd {
+    Run(RunEntry),
+    /// With the reason for its dead letter.
+    Unreadable(Delivery, String),
+}
+
+/// A consumer and the batch that it has read so far. A cancelled call loses no message.
+pub(super) struct Reader {
+    consumer: Box<dyn Consumer>,
+    pub(super) batch: Batch,
+    /// Items in a full batch.
+    len_max: usize,
+    /// Number of messages that were read.
+    read: u64,
+}
+
+impl Reader {
+    pub(super) fn new(consumer: Box<dyn Consumer>, prefetch: u16) -> Self {
+        // The prefetch holds two batches.
+        let len_max = usize::from(prefetch).div_ceil(2).min(ItemsRequest::ENTRIES_MAX);
+        Self { consumer, batch: Batch::default(), len_max, read: 0 }
+    }
+
+    /// Waits for a message, and returns the batch with all that have arrived.
+    pub(super) async fn next_batch(&mut self) -> Batch {
+        if self.batch.items.is_empty() && self.batch.end.is_none() {
+            self.read_one().await;
+        }
+        self.fill().now_or_never();
+        std::mem::take(&mut self.batch)
+    }
+
+    /// Reads until the batch takes no more.
+    pub(super) async fn fill(&mut self) {
+        while self.batch.end.is_none() && self.batch.items.len() < self.len_max && self.batch.size < BATCH_SIZE_MAX {
+            self.read_one().await;
+        }
+    }
+
+    /// Stops consuming, and returns the messages that were read and not taken.
+    pub(super) fn close(self) -> impl Iterator<Item = Delivery> {
+        let Batch { items, end, .. } = self.batch;
+        let end = end.map(|end| match end {
+            BatchEnd::Run(Entry { delivery, .. }) | BatchEnd::Unreadable(delivery, _) => delivery,
+        });
+        items.into_iter().map(|entry| entry.delivery).chain(end)
+    }
+
+    async fn read_one(&mut self) {
+        let delivery = self.consumer.next().await;
+        self.read += 1;
+        self.batch.size += delivery.message.body.len();
+        match Content::of(&delivery.message) {
+            Ok(Content::Item(item)) => self.batch.items.push(Entry::new(delivery, item, self.read)),
+            Ok(Content::Run(run)) => self.batch.end = Some(BatchEnd::Run(Entry::new(delivery, run, self.read))),
+            Err(reason) => self.batch.end = Some(BatchEnd::Unreadable(delivery, reason)),
+        }
+    }
+}

@@ -1,0 +1,81 @@
+//! Uploads a batch while the leader still stores the one before, so that manager, leader and database work at the same
+//! time.
+//!
+//! The leader may commit two such batches in either order. So they must share no item and no message id.
+
+use std::collections::HashSet;
+
+use futures_util::{StreamExt as _, stream::FuturesOrdered};
+use tokio_util::sync::CancellationToken;
+
+use super::{
+    Pump,
+    batch::{Batch, Reader},
+    entry::Entry,
+    upload::Uploaded,
+};
+
+impl Pump {
+    /// Uploads `batch`, and each full batch that arrives before the previous one is stored. At most two are in flight,
+    /// and none starts after one has left something. What is not stored is added to `left`, the earliest last.
+    pub(super) async fn upload_overlapping(
+        &mut self,
+        batch: Vec<Entry>,
+        reader: &mut Reader,
+        left: &mut Vec<Vec<Entry>>,
+        shutdown: &CancellationToken,
+    ) -> Uploaded {
+        let uploader = &self.uploader;
+        let upload = |batch: Vec<Entry>| async move {
+            let (len, mut parts) = (batch.len(), vec![batch]);
+            (uploader.upload(&mut parts, shutdown).await, len, parts)
+        };
+        let (mut latest, mut backlog) = (Ids::of(&batch), batch.len());
+        let mut uploads = FuturesOrdered::from_iter([upload(batch)]);
+        let (mut outcome, mut may_overlap) = (Uploaded::Done, true);
+        loop {
+            self.backlog.set(backlog);
+            tokio::select! {
+                biased;
+                ended = uploads.next() => {
+                    let Some((uploaded, len, parts)) = ended else { return outcome };
+                    match uploaded {
+                        Uploaded::Done => self.backoff.reset(),
+                        Uploaded::Nothing | Uploaded::Stopped => outcome = uploaded,
+                    }
+                    may_overlap &= parts.is_empty();
+                    backlog -= len - parts.iter().map(Vec::len).sum::<usize>();
+                    left.splice(..0, parts);
+                }
+                () = reader.fill(), if may_overlap && uploads.len() == 1 => {
+                    let ids = Ids::of(&reader.batch.items);
+                    may_overlap = reader.batch.end.is_none() && ids.is_disjoint(&latest);
+                    if may_overlap {
+                        let Batch { items, .. } = std::mem::take(&mut reader.batch);
+                        (latest, backlog) = (ids, backlog + items.len());
+                        uploads.push_back(upload(items));
+                    }
+                }
+            }
+        }
+    }
+}
+
+/// The ids in a batch.
+struct Ids {
+    items: HashSet<String>,
+    messages: HashSet<String>,
+}
+
+impl Ids {
+    fn of(batch: &[Entry]) -> Self {
+        Self {
+            items: batch.iter().map(|entry| entry.content.id.clone()).collect(),
+            messages: batch.iter().map(|entry| entry.message_id().to_owned()).collect(),
+        }
+    }
+
+    fn is_disjoint(&self, other: &Self) -> bool {
+        self.items.is_disjoint(&other.items) && self.messages.is_disjoint(&other.messages)
+    }
+}
