@@ -86,8 +86,7 @@ impl<'a> ItemList<'a> {
                 conditions.extend(self.scope(&mut values)?);
             }
             let (by, window_len) = (self.order.by(), ranges.window_len());
-            let bounds = self.after(&mut values, after)?;
-            let merged = self.merged(&mut values, &ranges, bounds, |range| match conditions.as_slice() {
+            let merged = self.merged(&mut values, &ranges, after, |range| match conditions.as_slice() {
                 [] => format!("{range} LIMIT {limit} + 1"),
                 conditions => format!(
                     "FROM (SELECT * {range} LIMIT {window_len}) AS items {} {by} LIMIT {limit} + 1",
@@ -106,18 +105,14 @@ impl<'a> ItemList<'a> {
         let mut next = rows.last().filter(|_| has_more).map(|(_, position)| position.clone());
         // A full page from a single range lies within its window.
         if let Some(ranges) = windows.filter(|ranges| !has_more || ranges.len() > 1)
-            && let Some(end) = self.end_of_window(&mut session, &ranges, after, next.as_ref()).await?
+            && let Some(end) = self.end_of_window(&mut session, &ranges, after).await?
+            && next.as_ref().is_none_or(|last| self.order.compare(&end, last).is_lt())
         {
             // After this end, matches of its range may be missing.
             rows.retain(|(_, position)| self.order.compare(position, &end).is_le());
             next = Some(end);
         }
         Ok(Found { rows, next, size_max })
-    }
-
-    /// Returns the condition that an item comes after a position, if there is one.
-    fn after(&self, values: &mut Values, position: Option<&Position>) -> Result<Vec<String>, DatabaseError> {
-        position.iter().map(|position| self.order.is_after(values, position)).collect()
     }
 
     /// Returns the query for the keys of all matches.
@@ -129,7 +124,7 @@ impl<'a> ItemList<'a> {
     ) -> Result<String, DatabaseError> {
         let dialect = self.database.dialect;
         let mut others = self.scope(values)?;
-        others.extend(self.after(values, after)?);
+        others.extend(after.map(|after| self.order.is_after(values, after)).transpose()?);
         // IS TRUE keeps the planner from the indexes of the orders.
         let mut conditions: Vec<_> = others.iter().map(|condition| format!("({condition}) IS TRUE")).collect();
         conditions.extend(matching(values, dialect, &self.filter, common)?);
@@ -159,34 +154,31 @@ impl<'a> ItemList<'a> {
         Ok(Ranges { sites: Some(sites), states })
     }
 
-    /// Returns the position at which the first of the ranges' windows ends; none if all reach beyond `last`, or
-    /// to the end of the list.
+    /// Returns the position at which the first of the ranges' windows ends; none if all reach the end of the list.
     async fn end_of_window(
         &self,
         session: &mut Session,
         ranges: &Ranges,
         after: Option<&Position>,
-        last: Option<&Position>,
     ) -> Result<Option<Position>, DatabaseError> {
         let (mut values, len) = (Values::default(), ranges.window_len());
-        let mut bounds = self.after(&mut values, after)?;
-        bounds.extend(last.map(|last| self.order.is_up_to(&mut values, last)).transpose()?);
-        let ends = self.merged(&mut values, ranges, bounds, |range| format!("{range} LIMIT 1 OFFSET {len} - 1"))?;
+        let ends = self.merged(&mut values, ranges, after, |range| format!("{range} LIMIT 1 OFFSET {len} - 1"))?;
         let first = format!("SELECT {}, id FROM ({ends}) AS ends {} LIMIT 1", self.order.position(), self.order.by());
         let first: Option<(String, i64, String)> = session.fetch_optional(values.into_query(first)).await?;
         Ok(first.map(|(text, number, id)| Position { text, number, id }))
     }
 
-    /// Returns the query for the keys of some items of each range that meet the `conditions`. `some` limits the clauses
-    /// that read a range in order, from `FROM` on.
+    /// Returns the query for the keys of some items of each range. `some` limits the clauses that read a range in
+    /// order, from `FROM` on.
     fn merged(
         &self,
         values: &mut Values,
         ranges: &Ranges,
-        mut conditions: Vec<String>,
+        after: Option<&Position>,
         some: impl Fn(&str) -> String,
     ) -> Result<String, DatabaseError> {
-        conditions.extend(self.order.has_place());
+        let mut conditions: Vec<_> = self.order.has_place().into_iter().collect();
+        conditions.extend(after.map(|after| self.order.is_after(values, after)).transpose()?);
         let sites = ranges.sites.iter().flatten().map(|site| values.bind(site.as_str()));
         let sites = sites.collect::<Result<Vec<_>, _>>()?;
         if !sites.is_empty() {

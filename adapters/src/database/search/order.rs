@@ -76,12 +76,15 @@ impl Order {
 
     /// Returns the condition that an item comes after a position.
     pub(super) fn is_after(self, values: &mut Values, position: &Position) -> Result<String, DatabaseError> {
-        self.condition(values, if self.is_descending { "<" } else { ">" }, position)
-    }
-
-    /// Returns the condition that an item does not come after a position.
-    pub(super) fn is_up_to(self, values: &mut Values, position: &Position) -> Result<String, DatabaseError> {
-        self.condition(values, if self.is_descending { ">=" } else { "<=" }, position)
+        let mut bound = Vec::new();
+        if self.text.is_some() {
+            bound.push(values.bind(position.text.as_str())?);
+        }
+        if self.number.is_some() {
+            bound.push(values.bind(position.number)?);
+        }
+        bound.push(values.bind(position.id.as_str())?);
+        Ok(format!("({}) {} ({})", self.columns(), if self.is_descending { '<' } else { '>' }, bound.join(", ")))
     }
 
     /// Compares two positions as the database does.
@@ -101,18 +104,6 @@ impl Order {
         let Cursor { stored_at_ms: number, key } = Cursor::decode(self.list, cursor)?;
         let (text, id) = key.split_once('\0').unwrap_or(("", &key));
         Ok(Position { text: text.to_owned(), number, id: value::text(id) })
-    }
-
-    fn condition(self, values: &mut Values, operator: &str, position: &Position) -> Result<String, DatabaseError> {
-        let mut bound = Vec::new();
-        if self.text.is_some() {
-            bound.push(values.bind(position.text.as_str())?);
-        }
-        if self.number.is_some() {
-            bound.push(values.bind(position.number)?);
-        }
-        bound.push(values.bind(position.id.as_str())?);
-        Ok(format!("({}) {operator} ({})", self.columns(), bound.join(", ")))
     }
 
     fn each_column(self) -> impl Iterator<Item = &'static str> {
