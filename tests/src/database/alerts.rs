@@ -20,6 +20,7 @@ use super::{
 promises![
     an_alert_survives_its_leader_and_is_bundled_once,
     many_rules_and_long_bursts_are_bundled_in_steps_that_lose_nothing,
+    rules_that_are_bundled_together_get_their_own_alerts,
     a_watch_reports_its_item_until_it_is_removed,
     an_offer_that_passes_that_of_another_site_is_reported_once,
     a_digest_waits_for_its_time_and_keeps_its_changes,
@@ -99,6 +100,22 @@ async fn many_rules_and_long_bursts_are_bundled_in_steps_that_lose_nothing(url: 
         assert!((2..rules).contains(&step.len()), "{} of {rules}", step.len());
         assert_eq!(mails(&database, &token).await, vec![batch.len().to_string(); rules]);
     }
+}
+
+async fn rules_that_are_bundled_together_get_their_own_alerts(url: String) {
+    let (database, token) = open_as_leader(&url).await;
+    let mut expected = Vec::new();
+    // Short and long mails, and more alerts than one transaction takes.
+    for len in [1, 99, 100, 101, 1_000, 2, 1_001, 3] {
+        let rules = Rules::from_iter([rule(&len.to_string(), &[Event::New])]);
+        let batch: Vec<_> = (0..len).map(|number| incoming(len * 10_000 + number)).collect();
+        database.store_items_with_alerts(&token, &batch, &rules).await.unwrap();
+        expected.push(len);
+    }
+    let mut found: Vec<usize> = mails(&database, &token).await.iter().map(|it| it.parse().unwrap()).collect();
+    found.sort_unstable();
+    expected.sort_unstable();
+    assert_eq!(found, expected);
 }
 
 async fn a_watch_reports_its_item_until_it_is_removed(url: String) {
