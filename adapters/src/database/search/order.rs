@@ -16,11 +16,11 @@ pub(super) struct Order {
     list: &'static str,
     text: Option<&'static str>,
     number: Option<&'static str>,
-    pub(super) is_descending: bool,
+    is_descending: bool,
 }
 
 /// The place of an item in an [`Order`]. A part that the order lacks is empty or zero.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Position {
     pub(super) text: String,
     pub(super) number: i64,

@@ -68,10 +68,7 @@ impl Database {
                 return Ok(ItemScan { rest: Rest::After(None), ..scan });
             }
         }
-        positions.sort_unstable();
-        if scan.list.sort.is_descending {
-            positions.reverse();
-        }
+        positions.sort_unstable_by(|one, other| scan.list.sort.compare(one, other));
         Ok(ItemScan { rest: Rest::Sorted(positions.into_iter()), batch_len: BATCH_LEN_MIN, ..scan })
     }
 }
