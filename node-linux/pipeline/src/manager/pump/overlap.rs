@@ -16,8 +16,10 @@ use super::{
 };
 
 impl Pump {
-    /// Uploads `batch`, and each full batch that arrives before the previous one is stored. At most two are in flight,
-    /// and none starts after one has left something. What is not stored is added to `left`, the earliest last.
+    /// Uploads `batch`, and each full batch that arrives before the previous one is stored. At most two are in flight.
+    ///
+    /// Items that the leader does not store are added to `left`, and then no further batch starts. Earlier items go to
+    /// the end of `left`, because a retry begins there.
     pub(super) async fn upload_overlapping(
         &mut self,
         batch: Vec<Entry>,
