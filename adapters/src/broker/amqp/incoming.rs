@@ -19,6 +19,9 @@ use super::mend;
 const METHOD: u8 = 1;
 const CONTENT_HEADER: u8 = 2;
 
+/// The method `connection.close-ok`: its class and its number.
+const CLOSE_OK: [u8; 4] = [0, 10, 0, 51];
+
 /// Bytes before the payload of a frame: type, channel and size. One byte follows the payload.
 const HEAD_LEN: usize = 7;
 
@@ -45,7 +48,9 @@ impl<S: AsyncRead + Unpin> AsyncRead for MendedStream<S> {
         while self.frames.output.is_empty() {
             let len = ready!(Pin::new(&mut self.stream).poll_read(context, buffer))?;
             if len == 0 {
-                return Poll::Ready(Ok(0));
+                // lapin handles `close-ok` in another task, which then wakes the reader and stops it. If it sees the end
+                // of the stream first, it logs errors about a broken connection.
+                return if self.frames.is_closed { Poll::Pending } else { Poll::Ready(Ok(0)) };
             }
             self.frames.push(buffer.split_at(len).0);
         }
@@ -78,6 +83,8 @@ struct Frames {
     to_skip: usize,
     /// Bytes after those that pass unchanged.
     to_pass: usize,
+    /// Whether the server has confirmed that the connection is closed.
+    is_closed: bool,
 }
 
 impl Frames {
@@ -112,6 +119,7 @@ impl Frames {
             }
         };
         let Some(payload) = self.input.get(HEAD_LEN..HEAD_LEN + len) else { return false };
+        self.is_closed |= kind == METHOD && payload == CLOSE_OK;
         let payload = if kind == METHOD { mend::method(payload) } else { mend::content_header(payload) };
         self.output.put_slice(&[kind, channel_high, channel_low]);
         mend::put_long(&mut self.output, &payload);
@@ -123,10 +131,24 @@ impl Frames {
 
 #[cfg(test)]
 mod tests {
+    use futures_util::{AsyncReadExt as _, FutureExt as _};
+
     use super::*;
 
     fn frame(kind: u8, payload: &[u8]) -> Vec<u8> {
         [&[kind, 0, 1][..], &u32::try_from(payload.len()).unwrap().to_be_bytes(), payload, &[0xce]].concat()
+    }
+
+    #[test]
+    fn only_an_unexpected_end_of_the_stream_is_reported() {
+        let channel_close_ok = [0, 20, 0, 41];
+        for (kind, payload, is_reported) in
+            [(METHOD, CLOSE_OK, false), (METHOD, channel_close_ok, true), (3, CLOSE_OK, true)]
+        {
+            let (input, mut output) = (frame(kind, &payload), Vec::new());
+            let end = MendedStream::new(input.as_slice()).read_to_end(&mut output).now_or_never();
+            assert_eq!((end.is_some(), output), (is_reported, input), "{kind} {payload:?}");
+        }
     }
 
     #[test]
