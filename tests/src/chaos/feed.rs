@@ -27,6 +27,9 @@ use crate::{
 /// Time limit for one run, which includes waiting for an unavailable broker.
 const RUN_TIME_MAX: Duration = Duration::from_secs(300);
 
+/// Most runs after a fault, until one has reported its end.
+const LAST_RUNS_MAX: u32 = 10;
+
 /// Bytes of the scraper's disk: its journal, and files that could not be uploaded yet.
 const DISK_SIZE: usize = 16 * 1024 * 1024;
 
@@ -98,8 +101,10 @@ impl Scraper {
     async fn run(&self) -> Result<bool, String> {
         let state = [("SYMPHONY_SCRAPER__STATE", STATE.to_owned())];
         let program = self.program.display().to_string();
+        // All runs append to one log.
+        let log_start = fs::metadata(self.cluster.folder().join("scraper.log")).map_or(0, |log| log.len() as usize);
         let scraper = self.cluster.start_by(&program, "scraper", "scraper", &["--once"], &state);
-        let result = ended(scraper).await;
+        let result = ended(scraper, log_start).await;
         self.read_journal();
         let is_reported = result.as_ref().is_ok_and(|log| !log.contains(END_NOT_REPORTED));
         match result {
@@ -146,9 +151,16 @@ impl Feed {
     pub(super) fn start(scraper: Arc<Scraper>) -> Self {
         let (stop, stopped) = watch::channel(false);
         let task = tokio::spawn(async move {
-            // Only the second run brings changed prices.
-            while !(scraper.run().await? && *stopped.borrow() && scraper.succeeded.load(SeqCst) > 1) {}
-            Ok(())
+            let mut last_runs = 0;
+            while last_runs < LAST_RUNS_MAX {
+                let is_reported = scraper.run().await?;
+                last_runs += u32::from(*stopped.borrow());
+                // Only the second run brings changed prices.
+                if is_reported && last_runs > 0 && scraper.succeeded.load(SeqCst) > 1 {
+                    return Ok(());
+                }
+            }
+            Err(format!("none of {LAST_RUNS_MAX} runs after the fault has reported its end"))
         });
         Self { stop, task }
     }
@@ -156,24 +168,25 @@ impl Feed {
     /// Waits for the current run to end, and starts another only if the queue lacks that end.
     ///
     /// # Errors
-    /// A run failed.
+    /// A run failed, or none reports its end.
     pub(super) async fn finish(self) -> Result<(), String> {
         self.stop.send_replace(true);
         self.task.await.unwrap_or_else(|error| Err(error.to_string()))
     }
 }
 
-/// Returns the log of a run that has succeeded.
-async fn ended(mut scraper: Symphony) -> Result<String, String> {
+/// Returns the log of a run that has succeeded. It begins at the byte `log_start`.
+async fn ended(mut scraper: Symphony, log_start: usize) -> Result<String, String> {
+    let log = |scraper: &Symphony| scraper.log().split_off(log_start);
     let begun = Instant::now();
     while scraper.is_running() {
         if begun.elapsed() > RUN_TIME_MAX {
-            return Err(format!("a run of the scraper does not end:\n{}", scraper.log()));
+            return Err(format!("a run of the scraper does not end:\n{}", log(&scraper)));
         }
         sleep(Duration::from_millis(20)).await;
     }
     match scraper.wait() {
-        Some(0) => Ok(scraper.log()),
-        code => Err(format!("the scraper ended with {code:?}:\n{}", scraper.log())),
+        Some(0) => Ok(log(&scraper)),
+        code => Err(format!("the scraper ended with {code:?}:\n{}", log(&scraper))),
     }
 }
