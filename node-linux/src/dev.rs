@@ -138,6 +138,7 @@ async fn start(
         tls.clone(),
         additions.clone(),
         policy.clone(),
+        broker.clone(),
         format!("http://{}", addresses.control),
         buttons::csrf(&bearer),
     ));

@@ -26,6 +26,7 @@ mod watchdog;
 use std::sync::Arc;
 
 use symphony_adapters::{
+    broker::Broker,
     database::Database,
     driver::{Commander, Status},
     http::{Bearer, Health, Listener},
@@ -42,8 +43,8 @@ use crate::{PipelineError, alerts::Alerting, database::open_database};
 pub use export::ExportFormat;
 use leadership::PromotionConfig;
 use managers::Managers;
-use pages::Console;
 pub use pages::DevControl;
+use pages::{Console, Frames};
 pub use server::{router, serve};
 pub use state::WebState;
 
@@ -59,6 +60,7 @@ pub struct WebNode {
     health: Health,
     retention: config::Retention,
     alerting: Alerting,
+    own_queue: Option<Arc<dyn Broker>>,
 }
 
 /// Runs the role until `shutdown`.
@@ -110,7 +112,24 @@ impl WebNode {
             health: health.clone(),
         };
         let retention = config.retention.clone();
-        Ok(Some(Self { listener, database, node, promotion, raises, bearer, health, retention, alerting }))
+        Ok(Some(Self {
+            listener,
+            database,
+            node,
+            promotion,
+            raises,
+            bearer,
+            health,
+            retention,
+            alerting,
+            own_queue: None,
+        }))
+    }
+
+    /// Lets the menu of the pages count the dead letters of a queue that belongs to this process.
+    #[must_use]
+    pub fn with_own_queue(self, queue: Arc<dyn Broker>) -> Self {
+        Self { own_queue: Some(queue), ..self }
     }
 
     /// Returns the election as this node sees it.
@@ -126,7 +145,8 @@ impl WebNode {
         dev: Option<DevControl>,
         shutdown: CancellationToken,
     ) -> Result<(), PipelineError> {
-        let Self { listener, database, mut node, promotion, raises, bearer, health, retention, alerting } = self;
+        let Self { listener, database, mut node, promotion, raises, bearer, health, retention, alerting, own_queue } =
+            self;
         let (mut status, commander) = (node.driver().status(), node.driver().commander());
         let scheme = listener.scheme();
         let own_url = format!("{scheme}://{}", config::reachable(listen::address(&listener)?));
@@ -142,10 +162,13 @@ impl WebNode {
         let comparison = shared_database::watch(state.clone(), cluster.clone(), node.client().without_token());
         let comparison = stop.run_until_cancelled(Box::pin(comparison));
         let managers = Managers::new(&manager_urls, node.client().clone(), state.clone());
-        let console = Console { web: state.clone(), cluster: cluster.clone(), managers: managers.clone(), dev, scheme };
+        let frames = Frames { web: state.clone(), own_queue: own_queue.clone() };
+        let console =
+            Console { web: state.clone(), frames, cluster: cluster.clone(), managers: managers.clone(), dev, scheme };
         let routes = routes.merge(managers.routes()).merge(pages::console_routes(console, &stop));
         let server = async {
-            let served = server::serve_with(listener, state, policy, Arc::new(alerting), routes, stop.clone()).await;
+            let served =
+                server::serve_with(listener, state, policy, Arc::new(alerting), own_queue, routes, stop.clone()).await;
             // If the server fails, stop the node.
             shutdown.cancel();
             served

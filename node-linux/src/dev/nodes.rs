@@ -1,8 +1,8 @@
 //! The web nodes, which can be stopped and started one by one.
 
-use std::{collections::BTreeMap, mem, net::SocketAddr};
+use std::{collections::BTreeMap, mem, net::SocketAddr, sync::Arc};
 
-use symphony_adapters::{driver::Status, http::Listener, task, tls::Tls};
+use symphony_adapters::{broker::Broker, driver::Status, http::Listener, task, tls::Tls};
 use symphony_cluster::keys::Hangups;
 use symphony_config::{Additions, Config, RetentionPolicy};
 use symphony_pipeline::{
@@ -37,6 +37,7 @@ pub(super) struct Nodes {
     tls: Tls,
     additions: Additions,
     policy: RetentionPolicy,
+    queue: Arc<dyn Broker>,
     control: DevControl,
     setups: BTreeMap<u16, NodeSetup>,
     states: Mutex<BTreeMap<u16, NodeState>>,
@@ -69,6 +70,7 @@ impl Nodes {
         tls: Tls,
         additions: Additions,
         policy: RetentionPolicy,
+        queue: Arc<dyn Broker>,
         control_url: String,
         csrf: String,
     ) -> Self {
@@ -79,7 +81,7 @@ impl Nodes {
             states.insert(id, NodeState::Bound(listener));
         }
         let control = DevControl { url: control_url, csrf, nodes: seen.subscribe() };
-        Self { tls, additions, policy, control, setups, states: Mutex::new(states), seen }
+        Self { tls, additions, policy, queue, control, setups, states: Mutex::new(states), seen }
     }
 
     pub(super) async fn start_all(&self) -> Result<(), PipelineError> {
@@ -121,6 +123,7 @@ impl Nodes {
         let node =
             WebNode::start(&setup.config, &self.additions, &self.tls, listener, true, &stop).await.map_err(failed)?;
         let Some(node) = node else { return Err(NodeError::Stopped(id)) };
+        let node = node.with_own_queue(Arc::clone(&self.queue));
         let status = node.status();
         let task =
             task::spawn(node.serve(Hangups::none(), self.policy.clone(), Some(self.control.clone()), stop.clone()));

@@ -16,7 +16,7 @@ use serde::Deserialize;
 use serde_json::Value;
 use sqlx::{Connection as _, SqliteConnection};
 use symphony::config;
-use symphony_adapters::broker::{self, Depth};
+use symphony_adapters::broker::{self, Depth, Message};
 use symphony_tests::{
     secrets::lines_with,
     symphony::{PATIENCE, Symphony, Visitor, problem, until},
@@ -72,6 +72,30 @@ async fn the_terminal_shows_the_mail_about_a_fallen_price() {
     let query = sqlx::query_scalar("SELECT body FROM mails WHERE subject LIKE '%−%'");
     let body: String = query.fetch_one(&mut database).await.unwrap();
     assert!(body.contains(&format!("{}/app/items/", dev.base("start"))), "{body}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_menu_counts_the_dead_letters_of_the_queue() {
+    let folder = tempfile::tempdir().unwrap();
+    fs::create_dir(folder.path().join("data")).unwrap();
+    let queue = format!("sqlite:{}", folder.path().join("data/queue.db").display());
+    let queue = broker::open(&queue, &config::Broker::default().queue).await.unwrap();
+    for id in ["one", "two"] {
+        let message = Message { id: id.into(), content_type: "text/plain".into(), body: "no item".into() };
+        queue.publish(&message).await.unwrap();
+    }
+    // Only one process can have the file.
+    drop(queue);
+    let mut dev = Dev::start(folder.path(), "dev", &["--set=shop.products=24"]).await;
+    for path in ["/app/", "/app/items/unknown", "/app/cluster", "/app/problems"] {
+        let url = format!("{}{path}", dev.base("web-2"));
+        until(&format!("two problems in the menu of {path}"), async || {
+            let page = dev.visitor.try_get(&url).await?.text().await.ok()?;
+            page.contains(r#"Problems <span class="count">2</span>"#).then_some(())
+        })
+        .await;
+    }
+    dev.process.stop(GRACE);
 }
 
 #[tokio::test(flavor = "multi_thread")]

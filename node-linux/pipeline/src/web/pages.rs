@@ -32,7 +32,6 @@ use std::sync::LazyLock;
 
 use axum::{
     Extension, Router,
-    extract::State,
     http::{HeaderMap, HeaderValue, StatusCode, Uri, header},
     response::{IntoResponse, Redirect, Response},
     routing::{get, post},
@@ -42,8 +41,8 @@ use sha2::{Digest, Sha256};
 use symphony_adapters::database::DatabaseError;
 use tokio_util::sync::CancellationToken;
 
-pub(super) use self::console::Console;
 pub use self::console::DevControl;
+pub(super) use self::{console::Console, layout::Frames};
 use self::{
     layout::{Frame, Section},
     live::LivePage,
@@ -62,7 +61,7 @@ static SCRIPT_URL: LazyLock<String> = LazyLock::new(|| versioned("/app/live.js",
 const ICON: &str = include_str!("pages/icon.svg");
 
 /// Returns the routes of the pages that need only the database, and a redirect from `/`.
-pub(super) fn routes(web: &WebState) -> Router<WebState> {
+pub(super) fn routes(frames: Frames) -> Router<WebState> {
     let overviews = Extension(Overviews::default());
     let data = super::export::routes("/app").route("/app/items/{id}/json", get(super::reading::one));
     Router::new()
@@ -74,7 +73,7 @@ pub(super) fn routes(web: &WebState) -> Router<WebState> {
         .route("/app/items/{id}", get(item::page))
         .route("/app/items/{id}/watch", post(watch::set))
         .route("/app/items/{id}/unwatch", post(watch::remove))
-        .merge(data.with_state(web.database.clone()))
+        .merge(data.with_state(frames.web.database.clone()))
         .route("/app/files", get(files::page))
         .route("/app/files/{sha256}", get(super::files::content))
         .route("/app/files/{sha256}/rows", get(price_list::page))
@@ -83,6 +82,7 @@ pub(super) fn routes(web: &WebState) -> Router<WebState> {
         .route("/app/live.js", get(|| async { asset("text/javascript; charset=utf-8", SCRIPT) }))
         .route("/app/icon.svg", get(|| async { asset("image/svg+xml", ICON) }))
         .route("/app/{*other}", get(not_found))
+        .layer(Extension(frames))
 }
 
 /// Returns the routes of the pages for operators. Their event streams end with `stop`.
@@ -174,8 +174,8 @@ fn asset(media_type: &'static str, text: &'static str) -> impl IntoResponse {
     ([(header::CONTENT_TYPE, media_type), (header::CACHE_CONTROL, "max-age=86400")], text)
 }
 
-async fn not_found(State(web): State<WebState>, uri: Uri) -> Page {
-    let frame = Frame::read(&web, Section::Other).await;
+async fn not_found(Extension(frames): Extension<Frames>, uri: Uri) -> Page {
+    let frame = frames.read(Section::Other).await;
     let advice = format!("There is no page at {}.", uri.path());
     Page::error(&frame, StatusCode::NOT_FOUND, "Page not found", &advice)
 }

@@ -11,6 +11,7 @@ use axum::{
     routing::{get, post},
 };
 use symphony_adapters::{
+    broker::Broker,
     http::{self, Listener},
     task,
 };
@@ -19,7 +20,11 @@ use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 
 use super::{
-    WebState, cluster, database_health, feeds, files, items, openapi::OPENAPI, outbox, pages, retention, runs,
+    WebState, cluster, database_health, feeds, files, items,
+    openapi::OPENAPI,
+    outbox,
+    pages::{self, Frames},
+    retention, runs,
     ticks::every,
 };
 use crate::{alerts::Alerting, change_feed, gauge::as_gauge};
@@ -38,7 +43,7 @@ pub async fn serve(
     shutdown: CancellationToken,
 ) -> io::Result<()> {
     let policy = web.retention.clone().into();
-    serve_with(listener.into(), web, policy, Arc::default(), others, shutdown).await
+    serve_with(listener.into(), web, policy, Arc::default(), None, others, shutdown).await
 }
 
 pub(super) async fn serve_with(
@@ -46,6 +51,7 @@ pub(super) async fn serve_with(
     web: WebState,
     policy: RetentionPolicy,
     alerting: Arc<Alerting>,
+    own_queue: Option<Arc<dyn Broker>>,
     others: Router,
     shutdown: CancellationToken,
 ) -> io::Result<()> {
@@ -58,17 +64,17 @@ pub(super) async fn serve_with(
         task::spawn(feeds::run(web.clone(), Arc::clone(&alerting))),
         task::spawn(outbox::run(web.clone(), Arc::clone(&alerting))),
     ];
-    let served = http::serve(listener, router_with(web, alerting).merge(others), shutdown).await;
+    let served = http::serve(listener, router_with(web, alerting, own_queue).merge(others), shutdown).await;
     watching.iter().for_each(JoinHandle::abort);
     served
 }
 
 /// Returns the routes of the web role.
 pub fn router(web: WebState) -> Router {
-    router_with(web, Arc::default())
+    router_with(web, Arc::default(), None)
 }
 
-fn router_with(web: WebState, alerting: Arc<Alerting>) -> Router {
+fn router_with(web: WebState, alerting: Arc<Alerting>, own_queue: Option<Arc<dyn Broker>>) -> Router {
     let operations = http::operations(&web.health);
     let machines = Router::new()
         .route("/v1/items", post(items::store).layer(DefaultBodyLimit::max(items::BODY_SIZE_MAX)))
@@ -88,7 +94,7 @@ fn router_with(web: WebState, alerting: Arc<Alerting>) -> Router {
         .route("/follower", get(cluster::follower).options(cluster::follower))
         .layer(Extension(alerting));
     http::require_token_to_change(machines, web.bearer.clone())
-        .merge(pages::routes(&web))
+        .merge(pages::routes(Frames { web: web.clone(), own_queue }))
         .with_state(web)
         .merge(operations)
 }

@@ -2,7 +2,7 @@
 
 use std::sync::LazyLock;
 
-use axum::{Json, Router, extract::State, routing::get};
+use axum::{Extension, Json, Router, routing::get};
 use maud::{Markup, html};
 use serde_json::Value;
 use symphony_adapters::http::problem;
@@ -10,7 +10,7 @@ use symphony_service::openapi::{elements, members};
 
 use super::{
     Page,
-    layout::{self, Frame, Section},
+    layout::{self, Frames, Section},
     value::prose,
 };
 use crate::{
@@ -39,8 +39,8 @@ pub(super) fn routes() -> Router<WebState> {
         .route("/app/api/manager.json", get(|| async { Json(&*manager::OPENAPI) }))
 }
 
-async fn page(State(web): State<WebState>) -> Page {
-    Page::ok(layout::page(&Frame::read(&web, Section::Api).await, "API", &CONTENT))
+async fn page(Extension(frames): Extension<Frames>) -> Page {
+    Page::ok(layout::page(&frames.read(Section::Api).await, "API", &CONTENT))
 }
 
 /// Renders an OpenAPI document whose schemas are not recursive.

@@ -17,7 +17,7 @@ use symphony_model::{
 
 use super::{
     Page, fields, items,
-    layout::{self, Frame, Section},
+    layout::{self, Frames, Section},
     list, offer,
     overview::Overviews,
     time, value,
@@ -51,10 +51,11 @@ pub(super) struct ChangesQuery {
 /// `GET /app/changes`.
 pub(super) async fn page(
     State(web): State<WebState>,
+    Extension(frames): Extension<Frames>,
     Extension(overviews): Extension<Overviews>,
     Query(query): Query<ChangesQuery>,
 ) -> Page {
-    let frame = Frame::read(&web, Section::Changes).await;
+    let frame = frames.read(Section::Changes).await;
     match content(&web.database, &overviews, query).await {
         Ok(content) => Page::ok(layout::page(&frame, "Changes", &content)),
         Err(error) => Page::database_error(&frame, &error),

@@ -7,12 +7,14 @@ use symphony_adapters::driver::Status;
 use symphony_cluster::operate::Cluster;
 use tokio::sync::watch;
 
+use super::Frames;
 use crate::web::{WebState, managers::Managers};
 
 /// The sources of the pages for operators. Cheap to clone.
 #[derive(Clone)]
 pub(in crate::web) struct Console {
     pub(crate) web: WebState,
+    pub(crate) frames: Frames,
     pub(crate) cluster: Cluster,
     pub(crate) managers: Managers,
     /// Stops and starts nodes. Only the role `dev` has it.

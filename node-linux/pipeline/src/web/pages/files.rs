@@ -1,6 +1,9 @@
 //! The page `/app/files`, a list of files. The scraper's reports have their own, because every run adds some.
 
-use axum::extract::{Query, State};
+use axum::{
+    Extension,
+    extract::{Query, State},
+};
 use maud::{Markup, html};
 use serde::Deserialize;
 use symphony_model::{
@@ -10,7 +13,7 @@ use symphony_model::{
 
 use super::{
     Page,
-    layout::{self, Frame, Section},
+    layout::{self, Frames, Section},
     list, time, value,
 };
 use crate::{alerts::list_page, web::WebState};
@@ -27,8 +30,12 @@ pub(super) struct FilesQuery {
 }
 
 /// `GET /app/files`.
-pub(super) async fn page(State(web): State<WebState>, Query(query): Query<FilesQuery>) -> Page {
-    let frame = Frame::read(&web, Section::Files).await;
+pub(super) async fn page(
+    State(web): State<WebState>,
+    Extension(frames): Extension<Frames>,
+    Query(query): Query<FilesQuery>,
+) -> Page {
+    let frame = frames.read(Section::Files).await;
     let cursor = list::filled(query.cursor);
     let kept = web.retention.of_files().unwrap_or_default();
     match web.database.listed_files(Some(query.reports), cursor.as_deref(), None).await {

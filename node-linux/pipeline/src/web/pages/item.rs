@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use axum::{
+    Extension,
     extract::{Path, State},
     http::{HeaderMap, HeaderValue, StatusCode, header},
     response::{IntoResponse as _, Response},
@@ -19,7 +20,7 @@ use tokio::{sync::Semaphore, time::timeout};
 
 use super::{
     Page, changes, chart, fields, history, items,
-    layout::{self, Frame, Section},
+    layout::{self, Frames, Section},
     list, offer, prices, same_product, time, value,
     watch::{Refusal, WatchSection},
 };
@@ -36,13 +37,24 @@ static TRACES: Semaphore = Semaphore::const_new(1);
 const TRACE_WAIT_MAX: Duration = Duration::from_secs(2);
 
 /// `GET /app/items/{id}`.
-pub(super) async fn page(State(web): State<WebState>, Path(id): Path<String>, headers: HeaderMap) -> Response {
-    respond(&web, &id, &headers, None).await
+pub(super) async fn page(
+    State(web): State<WebState>,
+    Extension(frames): Extension<Frames>,
+    Path(id): Path<String>,
+    headers: HeaderMap,
+) -> Response {
+    respond(&web, &frames, &id, &headers, None).await
 }
 
 /// Returns the page, with the reason if its form was refused.
-pub(super) async fn respond(web: &WebState, id: &str, headers: &HeaderMap, refusal: Option<&Refusal>) -> Response {
-    let frame = Frame::read(web, Section::Items).await;
+pub(super) async fn respond(
+    web: &WebState,
+    frames: &Frames,
+    id: &str,
+    headers: &HeaderMap,
+    refusal: Option<&Refusal>,
+) -> Response {
+    let frame = frames.read(Section::Items).await;
     let page = match Box::pin(content(web, id, headers, refusal)).await {
         Ok(Some((title, content))) => {
             let status = refusal.map_or(StatusCode::OK, |refusal| refusal.status);

@@ -16,7 +16,7 @@ use symphony_model::{
 
 use super::{
     Page, fields,
-    layout::{self, Frame, Section},
+    layout::{self, Frames, Section},
     list, offer,
     overview::{Overview, Overviews},
     time, value,
@@ -43,10 +43,11 @@ pub(super) struct ItemsQuery {
 /// `GET /app/`.
 pub(super) async fn page(
     State(web): State<WebState>,
+    Extension(frames): Extension<Frames>,
     Extension(overviews): Extension<Overviews>,
     Query(query): Query<ItemsQuery>,
 ) -> Page {
-    let frame = Frame::read(&web, Section::Items).await;
+    let frame = frames.read(Section::Items).await;
     let ItemsQuery { search, site, field, value, gone, sort, cursor } = query;
     let selection = ItemSelection { search, site, field, value, hide_gone: !gone, sort }.without_blanks();
     let cursor = list::filled(cursor);

@@ -1,9 +1,9 @@
 //! The frame of every page: HTML head, and a header with the state of the cluster.
 
-use std::time::Duration;
+use std::{sync::Arc, time::Duration};
 
 use maud::{DOCTYPE, Markup, html};
-use symphony_adapters::direction::is_mark;
+use symphony_adapters::{broker::Broker, direction::is_mark};
 use tokio::time::timeout;
 
 use crate::web::{WebState, leadership::Leadership};
@@ -36,20 +36,32 @@ pub(super) struct Frame {
     term: u64,
     leader: Option<u16>,
     leads: bool,
-    /// Dead letters, mails and files in the database; zero if their number is unknown.
+    /// Entries of the page Problems, as far as they are known.
     problems: u64,
 }
 
-impl Frame {
+/// Reads the header of each page. Cheap to clone.
+#[derive(Clone)]
+pub(in crate::web) struct Frames {
+    pub(in crate::web) web: WebState,
+    /// A queue of this process. Its dead letters are not in the database.
+    pub(in crate::web) own_queue: Option<Arc<dyn Broker>>,
+}
+
+impl Frames {
     /// Returns the header with the number of problems.
-    pub(super) async fn read(web: &WebState, section: Section) -> Self {
-        let problems = timeout(PROBLEMS_WAIT_MAX, Box::pin(web.database.problem_count(PROBLEMS_MAX + 1))).await;
-        Self {
-            problems: problems.map_or(0, Result::unwrap_or_default),
-            ..Self::new(&web.leadership.current(), section)
+    pub(super) async fn read(&self, section: Section) -> Frame {
+        let stored = timeout(PROBLEMS_WAIT_MAX, Box::pin(self.web.database.problem_count(PROBLEMS_MAX + 1)));
+        let in_queue = async { timeout(PROBLEMS_WAIT_MAX, self.own_queue.as_ref()?.depth()).await.ok()?.ok() };
+        let (stored, in_queue) = tokio::join!(stored, in_queue);
+        Frame {
+            problems: stored.map_or(0, Result::unwrap_or_default) + in_queue.map_or(0, |depth| depth.dead),
+            ..Frame::new(&self.web.leadership.current(), section)
         }
     }
+}
 
+impl Frame {
     pub(super) fn new(leadership: &Leadership, section: Section) -> Self {
         Self {
             section,

@@ -67,7 +67,7 @@ impl LivePage {
             (content)
             script type="module" src=(*SCRIPT_URL) {}
         };
-        let frame = Frame::read(&console.web, section).await;
+        let frame = console.frames.read(section).await;
         Page { live_origins: Some(origins.join(" ")), ..Page::ok(layout::page(&frame, title, &main)) }
     }
 

@@ -11,7 +11,7 @@ use serde::Deserialize;
 
 use super::{
     Console, Page,
-    layout::{self, Frame, Section},
+    layout::{self, Section},
     problems::authorize,
     session::{COOKIE_PREFIX, LIFETIME_SECONDS, Session},
     value,
@@ -102,7 +102,7 @@ async fn render(console: &Console, next: &str, refusal: Option<&str>) -> Page {
         @if let Some(reason) = refusal { p.banner.bad role="alert" { (reason) } }
         (form(console, Some(next)))
     };
-    Page::ok(layout::page(&Frame::read(&console.web, Section::Other).await, "Log in", &main))
+    Page::ok(layout::page(&console.frames.read(Section::Other).await, "Log in", &main))
 }
 
 /// Returns `next` if it is one of our pages, so that a link cannot send a user elsewhere after the login.

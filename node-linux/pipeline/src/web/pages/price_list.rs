@@ -1,7 +1,7 @@
 //! The page `/app/files/{sha256}/rows` of a stored file, and the price lists on the page of problems.
 
 use axum::{
-    Form,
+    Extension, Form,
     extract::{Path, State},
     http::{HeaderMap, StatusCode},
     response::Redirect,
@@ -18,7 +18,7 @@ use tokio::sync::Semaphore;
 
 use super::{
     Console, Page, items,
-    layout::{self, Frame, Section},
+    layout::{self, Frames, Section},
     list, problems,
     session::Session,
     time, value,
@@ -35,8 +35,12 @@ const GLANCE_SIZE_MAX: u64 = 4 << 20;
 static GLANCES: Semaphore = Semaphore::const_new(1);
 
 /// `GET /app/files/{sha256}/rows`.
-pub(super) async fn page(State(web): State<WebState>, Path(sha256): Path<String>) -> Page {
-    let frame = Frame::read(&web, Section::Files).await;
+pub(super) async fn page(
+    State(web): State<WebState>,
+    Extension(frames): Extension<Frames>,
+    Path(sha256): Path<String>,
+) -> Page {
+    let frame = frames.read(Section::Files).await;
     match content(&web, &sha256).await {
         Ok(Some((name, content))) => Page::ok(layout::page(&frame, &name, &content)),
         Ok(None) => Page::error(&frame, StatusCode::NOT_FOUND, "File not found", "Retention may have deleted it."),

@@ -20,7 +20,7 @@ use symphony_model::{
 
 use super::{
     Console, Page,
-    layout::{self, Frame, Section},
+    layout::{self, Section},
     login, price_list,
     session::Session,
     time, value,
@@ -147,7 +147,7 @@ async fn render(console: &Console, headers: &HeaderMap, banner: Markup) -> Page 
         (price_lists)
         (content)
     };
-    Page::ok(layout::page(&Frame::read(&console.web, Section::Problems).await, "Problems", &main))
+    Page::ok(layout::page(&console.frames.read(Section::Problems).await, "Problems", &main))
 }
 
 async fn numbers_and_login(console: &Console) -> Markup {

@@ -2,7 +2,7 @@
 
 use std::cmp::Reverse;
 
-use axum::extract::State;
+use axum::{Extension, extract::State};
 use maud::{Markup, html};
 use symphony_model::{
     change::{ChangeKind, ChangeQuery},
@@ -12,7 +12,7 @@ use symphony_model::{
 
 use super::{
     Page, changes, items,
-    layout::{self, Frame, Section},
+    layout::{self, Frames, Section},
     list, time, value,
 };
 use crate::web::WebState;
@@ -34,8 +34,8 @@ enum Condition {
 }
 
 /// `GET /app/sites`.
-pub(super) async fn page(State(web): State<WebState>) -> Page {
-    let frame = Frame::read(&web, Section::Sites).await;
+pub(super) async fn page(State(web): State<WebState>, Extension(frames): Extension<Frames>) -> Page {
+    let frame = frames.read(Section::Sites).await;
     match web.database.site_states().await {
         Ok(sites) => Page::ok(layout::page(&frame, "Sites", &render(sites, time::now_ms()))),
         Err(error) => Page::database_error(&frame, &error),

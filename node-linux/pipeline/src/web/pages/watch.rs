@@ -5,7 +5,7 @@
 use std::cmp::Ordering;
 
 use axum::{
-    Form,
+    Extension, Form,
     extract::{Path, State},
     http::{HeaderMap, StatusCode},
     response::{IntoResponse as _, Redirect, Response},
@@ -17,7 +17,7 @@ use symphony_model::{
     alert::Watch, item::Money, listing::ListedItem, price::typed_amount, records::Token, stock::Stock,
 };
 
-use super::{item, items, list, session::Session, value};
+use super::{item, items, layout::Frames, list, session::Session, value};
 use crate::web::{WebState, leadership::Leadership};
 
 /// The fields of the form, as they were typed.
@@ -44,6 +44,7 @@ type Refused = (StatusCode, String);
 /// `POST /app/items/{id}/watch`: sets the watch of a recipient.
 pub(super) async fn set(
     State(web): State<WebState>,
+    Extension(frames): Extension<Frames>,
     Path(id): Path<String>,
     headers: HeaderMap,
     Form(form): Form<WatchForm>,
@@ -56,12 +57,13 @@ pub(super) async fn set(
         web.database.set_watch(&token, &watch).await.map_err(|error| not_stored(&web, &token, &error))
     };
     let done = done.await;
-    answer(&web, &id, &headers, done, form).await
+    answer(&web, &frames, &id, &headers, done, form).await
 }
 
 /// `POST /app/items/{id}/unwatch`: removes the watch of a recipient.
 pub(super) async fn remove(
     State(web): State<WebState>,
+    Extension(frames): Extension<Frames>,
     Path(id): Path<String>,
     headers: HeaderMap,
     Form(form): Form<WatchForm>,
@@ -71,7 +73,7 @@ pub(super) async fn remove(
         let removed = web.database.remove_watch(&token, &id, &form.recipient).await;
         removed.map_err(|error| not_stored(&web, &token, &error))
     };
-    answer(&web, &id, &headers, done.await, WatchForm::default()).await
+    answer(&web, &frames, &id, &headers, done.await, WatchForm::default()).await
 }
 
 /// The section of an item's page.
@@ -259,10 +261,17 @@ fn not_stored(web: &WebState, token: &Token, error: &DatabaseError) -> Refused {
     }
 }
 
-async fn answer(web: &WebState, id: &str, headers: &HeaderMap, done: Result<(), Refused>, form: WatchForm) -> Response {
+async fn answer(
+    web: &WebState,
+    frames: &Frames,
+    id: &str,
+    headers: &HeaderMap,
+    done: Result<(), Refused>,
+    form: WatchForm,
+) -> Response {
     match done {
         Ok(()) => Redirect::to(&format!("{}#alerts", items::item_url(id))).into_response(),
-        Err((status, reason)) => item::respond(web, id, headers, Some(&Refusal { status, reason, form })).await,
+        Err((status, reason)) => item::respond(web, frames, id, headers, Some(&Refusal { status, reason, form })).await,
     }
 }
 
