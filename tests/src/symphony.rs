@@ -102,6 +102,11 @@ impl Symphony {
         self.process.log()
     }
 
+    /// See [`Process::own_log`].
+    pub(crate) fn own_log(&self) -> String {
+        self.process.own_log()
+    }
+
     /// Sends the signal of this name, such as `TERM`.
     ///
     /// # Panics

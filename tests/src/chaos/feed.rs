@@ -101,10 +101,8 @@ impl Scraper {
     async fn run(&self) -> Result<bool, String> {
         let state = [("SYMPHONY_SCRAPER__STATE", STATE.to_owned())];
         let program = self.program.display().to_string();
-        // All runs append to one log.
-        let log_start = fs::metadata(self.cluster.folder().join("scraper.log")).map_or(0, |log| log.len() as usize);
         let scraper = self.cluster.start_by(&program, "scraper", "scraper", &["--once"], &state);
-        let result = ended(scraper, log_start).await;
+        let result = ended(scraper).await;
         self.read_journal();
         let is_reported = result.as_ref().is_ok_and(|log| !log.contains(END_NOT_REPORTED));
         match result {
@@ -175,18 +173,17 @@ impl Feed {
     }
 }
 
-/// Returns the log of a run that has succeeded. It begins at the byte `log_start`.
-async fn ended(mut scraper: Symphony, log_start: usize) -> Result<String, String> {
-    let log = |scraper: &Symphony| scraper.log().split_off(log_start);
+/// Returns the log of a run that has succeeded.
+async fn ended(mut scraper: Symphony) -> Result<String, String> {
     let begun = Instant::now();
     while scraper.is_running() {
         if begun.elapsed() > RUN_TIME_MAX {
-            return Err(format!("a run of the scraper does not end:\n{}", log(&scraper)));
+            return Err(format!("a run of the scraper does not end:\n{}", scraper.own_log()));
         }
         sleep(Duration::from_millis(20)).await;
     }
     match scraper.wait() {
-        Some(0) => Ok(log(&scraper)),
-        code => Err(format!("the scraper ended with {code:?}:\n{}", log(&scraper))),
+        Some(0) => Ok(scraper.own_log()),
+        code => Err(format!("the scraper ended with {code:?}:\n{}", scraper.own_log())),
     }
 }

@@ -20,6 +20,8 @@ pub struct Process {
     child: Child,
     guard: Guard,
     log: PathBuf,
+    /// Bytes that earlier processes have written to the log.
+    log_start: usize,
 }
 
 impl Process {
@@ -41,9 +43,10 @@ impl Process {
     #[must_use]
     pub fn start_with_errors_in(command: &mut Command, log: PathBuf) -> Self {
         let errors = File::options().create(true).append(true).open(&log).expect("a log file");
+        let log_start = errors.metadata().expect("the size of the log").len() as usize;
         let child = command.process_group(0).stdin(Stdio::null()).stderr(errors).spawn();
         let child = child.unwrap_or_else(|error| panic!("{command:?}: {error}"));
-        Self { guard: Guard::over(&child), child, log }
+        Self { guard: Guard::over(&child), child, log, log_start }
     }
 
     /// Waits until something listens on `address`.
@@ -88,6 +91,11 @@ impl Process {
     #[must_use]
     pub fn log(&self) -> String {
         fs::read_to_string(&self.log).unwrap_or_default()
+    }
+
+    /// Returns the log without the lines of earlier processes that had the same file.
+    pub(crate) fn own_log(&self) -> String {
+        self.log().split_off(self.log_start)
     }
 }
 
