@@ -150,7 +150,8 @@ async fn start(
     let control = http::serve(called(control), routes, stop.clone());
     spawn(parts, control.map_err(ServiceError::system("serve the control")));
 
-    let upload = Arc::new(FtpUpload::new(&config.ftp, &tls));
+    let upload = FtpUpload::new(&config.ftp, &tls).with_byte_order_mark(additions.scraper.csv_byte_order_mark);
+    let (upload, reports_runs) = (Arc::new(upload), additions.scraper.run_messages);
     let health = Health::new();
     let role = ManagerRole {
         settings: config.manager,
@@ -167,7 +168,7 @@ async fn start(
 
     let (findings, told) = watch::channel(LatestFindings::new());
     let wiring =
-        Wiring { tls, broker: broker.clone(), reports_runs: true, upload, progress, findings, shutdown: stop.clone() };
+        Wiring { tls, broker: broker.clone(), reports_runs, upload, progress, findings, shutdown: stop.clone() };
     let (stop, scraped) = (stop.clone(), CancellationToken::new());
     let ended = scraped.clone();
     spawn::<DevError>(parts, async move {

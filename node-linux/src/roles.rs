@@ -25,7 +25,7 @@ pub(crate) async fn run(
         RoleCommand::Manager(_) => symphony_pipeline::manager::run(config, additions, policy, shutdown).await?,
         RoleCommand::Scraper(options) => {
             sites.iter_mut().filter(|_| options.once).for_each(|site| site.every = None);
-            symphony_scraper::role::run(config, &sites, shutdown).await?;
+            symphony_scraper::role::run_with(config, additions.scraper, &sites, shutdown).await?;
         }
         RoleCommand::Shop(_) => symphony_shop::run(config, shutdown).await?,
         RoleCommand::Ftp(_) => symphony_pipeline::ftp::run(config, shutdown).await?,

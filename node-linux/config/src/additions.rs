@@ -24,6 +24,8 @@ pub struct Additions {
     pub web: WebAdditions,
     /// Keys of `[mail]`.
     pub mail: MailAdditions,
+    /// Keys of `[scraper]`.
+    pub scraper: ScraperAdditions,
     /// The list `[[alerts]]`.
     #[serde(skip)]
     pub alerts: Vec<AlertSettings>,
@@ -147,4 +149,21 @@ pub struct MailAdditions {
     pub run_digest: Option<bool>,
     /// Whether each of the scraper's reports causes a mail, as other files do.
     pub reports: bool,
+}
+
+/// The added keys of `[scraper]`. With both switched off, the scraper's output is that of release 0.1.
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+#[non_exhaustive]
+pub struct ScraperAdditions {
+    /// Whether the CSV report begins with a byte order mark.
+    pub csv_byte_order_mark: bool,
+    /// Whether the queue also gets messages about runs: their start, gone items and result.
+    pub run_messages: bool,
+}
+
+impl Default for ScraperAdditions {
+    fn default() -> Self {
+        Self { csv_byte_order_mark: true, run_messages: true }
+    }
 }

@@ -40,7 +40,8 @@ mod tree;
 mod validate;
 
 pub use additions::{
-    Additions, CheckScope, FtpAdditions, MailAdditions, NodeAdditions, RetentionAdditions, WebAdditions,
+    Additions, CheckScope, FtpAdditions, MailAdditions, NodeAdditions, RetentionAdditions, ScraperAdditions,
+    WebAdditions,
 };
 pub use alerts::AlertSettings;
 pub use error::ConfigError;

@@ -72,6 +72,8 @@ pub(crate) struct Surroundings {
     pub(crate) tls: Tls,
     pub(crate) broker: Arc<dyn Broker>,
     pub(crate) reports_runs: bool,
+    /// Whether CSV reports begin with a byte order mark.
+    pub(crate) has_byte_order_mark: bool,
     pub(crate) progress: Arc<watch::Sender<Progress>>,
     pub(crate) findings: watch::Sender<LatestFindings>,
     pub(crate) arrived: Arc<Notify>,
@@ -204,8 +206,8 @@ impl SiteRunner {
             reporter.try_start(&self.around.shutdown).await;
         }
         let Some(crawled) = self.crawl(opened, reporter).await? else { return Ok(None) };
-        let (folder, arrived) = (self.folder.clone(), Arc::clone(&self.around.arrived));
-        task::blocking(move || crawled.settle(&folder, started, &arrived)).await?.map(Some)
+        let (folder, around) = (self.folder.clone(), Arc::clone(&self.around));
+        task::blocking(move || crawled.settle(&folder, started, &around)).await?.map(Some)
     }
 
     /// Crawls the site, and publishes its news. Returns none after a shutdown.
@@ -308,7 +310,7 @@ impl Crawled {
         self,
         folder: &Path,
         (started_at, clock): (OffsetDateTime, Instant),
-        arrived: &Notify,
+        around: &Surroundings,
     ) -> io::Result<Finished> {
         let Self { mut sorted, tools, past, routes, mut statistics, failure } = self;
         let (plan, complete) = (&*tools.plan, statistics.complete && failure.is_none());
@@ -353,13 +355,14 @@ impl Crawled {
             summary: &summary,
             file: &file,
             items: &items,
+            has_byte_order_mark: around.has_byte_order_mark,
         };
         let reports = match failure {
             None => Outgoing::new(folder).put(&plan.slug, &report, data, ledger.digest())?,
             Some(_) => Vec::new(),
         };
         if !reports.is_empty() {
-            arrived.notify_one();
+            around.arrived.notify_one();
         }
         Ok(Finished { findings, failure, end: RunEnd { result: RunResult { reports, ..statistics.result() }, gone } })
     }

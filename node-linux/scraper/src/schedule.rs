@@ -117,6 +117,7 @@ pub async fn run_wired(settings: &config::Scraper, sites: &[SiteSettings], wirin
         tls,
         broker,
         reports_runs,
+        has_byte_order_mark: upload.wants_byte_order_mark(),
         progress: Arc::clone(&progress),
         findings,
         arrived: Arc::clone(&arrived),

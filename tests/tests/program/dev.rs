@@ -60,6 +60,27 @@ async fn one_command_takes_a_whole_shop_to_the_database_again_and_again() {
     assert_eq!(others.fetch_all(&mut database).await.ok(), Some(vec!["240 new items (shop)".to_owned()]));
 }
 
+#[tokio::test]
+async fn settings_leave_out_the_byte_order_mark_and_the_messages_about_runs() {
+    for (has_mark, has_runs) in [(true, false), (false, true)] {
+        let folder = tempfile::tempdir().unwrap();
+        let mark = format!("--set=scraper.csv_byte_order_mark={has_mark}");
+        let runs = format!("--set=scraper.run_messages={has_runs}");
+        start(folder.path(), "once", &["--once", "--set=shop.products=24", &mark, &runs]).succeed_within(PASS_TIME_MAX);
+
+        let mut files = folder.path().join("data/ftp").read_dir().unwrap().map(|entry| entry.unwrap().path());
+        let is_report = |name: &str| name.starts_with("shop-") && name.ends_with(".csv");
+        let report = files.find(|path| is_report(&path.file_name().unwrap().to_string_lossy())).unwrap();
+        let report = fs::read_to_string(report).unwrap();
+        assert!(report.starts_with(if has_mark { "\u{feff}id,title," } else { "id,title," }), "{report}");
+
+        let mut database = open(&folder.path().join("data/symphony.db")).await;
+        let query = sqlx::query_scalar("SELECT count(*) FROM sites WHERE name = 'shop'");
+        let runs: i64 = query.fetch_one(&mut database).await.unwrap();
+        assert_eq!(runs, i64::from(has_runs));
+    }
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn the_terminal_shows_the_mail_about_a_fallen_price() {
     let folder = tempfile::tempdir().unwrap();

@@ -35,6 +35,8 @@ pub(crate) struct Report<'a> {
     pub(crate) file: &'a File,
     /// The items in that file, sorted by id.
     pub(crate) items: &'a [Span],
+    /// Whether the CSV file begins with a byte order mark.
+    pub(crate) has_byte_order_mark: bool,
 }
 
 /// The items of one JSON and one CSV file.
@@ -106,7 +108,9 @@ impl Report<'_> {
     /// Writes a line for each item.
     pub(crate) fn write_csv(&self, part: &Part<'_>, output: &mut dyn Write) -> io::Result<()> {
         let columns = columns::Columns::new(self.summary);
-        output.write_all(BYTE_ORDER_MARK.as_bytes())?;
+        if self.has_byte_order_mark {
+            output.write_all(BYTE_ORDER_MARK.as_bytes())?;
+        }
         let mut writer = csv::Writer::from_writer(output);
         writer.write_record(columns.headings())?;
         for span in part.items {
@@ -152,8 +156,16 @@ mod tests {
         let spans: Vec<_> = items.iter().map(|item| spool.push(&item.to_message().unwrap()).unwrap()).collect();
         items.iter().for_each(|item| summary.add(item));
         let (at, file) = (OffsetDateTime::UNIX_EPOCH, spool.flush().unwrap());
-        let report =
-            Report { site: "s", started_at: at, finished_at: at, statistics, summary: &summary, file, items: &spans };
+        let report = Report {
+            site: "s",
+            started_at: at,
+            finished_at: at,
+            statistics,
+            summary: &summary,
+            file,
+            items: &spans,
+            has_byte_order_mark: true,
+        };
         let write = |part: &Part<'_>| {
             let (mut json, mut csv) = (Vec::new(), Vec::new());
             report.write_json(part, &mut json).unwrap();
@@ -202,7 +214,16 @@ mod tests {
         let parts = |count: usize| {
             let items = &vec![Span { offset: 0, length: 1024 * 1024 }; count];
             let (statistics, summary, file) = (&statistics, &summary, &file);
-            let report = Report { site: "s", started_at: at, finished_at: at, statistics, summary, file, items };
+            let report = Report {
+                site: "s",
+                started_at: at,
+                finished_at: at,
+                statistics,
+                summary,
+                file,
+                items,
+                has_byte_order_mark: true,
+            };
             report.parts().iter().map(|part| (part.suffix(), part.items.len())).collect::<Vec<_>>()
         };
         assert_eq!((parts(0), parts(50)), (vec![(String::new(), 0)], vec![(String::new(), 50)]));
