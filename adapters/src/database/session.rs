@@ -1,7 +1,11 @@
 //! A connection from the pool, with a timeout for each statement.
+//!
+//! Every query of the program awaits these futures. They are boxed, or the compiler would check and generate their code
+//! again for each caller.
 
 use std::{future::Future, sync::Arc, time::Duration};
 
+use futures_util::future::BoxFuture;
 use sqlx::{
     Any,
     any::{AnyArguments, AnyRow},
@@ -29,27 +33,31 @@ pub(super) struct Session {
 }
 
 impl Database {
-    pub(super) async fn session(&self) -> Result<Session, DatabaseError> {
-        Ok(Session {
-            connection: self.pool.acquire().await?,
-            in_flight: false,
-            in_transaction: false,
-            closes_on_drop: false,
-            write_turn: None,
+    pub(super) fn session(&self) -> BoxFuture<'_, Result<Session, DatabaseError>> {
+        Box::pin(async {
+            Ok(Session {
+                connection: self.pool.acquire().await?,
+                in_flight: false,
+                in_transaction: false,
+                closes_on_drop: false,
+                write_turn: None,
+            })
         })
     }
 
     /// Returns a session in a transaction that may write.
-    pub(super) async fn transaction(&self) -> Result<Session, DatabaseError> {
-        let mut turn = None;
-        if self.dialect.is_sqlite() {
-            let late = |_| DatabaseError::Unavailable(format!("other writes kept it locked for {TURN_TIMEOUT:?}"));
-            turn = Some(timeout(TURN_TIMEOUT, Arc::clone(&self.write_turn).lock_owned()).await.map_err(late)?);
-        }
-        let mut session = self.session().await?;
-        (session.write_turn, session.in_transaction) = (turn, true);
-        session.raw(self.dialect.begin).await?;
-        Ok(session)
+    pub(super) fn transaction(&self) -> BoxFuture<'_, Result<Session, DatabaseError>> {
+        Box::pin(async {
+            let mut turn = None;
+            if self.dialect.is_sqlite() {
+                let late = |_| DatabaseError::Unavailable(format!("other writes kept it locked for {TURN_TIMEOUT:?}"));
+                turn = Some(timeout(TURN_TIMEOUT, Arc::clone(&self.write_turn).lock_owned()).await.map_err(late)?);
+            }
+            let mut session = self.session().await?;
+            (session.write_turn, session.in_transaction) = (turn, true);
+            session.raw(self.dialect.begin).await?;
+            Ok(session)
+        })
     }
 }
 
@@ -94,18 +102,22 @@ impl Session {
         Ok(self.fetch_all(query).await?.pop())
     }
 
-    async fn query(&mut self, query: Query<'_, Any, AnyArguments>) -> Result<Answer, DatabaseError> {
-        self.in_flight = true;
-        let answer = answer(self.connection.connection()?.query(query)).await?;
-        self.in_flight = false;
-        Ok(answer)
+    fn query<'a>(&'a mut self, query: Query<'a, Any, AnyArguments>) -> BoxFuture<'a, Result<Answer, DatabaseError>> {
+        Box::pin(async {
+            self.in_flight = true;
+            let answer = answer(self.connection.connection()?.query(query)).await?;
+            self.in_flight = false;
+            Ok(answer)
+        })
     }
 
-    async fn raw(&mut self, statement: &'static str) -> Result<(), DatabaseError> {
-        self.in_flight = true;
-        answer(self.connection.connection()?.script(statement)).await?;
-        self.in_flight = false;
-        Ok(())
+    fn raw(&mut self, statement: &'static str) -> BoxFuture<'_, Result<(), DatabaseError>> {
+        Box::pin(async move {
+            self.in_flight = true;
+            answer(self.connection.connection()?.script(statement)).await?;
+            self.in_flight = false;
+            Ok(())
+        })
     }
 }
 

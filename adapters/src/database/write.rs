@@ -3,6 +3,8 @@
 //! Triggers of the schema refuse every change of data in a transaction without the current token. A write that forgot
 //! its token would therefore fail.
 
+use futures_util::future::BoxFuture;
+
 use super::{Database, DatabaseError, Leader, Token, dialect::Dialect, session::Session, value};
 
 /// The fence's only row: the right to write.
@@ -43,9 +45,11 @@ impl Write {
 
 impl Database {
     /// Begins a transaction for the leader with this token.
-    pub(super) async fn write(&self, token: &Token) -> Result<Write, DatabaseError> {
-        self.refuse_if_commits_wait().await?;
-        Write::begin(self.transaction().await?, self.dialect, token).await
+    pub(super) fn write<'a>(&'a self, token: &'a Token) -> BoxFuture<'a, Result<Write, DatabaseError>> {
+        Box::pin(async {
+            self.refuse_if_commits_wait().await?;
+            Write::begin(self.transaction().await?, self.dialect, token).await
+        })
     }
 
     /// Begins a transaction for the leader that holds the fence.

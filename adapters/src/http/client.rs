@@ -7,6 +7,7 @@ mod members;
 
 use std::{error::Error, iter, time::Duration};
 
+use futures_util::future::BoxFuture;
 use reqwest::{
     Client, ClientBuilder, RequestBuilder, Response, StatusCode,
     header::{AUTHORIZATION, CONTENT_TYPE, HeaderMap, HeaderName},
@@ -274,8 +275,9 @@ fn join(base_url: &str, path: &str) -> String {
     format!("{}{path}", base_url.trim_end_matches('/'))
 }
 
-async fn send(request: RequestBuilder) -> Result<Response, ClientError> {
-    request.send().await.map_err(|error| unavailable(&error))
+// The futures that every request awaits are boxed, or the compiler would generate their code again for each caller.
+fn send(request: RequestBuilder) -> BoxFuture<'static, Result<Response, ClientError>> {
+    Box::pin(async { request.send().await.map_err(|error| unavailable(&error)) })
 }
 
 /// Returns a successful response, and converts others to the error that tells what to do next.
@@ -311,24 +313,29 @@ async fn read_up_to<T: DeserializeOwned>(response: Response, size_max: usize) ->
     serde_json::from_slice(&body).map_err(|error| ClientError::Unavailable(format!("invalid response: {error}")))
 }
 
-async fn read_problem(status: StatusCode, response: Response) -> Problem {
-    let is_problem = response
-        .headers()
-        .get(CONTENT_TYPE)
-        .is_some_and(|media_type| media_type.as_bytes().starts_with(problem::CONTENT_TYPE.as_bytes()));
-    let body = if is_problem { read_body(response, RESPONSE_SIZE_MAX).await.unwrap_or_default() } else { Vec::new() };
-    serde_json::from_slice(&body).unwrap_or_else(|_| Problem::new(status))
+fn read_problem(status: StatusCode, response: Response) -> BoxFuture<'static, Problem> {
+    Box::pin(async move {
+        let is_problem = response
+            .headers()
+            .get(CONTENT_TYPE)
+            .is_some_and(|media_type| media_type.as_bytes().starts_with(problem::CONTENT_TYPE.as_bytes()));
+        let body =
+            if is_problem { read_body(response, RESPONSE_SIZE_MAX).await.unwrap_or_default() } else { Vec::new() };
+        serde_json::from_slice(&body).unwrap_or_else(|_| Problem::new(status))
+    })
 }
 
-async fn read_body(mut response: Response, size_max: usize) -> Result<Vec<u8>, ClientError> {
-    let mut body = Vec::new();
-    while let Some(chunk) = response.chunk().await.map_err(|error| unavailable(&error))? {
-        if body.len().saturating_add(chunk.len()) > size_max {
-            return Err(ClientError::Unavailable(format!("the response has more than {size_max} bytes")));
+fn read_body(mut response: Response, size_max: usize) -> BoxFuture<'static, Result<Vec<u8>, ClientError>> {
+    Box::pin(async move {
+        let mut body = Vec::new();
+        while let Some(chunk) = response.chunk().await.map_err(|error| unavailable(&error))? {
+            if body.len().saturating_add(chunk.len()) > size_max {
+                return Err(ClientError::Unavailable(format!("the response has more than {size_max} bytes")));
+            }
+            body.extend_from_slice(&chunk);
         }
-        body.extend_from_slice(&chunk);
-    }
-    Ok(body)
+        Ok(body)
+    })
 }
 
 fn describe(status: StatusCode, problem: &Problem) -> String {

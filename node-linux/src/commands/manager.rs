@@ -3,6 +3,7 @@
 use std::process::ExitCode;
 
 use clap::Args;
+use futures_util::future::LocalBoxFuture;
 use serde::Serialize;
 use symphony_adapters::{
     http::{ClientError, WebClient},
@@ -87,8 +88,13 @@ pub(super) fn with_config(
         Ok(loaded) => loaded.config,
         Err(error) => return output::refuse(&error),
     };
+    block_on(Box::pin(command(&config)))
+}
+
+/// Runs a command. It is boxed, so that the runtime's code is generated once and not for each command.
+fn block_on(command: LocalBoxFuture<'_, Result<ExitCode, RequestError>>) -> ExitCode {
     match runtime::Builder::new_current_thread().enable_all().build() {
-        Ok(runtime) => runtime.block_on(command(&config)).unwrap_or_else(output::fail),
+        Ok(runtime) => runtime.block_on(command).unwrap_or_else(output::fail),
         Err(error) => output::fail(error),
     }
 }

@@ -3,7 +3,7 @@
 use std::{collections::BTreeSet, process::ExitCode, time::Duration};
 
 use clap::Args;
-use futures_util::{StreamExt as _, stream::FuturesUnordered};
+use futures_util::{StreamExt as _, future::LocalBoxFuture, stream::FuturesUnordered};
 use serde::de::IgnoredAny;
 use symphony_adapters::{
     http::{ClientError, WebClient},
@@ -67,13 +67,21 @@ impl NodeTarget {
         command: impl AsyncFnOnce(&WebClient, &str) -> Result<ExitCode, RequestError>,
     ) -> ExitCode {
         with_config(sources, async |config| {
+            let (client, url) = self.connect(config).await?;
+            command(&client, &url).await
+        })
+    }
+
+    /// Returns a client and the node's URL. The future is boxed, so that its code is generated once for all commands.
+    fn connect<'a>(&'a self, config: &'a Config) -> LocalBoxFuture<'a, Result<(WebClient, String), RequestError>> {
+        Box::pin(async move {
             let (tls, dev) = (config.tls.client()?, RunningDev::find(config));
             let dev_urls = dev.as_ref().map(|dev| dev.nodes.as_slice()).unwrap_or_default();
             let url = match &self.url {
                 Some(url) => complete(&WebClient::with_tls(&tls, None)?, config, url).await?,
                 None => find_node(&WebClient::with_tls(&tls, None)?, config, dev_urls).await?,
             };
-            command(&WebClient::with_tls(&tls, RunningDev::bearer_for(&url, dev, config))?, &url).await
+            Ok((WebClient::with_tls(&tls, RunningDev::bearer_for(&url, dev, config))?, url))
         })
     }
 }
