@@ -1,6 +1,6 @@
 //! Compares the pipeline with the queue alone and the database alone, and reports missed targets.
 
-use std::{process::ExitCode, time::Duration};
+use std::{fs, process::ExitCode, time::Duration};
 
 use clap::Parser;
 use symphony_tests::{
@@ -12,6 +12,9 @@ use symphony_tests::{
 /// Compares the pipeline with the queue alone and the database alone, and reports missed targets.
 #[derive(Parser)]
 struct Arguments {
+    /// Measure another build of `symphony`, such as an installed program or an earlier release.
+    #[arg(long)]
+    program: Option<String>,
     /// Number of items in each measurement of a rate.
     #[arg(long, default_value_t = 20_000)]
     items: usize,
@@ -44,8 +47,9 @@ fn main() -> ExitCode {
         return ExitCode::FAILURE;
     }
     let stand = Stand::new();
+    let other = arguments.program.map(|path| fs::canonicalize(path).expect("the program").display().to_string());
     let settings = Settings {
-        program: stand.program(),
+        program: other.unwrap_or_else(|| stand.program()),
         items: arguments.items,
         rounds: arguments.rounds,
         latency_time: Duration::from_secs(if arguments.quick { 5 } else { 10 }),
