@@ -1,8 +1,9 @@
 """Checks that the users of a release can upgrade to another build.
 
-Usage: upgrade.py RELEASED_PROGRAM NEW_PROGRAM [--stop-all]
+Usage: upgrade.py RELEASED_PROGRAM NEW_PROGRAM [--stop-all] [--set=KEY=VALUE]...
 
-`--stop-all` is for a release whose nodes cannot talk to later ones.
+`--stop-all` is for a release whose nodes cannot talk to later ones. `--set` names a setting with which the new scraper
+gives the output of the release.
 """
 
 import json
@@ -16,6 +17,7 @@ import interface
 from cluster import NODES, Cluster, Sqlite, postgres, request, run, wait_for
 from load import Load
 from mixed_exec import a_job_never_overlaps_during_an_upgrade
+from output import the_output_stays
 
 TABLES = ["items", "inbox", "files", "file_ledger", "mails"]
 
@@ -43,6 +45,8 @@ def assert_rows_kept(before, database):
 
 
 def settings_and_commands_stay(old, new, folder):
+    versions = [run(program, folder, "--version").split()[1] for program in (old, new)]
+    assert versions[0] != versions[1], f"the release has the version {versions[0]}, too: raise it in Cargo.toml"
     assert_kept(*(set(interface.command_line(program, folder)) for program in (old, new)), "commands and flags")
     (folder / "example.toml").write_text(run(old, folder, "config", "example"))
     run(new, folder, "config", "check", "--config", "example.toml")
@@ -158,12 +162,17 @@ def a_mixed_cluster_raises_an_alarm(old, new, cluster):
 
 def main(old, new, *flags):
     old, new = Path(old).resolve(), Path(new).resolve()
+    settings = [flag for flag in flags if flag.startswith("--set=")]
+    flags = tuple(flag for flag in flags if flag not in settings)
     mixed = {(): a_rolling_upgrade_loses_nothing, ("--stop-all",): a_mixed_cluster_raises_an_alarm}[flags]
     with_job = [] if flags else [a_job_never_overlaps_during_an_upgrade]
     for check in (settings_and_commands_stay, the_folder_of_dev_opens, *with_job):
         print(check.__name__, flush=True)
         with tempfile.TemporaryDirectory() as folder:
             check(old, new, Path(folder))
+    print(the_output_stays.__name__, flush=True)
+    with tempfile.TemporaryDirectory() as folder:
+        the_output_stays(old, new, Path(folder), settings)
     for check in (data_and_interfaces_stay, mixed):
         print(check.__name__, "on SQLite", flush=True)
         with tempfile.TemporaryDirectory() as folder, Cluster(folder, Sqlite(f"{folder}/symphony.db")) as cluster:

@@ -1,0 +1,208 @@
+"""Gives two builds the same pages, price lists and commands, and compares what other programs get from them."""
+
+import csv
+import http.server
+import io
+import json
+import shutil
+import subprocess
+import threading
+import zipfile
+from contextlib import contextmanager
+from dataclasses import dataclass, field
+from pathlib import Path
+from xml.etree import ElementTree
+
+import interface
+from cluster import DEADLINE, NODES, Cluster, Sqlite, run, wait_for
+
+SAMPLES = Path(__file__).parent / "samples"
+# One site for each way to an id. That of `Cluster` has a simple key.
+SITES = """
+    [[scraper.sites]]
+    name = "key"
+    start = ["{site}/list.html"]
+    item = "li"
+    key = "sku"
+    title = "name"
+    fields.sku.attribute = "data-sku"
+    fields.name.selector = "a"
+    fields.price = {{ selector = "b", type = "money" }}
+    [[scraper.sites]]
+    name = "address"
+    start = ["{site}/kettle.html", "{site}/stool.html?size=2&colour=red"]
+    fields.name.selector = "h1"
+"""
+# These came with the command `export`.
+AUTOMATIC_SITE_AND_FEEDS = """
+    [[scraper.sites]]
+    name = "automatic"
+    start = ["{site}/list.html"]
+    [[feeds]]
+    name = "sku"
+    path = "sku.csv"
+    [[feeds]]
+    name = "gtin"
+    path = "gtin.csv"
+    [[feeds]]
+    name = "name"
+    path = "name.csv"
+    [[feeds]]
+    name = "sizes"
+    path = "sizes.csv"
+    key = ["Article", "Size"]
+"""
+# Their exit codes are compared while the cluster runs, and when it has stopped.
+COMMANDS = [
+    "--version",
+    "--no-such-flag",
+    "config check",
+    "config check --config missing.toml",
+    "config check --set node.heartbeat=often",
+    "config check --set node.no_such_key=1",
+    "dlq ls",
+    "dlq show unknown",
+    "export --format jsonl",
+    "export --format unknown",
+    "files ls",
+    "health {web}",
+    "key gen cluster.keys",
+    "mail ls",
+    "member ls --url {web}",
+    "preview ftp/sku.csv",
+    "preview missing.html",
+    "replay missing.json",
+    "status --url {web}",
+    "switchover --to 9 --url {web}",
+    "trace unknown",
+    "web --set node.keys=missing.keys",
+]
+
+
+@dataclass
+class Output:
+    """What a build has put out. Each part says what a later build may do with it."""
+
+    # These stay as they are.
+    values: dict = field(default_factory=dict)
+    # These may grow at their end.
+    columns: dict = field(default_factory=dict)
+    # These may become more.
+    facts: set = field(default_factory=set)
+
+    def add_file(self, name, content):
+        """Notes the first bytes of a file, and its columns or fields. The name tells its format."""
+        form = name.rpartition(".")[2]
+        # JSON may begin with any field.
+        self.values[f"first bytes of {name}"] = content[: 1 if form.startswith("json") else 4]
+        if form == "csv":
+            self.columns[name] = next(csv.reader(io.StringIO(content.decode("utf-8-sig"))))
+        elif form == "xlsx":
+            sheet = ElementTree.fromstring(zipfile.ZipFile(io.BytesIO(content)).read("xl/worksheets/sheet1.xml"))
+            self.columns[name] = ["".join(cell.itertext()) for cell in sheet.find(".//{*}row")]
+        else:
+            for text in content.splitlines() if form == "jsonl" else [content]:
+                self.facts.update(interface.fields(json.loads(text), f"field of {name}: "))
+
+    def differences(self, later):
+        for name, value in self.values.items():
+            if later.values.get(name) != value:
+                yield f"{name}: {value} became {later.values.get(name)}"
+        for name, columns in self.columns.items():
+            if later.columns.get(name, [])[: len(columns)] != columns:
+                yield f"columns of {name}: {columns} became {later.columns.get(name)}"
+        yield from (f"gone: {fact}" for fact in sorted(self.facts - later.facts))
+
+
+class Samples(http.server.SimpleHTTPRequestHandler):
+    def __init__(self, *arguments):
+        super().__init__(*arguments, directory=SAMPLES / "site")
+
+    def log_message(self, *_):
+        pass
+
+
+@contextmanager
+def sample_site():
+    """Yields the URL of the sample pages. Both builds read it, because an id may depend on the port."""
+    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), Samples) as server:
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        try:
+            yield f"http://127.0.0.1:{server.server_port}"
+        finally:
+            server.shutdown()
+
+
+def exit_codes(program, cluster, commands, when):
+    for command in commands:
+        arguments = command.format(web=f"http://127.0.0.1:{cluster.port[1]}").split()
+        ended = subprocess.run(
+            [program, *arguments], cwd=cluster.folder, capture_output=True, timeout=3 * DEADLINE, check=False
+        )
+        yield f"exit code of `{command}` {when}", ended.returncode
+
+
+def scrape(program, cluster, settings, output):
+    """Notes the messages and reports of one run, and returns the ids of its items."""
+    run(program, cluster.folder, "scraper", "--once", *settings)
+    messages = Sqlite(cluster.folder / "queue.db").rows("broker_message")
+    output.values["kinds of messages"] = sorted({message["content_type"] for message in messages})
+    bodies = [json.loads(message["body"]) for message in messages]
+    for message, body in zip(messages, bodies, strict=True):
+        output.facts.update(interface.fields(body, f"field of {message['content_type']}: "))
+    reports = list(cluster.folder.glob("ftp/*-*"))
+    assert {path.suffix for path in reports} == {".csv", ".json"}, f"the reports are {reports}"
+    for path in reports:
+        output.add_file(f"the report {path.name.partition('-')[0]}{path.suffix}", path.read_bytes())
+    return {body["id"] for body in bodies if "id" in body}
+
+
+def is_stored(cluster, scraped, lists):
+    rows = cluster.database.rows
+    items, files = rows("items"), {Path(row["path"]).name for row in rows("file_ledger")}
+    return (
+        scraped <= {item["id"] for item in items}
+        and {path.stem for path in lists} <= {item["site"] for item in items}
+        and {path.name for path in cluster.folder.glob("ftp/*.*")} <= files
+        # Releases without price lists have no such table.
+        and (not lists or all(site["result"] for site in rows("sites")))
+    )
+
+
+def observe(program, folder, site, offered, settings):
+    """Runs a pipeline with the commands and features that the release has `offered`, and returns its output."""
+    output, has_exports = Output(), "symphony export" in offered
+    commands = [line for line in COMMANDS if line.startswith("-") or f"symphony {line.split()[0]}" in offered]
+    lists = list((SAMPLES / "lists").iterdir()) if has_exports else []
+    folder.mkdir()
+    with Cluster(folder, Sqlite(folder / "symphony.db")) as cluster:
+        with open(folder / "symphony.toml", "a") as config:
+            config.write((SITES + AUTOMATIC_SITE_AND_FEEDS * has_exports).format(site=site))
+        run(program, folder, "key", "gen", "cluster.keys")
+        cluster.start(program, *NODES, "ftp")
+        scraped = scrape(program, cluster, settings, output)
+        for path in lists:
+            shutil.copy(path, folder / "ftp")
+        cluster.start(program, "manager")
+        wait_for("all items, files and runs", lambda: is_stored(cluster, scraped, lists))
+        items = cluster.database.rows("items")
+        output.facts |= {f"item {item['title']!r} of {item['site']} with the id {item['id']}" for item in items}
+        for name in ("items", "changes", "sites", "files") if has_exports else ():
+            for form in ("csv", "xlsx", "jsonl"):
+                run(program, folder, "export", name, "-o", f"{name}.{form}")
+                output.add_file(f"the export {name}.{form}", (folder / f"{name}.{form}").read_bytes())
+        cluster.leader()
+        output.values.update(exit_codes(program, cluster, commands, "beside a cluster"))
+        cluster.stop("manager", *NODES, "ftp")
+        output.values.update(exit_codes(program, cluster, commands, "without a cluster"))
+    return output
+
+
+def the_output_stays(old, new, folder, settings):
+    """`settings` are those with which today's scraper gives the output of the release."""
+    offered = set(interface.command_line(old, folder))
+    with sample_site() as site:
+        before = observe(old, folder / "old", site, offered, [])
+        after = observe(new, folder / "new", site, offered, settings)
+    differences = list(before.differences(after))
+    assert not differences, "the output differs from the release's:\n" + "\n".join(differences)
