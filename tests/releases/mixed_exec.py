@@ -32,8 +32,8 @@ class Nodes(ExitStack):
 
     def start(self, node, program):
         settings = [f"node.operations={self.address[node]}", f"node.state={node}.state"]
-        # Longer than the lease, after which a node of the release would start its copy.
-        settings += ["node.stop_timeout=2500ms"] * (program == self.today)
+        # Longer than the lease, after which a release without this setting would start its copy.
+        settings += ["node.stop_timeout=2500ms"] * ("stop_timeout" in run(program, self.folder, "config", "example"))
         command = [program, "exec", f"--id={node}", f"--listen={self.address[node]}"]
         command += [*(f"--set={setting}" for setting in settings), "--", "sh", "-c", JOB]
         with open(self.folder / f"{node}.log", "a") as log:

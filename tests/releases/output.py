@@ -150,7 +150,7 @@ def scrape(program, cluster, settings, output):
     bodies = [json.loads(message["body"]) for message in messages]
     for message, body in zip(messages, bodies, strict=True):
         output.facts.update(interface.fields(body, f"field of {message['content_type']}: "))
-    reports = list(cluster.folder.glob("ftp/*-*"))
+    reports = list(cluster.folder.glob("ftp/[!.]*-*"))
     assert {path.suffix for path in reports} == {".csv", ".json"}, f"the reports are {reports}"
     for path in reports:
         output.add_file(f"the report {path.name.partition('-')[0]}{path.suffix}", path.read_bytes())
@@ -163,7 +163,7 @@ def is_stored(cluster, scraped, lists):
     return (
         scraped <= {item["id"] for item in items}
         and {path.stem for path in lists} <= {item["site"] for item in items}
-        and {path.name for path in cluster.folder.glob("ftp/*.*")} <= files
+        and {path.name for path in cluster.folder.glob("ftp/[!.]*.*")} <= files
         # Releases without price lists have no such table.
         and (not lists or all(site["result"] for site in rows("sites")))
     )
