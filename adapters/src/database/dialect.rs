@@ -16,6 +16,8 @@ pub(super) struct Dialect {
     /// Adds the token of term `$2` and holder `$3` to the transaction, and locks the fence of resource `$1` until the
     /// transaction ends. Returns the time in milliseconds, or no row if the token is not the current one.
     pub(super) take_token: &'static str,
+    /// Waits for the writes in progress, and keeps later ones waiting until the transaction ends. None if `begin` does.
+    pub(super) stop_writes: Option<&'static str>,
     /// Locks the name `$1` until the connection closes. Returns no row if another connection holds the lock.
     pub(super) take_lock: &'static str,
     /// Returns the number by which the server knows this connection, if other connections can be ended.
@@ -89,6 +91,7 @@ pub(super) static SQLITE: Dialect = Dialect {
     take_token: "INSERT INTO token (term, holder) SELECT term, holder FROM fence \
                  WHERE resource = $1 AND term = $2 AND holder = $3 \
                  RETURNING CAST(unixepoch('subsec') * 1000 AS INTEGER)",
+    stop_writes: None,
     // One process uses the file, so the lock is always free.
     take_lock: "SELECT 1 WHERE $1 IS NOT NULL",
     own_number: None,
@@ -138,6 +141,9 @@ pub(super) static POSTGRES: Dialect = Dialect {
     take_token: "SELECT CAST(EXTRACT(EPOCH FROM clock_timestamp()) * 1000 AS BIGINT) \
                  FROM fence, set_config('symphony.token', $2::bigint || ':' || $3::bigint, true) \
                  WHERE resource = $1 AND term = $2 AND holder = $3 FOR SHARE OF fence",
+    // FOR SHARE overtakes those who wait for the row, so overlapping writes could hold it for ever. Locks of a table are
+    // granted in order, and this one lets readers pass.
+    stop_writes: Some("LOCK TABLE fence IN EXCLUSIVE MODE"),
     // The timeout frees the lock of a frozen process. It is long enough for a process at work.
     take_lock: "SELECT 1::bigint FROM set_config('idle_session_timeout', '15min', false) \
                 WHERE pg_try_advisory_lock(hashtextextended($1, 0))",

@@ -6,10 +6,10 @@ use sqlx::AssertSqlSafe;
 use symphony_raft::Term;
 
 use super::{
-    Database, DatabaseError, Leader, MailText, mails,
+    Database, DatabaseError, Leader, MailText, Token, mails,
     session::Session,
     value,
-    write::{RESOURCE, Write, fenced},
+    write::{self, RESOURCE, Write, fenced},
 };
 
 /// Terms from here on come from a recovery that took its term from the date, in microseconds since 1970.
@@ -36,8 +36,15 @@ pub(super) async fn promote(
     let predecessor = other_cluster(&mut session, &own).await?;
     let is_own = predecessor.is_none();
     let predecessor = predecessor.filter(|owner| owner.yields_to(&database.cluster, Term(leader.token.term)));
-    let evicts = open_writes == OpenWrites::Evict && (is_own || predecessor.is_some());
-    let waiter = eviction::Waiter::of(database, &mut session, evicts).await?;
+    let may_own = is_own || predecessor.is_some();
+    let waiter = eviction::Waiter::of(database, &mut session, open_writes == OpenWrites::Evict && may_own).await?;
+    // A promotion that will be refused must not hold the leader's writes up.
+    if let Some(stop_writes) = database.dialect.stop_writes
+        && may_own
+        && may_raise(&mut session, &leader.token).await?
+    {
+        waiter.clearing_the_way(session.execute(sqlx::query(stop_writes))).await?;
+    }
     // PostgreSQL waits here for transactions that hold the row, and then compares with the term that they left. On
     // SQLite, the triggers would refuse even the attempt to insert a lower term, so NOT EXISTS avoids it.
     let raise = format!(
@@ -67,6 +74,12 @@ pub(super) async fn promote(
     let mut write = Write::begin(session, database.dialect, &leader.token).await?;
     mails::insert(&mut write, &mail.with_key(format!("leader-{term}"))).await?;
     write.commit().await
+}
+
+/// Returns whether the fence has an earlier term than `token`, or this very token.
+async fn may_raise(session: &mut Session, token: &Token) -> Result<bool, DatabaseError> {
+    let current = write::leader(session).await?;
+    Ok(current.is_none_or(|current| current.token.term < token.term || current.token == *token))
 }
 
 /// The cluster that holds the fence.

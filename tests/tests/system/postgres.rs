@@ -40,6 +40,8 @@ pub(crate) fn trials() -> Vec<Trial> {
     }
     also![
         a_promotion_waits_for_an_open_write,
+        no_write_overtakes_a_promotion_that_waits,
+        a_refused_promotion_waits_for_no_write,
         a_write_that_is_cut_off_leaves_nothing_and_lets_the_promotion_through,
         a_write_whose_caller_went_away_leaves_nothing,
         a_leader_that_pauses_in_a_write_does_not_block_promotion,
@@ -122,6 +124,38 @@ async fn a_promotion_waits_for_an_open_write(url: String) {
     assert_eq!(new.counts().await.unwrap().items, 1);
     assert_fenced(old.store_items(&token, &[incoming(2)]).await, Some(&leader(2, 2)));
     assert_eq!(new.counts().await.unwrap().items, 1);
+}
+
+async fn no_write_overtakes_a_promotion_that_waits(url: String) {
+    let (old, token) = open_as_leader(&url).await;
+    let new = Database::open(&url).await.unwrap();
+    let mut holder = hold_items(&url).await;
+    let write = |number| {
+        let (old, token) = (old.clone(), token.clone());
+        tokio::spawn(async move { old.store_items(&token, &[incoming(number)]).await })
+    };
+
+    let earlier = write(1);
+    blocked(&mut holder, 1).await;
+    let promotion = tokio::spawn(async move { new.promote(&leader(2, 2)).await });
+    blocked(&mut holder, 2).await;
+    let later = write(2);
+    blocked(&mut holder, 3).await;
+    sqlx::raw_sql("COMMIT").execute(&mut holder).await.unwrap();
+
+    assert_eq!(earlier.await.unwrap().unwrap(), [Outcome::Stored]);
+    promotion.await.unwrap().unwrap();
+    assert_fenced(later.await.unwrap(), Some(&leader(2, 2)));
+}
+
+async fn a_refused_promotion_waits_for_no_write(url: String) {
+    let database = Database::open(&url).await.unwrap();
+    database.promote(&leader(5, 1)).await.unwrap();
+    let mut writer = PgConnection::connect(&url).await.unwrap();
+    sqlx::raw_sql("BEGIN; SELECT 1 FROM fence FOR SHARE").execute(&mut writer).await.unwrap();
+    for late in [leader(4, 1), leader(5, 2)] {
+        assert_fenced(database.promote(&late).await, Some(&leader(5, 1)));
+    }
 }
 
 async fn a_write_that_is_cut_off_leaves_nothing_and_lets_the_promotion_through(url: String) {
