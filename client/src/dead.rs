@@ -1,12 +1,10 @@
 //! Requests about the dead letters, mails and files of a manager.
 
 use serde::de::DeserializeOwned;
+use symphony_model::api::{Changed, DeadKind, DeadLetterInfo, DeadList};
+use symphony_protocols::http::server::BODY_SIZE_MAX;
 
 use super::{ClientError, DEAD_LETTERS_TIMEOUT, WebClient, check, join, query, read, read_up_to, send};
-use crate::http::{
-    api::{Changed, DeadKind, DeadLetterInfo, DeadList},
-    server::BODY_SIZE_MAX,
-};
 
 impl WebClient {
     /// Returns up to `limit` dead letters, mails or files of a manager, the oldest first.

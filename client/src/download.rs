@@ -12,7 +12,6 @@ use super::{ClientError, WebClient, check, join, send, unavailable};
 const PART_TIMEOUT: Duration = Duration::from_secs(300);
 
 /// A response whose body is still arriving.
-#[doc(hidden)]
 #[derive(Debug)]
 pub struct Download(Response);
 

@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use reqwest::RequestBuilder;
+use symphony_model::api::{MemberInfo, Members};
 
 use super::{ClientError, LEADER_TIMEOUT, WebClient, check, join, read, send};
-use crate::http::api::{MemberInfo, Members};
 
 /// Longest change of the members. The node gives up earlier.
 const CHANGE_TIMEOUT: Duration = Duration::from_secs(15);

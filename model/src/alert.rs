@@ -21,7 +21,7 @@ pub struct Rule {
     /// Where its alerts go.
     pub channel: Channel,
     /// Time for which alerts are collected after the first.
-    pub digest: Duration,
+    pub delay: Duration,
     /// Name of the site.
     pub site: Option<String>,
     /// Words that the title or the fields must contain, [folded](fold).
@@ -104,7 +104,7 @@ pub struct Envelope {
 }
 
 /// An alert for one item, which a user has set on its page.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 pub struct Watch {
     /// Id of the item.
     pub item_id: String,

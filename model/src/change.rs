@@ -1,10 +1,21 @@
 //! The history of items: changes with their old and new values.
 
+mod offers;
+mod order;
+mod state;
+mod update;
+
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
+pub use self::{
+    offers::Offers,
+    order::is_ahead,
+    state::{Dirty, ItemState, LastKnown, MessageKind, Notes},
+    update::{Raised, Update},
+};
 use crate::{
     item::{Item, Money},
     stock::Stock,

@@ -1,8 +1,12 @@
 //! Suppliers' price lists: how they are read, and what became of them.
 
+mod fate;
+
 use std::{collections::BTreeMap, fmt};
 
 use serde::{Deserialize, Serialize};
+
+pub use self::fate::ListVersion;
 
 /// The name of code page 850 in [`FeedSettings::encoding`]. All other names are those of the web.
 pub const DOS_ENCODING: &str = "cp850";
@@ -185,7 +189,7 @@ impl ListState {
 }
 
 /// A version of a file that belongs to a feed.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 pub struct PriceList {
     /// Id of the row.
     pub id: i64,

@@ -360,7 +360,7 @@ pub struct Trace {
 }
 
 /// A message with an item. Each time is by the clock of the process that is named.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 pub struct TracedMessage {
     /// Id of the message; empty if retention has deleted it.
     pub message_id: String,
@@ -379,7 +379,7 @@ pub struct TracedMessage {
 }
 
 /// A file that contains an item, and the mail about the file.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 pub struct TracedFile {
     /// Path on the FTP server.
     pub path: String,

@@ -2,7 +2,11 @@
 //!
 //! They travel in the queue of the items. Times are by the scraper's clock, in milliseconds since the Unix epoch.
 
+mod site;
+
 use serde::{Deserialize, Serialize};
+
+pub use self::site::SiteRuns;
 
 /// A message about a run, and the body of `POST /v1/runs`. Repeating it changes nothing.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]

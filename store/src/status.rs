@@ -1,75 +1,86 @@
-//! Numbers of rows.
+//! Numbers of rows, in constant time.
 
-use sqlx::AssertSqlSafe;
+use serde::Deserialize;
+use symphony_model::records::{Counts, Rates};
+use symphony_protocols::sql::DatabaseError;
 
-use super::{Counts, Database, DatabaseError, Rates, dialect::Dialect, value};
+use crate::store::Store;
 
 /// Most rows that are counted. More are estimated.
-const COUNTED_MAX: i64 = 10_000;
+const COUNTED_MAX: u64 = 10_000;
 
 const MINUTE_MS: i64 = 60_000;
 
-/// Counts and estimates, in the order of the columns of the query.
-type CountsRow = (i64, i64, i64, i64, i64, i64, i64, i64);
+const COUNTS: &str = "SELECT
+    (SELECT COUNT(*) FROM (SELECT 1 FROM items LIMIT $1) AS first) AS items,
+    (SELECT COUNT(*) FROM (SELECT 1 FROM files LIMIT $1) AS first) AS files,
+    (SELECT COUNT(*) FROM (SELECT 1 FROM mails WHERE state = 'sent' LIMIT $1) AS first) AS mails_sent,
+    (SELECT COUNT(*) FROM (SELECT 1 FROM mails WHERE state = 'waiting' LIMIT $1) AS first) AS mails_waiting,
+    (SELECT COUNT(*) FROM (SELECT 1 FROM mails WHERE state = 'dead' LIMIT $1) AS first) AS mails_dead";
 
-/// Counts rows in constant time.
-pub(super) async fn counts(database: &Database) -> Result<Counts, DatabaseError> {
-    let query = sqlx::query(AssertSqlSafe(select(database.dialect)));
-    let row: Option<CountsRow> = database.session().await?.fetch_optional(query).await?;
-    let (items, items_estimated, files, files_estimated, sent, mails_estimated, waiting, dead) =
-        row.unwrap_or_default();
-    Ok(Counts {
-        items: count(items, items_estimated)?,
-        files: count(files, files_estimated)?,
-        mails_sent: count(sent, mails_estimated.saturating_sub(waiting).saturating_sub(dead))?,
-        mails_waiting: value::unsigned(waiting)?,
-        mails_dead: value::unsigned(dead)?,
-    })
+/// Counts the latest rows after the time `$1`, up to `$2` of each kind.
+const RATES: [&str; 4] = [
+    "SELECT COUNT(*) AS total, MIN(stored_at_ms) AS oldest_ms
+     FROM (SELECT stored_at_ms FROM inbox WHERE stored_at_ms > $1 ORDER BY stored_at_ms DESC LIMIT $2) AS latest",
+    "SELECT COUNT(*) AS total, MIN(stored_at_ms) AS oldest_ms
+     FROM (SELECT stored_at_ms FROM items WHERE stored_at_ms > $1 ORDER BY stored_at_ms DESC LIMIT $2) AS latest",
+    "SELECT COUNT(*) AS total, MIN(stored_at_ms) AS oldest_ms
+     FROM (SELECT stored_at_ms FROM files WHERE stored_at_ms > $1 ORDER BY stored_at_ms DESC LIMIT $2) AS latest",
+    "SELECT COUNT(*) AS total, MIN(settled_at_ms) AS oldest_ms FROM (SELECT settled_at_ms FROM mails
+     WHERE state = 'sent' AND settled_at_ms > $1 ORDER BY settled_at_ms DESC LIMIT $2) AS latest",
+];
+
+const PROBLEMS: &str = "
+    SELECT COUNT(*) FROM (
+        SELECT 1 FROM dead_letters UNION ALL SELECT 1 FROM dead_files UNION ALL SELECT 1 FROM mails WHERE state = 'dead'
+        UNION ALL SELECT 1 FROM price_lists WHERE state IN ('held', 'refused') LIMIT $1) AS problems";
+
+#[derive(Default, Deserialize)]
+struct EstimatesRow {
+    items: i64,
+    files: i64,
+    mails: i64,
 }
 
-/// Counts the rows of the last minute in constant time.
-pub(super) async fn rates(database: &Database) -> Result<Rates, DatabaseError> {
-    let query = sqlx::query(AssertSqlSafe(format!("SELECT {}", database.dialect.now_ms)));
-    let (now_ms,): (i64,) = database.session().await?.fetch_optional(query).await?.unwrap_or_default();
-    Ok(Rates {
-        messages: rate(database, now_ms, "SELECT stored_at_ms AS at_ms FROM inbox").await?,
-        items: rate(database, now_ms, "SELECT stored_at_ms AS at_ms FROM items").await?,
-        files: rate(database, now_ms, "SELECT stored_at_ms AS at_ms FROM files").await?,
-        mails: rate(database, now_ms, "SELECT settled_at_ms AS at_ms FROM mails WHERE state = 'sent'").await?,
-    })
+#[derive(Default, Deserialize)]
+struct RateRow {
+    total: u64,
+    oldest_ms: Option<i64>,
 }
 
-/// Returns how many of the `times` are in the minute before `now_ms`.
-async fn rate(database: &Database, now_ms: i64, times: &str) -> Result<u64, DatabaseError> {
-    let select = format!(
-        "SELECT COUNT(*), COALESCE(MIN(at_ms), 0) FROM \
-         (SELECT at_ms FROM ({times}) AS times WHERE at_ms > $1 ORDER BY at_ms DESC LIMIT {COUNTED_MAX}) AS latest"
-    );
-    let query = sqlx::query(AssertSqlSafe(select)).bind(now_ms - MINUTE_MS);
-    let (rows, oldest_ms): (i64, i64) = database.session().await?.fetch_optional(query).await?.unwrap_or_default();
-    value::unsigned(if rows < COUNTED_MAX { rows } else { rows * MINUTE_MS / (now_ms - oldest_ms).max(1) })
-}
+impl Store {
+    /// Returns the number of rows of each kind: exact up to 10,000, and the database's estimate above.
+    pub async fn counts(&self) -> Result<Counts, DatabaseError> {
+        let mut session = self.session().await?;
+        let counted: Counts = session.run(COUNTS, &[&(COUNTED_MAX + 1)]).await?.first()?.unwrap_or_default();
+        let estimated: EstimatesRow = session.run(self.dialect.estimates, &[]).await?.first()?.unwrap_or_default();
+        let sent = estimated.mails.saturating_sub_unsigned(counted.mails_waiting + counted.mails_dead);
+        let (items, files) = (count(counted.items, estimated.items), count(counted.files, estimated.files));
+        Ok(Counts { items, files, mails_sent: count(counted.mails_sent, sent), ..counted })
+    }
 
-/// Returns the query whose answer is a [`CountsRow`].
-fn select(dialect: &Dialect) -> String {
-    let first = |rows: &str| format!("(SELECT COUNT(*) FROM (SELECT 1 FROM {rows} LIMIT {COUNTED_MAX} + 1) AS first)");
-    let estimate = |table: &str| dialect.rows_estimated.replace("$TABLE", table);
-    let columns = [
-        first("items"),
-        estimate("items"),
-        first("files"),
-        estimate("files"),
-        first("mails WHERE state = 'sent'"),
-        estimate("mails"),
-        first("mails WHERE state = 'waiting'"),
-        first("mails WHERE state = 'dead'"),
-    ];
-    format!("SELECT {}", columns.join(", "))
+    /// Returns how many rows were written in the last minute: exact up to 10,000, and extrapolated above.
+    pub async fn rates(&self) -> Result<Rates, DatabaseError> {
+        let (now_ms, mut rates) = (self.now_ms().await?, [0; 4]);
+        for (select, rate) in RATES.into_iter().zip(&mut rates) {
+            let row = self.read(select, &[&(now_ms - MINUTE_MS), &COUNTED_MAX]).await?.first()?;
+            let RateRow { total, oldest_ms } = row.unwrap_or_default();
+            let span_ms = oldest_ms.filter(|_| total >= COUNTED_MAX).map_or(MINUTE_MS, |oldest_ms| now_ms - oldest_ms);
+            *rate = total * MINUTE_MS.unsigned_abs() / span_ms.max(1).unsigned_abs();
+        }
+        let [messages, items, files, mails] = rates;
+        Ok(Rates { messages, items, files, mails })
+    }
+
+    /// Returns the number of dead letters, mails and files, and of price lists that need an operator, up to `limit`.
+    pub async fn problem_count(&self, limit: u64) -> Result<u64, DatabaseError> {
+        Ok(self.read(PROBLEMS, &[&limit]).await?.value()?.unwrap_or_default())
+    }
 }
 
 /// Returns the exact count, or the estimate if there are more rows than were counted.
-fn count(counted: i64, estimated: i64) -> Result<u64, DatabaseError> {
-    value::unsigned(if counted > COUNTED_MAX { counted.max(estimated) } else { counted })
+fn count(counted: u64, estimated: i64) -> u64 {
+    if counted > COUNTED_MAX { counted.max(estimated.try_into().unwrap_or(0)) } else { counted }
 }
 
 #[cfg(test)]
@@ -78,20 +89,20 @@ mod tests {
 
     #[test]
     fn small_counts_are_exact() {
-        assert_eq!(count(0, 7).unwrap(), 0);
-        assert_eq!(count(COUNTED_MAX, 20_000).unwrap(), 10_000);
-        assert_eq!(count(COUNTED_MAX + 1, 20_000).unwrap(), 20_000);
-        assert_eq!(count(COUNTED_MAX + 1, -1).unwrap(), 10_001);
+        assert_eq!(count(0, 7), 0);
+        assert_eq!(count(COUNTED_MAX, 20_000), 10_000);
+        assert_eq!(count(COUNTED_MAX + 1, 20_000), 20_000);
+        assert_eq!(count(COUNTED_MAX + 1, -1), 10_001);
     }
 
     #[tokio::test]
     async fn counting_reads_indexes_only() {
         let folder = tempfile::tempdir().unwrap();
-        let database = Database::open(&format!("sqlite:{}", folder.path().join("s.db").display())).await.unwrap();
-        let explain = format!("EXPLAIN QUERY PLAN {}", select(database.dialect));
-        let query = sqlx::query(AssertSqlSafe(explain));
-        let steps = database.session().await.unwrap().fetch_all::<(i64, i64, i64, String)>(query).await.unwrap();
-        let scans: Vec<_> = steps.into_iter().map(|step| step.3).filter(|step| step.starts_with("SCAN ")).collect();
+        let store = Store::open(&format!("sqlite:{}", folder.path().join("s.db").display()), None).await.unwrap();
+        let explain = format!("EXPLAIN QUERY PLAN {COUNTS}").leak();
+        let steps: Vec<serde_json::Value> = store.read(explain, &[&COUNTED_MAX]).await.unwrap().all().unwrap();
+        let steps = steps.iter().map(|step| step["detail"].as_str().unwrap());
+        let scans: Vec<_> = steps.filter(|step| step.starts_with("SCAN ")).collect();
         for table in ["items", "files", "mails"] {
             let mut of_table = scans.iter().filter(|scan| scan.starts_with(&format!("SCAN {table}"))).peekable();
             assert!(of_table.peek().is_some(), "{table}: {scans:?}");

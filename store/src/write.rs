@@ -4,75 +4,90 @@
 //! its token would therefore fail.
 
 use futures_util::future::BoxFuture;
+use serde::Deserialize;
+use symphony_model::records::{Leader, Token};
+use symphony_protocols::sql::DatabaseError;
 
-use super::{Database, DatabaseError, Leader, Token, dialect::Dialect, session::Session, value};
-
-/// The fence's only row: the right to write.
-pub(super) const RESOURCE: &str = "leader";
+use crate::query::session::{Parameters, Session};
+use crate::store::Store;
 
 /// A transaction with the current token. Promotions wait until it ends.
-pub(super) struct Write {
-    pub(super) session: Session,
+pub(crate) struct Write {
+    pub(crate) session: Session,
     /// Milliseconds since the Unix epoch, by the database's clock.
-    pub(super) now_ms: i64,
-    pub(super) term: i64,
-    pub(super) dialect: &'static Dialect,
+    pub(crate) now_ms: i64,
+    pub(crate) term: u64,
 }
 
 impl Write {
-    /// Adds the token to the transaction of a session.
-    ///
-    /// # Errors
-    /// [`DatabaseError::Fenced`] if the token is not the current one.
-    pub(super) async fn begin(
-        mut session: Session,
-        dialect: &'static Dialect,
-        token: &Token,
-    ) -> Result<Self, DatabaseError> {
-        let term = value::integer(token.term)?;
-        let take = sqlx::query(dialect.take_token).bind(RESOURCE).bind(term).bind(i64::from(token.holder));
-        let row: Option<(i64,)> = session.fetch_optional(take).await?;
-        match row {
-            Some((now_ms,)) => Ok(Self { session, now_ms, term, dialect }),
+    /// Adds the token to the transaction of a session, or returns [`DatabaseError::Fenced`].
+    pub(crate) async fn begin(mut session: Session, token: &Token) -> Result<Self, DatabaseError> {
+        match session.run(session.dialect.take_token, &[&token.term, &token.holder]).await?.value()? {
+            Some(now_ms) => Ok(Self { session, now_ms, term: token.term }),
             None => Err(fenced(session).await?),
         }
     }
 
-    pub(super) async fn commit(self) -> Result<(), DatabaseError> {
-        self.session.commit(self.dialect.commit).await
+    pub(crate) async fn commit(self) -> Result<(), DatabaseError> {
+        self.session.connection.end(self.session.dialect.commit).await
+    }
+
+    /// Runs the last statement and commits. Returns the number of rows that the statement has changed.
+    pub(crate) async fn finish(
+        mut self,
+        statement: &'static str,
+        parameters: Parameters<'_>,
+    ) -> Result<u64, DatabaseError> {
+        let changed = self.session.run(statement, parameters).await?.changed();
+        self.commit().await.map(|()| changed)
     }
 }
 
-impl Database {
+impl Store {
+    /// Returns the leader that may write.
+    pub async fn leader(&self) -> Result<Option<Leader>, DatabaseError> {
+        leader(&mut self.session().await?).await
+    }
+
+    /// Begins a transaction without a token.
+    pub(crate) async fn transaction(&self) -> Result<Session, DatabaseError> {
+        self.database.refuse_if_commits_wait().await?;
+        Ok(Session { connection: self.database.transaction().await?, dialect: self.dialect })
+    }
+
     /// Begins a transaction for the leader with this token.
-    pub(super) fn write<'a>(&'a self, token: &'a Token) -> BoxFuture<'a, Result<Write, DatabaseError>> {
-        Box::pin(async {
-            self.refuse_if_commits_wait().await?;
-            Write::begin(self.transaction().await?, self.dialect, token).await
-        })
+    pub(crate) fn write<'a>(&'a self, token: &'a Token) -> BoxFuture<'a, Result<Write, DatabaseError>> {
+        Box::pin(async { Write::begin(self.transaction().await?, token).await })
     }
 
     /// Begins a transaction for the leader that holds the fence.
-    pub(super) async fn write_for_current_leader(&self) -> Result<Write, DatabaseError> {
+    pub(crate) async fn write_for_current_leader(&self) -> Result<Write, DatabaseError> {
         let leader = self.leader().await?.ok_or(DatabaseError::Fenced(None))?;
         self.write(&leader.token).await
     }
 }
 
 /// Reads the leader from the fence.
-pub(super) async fn leader(session: &mut Session) -> Result<Option<Leader>, DatabaseError> {
-    let row: Option<(i64, i64, String)> = session
-        .fetch_optional(sqlx::query("SELECT term, holder, url FROM fence WHERE resource = $1").bind(RESOURCE))
-        .await?;
-    row.map(|(term, holder, url)| {
-        Ok(Leader { token: Token { term: value::unsigned(term)?, holder: value::unsigned(holder)? }, url })
-    })
-    .transpose()
+pub(crate) async fn leader(session: &mut Session) -> Result<Option<Leader>, DatabaseError> {
+    #[derive(Deserialize)]
+    struct LeaderRow {
+        term: u64,
+        holder: u16,
+        url: String,
+    }
+    let row = session.run("SELECT term, holder, url FROM fence WHERE resource = 'leader'", &[]).await?.first()?;
+    Ok(row.map(|LeaderRow { term, holder, url }| Leader { token: Token { term, holder }, url }))
 }
 
 /// Rolls the transaction back, and returns an error that names the current leader.
-pub(super) async fn fenced(mut session: Session) -> Result<DatabaseError, DatabaseError> {
+pub(crate) async fn fenced(mut session: Session) -> Result<DatabaseError, DatabaseError> {
     let leader = leader(&mut session).await?;
-    session.rollback().await?;
+    session.connection.end("ROLLBACK").await?;
     Ok(DatabaseError::Fenced(leader))
+}
+
+/// Returns the query of a statement that deletes the rows `IN` a query, which follows on lines of its own. Running it
+/// first saves a write transaction while there is nothing to delete.
+pub(crate) fn query_of(delete: &'static str) -> &'static str {
+    delete.split_once("IN (\n").and_then(|(_, query)| query.strip_suffix(')')).unwrap_or("SELECT 1")
 }

@@ -5,11 +5,9 @@
 
 #[cfg(feature = "amqp")]
 pub mod amqp;
-#[doc(hidden)]
 pub mod check;
 #[cfg(feature = "sql")]
 pub mod embedded;
-#[doc(hidden)]
 pub mod server;
 mod telemetry;
 
@@ -19,7 +17,6 @@ use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use thiserror::Error;
 
-pub use crate::compat::names::broker::*;
 use crate::tls::Tls;
 
 /// A message.

@@ -28,10 +28,10 @@ use tokio::{
 };
 
 pub use crate::lease::Lease;
-pub use crate::store::{PEERS_MAX, VALUE_MAX};
+pub use crate::state_file::{PEERS_MAX, VALUE_MAX};
 use crate::{
     lease::BootTime,
-    store::{State, Store},
+    state_file::{State, Store},
     task,
     udp::{self, AddressBook, Names},
 };

@@ -4,7 +4,6 @@
 //! Downloads have a size limit. Interrupted transfers start again from the beginning.
 
 mod address;
-#[doc(hidden)]
 pub mod check;
 mod folder;
 mod listing;
@@ -21,12 +20,10 @@ use thiserror::Error;
 use tracing::warn;
 
 use self::session::FtpSession;
-#[doc(hidden)]
 pub use self::{
     address::FtpAddress,
     folder::{FileFilter, RemoteFolder},
 };
-pub use crate::compat::names::ftp::*;
 
 /// Encryption of the connections.
 #[derive(Clone, Debug)]

@@ -13,19 +13,10 @@ pub mod proxy;
 pub mod server;
 pub mod target;
 
-/// Headers and bodies of the HTTP API: see [`symphony_model::api`].
-pub mod api {
-    pub use symphony_model::api::*;
-
-    pub use crate::compat::names::api::*;
-}
-
-pub use crate::compat::names::bearer::*;
 pub use bearer::{Bearer, BearerError, require_token, require_token_to_change};
-pub use client::{ClientError, WebClient};
+pub use client::ClientError;
 pub use health::{Dependency, Health};
 pub use listener::Listener;
 pub use problem::Problem;
 pub use proxy::{Proxy, ProxyError};
 pub use server::{operations, serve};
-pub use symphony_model::pipeline;

@@ -1,28 +1,27 @@
-//! Adapters between Symphony and the outside world: one module per protocol.
+//! The protocols between Symphony and the outside world, one module each. None of them knows an item or an alert.
 //!
-//! An adapter knows its own protocol, the types of `symphony-raft` and `symphony-model`, and no other adapter. Roles
-//! in `node-linux` wire adapters together.
+//! A protocol knows no other one; the roles in `node-linux` connect them. Each is a feature of this crate.
 //!
-//! Each protocol is a feature, and all are on by default. A program that only needs a leader switches the others off:
+//! | modules | contents |
+//! |---|---|
+//! | `driver`, `udp`, `dual_stack`, `state_file`, `lease` | run a node of the election: thread, socket, state file, lease |
+//! | `sql` | connections to PostgreSQL and SQLite: libpq's URLs, the search for the primary, TLS, poolers |
+//! | `broker` | the queue: RabbitMQ, or a table in SQLite |
+//! | `http` | server, requests, token, health, metrics, proxy |
+//! | `ftp`, `ftp_server`, `smtp`, `tls` | one protocol each |
+//! | `finding`, and `check` in each protocol | the trial of a server for `config check --connect` |
 //!
-//! ```toml
-//! symphony-adapters = { version = "0.2", default-features = false, features = ["udp"] }
-//! ```
+//! This crate promises nothing to other programs. They use `symphony-adapters`.
 
 pub mod backoff;
 #[cfg(any(feature = "amqp", feature = "sql"))]
 pub mod broker;
 mod compat;
-#[cfg(feature = "sql")]
-pub mod database;
 pub mod descriptors;
-#[doc(hidden)]
 pub mod direction;
 #[cfg(feature = "udp")]
 pub mod driver;
-#[doc(hidden)]
 pub mod dual_stack;
-#[doc(hidden)]
 pub mod finding;
 #[cfg(feature = "ftp")]
 pub mod ftp;
@@ -36,14 +35,13 @@ mod metric_help;
 pub mod secret;
 #[cfg(feature = "smtp")]
 pub mod smtp;
+#[cfg(feature = "sql")]
+pub mod sql;
 #[cfg(feature = "udp")]
-pub mod store;
+pub mod state_file;
 pub mod task;
 #[cfg(feature = "tls")]
 pub mod tls;
 #[cfg(feature = "udp")]
 pub mod udp;
 pub mod unix_time;
-
-#[cfg(any(feature = "http", feature = "sql"))]
-pub use symphony_model::{item, records};

@@ -3,7 +3,6 @@
 //! Delivery is at least once: after a timeout, the server may have accepted the mail. A mail that is sent again has the
 //! same Message-ID, so receivers can drop the second copy.
 
-#[doc(hidden)]
 pub mod check;
 mod compose;
 mod folder;
@@ -25,7 +24,6 @@ use lettre::{AsyncFileTransport, AsyncTransport as _, Tokio1Executor, address::E
 use thiserror::Error;
 use tokio::time;
 
-#[doc(hidden)]
 pub use self::receipt::Receipt;
 use self::{route::Route, server::SmtpServer};
 use crate::{
@@ -34,7 +32,6 @@ use crate::{
 };
 
 /// Returns whether a text is one mail address without a name.
-#[doc(hidden)]
 #[must_use]
 pub fn is_address(text: &str) -> bool {
     text.parse::<lettre::Address>().is_ok() && text.parse::<Mailbox>().is_ok()

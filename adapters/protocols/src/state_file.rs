@@ -19,7 +19,6 @@ use symphony_raft::{MEMBERS_MAX, PersistentState};
 use thiserror::Error;
 
 use self::slot::Slot;
-pub use crate::compat::names::store::*;
 
 /// The room for other members in a node on Linux.
 pub const PEERS_MAX: usize = MEMBERS_MAX - 1;

@@ -9,7 +9,7 @@ use crate::item::Item;
 const CLOCK_TOLERANCE_MS: i64 = 5_000;
 
 /// Returns whether a time is certainly wrong, because it lies after the arrival at the database.
-pub(super) fn is_ahead(at_ms: i64, arrived_at_ms: i64) -> bool {
+pub fn is_ahead(at_ms: i64, arrived_at_ms: i64) -> bool {
     at_ms.saturating_sub(arrived_at_ms) > CLOCK_TOLERANCE_MS
 }
 
@@ -40,14 +40,4 @@ pub(super) fn is_later_than_stored(at_ms: i64, stored: &Item, stored_at_ms: i64,
 /// Returns whether a time is less than half as far ahead of its arrival as an earlier one.
 fn is_less_ahead(at_ms: i64, arrived_at_ms: i64, before_ms: i64, before_arrived_at_ms: i64) -> bool {
     at_ms.saturating_sub(arrived_at_ms) < before_ms.saturating_sub(before_arrived_at_ms) / 2
-}
-
-/// Logs the item of a batch that is furthest in the future, if any is.
-pub(super) fn warn_of_future<'a>(items: impl Iterator<Item = &'a Item>, now_ms: i64) {
-    let Some(Item { id, site, scraped_at_ms, .. }) = items.max_by_key(|item| item.scraped_at_ms) else { return };
-    let ahead_ms = scraped_at_ms.saturating_sub(now_ms);
-    if ahead_ms > CLOCK_TOLERANCE_MS {
-        let message = "an item was scraped in the future: set the clocks of its scraper and of the database";
-        tracing::warn!(site, item = id, ahead_s = ahead_ms / 1000, "{message}");
-    }
 }

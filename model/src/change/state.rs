@@ -1,17 +1,16 @@
 //! The stored state of an item, and how a message changes it.
 
 use serde::{Deserialize, Serialize};
-use symphony_model::{
-    change::{Change, ChangeKind, ChangedValues},
+
+use super::{Change, ChangeKind, ChangedValues, order};
+use crate::{
+    item::{Item, Money},
     stock::Stock,
 };
 
-use super::order;
-use crate::item::{Item, Money};
-
 /// Whether a message was received before, which decides what it may change.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(in crate::database) enum MessageKind {
+pub enum MessageKind {
     /// It replaces an older state of its item.
     New,
     /// It has an old id, but another time. The id of a message is derived from its item's content and the message
@@ -22,35 +21,49 @@ pub(in crate::database) enum MessageKind {
 
 /// Which columns of a row must be written.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Dirty {
+pub enum Dirty {
+    /// None.
     Nothing,
+    /// Those of the [`Notes`].
     Notes,
+    /// All.
     All,
 }
 
-/// A row of `items`.
-pub(super) struct ItemState {
-    pub(super) item: Item,
-    pub(super) stored_at_ms: i64,
-    pub(super) revision: i64,
-    pub(super) notes: Notes,
-    pub(super) dirty: Dirty,
+/// What is known of an item.
+pub struct ItemState {
+    /// Its latest content.
+    pub item: Item,
+    /// When that was stored.
+    pub stored_at_ms: i64,
+    /// Number of the messages that have changed it.
+    pub revision: i64,
+    /// The results of earlier messages.
+    pub notes: Notes,
+    /// What differs from the stored row.
+    pub dirty: Dirty,
 }
 
-/// What earlier messages have told about an item. The migrations describe these columns.
+/// What earlier messages have told about an item.
 #[derive(Default)]
-pub(super) struct Notes {
-    pub(super) confirmed_at_ms: Option<i64>,
-    pub(super) gone_at_ms: Option<i64>,
-    pub(super) old_price: Option<Money>,
-    pub(super) price_changed_at_ms: Option<i64>,
-    pub(super) price_change: Option<i64>,
-    pub(super) last_known: Option<LastKnown>,
+pub struct Notes {
+    /// When a repeated message last showed the same content.
+    pub confirmed_at_ms: Option<i64>,
+    /// When the item left its site.
+    pub gone_at_ms: Option<i64>,
+    /// The price before its latest change.
+    pub old_price: Option<Money>,
+    /// The time of that change.
+    pub price_changed_at_ms: Option<i64>,
+    /// Its size, in hundredths of a percent.
+    pub price_change: Option<i64>,
+    /// Values that the item no longer shows.
+    pub last_known: Option<LastKnown>,
 }
 
 /// The price and the stock that an item has stopped showing. Many shops show no price for an item that is sold out.
 #[derive(Default, PartialEq, Serialize, Deserialize)]
-pub(super) struct LastKnown {
+pub struct LastKnown {
     price: Option<Money>,
     stock: Option<Stock>,
 }
@@ -105,7 +118,7 @@ impl ItemState {
     }
 
     /// Drops the notes that an earlier release has made untrue by replacing the item. `latest` is its latest change.
-    pub(super) fn summarize(&mut self, latest: Option<&Change>) {
+    pub(super) fn catch_up(&mut self, latest: Option<&Change>) {
         let Notes { confirmed_at_ms, gone_at_ms, .. } = self.notes;
         let gone_at_ms = gone_at_ms.filter(|gone_ms| *gone_ms >= self.item.scraped_at_ms);
         self.notes = Notes { confirmed_at_ms, gone_at_ms, ..Notes::default() };

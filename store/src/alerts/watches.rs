@@ -1,62 +1,44 @@
 //! Alerts that users have set on the page of an item.
 
-use sqlx::AssertSqlSafe;
-use symphony_model::alert::Watch;
+use symphony_model::{alert::Watch, records::Token};
+use symphony_protocols::sql::DatabaseError;
 
-use super::{Database, DatabaseError, Token, dialect::Dialect, session::Session, value};
+use crate::query::value;
+use crate::store::Store;
 
-#[doc(hidden)]
-impl Database {
+/// Returns the watches of the items with the [`value::keys`] `$1`.
+pub(crate) const OF_ITEMS: &str = "
+    SELECT item_id, recipient, price_below, back_in_stock FROM watches
+    WHERE item_id = ANY (ARRAY(SELECT value ->> 0 FROM jsonb_array_elements($1::jsonb))) ORDER BY item_id, recipient";
+
+const SET: &str = "
+    INSERT INTO watches (item_id, recipient, price_below, back_in_stock) VALUES ($1, $2, NULLIF($3, 'null'), $4)
+    ON CONFLICT (item_id, recipient) DO UPDATE
+    SET price_below = excluded.price_below, back_in_stock = excluded.back_in_stock";
+
+impl Store {
     /// Returns the watches of an item, in the order of their recipients.
     pub async fn watches(&self, item_id: &str) -> Result<Vec<Watch>, DatabaseError> {
-        of_items(&mut self.session().await?, self.dialect, value::keys([item_id].iter())?).await
+        self.read(OF_ITEMS, &[&value::keys([item_id].iter())?]).await?.all()
     }
 
     /// Adds a watch, or replaces the one with the same item and recipient.
     pub async fn set_watch(&self, token: &Token, watch: &Watch) -> Result<(), DatabaseError> {
-        value::check_key("id of the item", &watch.item_id)?;
-        if !watch.recipient.is_empty() {
-            value::check_key("address", &watch.recipient)?;
+        let Watch { item_id, recipient, price_below, back_in_stock } = watch;
+        value::check_key("id of the item", item_id)?;
+        if !recipient.is_empty() {
+            value::check_key("address", recipient)?;
         }
-        let query = sqlx::query(
-            "INSERT INTO watches (item_id, recipient, price_below, back_in_stock) VALUES ($1, $2, NULLIF($3, 'null'), $4) \
-             ON CONFLICT (item_id, recipient) DO UPDATE \
-             SET price_below = excluded.price_below, back_in_stock = excluded.back_in_stock",
-        )
-        .bind(value::text(&watch.item_id))
-        .bind(value::text(&watch.recipient))
-        .bind(value::json(&watch.price_below)?)
-        .bind(i64::from(watch.back_in_stock));
-        let mut write = self.write(token).await?;
-        write.session.execute(query).await?;
-        write.commit().await
+        self.write(token)
+            .await?
+            .finish(SET, &[item_id, recipient, &value::json(price_below)?, back_in_stock])
+            .await
+            .map(drop)
     }
 
     /// Removes a watch, if it exists.
     pub async fn remove_watch(&self, token: &Token, item_id: &str, recipient: &str) -> Result<(), DatabaseError> {
-        let query = sqlx::query("DELETE FROM watches WHERE item_id = $1 AND recipient = $2");
-        let mut write = self.write(token).await?;
-        write.session.execute(query.bind(value::text(item_id)).bind(value::text(recipient))).await?;
-        write.commit().await
+        let delete = "DELETE FROM watches WHERE item_id = $1 AND recipient = $2";
+        self.write(token).await?.finish(delete, &[&item_id, &recipient]).await.map(drop)
     }
-}
-
-/// Returns the watches of the items with the [`value::keys`] `ids`.
-pub(super) async fn of_items(
-    session: &mut Session,
-    dialect: &Dialect,
-    ids: String,
-) -> Result<Vec<Watch>, DatabaseError> {
-    let select = format!(
-        "SELECT item_id, recipient, price_below, back_in_stock FROM watches \
-         WHERE item_id {} ORDER BY item_id, recipient",
-        dialect.is_key
-    );
-    let rows: Vec<(String, String, Option<String>, i64)> =
-        session.fetch_all(sqlx::query(AssertSqlSafe(select)).bind(ids)).await?;
-    let watch = |(item_id, recipient, price_below, back_in_stock): (_, _, Option<String>, i64)| {
-        let price_below = price_below.as_deref().map(value::parse).transpose()?;
-        Ok(Watch { item_id, recipient, price_below, back_in_stock: back_in_stock != 0 })
-    };
-    rows.into_iter().map(watch).collect()
 }

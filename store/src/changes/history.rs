@@ -1,173 +1,151 @@
-//! The history of items: writing changes, the feed for programs, lists for people, and retention.
+//! Writes and reads changes.
 //!
 //! Ids rise in the order of the commits. So a reader that has seen an id has seen all lower ones, whichever leader wrote
 //! them, and an id is all that a cursor needs.
 
-use serde::Serialize;
-use sqlx::AssertSqlSafe;
-use symphony_model::change::{Change, ChangeFeed, ChangeKind, ChangeQuery};
+use serde::Deserialize;
+use symphony_model::change::{Change, ChangeKind, ChangeQuery, ChangedValues};
+use symphony_protocols::sql::DatabaseError;
 
-use super::{Database, DatabaseError, Page, Token, cursor, session::Session, value, write::Write};
+use crate::query::session::{Rows, Session};
+use crate::query::value::{self, Values, batch_row};
+use crate::write::Write;
 
-/// The columns of a [`ChangeRow`].
-pub(super) const COLUMNS: &str = "id, kind, item_id, site, at_ms, stored_at_ms, detail";
+/// Most changes of each kind that are read for a mail.
+pub(crate) const EXAMPLES_MAX: u32 = 500;
 
-/// Most changes that one transaction deletes.
-const STEP_ROWS: i64 = 2_000;
+const INSERT: &str = "
+    INSERT INTO changes (id, kind, item_id, site, at_ms, detail, stored_at_ms)
+    SELECT CAST(value ->> 0 AS BIGINT) AS id, value ->> 1 AS kind, value ->> 2 AS item_id, value ->> 3 AS site,
+        CAST(value ->> 4 AS BIGINT) AS at_ms, value ->> 5 AS detail, $2
+    FROM jsonb_array_elements($1::jsonb)";
 
-pub(super) type ChangeRow = (i64, String, String, String, i64, i64, String);
+const WITH_IDS: &str = "
+    SELECT id, kind, item_id, site, at_ms, stored_at_ms, detail FROM changes
+    WHERE id IN (SELECT CAST(value ->> 0 AS BIGINT) FROM jsonb_array_elements($1::jsonb)) ORDER BY id";
 
-#[doc(hidden)]
-impl Database {
-    /// Returns the changes after a cursor, the oldest first. Returns none if retention has deleted some of them, or if
-    /// the cursor is ahead of this database.
-    pub async fn change_feed(&self, query: &ChangeQuery) -> Result<Option<ChangeFeed>, DatabaseError> {
-        let limit = cursor::limit(query.limit)?;
-        let mut session = self.session().await?;
-        let (first, last) = bounds(&mut session).await?;
-        let after = match query.cursor.as_deref() {
-            None => first,
-            Some("now") => last,
-            Some(cursor) => match parse_cursor(cursor)? {
-                back @ ..0 => last.saturating_add(back).max(first),
-                id => id,
-            },
-        };
-        let mut rows = between(&mut session, query, (after, last), "ASC", limit + 1).await?;
-        // Retention may have run meanwhile.
-        if after > last || after < bounds(&mut session).await?.0 {
-            return Ok(None);
-        }
-        let more = rows.len() > limit as usize;
-        rows.truncate(limit as usize);
-        let next = rows.last().filter(|_| more).map_or(last, |change| change.id);
-        Ok(Some(ChangeFeed { rows, next: next.to_string(), more }))
-    }
+// The first `$3` changes above `$1` and up to `$2`, of the site `$4`, the kind `$5` and the item `$6`.
+//
+// With `site = …`, PostgreSQL would rather walk the primary key, and read the whole table for a site that has only old
+// changes. IN keeps the column in the order, which only its own index provides. A comparison of rows would not limit the
+// range of the index in either database.
+const OF_ALL: &str = "
+    SELECT id, kind, item_id, site, at_ms, stored_at_ms, detail FROM changes
+    WHERE id > $1 AND id <= $2 ORDER BY id ASC LIMIT $3";
+const OF_KIND: &str = "
+    SELECT id, kind, item_id, site, at_ms, stored_at_ms, detail FROM changes
+    WHERE kind IN ($5, $5) AND id > $1 AND id <= $2 ORDER BY kind ASC, id ASC LIMIT $3";
+const OF_SITE: &str = "
+    SELECT * FROM (SELECT id, kind, item_id, site, at_ms, stored_at_ms, detail FROM changes
+        WHERE site IN ($4, $4) AND kind = 'new' AND id > $1 AND id <= $2 ORDER BY site ASC, id ASC LIMIT $3) AS added
+    UNION ALL SELECT * FROM (SELECT id, kind, item_id, site, at_ms, stored_at_ms, detail FROM changes
+        WHERE site IN ($4, $4) AND kind = 'changed' AND id > $1 AND id <= $2 ORDER BY site ASC, id ASC LIMIT $3) AS changed
+    UNION ALL SELECT * FROM (SELECT id, kind, item_id, site, at_ms, stored_at_ms, detail FROM changes
+        WHERE site IN ($4, $4) AND kind = 'gone' AND id > $1 AND id <= $2 ORDER BY site ASC, id ASC LIMIT $3) AS gone
+    UNION ALL SELECT * FROM (SELECT id, kind, item_id, site, at_ms, stored_at_ms, detail FROM changes
+        WHERE site IN ($4, $4) AND kind = 'back' AND id > $1 AND id <= $2 ORDER BY site ASC, id ASC LIMIT $3) AS back
+    ORDER BY id ASC LIMIT $3";
+const OF_SITE_AND_KIND: &str = "
+    SELECT id, kind, item_id, site, at_ms, stored_at_ms, detail FROM changes
+    WHERE site IN ($4, $4) AND kind = $5 AND id > $1 AND id <= $2 ORDER BY site ASC, id ASC LIMIT $3";
+const OF_ITEM: &str = "
+    SELECT id, kind, item_id, site, at_ms, stored_at_ms, detail FROM changes
+    WHERE item_id IN ($6, $6) AND $4 IN ('', site) AND $5 IN ('', kind) AND id > $1 AND id <= $2
+    ORDER BY item_id ASC, id ASC LIMIT $3";
 
-    /// Returns a page of changes, the latest first.
-    pub async fn latest_changes(&self, query: &ChangeQuery) -> Result<Page<Change>, DatabaseError> {
-        let limit = cursor::limit(query.limit)?;
-        let last = query.cursor.as_deref().map_or(Ok(i64::MAX), parse_cursor)?;
-        let mut rows = between(&mut self.session().await?, query, (0, last), "DESC", limit + 1).await?;
-        let next = rows.get(limit as usize).map(|change| change.id.to_string());
-        rows.truncate(limit as usize);
-        Ok(Page { rows, next })
-    }
-
-    /// Deletes some of the oldest changes if they were stored before `before_ms`, and no alert waits for them. Returns
-    /// how many. Call it until it returns 0.
-    pub async fn delete_changes(&self, token: &Token, before_ms: i64) -> Result<u64, DatabaseError> {
-        let select = format!(
-            "SELECT MAX(id), MIN(CASE WHEN stored_at_ms >= $1 THEN id END), (SELECT MIN(change_id) FROM alerts) \
-             FROM (SELECT id, stored_at_ms FROM changes ORDER BY id LIMIT {STEP_ROWS}) AS oldest"
-        );
-        let query = sqlx::query(AssertSqlSafe(select)).bind(before_ms);
-        let row: Option<(Option<i64>, Option<i64>, Option<i64>)> = self.session().await?.fetch_optional(query).await?;
-        let Some((Some(end), young, awaited)) = row else { return Ok(0) };
-        let end = young.into_iter().chain(awaited).fold(end, |end, kept| end.min(kept - 1));
-        if end <= bounds(&mut self.session().await?).await?.0 {
-            return Ok(0);
-        }
-        let mut write = self.write(token).await?;
-        let deleted = write.session.execute(sqlx::query("DELETE FROM changes WHERE id <= $1").bind(end)).await?;
-        write.session.execute(sqlx::query("UPDATE change_ids SET deleted = $1 WHERE deleted < $1").bind(end)).await?;
-        write.commit().await?;
-        Ok(deleted)
+batch_row! {
+    struct NewChange<'a> for INSERT {
+        id: i64,
+        kind: ChangeKind,
+        item_id: &'a str,
+        site: &'a str,
+        at_ms: i64,
+        detail: String,
     }
 }
 
-/// Keeps other transactions from changing items until this one ends. Returns the id of the latest change.
-pub(super) async fn lock(write: &mut Write) -> Result<i64, DatabaseError> {
-    let select = format!("SELECT last FROM change_ids {}", write.dialect.for_update);
-    let row: Option<(i64,)> = write.session.fetch_optional(sqlx::query(AssertSqlSafe(select))).await?;
-    row.map(|row| row.0).ok_or_else(|| DatabaseError::Unavailable("the table change_ids has lost its row".into()))
+#[derive(Deserialize)]
+struct ChangeRow {
+    id: i64,
+    kind: ChangeKind,
+    item_id: String,
+    site: String,
+    at_ms: i64,
+    stored_at_ms: i64,
+    detail: ChangedValues,
+}
+
+/// The ids between which changes are stored.
+#[derive(Default, Deserialize)]
+pub(crate) struct Bounds {
+    /// The changes up to this id are deleted.
+    pub(crate) deleted: i64,
+    pub(crate) last: i64,
+}
+
+/// The end of a range at which reading begins.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum First {
+    Oldest,
+    Latest,
+}
+
+/// Keeps other transactions from changing items and sites until this one ends. Returns the id of the latest change.
+pub(crate) async fn lock(write: &mut Write) -> Result<i64, DatabaseError> {
+    let last = write.session.run("SELECT last FROM change_ids FOR UPDATE", &[]).await?.value()?;
+    last.ok_or_else(|| DatabaseError::Unavailable("the table change_ids has lost its row".into()))
 }
 
 /// Stores changes whose ids follow the one that [`lock`] has returned.
-pub(super) async fn insert(write: &mut Write, changes: &[Change]) -> Result<(), DatabaseError> {
-    #[derive(Serialize)]
-    struct NewRow<'a>(i64, ChangeKind, &'a str, &'a str, i64, String);
-
+pub(crate) async fn insert(write: &mut Write, changes: &[Change]) -> Result<(), DatabaseError> {
     let Some(last) = changes.last() else { return Ok(()) };
     let mut rows = Vec::with_capacity(changes.len());
-    for Change { id, kind, item_id, site, at_ms, values, .. } in changes {
-        rows.push(NewRow(*id, *kind, item_id, site, *at_ms, value::json(values)?));
+    for &Change { id, kind, ref item_id, ref site, at_ms, ref values, .. } in changes {
+        rows.push(NewChange { id, kind, item_id, site, at_ms, detail: value::json(values)? });
     }
-    let insert = format!(
-        "INSERT INTO changes ({COLUMNS}) SELECT CAST(value ->> 0 AS BIGINT), value ->> 1, value ->> 2, value ->> 3, \
-         CAST(value ->> 4 AS BIGINT), $2, value ->> 5 FROM {}",
-        write.dialect.rows
-    );
-    write.session.execute(sqlx::query(AssertSqlSafe(insert)).bind(value::rows(&rows)?).bind(write.now_ms)).await?;
-    write.session.execute(sqlx::query("UPDATE change_ids SET last = $1").bind(last.id)).await?;
-    Ok(())
+    write.session.run(INSERT, &[&value::rows(&rows)?, &write.now_ms]).await?;
+    write.session.run("UPDATE change_ids SET last = $1", &[&last.id]).await.map(drop)
 }
 
 /// Returns the changes with these ids, the oldest first.
-pub(super) async fn with_ids(write: &mut Write, ids: &[i64]) -> Result<Vec<Change>, DatabaseError> {
-    let rows = write.dialect.rows;
-    let select = format!(
-        "SELECT {COLUMNS} FROM changes WHERE id IN (SELECT CAST(value ->> 0 AS BIGINT) FROM {rows}) ORDER BY id"
-    );
-    let rows = write.session.fetch_all(sqlx::query(AssertSqlSafe(select)).bind(value::keys(ids.iter())?)).await?;
-    rows.into_iter().map(change).collect()
+pub(crate) async fn with_ids(write: &mut Write, ids: &[i64]) -> Result<Vec<Change>, DatabaseError> {
+    changes(write.session.run(WITH_IDS, &[&value::keys(ids.iter())?]).await?)
 }
 
-/// Returns the id up to which changes are deleted, and that of the latest.
-pub(super) async fn bounds(session: &mut Session) -> Result<(i64, i64), DatabaseError> {
-    Ok(session.fetch_optional(sqlx::query("SELECT deleted, last FROM change_ids")).await?.unwrap_or_default())
+pub(crate) async fn bounds(session: &mut Session) -> Result<Bounds, DatabaseError> {
+    Ok(session.run("SELECT deleted, last FROM change_ids", &[]).await?.first()?.unwrap_or_default())
 }
 
-/// Returns the first or the last changes of a selection whose ids are above `after` and at most `last`, in constant
-/// time. `direction` is `ASC` or `DESC`.
-pub(super) async fn between(
+/// Returns changes of a selection whose ids are above `after` and at most `last`, in constant time.
+pub(crate) async fn between(
     session: &mut Session,
     ChangeQuery { site, kind, item, .. }: &ChangeQuery,
     (after, last): (i64, i64),
-    direction: &'static str,
+    first: First,
     limit: u32,
 ) -> Result<Vec<Change>, DatabaseError> {
-    // With `site = …`, PostgreSQL would rather walk the primary key, and read the whole table for a site that has only
-    // old changes. IN keeps the column in the order, which only its own index provides. A comparison of rows would not
-    // limit the range of the index in either database.
-    let part = |column: &str, key: &str, others: &str| {
-        format!(
-            "SELECT * FROM (SELECT {COLUMNS} FROM changes WHERE {column} IN ({key}, {key}) {others} \
-             AND id > $1 AND id <= $2 ORDER BY {column} {direction}, id {direction} LIMIT {limit}) AS part"
-        )
+    let select = match (item, site, kind) {
+        (Some(_), ..) => OF_ITEM,
+        (None, Some(_), Some(_)) => OF_SITE_AND_KIND,
+        (None, Some(_), None) => OF_SITE,
+        (None, None, Some(_)) => OF_KIND,
+        (None, None, None) => OF_ALL,
     };
-    let of_kind = |kind: &ChangeKind| part("site", "$3", &format!("AND kind = '{}'", kind.name()));
-    let parts = match (item, site, kind) {
-        (Some(_), ..) => {
-            let of_kind = kind.map(|kind| format!("AND kind || '' = '{}'", kind.name())).unwrap_or_default();
-            vec![part("item_id", "$4", &format!("AND $3 IN ('', site) {of_kind}"))]
-        }
-        (None, Some(_), Some(kind)) => vec![of_kind(kind)],
-        (None, Some(_), None) => ChangeKind::ALL.iter().map(of_kind).collect(),
-        (None, None, Some(kind)) => vec![part("kind", &format!("'{}'", kind.name()), "")],
-        (None, None, None) => vec![format!("SELECT {COLUMNS} FROM changes WHERE id > $1 AND id <= $2")],
+    let select = if first == First::Latest { select.replace(" ASC", " DESC") } else { select.to_owned() };
+    let (site, kind) = (site.as_deref().unwrap_or_default(), kind.map(ChangeKind::name).unwrap_or_default());
+    let values = Values::of(&[&after, &last, &limit, &site, &kind, &item.as_deref()])?;
+    changes(session.run_composed(select, values).await?)
+}
+
+fn changes(rows: Rows) -> Result<Vec<Change>, DatabaseError> {
+    let change = |ChangeRow { id, kind, item_id, site, at_ms, stored_at_ms, detail: values }| Change {
+        id,
+        kind,
+        item_id,
+        site,
+        at_ms,
+        stored_at_ms,
+        values,
     };
-    let select = format!("{} ORDER BY id {direction} LIMIT {limit}", parts.join(" UNION ALL "));
-    let mut query = sqlx::query(AssertSqlSafe(select)).bind(after).bind(last);
-    if site.is_some() || item.is_some() {
-        query = query.bind(value::text(site.as_deref().unwrap_or_default()));
-    }
-    if let Some(item) = item {
-        query = query.bind(value::text(item));
-    }
-    session.fetch_all(query).await?.into_iter().map(change).collect()
-}
-
-pub(super) fn change(
-    (id, kind, item_id, site, at_ms, stored_at_ms, detail): ChangeRow,
-) -> Result<Change, DatabaseError> {
-    Ok(Change { id, kind: parse_kind(&kind)?, item_id, site, at_ms, stored_at_ms, values: value::parse(&detail)? })
-}
-
-pub(super) fn parse_kind(name: &str) -> Result<ChangeKind, DatabaseError> {
-    ChangeKind::from_name(name).ok_or_else(|| DatabaseError::Unavailable(format!("stored change of the kind {name:?}")))
-}
-
-fn parse_cursor(cursor: &str) -> Result<i64, DatabaseError> {
-    cursor.parse().map_err(|_| DatabaseError::Invalid("the cursor is not one of this list".into()))
+    Ok(rows.all()?.into_iter().map(change).collect())
 }

@@ -1,79 +1,84 @@
 //! Promotion: a new leader raises the fence to its term, and every older leader is refused from then on.
 
-mod eviction;
-
-use sqlx::AssertSqlSafe;
+use serde::Deserialize;
+use symphony_model::{
+    alert::Envelope,
+    records::{Leader, MailText, Token},
+};
+use symphony_protocols::sql::DatabaseError;
 use symphony_raft::Term;
 
-use super::{
-    Database, DatabaseError, Leader, MailText, Token, mails,
-    session::Session,
-    value,
-    write::{self, RESOURCE, Write, fenced},
-};
+use crate::fence::eviction::Waiter;
+use crate::mails::outbox;
+use crate::query::session::Session;
+use crate::store::Store;
+use crate::write::{self, Write};
 
 /// Terms from here on come from a recovery that took its term from the date, in microseconds since 1970.
 const DATED_TERM_MIN: Term = Term(1_000_000_000_000_000);
 
-/// What a promotion does about idle transactions that hold the fence.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum OpenWrites {
-    Await,
-    Evict,
-}
+/// Raises the fence for the cluster `$4`, which may take it from the cluster `$5`. PostgreSQL waits here for transactions
+/// that hold the row, and then compares with the term that they left. On SQLite, the triggers would refuse even the
+/// attempt to insert a lower term, so NOT EXISTS avoids it.
+const RAISE: &str = "
+    INSERT INTO fence (resource, term, holder, url, raised_at_ms, cluster)
+    SELECT 'leader', $1, $2, $3, CAST(EXTRACT(EPOCH FROM clock_timestamp()) * 1000 AS BIGINT), $4
+    WHERE NOT EXISTS (SELECT 1 FROM fence WHERE resource = 'leader' AND (term > $1 OR (term = $1 AND holder <> $2)))
+    ON CONFLICT (resource) DO UPDATE SET term = excluded.term, holder = excluded.holder, url = excluded.url,
+        raised_at_ms = excluded.raised_at_ms, cluster = excluded.cluster
+    WHERE (fence.term < excluded.term OR (fence.term = excluded.term AND fence.holder = excluded.holder))
+    AND COALESCE(fence.cluster, excluded.cluster) IN (excluded.cluster, $5)";
 
-pub(super) async fn promote(
-    database: &Database,
-    leader: &Leader,
-    mail: MailText,
-    open_writes: OpenWrites,
-) -> Result<(), DatabaseError> {
-    let term = value::integer(leader.token.term)?;
-    let now_ms = database.dialect.now_ms;
-    database.refuse_if_commits_wait().await?;
-    let mut session = database.transaction().await?;
-    let own = format!("{}/{:08x}", database.cluster, database.origin);
-    let predecessor = other_cluster(&mut session, &own).await?;
-    let is_own = predecessor.is_none();
-    let predecessor = predecessor.filter(|owner| owner.yields_to(&database.cluster, Term(leader.token.term)));
-    let may_own = is_own || predecessor.is_some();
-    let waiter = eviction::Waiter::of(database, &mut session, open_writes == OpenWrites::Evict && may_own).await?;
-    // A promotion that will be refused must not hold the leader's writes up.
-    if let Some(stop_writes) = database.dialect.stop_writes
-        && may_own
-        && may_raise(&mut session, &leader.token).await?
-    {
-        waiter.clearing_the_way(session.execute(sqlx::query(stop_writes))).await?;
+impl Store {
+    /// Raises the fence to the token of a new leader. From then on, older leaders cannot write.
+    ///
+    /// A node must not act as leader before this returns. Repeating the call with the same token is harmless. The same
+    /// transaction adds `mail` to the outbox, once for each term.
+    ///
+    /// # Errors
+    /// [`DatabaseError::Fenced`] if the fence has a higher term, or another holder in this term.
+    /// [`DatabaseError::Foreign`] if the database belongs to another cluster.
+    pub async fn promote(&self, leader: &Leader, mail: MailText) -> Result<(), DatabaseError> {
+        self.raise_fence(leader, mail, false).await
     }
-    // PostgreSQL waits here for transactions that hold the row, and then compares with the term that they left. On
-    // SQLite, the triggers would refuse even the attempt to insert a lower term, so NOT EXISTS avoids it.
-    let raise = format!(
-        "INSERT INTO fence (resource, term, holder, url, raised_at_ms, cluster) SELECT $1, $2, $3, $4, {now_ms}, $5 \
-         WHERE NOT EXISTS (SELECT 1 FROM fence \
-         WHERE resource = $1 AND (term > $2 OR (term = $2 AND holder <> $3))) \
-         ON CONFLICT (resource) DO UPDATE SET term = excluded.term, holder = excluded.holder, url = excluded.url, \
-         raised_at_ms = excluded.raised_at_ms, cluster = excluded.cluster \
-         WHERE (fence.term < excluded.term OR (fence.term = excluded.term AND fence.holder = excluded.holder)) \
-         AND COALESCE(fence.cluster, excluded.cluster) IN (excluded.cluster, $6)"
-    );
-    let query = sqlx::query(AssertSqlSafe(raise))
-        .bind(RESOURCE)
-        .bind(term)
-        .bind(i64::from(leader.token.holder))
-        .bind(value::text(&leader.url))
-        .bind(own.as_str())
-        .bind(predecessor.map_or_else(|| own.clone(), |owner| owner.cluster));
-    if waiter.clearing_the_way(session.execute(query)).await? != 1 {
-        return Err(match other_cluster(&mut session, &own).await? {
-            Some(owner) if !owner.yields_to(&database.cluster, Term(leader.token.term)) => {
-                DatabaseError::Foreign(owner.cluster)
-            }
-            _ => fenced(session).await?,
-        });
+
+    /// Does what [`Self::promote`] does, but does not wait for a frozen leader: on PostgreSQL, it ends idle transactions
+    /// of Symphony that hold the fence.
+    pub async fn take_over(&self, leader: &Leader, mail: MailText) -> Result<(), DatabaseError> {
+        self.raise_fence(leader, mail, true).await
     }
-    let mut write = Write::begin(session, database.dialect, &leader.token).await?;
-    mails::insert(&mut write, &mail.with_key(format!("leader-{term}"))).await?;
-    write.commit().await
+
+    async fn raise_fence(
+        &self,
+        Leader { token, url }: &Leader,
+        mail: MailText,
+        evicts: bool,
+    ) -> Result<(), DatabaseError> {
+        let mut session = self.transaction().await?;
+        let own = format!("{}/{:08x}", self.cluster, self.origin);
+        let yields = |owner: &Owner| owner.yields_to(&self.cluster, Term(token.term));
+        let predecessor = other_cluster(&mut session, &own).await?;
+        let may_own = predecessor.as_ref().is_none_or(yields);
+        let waiter = Waiter::of(self, &mut session, evicts && may_own).await?;
+        // A promotion that will be refused must not hold the leader's writes up.
+        if let Some(stop_writes) = self.dialect.stop_writes
+            && may_own
+            && may_raise(&mut session, token).await?
+        {
+            waiter.clearing_the_way(session.run(stop_writes, &[])).await?;
+        }
+        let predecessor = predecessor.filter(yields).map_or_else(|| own.clone(), |owner| owner.cluster);
+        let raise = session.run(RAISE, &[&token.term, &token.holder, url, &own, &predecessor]);
+        if waiter.clearing_the_way(raise).await?.changed() != 1 {
+            return Err(match other_cluster(&mut session, &own).await? {
+                Some(owner) if !yields(&owner) => DatabaseError::Foreign(owner.cluster),
+                _ => write::fenced(session).await?,
+            });
+        }
+        let mut write = Write::begin(session, token).await?;
+        outbox::insert(&mut write, &mail.with_key(format!("leader-{}", token.term)), &Envelope::default()).await?;
+        write.commit().await
+    }
 }
 
 /// Returns whether the fence has an earlier term than `token`, or this very token.
@@ -83,26 +88,25 @@ async fn may_raise(session: &mut Session, token: &Token) -> Result<bool, Databas
 }
 
 /// The cluster that holds the fence.
+#[derive(Deserialize)]
 struct Owner {
-    /// Its name, a slash, and the digest of its first members. Earlier versions wrote only the name.
+    /// Its name, a slash, and the hash of its first members. Earlier versions wrote only the name.
     cluster: String,
-    term: Term,
+    term: u64,
 }
 
 impl Owner {
-    /// Returns whether a leader with another digest may take the database over.
+    /// Returns whether a leader with another hash may take the database over.
     fn yields_to(&self, name: &str, term: Term) -> bool {
         let has_name = self.cluster.rsplit_once('/').is_some_and(|(own, _)| own == name);
         // Two dated recoveries may fall into the same billion. No elections make up for the time between them.
-        let is_later = term.recoveries() > self.term.recoveries() || self.term >= DATED_TERM_MIN && term > self.term;
+        let held = Term(self.term);
+        let is_later = term.recoveries() > held.recoveries() || held >= DATED_TERM_MIN && term > held;
         self.cluster == name || has_name && is_later
     }
 }
 
 /// Returns the cluster that owns the database, if it is another one.
 async fn other_cluster(session: &mut Session, own: &str) -> Result<Option<Owner>, DatabaseError> {
-    let query =
-        sqlx::query("SELECT cluster, term FROM fence WHERE resource = $1 AND cluster <> $2").bind(RESOURCE).bind(own);
-    let row: Option<(String, i64)> = session.fetch_optional(query).await?;
-    Ok(row.map(|(cluster, term)| Owner { cluster, term: Term(term.unsigned_abs()) }))
+    session.run("SELECT cluster, term FROM fence WHERE resource = 'leader' AND cluster <> $1", &[&own]).await?.first()
 }

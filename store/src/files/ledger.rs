@@ -3,77 +3,76 @@
 //! An entry stays while its file is on the server. When the file is gone, the entry is marked, and `retention` deletes
 //! it much later. Otherwise a server that shows an empty folder for a while would cause all files to be fetched again.
 
-use serde::Serialize;
-use sqlx::AssertSqlSafe;
+use serde::Deserialize;
+use symphony_model::records::{FileState, LedgerEntry, NewFile, Token};
+use symphony_protocols::sql::DatabaseError;
 
-use super::{Database, DatabaseError, FileState, LedgerEntry, Token, value};
+use crate::query::value;
+use crate::store::Store;
+use crate::write::Write;
 
-pub(super) async fn is_known(
-    database: &Database,
-    path: &str,
-    size: u64,
-    modified_at_ms: i64,
-) -> Result<bool, DatabaseError> {
-    const ENTRY: &str = "path = $1 AND size = $2 AND modified_at_ms = $3";
-    let (path, size) = (value::text(path), value::integer(size)?);
-    let select = format!("SELECT COUNT(*), COUNT(gone_at_ms) FROM file_ledger WHERE {ENTRY}");
-    let query = sqlx::query(AssertSqlSafe(select)).bind(path.as_str()).bind(size).bind(modified_at_ms);
-    let row: Option<(i64, i64)> = database.session().await?.fetch_optional(query).await?;
-    let (entries, gone) = row.unwrap_or_default();
-    if gone > 0 {
-        // The file was marked as gone and has returned.
-        let mut write = database.write_for_current_leader().await?;
-        let update = format!("UPDATE file_ledger SET gone_at_ms = NULL, term = $4 WHERE {ENTRY}");
-        let query = sqlx::query(AssertSqlSafe(update)).bind(path).bind(size).bind(modified_at_ms).bind(write.term);
-        write.session.execute(query).await?;
-        write.commit().await?;
-    }
-    Ok(entries > 0)
+const INSERT: &str = "
+    INSERT INTO file_ledger (path, size, modified_at_ms, sha256, stored_at_ms, term) VALUES ($1, $2, $3, $4, $5, $6)
+    ON CONFLICT (path, size, modified_at_ms, sha256) DO NOTHING";
+
+const PAGE: &str = "
+    SELECT path, size, modified_at_ms, stored_at_ms FROM file_ledger
+    WHERE gone_at_ms IS NULL AND (stored_at_ms, path) > ($1, $2) ORDER BY stored_at_ms, path LIMIT $3";
+
+const MARK_GONE: &str = "
+    UPDATE file_ledger SET gone_at_ms = $2, term = $3 WHERE gone_at_ms IS NULL AND (path, size, modified_at_ms) IN (
+        SELECT value ->> 'path', CAST(value ->> 'size' AS BIGINT), CAST(value ->> 'modified_at_ms' AS BIGINT)
+        FROM jsonb_array_elements($1::jsonb))";
+
+const MARK_BACK: &str = "
+    UPDATE file_ledger SET gone_at_ms = NULL, term = $4 WHERE path = $1 AND size = $2 AND modified_at_ms = $3";
+
+#[derive(Deserialize)]
+struct EntryRow {
+    #[serde(flatten)]
+    file: FileState,
+    stored_at_ms: i64,
 }
 
-pub(super) async fn page(
-    database: &Database,
-    after: Option<&LedgerEntry>,
-    limit: u32,
-) -> Result<Vec<LedgerEntry>, DatabaseError> {
-    let (stored_at_ms, path) = after.map_or((i64::MIN, ""), |entry| (entry.stored_at_ms, entry.file.path.as_str()));
-    let query = sqlx::query(
-        "SELECT path, size, modified_at_ms, stored_at_ms FROM file_ledger \
-         WHERE gone_at_ms IS NULL AND (stored_at_ms, path) > ($1, $2) ORDER BY stored_at_ms, path LIMIT $3",
-    )
-    .bind(stored_at_ms)
-    .bind(value::text(path))
-    .bind(i64::from(limit));
-    let rows: Vec<(String, i64, i64, i64)> = database.session().await?.fetch_all(query).await?;
-    let entries = rows.into_iter().map(|(path, size, modified_at_ms, stored_at_ms)| {
-        let file = FileState { path, size: value::unsigned(size)?, modified_at_ms };
-        Ok(LedgerEntry { file, stored_at_ms })
-    });
-    entries.collect()
+impl Store {
+    /// Returns whether a file that is now on the FTP server is stored already, by its path, size and modification time.
+    pub async fn has_file(&self, path: &str, size: u64, modified_at_ms: i64) -> Result<bool, DatabaseError> {
+        let select = "SELECT gone_at_ms FROM file_ledger WHERE path = $1 AND size = $2 AND modified_at_ms = $3";
+        let gone: Vec<Option<i64>> = self.read(select, &[&path, &size, &modified_at_ms]).await?.column()?;
+        if gone.iter().any(Option::is_some) {
+            let write = self.write_for_current_leader().await?;
+            let term = write.term;
+            write.finish(MARK_BACK, &[&path, &size, &modified_at_ms, &term]).await?;
+        }
+        Ok(!gone.is_empty())
+    }
+
+    /// Returns whether a content was fetched from this path.
+    pub async fn file_has_path(&self, sha256: &str, path: &str) -> Result<bool, DatabaseError> {
+        let select = "SELECT 1 FROM file_ledger WHERE sha256 = $1 AND path = $2 LIMIT 1";
+        Ok(!self.read(select, &[&sha256, &path]).await?.is_empty())
+    }
+
+    /// Returns up to `limit` entries after `after` that are not marked as gone, the oldest first.
+    pub async fn ledger(&self, after: Option<&LedgerEntry>, limit: u32) -> Result<Vec<LedgerEntry>, DatabaseError> {
+        let (stored_at_ms, path) = after.map_or((i64::MIN, ""), |entry| (entry.stored_at_ms, entry.file.path.as_str()));
+        let rows = self.read(PAGE, &[&stored_at_ms, &path, &limit]).await?.all()?;
+        Ok(rows.into_iter().map(|EntryRow { file, stored_at_ms }| LedgerEntry { file, stored_at_ms }).collect())
+    }
+
+    /// Marks files as gone from the FTP server.
+    pub async fn mark_gone(&self, token: &Token, files: &[FileState]) -> Result<(), DatabaseError> {
+        let write = self.write(token).await?;
+        let now_ms = write.now_ms;
+        write.finish(MARK_GONE, &[&value::rows(files)?, &now_ms, &token.term]).await.map(drop)
+    }
 }
 
-pub(super) async fn mark_gone(database: &Database, token: &Token, files: &[FileState]) -> Result<(), DatabaseError> {
-    #[derive(Serialize)]
-    struct FileStateRow<'a> {
-        path: &'a str,
-        size: u64,
-        modified_at_ms: i64,
-    }
-    let rows: Vec<_> = files
-        .iter()
-        .map(|FileState { path, size, modified_at_ms }| FileStateRow {
-            path,
-            size: *size,
-            modified_at_ms: *modified_at_ms,
-        })
-        .collect();
-    let mut write = database.write(token).await?;
-    let update = format!(
-        "UPDATE file_ledger SET gone_at_ms = $2, term = $3 WHERE gone_at_ms IS NULL AND (path, size, modified_at_ms) IN \
-         (SELECT value ->> 'path', CAST(value ->> 'size' AS BIGINT), CAST(value ->> 'modified_at_ms' AS BIGINT) FROM {})",
-        database.dialect.rows
-    );
-    let query = sqlx::query(AssertSqlSafe(update)).bind(value::rows(&rows)?).bind(write.now_ms).bind(write.term);
-    write.session.execute(query).await?;
-    write.commit().await
+pub(crate) async fn insert(write: &mut Write, file: &NewFile) -> Result<(), DatabaseError> {
+    let NewFile { path, modified_at_ms, sha256, content, .. } = file;
+    write
+        .session
+        .run(INSERT, &[path, &content.len(), modified_at_ms, sha256, &write.now_ms, &write.term])
+        .await
+        .map(drop)
 }

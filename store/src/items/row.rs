@@ -2,150 +2,154 @@
 
 use std::collections::BTreeMap;
 
-use serde::{Serialize, Serializer, ser::SerializeSeq as _};
-use sqlx::AssertSqlSafe;
-use symphony_model::{gtin, text};
-
-use super::state::{Dirty, ItemState, Notes};
-use crate::{
-    database::{DatabaseError, value, write::Write},
-    item::Item,
+use serde::Deserialize;
+use serde_json::Value;
+use symphony_model::{
+    change::{Dirty, ItemState, LastKnown, Notes},
+    gtin,
+    item::{Item, Money},
+    text,
 };
+use symphony_protocols::sql::DatabaseError;
+
+use crate::query::value::{self, batch_row};
+use crate::write::Write;
 
 /// Characters of a title that decide its place in a sorted list.
 const SORT_TITLE_LEN: usize = 40;
 
-/// Columns that only change with the item's content. Those of [`NOTES`] are written whenever the row is.
-const CONTENT: [&str; 8] = ["site", "url", "title", "fields", "scraped_at_ms", "stored_at_ms", "term", "revision"];
-const NOTES: [&str; 12] = [
-    "gtin",
-    "search_text",
-    "sort_title",
-    "price_currency",
-    "price_micros",
-    "summarized_at_ms",
-    "confirmed_at_ms",
-    "gone_at_ms",
-    "old_price",
-    "price_changed_at_ms",
-    "price_change",
-    "last_known",
-];
+const SELECT: &str = "
+    SELECT id, site, url, title, CAST(fields AS TEXT) AS fields, scraped_at_ms, stored_at_ms, revision, confirmed_at_ms,
+        gone_at_ms, old_price, price_changed_at_ms, price_change, last_known
+    FROM items WHERE id = ANY (ARRAY(SELECT value ->> 0 FROM jsonb_array_elements($1::jsonb)))";
 
-/// Returns the items with the [`value::keys`] `ids`, by their ids.
-pub(super) async fn read(write: &mut Write, ids: &str) -> Result<BTreeMap<String, ItemState>, DatabaseError> {
-    let select = format!(
-        "SELECT id, site, url, title, CAST(fields AS TEXT), scraped_at_ms, stored_at_ms, revision, confirmed_at_ms, \
-         gone_at_ms, old_price, price_changed_at_ms, price_change, last_known FROM items WHERE id {}",
-        write.dialect.is_key
-    );
-    let rows = write.session.fetch_all(sqlx::query(AssertSqlSafe(select)).bind(ids)).await?;
-    rows.into_iter().map(state).collect()
+/// `summarized_at_ms` equals `stored_at_ms` while the notes are current. Releases before 0.2 write no notes.
+const WRITE_ALL: &str = "
+    INSERT INTO items (id, site, url, title, fields, scraped_at_ms, stored_at_ms, revision, gtin, search_text, sort_title,
+        price_currency, price_micros, confirmed_at_ms, gone_at_ms, old_price, price_changed_at_ms, price_change,
+        last_known, first_stored_at_ms, summarized_at_ms, term)
+    SELECT value ->> 0 AS id, value ->> 1 AS site, value ->> 2 AS url, value ->> 3 AS title, value -> 4 AS fields,
+        CAST(value ->> 5 AS BIGINT) AS scraped_at_ms, CAST(value ->> 6 AS BIGINT) AS stored_at_ms,
+        CAST(value ->> 7 AS BIGINT) AS revision, value ->> 8 AS gtin, value ->> 9 AS search_text,
+        value ->> 10 AS sort_title, value ->> 11 AS price_currency, CAST(value ->> 12 AS BIGINT) AS price_micros,
+        CAST(value ->> 13 AS BIGINT) AS confirmed_at_ms, CAST(value ->> 14 AS BIGINT) AS gone_at_ms,
+        value ->> 15 AS old_price, CAST(value ->> 16 AS BIGINT) AS price_changed_at_ms,
+        CAST(value ->> 17 AS BIGINT) AS price_change, value ->> 18 AS last_known, $2, $2, $3
+    FROM jsonb_array_elements($1::jsonb) WHERE true
+    ON CONFLICT (id) DO UPDATE SET (site, url, title, fields, scraped_at_ms, stored_at_ms, revision, gtin, search_text,
+        sort_title, price_currency, price_micros, confirmed_at_ms, gone_at_ms, old_price, price_changed_at_ms,
+        price_change, last_known, summarized_at_ms, term)
+    = (excluded.site, excluded.url, excluded.title, excluded.fields, excluded.scraped_at_ms, excluded.stored_at_ms,
+        excluded.revision, excluded.gtin, excluded.search_text, excluded.sort_title, excluded.price_currency,
+        excluded.price_micros, excluded.confirmed_at_ms, excluded.gone_at_ms, excluded.old_price,
+        excluded.price_changed_at_ms, excluded.price_change, excluded.last_known, excluded.summarized_at_ms,
+        excluded.term)";
+
+const WRITE_NOTES: &str = "
+    UPDATE items SET gtin = noted.gtin, search_text = noted.search_text, sort_title = noted.sort_title,
+        price_currency = noted.price_currency, price_micros = noted.price_micros,
+        confirmed_at_ms = noted.confirmed_at_ms, gone_at_ms = noted.gone_at_ms, old_price = noted.old_price,
+        price_changed_at_ms = noted.price_changed_at_ms, price_change = noted.price_change,
+        last_known = noted.last_known, summarized_at_ms = noted.stored_at_ms
+    FROM (SELECT value ->> 0 AS id, CAST(value ->> 6 AS BIGINT) AS stored_at_ms, value ->> 8 AS gtin,
+        value ->> 9 AS search_text, value ->> 10 AS sort_title, value ->> 11 AS price_currency,
+        CAST(value ->> 12 AS BIGINT) AS price_micros, CAST(value ->> 13 AS BIGINT) AS confirmed_at_ms,
+        CAST(value ->> 14 AS BIGINT) AS gone_at_ms, value ->> 15 AS old_price,
+        CAST(value ->> 16 AS BIGINT) AS price_changed_at_ms, CAST(value ->> 17 AS BIGINT) AS price_change,
+        value ->> 18 AS last_known FROM jsonb_array_elements($1::jsonb)) AS noted
+    WHERE items.id = noted.id";
+
+#[derive(Deserialize)]
+struct StateRow {
+    id: String,
+    site: String,
+    url: String,
+    title: String,
+    fields: BTreeMap<String, Value>,
+    scraped_at_ms: i64,
+    stored_at_ms: i64,
+    revision: i64,
+    confirmed_at_ms: Option<i64>,
+    gone_at_ms: Option<i64>,
+    old_price: Option<Money>,
+    price_changed_at_ms: Option<i64>,
+    price_change: Option<i64>,
+    last_known: Option<LastKnown>,
 }
 
-/// Writes what has changed in these items.
-pub(super) async fn write(write: &mut Write, states: &BTreeMap<String, ItemState>) -> Result<(), DatabaseError> {
-    let (rows, term) = (write.dialect.rows, write.term);
-    for dirty in [Dirty::All, Dirty::Notes] {
-        let states = states.values().filter(|state| state.dirty == dirty);
-        let states: Vec<_> = states.map(|state| ItemRow { state, term }).collect();
-        if !states.is_empty() {
-            let statement = if dirty == Dirty::All { upsert(rows) } else { update_notes(rows) };
-            write.session.execute(sqlx::query(AssertSqlSafe(statement)).bind(value::rows(&states)?)).await?;
-        }
+batch_row! {
+    struct NewState<'a> for WRITE_ALL, WRITE_NOTES {
+        id: &'a str,
+        site: &'a str,
+        url: &'a str,
+        title: &'a str,
+        fields: &'a BTreeMap<String, Value>,
+        scraped_at_ms: i64,
+        stored_at_ms: i64,
+        revision: i64,
+        gtin: Option<String>,
+        search_text: String,
+        sort_title: String,
+        price_currency: Option<String>,
+        price_micros: Option<i64>,
+        confirmed_at_ms: Option<i64>,
+        gone_at_ms: Option<i64>,
+        old_price: &'a Option<Money>,
+        price_changed_at_ms: Option<i64>,
+        price_change: Option<i64>,
+        last_known: &'a Option<LastKnown>,
+    }
+}
+
+/// Returns the items with the [`value::keys`] `ids`.
+pub(crate) async fn read(write: &mut Write, ids: &str) -> Result<Vec<ItemState>, DatabaseError> {
+    Ok(write.session.run(SELECT, &[&ids]).await?.all()?.into_iter().map(state).collect())
+}
+
+/// Writes what has changed in these items. An item whose content has changed was stored just now.
+pub(crate) async fn write(write: &mut Write, states: &BTreeMap<String, ItemState>) -> Result<(), DatabaseError> {
+    let rows = |dirty| states.values().filter(|state| state.dirty == dirty).map(new_state).collect::<Vec<_>>();
+    let (changed, noted) = (rows(Dirty::All), rows(Dirty::Notes));
+    if !changed.is_empty() {
+        write.session.run(WRITE_ALL, &[&value::rows(&changed)?, &write.now_ms, &write.term]).await?;
+    }
+    if !noted.is_empty() {
+        write.session.run(WRITE_NOTES, &[&value::rows(&noted)?]).await?;
     }
     Ok(())
 }
 
-/// An array of the id, and the columns of [`CONTENT`] and [`NOTES`]. PostgreSQL takes a quarter longer for objects.
-struct ItemRow<'a> {
-    state: &'a ItemState,
-    term: i64,
-}
-
-impl Serialize for ItemRow<'_> {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let ItemState { item, stored_at_ms, revision, notes, .. } = self.state;
-        // A currency is part of an index, so it must be short.
-        let price = item.price().map(|(_, price)| price).filter(|price| price.currency.len() <= SORT_TITLE_LEN);
-        let (price_micros, price_currency) = price.and_then(|price| Some((price.micros()?, price.currency))).unzip();
-        let sort_title: String = text::fold(item.title.trim_start()).chars().take(SORT_TITLE_LEN).collect();
-        let mut row = serializer.serialize_seq(None)?;
-        row.serialize_element(&item.id)?;
-
-        row.serialize_element(&item.site)?;
-        row.serialize_element(&item.url)?;
-        row.serialize_element(&item.title)?;
-        row.serialize_element(&item.fields)?;
-        row.serialize_element(&item.scraped_at_ms)?;
-        row.serialize_element(stored_at_ms)?;
-        row.serialize_element(&self.term)?;
-        row.serialize_element(revision)?;
-
-        row.serialize_element(&gtin::of(item))?;
-        row.serialize_element(&text::of_item(item))?;
-        row.serialize_element(&sort_title)?;
-        row.serialize_element(&price_currency)?;
-        row.serialize_element(&price_micros)?;
-        row.serialize_element(stored_at_ms)?;
-        row.serialize_element(&notes.confirmed_at_ms)?;
-        row.serialize_element(&notes.gone_at_ms)?;
-        row.serialize_element(&notes.old_price)?;
-        row.serialize_element(&notes.price_changed_at_ms)?;
-        row.serialize_element(&notes.price_change)?;
-        row.serialize_element(&notes.last_known)?;
-        row.end()
-    }
-}
-
-/// Returns the expression for a column of an [`ItemRow`]. A column of neither list is the id.
-fn member(column: &str) -> String {
-    let place = CONTENT.iter().chain(&NOTES).position(|name| *name == column).map_or(0, |place| place + 1);
-    match column {
-        "fields" => format!("value -> {place}"),
-        _ if column.ends_with("_ms") || matches!(column, "term" | "revision" | "price_micros" | "price_change") => {
-            format!("CAST(value ->> {place} AS BIGINT)")
-        }
-        _ => format!("value ->> {place}"),
-    }
-}
-
-fn list(columns: &[&str], each: impl Fn(&str) -> String) -> String {
-    columns.iter().map(|column| each(column)).collect::<Vec<_>>().join(", ")
-}
-
-fn upsert(rows: &str) -> String {
-    let columns = [CONTENT.as_slice(), &NOTES].concat();
-    format!(
-        "INSERT INTO items (id, first_stored_at_ms, {}) SELECT {}, {}, {} FROM {rows} WHERE true \
-         ON CONFLICT (id) DO UPDATE SET {}",
-        columns.join(", "),
-        member("id"),
-        member("stored_at_ms"),
-        list(&columns, member),
-        list(&columns, |column| format!("{column} = excluded.{column}"))
-    )
-}
-
-fn update_notes(rows: &str) -> String {
-    format!(
-        "UPDATE items SET {} FROM (SELECT {} AS id, {} FROM {rows}) AS noted WHERE items.id = noted.id",
-        list(&NOTES, |column| format!("{column} = noted.{column}")),
-        member("id"),
-        list(&NOTES, |column| format!("{} AS {column}", member(column)))
-    )
-}
-
-type Text = Option<String>;
-type Number = Option<i64>;
-type StateRow = (String, String, String, String, String, i64, i64, i64, Number, Number, Text, Number, Number, Text);
-
-fn state(row: StateRow) -> Result<(String, ItemState), DatabaseError> {
-    let (id, site, url, title, fields, scraped_at_ms, stored_at_ms, revision, ..) = row;
-    let (.., confirmed_at_ms, gone_at_ms, old_price, price_changed_at_ms, price_change, last_known) = row;
-    let old_price = old_price.as_deref().map(value::parse).transpose()?;
-    let last_known = last_known.as_deref().map(value::parse).transpose()?;
+fn state(row: StateRow) -> ItemState {
+    let StateRow { id, site, url, title, fields, scraped_at_ms, stored_at_ms, revision, .. } = row;
+    let StateRow { confirmed_at_ms, gone_at_ms, old_price, price_changed_at_ms, price_change, last_known, .. } = row;
     let notes = Notes { confirmed_at_ms, gone_at_ms, old_price, price_changed_at_ms, price_change, last_known };
-    let item = Item { id: id.clone(), site, url, title, fields: value::parse(&fields)?, scraped_at_ms };
-    Ok((id, ItemState { item, stored_at_ms, revision, notes, dirty: Dirty::Nothing }))
+    let item = Item { id, site, url, title, fields, scraped_at_ms };
+    ItemState { item, stored_at_ms, revision, notes, dirty: Dirty::Nothing }
+}
+
+fn new_state(ItemState { item, stored_at_ms, revision, notes, .. }: &ItemState) -> NewState<'_> {
+    // A currency is part of an index, so it must be short.
+    let price = item.price().map(|(_, price)| price).filter(|price| price.currency.len() <= SORT_TITLE_LEN);
+    let (price_micros, price_currency) = price.and_then(|price| Some((price.micros()?, price.currency))).unzip();
+    NewState {
+        id: &item.id,
+        site: &item.site,
+        url: &item.url,
+        title: &item.title,
+        fields: &item.fields,
+        scraped_at_ms: item.scraped_at_ms,
+        stored_at_ms: *stored_at_ms,
+        revision: *revision,
+        gtin: gtin::of(item),
+        search_text: text::of_item(item),
+        sort_title: text::fold(item.title.trim_start()).chars().take(SORT_TITLE_LEN).collect(),
+        price_currency,
+        price_micros,
+        confirmed_at_ms: notes.confirmed_at_ms,
+        gone_at_ms: notes.gone_at_ms,
+        old_price: &notes.old_price,
+        price_changed_at_ms: notes.price_changed_at_ms,
+        price_change: notes.price_change,
+        last_known: &notes.last_known,
+    }
 }

@@ -1,66 +1,38 @@
 //! The trace of an item: its messages, the files that contain it, and the mails about them.
 
-use sqlx::AssertSqlSafe;
+use symphony_model::records::{Trace, TracedMessage};
+use symphony_protocols::sql::DatabaseError;
 
-use super::{Database, DatabaseError, Trace, TracedFile, TracedMessage, value};
+use crate::store::Store;
 
-/// Most messages in a trace. The latest are shown.
-const MESSAGES_MAX: u32 = 20;
+const MESSAGES: &str = "
+    SELECT message_id, scraped_at_ms, queued_at_ms, delivered_at_ms, stored_at_ms, term, price FROM inbox
+    WHERE item_id = $1 ORDER BY stored_at_ms DESC, message_id LIMIT 20";
 
-/// Most files that are searched for the item, from its latest message on. The scraper uploads its files soon after the
-/// items.
-const FILES_SEARCHED_MAX: u32 = 20;
+/// After retention has deleted the messages, the item still holds the times of the last one.
+const LAST_MESSAGE: &str = "SELECT '' AS message_id, scraped_at_ms, stored_at_ms, term FROM items WHERE id = $1";
 
-/// Most files in a trace. Each run of the scraper uploads its data in two formats.
-const FILES_MAX: u32 = 2;
+/// Searches a few files from the time `$2` on, because the scraper uploads its files soon after the items. Each run
+/// uploads its data in two formats.
+const FILES: &str = "
+    SELECT recent.path, recent.stored_at_ms, mails.state AS mail, mails.settled_at_ms AS mail_settled_at_ms FROM (
+        SELECT sha256, path, stored_at_ms, content FROM files WHERE stored_at_ms >= $2
+        ORDER BY stored_at_ms, sha256 LIMIT 20
+    ) AS recent LEFT JOIN mails ON mails.key = 'file-' || recent.sha256
+    WHERE position(convert_to($1, 'UTF8') in content) > 0 ORDER BY recent.stored_at_ms, recent.path LIMIT 2";
 
-type MessageRow = (String, Option<i64>, Option<i64>, Option<i64>, i64, i64, Option<String>);
-type FileRow = (String, i64, Option<String>, Option<i64>);
-
-pub(super) async fn trace(database: &Database, item_id: &str) -> Result<Option<Trace>, DatabaseError> {
-    let item_id = value::text(item_id);
-    let mut session = database.session().await?;
-    let select = format!(
-        "SELECT message_id, scraped_at_ms, queued_at_ms, delivered_at_ms, stored_at_ms, term, price FROM inbox \
-         WHERE item_id = $1 ORDER BY stored_at_ms DESC, message_id LIMIT {MESSAGES_MAX}"
-    );
-    let query = sqlx::query(AssertSqlSafe(select)).bind(item_id.as_str());
-    let mut rows: Vec<MessageRow> = session.fetch_all(query).await?;
-    if rows.is_empty() {
-        // Retention has deleted the messages. The item holds the times of the last one.
-        let query = sqlx::query(
-            "SELECT '', scraped_at_ms, CAST(NULL AS BIGINT), CAST(NULL AS BIGINT), stored_at_ms, term, \
-             CAST(NULL AS TEXT) FROM items WHERE id = $1",
-        );
-        rows = session.fetch_all(query.bind(item_id.as_str())).await?;
+impl Store {
+    /// Returns the latest messages, the files and the mails of an item; none if the item is unknown.
+    pub async fn trace(&self, item_id: &str) -> Result<Option<Trace>, DatabaseError> {
+        let mut session = self.session().await?;
+        let mut messages: Vec<TracedMessage> = session.run(MESSAGES, &[&item_id]).await?.all()?;
+        if messages.is_empty() {
+            messages = session.run(LAST_MESSAGE, &[&item_id]).await?.all()?;
+        }
+        messages.reverse();
+        let Some(latest) = messages.last().map(|last| last.scraped_at_ms.unwrap_or(last.stored_at_ms)) else {
+            return Ok(None);
+        };
+        Ok(Some(Trace { messages, files: session.run(FILES, &[&item_id, &latest]).await?.all()? }))
     }
-    let Some(latest) = rows.first().map(|row| row.1.unwrap_or(row.4)) else { return Ok(None) };
-    rows.reverse();
-
-    let select = format!(
-        "SELECT recent.path, recent.stored_at_ms, mails.state, mails.settled_at_ms FROM \
-         (SELECT sha256, path, stored_at_ms, content FROM files WHERE stored_at_ms >= $2 \
-         ORDER BY stored_at_ms, sha256 LIMIT {FILES_SEARCHED_MAX}) AS recent \
-         LEFT JOIN mails ON mails.key = 'file-' || recent.sha256 \
-         WHERE {} ORDER BY recent.stored_at_ms, recent.path LIMIT {FILES_MAX}",
-        database.dialect.content_has_text
-    );
-    let query = sqlx::query(AssertSqlSafe(select)).bind(item_id.as_str()).bind(latest);
-    let files: Vec<FileRow> = session.fetch_all(query).await?;
-    Ok(Some(Trace {
-        messages: rows.into_iter().map(message).collect::<Result<_, _>>()?,
-        files: files.into_iter().map(file).collect(),
-    }))
-}
-
-fn message(
-    (message_id, scraped_at_ms, queued_at_ms, delivered_at_ms, stored_at_ms, term, price): MessageRow,
-) -> Result<TracedMessage, DatabaseError> {
-    let term = value::unsigned(term)?;
-    let price = price.and_then(|price| serde_json::from_str(&price).ok());
-    Ok(TracedMessage { message_id, scraped_at_ms, queued_at_ms, delivered_at_ms, stored_at_ms, term, price })
-}
-
-fn file((path, stored_at_ms, mail, mail_settled_at_ms): FileRow) -> TracedFile {
-    TracedFile { path, stored_at_ms, mail, mail_settled_at_ms }
 }

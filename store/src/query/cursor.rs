@@ -1,15 +1,16 @@
 //! Pages of a list. A cursor names the last row of a page, so rows that are stored meanwhile do not shift the next one.
 
-use super::{DatabaseError, Page};
+use symphony_model::records::Page;
+use symphony_protocols::sql::DatabaseError;
 
 const LIMIT_DEFAULT: u32 = 50;
 const LIMIT_MAX: u32 = 200;
 
 /// Position in a list that is ordered by time and key, the latest first.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) struct Cursor {
-    pub(super) stored_at_ms: i64,
-    pub(super) key: String,
+pub(crate) struct Cursor {
+    pub(crate) stored_at_ms: i64,
+    pub(crate) key: String,
 }
 
 impl Cursor {
@@ -17,7 +18,7 @@ impl Cursor {
     ///
     /// # Errors
     /// [`DatabaseError::Invalid`] for anything that [`Cursor::encode`] did not write for the same list.
-    pub(super) fn decode(list: &str, text: &str) -> Result<Self, DatabaseError> {
+    pub(crate) fn decode(list: &str, text: &str) -> Result<Self, DatabaseError> {
         Self::parse(list, text)
             .filter(|cursor| cursor.encode(list) == text)
             .ok_or_else(|| DatabaseError::Invalid("the cursor is not one of this list".into()))
@@ -29,7 +30,7 @@ impl Cursor {
         Some(Self { stored_at_ms: stored_at_ms.parse().ok()?, key: key.into() })
     }
 
-    pub(super) fn encode(&self, list: &str) -> String {
+    pub(crate) fn encode(&self, list: &str) -> String {
         hex::encode(format!("{list}.{}.{}", self.stored_at_ms, self.key))
     }
 }
@@ -38,7 +39,7 @@ impl Cursor {
 ///
 /// # Errors
 /// [`DatabaseError::Invalid`] outside 1 to 200.
-pub(super) fn limit(limit: Option<u32>) -> Result<u32, DatabaseError> {
+pub(crate) fn limit(limit: Option<u32>) -> Result<u32, DatabaseError> {
     match limit.unwrap_or(LIMIT_DEFAULT) {
         limit @ 1..=LIMIT_MAX => Ok(limit),
         limit => Err(DatabaseError::Invalid(format!("the limit is {limit}, but must be 1 to {LIMIT_MAX}"))),
@@ -46,7 +47,7 @@ pub(super) fn limit(limit: Option<u32>) -> Result<u32, DatabaseError> {
 }
 
 /// Makes a page. `rows` were fetched with a limit of one more, which tells whether there is a next page.
-pub(super) fn page<T>(list: &str, mut rows: Vec<T>, limit: u32, position: impl Fn(&T) -> Cursor) -> Page<T> {
+pub(crate) fn page<T>(list: &str, mut rows: Vec<T>, limit: u32, position: impl Fn(&T) -> Cursor) -> Page<T> {
     let limit = limit as usize;
     let more = rows.len() > limit;
     rows.truncate(limit);

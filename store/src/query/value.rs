@@ -1,12 +1,12 @@
-//! Conversion of values to what both databases can store, and back.
+//! Conversion of values to what both databases can store.
 
-use std::borrow::Cow;
+use std::time::Duration;
 
-use serde::{Serialize, de::DeserializeOwned};
+use serde::Serialize;
 use serde_json::Value;
-
-use super::DatabaseError;
-use crate::item::Item;
+use sqlx::{Any, Arguments as _, Encode, Type, any::AnyArguments};
+use symphony_model::item::Item;
+use symphony_protocols::sql::DatabaseError;
 
 /// Longest key, in bytes. An index entry of PostgreSQL has at most about 2,700 bytes and holds up to two keys.
 const KEY_LEN_MAX: usize = 512;
@@ -17,24 +17,92 @@ const PATH_LEN_MAX: usize = 2048;
 /// Replaces U+0000, which PostgreSQL's text cannot hold.
 const NUL_REPLACEMENT: &str = "\u{fffd}";
 
+/// The values of the parameters of a statement.
+#[derive(Default)]
+pub(crate) struct Values(pub(crate) AnyArguments);
+
+/// A value that a statement can take. Text is made [storable](text), and a number must fit into `BIGINT`.
+pub(crate) trait Parameter: Sync {
+    fn add_to(&self, values: &mut Values) -> Result<(), DatabaseError>;
+}
+
+impl Values {
+    pub(crate) fn of(parameters: &[&dyn Parameter]) -> Result<Self, DatabaseError> {
+        let mut values = Self::default();
+        parameters.iter().try_for_each(|parameter| parameter.add_to(&mut values))?;
+        Ok(values)
+    }
+
+    /// Adds a value, and returns its placeholder.
+    pub(crate) fn bind(&mut self, parameter: &dyn Parameter) -> Result<String, DatabaseError> {
+        parameter.add_to(self)?;
+        Ok(format!("${}", self.0.len()))
+    }
+
+    fn add<'v>(&mut self, value: impl Encode<'v, Any> + Type<Any>) -> Result<(), DatabaseError> {
+        Ok(self.0.add(value).map_err(sqlx::Error::Encode)?)
+    }
+}
+
+macro_rules! parameters {
+    ($($($type:ty),+ => |$value:ident| $stored:expr;)+) => {$($(
+        impl Parameter for $type {
+            fn add_to(&self, values: &mut Values) -> Result<(), DatabaseError> {
+                let $value = self;
+                values.add($stored)
+            }
+        }
+    )+)+};
+}
+
+parameters! {
+    i32, i64, Option<i64>, &[u8] => |value| *value;
+    bool, u16, u32 => |value| i64::from(*value);
+    u64, usize => |value| i64::try_from(*value).map_err(|_| DatabaseError::Invalid(format!("{value} is too large")))?;
+    &str, String => |value| text(value);
+    Option<&str> => |value| value.map(text);
+}
+
+/// Declares a struct that is one of the [`rows`] of a batch. It travels as an array of its fields, because PostgreSQL
+/// takes a quarter longer for objects. Its statements give each element the name of its field.
+macro_rules! batch_row {
+    ($(#[$doc:meta])* struct $name:ident<'a> for $($statement:ident),+ { $($field:ident: $type:ty,)+ }) => {
+        $(#[$doc])*
+        struct $name<'a> { $($field: $type,)+ }
+
+        impl serde::Serialize for $name<'_> {
+            fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+                let mut row = serializer.serialize_seq(None)?;
+                $(serde::ser::SerializeSeq::serialize_element(&mut row, &self.$field)?;)+
+                serde::ser::SerializeSeq::end(row)
+            }
+        }
+
+        #[test]
+        fn statements_name_the_elements_of_a_batch_after_its_fields() {
+            let (fields, statements) = ([$(stringify!($field)),+], [$($statement),+]);
+            for element in statements.iter().flat_map(|statement| statement.split("value ->").skip(1)) {
+                let mut words = element.split(|letter: char| !letter.is_alphanumeric() && letter != '_');
+                let place: usize = words.find_map(|word| word.parse().ok()).unwrap();
+                assert_eq!(words.find(|word| word.starts_with(char::is_lowercase)), Some(fields[place]));
+            }
+        }
+    };
+}
+pub(crate) use batch_row;
+
 /// Returns text that both databases can store.
-pub(super) fn text(text: &str) -> String {
+pub(crate) fn text(text: &str) -> String {
     text.replace('\0', NUL_REPLACEMENT)
 }
 
 /// Checks that a key fits into an index.
-///
-/// # Errors
-/// [`DatabaseError::Invalid`].
-pub(super) fn check_key(what: &str, key: &str) -> Result<(), DatabaseError> {
+pub(crate) fn check_key(what: &str, key: &str) -> Result<(), DatabaseError> {
     check_len(what, key, KEY_LEN_MAX)
 }
 
 /// Checks that a path fits into an index.
-///
-/// # Errors
-/// [`DatabaseError::Invalid`].
-pub(super) fn check_path(path: &str) -> Result<(), DatabaseError> {
+pub(crate) fn check_path(path: &str) -> Result<(), DatabaseError> {
     check_len("path", path, PATH_LEN_MAX)
 }
 
@@ -47,10 +115,7 @@ fn check_len(what: &str, text: &str, len_max: usize) -> Result<(), DatabaseError
 }
 
 /// Returns the rows of a batch as one JSON array, the only parameter of its statement.
-///
-/// # Errors
-/// [`DatabaseError::Invalid`] for values that JSON cannot hold.
-pub(super) fn rows<T: Serialize>(rows: &[T]) -> Result<String, DatabaseError> {
+pub(crate) fn rows<T: Serialize>(rows: &[T]) -> Result<String, DatabaseError> {
     let json = json(&rows)?;
     if !json.contains(r"\u0000") {
         return Ok(json);
@@ -61,32 +126,30 @@ pub(super) fn rows<T: Serialize>(rows: &[T]) -> Result<String, DatabaseError> {
 }
 
 /// Returns keys as [`rows`], each with its key in `value ->> 0`.
-pub(super) fn keys<T: Serialize>(keys: impl Iterator<Item = T>) -> Result<String, DatabaseError> {
+pub(crate) fn keys<T: Serialize>(keys: impl Iterator<Item = T>) -> Result<String, DatabaseError> {
     rows(&keys.map(|key| [key]).collect::<Vec<_>>())
 }
 
 /// Returns an item as it is after it was stored.
-pub(super) fn storable(item: &Item) -> Result<Cow<'_, Item>, DatabaseError> {
+pub(crate) fn storable(item: &Item) -> Result<Item, DatabaseError> {
     let Item { id, site, url, title, fields, scraped_at_ms: _ } = item;
     let mut texts = [id, site, url, title].into_iter().chain(fields.keys());
     if !texts.any(|text| text.contains('\0')) && !fields.values().any(has_nul) {
-        return Ok(Cow::Borrowed(item));
+        return Ok(item.clone());
     }
-    let [item] = parse(&rows(&[item])?)?;
-    Ok(Cow::Owned(item))
+    let [item] = serde_json::from_str(&rows(&[item])?).map_err(|error| DatabaseError::Invalid(error.to_string()))?;
+    Ok(item)
 }
 
 /// Returns a value as JSON.
-pub(super) fn json(value: &impl Serialize) -> Result<String, DatabaseError> {
+pub(crate) fn json(value: &impl Serialize) -> Result<String, DatabaseError> {
     serde_json::to_string(value).map_err(|error| DatabaseError::Invalid(error.to_string()))
 }
 
-/// Reads JSON from the database.
-///
-/// # Errors
-/// [`DatabaseError::Unavailable`] if it has another form, which only a change by hand can cause.
-pub(super) fn parse<T: DeserializeOwned>(json: &str) -> Result<T, DatabaseError> {
-    serde_json::from_str(json).map_err(|error| DatabaseError::Unavailable(format!("stored JSON: {error}")))
+/// Returns the time after a duration. One year is the most, so that sums of times do not overflow.
+pub(crate) fn after(at_ms: i64, duration: Duration) -> i64 {
+    const YEAR_MS: i64 = 365 * 24 * 3600 * 1000;
+    at_ms.saturating_add(i64::try_from(duration.as_millis()).map_or(YEAR_MS, |ms| ms.min(YEAR_MS)))
 }
 
 fn has_nul(value: &Value) -> bool {
@@ -113,22 +176,6 @@ fn replace_nul(value: &mut Value) {
         }
         Value::Null | Value::Bool(_) | Value::Number(_) => {}
     }
-}
-
-/// Converts a number for the database.
-///
-/// # Errors
-/// [`DatabaseError::Invalid`] above `i64::MAX`.
-pub(super) fn integer(number: u64) -> Result<i64, DatabaseError> {
-    i64::try_from(number).map_err(|_| DatabaseError::Invalid(format!("{number} is too large")))
-}
-
-/// Converts a number from the database.
-///
-/// # Errors
-/// [`DatabaseError::Unavailable`] if it is out of range, which only a change by hand can cause.
-pub(super) fn unsigned<T: TryFrom<i64>>(number: i64) -> Result<T, DatabaseError> {
-    T::try_from(number).map_err(|_| DatabaseError::Unavailable(format!("stored number {number} is out of range")))
 }
 
 #[cfg(test)]

@@ -1,18 +1,15 @@
-//! Opening a database: reads the URL, runs the migrations and makes the pool of connections.
+//! Opens the store, and updates its schema.
 
-use std::{path::Path, sync::Arc, time::Duration};
+use std::time::Duration;
 
+use symphony_protocols::{
+    sql::{Connection, Connector, Database, DatabaseError, Obstacle},
+    tls::Tls,
+};
 use tokio::time::{Instant, sleep, timeout};
 
-use super::{
-    Database, DatabaseError,
-    connection::Connection,
-    connector::Connector,
-    migrations::{self, Plan},
-    obstacle::Obstacle,
-    pool::Pool,
-    postgres::requirements,
-};
+use crate::schema::plan::{self, Plan};
+use crate::store::Store;
 
 /// Longest wait for each step before and after the migrations.
 const STEP_TIMEOUT: Duration = Duration::from_secs(60);
@@ -26,48 +23,38 @@ const SILENCE_MAX: Duration = Duration::from_secs(120);
 /// Longest time for the migrations. An index of a large table takes hours, and a second attempt is no faster.
 const MIGRATE_TIMEOUT: Duration = Duration::from_secs(24 * 60 * 60);
 
-pub(super) async fn open(url: &str, ca: Option<&Path>) -> Result<Database, DatabaseError> {
-    // Programs that open an `AnyConnection` beside this adapter rely on it.
-    sqlx::any::install_default_drivers();
-    let connector = Connector::new(url, ca)?;
-    match &connector {
-        Connector::Sqlite(file) => file.create_folder().await?,
-        Connector::Postgres(servers) => {
-            for parameter in &servers.url.ignored {
-                tracing::warn!(parameter, "this parameter of database.url has no effect");
-            }
+impl Store {
+    /// Opens a database (`sqlite:PATH` or `postgres://…`) and updates its schema. Of several hosts, the one that accepts
+    /// writes is used. It needs a certificate from an authority of `tls`, if the URL asks for that and names none.
+    ///
+    /// # Errors
+    /// [`DatabaseError::Unavailable`] if the server does not answer: try again. [`DatabaseError::Invalid`] for a URL or
+    /// a schema that cannot be used.
+    pub async fn open(url: &str, tls: Option<&Tls>) -> Result<Self, DatabaseError> {
+        let (database, mut connection) = Database::connect(url, tls.and_then(Tls::ca)).await?;
+        let store = Self::new(database);
+        let prepared = Box::pin(prepare(&store, &mut connection)).await;
+        // After the timeout, the socket is closed without a word to the server.
+        let _ = timeout(STEP_TIMEOUT, connection.close()).await;
+        match (prepared, store.database.connector()) {
+            (Ok(()), _) => Ok(store),
+            // SQLite's errors do not name the file.
+            (Err(obstacle), Connector::Sqlite(file)) => Err(obstacle.at(file.path.display()).into()),
+            (Err(obstacle), Connector::Postgres(_)) => Err(obstacle.into()),
         }
-    }
-    let (mut connection, _) = Box::pin(connector.connect()).await?;
-    let (dialect, commits_wait) = (connector.dialect(), Arc::default());
-    let (pool, write_turn) = (Pool::new(connector), Arc::default());
-    let database = Database { pool, dialect, write_turn, commits_wait, cluster: String::new(), origin: 0 };
-    let prepared = Box::pin(prepare(&database, &mut connection)).await;
-    // After the timeout, the socket is closed without a word to the server.
-    let _ = timeout(STEP_TIMEOUT, connection.close()).await;
-    match (prepared, &database.pool.connector) {
-        (Ok(()), _) => Ok(database),
-        // SQLite's errors do not name the file.
-        (Err(obstacle), Connector::Sqlite(file)) => Err(obstacle.at(file.path.display()).into()),
-        (Err(obstacle), Connector::Postgres(_)) => Err(obstacle.into()),
     }
 }
 
 /// Checks that the database is usable, and updates its schema. An up-to-date schema is only read.
-async fn prepare(database: &Database, connection: &mut Connection) -> Result<(), Obstacle> {
-    let (dialect, embedded) = (database.dialect, database.pool.connector.migrations());
+async fn prepare(store: &Store, connection: &mut Connection) -> Result<(), Obstacle> {
+    let connector = store.database.connector();
     let inspect = async {
-        if database.is_sqlite() {
-            return Ok((Plan::read(connection, dialect, embedded).await?, None));
-        }
-        requirements::require_row_rights(connection).await?;
-        let plan = Plan::read(connection, dialect, embedded).await?;
-        match requirements::narrow_encoding(connection).await? {
-            Some(obstacle) if plan.is_new() => return Err(obstacle),
-            Some(obstacle) => tracing::warn!("{obstacle}"),
-            None => {}
-        }
-        let (process,): (i64,) = connection.script("SELECT pg_backend_pid()::bigint").await?.one()?;
+        let Some(own_number) = store.dialect.own_number else {
+            return Ok::<_, Obstacle>((Plan::read(connection, connector).await?, None));
+        };
+        let (plan, flaw) = Plan::inspect(connection, connector).await?;
+        flaw.inspect(|flaw| tracing::warn!("{flaw}"));
+        let (process,): (i64,) = connection.script(own_number).await?.one()?;
         Ok((plan, Some(process)))
     };
     let late = |_| Obstacle::temporary(format!("no answer within {STEP_TIMEOUT:?}"));
@@ -77,29 +64,29 @@ async fn prepare(database: &Database, connection: &mut Connection) -> Result<(),
     }
     // One transaction, so that a failure leaves a database that the earlier release can open.
     let migrate = async {
-        migrations::run_uncommitted(connection, dialect, embedded).await?;
+        plan::run_uncommitted(connection, connector).await?;
         Ok(connection.commit().await?)
     };
     tokio::select! {
         migrated = migrate => migrated,
-        obstacle = until_abandoned(database, process) => Err(obstacle),
+        obstacle = until_abandoned(store, process) => Err(obstacle),
     }
 }
 
 /// Logs that the migrations are running. Returns when they take too long, or PostgreSQL's `process` is gone: a lost
 /// connection looks like a slow statement.
-async fn until_abandoned(database: &Database, process: Option<i64>) -> Obstacle {
+async fn until_abandoned(store: &Store, process: Option<i64>) -> Obstacle {
     let (begun, mut seen) = (Instant::now(), Instant::now());
     while begun.elapsed() < MIGRATE_TIMEOUT {
         sleep(PROGRESS_EVERY).await;
         tracing::info!(seconds = begun.elapsed().as_secs(), "the schema of the database is still being updated");
         let Some(process) = process else { continue };
-        if let Ok(Some(reason)) = database.why_unwritable().await {
+        if let Ok(Some(reason)) = store.why_unwritable().await {
             tracing::warn!(reason, "the migrations cannot be committed yet");
         }
         // Every transaction holds a lock on its own id.
-        let query = sqlx::query("SELECT 1::bigint FROM pg_locks WHERE pid = $1 LIMIT 1").bind(process);
-        if let Ok(Some(_)) = async { database.session().await?.fetch_optional::<(i64,)>(query).await }.await {
+        let locks = store.read("SELECT 1 FROM pg_locks WHERE pid = $1 LIMIT 1", &[&process]).await;
+        if locks.is_ok_and(|locks| !locks.is_empty()) {
             seen = Instant::now();
         } else if seen.elapsed() > SILENCE_MAX {
             return Obstacle::temporary(format!("no sign of the migrations on the server for {SILENCE_MAX:?}"));
@@ -118,7 +105,7 @@ mod tests {
     async fn special_characters_in_a_path_are_kept() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("a b/ü%20#1/symphony.db");
-        let database = open(&format!("sqlite:{}", path.display()), None).await.unwrap();
+        let database = Store::open(&format!("sqlite:{}", path.display()), None).await.unwrap();
         database.ping().await.unwrap();
         assert!(path.is_file());
         database.close().await;
@@ -129,12 +116,12 @@ mod tests {
         for url in
             ["", "mysql://localhost/x", "sqlite:", "sqlite::memory:", "sqlite:/", "postgres://[oops", "sqlite:a?b=c"]
         {
-            assert!(matches!(open(url, None).await, Err(DatabaseError::Invalid(_))), "{url}");
+            assert!(matches!(Store::open(url, None).await, Err(DatabaseError::Invalid(_))), "{url}");
         }
         let start = Instant::now();
         // Nobody listens on this port.
         let port = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
-        let error = open(&format!("postgres://user:hunter2@127.0.0.1:{port}/x"), None).await.unwrap_err();
+        let error = Store::open(&format!("postgres://user:hunter2@127.0.0.1:{port}/x"), None).await.unwrap_err();
         assert!(matches!(error, DatabaseError::Unavailable(_)), "{error}");
         assert!(!format!("{error} {error:?}").contains("hunter2"));
         assert!(start.elapsed() < Duration::from_secs(20));
@@ -144,7 +131,7 @@ mod tests {
     async fn a_server_that_never_answers_is_unavailable_within_seconds() {
         let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
         let start = Instant::now();
-        let error = open(&format!("postgres://{}/x", listener.local_addr().unwrap()), None).await.unwrap_err();
+        let error = Store::open(&format!("postgres://{}/x", listener.local_addr().unwrap()), None).await.unwrap_err();
         assert!(matches!(error, DatabaseError::Unavailable(_)), "{error}");
         assert!(start.elapsed() < Duration::from_secs(20));
     }
@@ -154,7 +141,7 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("notes.txt");
         std::fs::write(&path, "dear diary, ".repeat(1000)).unwrap();
-        let error = open(&format!("sqlite:{}", path.display()), None).await.unwrap_err();
+        let error = Store::open(&format!("sqlite:{}", path.display()), None).await.unwrap_err();
         assert!(matches!(error, DatabaseError::Invalid(_)), "{error}");
         assert!(std::fs::read_to_string(path).unwrap().starts_with("dear diary"));
     }
@@ -162,7 +149,7 @@ mod tests {
     #[tokio::test]
     async fn the_debug_output_shows_nothing_of_the_url() {
         let folder = tempfile::tempdir().unwrap();
-        let database = open(&format!("sqlite:{}", folder.path().join("s.db").display()), None).await.unwrap();
+        let database = Store::open(&format!("sqlite:{}", folder.path().join("s.db").display()), None).await.unwrap();
         assert_eq!(format!("{database:?}"), "Database { .. }");
     }
 }

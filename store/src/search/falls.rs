@@ -1,27 +1,22 @@
 //! The largest recent falls of prices.
 
 use symphony_model::listing::ListedItem;
+use symphony_protocols::sql::DatabaseError;
 
-use super::{
-    super::{Database, DatabaseError, value},
-    list::{for_each, values_of},
-    order::Order,
-    row::{self, ItemRow},
-    values::Values,
-};
+use crate::query::value::Values;
+use crate::search::list::values_of;
+use crate::search::order::Order;
+use crate::search::row;
+use crate::store::Store;
 
 /// The indexes of the falls have a range for each hour.
 const HOUR_MS: i64 = 3_600_000;
 
-impl Database {
+impl Store {
     /// Returns up to `limit` present items whose latest change of price is a fall, the largest first.
     ///
     /// The fall must be from the hour of `now_ms`, or one of the `hours` before. The next hour counts too, because the
     /// times are by the scraper's clock.
-    ///
-    /// # Errors
-    /// [`DatabaseError::Unavailable`].
-    #[doc(hidden)]
     pub async fn largest_falls(
         &self,
         site: Option<&str>,
@@ -30,7 +25,7 @@ impl Database {
         limit: u16,
     ) -> Result<Vec<ListedItem>, DatabaseError> {
         let mut values = Values::default();
-        let site = site.map(|site| values.bind(value::text(site))).transpose()?;
+        let site = site.map(|site| values.bind(&site)).transpose()?;
         let site = site.map(|site| format!("AND site = {site}")).unwrap_or_default();
         let now = now_ms / HOUR_MS;
         let hours: Vec<_> = (now - i64::from(hours)..=now + 1).map(|hour| hour.to_string()).collect();
@@ -43,12 +38,11 @@ impl Database {
             )
         };
         // Only the hours whose own largest fall is among the first can have any of them.
-        let largest = for_each(self, &values_of(&hours), "price_change, id, price_changed_at_ms", &of_hour(1));
+        let largest = self.dialect.for_each(&values_of(&hours), "price_change, id, price_changed_at_ms", &of_hour(1));
         let hours = format!("SELECT {hour} AS column1 FROM ({largest}) AS largest {first}");
-        let falls = for_each(self, &hours, "price_change, id", &of_hour(limit));
+        let falls = self.dialect.for_each(&hours, "price_change, id", &of_hour(limit));
         let select =
             format!("{} WHERE id IN (SELECT id FROM ({falls}) AS falls {first}) {first}", row::select(Order::ID));
-        let rows: Vec<ItemRow> = self.session().await?.fetch_all(values.into_query(select)).await?;
-        rows.into_iter().map(|found| Ok(row::read(found)?.0)).collect()
+        row::items(self.session().await?.run_composed(select, values).await?)
     }
 }

@@ -1,8 +1,9 @@
 //! The conditions of a search, and which of them the index covers.
 
 use symphony_model::{listing::ItemSelection, text::fold};
+use symphony_protocols::sql::DatabaseError;
 
-use super::super::{DatabaseError, value};
+use crate::query::value;
 
 /// Most words in one search. Each is compared with every text.
 const WORDS_MAX: usize = 16;
@@ -18,12 +19,12 @@ const NUMBER_LEN_MAX: usize = 15;
 
 /// Conditions on items. Empty values, as HTML forms send them, are no conditions.
 #[derive(Debug, Default, PartialEq, Eq)]
-pub(super) struct Filter {
+pub(crate) struct Filter {
     /// Words that the item's text must contain, in lower case and without accents.
-    pub(super) words: Vec<String>,
-    pub(super) site: Option<String>,
-    pub(super) field: Option<String>,
-    pub(super) value: Option<String>,
+    pub(crate) words: Vec<String>,
+    pub(crate) site: Option<String>,
+    pub(crate) field: Option<String>,
+    pub(crate) value: Option<String>,
 }
 
 impl Filter {
@@ -31,7 +32,7 @@ impl Filter {
     ///
     /// # Errors
     /// [`DatabaseError::Invalid`] for a text that is too long, and for a value without a field.
-    pub(super) fn new(query: &ItemSelection) -> Result<Self, DatabaseError> {
+    pub(crate) fn new(query: &ItemSelection) -> Result<Self, DatabaseError> {
         let filter = Self {
             words: words(query.search.as_deref())?,
             site: term("site", query.site.as_deref())?,
@@ -45,20 +46,20 @@ impl Filter {
     }
 
     /// Returns the texts that a matching item must contain and that the index can find.
-    pub(super) fn indexed_texts(&self) -> impl Iterator<Item = String> {
+    pub(crate) fn indexed_texts(&self) -> impl Iterator<Item = String> {
         // The text contains the values of fields, though some in another form.
         let value = self.value.as_deref().filter(|value| has_same_form(value)).map(str::to_lowercase);
         self.words.iter().cloned().chain(value).filter(|text| is_indexed(text))
     }
 
     /// Returns whether the index covers any condition.
-    pub(super) fn is_indexed(&self) -> bool {
+    pub(crate) fn is_indexed(&self) -> bool {
         self.field.is_some() || self.indexed_texts().next().is_some()
     }
 }
 
 /// Returns whether the index can find a text.
-pub(super) fn is_indexed(text: &str) -> bool {
+pub(crate) fn is_indexed(text: &str) -> bool {
     text.chars().count() >= INDEXED_LEN_MIN
 }
 
@@ -87,7 +88,7 @@ fn words(search: Option<&str>) -> Result<Vec<String>, DatabaseError> {
 }
 
 /// Returns a pattern for `LIKE` that finds a text anywhere. Wildcards in the text are escaped.
-pub(super) fn like_pattern(text: &str) -> String {
+pub(crate) fn like_pattern(text: &str) -> String {
     let mut pattern = String::with_capacity(text.len() + 2);
     pattern.push('%');
     for char in text.chars() {

@@ -8,18 +8,16 @@
 //! ranges of these indexes: one or two for each of its sites.
 
 use symphony_model::listing::{ItemSelection, ListedItem};
+use symphony_protocols::sql::DatabaseError;
 
-use super::{
-    super::{Database, DatabaseError, session::Session},
-    all_of,
-    filter::Filter,
-    index::{self, Estimate},
-    matching,
-    order::{Order, Position},
-    row::{self, ItemRow},
-    site_names,
-    values::Values,
-};
+use crate::query::session::Session;
+use crate::query::value::Values;
+use crate::search::filter::Filter;
+use crate::search::index::{self, Estimate, matching};
+use crate::search::order::{Order, Position};
+use crate::search::row::{self, ListedRow};
+use crate::sites::overview;
+use crate::store::Store;
 
 /// Items in a window, of all sites together.
 const WINDOW_LEN: usize = 10_000;
@@ -35,23 +33,23 @@ const IS_PRESENT: &str = "gone_at_ms IS NULL";
 const IS_GONE: &str = "gone_at_ms IS NOT NULL";
 
 /// A selection of items in an order.
-pub(super) struct ItemList<'a> {
-    database: &'a Database,
+pub(crate) struct ItemList<'a> {
+    store: &'a Store,
     filter: Filter,
     hides_gone: bool,
     /// The order that the selection asks for. It leaves out items that have no place in it.
-    pub(super) sort: Order,
+    pub(crate) sort: Order,
     /// The order in which the items are read.
-    pub(super) order: Order,
+    pub(crate) order: Order,
 }
 
 /// Items with their positions in [`ItemList::sort`].
-pub(super) struct Found {
-    pub(super) rows: Vec<(ListedItem, Position)>,
+pub(crate) struct Found {
+    pub(crate) rows: Vec<(ListedItem, Position)>,
     /// The position in [`ItemList::order`] after which the list continues.
-    pub(super) next: Option<Position>,
+    pub(crate) next: Option<Position>,
     /// Bytes of the largest item.
-    pub(super) size_max: usize,
+    pub(crate) size_max: usize,
 }
 
 /// The ranges of indexes that hold a list: one for each combination of a site and a state.
@@ -63,16 +61,15 @@ struct Ranges {
 }
 
 impl<'a> ItemList<'a> {
-    pub(super) fn new(database: &'a Database, selection: &ItemSelection) -> Result<Self, DatabaseError> {
+    pub(crate) fn new(store: &'a Store, selection: &ItemSelection) -> Result<Self, DatabaseError> {
         let order = Order::of(selection.sort);
-        Ok(Self { database, filter: Filter::new(selection)?, hides_gone: selection.hide_gone, sort: order, order })
+        Ok(Self { store, filter: Filter::new(selection)?, hides_gone: selection.hide_gone, sort: order, order })
     }
 
     /// Returns up to `limit` items after a position.
-    pub(super) async fn page(&self, after: Option<&Position>, limit: usize) -> Result<Found, DatabaseError> {
-        let mut session = self.database.session().await?;
-        let Estimate { matches, common } =
-            Estimate::new(self.database.dialect, &mut session, &self.filter, MATCHES_MAX + 1).await?;
+    pub(crate) async fn page(&self, after: Option<&Position>, limit: usize) -> Result<Found, DatabaseError> {
+        let mut session = self.store.session().await?;
+        let Estimate { matches, common } = Estimate::new(&mut session, &self.filter, MATCHES_MAX + 1).await?;
         let (mut values, mut windows) = (Values::default(), None);
         let candidates = if matches <= MATCHES_MAX {
             self.by_text_index(&mut values, after, &common)?
@@ -81,7 +78,7 @@ impl<'a> ItemList<'a> {
             if ranges.sites.as_ref().is_some_and(Vec::is_empty) {
                 return Ok(Found { rows: Vec::new(), next: None, size_max: 0 });
             }
-            let mut conditions = matching(&mut values, self.database.dialect, &self.filter, &[])?;
+            let mut conditions = matching(&mut values, self.store.dialect, &self.filter, &[])?;
             if self.order == Order::ID {
                 conditions.extend(self.scope(&mut values)?);
             }
@@ -98,8 +95,8 @@ impl<'a> ItemList<'a> {
         };
         let (select, by) = (row::select(self.sort), self.order.by());
         let first = format!("SELECT id FROM ({candidates}) AS candidates {by} LIMIT {limit} + 1");
-        let rows: Vec<ItemRow> =
-            session.fetch_all(values.into_query(format!("{select} WHERE id IN ({first}) {by}"))).await?;
+        let rows: Vec<ListedRow> =
+            session.run_composed(format!("{select} WHERE id IN ({first}) {by}"), values).await?.all()?;
         let (has_more, size_max) = (rows.len() > limit, row::size_max(&rows));
         let mut rows: Vec<_> = rows.into_iter().take(limit).map(row::read).collect::<Result<_, _>>()?;
         let mut next = rows.last().filter(|_| has_more).map(|(_, position)| position.clone());
@@ -122,7 +119,7 @@ impl<'a> ItemList<'a> {
         after: Option<&Position>,
         common: &[String],
     ) -> Result<String, DatabaseError> {
-        let dialect = self.database.dialect;
+        let dialect = self.store.dialect;
         let mut others = self.scope(values)?;
         others.extend(after.map(|after| self.order.is_after(values, after)).transpose()?);
         // IS TRUE keeps the planner from the indexes of the orders.
@@ -134,7 +131,7 @@ impl<'a> ItemList<'a> {
 
     /// Returns the conditions that the ranges of [`ItemList::sort`] stand for.
     fn scope(&self, values: &mut Values) -> Result<Vec<String>, DatabaseError> {
-        let site = self.filter.site.as_deref().map(|site| values.bind(site)).transpose()?;
+        let site = self.filter.site.as_ref().map(|site| values.bind(site)).transpose()?;
         let conditions = [site.map(|site| format!("site = {site}")), self.hides_gone.then(|| IS_PRESENT.to_owned())];
         Ok(conditions.into_iter().chain([self.sort.has_place()]).flatten().collect())
     }
@@ -149,7 +146,7 @@ impl<'a> ItemList<'a> {
         };
         let sites = match site {
             Some(site) => site,
-            None => site_names(session).await?,
+            None => session.run(overview::WITH_ITEMS, &[]).await?.column()?,
         };
         Ok(Ranges { sites: Some(sites), states })
     }
@@ -164,8 +161,7 @@ impl<'a> ItemList<'a> {
         let (mut values, len) = (Values::default(), ranges.window_len());
         let ends = self.merged(&mut values, ranges, after, |range| format!("{range} LIMIT 1 OFFSET {len} - 1"))?;
         let first = format!("SELECT {}, id FROM ({ends}) AS ends {} LIMIT 1", self.order.position(), self.order.by());
-        let first: Option<(String, i64, String)> = session.fetch_optional(values.into_query(first)).await?;
-        Ok(first.map(|(text, number, id)| Position { text, number, id }))
+        session.run_composed(first, values).await?.first()
     }
 
     /// Returns the query for the keys of some items of each range. `some` limits the clauses that read a range in
@@ -179,7 +175,7 @@ impl<'a> ItemList<'a> {
     ) -> Result<String, DatabaseError> {
         let mut conditions: Vec<_> = self.order.has_place().into_iter().collect();
         conditions.extend(after.map(|after| self.order.is_after(values, after)).transpose()?);
-        let sites = ranges.sites.iter().flatten().map(|site| values.bind(site.as_str()));
+        let sites = ranges.sites.iter().flatten().map(|site| values.bind(site));
         let sites = sites.collect::<Result<Vec<_>, _>>()?;
         if !sites.is_empty() {
             conditions.push("site = one.column1".to_owned());
@@ -190,7 +186,7 @@ impl<'a> ItemList<'a> {
             let some = some(&format!("FROM items {} {}", all_of(&conditions), self.order.by()));
             match sites.as_slice() {
                 [] => format!("SELECT * FROM (SELECT {columns} {some}) AS chosen"),
-                sites => for_each(self.database, &values_of(sites), &columns, &some),
+                sites => self.store.dialect.for_each(&values_of(sites), &columns, &some),
             }
         };
         Ok(ranges.states.iter().map(of_state).collect::<Vec<_>>().join(" UNION ALL "))
@@ -209,18 +205,13 @@ impl Ranges {
 }
 
 /// Returns a query for these values, in the column `column1`.
-pub(super) fn values_of(values: &[String]) -> String {
+pub(crate) fn values_of(values: &[String]) -> String {
     format!("VALUES ({})", values.join("), ("))
 }
 
-/// Returns a query that reads `columns` of some items once for each row of the query `values`. `some` has the clauses
-/// from `FROM` on, and calls the value `one.column1`.
-pub(super) fn for_each(database: &Database, values: &str, columns: &str, some: &str) -> String {
-    let each = format!("({values}) AS one");
-    if database.dialect.is_sqlite() {
-        // SQLite has no LATERAL.
-        format!("SELECT {columns} FROM {each} CROSS JOIN items WHERE number IN (SELECT number {some})")
-    } else {
-        format!("SELECT chosen.* FROM {each}, LATERAL (SELECT {columns} {some}) AS chosen")
+fn all_of(conditions: &[String]) -> String {
+    match conditions {
+        [] => String::new(),
+        conditions => format!("WHERE {}", conditions.join(" AND ")),
     }
 }

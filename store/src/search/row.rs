@@ -1,55 +1,69 @@
 //! The columns that lists read of an item.
 
-use symphony_model::{listing::ListedItem, stock::Stock};
-
-use super::{
-    super::{DatabaseError, StoredItem, value},
-    order::{Order, Position},
+use serde::Deserialize;
+use symphony_model::{
+    item::{Item, Money},
+    listing::ListedItem,
+    records::StoredItem,
+    stock::Stock,
 };
-use crate::item::Item;
+use symphony_protocols::sql::DatabaseError;
 
-#[rustfmt::skip]
-pub(super) type ItemRow = (
-    String, String, String, String, String, i64, i64, i64, i64, i64,
-    Option<i64>, Option<String>, Option<i64>, String, i64,
-);
+use crate::query::session::Rows;
+use crate::search::order::{Order, Position};
 
-/// Returns the start of a query for [`ItemRow`]s. The old price is left out while an earlier release has outdated it.
-pub(super) fn select(order: Order) -> String {
+#[derive(Deserialize)]
+pub(crate) struct ListedRow {
+    pub(crate) id: String,
+    site: String,
+    url: String,
+    title: String,
+    fields: String,
+    scraped_at_ms: i64,
+    first_stored_at_ms: i64,
+    stored_at_ms: i64,
+    term: u64,
+    revision: u64,
+    gone_at_ms: Option<i64>,
+    old_price: Option<Money>,
+    price_changed_at_ms: Option<i64>,
+    order_text: String,
+    order_number: i64,
+}
+
+/// Returns the start of a query for [`ListedRow`]s. The old price is left out while an earlier release has outdated it.
+pub(crate) fn select(order: Order) -> String {
     format!(
-        "SELECT id, site, url, title, CAST(fields AS TEXT), scraped_at_ms, first_stored_at_ms, stored_at_ms, term, \
-         revision, gone_at_ms, CASE WHEN summarized_at_ms = stored_at_ms THEN old_price END, price_changed_at_ms, {} \
-         FROM items",
+        "SELECT id, site, url, title, CAST(fields AS TEXT) AS fields, scraped_at_ms, first_stored_at_ms, stored_at_ms,
+            term, revision, gone_at_ms, CASE WHEN summarized_at_ms = stored_at_ms THEN old_price END AS old_price,
+            price_changed_at_ms, {}
+        FROM items",
         order.position()
     )
 }
 
-pub(super) fn read(row: ItemRow) -> Result<(ListedItem, Position), DatabaseError> {
-    #[rustfmt::skip]
-    let (
-        id, site, url, title, fields, scraped_at_ms, first_stored_at_ms, stored_at_ms, term, revision,
-        gone_at_ms, old_price, price_changed_at_ms, text, number,
-    ) = row;
+pub(crate) fn read(row: ListedRow) -> Result<(ListedItem, Position), DatabaseError> {
+    let ListedRow { id, site, url, title, scraped_at_ms, first_stored_at_ms, stored_at_ms, term, revision, .. } = row;
     let damaged = |error| DatabaseError::Unavailable(format!("stored values of item {id}: {error}"));
-    let fields = serde_json::from_str(&fields).map_err(damaged)?;
-    let old_price = old_price.as_deref().map(serde_json::from_str).transpose().map_err(damaged)?;
-    let position = Position { text, number, id: id.clone() };
+    let fields = serde_json::from_str(&row.fields).map_err(damaged)?;
+    let position = Position { text: row.order_text, number: row.order_number, id: id.clone() };
     let item = Item { id, site, url, title, fields, scraped_at_ms };
-    let (term, revision) = (value::unsigned(term)?, value::unsigned(revision)?);
     let listed = ListedItem {
-        gone_at_ms,
+        gone_at_ms: row.gone_at_ms,
         stock: Stock::of(&item),
-        price_changed_at_ms: price_changed_at_ms.filter(|_| old_price.is_some()),
-        old_price,
+        price_changed_at_ms: row.price_changed_at_ms.filter(|_| row.old_price.is_some()),
+        old_price: row.old_price,
         stored: StoredItem { item, first_stored_at_ms, stored_at_ms, term, revision },
     };
     Ok((listed, position))
 }
 
+/// Returns the items without their positions.
+pub(crate) fn items(rows: Rows) -> Result<Vec<ListedItem>, DatabaseError> {
+    rows.all()?.into_iter().map(|row| Ok(read(row)?.0)).collect()
+}
+
 /// Returns the bytes of text in the largest row.
-pub(super) fn size_max(rows: &[ItemRow]) -> usize {
-    rows.iter()
-        .map(|(id, _, url, title, fields, ..)| id.len() + url.len() + title.len() + fields.len())
-        .max()
-        .unwrap_or(0)
+pub(crate) fn size_max(rows: &[ListedRow]) -> usize {
+    rows.iter().map(|row| row.id.len() + row.url.len() + row.title.len() + row.fields.len()).max().unwrap_or(0)
 }

@@ -6,16 +6,14 @@
 
 use std::{collections::HashMap, vec};
 
-use serde_json::json;
-use sqlx::AssertSqlSafe;
 use symphony_model::listing::{ItemSelection, ListedItem};
+use symphony_protocols::sql::DatabaseError;
 
-use super::{
-    super::{Database, DatabaseError, value},
-    list::{Found, ItemList},
-    order::{Order, Position},
-    row::{self, ItemRow},
-};
+use crate::query::value::{self, Values};
+use crate::search::list::{Found, ItemList};
+use crate::search::order::{Order, Position};
+use crate::search::row::{self, ListedRow};
+use crate::store::Store;
 
 /// Most items of a list that a scan sorts. It holds their positions in memory.
 const SORTED_MAX: usize = 50_000;
@@ -29,7 +27,7 @@ const BATCH_LEN_MIN: usize = 10;
 
 /// The items of a list that are not read yet.
 pub struct ItemScan<'a> {
-    database: &'a Database,
+    store: &'a Store,
     list: ItemList<'a>,
     rest: Rest,
     batch_len: usize,
@@ -43,12 +41,11 @@ enum Rest {
     Nothing,
 }
 
-impl Database {
+impl Store {
     /// Begins to read a whole list. `look` sees each item of a short list, and the first ones of a long list.
     ///
     /// # Errors
     /// [`DatabaseError::Invalid`] for an invalid filter.
-    #[doc(hidden)]
     pub async fn scan_items(
         &self,
         selection: &ItemSelection,
@@ -56,8 +53,7 @@ impl Database {
     ) -> Result<ItemScan<'_>, DatabaseError> {
         let mut list = ItemList::new(self, selection)?;
         list.order = Order::ID;
-        let mut scan =
-            ItemScan { database: self, list, rest: Rest::After(None), batch_len: BATCH_LEN_MIN, size_max: 0 };
+        let mut scan = ItemScan { store: self, list, rest: Rest::After(None), batch_len: BATCH_LEN_MIN, size_max: 0 };
         let mut positions = Vec::new();
         while let Some(rows) = scan.read().await? {
             for (item, position) in rows {
@@ -75,9 +71,6 @@ impl Database {
 
 impl ItemScan<'_> {
     /// Returns the next batch, which may be empty; none after the last one.
-    ///
-    /// # Errors
-    /// [`DatabaseError::Unavailable`].
     pub async fn next(&mut self) -> Result<Option<Vec<ListedItem>>, DatabaseError> {
         Ok(self.read().await?.map(|rows| rows.into_iter().map(|(item, _)| item).collect()))
     }
@@ -88,7 +81,7 @@ impl ItemScan<'_> {
             Rest::Sorted(positions) if positions.len() == 0 => return Ok(None),
             Rest::Sorted(positions) => {
                 let ids: Vec<_> = positions.take(self.batch_len).map(|position| position.id).collect();
-                by_ids(self.database, &ids).await?
+                by_ids(self.store, &ids).await?
             }
             Rest::After(after) => {
                 let Found { rows, next, size_max } = self.list.page(after.as_ref(), self.batch_len).await?;
@@ -107,13 +100,13 @@ impl ItemScan<'_> {
 }
 
 /// Returns items in the order of their ids in `ids`, and the size of the largest.
-async fn by_ids(database: &Database, ids: &[String]) -> Result<(Vec<(ListedItem, Position)>, usize), DatabaseError> {
-    let wanted = format!("SELECT value ->> 'id' FROM {}", database.dialect.rows);
-    let select = AssertSqlSafe(format!("{} WHERE id IN ({wanted})", row::select(Order::ID)));
-    let json = value::rows(&ids.iter().map(|id| json!({ "id": id })).collect::<Vec<_>>())?;
-    let rows: Vec<ItemRow> = database.session().await?.fetch_all(sqlx::query(select).bind(json)).await?;
+async fn by_ids(store: &Store, ids: &[String]) -> Result<(Vec<(ListedItem, Position)>, usize), DatabaseError> {
+    let select =
+        format!("{} WHERE id IN (SELECT value ->> 0 FROM jsonb_array_elements($1::jsonb))", row::select(Order::ID));
+    let values = Values::of(&[&value::keys(ids.iter())?])?;
+    let rows: Vec<ListedRow> = store.session().await?.run_composed(select, values).await?.all()?;
     let size_max = row::size_max(&rows);
-    let mut rows: HashMap<_, _> = rows.into_iter().map(|found| (found.0.clone(), found)).collect();
+    let mut rows: HashMap<_, _> = rows.into_iter().map(|found| (found.id.clone(), found)).collect();
     let rows = ids.iter().filter_map(|id| rows.remove(id)).map(row::read);
     Ok((rows.collect::<Result<_, _>>()?, size_max))
 }

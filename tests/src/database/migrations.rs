@@ -140,7 +140,7 @@ async fn what_a_later_release_has_added_is_ignored_and_what_it_has_changed_is_re
 /// Opens the database as a release whose last migration is `last`. Panics if that release would refuse it.
 async fn open_as(last: i64, url: &str) -> AnyConnection {
     let kind = if is_sqlite(url) { "sqlite" } else { "postgres" };
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../adapters/migrations").join(kind);
+    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../store/migrations").join(kind);
     let all = Migrator::new(folder).await.unwrap();
     let known = all.iter().filter(|migration| migration.version <= last).cloned().collect();
     if let Some(path) = url.strip_prefix("sqlite:").map(Path::new).filter(|path| !path.exists()) {

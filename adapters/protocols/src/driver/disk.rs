@@ -11,7 +11,7 @@ use tokio::task::{JoinError, JoinHandle, spawn_blocking};
 
 use crate::{
     backoff::Backoff,
-    store::{State, Store, StoreError},
+    state_file::{State, Store, StoreError},
 };
 
 /// Backoff after a failed write.

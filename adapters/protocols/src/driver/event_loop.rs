@@ -25,7 +25,7 @@ use super::{
 use crate::{
     dual_stack,
     lease::{BootTime, Lease},
-    store::{State, Store},
+    state_file::{State, Store},
 };
 
 /// How many datagrams are read before anything else gets its turn.

@@ -13,7 +13,7 @@ use tokio::sync::oneshot;
 
 use super::{Commander, DriverError, EndCode, Request, Tenure, TenureReport};
 use crate::{
-    store::{self, State, Store},
+    state_file::{self, State, Store},
     task,
 };
 
@@ -130,5 +130,5 @@ fn save_pause(path: &Path, is_paused: bool) -> io::Result<()> {
     } else if path.try_exists()? {
         fs::remove_file(path)?;
     }
-    File::open(store::folder(path))?.sync_all()
+    File::open(state_file::folder(path))?.sync_all()
 }

@@ -6,7 +6,7 @@ use metrics::{SharedString, counter, gauge};
 use symphony_raft::{Alarm, DatagramError, Duration, Instant, NodeId};
 
 use super::Status;
-use crate::compat::metrics::RECORD_UNSAVED;
+use crate::compat::RECORD_UNSAVED;
 
 /// The interval between two log lines about datagrams that are refused for the same reason. Anybody can send such
 /// datagrams.

@@ -16,7 +16,6 @@ use subtle::ConstantTimeEq as _;
 use thiserror::Error;
 
 use super::Problem;
-pub use crate::compat::names::bearer::*;
 
 /// Scheme of the header `Authorization`. Its case does not matter (RFC 9110, section 11.1).
 const SCHEME: &str = "Bearer";

@@ -11,7 +11,7 @@ use axum::{
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
-use super::api::LeaderInfo;
+use symphony_model::api::LeaderInfo;
 
 /// Media type of a problem.
 pub const CONTENT_TYPE: &str = "application/problem+json";

@@ -13,13 +13,15 @@ use sqlx::{
 use sqlx_core::any::AnyConnectionBackend;
 
 /// An open connection. Its methods have no timeout.
-pub(super) struct Connection(Box<dyn AnyConnectionBackend>);
+pub struct Connection(Box<dyn AnyConnectionBackend>);
 
 /// The answer to a statement.
 #[derive(Default)]
-pub(super) struct Answer {
-    pub(super) rows_changed: u64,
-    rows: Vec<AnyRow>,
+pub struct Answer {
+    /// Number of rows that were inserted, updated or deleted.
+    pub rows_changed: u64,
+    /// The rows that were returned.
+    pub rows: Vec<AnyRow>,
 }
 
 impl Connection {
@@ -28,27 +30,29 @@ impl Connection {
     }
 
     /// Runs a prepared statement.
-    pub(super) async fn query(&mut self, mut query: Query<'_, Any, AnyArguments>) -> sqlx::Result<Answer> {
+    pub async fn query(&mut self, mut query: Query<'_, Any, AnyArguments>) -> sqlx::Result<Answer> {
         let arguments = query.take_arguments().map_err(sqlx::Error::Encode)?;
         let is_cached = Execute::persistent(&query);
         self.run(query.sql(), is_cached, arguments).await
     }
 
     /// Runs statements without parameters. They leave no prepared statement on the server.
-    pub(super) async fn script(&mut self, statements: &'static str) -> sqlx::Result<Answer> {
+    pub async fn script(&mut self, statements: &'static str) -> sqlx::Result<Answer> {
         self.run(statements.into_sql_str(), false, None).await
     }
 
     /// Begins a transaction that the driver knows of, so that it runs each migration in a savepoint.
-    pub(super) async fn begin(&mut self, statement: &'static str) -> sqlx::Result<()> {
+    pub async fn begin(&mut self, statement: &'static str) -> sqlx::Result<()> {
         self.0.begin(Some(statement.into_sql_str())).await
     }
 
-    pub(super) async fn commit(&mut self) -> sqlx::Result<()> {
+    /// Commits the transaction of [`Connection::begin`].
+    pub async fn commit(&mut self) -> sqlx::Result<()> {
         self.0.commit().await
     }
 
-    pub(super) fn migrator(&mut self) -> sqlx::Result<&mut (dyn Migrate + Send + 'static)> {
+    /// Returns sqlx's interface for migrations.
+    pub fn migrator(&mut self) -> sqlx::Result<&mut (dyn Migrate + Send + 'static)> {
         self.0.as_migrate()
     }
 
@@ -57,7 +61,7 @@ impl Connection {
     }
 
     /// Closes the connection. The database rolls an open transaction back.
-    pub(super) async fn close(self) {
+    pub async fn close(self) {
         if let Err(error) = self.0.close().await {
             tracing::debug!(%error, "cannot close a connection to the database");
         }

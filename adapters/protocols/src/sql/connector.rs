@@ -4,8 +4,6 @@ use std::path::Path;
 
 use super::{
     connection::Connection,
-    dialect::{Dialect, POSTGRES, SQLITE},
-    migrations::{self, Embedded},
     obstacle::Obstacle,
     postgres::{PostgresUrl, Servers},
     sqlite::SqliteFile,
@@ -18,14 +16,16 @@ const CONNECTIONS_MAX_POSTGRES: u32 = 10;
 const CONNECTIONS_MAX_SQLITE: u32 = 4;
 
 /// Where the database is.
-pub(super) enum Connector {
+pub enum Connector {
+    /// In a file.
     Sqlite(SqliteFile),
+    /// On the server that accepts writes.
     Postgres(Box<Servers>),
 }
 
 impl Connector {
     /// Reads a URL. `ca` is the file of the certificate authorities, unless the URL names another.
-    pub(super) fn new(url: &str, ca: Option<&Path>) -> Result<Self, Obstacle> {
+    pub fn new(url: &str, ca: Option<&Path>) -> Result<Self, Obstacle> {
         match url.strip_prefix("sqlite:") {
             Some(path) => SqliteFile::new(path).map(Self::Sqlite),
             None => {
@@ -35,7 +35,7 @@ impl Connector {
         }
     }
 
-    /// Returns a connection with the dialect's settings, and the position of its server in the URL.
+    /// Returns a connection with Symphony's settings, and the position of its server in the URL.
     pub(super) async fn connect(&self) -> Result<(Connection, usize), Obstacle> {
         match self {
             Self::Sqlite(file) => Ok((file.connect().await?, 0)),
@@ -43,18 +43,15 @@ impl Connector {
         }
     }
 
-    pub(super) fn dialect(&self) -> &'static Dialect {
-        match self {
-            Self::Sqlite(_) => &SQLITE,
-            Self::Postgres(_) => &POSTGRES,
-        }
+    /// Returns whether the database is a SQLite file.
+    pub fn is_sqlite(&self) -> bool {
+        matches!(self, Self::Sqlite(_))
     }
 
-    pub(super) fn migrations(&self) -> &'static [Embedded] {
-        match self {
-            Self::Sqlite(_) => migrations::SQLITE,
-            Self::Postgres(_) => migrations::POSTGRES,
-        }
+    /// Returns the statement that begins a transaction that may write.
+    pub fn begin(&self) -> &'static str {
+        // IMMEDIATE takes the write lock at once, so that nothing changes between a check and the commit.
+        if self.is_sqlite() { "BEGIN IMMEDIATE" } else { "BEGIN" }
     }
 
     pub(super) fn connections_max(&self) -> u32 {

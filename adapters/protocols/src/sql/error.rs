@@ -1,9 +1,10 @@
 //! Errors of the database, and which of them are temporary.
 
 use sqlx::{migrate::MigrateError, postgres::PgDatabaseError, sqlite::SqliteError};
+use symphony_model::records::Leader;
 use thiserror::Error;
 
-use super::{Leader, obstacle::Obstacle, postgres::requirements};
+use super::obstacle::Obstacle;
 use crate::tls::Refusal;
 
 /// An error of the database.
@@ -61,27 +62,6 @@ impl From<MigrateError> for Obstacle {
     }
 }
 
-/// Converts an error of a migration, and says which right or extension of PostgreSQL is missing.
-pub(super) fn on_migration(error: MigrateError) -> Obstacle {
-    let (code, version) = match &error {
-        MigrateError::Execute(cause) => (sqlstate(cause), None),
-        MigrateError::ExecuteMigration(cause, version) => (sqlstate(cause), Some(*version)),
-        _ => (None, None),
-    };
-    let remedy = match (code, version) {
-        // Hosted servers refuse extensions with various codes. 58P01: its file is missing. P0001: a trigger objects.
-        (Some(code), Some(requirements::TEXT_INDEX_MIGRATION))
-            if matches!(code, "58P01" | "P0001") || !matches!(postgres(code), Cause::Temporary) =>
-        {
-            requirements::TEXT_INDEX_REMEDY
-        }
-        // Insufficient privilege, and no schema to create in.
-        (Some("42501" | "3F000"), _) => requirements::MIGRATION_REMEDY,
-        _ => return error.into(),
-    };
-    Obstacle::lasting(Obstacle::from(error).problem).at("cannot update the schema").with_remedy(remedy)
-}
-
 /// Converts an error of opening the database, which may have an invalid URL.
 fn on_open(error: &sqlx::Error) -> Obstacle {
     let remedy = match sqlstate(error) {
@@ -97,7 +77,7 @@ fn on_open(error: &sqlx::Error) -> Obstacle {
 }
 
 /// Returns the code of an error of PostgreSQL.
-fn sqlstate(error: &sqlx::Error) -> Option<&str> {
+pub fn sqlstate(error: &sqlx::Error) -> Option<&str> {
     Some(error.as_database_error()?.try_downcast_ref::<PgDatabaseError>()?.code())
 }
 

@@ -6,28 +6,33 @@ use super::DatabaseError;
 
 /// A failure to connect or to migrate.
 #[derive(Debug)]
-pub(super) struct Obstacle {
-    pub(super) problem: String,
-    pub(super) remedy: Option<String>,
+pub struct Obstacle {
+    /// What has failed.
+    pub problem: String,
+    /// What an operator can do.
+    pub remedy: Option<String>,
     /// Whether it may end without a change of the configuration.
-    pub(super) is_temporary: bool,
+    pub is_temporary: bool,
 }
 
 impl Obstacle {
-    pub(super) fn lasting(problem: impl Into<String>) -> Self {
+    /// Returns an obstacle that needs an operator.
+    pub fn lasting(problem: impl Into<String>) -> Self {
         Self { problem: problem.into(), remedy: None, is_temporary: false }
     }
 
-    pub(super) fn temporary(problem: impl Into<String>) -> Self {
+    /// Returns an obstacle that may end by itself.
+    pub fn temporary(problem: impl Into<String>) -> Self {
         Self { problem: problem.into(), remedy: None, is_temporary: true }
     }
 
-    pub(super) fn with_remedy(self, remedy: impl Into<String>) -> Self {
+    /// Sets the remedy.
+    pub fn with_remedy(self, remedy: impl Into<String>) -> Self {
         Self { remedy: Some(remedy.into()), ..self }
     }
 
     /// Names the server, the file or the step that has failed.
-    pub(super) fn at(self, place: impl fmt::Display) -> Self {
+    pub fn at(self, place: impl fmt::Display) -> Self {
         Self { problem: format!("{place}: {}", self.problem), ..self }
     }
 }

@@ -1,7 +1,6 @@
 //! Connects to PostgreSQL: finds the server that accepts writes among those of the URL.
 
 mod pooler;
-pub(super) mod requirements;
 pub(super) mod state;
 mod tunnel;
 mod url;
@@ -21,10 +20,26 @@ use tokio::time::timeout;
 
 pub use self::url::PostgresUrl;
 use self::{url::Host, verifier::TlsFiles};
-use super::{connection::Connection, dialect::POSTGRES, obstacle::Obstacle};
+use super::{connection::Connection, obstacle::Obstacle};
+
+/// The settings of each connection.
+/// - A leader that pauses inside a transaction loses it before a promotion stops waiting for the fence. Since
+///   PostgreSQL 17, `transaction_timeout` does the same for a pause within a statement.
+/// - TCP keepalives free the locks of a machine that has lost its network after half a minute. Linux's default is
+///   two hours.
+/// - By the application's name, a promotion tells Symphony's transactions from those of other people.
+/// - `force_custom_plan`: the best plan of a search depends on its words.
+/// - `standard_conforming_strings`: a backslash in a literal is a backslash, as in SQLite.
+const SETUP: &str = "SET idle_in_transaction_session_timeout = '5s'; SET lock_timeout = '10s'; \
+                     SET statement_timeout = '15s'; SET default_transaction_isolation = 'read committed'; \
+                     SET tcp_keepalives_idle = 15; SET tcp_keepalives_interval = 5; SET tcp_keepalives_count = 3; \
+                     SELECT set_config(name, '20s', false) FROM pg_settings WHERE name = 'transaction_timeout'; \
+                     SELECT set_config('application_name', 'symphony', false) \
+                     WHERE current_setting('application_name') = ''; \
+                     SET plan_cache_mode = force_custom_plan; SET standard_conforming_strings = on";
 
 /// The servers of a URL.
-pub(super) struct Servers {
+pub struct Servers {
     pub(super) url: PostgresUrl,
     pub(super) all: Vec<Server>,
     /// The file of the only certificate authorities that are trusted. Without one, Mozilla's list is.
@@ -101,7 +116,7 @@ impl Servers {
         })
     }
 
-    /// Returns a connection with the dialect's settings, and why the server is read-only, if it is.
+    /// Returns a connection with [`SETUP`], and why the server is read-only, if it is.
     pub(super) async fn connect_to(&self, server: &Server) -> Result<(Connection, Option<Obstacle>), Obstacle> {
         let mut connection = self.in_time(self.log_in(&server.host)).await?;
         // This comes before the first setting, which would otherwise stay on a connection of another client.
@@ -112,7 +127,7 @@ impl Servers {
             other.close().await;
         }
         let read_only = self.in_time(async {
-            connection.script(POSTGRES.connection_setup).await?;
+            connection.script(SETUP).await?;
             Ok(state::read_only(connection.script(state::READ_ONLY).await?.one()?))
         });
         let read_only = read_only.await?;

@@ -6,11 +6,7 @@
 use std::{future::Future, sync::Arc, time::Duration};
 
 use futures_util::future::BoxFuture;
-use sqlx::{
-    Any,
-    any::{AnyArguments, AnyRow},
-    query::Query,
-};
+use sqlx::{Any, any::AnyArguments, query::Query};
 use tokio::{sync::OwnedMutexGuard, time::timeout};
 
 use super::{Database, DatabaseError, connection::Answer, pool::Pooled};
@@ -24,7 +20,7 @@ const TURN_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A connection from the pool. If it is dropped during a statement or a transaction, it is closed and not used again.
 /// The database then rolls the transaction back.
-pub(super) struct Session {
+pub struct Session {
     connection: Pooled,
     in_flight: bool,
     in_transaction: bool,
@@ -33,7 +29,8 @@ pub(super) struct Session {
 }
 
 impl Database {
-    pub(super) fn session(&self) -> BoxFuture<'_, Result<Session, DatabaseError>> {
+    /// Returns a session outside a transaction.
+    pub fn session(&self) -> BoxFuture<'_, Result<Session, DatabaseError>> {
         Box::pin(async {
             Ok(Session {
                 connection: self.pool.acquire().await?,
@@ -46,16 +43,16 @@ impl Database {
     }
 
     /// Returns a session in a transaction that may write.
-    pub(super) fn transaction(&self) -> BoxFuture<'_, Result<Session, DatabaseError>> {
+    pub fn transaction(&self) -> BoxFuture<'_, Result<Session, DatabaseError>> {
         Box::pin(async {
             let mut turn = None;
-            if self.dialect.is_sqlite() {
+            if self.connector().is_sqlite() {
                 let late = |_| DatabaseError::Unavailable(format!("other writes kept it locked for {TURN_TIMEOUT:?}"));
                 turn = Some(timeout(TURN_TIMEOUT, Arc::clone(&self.write_turn).lock_owned()).await.map_err(late)?);
             }
             let mut session = self.session().await?;
             (session.write_turn, session.in_transaction) = (turn, true);
-            session.raw(self.dialect.begin).await?;
+            session.raw(self.connector().begin()).await?;
             Ok(session)
         })
     }
@@ -68,41 +65,18 @@ impl Session {
         self
     }
 
-    pub(super) async fn commit(mut self, statement: &'static str) -> Result<(), DatabaseError> {
+    /// Ends the transaction with a `statement` such as `COMMIT` or `ROLLBACK`.
+    pub async fn end(mut self, statement: &'static str) -> Result<(), DatabaseError> {
         self.raw(statement).await?;
         self.in_transaction = false;
         Ok(())
     }
 
-    pub(super) async fn rollback(mut self) -> Result<(), DatabaseError> {
-        self.raw("ROLLBACK").await?;
-        self.in_transaction = false;
-        Ok(())
-    }
-
-    /// Executes a statement, and returns the number of changed rows.
-    pub(super) async fn execute(&mut self, query: Query<'_, Any, AnyArguments>) -> Result<u64, DatabaseError> {
-        Ok(self.query(query).await?.rows_changed)
-    }
-
-    pub(super) async fn fetch_all<T>(&mut self, query: Query<'_, Any, AnyArguments>) -> Result<Vec<T>, DatabaseError>
-    where
-        T: for<'r> sqlx::FromRow<'r, AnyRow>,
-    {
-        Ok(self.query(query).await?.all()?)
-    }
-
-    pub(super) async fn fetch_optional<T>(
-        &mut self,
-        query: Query<'_, Any, AnyArguments>,
-    ) -> Result<Option<T>, DatabaseError>
-    where
-        T: for<'r> sqlx::FromRow<'r, AnyRow>,
-    {
-        Ok(self.fetch_all(query).await?.pop())
-    }
-
-    fn query<'a>(&'a mut self, query: Query<'a, Any, AnyArguments>) -> BoxFuture<'a, Result<Answer, DatabaseError>> {
+    /// Runs a prepared statement.
+    pub fn query<'a>(
+        &'a mut self,
+        query: Query<'a, Any, AnyArguments>,
+    ) -> BoxFuture<'a, Result<Answer, DatabaseError>> {
         Box::pin(async {
             self.in_flight = true;
             let answer = answer(self.connection.connection()?.query(query)).await?;

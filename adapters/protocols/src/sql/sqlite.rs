@@ -9,7 +9,13 @@ use std::{
 use sqlx::{ConnectOptions as _, sqlite::SqliteConnectOptions};
 use tokio::time::{Instant, sleep, timeout_at};
 
-use super::{connection::Connection, dialect::SQLITE, obstacle::Obstacle};
+use super::{connection::Connection, obstacle::Obstacle};
+
+/// The settings of each connection.
+/// - `FULL`: a commit is on disk when it returns, so acknowledged data survives a power failure.
+/// - `MEMORY`: the journal of each insert would go to a temporary file, which takes 6 % of a pass of `dev`.
+const SETUP: &str = "PRAGMA busy_timeout = 5000; PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL; \
+                     PRAGMA foreign_keys = ON; PRAGMA temp_store = MEMORY";
 
 /// Longest wait for a connection.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
@@ -18,9 +24,9 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 const BUSY_PAUSE: Duration = Duration::from_millis(20);
 
 /// The file of a database, which need not exist.
-pub(super) struct SqliteFile {
+pub struct SqliteFile {
     /// An absolute path.
-    pub(super) path: PathBuf,
+    pub path: PathBuf,
 }
 
 impl SqliteFile {
@@ -46,12 +52,12 @@ impl SqliteFile {
         })
     }
 
-    /// Returns a connection with the dialect's settings. Creates the file if it is missing.
+    /// Returns a connection with [`SETUP`]. Creates the file if it is missing.
     pub(super) async fn connect(&self) -> Result<Connection, Obstacle> {
         let deadline = Instant::now() + CONNECT_TIMEOUT;
         let attempt = async || {
             let mut connection = Connection::new(self.options().create_if_missing(true).connect().await?);
-            connection.script(SQLITE.connection_setup).await?;
+            connection.script(SETUP).await?;
             Ok::<_, Obstacle>(connection)
         };
         loop {

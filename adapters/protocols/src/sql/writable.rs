@@ -1,4 +1,4 @@
-//! Whether the database answers, whether it would store a write, and the pulse that proves it.
+//! Whether the database answers, and whether it would store a write.
 
 use std::{sync::atomic::Ordering, time::Duration};
 
@@ -10,10 +10,6 @@ const PING_TIMEOUT: Duration = Duration::from_secs(3);
 impl Database {
     /// Returns why the database answers but cannot store anything: it is read-only, or commits wait for a standby.
     /// Writes nothing.
-    ///
-    /// # Errors
-    /// [`DatabaseError::Unavailable`] if it does not answer.
-    #[doc(hidden)]
     pub async fn why_unwritable(&self) -> Result<Option<String>, DatabaseError> {
         match tokio::time::timeout(PING_TIMEOUT, self.inspect()).await {
             Ok(obstacle) => Ok(obstacle?.map(|obstacle| obstacle.to_string())),
@@ -21,28 +17,9 @@ impl Database {
         }
     }
 
-    /// Returns the pulse: a random value that tells this database from every other, and from its older copies.
-    ///
-    /// # Errors
-    /// [`DatabaseError::Unavailable`].
-    #[doc(hidden)]
-    pub async fn pulse(&self) -> Result<String, DatabaseError> {
-        let row = self.session().await?.fetch_optional(sqlx::query("SELECT pulse FROM _sqlx_pulse")).await?;
-        Ok(row.map(|(pulse,)| pulse).unwrap_or_default())
-    }
-
-    /// Commits a new [pulse](Self::pulse). It needs no token, so it never delays a promotion on PostgreSQL.
-    ///
-    /// # Errors
-    /// [`DatabaseError::Unavailable`].
-    #[doc(hidden)]
-    pub async fn renew_pulse(&self) -> Result<(), DatabaseError> {
-        self.session().await?.execute(sqlx::query(self.dialect.renew_pulse)).await.map(drop)
-    }
-
     /// Refuses a write while commits wait for a standby. Each would occupy a connection of the server until the standby
     /// is back.
-    pub(super) async fn refuse_if_commits_wait(&self) -> Result<(), DatabaseError> {
+    pub async fn refuse_if_commits_wait(&self) -> Result<(), DatabaseError> {
         if !self.commits_wait.load(Ordering::Relaxed) {
             return Ok(());
         }
@@ -51,18 +28,17 @@ impl Database {
 
     async fn inspect(&self) -> Result<Option<Obstacle>, DatabaseError> {
         let mut session = self.session().await?;
-        if self.is_sqlite() {
-            return session.execute(sqlx::query("SELECT 1")).await.map(|_| None);
+        if self.connector().is_sqlite() {
+            return session.query(sqlx::query("SELECT 1")).await.map(|_| None);
         }
-        let read_only = session.fetch_optional(sqlx::query(state::READ_ONLY)).await?.and_then(state::read_only);
+        let read_only = state::read_only(session.query(sqlx::query(state::READ_ONLY)).await?.one()?);
         if read_only.is_some() {
             // Another server may have become the primary, under this name or another one of the URL.
             self.pool.renew();
             return Ok(read_only);
         }
         // An account that may not read the view still has a working database.
-        let commits_wait =
-            matches!(session.fetch_optional::<(i64,)>(sqlx::query(state::COMMIT_WAITS)).await, Ok(Some(_)));
+        let commits_wait = session.query(sqlx::query(state::COMMIT_WAITS)).await.is_ok_and(|answer| answer.has_rows());
         self.commits_wait.store(commits_wait, Ordering::Relaxed);
         Ok(commits_wait.then(state::missing_standby))
     }

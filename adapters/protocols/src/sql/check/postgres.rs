@@ -3,16 +3,14 @@
 use futures_util::future::join_all;
 use sqlx::postgres::PgSslMode;
 
-use super::{fault, in_time, schema, warning};
+use super::{fault, warning};
 use crate::{
-    database::{
-        connection::Connection,
-        dialect::POSTGRES,
-        migrations::{self, Plan},
-        obstacle::Obstacle,
-        postgres::{Server, Servers, requirements, state},
-    },
     finding::Finding,
+    sql::{
+        connection::Connection,
+        obstacle::Obstacle,
+        postgres::{Server, Servers, state},
+    },
 };
 
 /// The oldest version with `idle_session_timeout`, as in `server_version_num`.
@@ -31,7 +29,8 @@ const NO_STANDBY: &str = "SELECT 1::bigint WHERE current_setting('synchronous_st
                           AND current_setting('synchronous_commit') NOT IN ('off', 'local') \
                           AND NOT EXISTS (SELECT FROM pg_stat_replication)";
 
-pub(super) async fn check(servers: &Servers, findings: &mut Vec<Finding>) -> Result<(), Obstacle> {
+/// Tries each server, and returns a connection to the first that accepts writes.
+pub async fn connect(servers: &Servers, findings: &mut Vec<Finding>) -> Result<Option<Connection>, Obstacle> {
     for name in &servers.url.ignored {
         findings
             .push(Finding::warning(format!("the parameter {name:?} has no effect"), "Remove it from database.url."));
@@ -54,16 +53,7 @@ pub(super) async fn check(servers: &Servers, findings: &mut Vec<Finding>) -> Res
             Err(obstacle) => findings.push(fault(obstacle.at(host))),
         }
     }
-    let Some(mut connection) = primary else { return Ok(()) };
-    in_time(async {
-        let tried = match settings(&mut connection, findings).await {
-            Ok(()) => tables(&mut connection, findings).await,
-            error => error,
-        };
-        connection.close().await;
-        tried
-    })
-    .await
+    Ok(primary)
 }
 
 /// Describes the connection to a server that has accepted it.
@@ -82,7 +72,8 @@ fn encryption(servers: &Servers, server: &Server) -> Result<Finding, Obstacle> {
     })
 }
 
-async fn settings(connection: &mut Connection, findings: &mut Vec<Finding>) -> Result<(), Obstacle> {
+/// Checks the version and the settings of a server.
+pub async fn settings(connection: &mut Connection, findings: &mut Vec<Finding>) -> Result<(), Obstacle> {
     let (account, database, version, number): (String, String, String, i64) = connection.script(LOGIN).await?.one()?;
     findings.push(Finding::works(format!("logged in as {account} to the database {database} on PostgreSQL {version}")));
     if number < VERSION_MIN {
@@ -99,25 +90,5 @@ async fn settings(connection: &mut Connection, findings: &mut Vec<Finding>) -> R
             break;
         }
     }
-    Ok(())
-}
-
-async fn tables(connection: &mut Connection, findings: &mut Vec<Finding>) -> Result<(), Obstacle> {
-    requirements::require_row_rights(connection).await?;
-    let plan = Plan::read(connection, &POSTGRES, migrations::POSTGRES).await?;
-    match requirements::narrow_encoding(connection).await? {
-        Some(obstacle) if plan.is_new() => return Err(obstacle),
-        obstacle => findings.extend(obstacle.map(warning)),
-    }
-    let described = schema(&plan);
-    if plan.is_new() {
-        // The transaction is never committed. On tables in use, this trial would block the running roles.
-        migrations::run_uncommitted(connection, &POSTGRES, migrations::POSTGRES).await?;
-        connection.script("ROLLBACK").await?;
-    } else if !plan.missing.is_empty() && !requirements::may_migrate(connection).await? {
-        let obstacle = Obstacle::lasting("the schema needs an update, which this account may not make");
-        return Err(obstacle.with_remedy(requirements::MIGRATION_REMEDY));
-    }
-    findings.extend([described, Finding::works("the account has the rights that the roles need")]);
     Ok(())
 }

@@ -6,17 +6,12 @@ use rustix::fs::{Access, access};
 use sqlx::ConnectOptions as _;
 
 use crate::{
-    database::{
-        connection::Connection,
-        dialect::SQLITE,
-        migrations::{self, Plan},
-        obstacle::Obstacle,
-        sqlite::SqliteFile,
-    },
     finding::Finding,
+    sql::{connection::Connection, obstacle::Obstacle, sqlite::SqliteFile},
 };
 
-pub(super) async fn check(file: &SqliteFile, findings: &mut Vec<Finding>) -> Result<(), Obstacle> {
+/// Checks the rights to the file and its folder, and returns a connection if the file exists.
+pub async fn connect(file: &SqliteFile, findings: &mut Vec<Finding>) -> Result<Option<Connection>, Obstacle> {
     let path = &file.path;
     // SQLite keeps its log beside the file.
     let folder = path.ancestors().skip(1).find(|folder| folder.exists()).unwrap_or(Path::new("/"));
@@ -26,21 +21,12 @@ pub(super) async fn check(file: &SqliteFile, findings: &mut Vec<Finding>) -> Res
     require(folder, Access::WRITE_OK | Access::EXEC_OK)?;
     if !path.exists() {
         findings.push(Finding::works(format!("{} does not exist yet; the first start will create it", path.display())));
-        return Ok(());
+        return Ok(None);
     }
     require(path, Access::READ_OK | Access::WRITE_OK)?;
-    let plan = read_plan(file).await.map_err(|obstacle| obstacle.at(path.display()))?;
-    findings.push(Finding::works(format!("{} can be read and written", path.display())));
-    findings.push(super::schema(&plan));
-    Ok(())
-}
-
-async fn read_plan(file: &SqliteFile) -> Result<Plan, Obstacle> {
     // A read-only connection could not delete the files of the log when it closes.
-    let mut connection = Connection::new(file.options().connect().await?);
-    let plan = Plan::read(&mut connection, &SQLITE, migrations::SQLITE).await;
-    connection.close().await;
-    plan
+    let connection = file.options().connect().await.map_err(|error| Obstacle::from(error).at(path.display()))?;
+    Ok(Some(Connection::new(connection)))
 }
 
 fn require(path: &Path, rights: Access) -> Result<(), Obstacle> {

@@ -3,7 +3,7 @@
 //! Settings, advisory locks and prepared statements belong to a session. Behind such a pooler, they would be missing
 //! from our transactions, and stay in those of other clients.
 
-use crate::database::{connection::Connection, obstacle::Obstacle};
+use crate::sql::{connection::Connection, obstacle::Obstacle};
 
 /// Identifies a session. Servers behind a load balancer may use the same process ids, but did not start together.
 const SESSION: &str = "SELECT pg_backend_pid() || ' ' || EXTRACT(EPOCH FROM pg_postmaster_start_time())";

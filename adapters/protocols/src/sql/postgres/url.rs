@@ -35,7 +35,6 @@ const DRIVER_PARAMETERS: [&str; 10] = [
 ];
 
 /// A URL of PostgreSQL. It has no `Debug`, because it may hold a password.
-#[doc(hidden)]
 pub struct PostgresUrl {
     /// At least one.
     pub(super) hosts: Vec<Host>,
@@ -43,13 +42,13 @@ pub struct PostgresUrl {
     pub(super) needs_primary: bool,
     pub(super) connect_timeout: Duration,
     /// Names of the parameters that have no effect.
-    pub(in crate::database) ignored: Vec<String>,
+    pub(in crate::sql) ignored: Vec<String>,
     parameters: BTreeMap<String, String>,
 }
 
 /// A host of a URL. Missing parts come from libpq's environment variables and defaults.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(in crate::database) struct Host {
+pub(in crate::sql) struct Host {
     /// A name, an IP address, the folder of a Unix socket, or `@` and the name of an abstract socket.
     name: Option<String>,
     /// The IP address to connect to, instead of looking the name up.
@@ -104,7 +103,7 @@ impl PostgresUrl {
     }
 
     /// Returns the driver's options for one host. The driver adds the environment and the password file.
-    pub(in crate::database) fn options(&self, host: &Host) -> sqlx::Result<PgConnectOptions> {
+    pub(in crate::sql) fn options(&self, host: &Host) -> sqlx::Result<PgConnectOptions> {
         let mut query = form_urlencoded::Serializer::new(String::new());
         query.extend_pairs(&self.parameters);
         query.extend_pairs(host.name.as_ref().or(host.address.as_ref()).map(|name| ("host", name)));
@@ -119,7 +118,7 @@ impl PostgresUrl {
 
 impl Host {
     /// Returns whether the server is on this machine.
-    pub(in crate::database) fn is_local(&self) -> bool {
+    pub(in crate::sql) fn is_local(&self) -> bool {
         self.address.as_ref().or(self.name.as_ref()).is_none_or(|name| {
             name == "localhost" || name.starts_with(['/', '@']) || name.parse().is_ok_and(|ip: IpAddr| ip.is_loopback())
         })

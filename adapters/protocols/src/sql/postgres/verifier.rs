@@ -19,7 +19,7 @@ use rustls::{
 };
 use x509_parser::parse_x509_certificate;
 
-use crate::database::obstacle::Obstacle;
+use crate::sql::obstacle::Obstacle;
 
 /// The PEM files of a connection. They are read for each connection, so that they can be renewed without a restart.
 pub(super) struct TlsFiles<'a> {

@@ -1,0 +1,212 @@
+//! Decides how messages and price lists change some items, and which alerts that raises.
+
+use std::{
+    cell::LazyCell,
+    collections::{BTreeMap, HashMap, btree_map::Entry},
+    time::Duration,
+};
+
+use super::{Change, ChangeKind, ItemState, MessageKind, Offers, order};
+use crate::{
+    alert::{Channel, Event, Examined, Rule, Rules, Watch},
+    item::Item,
+    text,
+};
+
+/// Some items, and what has happened to them. The store reads the inputs, and writes the results.
+pub struct Update<'a> {
+    /// The items by their ids.
+    pub states: BTreeMap<String, ItemState>,
+    /// The offers that changes are compared with.
+    pub offers: Offers,
+    /// The changes so far, in the order of their ids.
+    pub changes: Vec<Change>,
+    /// The alerts about them.
+    pub alerts: Vec<Raised>,
+    rules: &'a Rules,
+    /// The watches of the items, as rules.
+    watches: HashMap<String, Vec<Rule>>,
+    last_id: i64,
+    now_ms: i64,
+}
+
+/// An alert that a change has raised.
+#[derive(Debug)]
+pub struct Raised {
+    /// Id of the change.
+    pub change_id: i64,
+    /// Where it goes.
+    pub channel: Channel,
+    /// See [`Rule::delay`].
+    pub delay: Duration,
+    /// Why it is raised.
+    pub events: Vec<Event>,
+    /// The site, if the item is new. Such an alert waits while the site [has its first run](crate::run::SiteRuns).
+    pub new_on: Option<String>,
+}
+
+impl<'a> Update<'a> {
+    /// Begins with stored items. Their changes get the ids after `last_id`, and are checked against rules and watches.
+    pub fn new(states: Vec<ItemState>, watches: &[Watch], rules: &'a Rules, last_id: i64, now_ms: i64) -> Self {
+        let mut by_item: HashMap<_, Vec<_>> = HashMap::new();
+        for watch in watches {
+            by_item.entry(watch.item_id.clone()).or_default().push(Rule::from(watch));
+        }
+        let states = states.into_iter().map(|state| (state.item.id.clone(), state)).collect();
+        let (offers, changes, alerts) = Default::default();
+        Self { states, offers, changes, alerts, rules, watches: by_item, last_id, now_ms }
+    }
+
+    /// Applies the messages about one item in the order in which they were scraped.
+    pub fn apply_messages(&mut self, mut messages: Vec<(Item, MessageKind)>) {
+        order::sort(&mut messages, |(item, _)| item.scraped_at_ms, self.now_ms);
+        messages.into_iter().for_each(|(item, kind)| self.apply(item, kind));
+    }
+
+    /// Returns the rows of a price list that say something new. If `fields` are given, an item keeps its other fields.
+    pub fn news(&self, rows: Vec<Item>, fields: Option<&[String]>) -> Vec<Item> {
+        let news = rows.into_iter().filter_map(|mut row| {
+            let Some(state) = self.states.get(&row.id) else { return Some(row) };
+            if let Some(fields) = fields {
+                complete(&mut row, fields, &state.item);
+            }
+            let stored = &state.item;
+            let is_same = (&stored.url, &stored.title, &stored.fields) == (&row.url, &row.title, &row.fields);
+            (!is_same || state.notes.gone_at_ms.is_some()).then_some(row)
+        });
+        news.collect()
+    }
+
+    /// Applies one message, or one row of a price list.
+    pub fn apply(&mut self, item: Item, kind: MessageKind) {
+        let change = match self.states.entry(item.id.clone()) {
+            Entry::Occupied(state) => state.into_mut().apply(item, kind, self.now_ms),
+            Entry::Vacant(place) => {
+                let (state, change) = ItemState::new(item, self.now_ms);
+                place.insert(state);
+                Some(change)
+            }
+        };
+        change.into_iter().for_each(|change| self.record(change));
+    }
+
+    /// Marks the items of a site as gone, except those that were seen after `at_ms`. Returns how many.
+    pub fn leave(&mut self, site: &str, at_ms: i64) -> u64 {
+        let of_site = self.states.values_mut().filter(|state| state.item.site == site);
+        let changes: Vec<_> = of_site.filter_map(|state| state.leave(at_ms, self.now_ms)).collect();
+        let count = changes.len() as u64;
+        changes.into_iter().for_each(|change| self.record(change));
+        count
+    }
+
+    /// Renews the notes of items that an earlier release has written, from their `latest` changes.
+    pub fn catch_up(&mut self, latest: &[Change]) {
+        let latest: HashMap<_, _> = latest.iter().map(|change| (&change.item_id, change)).collect();
+        self.states.iter_mut().for_each(|(id, state)| state.catch_up(latest.get(id).copied()));
+    }
+
+    /// Returns the number of the changes of these kinds so far.
+    pub fn count(&self, kinds: &[ChangeKind]) -> u64 {
+        self.changes.iter().filter(|change| kinds.contains(&change.kind)).count() as u64
+    }
+
+    /// Gives a change its id, and raises an alert for each rule that reports it.
+    fn record(&mut self, change: Change) {
+        self.last_id += 1;
+        let mut change = Change { id: self.last_id, ..change };
+        if let Some(ItemState { item, .. }) = self.states.get(&change.item_id) {
+            self.offers.compare(item, &mut change);
+            let watches = self.watches.get(&change.item_id).into_iter().flatten();
+            let (examined, text) = (LazyCell::new(|| Examined::new(&change)), LazyCell::new(|| text::of_item(item)));
+            for rule in self.rules.candidates(item, || &text).chain(watches) {
+                if rule.events(&examined).next().is_some() && rule.chooses(item, &text) {
+                    self.alerts.push(Raised {
+                        change_id: change.id,
+                        channel: rule.channel.clone(),
+                        delay: rule.delay,
+                        events: rule.events(&examined).collect(),
+                        new_on: (change.kind == ChangeKind::New).then(|| change.site.clone()),
+                    });
+                }
+            }
+        }
+        self.changes.push(change);
+    }
+}
+
+/// Adds the stored values for which a row has no column.
+fn complete(row: &mut Item, columns: &[String], stored: &Item) {
+    let lacks = |name: &str| !columns.iter().any(|column| column == name);
+    row.fields.extend(
+        stored.fields.iter().filter(|(name, _)| lacks(name)).map(|(name, value)| (name.clone(), value.clone())),
+    );
+    if lacks("name") {
+        row.title.clone_from(&stored.title);
+    }
+    if lacks("url") {
+        row.url.clone_from(&stored.url);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::change::Dirty;
+
+    const NOW_MS: i64 = 1_000_000;
+
+    fn lamp(price: Option<&str>, scraped_at_ms: i64) -> Item {
+        let fields = price.map(|amount| ("price".into(), json!({"amount": amount, "currency": "EUR"})));
+        let (id, site, url, title) = ("a".into(), "shop".into(), "http://shop/a".into(), "Lamp".into());
+        Item { id, site, url, title, fields: fields.into_iter().collect(), scraped_at_ms }
+    }
+
+    /// Returns an update of a lamp that cost 10 EUR at the time 100.
+    fn stored<'a>(rules: &'a Rules, watches: &[Watch]) -> Update<'a> {
+        let (state, _) = ItemState::new(lamp(Some("10"), 100), NOW_MS);
+        Update::new(vec![ItemState { dirty: Dirty::Nothing, ..state }], watches, rules, 7, NOW_MS)
+    }
+
+    fn apply(update: &mut Update<'_>, states: &[(Option<&str>, i64)]) {
+        update.apply_messages(states.iter().map(|(price, at_ms)| (lamp(*price, *at_ms), MessageKind::New)).collect());
+    }
+
+    #[test]
+    fn only_a_later_and_different_state_is_a_change() {
+        let rules = Rules::default();
+        let mut update = stored(&rules, &[]);
+        apply(&mut update, &[(Some("8"), 400), (Some("9"), 300), (Some("10.00"), 200), (Some("11"), 50)]);
+        let changes: Vec<_> = update.changes.iter().map(|change| (change.id, change.at_ms)).collect();
+        assert_eq!(changes, [(8, 300), (9, 400)]);
+    }
+
+    #[test]
+    fn an_item_is_gone_unless_it_was_seen_since_and_comes_back() {
+        let rules = Rules::default();
+        let mut update = stored(&rules, &[]);
+        assert_eq!([update.leave("other", 200), update.leave("shop", 50), update.leave("shop", 200)], [0, 0, 1]);
+        apply(&mut update, &[(Some("10"), 300)]);
+        let kinds: Vec<_> = update.changes.iter().map(|change| change.kind).collect();
+        assert_eq!(kinds, [ChangeKind::Gone, ChangeKind::Back]);
+    }
+
+    #[test]
+    fn a_watch_fires_once_although_the_price_vanishes_in_between() {
+        let (rules, price_below) = (Rules::default(), "9 EUR".parse().ok());
+        let watch = Watch { item_id: "a".into(), recipient: String::new(), price_below, back_in_stock: false };
+        let mut update = stored(&rules, &[watch]);
+        apply(&mut update, &[(Some("8"), 200), (None, 300), (Some("7"), 400)]);
+        let alerts: Vec<_> = update.alerts.iter().map(|alert| (alert.change_id, alert.events.as_slice())).collect();
+        assert_eq!(alerts, [(8, &[Event::PriceBelow][..])]);
+    }
+
+    #[test]
+    fn a_row_without_a_column_keeps_its_value_only_in_a_list_of_changes() {
+        let rules = Rules::default();
+        let update = stored(&rules, &[]);
+        assert_eq!(update.news(vec![lamp(None, 200)], Some(&["name".into()])), []);
+        assert_eq!(update.news(vec![lamp(None, 200)], None), [lamp(None, 200)]);
+    }
+}

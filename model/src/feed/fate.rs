@@ -1,0 +1,127 @@
+//! Decides what becomes of a price list.
+
+use serde::Deserialize;
+
+use super::{ListEffect, ListState, PriceList};
+use crate::run::{RunFinding, RunResult};
+
+/// A modification time that is further ahead of the list's arrival is wrong, and must not block all later lists.
+const AHEAD_MAX_MS: i64 = 24 * 3600 * 1000;
+
+/// Most problems and warnings that the page of sites shows.
+const FINDINGS_MAX: usize = 10;
+
+/// The place of a list among those of its feed.
+#[derive(Clone, Copy, Debug, Deserialize)]
+pub struct ListVersion {
+    /// Id of the list. One that arrives later has a higher id.
+    pub id: i64,
+    /// Where it stands.
+    pub state: ListState,
+    /// Modification time on the FTP server.
+    pub modified_at_ms: i64,
+    /// When its file was stored.
+    pub arrived_at_ms: i64,
+    /// Whether retention has kept its file.
+    pub has_file: bool,
+}
+
+impl ListVersion {
+    /// Returns whether a newer list of the `feed` is stored.
+    pub fn has_newer(&self, feed: &[Self]) -> bool {
+        let is_ahead = |list: &Self| list.modified_at_ms > list.arrived_at_ms.saturating_add(AHEAD_MAX_MS);
+        feed.iter().filter(|other| matches!(other.state, ListState::Storing | ListState::Stored)).any(|other| {
+            if is_ahead(self) || is_ahead(other) {
+                other.id > self.id
+            } else {
+                (other.modified_at_ms, other.id) > (self.modified_at_ms, self.id)
+            }
+        })
+    }
+
+    /// Returns whether the list is read again when the settings of its feed change.
+    pub fn follows_settings(&self, feed: &[Self]) -> bool {
+        let is_settled = matches!(self.state, ListState::Storing | ListState::Outdated | ListState::Dismissed);
+        !is_settled && self.has_file && !self.has_newer(feed)
+    }
+
+    /// Returns whether the list waits for an operator in vain, because a newer one is stored.
+    pub fn is_overtaken(&self, feed: &[Self]) -> bool {
+        matches!(self.state, ListState::Held | ListState::Refused) && self.has_newer(feed)
+    }
+
+    /// Returns whether the list can be deleted. The newest stored one stays, to keep older ones out.
+    pub fn is_forgotten(&self, feed: &[Self]) -> bool {
+        !self.has_file
+            && match self.state {
+                ListState::Refused | ListState::Outdated | ListState::Dismissed => true,
+                ListState::Stored => self.has_newer(feed),
+                ListState::Waiting | ListState::Held | ListState::Accepted | ListState::Storing => false,
+            }
+    }
+}
+
+impl ListState {
+    /// Returns whether an operator may give a list another state. Only one whose numbers they have seen can be accepted.
+    pub fn may_become(self, decision: Self) -> bool {
+        self == Self::Held || (self == Self::Refused && decision != Self::Accepted)
+    }
+}
+
+impl PriceList {
+    /// Returns whether the list must wait for an operator, because it lacks most of the feed's items.
+    pub fn must_be_held(&self) -> bool {
+        self.state == ListState::Waiting && self.effect.missing > self.effect.before / 2
+    }
+
+    /// Returns the result of the feed's run that this list is.
+    pub fn run_result(&self, finished_at_ms: i64) -> RunResult {
+        let Self { report, effect: ListEffect { new, changed, gone, .. }, .. } = self;
+        let finding = |broken, text: String| RunFinding { broken, text: format!("{}: {text}", self.file_name()) };
+        let notes = report.warnings.iter().cloned().chain(report.problems.iter().map(ToString::to_string));
+        let refusal = report.refusal.iter().map(|text| finding(true, text.clone()));
+        RunResult {
+            finished_at_ms,
+            complete: report.refusal.is_none() && report.bad_rows == 0,
+            items_seen: report.items,
+            items_new: *new,
+            items_changed: *changed,
+            items_gone: *gone,
+            findings: refusal.chain(notes.map(|text| finding(false, text))).take(FINDINGS_MAX).collect(),
+            ..RunResult::default()
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{ListState::*, *};
+
+    fn list(id: i64, state: ListState, modified_at_ms: i64) -> ListVersion {
+        ListVersion { id, state, modified_at_ms, arrived_at_ms: 1_000, has_file: true }
+    }
+
+    #[test]
+    fn the_time_decides_which_list_is_newer_unless_it_is_far_ahead() {
+        let late = list(2, Waiting, 500);
+        assert!(late.has_newer(&[list(1, Stored, 600)]) && late.has_newer(&[list(3, Storing, 500)]));
+        assert!(!late.has_newer(&[list(3, Stored, 400), list(4, Held, 600), list(1, Stored, 2 * AHEAD_MAX_MS)]));
+    }
+
+    #[test]
+    fn only_the_latest_lists_are_kept_and_read_again() {
+        let feed =
+            [list(1, Stored, 1), list(2, Held, 2), list(3, Stored, 3), list(4, Refused, 4), list(5, Dismissed, 5)];
+        assert_eq!(feed.map(|list| list.follows_settings(&feed)), [false, false, true, true, false]);
+        assert_eq!(feed.map(|list| list.is_overtaken(&feed)), [false, true, false, false, false]);
+        assert!(!feed.iter().any(|list| list.is_forgotten(&feed)));
+        let feed = feed.map(|list| ListVersion { has_file: false, ..list });
+        assert_eq!(feed.map(|list| list.is_forgotten(&feed)), [true, false, false, true, true]);
+    }
+
+    #[test]
+    fn only_a_held_list_can_be_accepted() {
+        assert_eq!([Held, Refused, Stored].map(|state| state.may_become(Accepted)), [true, false, false]);
+        assert_eq!([Held, Refused, Stored].map(|state| state.may_become(Dismissed)), [true, true, false]);
+    }
+}

@@ -1,0 +1,105 @@
+//! Decides what a message about a run means for its site.
+
+use serde::Deserialize;
+
+use super::RunResult;
+
+/// Longest wait for the end of a site's first run. Its scraper may never return.
+const FIRST_RUN_MS: i64 = 24 * 3600 * 1000;
+
+/// What is known of the runs of a site.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
+pub struct SiteRuns {
+    /// Start of the latest run, by the scraper's clock.
+    pub started_at_ms: i64,
+    /// When the latest message was stored, by the database's clock.
+    pub stored_at_ms: i64,
+    /// Start of the latest run that has ended.
+    pub result_started_at_ms: Option<i64>,
+    /// Its result.
+    pub result: Option<RunResult>,
+    /// Whether a run that brought items has ended.
+    pub is_known: bool,
+    /// When the changes since the last summary are reported at the latest.
+    pub summary_due_at_ms: Option<i64>,
+}
+
+impl SiteRuns {
+    /// Longest wait for the items of a run after its result. With several managers, the result may overtake them.
+    pub const STRAGGLERS_MS: i64 = 10_000;
+
+    /// Returns the state after the start of a run; none if that run or a later one is known.
+    pub fn started(before: Option<Self>, started_at_ms: i64, now_ms: i64) -> Option<Self> {
+        if let Some(before) = &before {
+            // A start in the future is wrong. It yields to a run that began after it was stored.
+            let was_wrong = before.started_at_ms > now_ms && before.stored_at_ms < started_at_ms;
+            if before.started_at_ms == started_at_ms || (before.started_at_ms > started_at_ms && !was_wrong) {
+                return None;
+            }
+        }
+        let before = before.unwrap_or_default();
+        let summary_due_at_ms = before.summary_due_at_ms.or((!before.is_known).then_some(now_ms + FIRST_RUN_MS));
+        Some(Self { started_at_ms, stored_at_ms: now_ms, summary_due_at_ms, ..before })
+    }
+
+    /// Returns the state after the end of a run; none if that is known, or a later run has ended.
+    pub fn finished(&self, started_at_ms: i64, result: &RunResult, now_ms: i64) -> Option<Self> {
+        // The run before may have had a clock that was ahead.
+        let is_as_late = |ms| ms == started_at_ms || (started_at_ms..=self.started_at_ms).contains(&ms);
+        let due_at_ms = self.summary_due_at_ms.unwrap_or(i64::MAX).min(now_ms + Self::STRAGGLERS_MS);
+        (!self.result_started_at_ms.is_some_and(is_as_late)).then(|| Self {
+            stored_at_ms: now_ms,
+            result_started_at_ms: Some(started_at_ms),
+            result: Some(result.clone()),
+            summary_due_at_ms: Some(due_at_ms),
+            ..*self
+        })
+    }
+
+    /// Returns whether the site has its first run. Alerts about new items wait for its summary.
+    pub fn has_first_run(&self) -> bool {
+        !self.is_known && self.summary_due_at_ms.is_some()
+    }
+
+    /// Returns whether the latest result says that the site cannot be read.
+    pub fn is_broken(&self) -> bool {
+        self.result.as_ref().is_some_and(RunResult::is_broken)
+    }
+
+    /// Returns the start of the run that is in progress.
+    pub fn running_since_ms(&self) -> Option<i64> {
+        Some(self.started_at_ms).filter(|started_at_ms| Some(*started_at_ms) > self.result_started_at_ms)
+    }
+}
+
+impl RunResult {
+    /// Returns how many changes the run should have caused.
+    pub fn changes(&self) -> u64 {
+        self.items_new.saturating_add(self.items_changed).saturating_add(self.items_gone)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_earlier_start_is_ignored_unless_the_known_one_is_in_the_future() {
+        let after = |known_ms, started_at_ms| {
+            SiteRuns::started(SiteRuns::started(None, known_ms, 1_000), started_at_ms, 2_000).is_some()
+        };
+        assert!(after(900, 1_900) && after(9_000, 1_900));
+        assert!(!after(900, 900) && !after(900, 800) && !after(9_000, 9_000) && !after(9_000, 800));
+    }
+
+    #[test]
+    fn a_result_is_taken_once_and_hurries_the_summary() {
+        let first = SiteRuns::started(None, 900, 1_000).unwrap();
+        assert!(first.has_first_run() && first.running_since_ms() == Some(900));
+        let ended = first.finished(900, &RunResult::default(), 2_000).unwrap();
+        assert_eq!((ended.summary_due_at_ms, ended.running_since_ms()), (Some(12_000), None));
+        assert_eq!([900, 800].map(|at_ms| ended.finished(at_ms, &RunResult::default(), 3_000)), [None, None]);
+        let known = SiteRuns { is_known: true, summary_due_at_ms: None, ..ended };
+        assert!(!SiteRuns::started(Some(known), 5_000, 5_000).unwrap().has_first_run());
+    }
+}

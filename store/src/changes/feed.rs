@@ -1,0 +1,80 @@
+//! The feed of changes for programs, their lists for people, and their retention.
+
+use serde::Deserialize;
+use symphony_model::{
+    change::{Change, ChangeFeed, ChangeQuery},
+    records::{Page, Token},
+};
+use symphony_protocols::sql::DatabaseError;
+
+use crate::changes::history::{self, Bounds, First};
+use crate::query::cursor;
+use crate::store::Store;
+
+/// Looks at as many of the oldest changes as one transaction may delete. Those from the time `$1` on are young.
+const OLDEST: &str = "
+    SELECT MAX(id) AS last, MIN(CASE WHEN stored_at_ms >= $1 THEN id END) AS young,
+        (SELECT MIN(change_id) FROM alerts) AS awaited
+    FROM (SELECT id, stored_at_ms FROM changes ORDER BY id LIMIT 2000) AS oldest";
+
+#[derive(Deserialize)]
+struct OldestRow {
+    last: Option<i64>,
+    young: Option<i64>,
+    awaited: Option<i64>,
+}
+
+impl Store {
+    /// Returns the changes after a cursor, the oldest first. Returns none if retention has deleted some of them, or if
+    /// the cursor is ahead of this database.
+    pub async fn change_feed(&self, query: &ChangeQuery) -> Result<Option<ChangeFeed>, DatabaseError> {
+        let limit = cursor::limit(query.limit)?;
+        let mut session = self.session().await?;
+        let Bounds { deleted, last } = history::bounds(&mut session).await?;
+        let after = match query.cursor.as_deref() {
+            None => deleted,
+            Some("now") => last,
+            Some(cursor) => match parse_cursor(cursor)? {
+                back @ ..0 => last.saturating_add(back).max(deleted),
+                id => id,
+            },
+        };
+        let mut rows = history::between(&mut session, query, (after, last), First::Oldest, limit + 1).await?;
+        // Retention may have run meanwhile.
+        if after > last || after < history::bounds(&mut session).await?.deleted {
+            return Ok(None);
+        }
+        let more = rows.len() > limit as usize;
+        rows.truncate(limit as usize);
+        let next = rows.last().filter(|_| more).map_or(last, |change| change.id);
+        Ok(Some(ChangeFeed { rows, next: next.to_string(), more }))
+    }
+
+    /// Returns a page of changes, the latest first.
+    pub async fn latest_changes(&self, query: &ChangeQuery) -> Result<Page<Change>, DatabaseError> {
+        let limit = cursor::limit(query.limit)?;
+        let last = query.cursor.as_deref().map_or(Ok(i64::MAX), parse_cursor)?;
+        let mut rows = history::between(&mut self.session().await?, query, (0, last), First::Latest, limit + 1).await?;
+        let next = rows.get(limit as usize).map(|change| change.id.to_string());
+        rows.truncate(limit as usize);
+        Ok(Page { rows, next })
+    }
+
+    /// Deletes some of the oldest changes if they were stored before `before_ms`, and no alert waits for them. Returns
+    /// how many. Call it until it returns 0.
+    pub async fn delete_changes(&self, token: &Token, before_ms: i64) -> Result<u64, DatabaseError> {
+        let oldest = self.read(OLDEST, &[&before_ms]).await?.first()?;
+        let Some(OldestRow { last: Some(last), young, awaited }) = oldest else { return Ok(0) };
+        let end = young.into_iter().chain(awaited).fold(last, |end, kept| end.min(kept - 1));
+        if end <= history::bounds(&mut self.session().await?).await?.deleted {
+            return Ok(0);
+        }
+        let mut write = self.write(token).await?;
+        let deleted = write.session.run("DELETE FROM changes WHERE id <= $1", &[&end]).await?.changed();
+        write.finish("UPDATE change_ids SET deleted = $1 WHERE deleted < $1", &[&end]).await.map(|_| deleted)
+    }
+}
+
+fn parse_cursor(cursor: &str) -> Result<i64, DatabaseError> {
+    cursor.parse().map_err(|_| DatabaseError::Invalid("the cursor is not one of this list".into()))
+}

@@ -1,0 +1,17 @@
+//! The pulse: a random value that tells this database from every other, and from its older copies.
+
+use symphony_protocols::sql::DatabaseError;
+
+use crate::store::Store;
+
+impl Store {
+    /// Returns the pulse.
+    pub async fn pulse(&self) -> Result<String, DatabaseError> {
+        Ok(self.read("SELECT pulse FROM _sqlx_pulse", &[]).await?.value()?.unwrap_or_default())
+    }
+
+    /// Commits a new pulse. It needs no token, so it never delays a promotion on PostgreSQL.
+    pub async fn renew_pulse(&self) -> Result<(), DatabaseError> {
+        self.session().await?.run("UPDATE _sqlx_pulse SET pulse = gen_random_uuid()", &[]).await.map(drop)
+    }
+}

@@ -1,0 +1,125 @@
+//! Symphony's tables, in PostgreSQL or SQLite. Each subject adds its methods to [`Store`].
+//!
+//! A write carries the fencing token of its leader. The database checks the token in the same transaction, so a leader
+//! that has been replaced cannot write: the call returns [`DatabaseError::Fenced`], and has changed nothing. Every call
+//! may return [`DatabaseError::Unavailable`].
+//!
+//! The store decides nothing about items, alerts and lists. It reads the inputs of a function of `symphony-model`, and
+//! writes its results.
+//!
+//! A statement is a constant in PostgreSQL's SQL, and `dialect` has all that SQLite spells differently. Only `search`
+//! composes its statements; `log.filter = "sqlx::query=debug"` shows them.
+//!
+//! A module uses only those above it. This crate promises nothing to other programs. They use `symphony-adapters`.
+
+mod dialect;
+
+/// Runs statements: their parameters, their rows, and pages of rows.
+mod query {
+    pub(crate) mod cursor;
+    pub(crate) mod row;
+    pub(crate) mod session;
+    pub(crate) mod value;
+}
+
+mod store;
+
+mod write;
+
+/// The migrations: runs them when the store is opened, and tries them for `config check --connect`.
+mod schema {
+    pub(crate) mod check;
+    mod migrations;
+    mod open;
+    mod plan;
+    mod requirements;
+}
+
+/// The outbox of mails and webhooks.
+mod mails {
+    mod claims;
+    pub(crate) mod outbox;
+    mod settled;
+}
+
+/// Who may write, and the proof that writes work.
+mod fence {
+    mod eviction;
+    mod promotion;
+    mod pulse;
+}
+
+/// The history of items.
+mod changes {
+    mod feed;
+    pub(crate) mod history;
+}
+
+/// The runs of each site, and the summaries of their changes.
+mod sites {
+    pub(crate) mod overview;
+    pub(crate) mod runs;
+    pub(crate) mod summary;
+}
+
+/// Alerts on their way into the outbox, and the watches of items.
+mod alerts {
+    pub(crate) mod bundle;
+    pub(crate) mod raised;
+    pub(crate) mod watches;
+}
+
+/// Writes items, and remembers their messages.
+mod items {
+    mod inbox;
+    mod lacking;
+    mod messages;
+    mod row;
+    mod trace;
+    pub(crate) mod update;
+}
+
+/// Reads items: one by its id, or lists by search, filter and order.
+mod search {
+    mod falls;
+    mod filter;
+    mod index;
+    mod items;
+    mod list;
+    mod order;
+    mod row;
+    pub(crate) mod scan;
+}
+
+/// Files from the FTP server.
+mod files {
+    mod content;
+    mod dead;
+    mod ledger;
+    mod list;
+}
+
+/// Suppliers' price lists.
+mod lists {
+    pub(crate) mod queue;
+    pub(crate) mod steps;
+    mod versions;
+}
+
+mod letters;
+
+mod retention;
+
+mod status;
+
+pub use symphony_protocols::sql::{DatabaseError, Lock};
+
+pub use self::{
+    alerts::bundle::Bundle,
+    letters::{LetterFilter, NewLetter, StoredLetter},
+    lists::{queue::FetchedFile, steps::ListStep},
+    schema::check::check,
+    search::scan::ItemScan,
+    sites::summary::RunSummary,
+    store::Store,
+};

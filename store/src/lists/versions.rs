@@ -1,0 +1,75 @@
+//! Compares the lists of a feed with each other.
+
+use symphony_model::{
+    feed::{FeedSettings, ListState, ListVersion},
+    records::Token,
+};
+use symphony_protocols::sql::DatabaseError;
+
+use crate::query::session::Session;
+use crate::query::value;
+use crate::store::Store;
+use crate::write::Write;
+
+/// Most lists that one transaction deletes.
+const FORGOTTEN_MAX: usize = 100;
+
+/// The latest come first, so that the search for a newer one ends soon.
+const VERSIONS: &str = "
+    SELECT id, state, modified_at_ms, arrived_at_ms,
+        EXISTS (SELECT 1 FROM files WHERE files.sha256 = price_lists.sha256) AS has_file
+    FROM price_lists WHERE feed = $1 ORDER BY id DESC";
+
+const FEEDS_WITHOUT_FILES: &str = "
+    SELECT DISTINCT feed FROM price_lists WHERE NOT EXISTS (SELECT 1 FROM files WHERE files.sha256 = price_lists.sha256)";
+
+// These name the state that was read, because an operator may have changed it since.
+const RENEW: &str = "
+    UPDATE price_lists SET settings = $3, state = 'waiting', attempts = 0 WHERE id = $1 AND state = $2 AND settings <> $3";
+const OUTDATE: &str = "UPDATE price_lists SET state = 'outdated' WHERE id = $1 AND state = $2";
+const FORGET: &str = "DELETE FROM price_lists WHERE id = $1 AND state = $2";
+
+impl Store {
+    /// Lets those lists of a feed be read again that are not outdated, and that were read with other settings.
+    pub async fn renew_price_lists(&self, token: &Token, feed: &FeedSettings) -> Result<(), DatabaseError> {
+        let (settings, mut write) = (value::json(feed)?, self.write(token).await?);
+        for (id, state) in chosen(&mut write.session, &feed.name, ListVersion::follows_settings).await? {
+            write.session.run(RENEW, &[&id, &state.name(), &settings]).await?;
+        }
+        write.commit().await
+    }
+
+    /// Deletes some lists whose files retention has deleted.
+    pub async fn forget_price_lists(&self, token: &Token) -> Result<(), DatabaseError> {
+        let mut forgotten = Vec::new();
+        for feed in self.read(FEEDS_WITHOUT_FILES, &[]).await?.column::<String>()? {
+            forgotten.extend(chosen(&mut self.session().await?, &feed, ListVersion::is_forgotten).await?);
+        }
+        if forgotten.is_empty() {
+            return Ok(());
+        }
+        let mut write = self.write(token).await?;
+        for (id, state) in forgotten.into_iter().take(FORGOTTEN_MAX) {
+            write.session.run(FORGET, &[&id, &state.name()]).await?;
+        }
+        write.commit().await
+    }
+}
+
+/// Marks the lists of a feed as outdated that wait for an operator in vain.
+pub(crate) async fn outdate(write: &mut Write, feed: &str) -> Result<(), DatabaseError> {
+    for (id, state) in chosen(&mut write.session, feed, ListVersion::is_overtaken).await? {
+        write.session.run(OUTDATE, &[&id, &state.name()]).await?;
+    }
+    Ok(())
+}
+
+/// Returns id and state of those lists of a feed that `rule` chooses.
+pub(crate) async fn chosen(
+    session: &mut Session,
+    feed: &str,
+    rule: impl Fn(&ListVersion, &[ListVersion]) -> bool,
+) -> Result<Vec<(i64, ListState)>, DatabaseError> {
+    let lists: Vec<ListVersion> = session.run(VERSIONS, &[&feed]).await?.all()?;
+    Ok(lists.iter().filter(|list| rule(list, &lists)).map(|list| (list.id, list.state)).collect())
+}

@@ -1,0 +1,86 @@
+//! A connection that takes statements in PostgreSQL's SQL.
+
+use futures_util::future::BoxFuture;
+use serde::{Deserialize, de::DeserializeOwned};
+use sqlx::AssertSqlSafe;
+use symphony_protocols::sql::{self, Answer, DatabaseError};
+
+use crate::dialect::Dialect;
+use crate::query::row;
+use crate::query::value::{Parameter, Values};
+
+/// The values of `$1`, `$2` and so on.
+pub(crate) type Parameters<'a> = &'a [&'a dyn Parameter];
+
+/// A connection from the pool. A transaction that has not ended is rolled back when this is dropped.
+pub(crate) struct Session {
+    pub(crate) connection: sql::Session,
+    pub(crate) dialect: &'static Dialect,
+}
+
+/// The result of a statement.
+pub(crate) struct Rows(Answer);
+
+impl Session {
+    /// Runs a statement. The future is boxed, or the compiler would generate its code again for each caller.
+    pub(crate) fn run(
+        &mut self,
+        statement: &'static str,
+        parameters: Parameters<'_>,
+    ) -> BoxFuture<'_, Result<Rows, DatabaseError>> {
+        let values = Values::of(parameters);
+        Box::pin(async move { self.run_composed(statement.to_owned(), values?).await })
+    }
+
+    /// Runs a statement that is composed of constants. Input from outside belongs in `values`.
+    pub(crate) async fn run_composed(&mut self, statement: String, values: Values) -> Result<Rows, DatabaseError> {
+        let query = sqlx::query_with(AssertSqlSafe(self.dialect.spell(statement)), values.0);
+        self.connection.query(query).await.map(Rows)
+    }
+}
+
+impl Rows {
+    /// Returns the number of rows that were inserted, updated or deleted.
+    pub(crate) fn changed(&self) -> u64 {
+        self.0.rows_changed
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        !self.0.has_rows()
+    }
+
+    /// Returns each row as a struct.
+    pub(crate) fn all<T: DeserializeOwned>(self) -> Result<Vec<T>, DatabaseError> {
+        self.0.rows.into_iter().map(|found| row::named(&found)).collect()
+    }
+
+    /// Returns the first row as a struct.
+    pub(crate) fn first<T: DeserializeOwned>(self) -> Result<Option<T>, DatabaseError> {
+        self.0.rows.first().map(row::named).transpose()
+    }
+
+    /// Returns each row as a struct, and the value of the column `total`.
+    pub(crate) fn with_total<T: DeserializeOwned>(self) -> Result<(Vec<T>, u64), DatabaseError> {
+        #[derive(Deserialize)]
+        struct TotalRow {
+            total: u64,
+        }
+        let total = self.0.rows.first().map(row::named).transpose()?.map_or(0, |TotalRow { total }| total);
+        Ok((self.all()?, total))
+    }
+
+    /// Returns the only column of each row.
+    pub(crate) fn column<T: DeserializeOwned>(self) -> Result<Vec<T>, DatabaseError> {
+        self.0.rows.iter().map(row::single).collect()
+    }
+
+    /// Returns the only column of the first row; none if there is no row, or the value is `NULL`.
+    pub(crate) fn value<T: DeserializeOwned>(self) -> Result<Option<T>, DatabaseError> {
+        self.0.rows.first().map_or(Ok(None), row::single)
+    }
+
+    /// Returns the bytes in the only column of the first row.
+    pub(crate) fn bytes(self) -> Result<Option<Vec<u8>>, DatabaseError> {
+        Ok(self.0.all()?.pop().map(|(bytes,)| bytes))
+    }
+}

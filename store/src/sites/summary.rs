@@ -1,0 +1,103 @@
+//! Reports the changes of a site after each run. The released columns call this summary a digest.
+
+use serde::Deserialize;
+use symphony_model::{
+    alert::Envelope,
+    change::{ChangeKind, ChangeQuery, ChangeSummary},
+    records::{MailText, Token},
+    run::{RunResult, SiteRuns},
+};
+use symphony_protocols::sql::DatabaseError;
+
+use crate::changes::history::{self, EXAMPLES_MAX, First};
+use crate::mails::outbox;
+use crate::store::Store;
+
+/// Returns the sites whose summary is due within `$1` milliseconds.
+const DUE: &str = "
+    SELECT name, result_started_at_ms, result, digested, digest_due_at_ms > now_ms AS may_wait
+    FROM sites, (SELECT CAST(EXTRACT(EPOCH FROM clock_timestamp()) * 1000 AS BIGINT) AS now_ms) AS clock
+    WHERE digest_due_at_ms <= now_ms + $1";
+
+const COUNT: &str = "SELECT COUNT(*) FROM changes WHERE site = $1 AND kind = $2 AND id > $3 AND id <= $4";
+
+const CLOSE: &str = "
+    UPDATE sites SET digested = $3, digest_due_at_ms = NULL, is_known = is_known | $4
+    WHERE name = $1 AND digested = $2 AND COALESCE(result_started_at_ms, 0) = $5";
+
+/// The changes of a site since its last summary.
+#[derive(Debug)]
+pub struct RunSummary {
+    /// Name of the site.
+    pub site: String,
+    /// Result of the latest run that has ended.
+    pub result: Option<RunResult>,
+    /// The changes.
+    pub changes: ChangeSummary,
+    /// The changes are those above the first id, up to the second.
+    ids: (i64, i64),
+    /// Start of the run of `result`.
+    run: Option<i64>,
+}
+
+#[derive(Deserialize)]
+struct DueRow {
+    name: String,
+    result_started_at_ms: Option<i64>,
+    result: Option<RunResult>,
+    digested: i64,
+    may_wait: bool,
+}
+
+impl Store {
+    /// Returns the summaries of the runs that have ended, and whose changes are stored.
+    pub async fn due_summaries(&self) -> Result<Vec<RunSummary>, DatabaseError> {
+        let mut session = self.session().await?;
+        let sites = session.run(DUE, &[&SiteRuns::STRAGGLERS_MS]).await?.all()?;
+        let mut summaries = Vec::new();
+        for DueRow { name: site, result_started_at_ms: run, result, digested, may_wait } in sites {
+            let ids = (digested, history::bounds(&mut session).await?.last);
+            let mut changes = ChangeSummary::default();
+            for kind in ChangeKind::ALL {
+                if let Some(count @ 1..) = session.run(COUNT, &[&site, &kind.name(), &ids.0, &ids.1]).await?.value()? {
+                    changes.counts.insert(kind, count);
+                }
+            }
+            if may_wait && changes.total() < result.as_ref().map_or(0, RunResult::changes) {
+                continue;
+            }
+            for kind in changes.counts.keys() {
+                let query = ChangeQuery { site: Some(site.clone()), kind: Some(*kind), ..ChangeQuery::default() };
+                changes.first.extend(history::between(&mut session, &query, ids, First::Oldest, EXAMPLES_MAX).await?);
+            }
+            summaries.push(RunSummary { site, result, changes, ids, run });
+            // The changes of many sites would take much memory.
+            if summaries.iter().map(|summary| summary.changes.first.len()).sum::<usize>() > EXAMPLES_MAX as usize {
+                break;
+            }
+        }
+        Ok(summaries)
+    }
+
+    /// Marks a summary as done, adds its `mail` to the outbox, and releases the alerts that have waited for the run. Does
+    /// nothing if it is done already, or if another run has ended since.
+    pub async fn close_summary(
+        &self,
+        token: &Token,
+        RunSummary { site, changes, ids: (after, last), run, .. }: &RunSummary,
+        mail: Option<(MailText, Envelope)>,
+    ) -> Result<(), DatabaseError> {
+        let mut write = self.write(token).await?;
+        // No alert is being held by another transaction after this.
+        history::lock(&mut write).await?;
+        let has_changes = changes.total() > 0;
+        if write.session.run(CLOSE, &[site, after, last, &has_changes, &run.unwrap_or_default()]).await?.changed() > 0 {
+            write.session.run("UPDATE alerts SET held_for = '' WHERE held_for = $1", &[site]).await?;
+            if let Some((text, envelope)) = mail {
+                let first = changes.first.iter().map(|change| change.id).min().unwrap_or(*last);
+                outbox::insert(&mut write, &text.with_key(format!("run-{first}")), &envelope).await?;
+            }
+        }
+        write.commit().await
+    }
+}
