@@ -21,7 +21,7 @@ pub struct Rule {
     /// Where its alerts go.
     pub channel: Channel,
     /// Time for which alerts are collected after the first.
-    pub delay: Duration,
+    pub digest: Duration,
     /// Name of the site.
     pub site: Option<String>,
     /// Words that the title or the fields must contain, [folded](fold).

@@ -37,8 +37,8 @@ pub struct Raised {
     pub change_id: i64,
     /// Where it goes.
     pub channel: Channel,
-    /// See [`Rule::delay`].
-    pub delay: Duration,
+    /// See [`Rule::digest`].
+    pub digest: Duration,
     /// Why it is raised.
     pub events: Vec<Event>,
     /// The site, if the item is new. Such an alert waits while the site [has its first run](crate::run::SiteRuns).
@@ -123,7 +123,7 @@ impl<'a> Update<'a> {
                     self.alerts.push(Raised {
                         change_id: change.id,
                         channel: rule.channel.clone(),
-                        delay: rule.delay,
+                        digest: rule.digest,
                         events: rule.events(&examined).collect(),
                         new_on: (change.kind == ChangeKind::New).then(|| change.site.clone()),
                     });

@@ -170,7 +170,7 @@ impl<'a> Waiting<'a> {
             if self.is_long_mail() {
                 return long_mail(write, self.hash, next).await;
             }
-            // The other collected alerts follow at once.
+            // The rest of a digest follows at once.
             let hurry = "UPDATE alerts SET due_at_ms = 0 WHERE channel_hash = $1 AND change_id = $2";
             write.session.run(hurry, &[&self.hash, &next]).await?;
         }

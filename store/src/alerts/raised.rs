@@ -51,7 +51,7 @@ pub(crate) async fn insert(write: &mut Write, alerts: &[Raised]) -> Result<(), D
             change_id: alert.change_id,
             events: value::json(&alert.events)?,
             held_for: alert.new_on.as_deref().filter(|site| in_first_run.contains(site)).unwrap_or_default(),
-            due_at_ms: value::after(write.now_ms, alert.delay),
+            due_at_ms: value::after(write.now_ms, alert.digest),
         });
     }
     write.session.run(INSERT, &[&value::rows(&rows)?]).await.map(drop)

@@ -81,15 +81,18 @@ impl Connection {
 }
 
 impl Answer {
-    pub(super) fn all<T: for<'r> FromRow<'r, AnyRow>>(self) -> sqlx::Result<Vec<T>> {
+    /// Returns all rows as tuples.
+    pub fn all<T: for<'r> FromRow<'r, AnyRow>>(self) -> sqlx::Result<Vec<T>> {
         self.rows.into_iter().map(|row| T::from_row(&row)).collect()
     }
 
-    pub(super) fn one<T: for<'r> FromRow<'r, AnyRow>>(self) -> sqlx::Result<T> {
+    /// Returns the first row as a tuple.
+    pub fn one<T: for<'r> FromRow<'r, AnyRow>>(self) -> sqlx::Result<T> {
         T::from_row(self.rows.first().ok_or(sqlx::Error::RowNotFound)?)
     }
 
-    pub(super) fn has_rows(&self) -> bool {
+    /// Returns whether there is a row.
+    pub fn has_rows(&self) -> bool {
         !self.rows.is_empty()
     }
 }
