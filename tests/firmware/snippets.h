@@ -1,4 +1,4 @@
-// The functions that the snippets of symphony.h and docs/firmware.md leave to the reader.
+// The functions that the snippets of symphony.h and docs/own-firmware.md leave to the reader.
 
 #include "symphony.h"
 

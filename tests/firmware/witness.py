@@ -23,13 +23,14 @@ SECTION = "Make a board the witness"
 
 
 class Guide:
-    """The blocks of the section. Each of its commands must be used."""
+    """The blocks of the section, and of the cluster that it begins with. Each command of the section must be used."""
 
     def __init__(self) -> None:
         section = (REPOSITORY / "docs/firmware.md").read_text().split(f"\n## {SECTION}\n")[1].split("\n## ")[0]
-        self.configuration: str = re.findall("```toml\n(.*?)```", section, re.DOTALL)[0]
-        self.blocks: list[str] = re.findall("```sh\n(.*?)```", section, re.DOTALL)
-        self.unused = set(self.blocks)
+        cluster = (REPOSITORY / "docs/cluster.md").read_text()
+        self.configuration = re.sub(r".*\{ id = 3,.*\n", "", re.findall("```toml\n(.*?)```", cluster, re.DOTALL)[0])
+        self.blocks: list[str] = re.findall("```sh\n(.*?)```", cluster + section, re.DOTALL)
+        self.unused = {block for block in self.blocks if block in section}
 
     def commands(self, word: str) -> str:
         [block] = [block for block in self.blocks if word in block]

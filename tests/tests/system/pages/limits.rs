@@ -1,4 +1,4 @@
-//! Compares the table of docs/limits.md with the constants of the source and the defaults of the settings.
+//! Compares the tables of docs/limits.md with the constants of the source and the defaults of the settings.
 
 use std::{fs, path::Path};
 
@@ -18,7 +18,7 @@ pub(crate) fn every_limit_is_that_of_the_source() {
     let rows = page.rows();
     assert!(rows.len() > 30, "{rows:?}");
     for row in rows {
-        let [_, what, limit, name, _] = row.as_slice() else { panic!("{row:?}") };
+        let [what, limit, name, _] = row.as_slice() else { panic!("{row:?}") };
         let name = name.trim_matches('`');
         let definitions = match name.rsplit_once('.') {
             Some((_, key)) => definitions(&settings, &format!("{key} = "), "\n"),

@@ -107,10 +107,11 @@ impl Page {
         block.unwrap_or_else(|| panic!("{}: no block of {language}", self.name)).0
     }
 
-    /// Returns the cells of the page's only table, without its head.
+    /// Returns the cells of the page's tables, without the head that they share.
     pub(crate) fn rows(&self) -> Vec<Vec<&str>> {
-        let rows = self.prose().filter_map(|line| line.strip_prefix("| ")?.strip_suffix(" |"));
-        rows.skip(1).map(|row| row.split(" | ").collect()).collect()
+        let mut rows = self.prose().filter_map(|line| line.strip_prefix("| ")?.strip_suffix(" |"));
+        let head = rows.next();
+        rows.filter(|row| Some(*row) != head).map(|row| row.split(" | ").collect()).collect()
     }
 
     pub(crate) fn links(&self) -> Vec<String> {
