@@ -1,0 +1,160 @@
+//! The program `symphony`: its command line, its commands and `dev`. The roles are in the crates below `node-linux`.
+//!
+//! The modules here let other programs load the configuration and run a role.
+
+mod cli;
+mod commands;
+mod compat;
+mod dev;
+mod dual_stack;
+mod interface;
+pub mod logging;
+mod options;
+mod output;
+pub mod roles;
+
+use std::{io, process::ExitCode, time::Duration};
+
+use clap::{CommandFactory as _, Parser as _};
+use symphony_config::{Loaded, RetentionPolicy};
+use symphony_service::{ServiceError, shutdown::Shutdown};
+
+use crate::{
+    cli::{Cli, Command, roles::RoleCommand},
+    commands::{health, init, key, packet, preview, trace},
+};
+
+pub use crate::{
+    commands::cert,
+    compat::names::ftp,
+    interface::{config, election, keys, manager, scraper, shop, shutdown, web},
+};
+
+/// Longest wait for blocking work after the role has ended.
+const RUNTIME_END_MAX: Duration = Duration::from_secs(5);
+
+/// Runs the program: reads the command line and the configuration, and runs the command or role.
+///
+/// The exit code is 0 after success, 1 after a failure, 2 for an invalid command line and 78 for an invalid
+/// configuration. A second signal ends the process at once, with 128 and the number of the signal.
+#[must_use]
+pub fn main() -> ExitCode {
+    if let Some(code) = symphony_cluster::exec::guard::main() {
+        return code;
+    }
+    symphony_adapters::tls::install_provider();
+    let cli = match Cli::try_parse() {
+        Ok(cli) => cli,
+        Err(error) => {
+            // Nothing can be done about an error here.
+            let _ = error.print();
+            return ExitCode::from(u8::try_from(error.exit_code()).unwrap_or(2));
+        }
+    };
+    let sources = cli.sources();
+    match cli.command {
+        Command::Role(command) => match sources.load() {
+            Ok(loaded) => play(&command, loaded),
+            Err(error) => output::refuse(&error),
+        },
+        Command::Config { command } => commands::config::run(&command, &sources),
+        Command::Operate(command) => command.run(&sources),
+        Command::Health(options) => health::run(&options, &sources),
+        Command::Alerts { command } => command.run(&sources),
+        Command::Dlq { command } => command.run(&sources),
+        Command::Mail { command } => command.run(&sources),
+        Command::Files { command } => command.run(&sources),
+        Command::Cert { command } => cert::run(&command),
+        Command::Generate { command } => commands::generate::run(&command, Cli::command()),
+        Command::Init(options) => init::run(&options),
+        Command::Key { command } => key::run(&command),
+        Command::Member { command } => command.run(&sources),
+        Command::Board { command } => command.run(&sources),
+        Command::Value { command } => command.run(&sources),
+        Command::Preview(options) => preview::run(&options, &sources),
+        Command::Export(options) => commands::export::run(&options, &sources),
+        Command::Trace(options) => trace::run(&options, &sources),
+        Command::Packet { command } => packet::run(&command, &sources),
+    }
+}
+
+fn play(command: &RoleCommand, mut loaded: Loaded) -> ExitCode {
+    dual_stack::widen_defaults(&mut loaded);
+    let is_log_set = loaded.is_set("log", "filter");
+    let sites = loaded.sites().to_vec();
+    let policy = RetentionPolicy::new(&loaded);
+    let additions = loaded.additions().clone();
+    let mut warnings = loaded.warnings().to_vec();
+    let mut config = loaded.config;
+    if matches!(command, RoleCommand::Dev(_)) && !is_log_set {
+        // `dev` reports its progress on standard output. The log shows only failures.
+        config.log.filter = "error".into();
+        warnings.drain(..).for_each(output::warn);
+    }
+    let _log = match logging::init_queued(&config.log) {
+        Ok(log) => log,
+        Err(error) => return output::fail(format_args!("cannot start the log: {error}")),
+    };
+    for warning in warnings {
+        tracing::warn!("{warning}");
+    }
+    symphony_adapters::descriptors::raise_limit();
+    // Metrics that are recorded earlier are lost.
+    symphony_adapters::http::metrics::install();
+    symphony_cluster::metric_help::describe();
+    symphony_pipeline::metric_help::describe();
+    symphony_scraper::metric_help::describe();
+    let runtime = match tokio::runtime::Builder::new_multi_thread().enable_all().build() {
+        Ok(runtime) => runtime,
+        Err(error) => return fail(&error),
+    };
+    let result = runtime.block_on(async {
+        let shutdown = Shutdown::on_signals().map_err(ServiceError::system("wait for signals"))?;
+        tracing::info!(role = %command.role(), version = env!("CARGO_PKG_VERSION"), "starting");
+        Box::pin(roles::run(command, config, additions, sites, policy, shutdown)).await
+    });
+    runtime.shutdown_timeout(RUNTIME_END_MAX);
+    match result {
+        Ok(()) => {
+            tracing::info!("stopped");
+            ExitCode::SUCCESS
+        }
+        Err(error) => fail(error.as_ref()),
+    }
+}
+
+/// Logs an error with its causes, and with advice if the system refused something.
+fn fail(error: &(dyn std::error::Error + 'static)) -> ExitCode {
+    let mut message = error.to_string();
+    let mut cause = Some(error);
+    while let Some(error) = cause {
+        let text = error.to_string();
+        // Some errors repeat their cause.
+        if !message.ends_with(&text) {
+            message = format!("{message}: {text}");
+        }
+        if let Some(advice) = error.downcast_ref().and_then(advice) {
+            message = format!("{message}; {advice}");
+            break;
+        }
+        cause = error.source();
+    }
+    tracing::error!("{message}");
+    if tracing::enabled!(tracing::Level::ERROR) { ExitCode::FAILURE } else { output::fail(message) }
+}
+
+/// Returns advice about an error of the system.
+fn advice(error: &io::Error) -> Option<&'static str> {
+    use io::ErrorKind::{
+        AddrInUse, AddrNotAvailable, NotADirectory, PermissionDenied, ReadOnlyFilesystem, StorageFull,
+    };
+    match error.kind() {
+        AddrInUse => Some("stop the process that has this address, or choose another"),
+        AddrNotAvailable => Some("choose an address of this machine"),
+        NotADirectory => Some("a part of this path is a file: choose another"),
+        PermissionDenied => Some("run as a user who has the right to it, or choose another"),
+        ReadOnlyFilesystem => Some("choose a folder that can be written to"),
+        StorageFull => Some("free space on this disk"),
+        _ => None,
+    }
+}
