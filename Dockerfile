@@ -16,6 +16,7 @@ COPY node-linux/config/Cargo.toml node-linux/config/
 COPY node-linux/extract/Cargo.toml node-linux/extract/
 COPY node-linux/feed/Cargo.toml node-linux/feed/
 COPY node-linux/pipeline/Cargo.toml node-linux/pipeline/
+COPY node-linux/program/Cargo.toml node-linux/program/
 COPY node-linux/scraper/Cargo.toml node-linux/scraper/
 COPY node-linux/service/Cargo.toml node-linux/service/
 COPY node-linux/shop/Cargo.toml node-linux/shop/

@@ -6,7 +6,7 @@ use symphony_adapters::{
     driver::Status,
     http::{ClientError, WebClient},
 };
-use symphony_config::{CheckScope, NodeAdditions};
+use symphony_config::{self as config, CheckScope};
 use tokio::{
     io::AsyncReadExt as _,
     process::{ChildStderr, Command},
@@ -64,7 +64,7 @@ fn shell(check: &str, status: &Status) -> Command {
     command
 }
 
-async fn execute(mut command: Command, settings: &NodeAdditions) -> Result<(), String> {
+async fn execute(mut command: Command, settings: &config::Node) -> Result<(), String> {
     let mut tree = ProcessTree::spawn(&mut command).map_err(|error| format!("/bin/sh: {error}"))?;
     let (stderr, mut head) = (tree.take_stderr(), Vec::new());
     // A child that stays behind may keep the pipe open, so its end is not awaited.

@@ -10,7 +10,7 @@ mod state;
 use std::{sync::Arc, time::Duration};
 
 use symphony_adapters::driver::{Commander, EndCode, Status};
-use symphony_config::NodeAdditions;
+use symphony_config as config;
 use symphony_raft::Command;
 use tokio::{
     sync::watch,
@@ -24,17 +24,17 @@ use state::State;
 /// The state of a node's job. Cheap to clone.
 #[derive(Clone)]
 pub(crate) struct Condition {
-    settings: Arc<NodeAdditions>,
+    settings: Arc<config::Node>,
     state: watch::Sender<State>,
 }
 
 impl Condition {
-    pub(crate) fn new(settings: NodeAdditions, has_program: bool) -> Self {
+    pub(crate) fn new(settings: config::Node, has_program: bool) -> Self {
         let settings = Arc::new(settings);
         Self { state: watch::Sender::new(State::new(Arc::clone(&settings), has_program)), settings }
     }
 
-    pub(crate) fn settings(&self) -> &NodeAdditions {
+    pub(crate) fn settings(&self) -> &config::Node {
         &self.settings
     }
 

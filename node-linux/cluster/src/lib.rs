@@ -1,5 +1,19 @@
 //! The election as a service: members, keys, history, and the roles `node` and `exec`. It knows nothing of items.
 //!
+//! - `running_node`: starts and stops a node, for the roles `web`, `node` and `exec`.
+//! - `election`: founding or joining a cluster; addresses in the shared value; `/leader`; changes of members over HTTP.
+//! - `election::survey`, `election::rivals`: asks the members before a first start; the alarm about a second cluster.
+//! - `election::waiting`: `/leader?wait` and `/leader/events`.
+//! - `operate`: the node's side of `status` (`report.rs`), `history`, `switchover`, `pause` and `record`: it asks the
+//!   other members.
+//! - `keys`: the key file: format, rotation, reload on SIGHUP.
+//! - `role`, `hook`, `check`: roles `node` and `exec`; the hook; `node.check`.
+//! - `exec`: `symphony exec`: when the program may run, and the guard process that ends it.
+//! - `claim`: the claim on the exclusive lease that program and hook hold.
+//! - `job`, `operate::successor`: the state of program and check; when a node is reluctant; where a failed program
+//!   goes.
+//! - `executable`, `processes`, `process_tree`: finds programs; finds and ends processes.
+//!
 //! This crate is a part of the program `symphony`. Only that is an interface: names here may change in any release.
 
 mod check;

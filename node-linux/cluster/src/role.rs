@@ -7,7 +7,7 @@ use symphony_adapters::{
     http::{Health, operations, serve},
     task,
 };
-use symphony_config::{CheckScope, Config, NodeAdditions};
+use symphony_config::{CheckScope, Config};
 use symphony_service::{ServiceError, listen};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
@@ -21,18 +21,13 @@ use crate::{
 };
 
 /// Runs the role `node`, or `exec` if there is a job, until `shutdown`.
-pub async fn run(
-    config: &Config,
-    settings: NodeAdditions,
-    job: Option<Job>,
-    shutdown: CancellationToken,
-) -> Result<(), NodeError> {
+pub async fn run(config: &Config, job: Option<Job>, shutdown: CancellationToken) -> Result<(), NodeError> {
     let program = job.map(|job| Program::new(job, &config.node)).transpose()?;
     let hook = Hook::new(&config.node)?;
-    if program.is_none() && settings.check.is_some() && settings.check_scope == CheckScope::Program {
+    if program.is_none() && config.node.check.is_some() && config.node.check_scope == CheckScope::Program {
         tracing::warn!("node.check never runs: node.check_scope is \"program\", and only `symphony exec` has one");
     }
-    let condition = Condition::new(settings, program.is_some());
+    let condition = Condition::new(config.node.clone(), program.is_some());
     let may_found = election::may_found(config, config.node.operations).await;
     let (listener, tls) = listen::open(config.node.operations, config).await?;
     let hangups = Hangups::listen().map_err(ServiceError::system("wait for SIGHUP"))?;

@@ -8,7 +8,7 @@ use symphony_adapters::{
     http::{Bearer, Health, Listener, WebClient, operations},
     tls::{Expiry, Tls},
 };
-use symphony_config::{Config, NodeAdditions};
+use symphony_config::{self as config, Config};
 use symphony_service::{ServiceError, listen};
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
@@ -74,7 +74,7 @@ impl RunningNode {
         let membership = election::report_membership(driver.status(), health);
         election::rivals::watch(&driver, &book, &client, health);
         let (health, expiries) = (health.clone(), tls.expiries());
-        let (condition, release_time) = (Condition::new(NodeAdditions::default(), false), Duration::ZERO);
+        let (condition, release_time) = (Condition::new(config::Node::default(), false), Duration::ZERO);
         let node =
             Self { driver, keys, origin, book, bearer, client, health, expiries, membership, condition, release_time };
         Ok(Some((node, listener)))

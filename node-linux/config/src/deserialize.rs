@@ -47,17 +47,6 @@ impl ValueError {
         self.0.known_keys
     }
 
-    /// Returns the error for a key of `section` that is not among the `known` ones.
-    pub(crate) fn unknown_key(section: &str, key: &str, origin: &Origin, known: &'static [&'static str]) -> Self {
-        let error = Self::unknown_field(key, known).at(origin);
-        error.within(Segment::Key(key.to_owned())).within(Segment::Key(section.to_owned()))
-    }
-
-    /// Returns the error for a section that is not among the `known` ones.
-    pub(crate) fn unknown_section(section: &str, origin: &Origin, known: &'static [&'static str]) -> Self {
-        Self::unknown_field(section, known).at(origin).within(Segment::Key(section.to_owned()))
-    }
-
     fn at(mut self, origin: &Origin) -> Self {
         self.0.origin.get_or_insert_with(|| origin.clone());
         self

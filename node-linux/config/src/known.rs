@@ -2,10 +2,8 @@
 
 use std::{collections::BTreeMap, sync::LazyLock};
 
-use serde::de::DeserializeOwned;
-
 use crate::{
-    Additions, Config, deserialize,
+    Config, deserialize,
     origin::Origin,
     tree::{Table, TableEntry, Value},
 };
@@ -13,31 +11,26 @@ use crate::{
 /// A key that does not exist.
 const NOBODY: &str = "";
 
-static KEYS: LazyLock<BTreeMap<&str, Vec<&str>>> = LazyLock::new(|| {
-    let keys = |section| [keys_in::<Config>(section), added_keys(section)].concat();
-    sections().iter().map(|section| (*section, keys(section))).collect()
+/// The keys of each section. A list has none.
+static KEYS: LazyLock<BTreeMap<&str, &[&str]>> = LazyLock::new(|| {
+    let within =
+        |name: &str| Table::from([(name.to_owned(), TableEntry::new(Origin::Default, Value::Table(unknown_key())))]);
+    expected(unknown_key()).iter().map(|name| (*name, expected(within(name)))).collect()
 });
 
 /// Returns the names of the sections.
-pub(crate) fn sections() -> &'static [&'static str] {
-    expected::<Config>(unknown_key())
+pub(crate) fn sections() -> Vec<&'static str> {
+    expected(unknown_key()).iter().copied().filter(|name| !is_list(name)).collect()
+}
+
+/// Returns whether `name` is a list of tables, such as `[[alerts]]`.
+pub(crate) fn is_list(name: &str) -> bool {
+    KEYS.get(name).is_some_and(|keys| keys.is_empty())
 }
 
 /// Returns the names of the keys of `section`; none if there is no such section.
 pub(crate) fn keys(section: &str) -> &'static [&'static str] {
-    KEYS.get(section).map_or(&[], Vec::as_slice)
-}
-
-/// Returns those keys of `section` that [`Additions`] holds.
-pub(crate) fn added_keys(section: &str) -> &'static [&'static str] {
-    keys_in::<Additions>(section)
-}
-
-fn keys_in<Root: DeserializeOwned>(section: &str) -> &'static [&'static str] {
-    if !expected::<Root>(unknown_key()).contains(&section) {
-        return &[];
-    }
-    expected::<Root>(Table::from([(section.to_owned(), TableEntry::new(Origin::Default, Value::Table(unknown_key())))]))
+    KEYS.get(section).copied().unwrap_or_default()
 }
 
 fn unknown_key() -> Table {
@@ -45,6 +38,6 @@ fn unknown_key() -> Table {
 }
 
 /// Returns the keys that serde expects in place of the unknown one.
-fn expected<Root: DeserializeOwned>(root: Table) -> &'static [&'static str] {
-    deserialize::from_table::<Root>(root).err().and_then(|error| error.known_keys()).unwrap_or_default()
+fn expected(root: Table) -> &'static [&'static str] {
+    deserialize::from_table::<Config>(root).err().and_then(|error| error.known_keys()).unwrap_or_default()
 }

@@ -9,9 +9,17 @@
 //! Values of variables and flags are plain text for text keys, and TOML for others. `KEY_file`
 //! (`SYMPHONY_SECTION__KEY_FILE`) names a file with such a value.
 //!
+//! A new setting is a field of its section with a default, a check in `validate`, and a line in
+//! `symphony.example.toml`. A new list of tables is a `Vec` in [`Config`]. The loader finds both through serde.
+//!
+//! - `section`, `alerts`: every setting, with its default.
+//! - `validate`: the checks of values.
+//! - `load`, `tree`, `environment`, `secret_file`, `deserialize`: merge file, variables and flags into a [`Config`].
+//! - `error`, `origin`, `known`: messages that name the line of a mistake, and the key that was meant.
+//! - `compat`: keys, limits and names in `log.filter` of earlier releases. A module that moves needs a row there.
+//!
 //! This crate is a part of the program `symphony`. Only that is an interface: names here may change in any release.
 
-mod additions;
 mod alerts;
 mod compat;
 mod deserialize;
@@ -20,36 +28,28 @@ mod environment;
 mod error;
 mod ftp;
 mod known;
-mod limit;
-mod lists;
+pub mod limit;
 mod load;
 mod mail;
 mod origin;
 mod path;
 mod pattern;
-mod retention_policy;
 mod role;
 mod secret;
 mod secret_file;
 pub mod section;
-mod sites;
 #[cfg(test)]
 mod tests;
 mod text_file;
 mod tree;
 mod validate;
 
-pub use additions::{
-    Additions, CheckScope, FtpAdditions, MailAdditions, NodeAdditions, RetentionAdditions, ScraperAdditions,
-    WebAdditions,
-};
 pub use alerts::AlertSettings;
 pub use error::ConfigError;
 pub use ftp::{ftp_client, ftp_server};
 pub use load::{Loaded, Setting, Sources};
 pub use mail::mail_client;
 pub use pattern::PathPattern;
-pub use retention_policy::RetentionPolicy;
 pub use role::Role;
 pub use secret::Secret;
 pub use section::*;

@@ -23,9 +23,12 @@ const UNITS: [(&str, u64); 9] = [
 ];
 
 /// A quantity that can have a limit.
-pub(crate) trait Measure: Copy + Default + PartialEq {
+pub trait Measure: Copy + Default + PartialEq {
+    /// What an error message expects.
     const EXAMPLE: &str;
+    /// Reads a number with its unit.
     fn parse(text: &str) -> Result<Self, String>;
+    /// Returns the number with its unit.
     fn text(self) -> String;
 }
 
@@ -65,11 +68,13 @@ impl Measure for u64 {
     }
 }
 
-pub(crate) fn deserialize<'de, D: Deserializer<'de>, T: Measure>(deserializer: D) -> Result<Option<T>, D::Error> {
+/// Reads a limit, or none for no limit.
+pub fn deserialize<'de, D: Deserializer<'de>, T: Measure>(deserializer: D) -> Result<Option<T>, D::Error> {
     deserializer.deserialize_any(LimitVisitor(PhantomData))
 }
 
-pub(crate) fn serialize<S: Serializer, T: Measure>(limit: &Option<T>, serializer: S) -> Result<S::Ok, S::Error> {
+/// Writes a limit, or the word for none.
+pub fn serialize<S: Serializer, T: Measure>(limit: &Option<T>, serializer: S) -> Result<S::Ok, S::Error> {
     serializer.serialize_str(&text(*limit))
 }
 

@@ -5,14 +5,12 @@ use std::{ffi::OsString, io, path::PathBuf, sync::Arc};
 use toml::de::DeTable;
 
 use crate::{
-    Additions, Config, ConfigError, Role, Site, SiteSettings, compat,
-    deserialize::{self, ValueError},
-    environment,
+    Config, ConfigError, Role, compat, deserialize, environment,
     error::Problem,
-    known, lists,
+    known,
     origin::{Origin, Place, Source},
     path::Path,
-    secret_file, sites, text_file,
+    secret_file, text_file,
     tree::{self, Table, TableEntry, Value},
     validate,
 };
@@ -52,8 +50,6 @@ pub struct Setting {
 pub struct Loaded {
     /// The configuration.
     pub config: Config,
-    additions: Additions,
-    sites: Vec<SiteSettings>,
     tree: Table,
     warnings: Vec<String>,
 }
@@ -76,10 +72,11 @@ impl Sources {
             tree::merge(&mut tree, layer);
         }
         ConfigError::check(problems)?;
-        let (mut config, additions, sites) = convert(tree.clone())?;
+        let mut config = convert(tree.clone())?;
+        config.retention.set_keys = tree::keys(&tree, "retention").cloned().collect();
         warnings.extend(compat::widen_election_timeouts(&mut config.node, &tree));
-        ConfigError::check(validate::problems(&config, &additions, &sites, &tree, self.role))?;
-        Ok(Loaded { config, additions, sites, tree, warnings })
+        ConfigError::check(validate::problems(&config, &tree, self.role))?;
+        Ok(Loaded { config, tree, warnings })
     }
 
     /// Reads the configuration file, if there is one.
@@ -101,57 +98,22 @@ impl Sources {
 }
 
 impl Loaded {
-    /// Returns the sites of `[[scraper.sites]]` with all their settings.
-    #[must_use]
-    pub fn sites(&self) -> &[SiteSettings] {
-        &self.sites
-    }
-
-    /// Returns the keys that [`Config`] cannot hold.
-    #[doc(hidden)]
-    pub fn additions(&self) -> &Additions {
-        &self.additions
-    }
-
     /// Returns a sentence for each key that is accepted, but ignored or corrected.
-    #[doc(hidden)]
     pub fn warnings(&self) -> &[String] {
         &self.warnings
-    }
-
-    /// Returns all keys with their values, and placeholders for secrets.
-    #[doc(hidden)]
-    pub fn shown(&self) -> Result<toml::Table, toml::ser::Error> {
-        let mut shown = toml::Table::try_from(&self.config)?;
-        if let Some(toml::Value::Table(scraper)) = shown.get_mut("scraper") {
-            scraper.insert("sites".to_owned(), toml::Value::try_from(&self.sites)?);
-        }
-        for (name, added) in toml::Table::try_from(&self.additions)? {
-            if let (Some(toml::Value::Table(section)), toml::Value::Table(added)) = (shown.get_mut(&name), added) {
-                section.extend(added);
-            }
-        }
-        if !self.additions.alerts.is_empty() {
-            shown.insert(lists::ALERTS.to_owned(), toml::Value::try_from(&self.additions.alerts)?);
-        }
-        if !self.additions.feeds.is_empty() {
-            shown.insert(lists::FEEDS.to_owned(), toml::Value::try_from(&self.additions.feeds)?);
-        }
-        Ok(shown)
     }
 
     /// Returns whether the file, the environment or a flag sets this key, even to its default.
     #[must_use]
     pub fn is_set(&self, section: &str, key: &str) -> bool {
-        let keys = self.tree.get(section).map(|section| &section.node.value);
-        matches!(keys, Some(Value::Table(keys)) if keys.contains_key(key))
+        tree::keys(&self.tree, section).any(|set| set == key)
     }
 
     /// Returns the keys that are set, each with its value and its source: `symphony.toml:3`, or the name of a variable
     /// or flag.
     #[must_use]
     pub fn origins(&self) -> Vec<(String, String, String)> {
-        let shown = self.shown().unwrap_or_default();
+        let shown = toml::Table::try_from(&self.config).unwrap_or_default();
         let mut origins = Vec::new();
         for (section, entry) in &self.tree {
             if let Value::Array(tables) = &entry.node.value {
@@ -171,33 +133,13 @@ impl Loaded {
     }
 }
 
-/// Converts a tree. Sites and added keys are converted by themselves, because [`Config`] cannot hold them.
-fn convert(mut tree: Table) -> Result<(Config, Additions, Vec<SiteSettings>), Problem> {
-    let alerts = lists::take(&mut tree, lists::ALERTS)?;
-    let feeds = lists::take(&mut tree, lists::FEEDS)?;
-    lists::refuse_unknown_sections(&tree)?;
-    let additions = Additions { alerts, feeds, ..take_additions(&mut tree)? };
-    let sites = sites::take(&mut tree)?;
-    let mut config: Config = deserialize::from_table(tree)?;
-    config.scraper.sites = sites.iter().filter_map(Site::of).collect();
-    Ok((config, additions, sites))
-}
-
-/// Removes the added keys from a tree, and converts them. Refuses unknown keys, with all keys as alternatives.
-fn take_additions(root: &mut Table) -> Result<Additions, Problem> {
-    let mut added = Table::new();
-    for (name, section) in root {
-        let (Value::Table(keys), added_keys @ [_, ..]) = (&mut section.node.value, known::added_keys(name)) else {
-            continue;
-        };
-        if let Some((key, entry)) = keys.iter().find(|(key, _)| !known::keys(name).contains(&key.as_str())) {
-            return Err(ValueError::unknown_key(name, key, &entry.key, known::keys(name)).into());
-        }
-        for (key, entry) in added_keys.iter().filter_map(|key| keys.remove_entry(*key)) {
-            tree::set(&mut added, name, &key, entry);
-        }
+fn convert(tree: Table) -> Result<Config, Problem> {
+    let is_table = |entry: &TableEntry| matches!(entry.node.value, Value::Table(_));
+    if let Some((name, list)) = tree.iter().find(|(name, entry)| known::is_list(name) && is_table(entry)) {
+        let message = format!("is a list: begin each of its tables with [[{name}]], in the configuration file");
+        return Err(Problem { path: Path::default().key(name), message, origin: list.key.clone() });
     }
-    Ok(deserialize::from_table(added)?)
+    Ok(deserialize::from_table(tree)?)
 }
 
 fn parse(source: &Arc<Source>) -> Result<Table, ConfigError> {

@@ -4,9 +4,9 @@ use std::path::Path as FilePath;
 
 use crate::{
     error::Problem,
-    known, lists,
+    known,
     path::Path,
-    sites, text_file,
+    text_file,
     tree::{Table, TableEntry, Value},
 };
 
@@ -24,15 +24,33 @@ pub(crate) fn resolve(layer: &mut Table, problems: &mut Vec<Problem>) {
             resolve_key(keys, key, &Path::default().key(section), problems);
         }
     }
-    for (path, table) in lists::tables(layer, lists::ALERTS) {
+    for (path, table) in tables(layer.get_mut("alerts"), &Path::default().key("alerts")) {
         resolve_key(table, "webhook", &path, problems);
     }
-    for (path, site) in sites::tables(layer) {
+    for (path, site) in tables(sites(layer), &Path::new("scraper", "sites")) {
         resolve_all(site, &path, problems);
         if let Some(Value::Table(headers)) = site.get_mut("headers").map(|entry| &mut entry.node.value) {
             resolve_all(headers, &path.key("headers"), problems);
         }
     }
+}
+
+/// Returns the list of sites. The text of a variable or flag is parsed first.
+fn sites(layer: &mut Table) -> Option<&mut TableEntry> {
+    let Value::Table(scraper) = &mut layer.get_mut("scraper")?.node.value else { return None };
+    let sites = scraper.get_mut("sites")?;
+    sites.node = sites.node.clone().parsed();
+    Some(sites)
+}
+
+/// Returns the tables of the list at `path`, with their paths.
+fn tables<'a>(list: Option<&'a mut TableEntry>, path: &Path) -> Vec<(Path, &'a mut Table)> {
+    let Some(Value::Array(nodes)) = list.map(|list| &mut list.node.value) else { return Vec::new() };
+    let tables = nodes.iter_mut().enumerate().filter_map(|(index, node)| match &mut node.value {
+        Value::Table(table) => Some((path.index(index), table)),
+        _ => None,
+    });
+    tables.collect()
 }
 
 fn resolve_all(keys: &mut Table, table: &Path, problems: &mut Vec<Problem>) {

@@ -18,15 +18,15 @@ use symphony_adapters::{
     http::{Bearer, BearerError},
     tls::{Identity, TlsError},
 };
+use symphony_model::{feed::FeedSettings, run::is_report};
 use tracing_subscriber::{EnvFilter, filter::LevelFilter};
 use url::Url;
 
-pub use crate::compat::{Field, Site};
-use crate::{Secret, compat::log_filter};
-pub use node::{Member, MemberKind, Node};
-pub use retention::Retention;
+use crate::{AlertSettings, PathPattern, Secret, compat::log_filter};
+pub use node::{CheckScope, Member, MemberKind, Node};
+pub use retention::RetentionSettings;
 pub use scraper::Scraper;
-pub use site::{FieldKind, FieldSettings, SiteSettings};
+pub use site::{Field, FieldKind, Site};
 
 /// The configuration. All sections and keys are optional.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -51,7 +51,7 @@ pub struct Config {
     /// Notifications by mail.
     pub mail: Mail,
     /// How long data are kept.
-    pub retention: Retention,
+    pub retention: RetentionSettings,
     /// Scraper role.
     pub scraper: Scraper,
     /// Demonstration shop role.
@@ -60,6 +60,12 @@ pub struct Config {
     pub tls: Tls,
     /// Logging.
     pub log: Log,
+    /// Which changes are reported, and to whom.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub alerts: Vec<AlertSettings>,
+    /// The price lists that become items.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub feeds: Vec<FeedSettings>,
 }
 
 impl Config {
@@ -76,10 +82,19 @@ impl Config {
     }
 
     /// Returns the base URL at which this machine reaches the server that listens on `address`.
-    #[doc(hidden)]
     pub fn local_url(&self, address: SocketAddr) -> String {
-        let scheme = if self.tls.certificate.is_some() { "https" } else { "http" };
-        format!("{scheme}://{}", reachable(address))
+        format!("{}://{}", self.tls.scheme(), reachable(address))
+    }
+
+    /// Returns whether each run that has changed something causes a mail.
+    pub fn mails_runs(&self) -> bool {
+        self.mail.run_digest.unwrap_or(self.alerts.is_empty())
+    }
+
+    /// Returns the first feed whose pattern fits a path. The scraper's reports belong to none.
+    pub fn feed_of(&self, path: &str) -> Option<&FeedSettings> {
+        let fits = |feed: &&FeedSettings| PathPattern::try_from(feed.path.clone()).is_ok_and(|it| it.matches_end(path));
+        self.feeds.iter().filter(|_| !is_report(path)).find(fits)
     }
 }
 
@@ -159,11 +174,13 @@ pub struct Web {
     pub url: Option<String>,
     /// Base URLs of the managers, which are told of a new leader.
     pub managers: Vec<String>,
+    /// Base URL at which users reach the pages, for the links in mails.
+    pub public_url: Option<String>,
 }
 
 impl Default for Web {
     fn default() -> Self {
-        Self { listen: any(8080), url: None, managers: Vec::new() }
+        Self { listen: any(8080), url: None, managers: Vec::new(), public_url: None }
     }
 }
 
@@ -227,6 +244,15 @@ pub struct Ftp {
     pub folder: String,
     /// Whether the connections are encrypted. With `ftps://` they always are.
     pub tls: FtpTls,
+    /// Levels of subfolders whose files are fetched.
+    pub depth: u8,
+    /// Files that are fetched, beside the scraper's reports.
+    pub include: Vec<PathPattern>,
+    /// Files and folders that are left alone, and are no problem.
+    pub exclude: Vec<PathPattern>,
+    /// Time for which a manager must have seen a file unchanged before it fetches it.
+    #[serde(with = "crate::duration")]
+    pub age_min: Duration,
 }
 
 impl Default for Ftp {
@@ -237,6 +263,10 @@ impl Default for Ftp {
             password: Secret::default(),
             folder: "/".into(),
             tls: FtpTls::None,
+            depth: 0,
+            include: PathPattern::try_from("*".to_owned()).into_iter().collect(),
+            exclude: Vec::new(),
+            age_min: Duration::ZERO,
         }
     }
 }
@@ -297,11 +327,15 @@ pub struct Mail {
     pub from: String,
     /// Recipients.
     pub to: Vec<String>,
+    /// Whether each run that has changed something causes a mail. By default it does unless there are `[[alerts]]`.
+    pub run_digest: Option<bool>,
+    /// Whether each of the scraper's reports causes a mail, as other files do.
+    pub reports: bool,
 }
 
 impl Default for Mail {
     fn default() -> Self {
-        Self { url: None, from: "symphony@localhost".into(), to: Vec::new() }
+        Self { url: None, from: "symphony@localhost".into(), to: Vec::new(), run_digest: None, reports: false }
     }
 }
 
@@ -337,6 +371,11 @@ pub struct Tls {
 }
 
 impl Tls {
+    /// Returns the scheme of the HTTP servers of this process.
+    pub fn scheme(&self) -> &'static str {
+        if self.certificate.is_some() { "https" } else { "http" }
+    }
+
     /// Returns the certificates for all connections.
     ///
     /// # Errors
@@ -370,7 +409,6 @@ pub struct Log {
 
 impl Log {
     /// Parses the filter. The error is the reason in words.
-    #[doc(hidden)]
     pub fn parse_filter(&self) -> Result<EnvFilter, String> {
         let given: Vec<_> =
             self.filter.split(',').map(str::trim).filter(|part| !log_filter::selects_nothing(part)).collect();

@@ -66,7 +66,9 @@ fn levels_and_modules_are_filters() {
 
 #[test]
 fn the_example_is_the_default() {
-    assert_eq!(load_text(EXAMPLE).unwrap(), Config::default());
+    let mut example = load_text(EXAMPLE).unwrap();
+    example.retention.set_keys.clear();
+    assert_eq!(example, Config::default());
 }
 
 #[test]
@@ -137,6 +139,7 @@ fn what_is_shown_reads_back_as_the_same_configuration() {
     let shown = load_text(&toml::to_string(&config).unwrap().replace("[secret]", "sqlite:x")).unwrap();
     config.broker.url = "sqlite:x".to_owned().into();
     config.database.url = "sqlite:x".to_owned().into();
+    config.retention.set_keys.clone_from(&shown.retention.set_keys);
     assert_eq!(shown, config);
 }
 
@@ -150,6 +153,15 @@ fn text_becomes_what_its_key_wants() {
     assert_eq!(config(&set("manager.route", "proxy")).manager.route, RouteMode::Proxy);
     let members = config(&set("node.members", r#"[{id=1,address="web1:7400",kind="voter"}]"#)).node.members;
     assert_eq!(members[0].address, "web1:7400");
+}
+
+#[test]
+fn only_a_limit_that_is_set_applies_to_data_from_before_retention() {
+    let retention = config(&set("retention.files", "30days")).retention;
+    assert_eq!(retention.files, RetentionSettings::default().files);
+    let earlier = retention.at(1, Some(2));
+    assert_eq!((earlier.files, earlier.history), (retention.files, None));
+    assert_eq!([retention.at(2, Some(2)), retention.at(1, None)], [retention.clone(), retention]);
 }
 
 #[test]
@@ -323,7 +335,7 @@ proptest! {
 
     #[test]
     fn no_variable_makes_it_panic(
-        section in proptest::sample::select(known::sections().to_vec()),
+        section in proptest::sample::select(known::sections()),
         key in any::<proptest::sample::Index>(),
         value in prop_oneof![any::<String>(), "[\\[\\]={}\"',.0-9a-z:/-]{0,20}"],
     ) {

@@ -101,6 +101,15 @@ pub(crate) fn set(layer: &mut Table, section: &str, key: &str, entry: TableEntry
     }
 }
 
+/// Returns the keys that a section sets.
+pub(crate) fn keys<'a>(root: &'a Table, section: &str) -> impl Iterator<Item = &'a String> + use<'a> {
+    let keys = match root.get(section).map(|section| &section.node.value) {
+        Some(Value::Table(keys)) => Some(keys),
+        _ => None,
+    };
+    keys.into_iter().flat_map(Table::keys)
+}
+
 /// Lays `stronger` over `weaker`, key by key of each section.
 pub(crate) fn merge(weaker: &mut Table, stronger: Table) {
     for (section, entry) in stronger {

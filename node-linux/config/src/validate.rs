@@ -12,7 +12,7 @@ use std::collections::BTreeSet;
 use symphony_adapters::ftp::FtpAddress;
 
 use crate::{
-    Additions, Config, FtpTls, Role, SiteSettings,
+    Config, FtpTls, Role,
     error::Problem,
     origin::Origin,
     path::Path,
@@ -23,24 +23,17 @@ use crate::{
 const QUEUE_NAME_SIZE_MAX: usize = 250;
 
 /// Returns all problems of a configuration.
-pub(crate) fn problems(
-    config: &Config,
-    additions: &Additions,
-    sites: &[SiteSettings],
-    tree: &Table,
-    role: Option<Role>,
-) -> Vec<Problem> {
+pub(crate) fn problems(config: &Config, tree: &Table, role: Option<Role>) -> Vec<Problem> {
     let mut check = Check { tree, problems: Vec::new() };
     node::check(&mut check, &config.node, role);
-    node::check_additions(&mut check, &additions.node, role);
     queue_and_database(&mut check, config);
     api(&mut check, config, role);
     web_and_manager(&mut check, config);
     ftp(&mut check, config, role);
     mail(&mut check, config);
-    alerts::check(&mut check, additions);
-    feeds::check(&mut check, additions, sites);
-    scraper(&mut check, config, sites, role);
+    alerts::check(&mut check, &config.alerts);
+    feeds::check(&mut check, config);
+    scraper(&mut check, config, role);
     shop(&mut check, config);
     tls(&mut check, config);
     log::check(&mut check, &config.log);
@@ -120,8 +113,8 @@ fn api(check: &mut Check<'_>, config: &Config, role: Option<Role>) {
 }
 
 fn web_and_manager(check: &mut Check<'_>, config: &Config) {
-    if let Some(url) = &config.web.url {
-        check.accept(text::http_url(url), &Path::new("web", "url"));
+    for (key, url) in [("url", &config.web.url), ("public_url", &config.web.public_url)] {
+        check.accept(url.as_deref().map_or(Ok(()), text::http_url), &Path::new("web", key));
     }
     for (path, urls) in [
         (Path::new("web", "managers"), &config.web.managers),
@@ -178,14 +171,14 @@ fn mail(check: &mut Check<'_>, config: &Config) {
     }
 }
 
-fn scraper(check: &mut Check<'_>, config: &Config, sites: &[SiteSettings], role: Option<Role>) {
+fn scraper(check: &mut Check<'_>, config: &Config, role: Option<Role>) {
     let scraper = &config.scraper;
     let every = Path::new("scraper", "every");
     check.require(scraper.every.is_none_or(|every| !every.is_zero()), &every, "must be above 0");
     let list = Path::new("scraper", "sites");
-    check.require(!(role == Some(Role::Scraper) && sites.is_empty()), &list, "must name a site to scrape");
+    check.require(!(role == Some(Role::Scraper) && scraper.sites.is_empty()), &list, "must name a site to scrape");
     let mut names = BTreeSet::new();
-    for (index, site) in sites.iter().enumerate() {
+    for (index, site) in scraper.sites.iter().enumerate() {
         let path = list.index(index);
         let unique = names.insert(&site.name);
         check.require(unique, &path.key("name"), format!("another site is called {:?} already", site.name));

@@ -1,4 +1,3 @@
 //! What exists only for earlier releases.
 
 pub mod dead_api;
-pub mod leadership;

@@ -27,7 +27,7 @@ mod write_check;
 use std::sync::LazyLock;
 
 use symphony_adapters::{broker, http::Health, smtp::Mailer, tls::Tls};
-use symphony_config::{self as config, Additions, Config, RetentionPolicy};
+use symphony_config::{self as config, Config};
 use symphony_service::listen;
 use tokio_util::sync::CancellationToken;
 
@@ -51,12 +51,7 @@ pub(crate) static OPENAPI: LazyLock<serde_json::Value> = LazyLock::new(|| {
 });
 
 /// Runs the role until `shutdown`.
-pub async fn run(
-    config: Config,
-    additions: Additions,
-    policy: RetentionPolicy,
-    shutdown: CancellationToken,
-) -> Result<(), PipelineError> {
+pub async fn run(config: Config, shutdown: CancellationToken) -> Result<(), PipelineError> {
     let (listener, tls) = listen::open(config.manager.listen, &config).await?;
     let health = Health::new();
     let mailer = mailer(&config.mail, &tls)?;
@@ -65,17 +60,16 @@ pub async fn run(
     let opened = open_database(&config.database, &tls, &health, listener, &shutdown).await?;
     let Some((database, listener)) = opened else { return Ok(()) };
     let manager = ManagerRole {
-        settings: config.manager,
-        ftp: Some(config.ftp),
+        config,
+        fetches_files: true,
         broker: broker.clone(),
         database: database.clone(),
         mailer,
         bearer,
         tls,
         health,
-        retention: config.retention,
     };
-    let result = manager.run_with(listener, additions, policy, shutdown).await;
+    let result = manager.run(listener, shutdown).await;
     broker.close().await;
     database.close().await;
     Ok(result?)

@@ -33,13 +33,13 @@ use symphony_adapters::{
     tls::Tls,
 };
 use symphony_cluster::{NodeError, RunningNode, election, keys::Hangups};
-use symphony_config::{self as config, Additions, Config, RetentionPolicy};
+use symphony_config::{self as config, Config};
 use symphony_raft::{Command, Term};
 use symphony_service::{ServiceError, listen};
 use tokio::sync::{mpsc, watch};
 use tokio_util::sync::CancellationToken;
 
-use crate::{PipelineError, alerts::Alerting, database::open_database};
+use crate::{PipelineError, database::open_database};
 pub use export::ExportFormat;
 use leadership::PromotionConfig;
 use managers::Managers;
@@ -50,6 +50,7 @@ pub use state::WebState;
 
 /// A web node that takes part in the election, but does not answer requests yet.
 pub struct WebNode {
+    config: Config,
     listener: Listener,
     database: Database,
     node: RunningNode,
@@ -58,22 +59,15 @@ pub struct WebNode {
     raises: mpsc::Receiver<u64>,
     bearer: Bearer,
     health: Health,
-    retention: config::Retention,
-    alerting: Alerting,
     own_queue: Option<Arc<dyn Broker>>,
 }
 
 /// Runs the role until `shutdown`.
-pub async fn run(
-    config: &Config,
-    additions: &Additions,
-    policy: RetentionPolicy,
-    shutdown: CancellationToken,
-) -> Result<(), PipelineError> {
+pub async fn run(config: &Config, shutdown: CancellationToken) -> Result<(), PipelineError> {
     let hangups = Hangups::listen().map_err(ServiceError::system("wait for SIGHUP"))?;
     let (listener, tls) = listen::open(config.web.listen, config).await?;
-    match WebNode::start(config, additions, &tls, listener, false, &shutdown).await? {
-        Some(node) => node.serve(hangups, policy, None, shutdown).await,
+    match WebNode::start(config, &tls, listener, false, &shutdown).await? {
+        Some(node) => node.serve(hangups, None, shutdown).await,
         None => Ok(()),
     }
 }
@@ -84,7 +78,6 @@ impl WebNode {
     /// With `may_found`, a node without state does not ask whether the other members run a cluster already.
     pub async fn start(
         config: &Config,
-        additions: &Additions,
         tls: &Tls,
         listener: Listener,
         may_found: bool,
@@ -101,7 +94,6 @@ impl WebNode {
         let started = RunningNode::start(prepared, config, config.web.url.as_deref(), tls, &health, listener, shutdown);
         let Some((node, listener)) = started.await? else { return Ok(None) };
         let database = database.of_cluster(&config.node.cluster, node.origin());
-        let alerting = Alerting::new(config, additions, &url);
         let (raise, raises) = mpsc::channel(1);
         let promotion = PromotionConfig {
             url,
@@ -111,19 +103,8 @@ impl WebNode {
             raise,
             health: health.clone(),
         };
-        let retention = config.retention.clone();
-        Ok(Some(Self {
-            listener,
-            database,
-            node,
-            promotion,
-            raises,
-            bearer,
-            health,
-            retention,
-            alerting,
-            own_queue: None,
-        }))
+        let config = config.clone();
+        Ok(Some(Self { config, listener, database, node, promotion, raises, bearer, health, own_queue: None }))
     }
 
     /// Lets the menu of the pages count the dead letters of a queue that belongs to this process.
@@ -141,34 +122,31 @@ impl WebNode {
     pub async fn serve(
         self,
         hangups: Hangups,
-        policy: RetentionPolicy,
         dev: Option<DevControl>,
         shutdown: CancellationToken,
     ) -> Result<(), PipelineError> {
-        let Self { listener, database, mut node, promotion, raises, bearer, health, retention, alerting, own_queue } =
-            self;
+        let Self { config, listener, database, mut node, promotion, raises, bearer, health, own_queue } = self;
         let (mut status, commander) = (node.driver().status(), node.driver().commander());
         let scheme = listener.scheme();
         let own_url = format!("{scheme}://{}", config::reachable(listen::address(&listener)?));
-        let manager_urls = promotion.managers.clone();
+        let url = promotion.url.clone();
         let stop = CancellationToken::new();
         let (own_cluster, cluster) = watch::channel(None);
-        let (leadership, promoter) = leadership::start_in(promotion, cluster, status.clone(), stop.clone());
-        let state = WebState { database: database.clone(), leadership: leadership.clone(), bearer, health, retention };
+        let (leadership, promoter) = leadership::start(promotion, cluster, status.clone(), stop.clone());
+        let state = WebState::new(config, &url, database.clone(), leadership.clone(), bearer, health);
         let health = state.health.clone();
         let (cluster, routes) =
             node.operate(move || leadership.current().promoted.is_some() && database_health::is_up(&health));
         own_cluster.send_replace(Some(cluster.clone()));
         let comparison = shared_database::watch(state.clone(), cluster.clone(), node.client().without_token());
         let comparison = stop.run_until_cancelled(Box::pin(comparison));
-        let managers = Managers::new(&manager_urls, node.client().clone(), state.clone());
+        let managers = Managers::new(&state.config.web.managers, node.client().clone(), state.clone());
         let frames = Frames { web: state.clone(), own_queue: own_queue.clone() };
         let console =
             Console { web: state.clone(), frames, cluster: cluster.clone(), managers: managers.clone(), dev, scheme };
         let routes = routes.merge(managers.routes()).merge(pages::console_routes(console, &stop));
         let server = async {
-            let served =
-                server::serve_with(listener, state, policy, Arc::new(alerting), own_queue, routes, stop.clone()).await;
+            let served = serve(listener, state, own_queue, routes, stop.clone()).await;
             // If the server fails, stop the node.
             shutdown.cancel();
             served

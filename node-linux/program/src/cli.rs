@@ -61,7 +61,7 @@ configuration, 130 or 143 after a second signal.";
 
 /// Keeps at most one leader among a set of machines, and runs a data pipeline that only the leader can write to.
 #[derive(Debug, Parser)]
-#[command(name = "symphony", version = env!("SYMPHONY_VERSION"), subcommand_required = true)]
+#[command(name = "symphony", subcommand_required = true)]
 #[command(after_long_help = format!("{}\n\n{EXAMPLES}", exec::FIRST_CLUSTER))]
 #[command(after_help = "More, with examples: symphony --help")]
 pub(crate) struct Cli {

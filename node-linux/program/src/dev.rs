@@ -24,12 +24,12 @@ use symphony_adapters::{
     secret::create_private_files,
 };
 use symphony_cluster::election;
-use symphony_config::{Additions, Config, RetentionPolicy, SiteSettings};
+use symphony_config::Config;
 use symphony_pipeline::{
     PipelineError,
     manager::{ManagerRole, mailer},
 };
-use symphony_scraper::{self as scraper, LatestFindings, Progress, ScrapeError, Wiring, role::FtpUpload};
+use symphony_scraper::{self as scraper, Connections, LatestFindings, Progress, ScrapeError, role::FtpUpload};
 use symphony_service::{ServiceError, listen};
 use symphony_shop as shop;
 use tokio::{net::TcpListener, sync::watch, task::JoinSet};
@@ -40,32 +40,23 @@ use nodes::Nodes;
 use options::DevOptions;
 use plan::Plan;
 
-pub(crate) async fn run(
-    options: &DevOptions,
-    config: Config,
-    mut additions: Additions,
-    sites: Vec<SiteSettings>,
-    policy: RetentionPolicy,
-    shutdown: CancellationToken,
-) -> Result<(), DevError> {
+pub(crate) async fn run(options: &DevOptions, config: Config, shutdown: CancellationToken) -> Result<(), DevError> {
     let started = Instant::now();
     // Other users must not read the data.
     create_private_files();
     let mut plan = Plan::make(options, config).await?;
-    sites::choose(&mut plan, &options.addresses, sites);
-    let own_lists = feeds::choose(&plan, options, &mut additions.feeds)?;
     if options.once {
         // A second run would count the same items again.
         plan.config.scraper.every = None;
-        plan.sites.iter_mut().for_each(|site| site.every = None);
+        plan.config.scraper.sites.iter_mut().for_each(|site| site.every = None);
         plan.config.manager.ftp_every = plan.config.manager.ftp_every.min(once::LISTING_INTERVAL);
     }
     if !options.json {
-        report::print_table(&plan, &own_lists);
+        report::print_table(&plan);
     }
     let stop = CancellationToken::new();
     let mut parts = JoinSet::new();
-    let pipeline = Arc::new(start(plan, additions, policy, &mut parts, &stop).await?);
+    let pipeline = Arc::new(start(plan, &mut parts, &stop).await?);
     if !options.json {
         spawn(&mut parts, report::print_events(pipeline.clone(), !options.once, stop.clone()));
     }
@@ -105,8 +96,6 @@ struct Pipeline {
 /// Starts every part as a task, until `stop`.
 async fn start(
     plan: Plan,
-    additions: Additions,
-    policy: RetentionPolicy,
     parts: &mut JoinSet<Result<(), DevError>>,
     stop: &CancellationToken,
 ) -> Result<Pipeline, DevError> {
@@ -120,7 +109,7 @@ async fn start(
     }
     let broker = Arc::new(EmbeddedBroker::open(plan.config.broker.url.expose(), &plan.config.broker.queue).await?);
     plan.write_token()?;
-    let Plan { config, sites, nodes, shop, ftp, manager, control, addresses, .. } = plan;
+    let Plan { config, nodes, shop, ftp, manager, control, addresses, .. } = plan;
     let database = Database::open_with_tls(config.database.url.expose(), &tls).await?;
 
     let called = |socket: TcpListener| listen::with_hosts(Listener::from(socket), &config);
@@ -136,8 +125,6 @@ async fn start(
     let nodes = Arc::new(Nodes::new(
         nodes,
         tls.clone(),
-        additions.clone(),
-        policy.clone(),
         broker.clone(),
         format!("http://{}", addresses.control),
         buttons::csrf(&bearer),
@@ -150,29 +137,26 @@ async fn start(
     let control = http::serve(called(control), routes, stop.clone());
     spawn(parts, control.map_err(ServiceError::system("serve the control")));
 
-    let upload = FtpUpload::new(&config.ftp, &tls).with_byte_order_mark(additions.scraper.csv_byte_order_mark);
-    let (upload, reports_runs) = (Arc::new(upload), additions.scraper.run_messages);
     let health = Health::new();
     let role = ManagerRole {
-        settings: config.manager,
-        ftp: Some(config.ftp),
+        config: config.clone(),
+        fetches_files: true,
         broker: broker.clone(),
         database: database.clone(),
         mailer,
         bearer,
         tls: tls.clone(),
         health: health.clone(),
-        retention: config.retention,
     };
-    spawn(parts, role.run_with(manager, additions, policy, stop.clone()).map_err(PipelineError::from));
+    spawn(parts, role.run(manager, stop.clone()).map_err(PipelineError::from));
 
     let (findings, told) = watch::channel(LatestFindings::new());
-    let wiring =
-        Wiring { tls, broker: broker.clone(), reports_runs, upload, progress, findings, shutdown: stop.clone() };
+    let upload = Arc::new(FtpUpload::new(&config.ftp, &tls));
+    let connections = Connections { tls, broker: broker.clone(), upload, progress, findings, shutdown: stop.clone() };
     let (stop, scraped) = (stop.clone(), CancellationToken::new());
     let ended = scraped.clone();
     spawn::<DevError>(parts, async move {
-        match scraper::run_wired(&config.scraper, &sites, wiring).await {
+        match scraper::run(&config.scraper, connections).await {
             // The findings tell of a site that has failed, after the items of the others are stored.
             Ok(()) | Err(ScrapeError::Unreachable { .. } | ScrapeError::NoItems { .. }) => ended.cancel(),
             Err(error) => return Err(error.into()),

@@ -1,22 +1,26 @@
-//! The program `symphony`: its command line, its commands and `dev`. The roles are in the crates below `node-linux`.
+//! The command line, its commands and `dev`. It starts the roles, which are in the crates beside this one.
 //!
-//! The modules here let other programs load the configuration and run a role.
+//! - `cli`, `options`, `dual_stack`: the command line; default addresses for IPv4 and IPv6.
+//! - `roles`: starts the role that the command line names.
+//! - `commands`: commands that do one thing and end, such as `status`, `member`, `preview` and `dlq`.
+//! - `dev`: all roles in one process.
+//! - `logging`, `output`: the log of roles, through a bounded queue; the output of commands.
+//!
+//! This crate is a part of the program `symphony`. Only that is an interface: names here may change in any release.
 
 mod cli;
 mod commands;
-mod compat;
 mod dev;
 mod dual_stack;
-mod interface;
 pub mod logging;
 mod options;
 mod output;
-pub mod roles;
+mod roles;
 
 use std::{io, process::ExitCode, time::Duration};
 
-use clap::{CommandFactory as _, Parser as _};
-use symphony_config::{Loaded, RetentionPolicy};
+use clap::{CommandFactory as _, FromArgMatches as _};
+use symphony_config::Loaded;
 use symphony_service::{ServiceError, shutdown::Shutdown};
 
 use crate::{
@@ -24,26 +28,22 @@ use crate::{
     commands::{health, init, key, packet, preview, trace},
 };
 
-pub use crate::{
-    commands::cert,
-    compat::names::ftp,
-    interface::{config, election, keys, manager, scraper, shop, shutdown, web},
-};
+pub use commands::cert;
 
 /// Longest wait for blocking work after the role has ended.
 const RUNTIME_END_MAX: Duration = Duration::from_secs(5);
 
 /// Runs the program: reads the command line and the configuration, and runs the command or role.
-///
-/// The exit code is 0 after success, 1 after a failure, 2 for an invalid command line and 78 for an invalid
-/// configuration. A second signal ends the process at once, with 128 and the number of the signal.
+/// `--version` prints `version`.
 #[must_use]
-pub fn main() -> ExitCode {
+pub fn main(version: &'static str) -> ExitCode {
     if let Some(code) = symphony_cluster::exec::guard::main() {
         return code;
     }
     symphony_adapters::tls::install_provider();
-    let cli = match Cli::try_parse() {
+    let definition = || Cli::command().version(version);
+    let parse = |matches| Cli::from_arg_matches(&matches).map_err(|error| error.format(&mut definition()));
+    let cli = match definition().try_get_matches().and_then(parse) {
         Ok(cli) => cli,
         Err(error) => {
             // Nothing can be done about an error here.
@@ -65,7 +65,7 @@ pub fn main() -> ExitCode {
         Command::Mail { command } => command.run(&sources),
         Command::Files { command } => command.run(&sources),
         Command::Cert { command } => cert::run(&command),
-        Command::Generate { command } => commands::generate::run(&command, Cli::command()),
+        Command::Generate { command } => commands::generate::run(&command, definition()),
         Command::Init(options) => init::run(&options),
         Command::Key { command } => key::run(&command),
         Command::Member { command } => command.run(&sources),
@@ -81,9 +81,6 @@ pub fn main() -> ExitCode {
 fn play(command: &RoleCommand, mut loaded: Loaded) -> ExitCode {
     dual_stack::widen_defaults(&mut loaded);
     let is_log_set = loaded.is_set("log", "filter");
-    let sites = loaded.sites().to_vec();
-    let policy = RetentionPolicy::new(&loaded);
-    let additions = loaded.additions().clone();
     let mut warnings = loaded.warnings().to_vec();
     let mut config = loaded.config;
     if matches!(command, RoleCommand::Dev(_)) && !is_log_set {
@@ -91,7 +88,7 @@ fn play(command: &RoleCommand, mut loaded: Loaded) -> ExitCode {
         config.log.filter = "error".into();
         warnings.drain(..).for_each(output::warn);
     }
-    let _log = match logging::init_queued(&config.log) {
+    let _log = match logging::init(&config.log) {
         Ok(log) => log,
         Err(error) => return output::fail(format_args!("cannot start the log: {error}")),
     };
@@ -111,7 +108,7 @@ fn play(command: &RoleCommand, mut loaded: Loaded) -> ExitCode {
     let result = runtime.block_on(async {
         let shutdown = Shutdown::on_signals().map_err(ServiceError::system("wait for signals"))?;
         tracing::info!(role = %command.role(), version = env!("CARGO_PKG_VERSION"), "starting");
-        Box::pin(roles::run(command, config, additions, sites, policy, shutdown)).await
+        Box::pin(roles::run(command, config, shutdown)).await
     });
     runtime.shutdown_timeout(RUNTIME_END_MAX);
     match result {

@@ -47,18 +47,16 @@ fn without_secrets() -> Targets {
 /// Starts the log. Text is coloured on a terminal, unless `NO_COLOR` is set. As JSON, each event is an object on one
 /// line, panics included.
 ///
-/// # Errors
-/// [`LoggingError`]
-pub fn init(log: &Log) -> Result<(), LoggingError> {
-    start(log, None)
-}
-
-/// Like [`init`], but a thread writes the lines, so that a stalled reader blocks nothing else. Keep the result until
-/// the process ends.
-pub(crate) fn init_queued(log: &Log) -> Result<QueueFlush, LoggingError> {
+/// A thread writes the lines, so that a stalled reader blocks nothing else. Keep the result until the process ends.
+pub(crate) fn init(log: &Log) -> Result<QueueFlush, LoggingError> {
     let (queue, flush) = LogQueue::start().map_err(LoggingError::Thread)?;
     start(log, Some(queue))?;
     Ok(flush)
+}
+
+/// Starts a log whose lines are written by the threads that cause them.
+pub fn init_blocking(log: &Log) -> Result<(), LoggingError> {
+    start(log, None)
 }
 
 fn start(log: &Log, queue: Option<LogQueue>) -> Result<(), LoggingError> {

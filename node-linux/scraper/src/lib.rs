@@ -3,8 +3,19 @@
 //! `schedule` starts a `run` for each site. An item then passes four modules: `fetch` gets its page, `extract` reads
 //! it, `remember` decides whether it is news, and `deliver` publishes it.
 //!
+//! - `role`, `schedule`, `run`: the role; when each site has a run; one run.
+//! - `fetch`: `crawl.rs` chooses the pages, `robots.rs` and `pace.rs` decide whether and when, `client.rs` sends
+//!   and retries requests.
+//! - `extract`: items and links from a page, by the site's selectors or through `symphony-extract`.
+//! - `remember`: the state of a site; `sort.rs`, `layout.rs` and `gone.rs` compare a run with the journal.
+//! - `deliver`: `publish.rs` sends items to the queue, `again.rs` those that it has lost, and `runs.rs` the
+//!   start, gone items and result of a run; `report.rs` writes CSV and JSON, and `upload.rs` sends them by FTP.
+//! - `progress`: what users see of a run: figures, findings, terminal.
+//! - `plan`, `preview`: the compiled settings of a site; a run without state, for `symphony preview`.
+//!
 //! This crate is a part of the program `symphony`. Only that is an interface: names here may change in any release.
 
+mod compat;
 mod deliver;
 mod digest;
 mod error;
@@ -16,12 +27,13 @@ pub mod preview;
 pub mod progress;
 mod remember;
 pub mod role;
-pub mod run;
+mod run;
 mod schedule;
 
+pub use compat::{Wiring, run_wired};
 pub use deliver::upload::{Upload, UploadError};
 pub use error::ScrapeError;
 pub use fetch::destinations::is_public_host;
 pub use progress::{Progress, SiteProgress, Totals, findings::Severity};
 pub use remember::trace;
-pub use schedule::{LatestFindings, Wiring, run, run_sites, run_wired};
+pub use schedule::{Connections, LatestFindings, run};

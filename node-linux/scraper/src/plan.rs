@@ -1,7 +1,7 @@
 //! The compiled configuration of a site.
 
 use regex::Regex;
-use symphony_config::{self as config, FieldKind, FieldSettings, Matcher, SiteSettings};
+use symphony_config::{self as config, Field, FieldKind, Matcher, Site};
 use symphony_extract::{locale, product};
 use url::Url;
 
@@ -65,7 +65,7 @@ impl SitePlan {
     ///
     /// # Errors
     /// [`ScrapeError::Configuration`] with the site and the key.
-    pub(crate) fn compile(site: &SiteSettings) -> Result<Self, ScrapeError> {
+    pub(crate) fn compile(site: &Site) -> Result<Self, ScrapeError> {
         Self::try_compile(site).map_err(|reason| ScrapeError::Configuration { site: site.name.clone(), reason })
     }
 
@@ -90,7 +90,7 @@ impl SitePlan {
         self.fields.iter().find(|field| field.name == name)
     }
 
-    fn try_compile(site: &SiteSettings) -> Result<Self, String> {
+    fn try_compile(site: &Site) -> Result<Self, String> {
         if site.start.is_empty() {
             return Err("start: no URL to start from".to_owned());
         }
@@ -145,7 +145,7 @@ impl FieldPlan {
         }
     }
 
-    fn compile(name: &str, field: &FieldSettings) -> Result<Self, String> {
+    fn compile(name: &str, field: &Field) -> Result<Self, String> {
         Ok(Self {
             name: name.to_owned(),
             selector: query(&format!("fields.{name}.selector"), field.selector.as_deref())?,
@@ -190,7 +190,7 @@ fn query(key: &str, text: Option<&str>) -> Result<Option<Query>, String> {
     text.map(compile).transpose()
 }
 
-fn fingerprint(site: &SiteSettings) -> Digest {
+fn fingerprint(site: &Site) -> Digest {
     let links = (&site.follow, &site.next);
     let items = (&site.name, &site.item, &site.items_on, &site.script, &site.key, &site.title);
     let fields = (&site.fields, site.is_automatic(), &site.currency, &site.decimal);
@@ -211,7 +211,7 @@ mod tests {
     use super::*;
 
     fn compile(toml: &str) -> Result<SitePlan, String> {
-        SitePlan::compile(&toml::from_str::<SiteSettings>(toml).unwrap()).map_err(|error| error.to_string())
+        SitePlan::compile(&toml::from_str::<Site>(toml).unwrap()).map_err(|error| error.to_string())
     }
 
     #[test]

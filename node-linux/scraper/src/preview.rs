@@ -6,7 +6,7 @@ use std::{
 };
 
 use symphony_adapters::{tls::Tls, unix_time::now_ms};
-use symphony_config::SiteSettings;
+use symphony_config::Site;
 use symphony_model::item::Item;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
@@ -53,12 +53,7 @@ pub struct Preview {
 ///
 /// # Errors
 /// [`ScrapeError::Configuration`].
-pub async fn run(
-    site: &SiteSettings,
-    tls: &Tls,
-    pages_max: usize,
-    saved: Option<Vec<u8>>,
-) -> Result<Preview, ScrapeError> {
+pub async fn run(site: &Site, tls: &Tls, pages_max: usize, saved: Option<Vec<u8>>) -> Result<Preview, ScrapeError> {
     let plan = Arc::new(SitePlan::compile(site)?);
     let fetcher = Arc::new(Fetcher::new(site, &plan, tls)?);
     let tools = Tools { plan: Arc::clone(&plan), fetcher, pages: None, sitemap_is_stale: AtomicBool::new(false) };

@@ -10,18 +10,17 @@ use symphony_adapters::{
     task,
     tls::Tls,
 };
-use symphony_config::{self as config, Config, ScraperAdditions, SiteSettings};
+use symphony_config::{self as config, Config};
 use symphony_service::{ServiceError, listen};
 use thiserror::Error;
 use tokio::{sync::watch, time};
 use tokio_util::sync::CancellationToken;
 
 use crate::{
-    Progress, ScrapeError, Upload, UploadError, Wiring,
+    Connections, Progress, ScrapeError, Upload, UploadError,
     deliver::published_api,
     progress::{stages, terminal},
     remember::trace,
-    run_wired,
 };
 
 /// Time between checks of the broker.
@@ -42,17 +41,7 @@ pub enum RoleError {
 }
 
 /// Runs the role until `shutdown`, or until every site without an interval has had its run.
-pub async fn run(config: Config, sites: &[SiteSettings], shutdown: CancellationToken) -> Result<(), RoleError> {
-    run_with(config, ScraperAdditions::default(), sites, shutdown).await
-}
-
-/// Works like [`run`], with the added keys of `[scraper]`.
-pub async fn run_with(
-    config: Config,
-    additions: ScraperAdditions,
-    sites: &[SiteSettings],
-    shutdown: CancellationToken,
-) -> Result<(), RoleError> {
+pub async fn run(config: Config, shutdown: CancellationToken) -> Result<(), RoleError> {
     let (listener, tls) = listen::open(config.scraper.operations, &config).await?;
     let health = Health::new();
     let broker = broker::open_with_tls(config.broker.url.expose(), &config.broker.queue, &tls).await?;
@@ -62,21 +51,12 @@ pub async fn run_with(
     let router = operations(&health)
         .merge(trace::routes(config.scraper.state.clone()))
         .merge(stages::routes(seen.clone()))
-        .merge(published_api::routes(&config.scraper.state, sites, broker.clone()));
+        .merge(published_api::routes(&config.scraper.state, &config.scraper.sites, broker.clone()));
     let operations = task::spawn(serve(listener, router, stopped.clone()));
     let shown = task::spawn(terminal::show(seen));
-    let upload = Arc::new(FtpUpload::new(&config.ftp, &tls).with_byte_order_mark(additions.csv_byte_order_mark));
-    let findings = watch::Sender::default();
-    let wiring = Wiring {
-        tls,
-        broker: broker.clone(),
-        reports_runs: additions.run_messages,
-        upload,
-        progress,
-        findings,
-        shutdown,
-    };
-    let result = run_wired(&config.scraper, sites, wiring).await;
+    let (upload, findings) = (Arc::new(FtpUpload::new(&config.ftp, &tls)), watch::Sender::default());
+    let connections = Connections { tls, broker: broker.clone(), upload, progress, findings, shutdown };
+    let result = crate::run(&config.scraper, connections).await;
     health.set_draining();
     probe.abort();
     stopped.cancel();
@@ -101,19 +81,12 @@ async fn probe(broker: Arc<dyn Broker>, health: Health) {
 pub struct FtpUpload {
     settings: FtpSettings,
     folder: String,
-    has_byte_order_mark: bool,
 }
 
 impl FtpUpload {
     /// Returns an uploader for the server of the section `[ftp]`.
     pub fn new(ftp: &config::Ftp, tls: &Tls) -> Self {
-        Self { settings: config::ftp_client(ftp, tls), folder: ftp.folder.clone(), has_byte_order_mark: true }
-    }
-
-    /// Sets whether CSV files begin with a byte order mark.
-    #[must_use]
-    pub fn with_byte_order_mark(self, has_byte_order_mark: bool) -> Self {
-        Self { has_byte_order_mark, ..self }
+        Self { settings: config::ftp_client(ftp, tls), folder: ftp.folder.clone() }
     }
 }
 
@@ -125,9 +98,5 @@ impl Upload for FtpUpload {
         client.upload(&self.folder, name, &content).await.map_err(failed)?;
         client.quit().await;
         Ok(())
-    }
-
-    fn wants_byte_order_mark(&self) -> bool {
-        self.has_byte_order_mark
     }
 }

@@ -11,7 +11,7 @@ use std::{
 };
 
 use symphony_adapters::{broker::Broker, task, tls::Tls, unix_time::now_ms};
-use symphony_config::SiteSettings;
+use symphony_config::{Scraper, Site};
 use symphony_model::run::RunResult;
 use time::OffsetDateTime;
 use tokio::sync::{Notify, mpsc, watch};
@@ -68,12 +68,9 @@ pub(crate) struct SiteRunner {
 
 /// Shared by all sites.
 pub(crate) struct Surroundings {
-    pub(crate) state: PathBuf,
+    pub(crate) settings: Scraper,
     pub(crate) tls: Tls,
     pub(crate) broker: Arc<dyn Broker>,
-    pub(crate) reports_runs: bool,
-    /// Whether CSV reports begin with a byte order mark.
-    pub(crate) has_byte_order_mark: bool,
     pub(crate) progress: Arc<watch::Sender<Progress>>,
     pub(crate) findings: watch::Sender<LatestFindings>,
     pub(crate) arrived: Arc<Notify>,
@@ -108,12 +105,12 @@ struct Finished {
 impl SiteRunner {
     /// # Errors
     /// [`ScrapeError::Configuration`].
-    pub(crate) fn new(site: &SiteSettings, around: &Arc<Surroundings>) -> Result<Self, ScrapeError> {
+    pub(crate) fn new(site: &Site, around: &Arc<Surroundings>) -> Result<Self, ScrapeError> {
         let plan = SitePlan::compile(site)?;
         Ok(Self {
             fetcher: Arc::new(Fetcher::new(site, &plan, &around.tls)?),
             limits: CrawlLimits::of(site),
-            folder: around.state.join(&plan.slug),
+            folder: around.settings.state.join(&plan.slug),
             meter: Meter::new(&site.name, Arc::clone(&around.progress)),
             is_resting: watch::Sender::default(),
             started_at_ms: AtomicI64::new(0),
@@ -146,13 +143,13 @@ impl SiteRunner {
     pub(crate) async fn run(&self, every: Option<Duration>) -> Result<(), ScrapeError> {
         self.meter.started();
         self.is_resting.send_if_modified(std::mem::take);
-        let Surroundings { broker, reports_runs, shutdown, .. } = &*self.around;
+        let Surroundings { settings, broker, shutdown, .. } = &*self.around;
         let started = (OffsetDateTime::now_utc(), Instant::now());
         let earliest_ms = now_ms().max(self.started_at_ms.load(Ordering::Relaxed).saturating_add(1));
         let opened = self.open(earliest_ms).await;
         let started_at_ms = opened.as_ref().map_or(earliest_ms, |opened| opened.ledger.run_start_ms);
         self.started_at_ms.store(started_at_ms, Ordering::Relaxed);
-        let reporter = reports_runs.then(|| RunReporter::new(&**broker, &self.plan.name, started_at_ms));
+        let reporter = settings.run_messages.then(|| RunReporter::new(&**broker, &self.plan.name, started_at_ms));
         let (findings, result, mut end) = match self.run_metered(opened, started, reporter.as_ref()).await {
             Ok(Some(Finished { findings, failure, end })) => {
                 (findings.into_list(), failure.map_or(Ok(()), Err), Some(end))
@@ -355,7 +352,7 @@ impl Crawled {
             summary: &summary,
             file: &file,
             items: &items,
-            has_byte_order_mark: around.has_byte_order_mark,
+            has_byte_order_mark: around.settings.csv_byte_order_mark,
         };
         let reports = match failure {
             None => Outgoing::new(folder).put(&plan.slug, &report, data, ledger.digest())?,

@@ -26,7 +26,7 @@ use std::{
 
 use futures_util::future::join_all;
 use symphony_adapters::{broker::Broker, tls::Tls};
-use symphony_config::{self as config, SiteSettings};
+use symphony_config::{self as config, Site};
 use tokio::sync::{Notify, Semaphore, watch};
 use tokio_util::sync::CancellationToken;
 
@@ -54,13 +54,11 @@ const SHUTDOWN_GRACE: Duration = Duration::from_secs(3);
 pub type LatestFindings = BTreeMap<String, Vec<Finding>>;
 
 /// What a scraper works with.
-pub struct Wiring {
+pub struct Connections {
     /// The authorities that sites are checked against.
     pub tls: Tls,
-    /// Receives the items.
+    /// Receives the items, and the messages about runs.
     pub broker: Arc<dyn Broker>,
-    /// Whether `broker` also receives messages about runs. A broker of another program may expect only items.
-    pub reports_runs: bool,
     /// Receives the report of each run.
     pub upload: Arc<dyn Upload>,
     /// Receives the progress.
@@ -73,57 +71,24 @@ pub struct Wiring {
 
 /// Scrapes all sites, once or every [`config::Scraper::every`], until `shutdown` is cancelled.
 ///
-/// Publishes only items, and no messages about runs. Waits for an unavailable broker or file server while it runs. A
-/// TLS provider must be installed.
+/// Waits for an unavailable broker or file server while it runs. A TLS provider must be installed.
 ///
 /// # Errors
 /// [`ScrapeError::Configuration`], [`ScrapeError::StateInUse`] and [`ScrapeError::LaterFormat`] at the start. Other
 /// errors end only a single run. Otherwise they are logged, and the next run tries again.
-pub async fn run(
-    settings: config::Scraper,
-    tls: &Tls,
-    broker: Arc<dyn Broker>,
-    upload: Arc<dyn Upload>,
-    progress: watch::Sender<Progress>,
-    shutdown: CancellationToken,
-) -> Result<(), ScrapeError> {
-    let sites: Vec<_> = settings.sites.iter().cloned().map(SiteSettings::from).collect();
-    run_sites(&settings, &sites, tls, broker, upload, progress, shutdown).await
-}
-
-/// Works like [`run`], with `sites` in the place of [`config::Scraper::sites`].
-///
-/// # Errors
-/// Those of [`run`].
-pub async fn run_sites(
-    settings: &config::Scraper,
-    sites: &[SiteSettings],
-    tls: &Tls,
-    broker: Arc<dyn Broker>,
-    upload: Arc<dyn Upload>,
-    progress: watch::Sender<Progress>,
-    shutdown: CancellationToken,
-) -> Result<(), ScrapeError> {
-    let (tls, findings) = (tls.clone(), watch::Sender::default());
-    run_wired(settings, sites, Wiring { tls, broker, reports_runs: false, upload, progress, findings, shutdown }).await
-}
-
-/// Works like [`run_sites`], and can also tell of each run.
-pub async fn run_wired(settings: &config::Scraper, sites: &[SiteSettings], wiring: Wiring) -> Result<(), ScrapeError> {
-    let Wiring { tls, broker, reports_runs, upload, progress, findings, shutdown } = wiring;
+pub async fn run(settings: &config::Scraper, connections: Connections) -> Result<(), ScrapeError> {
+    let Connections { tls, broker, upload, progress, findings, shutdown } = connections;
     let (progress, arrived) = (Arc::new(progress), Arc::new(Notify::new()));
     let around = Arc::new(Surroundings {
-        state: settings.state.clone(),
+        settings: settings.clone(),
         tls,
         broker,
-        reports_runs,
-        has_byte_order_mark: upload.wants_byte_order_mark(),
         progress: Arc::clone(&progress),
         findings,
         arrived: Arc::clone(&arrived),
         shutdown: shutdown.clone(),
     });
-    let runners = prepare(sites, &around)?;
+    let runners = prepare(&settings.sites, &around)?;
     let _lock = lock(&settings.state)?;
     check_formats(&settings.state)?;
     let mut outgoing: Vec<_> = runners.iter().map(|site| Outgoing::new(site.folder())).collect();
@@ -132,7 +97,8 @@ pub async fn run_wired(settings: &config::Scraper, sites: &[SiteSettings], wirin
     let delivery = Delivery { outgoing, upload, progress, arrived };
 
     // Sites without an interval of their own run in common rounds.
-    let (own, common): (Vec<_>, Vec<_>) = sites.iter().zip(&runners).partition(|(site, _)| site.every.is_some());
+    let (own, common): (Vec<_>, Vec<_>) =
+        settings.sites.iter().zip(&runners).partition(|(site, _)| site.every.is_some());
     let common =
         (!common.is_empty() || own.is_empty()).then(|| (settings.every, common.iter().map(|it| it.1).collect()));
     let schedules = own.iter().map(|(site, runner)| (site.every, vec![*runner])).chain(common);
@@ -157,9 +123,9 @@ pub async fn run_wired(settings: &config::Scraper, sites: &[SiteSettings], wirin
     }
 }
 
-fn prepare(sites: &[SiteSettings], around: &Arc<Surroundings>) -> Result<Vec<SiteRunner>, ScrapeError> {
+fn prepare(sites: &[Site], around: &Arc<Surroundings>) -> Result<Vec<SiteRunner>, ScrapeError> {
     let mut folders = HashSet::new();
-    let prepare_site = |site: &SiteSettings| {
+    let prepare_site = |site: &Site| {
         let runner = SiteRunner::new(site, around)?;
         if !folders.insert(runner.folder().to_owned()) {
             let reason = "name: another site has this name, or one as good as equal".to_owned();

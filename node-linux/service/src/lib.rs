@@ -1,5 +1,10 @@
 //! What every role needs: its HTTP server, shutdown, systemd, OpenAPI, and the versions of formats.
 //!
+//! - `listen`: opens the HTTP server of a role, and answers health checks while the role starts.
+//! - `shutdown`, `systemd`: signals; readiness and watchdog.
+//! - `openapi`: builds `/openapi.json` from the function `describe` beside each group of routes.
+//! - `format`: refuses later formats, and warns of unknown fields.
+//!
 //! This crate is a part of the program `symphony`. Only that is an interface: names here may change in any release.
 
 mod error;

@@ -41,43 +41,34 @@ pub async fn serve(
 #[must_use]
 pub fn site(url: &str) -> config::Site {
     let url = url.trim_end_matches('/');
-    let field = |selector: &str, attribute: Option<&str>, kind, required| config::Field {
-        selector: Some(selector.to_owned()),
-        attribute: attribute.map(str::to_owned),
-        kind,
-        required,
+    let field = |selector: &str, attribute: Option<&str>, kind, required| {
+        let mut field = config::Field::default();
+        (field.selector, field.attribute) = (Some(selector.to_owned()), attribute.map(str::to_owned));
+        (field.kind, field.required) = (kind, required);
+        field
     };
-    config::Site {
-        name: "shop".to_owned(),
-        start: vec![format!("{url}/")],
-        follow: Some("/(category|product)/".to_owned()),
-        next: Some("a[rel=next]".to_owned()),
-        item: Some("article.product".to_owned()),
-        items_on: Some("/product/".to_owned()),
-        key: Some("sku".to_owned()),
-        title: Some("name".to_owned()),
-        fields: [
-            ("name", field("h1", None, config::FieldKind::Text, true)),
-            ("sku", field("[itemprop=sku]", None, config::FieldKind::Text, true)),
-            ("gtin", field("[itemprop=gtin13]", None, config::FieldKind::Text, false)),
-            ("category", field("[itemprop=category]", None, config::FieldKind::Text, false)),
-            ("price", field(".price", None, config::FieldKind::Money, true)),
-            ("old_price", field(".old-price", None, config::FieldKind::Money, false)),
-            ("rating", field("[itemprop=ratingValue]", None, config::FieldKind::Number, false)),
-            ("reviews", field("[itemprop=reviewCount]", None, config::FieldKind::Number, false)),
-            ("stock", field(".stock", Some("data-stock"), config::FieldKind::Number, false)),
-            ("description", field("[itemprop=description]", None, config::FieldKind::Text, false)),
-        ]
-        .into_iter()
-        .map(|(name, field)| (name.to_owned(), field))
-        .collect(),
-        pages_max: 10_000,
-        items_max: 50_000,
-        concurrency: 4,
-        delay: Duration::ZERO,
-        retries: 3,
-        private_network: false,
-    }
+    let fields = [
+        ("name", field("h1", None, config::FieldKind::Text, true)),
+        ("sku", field("[itemprop=sku]", None, config::FieldKind::Text, true)),
+        ("gtin", field("[itemprop=gtin13]", None, config::FieldKind::Text, false)),
+        ("category", field("[itemprop=category]", None, config::FieldKind::Text, false)),
+        ("price", field(".price", None, config::FieldKind::Money, true)),
+        ("old_price", field(".old-price", None, config::FieldKind::Money, false)),
+        ("rating", field("[itemprop=ratingValue]", None, config::FieldKind::Number, false)),
+        ("reviews", field("[itemprop=reviewCount]", None, config::FieldKind::Number, false)),
+        ("stock", field(".stock", Some("data-stock"), config::FieldKind::Number, false)),
+        ("description", field("[itemprop=description]", None, config::FieldKind::Text, false)),
+    ];
+    let mut site = config::Site::new("shop".to_owned(), vec![format!("{url}/")]);
+    site.follow = Some("/(category|product)/".to_owned());
+    site.next = Some("a[rel=next]".to_owned());
+    site.item = Some("article.product".to_owned());
+    site.items_on = Some("/product/".to_owned());
+    site.key = Some("sku".to_owned());
+    site.title = Some("name".to_owned());
+    site.fields = Some(fields.into_iter().map(|(name, field)| (name.to_owned(), field)).collect());
+    site.delay = Some(Duration::ZERO);
+    site
 }
 
 struct ShopState {

@@ -5,7 +5,7 @@ use std::{fs, path::Path};
 use toml::Table;
 
 /// The folder of each crate, and the crates that it may use.
-const LAYERS: [(&str, &str); 11] = [
+const LAYERS: [(&str, &str); 12] = [
     ("core", ""),
     ("model", ""),
     ("node-linux/extract", ""),
@@ -17,6 +17,7 @@ const LAYERS: [(&str, &str); 11] = [
     ("node-linux/pipeline", "raft model adapters config service cluster feed"),
     ("node-linux/scraper", "model extract adapters config service"),
     ("node-linux/shop", "adapters config service"),
+    ("node-linux/program", "raft model extract feed adapters config service cluster pipeline scraper shop"),
 ];
 
 fn manifest(folder: &str) -> Table {

@@ -57,7 +57,7 @@ const RUNNERS: &[(&str, &str, Runner)] = &[
     ("docs/servers.md", "", Here(&[], reader::tries_servers)),
     ("docs/debian.md", "", Scripts(&["tests/debian/boot", "tests/debian/package"])),
     // The test `exec` runs this example of `--help`.
-    ("docs/exec.md", "", Scripts(&["node-linux/src/cli/exec.rs"])),
+    ("docs/exec.md", "", Scripts(&["node-linux/program/src/cli/exec.rs"])),
     ("docs/operations.md", "Install", Here(&["openssl"], reader::creates_secrets)),
     ("docs/operations.md", "Kubernetes", Reads("tests/deploy/kubernetes.py")),
     ("docs/operations.md", "Docker Swarm", Reads("tests/deploy/swarm")),

@@ -22,8 +22,7 @@ pub(super) fn migrated_config(
     if state.boot().0 == 0 || state.id().is_some() {
         return Ok(None);
     }
-    let listed = node.members.iter().find(|member| Some(&member.address) == node.address.as_ref());
-    let id = listed.map_or(node.id, |member| member.id);
+    let id = node.listed_self().map_or(node.id, |member| member.id);
     let members = first_members(node);
     let peers: BTreeSet<u16> = state.peers().iter().map(|peer| peer.id.0).collect();
     let others: BTreeSet<u16> = members.iter().map(|member| member.id.0).filter(|other| *other != id).collect();

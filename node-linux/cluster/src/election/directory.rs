@@ -144,24 +144,15 @@ impl AddressBook {
         Some(self.address(&udp, self.url.as_deref()))
     }
 
-    /// Returns this node's entry in `node.members`. With `node.join`, only `node.address` can select one.
-    pub(super) fn listed_self(&self) -> Option<&config::Member> {
-        let config::Node { members, address, join, id, .. } = &self.node;
-        members.iter().find(|member| match address {
-            Some(address) => member.address == *address,
-            None => member.id == *id && join.is_none(),
-        })
-    }
-
     /// Returns the other entries of `node.members`, each with its base URL.
     pub(super) fn listed_others(&self) -> impl Iterator<Item = (&config::Member, String)> {
-        let others = self.node.members.iter().filter(|member| Some(*member) != self.listed_self());
+        let others = self.node.members.iter().filter(|member| Some(*member) != self.node.listed_self());
         others.map(|member| (member, self.address(&member.address, member.url.as_deref()).url()))
     }
 
     /// Returns the address under which this node can add itself to a running cluster.
     pub(super) fn joining_address(&self) -> Option<Address> {
-        let listed = self.listed_self();
+        let listed = self.node.listed_self();
         let udp = self.node.address.as_ref().or(listed.map(|own| &own.address))?;
         Some(self.address(udp, self.url.as_deref().or_else(|| listed?.url.as_deref())))
     }

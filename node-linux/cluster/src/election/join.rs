@@ -166,7 +166,7 @@ impl Newcomer<'_> {
 
     /// Returns the kind and the priority that `node.members` gives this node.
     fn listed_kind(&self) -> (&str, u8) {
-        self.book.listed_self().map_or(("voter", 0), |own| match own.kind {
+        self.book.node.listed_self().map_or(("voter", 0), |own| match own.kind {
             config::MemberKind::Voter => ("voter", own.priority),
             config::MemberKind::Witness => ("witness", own.priority),
             config::MemberKind::Observer => ("observer", own.priority),

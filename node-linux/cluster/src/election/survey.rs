@@ -31,8 +31,7 @@ pub async fn may_found(config: &config::Config, listen: SocketAddr) -> bool {
     else {
         return false;
     };
-    let scheme = if config.tls.certificate.is_some() { "https" } else { "http" };
-    let book = AddressBook::new(node, (scheme, listen.port()), None);
+    let book = AddressBook::new(node, (config.tls.scheme(), listen.port()), None);
     let mut survey = Survey::new(&book, &client);
     survey.ask().await;
     survey.founder_id().is_some()
@@ -83,7 +82,7 @@ impl<'a> Survey<'a> {
     /// Returns this node's id if it is one of the first members of its cluster, or none if it must join.
     pub(super) fn founder_id(&self) -> Option<u16> {
         let node = &self.book.node;
-        let id = if node.members.is_empty() { node.id } else { self.book.listed_self()?.id };
+        let id = if node.members.is_empty() { node.id } else { self.book.node.listed_self()?.id };
         self.objections().is_empty().then_some(id)
     }
 
@@ -94,7 +93,7 @@ impl<'a> Survey<'a> {
     pub(super) fn objections(&self) -> Vec<(&String, &Members)> {
         let replaces_itself = self.book.node.address.is_some();
         let objects = |answer: &Members| {
-            let own = self.book.listed_self().and_then(|own| answer.member(own.id));
+            let own = self.book.node.listed_self().and_then(|own| answer.member(own.id));
             let has_other_origin = answer.origin != 0 && self.origin.is_some_and(|origin| origin != answer.origin);
             has_other_origin || own.is_none_or(|own| own.met && replaces_itself)
         };

@@ -3,7 +3,7 @@
 use std::{collections::VecDeque, sync::Arc, time::Duration};
 
 use symphony_adapters::unix_time::now_ms;
-use symphony_config::{CheckScope, NodeAdditions};
+use symphony_config::{self as config, CheckScope};
 use tokio::time::Instant;
 
 use super::{CheckReport, CheckState, JobEvent, JobEventKind, ProgramReport, ProgramState};
@@ -31,7 +31,7 @@ pub(crate) enum RunEnd {
 }
 
 pub(super) struct State {
-    settings: Arc<NodeAdditions>,
+    settings: Arc<config::Node>,
     program: Option<ProgramRecord>,
     check: Option<CheckRecord>,
     failure: Option<Failure>,
@@ -72,7 +72,7 @@ struct Failure {
 }
 
 impl State {
-    pub(super) fn new(settings: Arc<NodeAdditions>, has_program: bool) -> Self {
+    pub(super) fn new(settings: Arc<config::Node>, has_program: bool) -> Self {
         let now = Instant::now();
         let program = has_program.then_some(ProgramRecord {
             state: ProgramState::Standby,
@@ -302,8 +302,7 @@ mod tests {
     const SECOND: Duration = Duration::from_secs(1);
 
     fn with_check(scope: CheckScope) -> State {
-        let mut settings = NodeAdditions::default();
-        (settings.check, settings.check_scope) = (Some("true".to_owned()), scope);
+        let settings = config::Node { check: Some("true".to_owned()), check_scope: scope, ..config::Node::default() };
         State::new(Arc::new(settings), true)
     }
 

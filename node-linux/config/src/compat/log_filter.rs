@@ -51,6 +51,9 @@ const MOVES: &[(&str, &str)] = &[
     ("symphony::roles::scraper::scrape", "symphony_scraper::schedule"),
     ("symphony::roles::scraper::seen", "symphony_scraper::remember::seen"),
     ("symphony::roles::scraper::visit", "symphony_scraper::fetch::visit"),
+    // Names of release 0.2.
+    ("symphony::dev", "symphony_program::dev"),
+    ("symphony::logging", "symphony_program::logging"),
 ];
 
 /// Returns the directives that give moved modules the levels of their old names. Of two directives for one module the
@@ -116,6 +119,8 @@ mod tests {
         let is_selected = |old, module: &str| new_names(old, MOVES).iter().any(|name| module.starts_with(name));
         for (old, module, neighbour) in [
             ("symphony::cluster", "symphony_cluster::operate::history", "symphony_cluster::election"),
+            ("symphony::roles::dev", "symphony_program::dev::nodes", "symphony_program::logging"),
+            ("symphony::logging", "symphony_program::logging::queue", "symphony_program::dev"),
             ("symphony::roles", "symphony_cluster::exec", "symphony_cluster::keys"),
             ("symphony::web::leadership", "symphony_pipeline::web::leadership", "symphony_pipeline::web::files"),
             ("symphony::scraper", "symphony_scraper::fetch::client", "symphony_shop"),

@@ -1,50 +1,26 @@
-//! Which limits of `[retention]` apply to which data.
+//! Exempts data from before the start of retention from default limits. Release 0.0 deleted nothing, and an upgrade
+//! must not change that.
 
-use crate::{Loaded, Retention};
+use crate::RetentionSettings;
 
-/// The limits of `[retention]`, and those of them that an operator has set.
-///
-/// Release 0.0 deleted nothing, and an upgrade must not change that. So data from before the start of retention are
-/// exempt from default limits.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct RetentionPolicy {
-    all: Retention,
-    set: Retention,
-}
-
-impl RetentionPolicy {
-    /// Returns the policy of a loaded configuration.
-    pub fn new(loaded: &Loaded) -> Self {
-        Self::with(loaded.config.retention.clone(), |key, _| loaded.is_set("retention", key))
-    }
-
-    /// `is_set` gets the key of each limit, and whether the limit differs from its default.
-    fn with(all: Retention, is_set: impl Fn(&str, bool) -> bool) -> Self {
-        let default = Retention::default();
-        let set = Retention {
-            ftp: all.ftp.filter(|_| is_set("ftp", all.ftp != default.ftp)),
-            files: all.files.filter(|_| is_set("files", all.files != default.files)),
-            files_size: all.files_size.filter(|_| is_set("files_size", all.files_size != default.files_size)),
-            history: all.history.filter(|_| is_set("history", all.history != default.history)),
-            dead: all.dead.filter(|_| is_set("dead", all.dead != default.dead)),
-        };
-        Self { all, set }
-    }
-
+impl RetentionSettings {
     /// Returns the limits for data written at `at_ms`. `start_ms` is the start of retention, if any data are older.
-    pub fn at(&self, at_ms: i64, start_ms: Option<i64>) -> &Retention {
-        if start_ms.is_some_and(|start_ms| at_ms < start_ms) { &self.set } else { &self.all }
+    pub fn at(&self, at_ms: i64, start_ms: Option<i64>) -> Self {
+        let default = Self::default();
+        let is_exempt = start_ms.is_some_and(|start_ms| at_ms < start_ms);
+        let applies = |key, is_default: bool| !(is_exempt && is_default) || self.set_keys.contains(key);
+        Self {
+            ftp: self.ftp.filter(|_| applies("ftp", self.ftp == default.ftp)),
+            files: self.files.filter(|_| applies("files", self.files == default.files)),
+            files_size: self.files_size.filter(|_| applies("files_size", self.files_size == default.files_size)),
+            history: self.history.filter(|_| applies("history", self.history == default.history)),
+            dead: self.dead.filter(|_| applies("dead", self.dead == default.dead)),
+            ..self.clone()
+        }
     }
 
     /// Returns each set of limits with the time of the oldest data that it applies to.
-    pub fn periods(&self, start_ms: Option<i64>) -> impl Iterator<Item = (&Retention, i64)> {
+    pub fn periods(&self, start_ms: Option<i64>) -> impl Iterator<Item = (Self, i64)> {
         [i64::MIN].into_iter().chain(start_ms).map(move |since_ms| (self.at(since_ms, start_ms), since_ms))
-    }
-}
-
-/// For settings whose origin is not known: a limit counts as set if it differs from its default.
-impl From<Retention> for RetentionPolicy {
-    fn from(all: Retention) -> Self {
-        Self::with(all, |_, differs| differs)
     }
 }

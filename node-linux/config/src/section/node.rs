@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::any;
 
-/// Election.
+/// Election, and the program that runs on the leader.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Node {
@@ -40,13 +40,47 @@ pub struct Node {
     pub hook: Option<PathBuf>,
     /// HTTP address of health and metrics (role `node`).
     pub operations: SocketAddr,
+    /// Time from SIGTERM to SIGKILL for the program of `exec`, as long as the lease is renewed.
+    #[serde(with = "crate::duration")]
+    pub stop_timeout: Duration,
+    /// A shell command that must exit with 0, or an HTTP URL that must answer with 2xx.
+    pub check: Option<String>,
+    /// What the check tests.
+    pub check_scope: CheckScope,
+    /// Time from the end of a check to the start of the next.
+    #[serde(with = "crate::duration")]
+    pub check_interval: Duration,
+    /// Time after which a check has failed.
+    #[serde(with = "crate::duration")]
+    pub check_timeout: Duration,
+    /// Failures in a row that make the node unhealthy.
+    pub check_failures: u16,
+    /// Passes in a row that make it healthy again.
+    pub check_passes: u16,
+    /// Time that the program has after its start to pass the check.
+    #[serde(with = "crate::duration")]
+    pub check_grace: Duration,
 }
 
 impl Node {
     /// Returns whether this node asks other members before its first start.
-    #[doc(hidden)]
     pub fn may_join(&self) -> bool {
         self.join.is_some() || self.address.is_some()
+    }
+
+    /// Returns this node's entry in `node.members`. With `node.join`, only `node.address` can select one.
+    pub fn listed_self(&self) -> Option<&Member> {
+        self.members.iter().find(|member| match &self.address {
+            Some(address) => member.address == *address,
+            None => member.id == self.id && self.join.is_none(),
+        })
+    }
+
+    /// Returns the check if it is a URL.
+    #[must_use]
+    pub fn check_url(&self) -> Option<&str> {
+        let is_scheme = |text: &str| text.chars().all(|letter| letter.is_ascii_alphabetic());
+        self.check.as_deref().map(str::trim).filter(|check| check.split_once("://").is_some_and(|url| is_scheme(url.0)))
     }
 }
 
@@ -66,8 +100,26 @@ impl Default for Node {
             election_timeout_max: Duration::from_millis(500),
             hook: None,
             operations: any(8090),
+            stop_timeout: Duration::from_secs(30),
+            check: None,
+            check_scope: CheckScope::Node,
+            check_interval: Duration::from_secs(1),
+            check_timeout: Duration::from_secs(2),
+            check_failures: 3,
+            check_passes: 2,
+            check_grace: Duration::from_secs(30),
         }
     }
+}
+
+/// What `node.check` tests.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum CheckScope {
+    /// Whether this node could lead. The check runs all the time.
+    Node,
+    /// Whether the program of `exec` works. The check runs only while the program does.
+    Program,
 }
 
 /// A member of the election.

@@ -1,6 +1,6 @@
 //! Section `[retention]`: how long data are kept.
 
-use std::time::Duration;
+use std::{collections::BTreeSet, time::Duration};
 
 use serde::{Deserialize, Serialize};
 use symphony_adapters::database;
@@ -10,7 +10,7 @@ use crate::limit;
 /// How long data are kept after they are processed; none for ever.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
-pub struct Retention {
+pub struct RetentionSettings {
     /// The scraper's reports on the FTP server, after they were stored.
     #[serde(with = "crate::limit")]
     pub ftp: Option<Duration>,
@@ -26,9 +26,18 @@ pub struct Retention {
     /// Dead letters, dead mails and dead files.
     #[serde(with = "crate::limit")]
     pub dead: Option<Duration>,
+    /// Other people's files on the FTP server, after they were stored.
+    #[serde(with = "crate::limit")]
+    pub ftp_foreign: Option<Duration>,
+    /// The history of items.
+    #[serde(with = "crate::limit")]
+    pub changes: Option<Duration>,
+    /// The keys that the file, a variable or a flag sets, even to their defaults. See [`Self::at`].
+    #[serde(skip)]
+    pub set_keys: BTreeSet<String>,
 }
 
-impl Default for Retention {
+impl Default for RetentionSettings {
     fn default() -> Self {
         let days = |days: u64| Some(Duration::from_secs(days * 24 * 3600));
         Self {
@@ -37,11 +46,14 @@ impl Default for Retention {
             files_size: Some(2_000_000_000),
             history: days(30),
             dead: days(30),
+            ftp_foreign: None,
+            changes: None,
+            set_keys: BTreeSet::new(),
         }
     }
 }
 
-impl Retention {
+impl RetentionSettings {
     /// Returns how long files are kept, as a sentence; none if they are kept for ever.
     #[must_use]
     pub fn of_files(&self) -> Option<String> {
@@ -52,8 +64,8 @@ impl Retention {
     }
 }
 
-impl From<&Retention> for database::Retention {
-    fn from(Retention { files, files_size, history, dead, .. }: &Retention) -> Self {
+impl From<&RetentionSettings> for database::Retention {
+    fn from(RetentionSettings { files, files_size, history, dead, .. }: &RetentionSettings) -> Self {
         Self { files: *files, files_size: *files_size, history: *history, dead: *dead }
     }
 }

@@ -17,12 +17,23 @@ pub struct Scraper {
     pub every: Option<Duration>,
     /// Folder of the state: published items, cached pages, and files before their upload.
     pub state: PathBuf,
-    /// Sites whose settings fit a [`Site`]. [`Loaded::sites`](crate::Loaded::sites) returns all.
+    /// The sites to scrape.
     pub sites: Vec<Site>,
+    /// Whether the CSV report begins with a byte order mark.
+    pub csv_byte_order_mark: bool,
+    /// Whether the queue also gets messages about runs: their start, gone items and result.
+    pub run_messages: bool,
 }
 
 impl Default for Scraper {
     fn default() -> Self {
-        Self { operations: any(8092), every: None, state: "symphony-data/scraper".into(), sites: Vec::new() }
+        Self {
+            operations: any(8092),
+            every: None,
+            state: "symphony-data/scraper".into(),
+            sites: Vec::new(),
+            csv_byte_order_mark: true,
+            run_messages: true,
+        }
     }
 }

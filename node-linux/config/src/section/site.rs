@@ -1,4 +1,4 @@
-//! A table `[[scraper.sites]]`.
+//! A table `[[scraper.sites]]`. The library `symphony` exports these types, so they may only grow.
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -11,7 +11,7 @@ use crate::Secret;
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]
-pub struct SiteSettings {
+pub struct Site {
     /// Name of the site in items, files and logs.
     pub name: String,
     /// Start pages.
@@ -31,7 +31,7 @@ pub struct SiteSettings {
     /// Field with the title of an item; by default the title of the page, or the name of the product.
     pub title: Option<String>,
     /// Fields by name. Without them, products are read automatically.
-    pub fields: Option<BTreeMap<String, FieldSettings>>,
+    pub fields: Option<BTreeMap<String, Field>>,
     /// Whether the automatic fields are added to `fields`.
     pub auto: Option<bool>,
     /// Currency (ISO 4217) of prices whose text does not name one.
@@ -39,13 +39,13 @@ pub struct SiteSettings {
     /// Decimal separator: `.` or `,`.
     pub decimal: Option<String>,
     /// Most pages in one run.
-    #[serde(default = "SiteSettings::default_pages_max")]
+    #[serde(default = "Site::default_pages_max")]
     pub pages_max: usize,
     /// Most items in one run, with a mean size of up to 1 KiB.
-    #[serde(default = "SiteSettings::default_items_max")]
+    #[serde(default = "Site::default_items_max")]
     pub items_max: usize,
     /// Most concurrent requests.
-    #[serde(default = "SiteSettings::default_concurrency")]
+    #[serde(default = "Site::default_concurrency")]
     pub concurrency: usize,
     /// Minimum time between requests; by default one second for a public host without `fields`, and else none. A longer
     /// Crawl-delay of robots.txt takes precedence.
@@ -55,7 +55,7 @@ pub struct SiteSettings {
     #[serde(default, with = "crate::duration::option")]
     pub every: Option<Duration>,
     /// Retries after a temporary error.
-    #[serde(default = "SiteSettings::default_retries")]
+    #[serde(default = "Site::default_retries")]
     pub retries: u32,
     /// Headers of requests to the hosts in `start`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
@@ -70,11 +70,10 @@ pub struct SiteSettings {
     pub private_network: bool,
     /// Whether this process serves the site itself, so that the proxy of the environment does not apply.
     #[serde(skip)]
-    #[doc(hidden)]
     pub is_in_process: bool,
 }
 
-impl SiteSettings {
+impl Site {
     /// Returns a site that is read automatically, with the default limits.
     #[must_use]
     pub fn new(name: String, start: Vec<String>) -> Self {
@@ -107,7 +106,6 @@ impl SiteSettings {
     }
 
     /// Returns a name for the site of an address: its host without `www.`.
-    #[doc(hidden)]
     pub fn name_for(url: &Url) -> String {
         let host = url.host_str().unwrap_or_default();
         let plain = |c: char| c.is_ascii_alphanumeric() || matches!(c, '.' | '-');
@@ -116,7 +114,6 @@ impl SiteSettings {
     }
 
     /// Returns whether items get the automatic fields.
-    #[doc(hidden)]
     pub fn is_automatic(&self) -> bool {
         self.auto.unwrap_or(self.fields.is_none())
     }
@@ -139,7 +136,7 @@ impl SiteSettings {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 #[non_exhaustive]
-pub struct FieldSettings {
+pub struct Field {
     /// Selector in the item; by default the item itself.
     pub selector: Option<String>,
     /// Attribute to read; by default the text.

@@ -1,17 +1,14 @@
-//! Checks `[[alerts]]`, and the address for the links in mails.
+//! Checks `[[alerts]]`.
 
 use std::collections::BTreeSet;
 
 use super::{Check, text};
-use crate::{Additions, lists, path::Path};
+use crate::{AlertSettings, path::Path};
 
-pub(super) fn check(check: &mut Check<'_>, additions: &Additions) {
-    if let Some(url) = &additions.web.public_url {
-        check.accept(text::http_url(url), &Path::new("web", "public_url"));
-    }
+pub(super) fn check(check: &mut Check<'_>, alerts: &[AlertSettings]) {
     let mut names = BTreeSet::new();
-    for (index, settings) in additions.alerts.iter().enumerate() {
-        let (path, rule) = (Path::default().key(lists::ALERTS).index(index), settings.rule(index));
+    for (index, settings) in alerts.iter().enumerate() {
+        let (path, rule) = (Path::default().key("alerts").index(index), settings.rule(index));
         let name = &rule.channel.rule;
         check.require(
             names.insert(name.clone()),

@@ -5,15 +5,15 @@ use std::collections::BTreeSet;
 use symphony_extract::locale::Currency;
 
 use super::{Check, site::decimal_separator};
-use crate::{Additions, PathPattern, SiteSettings, lists, path::Path};
+use crate::{Config, PathPattern, path::Path};
 
 /// Longest name of a feed, in bytes.
 const NAME_SIZE_MAX: usize = 100;
 
-pub(super) fn check(check: &mut Check<'_>, additions: &Additions, sites: &[SiteSettings]) {
-    let mut names: BTreeSet<_> = sites.iter().map(|site| &site.name).collect();
-    for (index, feed) in additions.feeds.iter().enumerate() {
-        let path = Path::default().key(lists::FEEDS).index(index);
+pub(super) fn check(check: &mut Check<'_>, config: &Config) {
+    let mut names: BTreeSet<_> = config.scraper.sites.iter().map(|site| &site.name).collect();
+    for (index, feed) in config.feeds.iter().enumerate() {
+        let path = Path::default().key("feeds").index(index);
         let name = &feed.name;
         let is_plain = !name.trim().is_empty() && name.len() <= NAME_SIZE_MAX && !name.contains(char::is_control);
         check.require(is_plain, &path.key("name"), format!("expected a name of 1 to {NAME_SIZE_MAX} bytes"));
@@ -23,7 +23,7 @@ pub(super) fn check(check: &mut Check<'_>, additions: &Additions, sites: &[SiteS
             format!("a site or another feed is called {name:?} already"),
         );
         let pattern = PathPattern::try_from(feed.path.clone()).and_then(|pattern| match pattern.depth() {
-            depth if depth <= additions.ftp.depth.into() => Ok(()),
+            depth if depth <= config.ftp.depth.into() => Ok(()),
             depth => Err(format!("names a subfolder, which the manager fetches only with ftp.depth = {depth}")),
         });
         check.accept(pattern, &path.key("path"));

@@ -16,6 +16,7 @@ const OWN_CRATES: &[&str] = &[
     "_extract",
     "_model",
     "_pipeline",
+    "_program",
     "_raft",
     "_scraper",
     "_service",

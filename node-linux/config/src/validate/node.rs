@@ -3,7 +3,7 @@
 use std::{collections::BTreeSet, time::Duration};
 
 use super::{Check, Path, Role, text};
-use crate::{MemberKind, NodeAdditions, section::Node};
+use crate::{MemberKind, section::Node};
 
 /// Longest time in the settings of the program and its check.
 const JOB_TIME_MAX: Duration = Duration::from_secs(86_400);
@@ -20,9 +20,10 @@ pub(super) fn check(check: &mut Check<'_>, node: &Node, role: Option<Role>) {
     }
     timers(check, node);
     members(check, node, role);
+    job(check, node, role);
 }
 
-pub(super) fn check_additions(check: &mut Check<'_>, node: &NodeAdditions, role: Option<Role>) {
+fn job(check: &mut Check<'_>, node: &Node, role: Option<Role>) {
     let path = |key| Path::new("node", key);
     for (key, time, may_be_zero) in [
         ("stop_timeout", node.stop_timeout, true),

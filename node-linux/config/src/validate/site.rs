@@ -11,7 +11,7 @@ use symphony_extract::{
 use symphony_model::item::Item;
 
 use super::{Check, Path, text};
-use crate::{FieldSettings, SiteSettings};
+use crate::{Field, Site};
 
 /// Headers that the scraper or its HTTP client must set themselves.
 const OWN_HEADERS: [&str; 7] = [
@@ -64,7 +64,7 @@ pub fn header(name: &str, value: &str) -> Result<(HeaderName, HeaderValue), Stri
     Ok((name, value))
 }
 
-pub(super) fn check(check: &mut Check<'_>, site: &SiteSettings, path: &Path) {
+pub(super) fn check(check: &mut Check<'_>, site: &Site, path: &Path) {
     // The name is used in file names.
     let plain = |c: char| c.is_ascii_alphanumeric() || matches!(c, '.' | '_' | '-');
     let fits = !site.name.is_empty() && !site.name.starts_with('.') && site.name.chars().all(plain);
@@ -90,7 +90,7 @@ pub(super) fn check(check: &mut Check<'_>, site: &SiteSettings, path: &Path) {
     }
 }
 
-fn requests(check: &mut Check<'_>, site: &SiteSettings, path: &Path) {
+fn requests(check: &mut Check<'_>, site: &Site, path: &Path) {
     for (name, value) in &site.headers {
         if let Err(message) = header(name, value.expose()) {
             check.secret_problem(&path.key("headers").key(name), message);
@@ -104,7 +104,7 @@ fn requests(check: &mut Check<'_>, site: &SiteSettings, path: &Path) {
     }
 }
 
-fn reading(check: &mut Check<'_>, site: &SiteSettings, path: &Path) {
+fn reading(check: &mut Check<'_>, site: &Site, path: &Path) {
     for (key, value) in [("follow", &site.follow), ("items_on", &site.items_on)] {
         check.accept(value.as_deref().map_or(Ok(()), pattern), &path.key(key));
     }
@@ -134,7 +134,7 @@ fn reading(check: &mut Check<'_>, site: &SiteSettings, path: &Path) {
     }
 }
 
-fn field(check: &mut Check<'_>, site: &SiteSettings, field: &FieldSettings, path: &Path) {
+fn field(check: &mut Check<'_>, site: &Site, field: &Field, path: &Path) {
     check.accept(field.selector.as_deref().map_or(Ok(()), selector), &path.key("selector"));
     check.accept(field.regex.as_deref().map_or(Ok(()), pattern), &path.key("regex"));
     let attribute = field.attribute.as_ref().is_none_or(|attribute| !attribute.is_empty());

@@ -97,31 +97,29 @@ enum RoundError {
 
 impl Files {
     pub(super) fn new(
-        (server, additions, tls): (&config::Ftp, &config::Additions, &Tls),
-        every: Duration,
-        policy: config::RetentionPolicy,
+        config: &config::Config,
+        tls: &Tls,
         database: Database,
         client: WebClient,
         route: Route,
         health: Dependency,
     ) -> Self {
-        let settings = config::ftp_client(server, tls);
         Self {
-            settings,
-            folder: server.folder.clone(),
-            every,
+            settings: config::ftp_client(&config.ftp, tls),
+            folder: config.ftp.folder.clone(),
+            every: config.manager.ftp_every,
             database,
             client,
             route,
             health,
-            memory: Memory::new(additions.ftp.age_min),
+            memory: Memory::new(config.ftp.age_min),
             backlog: Backlog::default(),
             delivered: Arc::default(),
-            depth: additions.ftp.depth,
-            selection: FileSelection::new(&additions.ftp),
+            depth: config.ftp.depth,
+            selection: FileSelection::new(&config.ftp),
             unfinished: Memory::new(ABANDONED_AFTER),
             skipped: Skipped::default(),
-            cleanup: Cleanup::new(policy, additions.retention.ftp_foreign),
+            cleanup: Cleanup::new(config.retention.clone()),
         }
     }
 

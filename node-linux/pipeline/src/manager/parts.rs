@@ -14,7 +14,7 @@ use symphony_adapters::{
     smtp::Mailer,
     tls::Tls,
 };
-use symphony_config::{self as config, Additions, RetentionPolicy};
+use symphony_config::Config;
 use thiserror::Error;
 use tokio::{
     sync::watch,
@@ -44,10 +44,10 @@ use super::{
 
 /// The manager and its dependencies. It does not close the broker and the database, because others may use them.
 pub struct ManagerRole {
-    /// Section `[manager]`.
-    pub settings: config::Manager,
-    /// FTP server to fetch files from, if any.
-    pub ftp: Option<config::Ftp>,
+    /// The configuration.
+    pub config: Config,
+    /// Whether it fetches files from the server of `[ftp]`.
+    pub fetches_files: bool,
     /// Message queue.
     pub broker: Arc<dyn Broker>,
     /// Database with the fence, the ledger of files and the outbox of mails.
@@ -60,8 +60,6 @@ pub struct ManagerRole {
     pub tls: Tls,
     /// Reports the dependencies `broker`, `database` and `leader`, and the side tasks `ftp` and `mail`.
     pub health: Health,
-    /// How long files, dead letters and mails are kept.
-    pub retention: config::Retention,
 }
 
 /// An error that ended the manager.
@@ -85,24 +83,11 @@ impl ManagerRole {
     ///
     /// # Errors
     /// [`ManagerError`]. An unavailable dependency is not an error.
-    pub async fn run(self, listener: impl Into<Listener>, shutdown: CancellationToken) -> Result<(), ManagerError> {
-        let policy = self.retention.clone().into();
-        self.run_with(listener.into(), Additions::default(), policy, shutdown).await
-    }
-
-    /// As [`ManagerRole::run`], with the added keys, and a policy that knows which limits an operator has set.
-    #[doc(hidden)]
-    pub async fn run_with(
-        self,
-        listener: Listener,
-        additions: Additions,
-        policy: RetentionPolicy,
-        shutdown: CancellationToken,
-    ) -> Result<(), ManagerError> {
+    pub async fn run(self, listener: Listener, shutdown: CancellationToken) -> Result<(), ManagerError> {
         // Stop the parts on `shutdown`, and also if one of them fails.
         let stop = CancellationToken::new();
         let health = self.health.clone();
-        let mut parts = self.start(listener, additions, policy, &stop)?;
+        let mut parts = self.start(listener, &stop)?;
         let result = tokio::select! {
             biased;
             () = shutdown.cancelled() => Ok(()),
@@ -122,11 +107,10 @@ impl ManagerRole {
     fn start(
         self,
         listener: Listener,
-        additions: Additions,
-        policy: RetentionPolicy,
         stop: &CancellationToken,
     ) -> Result<JoinSet<Result<(), ManagerError>>, ManagerError> {
-        let Self { settings, ftp, broker, database, mailer, bearer, tls, health, retention: _ } = self;
+        let Self { config, fetches_files, broker, database, mailer, bearer, tls, health } = self;
+        let settings = config.manager.clone();
         let client = WebClient::with_tls(&tls, Some(bearer.clone()))?;
         let route = Route::new();
         let (dead_letters, dead_letter_mails) = dead_letters::channel();
@@ -179,23 +163,17 @@ impl ManagerRole {
         parts.spawn(dead_letter_mails.run(database.clone(), route.clone(), stop.clone()).map(Ok));
 
         let mut wake = Arc::default();
-        if let Some(ftp) = ftp {
+        if fetches_files {
             let ftp_health = health.side_task("ftp");
-            let files = Files::new(
-                (&ftp, &additions, &tls),
-                settings.ftp_every,
-                policy.clone(),
-                database.clone(),
-                client,
-                route.clone(),
-                ftp_health,
-            );
+            let files = Files::new(&config, &tls, database.clone(), client, route.clone(), ftp_health);
             pipeline.files = Some(files.backlog.clone());
             wake = Arc::clone(&files.delivered);
             parts.spawn(files.run(stop.clone()).map(Ok));
         }
         let mailer = mailer.map(Arc::new);
-        parts.spawn(retention::run(letters.clone(), mailer.clone(), database.clone(), policy, stop.clone()).map(Ok));
+        parts.spawn(
+            retention::run(letters.clone(), mailer.clone(), database.clone(), config.retention, stop.clone()).map(Ok),
+        );
         if let Some(mailer) = mailer {
             let mails = Mails {
                 database: database.clone(),

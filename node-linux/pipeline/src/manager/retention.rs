@@ -7,7 +7,7 @@ use std::{
 
 use metrics::counter;
 use symphony_adapters::{database::Database, smtp::Mailer};
-use symphony_config::{Retention, RetentionPolicy};
+use symphony_config::RetentionSettings;
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
@@ -25,15 +25,15 @@ pub(super) async fn run(
     letters: LetterStore,
     mailer: Option<Arc<Mailer>>,
     database: Database,
-    policy: RetentionPolicy,
+    retention: RetentionSettings,
     shutdown: CancellationToken,
 ) {
     let work = async {
         loop {
             match database.retention_start_ms().await {
                 Ok(start_ms) => {
-                    for (limits, since_ms) in policy.periods(start_ms) {
-                        delete(&letters, mailer.as_deref(), limits, since_ms).await;
+                    for (limits, since_ms) in retention.periods(start_ms) {
+                        delete(&letters, mailer.as_deref(), &limits, since_ms).await;
                     }
                 }
                 Err(error) => tracing::debug!(%error, "cannot tell which data may be deleted; trying again"),
@@ -48,7 +48,7 @@ pub(super) async fn run(
 }
 
 /// Deletes what was written since `since_ms` and is past its limit.
-async fn delete(letters: &LetterStore, mailer: Option<&Mailer>, limits: &Retention, since_ms: i64) {
+async fn delete(letters: &LetterStore, mailer: Option<&Mailer>, limits: &RetentionSettings, since_ms: i64) {
     if let Some(before) = before(limits.dead) {
         dead_letters(letters, since_ms, before).await;
     }

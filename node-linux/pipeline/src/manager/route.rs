@@ -11,6 +11,9 @@ use thiserror::Error;
 use tokio::sync::{Notify, watch};
 use url::Url;
 
+/// The error of a request that was given up because its leader was superseded.
+pub(super) const SUPERSEDED: &str = "no answer, and another node leads now";
+
 /// Time for a leader to finish a request after the next one is known.
 const FAREWELL: Duration = Duration::from_millis(250);
 
@@ -120,7 +123,7 @@ impl Route {
     ) -> Result<T, ClientError> {
         tokio::select! {
             response = request => response,
-            () = self.superseded(leader) => Err(ClientError::Unavailable("no answer, and another node leads now".into())),
+            () = self.superseded(leader) => Err(ClientError::Unavailable(SUPERSEDED.into())),
         }
     }
 

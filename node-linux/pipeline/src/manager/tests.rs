@@ -70,7 +70,7 @@ struct With {
     broker: Option<Arc<dyn Broker>>,
     /// The fence at start.
     fence: Option<Leader>,
-    retention: config::Retention,
+    retention: config::RetentionSettings,
 }
 
 impl RunningManager {
@@ -93,23 +93,21 @@ impl RunningManager {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap();
         let (broker, health, shutdown) = (RecordingBroker::default(), Health::new(), CancellationToken::new());
+        let fetches_files = with.ftp.is_some();
+        let mut config = Config { ftp: with.ftp.unwrap_or_default(), retention: with.retention, ..Config::default() };
+        (config.manager.web, config.manager.route) = (with.web, with.route);
+        config.manager.ftp_every = Duration::from_millis(50);
         let manager = ManagerRole {
-            settings: config::Manager {
-                web: with.web,
-                route: with.route,
-                ftp_every: Duration::from_millis(50),
-                ..config::Manager::default()
-            },
-            ftp: with.ftp,
+            config,
+            fetches_files,
             broker: with.broker.unwrap_or_else(|| Arc::new(broker.clone())),
             database: database.clone(),
             mailer: with.mail.then(|| Mailer::new(&mail).unwrap()),
             bearer: testing::bearer(),
             tls: Tls::new(None).unwrap(),
             health: health.clone(),
-            retention: with.retention,
         };
-        let manager = tokio::spawn(manager.run(listener, shutdown.clone()));
+        let manager = tokio::spawn(manager.run(listener.into(), shutdown.clone()));
         Self { url: format!("http://{address}"), address, folder, broker, database, health, shutdown, manager }
     }
 
@@ -187,18 +185,14 @@ async fn web_node(folder: &TempDir, term: u64, managers: Vec<String>, stop: &Can
         raise: mpsc::channel(1).0,
         health: Health::new(),
     };
-    let (leadership, _) = leadership::start(promotion, status, stop.clone());
-    let state = WebState {
-        database,
-        leadership,
-        bearer: testing::bearer(),
-        health: Health::new(),
-        retention: config::Retention::default(),
-    };
+    let (leadership, _) = leadership::start(promotion, watch::channel(None).1, status, stop.clone());
+    let mut config = Config::default();
+    config.mail.reports = true;
+    let state = WebState::new(config, &url, database, leadership, testing::bearer(), Health::new());
     let stop = stop.clone();
     tokio::spawn(async move {
         let _election = election;
-        web::serve(listener, state, Router::new(), stop).await
+        web::serve(listener.into(), state, None, Router::new(), stop).await
     });
     url
 }

@@ -17,7 +17,10 @@ use symphony_adapters::http::{
 use symphony_config as config;
 use symphony_model::records::Leader;
 
-use super::{leader_api::no_leader, route::Route};
+use super::{
+    leader_api::no_leader,
+    route::{Route, SUPERSEDED},
+};
 
 /// `Retry-After` while no leader is known.
 const RETRY_AFTER: Duration = Duration::from_secs(1);
@@ -71,7 +74,7 @@ async fn forward(traffic: &Traffic, mut leader: Leader, request: Request) -> Res
             () = traffic.route.superseded(&leader) => {}
         }
         let next = traffic.route.current().filter(|_| is_repeatable);
-        leader = next.ok_or_else(|| ProxyError::Unreachable("no answer, and another node leads now".into()))?;
+        leader = next.ok_or_else(|| ProxyError::Unreachable(SUPERSEDED.into()))?;
     }
 }
 

@@ -2,14 +2,14 @@
 
 mod import;
 
-use std::{collections::HashSet, sync::Arc, time::Duration};
+use std::{collections::HashSet, time::Duration};
 
 use symphony_adapters::database::{Database, DatabaseError, FetchedFile};
+use symphony_config::Config;
 use symphony_model::records::Token;
 
 pub(super) use self::import::{check, content};
 use super::{WebState, duty::Duty};
-use crate::alerts::Alerting;
 
 /// Time between searches for lists.
 const EVERY: Duration = Duration::from_secs(1);
@@ -26,19 +26,19 @@ struct Search {
 }
 
 /// Reads lists while this node leads, until dropped.
-pub(super) async fn run(web: WebState, alerting: Arc<Alerting>) {
+pub(super) async fn run(web: WebState) {
     let mut duty = Duty::new(&web, EVERY, "cannot store a price list; trying again");
     let mut search = None;
     loop {
         let token = duty.next().await;
         let turn = async {
-            find_lists(&web.database, &alerting, &token, &mut search).await?;
+            find_lists(&web.database, &web.config, &token, &mut search).await?;
             let Some((list, has_newer)) = web.database.next_price_list().await? else { return Ok(false) };
-            Box::pin(import::import(&web.database, &alerting, &token, list, has_newer)).await.map(|()| true)
+            Box::pin(import::import(&web.database, &web.alerting, &token, list, has_newer)).await.map(|()| true)
         };
         let has_worked = turn.await;
         if matches!(has_worked, Ok(true)) {
-            alerting.run_ended.notify_one();
+            web.alerting.run_ended.notify_one();
             duty.hurry();
         }
         duty.ended(&token, has_worked.map(drop));
@@ -47,17 +47,17 @@ pub(super) async fn run(web: WebState, alerting: Arc<Alerting>) {
 
 async fn find_lists(
     database: &Database,
-    alerting: &Alerting,
+    config: &Config,
     token: &Token,
     search: &mut Option<Search>,
 ) -> Result<(), DatabaseError> {
-    if alerting.feeds.is_empty() {
+    if config.feeds.is_empty() {
         return Ok(());
     }
     let search = match search {
         Some(search) if search.token == *token => search,
         _ => {
-            for feed in &alerting.feeds {
+            for feed in &config.feeds {
                 database.renew_price_lists(token, feed).await?;
             }
             search.insert(Search { token: token.clone(), since_ms: i64::MIN, seen: HashSet::new() })
@@ -68,7 +68,7 @@ async fn find_lists(
         let files = database.fetched_files(from_ms).await?;
         let last_ms = files.last().map_or(from_ms, |file| file.stored_at_ms);
         for file in files {
-            if let Some(feed) = alerting.feed_of(&file.path).filter(|_| !search.seen.contains(&file)) {
+            if let Some(feed) = config.feed_of(&file.path).filter(|_| !search.seen.contains(&file)) {
                 database.add_price_list(token, feed, &file).await?;
                 search.seen.insert(file);
             }

@@ -3,10 +3,8 @@
 mod download;
 mod upload;
 
-use std::sync::Arc;
-
 use axum::{
-    Extension, Json,
+    Json,
     body::Body,
     extract::{Multipart, Path, Query, State},
     http::{HeaderMap, HeaderValue, StatusCode, header},
@@ -23,7 +21,7 @@ use symphony_service::openapi::Operation;
 use tokio::sync::Semaphore;
 
 use super::{WebState, authority::Authorized, failure, items};
-use crate::{alerts::Alerting, wording};
+use crate::wording;
 
 /// Largest content, in bytes.
 const CONTENT_SIZE_MAX: usize = 64 * 1024 * 1024;
@@ -35,14 +33,14 @@ static UPLOADS: Semaphore = Semaphore::const_new(1);
 /// `POST /v1/files`: stores a file under the term of the request; 201 if it is new, 200 if not.
 pub(super) async fn store(
     State(web): State<WebState>,
-    Extension(alerting): Extension<Arc<Alerting>>,
     headers: HeaderMap,
     Authorized(token, form): Authorized<Multipart>,
 ) -> Result<Response, Problem> {
     let _permit = UPLOADS.acquire().await;
     let file = upload::read(form, headers.contains_key(FORMAT_HEADER)).await?;
     // The mails about a price list tell what it has changed.
-    let is_news = if is_report(&file.path) { alerting.mails_reports } else { alerting.feed_of(&file.path).is_none() };
+    let is_news =
+        if is_report(&file.path) { web.config.mail.reports } else { web.config.feed_of(&file.path).is_none() };
     let mail = is_news.then(|| wording::new_file(&file));
     let outcome = web.database.store_file_with_optional_mail(&token, &file, mail).await;
     if let Err(error @ DatabaseError::Invalid(_)) = &outcome {
@@ -137,7 +135,7 @@ pub(super) async fn content(
 async fn find(web: &WebState, sha256: &str) -> Result<StoredFile, Problem> {
     let file = web.database.file(sha256).await.map_err(|error| failure::of_read(&error))?;
     file.ok_or_else(|| {
-        let kept = web.retention.of_files().map(|kept| format!(". {kept}")).unwrap_or_default();
+        let kept = web.config.retention.of_files().map(|kept| format!(". {kept}")).unwrap_or_default();
         Problem::not_found(format!("there is no file of this SHA-256{kept}"))
     })
 }

@@ -1,9 +1,7 @@
 //! `POST /v1/items`: stores items.
 
-use std::sync::Arc;
-
 use axum::{
-    Extension, Json,
+    Json,
     extract::State,
     http::{HeaderMap, HeaderValue, header},
 };
@@ -16,7 +14,6 @@ use symphony_service::{format::request::JsonBody, openapi::Operation};
 use url::form_urlencoded::Serializer;
 
 use super::{WebState, authority::Authorized, failure};
-use crate::alerts::Alerting;
 
 /// Largest body of `POST /v1/items`, in bytes: a full batch of items of 32 KiB each.
 pub(super) const BODY_SIZE_MAX: usize = 16 * 1024 * 1024;
@@ -24,7 +21,6 @@ pub(super) const BODY_SIZE_MAX: usize = 16 * 1024 * 1024;
 /// `POST /v1/items`: stores a batch in one transaction.
 pub(super) async fn store(
     State(web): State<WebState>,
-    Extension(alerting): Extension<Arc<Alerting>>,
     Authorized(token, JsonBody(request)): Authorized<JsonBody<ItemsRequest>>,
 ) -> Result<Json<ItemsResponse>, Problem> {
     let entries = request.items.len();
@@ -32,7 +28,7 @@ pub(super) async fn store(
         let max = ItemsRequest::ENTRIES_MAX;
         return Err(Problem::unprocessable(format!("{entries} items in one request: 1 to {max} are taken")));
     }
-    let outcomes = web.database.store_items_with_alerts(&token, &request.items, &alerting.rules).await;
+    let outcomes = web.database.store_items_with_alerts(&token, &request.items, &web.alerting.rules).await;
     let outcomes = outcomes.map_err(|error| failure::of_write(&web, &token, &error))?;
     let results: Vec<_> = request
         .items

@@ -9,6 +9,8 @@ mod promotion;
 #[cfg(test)]
 pub(crate) mod testing;
 
+use std::{fmt::Debug, panic::RefUnwindSafe, sync::Arc};
+
 use symphony_adapters::{
     database::Database,
     driver::Status,
@@ -29,7 +31,6 @@ use tokio::{
 };
 use tokio_util::sync::CancellationToken;
 
-use crate::compat::leadership::{Promotion, Views};
 use announce::Announcer;
 use promotion::{DatabaseFence, Promoter};
 
@@ -76,12 +77,19 @@ pub struct PromotionConfig {
 /// Returns the current [`Leadership`]. Cheap to clone.
 #[derive(Clone, Debug)]
 pub struct LeadershipHandle {
-    pub(crate) election: watch::Receiver<Status>,
-    /// Replaces `election` for programs of release 0.0.
-    pub(crate) views: Option<Views>,
+    /// The election, as the task that promotes this node sees it.
+    pub election: watch::Receiver<Status>,
+    /// Is read in the place of `election`, where that is a copy which may be late.
+    pub original: Option<Arc<dyn StatusSource>>,
     /// The leader at the fence, as this node last saw it.
-    pub(crate) fence: watch::Receiver<Option<Leader>>,
+    pub fence: watch::Receiver<Option<Leader>>,
     fenced: mpsc::Sender<Token>,
+}
+
+/// An election that is not run by a driver.
+pub trait StatusSource: Debug + RefUnwindSafe + Send + Sync {
+    /// Returns its state right now.
+    fn status(&self) -> Status;
 }
 
 impl LeadershipHandle {
@@ -95,7 +103,7 @@ impl LeadershipHandle {
         // Without its driver, a node does not hear of the next leader.
         let is_running = self.election.has_changed().is_ok();
         let fence = self.fence.borrow().clone();
-        let (view, status) = (self.views.as_ref().map(Views::status), self.election.borrow());
+        let (view, status) = (self.original.as_deref().map(StatusSource::status), self.election.borrow());
         let status = view.as_ref().unwrap_or(&status);
         let leader = status.leader.map(|leader| leader.0);
         // A fence of another term says nothing about this one.
@@ -123,7 +131,7 @@ impl Standings for LeadershipHandle {
     fn standing(&self) -> Standing {
         let now = BootTime::now();
         let leadership = self.current_at(now);
-        let (view, status) = (self.views.as_ref().map(Views::status), self.election.borrow());
+        let (view, status) = (self.original.as_deref().map(StatusSource::status), self.election.borrow());
         let status = view.as_ref().unwrap_or(&status);
         let is_promoted = leadership.promoted.is_some() && status.term == leadership.term;
         Standing {
@@ -143,31 +151,9 @@ impl Standings for LeadershipHandle {
     }
 }
 
-/// Starts a task that promotes this node whenever it wins an election, until `shutdown`. `config` is a
-/// [`PromotionConfig`], and `election` receives a [`Status`].
-pub fn start<P: Promotion>(
-    config: P,
-    election: watch::Receiver<P::Election>,
-    shutdown: CancellationToken,
-) -> (LeadershipHandle, JoinHandle<()>) {
-    config.start(election, shutdown)
-}
-
-impl Promotion for PromotionConfig {
-    type Election = Status;
-
-    fn start(
-        self,
-        election: watch::Receiver<Status>,
-        shutdown: CancellationToken,
-    ) -> (LeadershipHandle, JoinHandle<()>) {
-        let (_, no_cluster) = watch::channel(None);
-        start_in(self, no_cluster, election, shutdown)
-    }
-}
-
-/// Works like [`start`]. The mail about a new leader has the reason from the history of `cluster`.
-pub(super) fn start_in(
+/// Starts a task that promotes this node whenever it wins an election, until `shutdown`. The mail about a new leader
+/// has the reason from the history of `cluster`.
+pub fn start(
     config: PromotionConfig,
     cluster: watch::Receiver<Option<Cluster>>,
     election: watch::Receiver<Status>,

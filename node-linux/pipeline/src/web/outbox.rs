@@ -1,6 +1,6 @@
 //! Turns ended runs and waiting alerts into mails and requests to webhooks, on the leader. Managers send them.
 
-use std::{collections::HashMap, sync::Arc, time::Duration};
+use std::{collections::HashMap, time::Duration};
 
 use symphony_adapters::database::{Bundle, Database, DatabaseError};
 use symphony_model::records::Token;
@@ -16,20 +16,20 @@ const EVERY: Duration = Duration::from_secs(1);
 const AFTER_BURST: Duration = Duration::from_secs(15);
 
 /// Fills the outbox while this node leads, until dropped.
-pub(super) async fn run(web: WebState, alerting: Arc<Alerting>) {
+pub(super) async fn run(web: WebState) {
     let mut duty = Duty::new(&web, EVERY, "cannot turn alerts into mails; trying again");
     let mut paused = HashMap::new();
     loop {
         let token = tokio::select! {
             token = duty.next() => token,
-            () = alerting.run_ended.notified() => {
+            () = web.alerting.run_ended.notified() => {
                 duty.hurry();
                 continue;
             }
         };
         // One of the two may keep failing, which must not hold up the other.
-        let digests = close_digests(&web.database, &alerting, &token).await;
-        let has_more = bundle_alerts(&web.database, &alerting, &token, &mut paused).await;
+        let digests = close_digests(&web, &token).await;
+        let has_more = bundle_alerts(&web.database, &web.alerting, &token, &mut paused).await;
         if matches!(digests, Ok(true)) || matches!(has_more, Ok(true)) {
             duty.hurry();
         }
@@ -38,10 +38,11 @@ pub(super) async fn run(web: WebState, alerting: Arc<Alerting>) {
 }
 
 /// Returns whether more digests may be due.
-async fn close_digests(database: &Database, alerting: &Alerting, token: &Token) -> Result<bool, DatabaseError> {
+async fn close_digests(web: &WebState, token: &Token) -> Result<bool, DatabaseError> {
+    let WebState { database, config, alerting, .. } = web;
     let digests = database.due_digests().await?;
     for digest in &digests {
-        let mail = (alerting.mails_runs && digest.changes.total() > 0).then(|| alerting.notices.of_run(digest));
+        let mail = (config.mails_runs() && digest.changes.total() > 0).then(|| alerting.notices.of_run(digest));
         database.close_digest(token, digest, mail).await?;
     }
     Ok(!digests.is_empty())

@@ -4,7 +4,6 @@ use std::time::Duration;
 
 use metrics::{counter, gauge};
 use symphony_adapters::{database::DatabaseError, unix_time::now_ms};
-use symphony_config::RetentionPolicy;
 use symphony_model::records::{Deleted, Token};
 use tokio::time::{Instant, sleep};
 
@@ -21,12 +20,12 @@ const SUMMARIZE_EVERY: Duration = Duration::from_secs(2);
 /// old.
 const CLOCKS_APART_MAX: Duration = Duration::from_secs(3600);
 
-/// Deletes old data while this node leads, until dropped. `changes_kept` is `retention.changes`.
-pub(super) async fn run(web: WebState, policy: RetentionPolicy, changes_kept: Option<Duration>) {
+/// Deletes old data while this node leads, until dropped.
+pub(super) async fn run(web: WebState) {
     let mut duty = Duty::new(&web, LOOK_EVERY, "cannot delete old data; trying again");
     loop {
         let token = duty.next().await;
-        duty.ended(&token, delete_expired(&web, &policy, changes_kept, &token).await);
+        duty.ended(&token, delete_expired(&web, &token).await);
     }
 }
 
@@ -51,15 +50,10 @@ async fn in_steps<S: Future<Output = Result<bool, DatabaseError>>>(step: impl Fn
 }
 
 /// Deletes in steps, with pauses of the same length for other writes.
-async fn delete_expired(
-    web: &WebState,
-    policy: &RetentionPolicy,
-    changes_kept: Option<Duration>,
-    token: &Token,
-) -> Result<(), DatabaseError> {
+async fn delete_expired(web: &WebState, token: &Token) -> Result<(), DatabaseError> {
     let now_ms = web.database.now_ms().await?;
     check_clock(now_ms)?;
-    if let Some(kept_ms) = changes_kept.and_then(|kept| i64::try_from(kept.as_millis()).ok()) {
+    if let Some(kept_ms) = web.config.retention.changes.and_then(|kept| i64::try_from(kept.as_millis()).ok()) {
         in_steps(|| async {
             let deleted = web.database.delete_changes(token, now_ms - kept_ms).await?;
             counter!("symphony_deleted_total", "kind" => "change").increment(deleted);
@@ -69,8 +63,8 @@ async fn delete_expired(
     }
     web.database.forget_price_lists(token).await?;
     let mut total = Deleted::default();
-    for (limits, since_ms) in policy.periods(web.database.retention_start_ms().await?) {
-        let expired = web.database.expired(&limits.into()).await?;
+    for (limits, since_ms) in web.config.retention.periods(web.database.retention_start_ms().await?) {
+        let expired = web.database.expired(&(&limits).into()).await?;
         while web.leadership.current().promoted.as_ref() == Some(token) {
             let begun = Instant::now();
             let deleted = web.database.delete_expired_since(token, &expired, since_ms).await?;

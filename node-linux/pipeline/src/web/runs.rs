@@ -1,8 +1,6 @@
 //! `POST /v1/runs`: the start of a run, the items that are gone, and its result.
 
-use std::sync::Arc;
-
-use axum::{Extension, Json, extract::State};
+use axum::{Json, extract::State};
 use symphony_adapters::http::Problem;
 use symphony_model::run::{RunMessage, RunResponse};
 use symphony_service::{format::request::JsonBody, openapi::Operation};
@@ -12,23 +10,21 @@ use super::{
     authority::{self, Authorized},
     failure,
 };
-use crate::alerts::Alerting;
 
 /// Stores a message about a run in one transaction.
 pub(super) async fn store(
     State(web): State<WebState>,
-    Extension(alerting): Extension<Arc<Alerting>>,
     Authorized(token, JsonBody(message)): Authorized<JsonBody<RunMessage>>,
 ) -> Result<Json<RunResponse>, Problem> {
     let (count, max) = (message.gone.len(), RunMessage::GONE_MAX);
     if count > max {
         return Err(Problem::unprocessable(format!("{count} gone items in one request: up to {max} are taken")));
     }
-    let turned = message.result.as_ref().map(|result| alerting.notices.of_site(&message.site, result));
-    let gone = web.database.store_run_with_alerts(&token, &message, &alerting.rules, turned).await;
+    let turned = message.result.as_ref().map(|result| web.alerting.notices.of_site(&message.site, result));
+    let gone = web.database.store_run_with_alerts(&token, &message, &web.alerting.rules, turned).await;
     let gone = gone.map_err(|error| failure::of_write(&web, &token, &error))?;
     if message.result.is_some() {
-        alerting.run_ended.notify_one();
+        web.alerting.run_ended.notify_one();
     }
     Ok(Json(RunResponse { term: token.term, gone }))
 }

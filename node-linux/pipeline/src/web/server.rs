@@ -6,7 +6,7 @@
 use std::{io, sync::Arc, time::Duration};
 
 use axum::{
-    Extension, Json, Router,
+    Json, Router,
     extract::DefaultBodyLimit,
     routing::{get, post},
 };
@@ -15,7 +15,6 @@ use symphony_adapters::{
     http::{self, Listener},
     task,
 };
-use symphony_config::RetentionPolicy;
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 
@@ -27,7 +26,7 @@ use super::{
     retention, runs,
     ticks::every,
 };
-use crate::{alerts::Alerting, change_feed, gauge::as_gauge};
+use crate::{change_feed, gauge::as_gauge};
 
 /// Time between counts of items and files.
 const COUNT_EVERY: Duration = Duration::from_secs(5);
@@ -37,20 +36,8 @@ const COUNT_EVERY: Duration = Duration::from_secs(5);
 /// # Errors
 /// Errors of the listener.
 pub async fn serve(
-    listener: impl Into<Listener>,
-    web: WebState,
-    others: Router,
-    shutdown: CancellationToken,
-) -> io::Result<()> {
-    let policy = web.retention.clone().into();
-    serve_with(listener.into(), web, policy, Arc::default(), None, others, shutdown).await
-}
-
-pub(super) async fn serve_with(
     listener: Listener,
     web: WebState,
-    policy: RetentionPolicy,
-    alerting: Arc<Alerting>,
     own_queue: Option<Arc<dyn Broker>>,
     others: Router,
     shutdown: CancellationToken,
@@ -59,22 +46,18 @@ pub(super) async fn serve_with(
     let watching = [
         task::spawn(database_health::watch(web.clone(), dependency)),
         task::spawn(count_rows(web.clone())),
-        task::spawn(retention::run(web.clone(), policy, alerting.changes_kept)),
+        task::spawn(retention::run(web.clone())),
         task::spawn(retention::summarize(web.clone())),
-        task::spawn(feeds::run(web.clone(), Arc::clone(&alerting))),
-        task::spawn(outbox::run(web.clone(), Arc::clone(&alerting))),
+        task::spawn(feeds::run(web.clone())),
+        task::spawn(outbox::run(web.clone())),
     ];
-    let served = http::serve(listener, router_with(web, alerting, own_queue).merge(others), shutdown).await;
+    let served = http::serve(listener, router(web, own_queue).merge(others), shutdown).await;
     watching.iter().for_each(JoinHandle::abort);
     served
 }
 
-/// Returns the routes of the web role.
-pub fn router(web: WebState) -> Router {
-    router_with(web, Arc::default(), None)
-}
-
-fn router_with(web: WebState, alerting: Arc<Alerting>, own_queue: Option<Arc<dyn Broker>>) -> Router {
+/// Returns the routes of the web role. The menu of the pages counts the dead letters of `own_queue`.
+pub fn router(web: WebState, own_queue: Option<Arc<dyn Broker>>) -> Router {
     let operations = http::operations(&web.health);
     let machines = Router::new()
         .route("/v1/items", post(items::store).layer(DefaultBodyLimit::max(items::BODY_SIZE_MAX)))
@@ -91,8 +74,7 @@ fn router_with(web: WebState, alerting: Arc<Alerting>, own_queue: Option<Arc<dyn
         .route("/v1/status", get(cluster::status))
         .route("/leader", get(cluster::leader).options(cluster::leader))
         .route("/leader/events", get(cluster::events))
-        .route("/follower", get(cluster::follower).options(cluster::follower))
-        .layer(Extension(alerting));
+        .route("/follower", get(cluster::follower).options(cluster::follower));
     http::require_token_to_change(machines, web.bearer.clone())
         .merge(pages::routes(Frames { web: web.clone(), own_queue }))
         .with_state(web)

@@ -1,12 +1,15 @@
 //! The state of the HTTP handlers of a web node.
 
+use std::sync::Arc;
+
 use symphony_adapters::{
     database::Database,
     http::{Bearer, Health},
 };
-use symphony_config as config;
+use symphony_config::Config;
 
 use super::leadership::LeadershipHandle;
+use crate::alerts::Alerting;
 
 /// Shared by all requests. Cheap to clone.
 #[derive(Clone)]
@@ -19,6 +22,21 @@ pub struct WebState {
     pub bearer: Bearer,
     /// Reports the dependency `database`.
     pub health: Health,
-    /// How long data are kept.
-    pub retention: config::Retention,
+    pub(crate) config: Arc<Config>,
+    pub(crate) alerting: Arc<Alerting>,
+}
+
+impl WebState {
+    /// Returns the state of the node whose base URL is `url`.
+    pub fn new(
+        config: Config,
+        url: &str,
+        database: Database,
+        leadership: LeadershipHandle,
+        bearer: Bearer,
+        health: Health,
+    ) -> Self {
+        let alerting = Arc::new(Alerting::new(&config, url));
+        Self { database, leadership, bearer, health, config: Arc::new(config), alerting }
+    }
 }

@@ -84,7 +84,7 @@ impl AlertsCommand {
             Ok(loaded) => loaded,
             Err(error) => return output::refuse(&error),
         };
-        let rules = match chosen(alerts::rules(loaded.additions()), options.rule.as_deref()) {
+        let rules = match chosen(alerts::rules(&loaded.config), options.rule.as_deref()) {
             Ok(rules) => rules,
             Err(error) => return output::fail(error),
         };
@@ -92,7 +92,7 @@ impl AlertsCommand {
         let request = async |client: &WebClient, url: &str| {
             let mut trial = try_rules(client, url, &rules, options.last).await?;
             for (rule, tried) in rules.iter().zip(&mut trial.rules).filter(|_| options.send) {
-                let sent = sample::send(&loaded, url, &rule.channel, tried.alerts.last()).await;
+                let sent = sample::send(&loaded.config, url, &rule.channel, tried.alerts.last()).await;
                 has_failed |= sent.is_err();
                 tried.sample = Some(sent.unwrap_or_else(|error| format!("not sent: {error}")));
             }

@@ -7,7 +7,6 @@ use std::{fmt::Write as _, path::PathBuf, process::ExitCode};
 
 use clap::Subcommand;
 
-pub use crate::compat::names::cert::*;
 use crate::output;
 pub use authority::{CertError, CertName, Made, make};
 pub use issuer::{IssuerError, issuer};

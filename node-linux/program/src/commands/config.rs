@@ -58,7 +58,8 @@ pub(crate) fn run(command: &ConfigCommand, sources: &Sources) -> ExitCode {
         output::warn(format_args!("a node would not start here: node.hook: {error}"));
     }
     match command {
-        ConfigCommand::Show(_) => match loaded.shown().and_then(|shown| toml::to_string(&shown)) {
+        ConfigCommand::Show(_) => match toml::Table::try_from(&loaded.config).and_then(|shown| toml::to_string(&shown))
+        {
             Ok(text) => output::print(&text),
             Err(error) => output::fail(error),
         },

@@ -5,8 +5,8 @@ mod price_list;
 use std::{fmt::Write as _, fs::File, io::Read as _, num::NonZeroUsize, path::Path, process::ExitCode};
 
 use clap::Args;
-use symphony_config::{self as config, Loaded, SiteSettings, Sources};
-use symphony_model::item::Item;
+use symphony_config::{self as config, Config, Site, Sources};
+use symphony_model::item::{Item, Source};
 use symphony_scraper::preview::{self, Preview, SAVED_SIZE_MAX};
 use url::Url;
 
@@ -57,20 +57,20 @@ pub(crate) struct PreviewOptions {
 }
 
 pub(crate) fn run(options: &PreviewOptions, sources: &Sources) -> ExitCode {
-    let loaded = match sources.load() {
-        Ok(loaded) => loaded,
+    let config = match sources.load() {
+        Ok(loaded) => loaded.config,
         Err(error) => return output::refuse(&error),
     };
     if let Some(path) = options.source.as_deref().filter(|source| !is_address(source) && options.url.is_none())
         && price_list::is_one(path)
     {
-        return price_list::run(path, options, &loaded.additions().feeds);
+        return price_list::run(path, options, &config.feeds);
     }
-    let (site, preview) = match look(options, &loaded) {
+    let (site, preview) = match look(options, &config) {
         Ok(result) => result,
         Err(error) => return output::fail(one_line(&error)),
     };
-    let is_configured = loaded.sites().iter().any(|other| other.name == site.name) && options.site.is_some();
+    let is_configured = config.scraper.sites.iter().any(|other| other.name == site.name) && options.site.is_some();
     let text = if options.json { lines(&preview.items) } else { describe(&site, &preview, is_configured) };
     let printed = output::print(&text);
     for warning in preview.idle.iter().cloned().chain(preview.findings.iter().map(ToString::to_string)) {
@@ -83,24 +83,24 @@ pub(crate) fn run(options: &PreviewOptions, sources: &Sources) -> ExitCode {
     output::fail(format_args!("{}{}", one_line(failure), if goes_on && is_online { &advice } else { "" }))
 }
 
-fn look(options: &PreviewOptions, loaded: &Loaded) -> Result<(SiteSettings, Preview), String> {
+fn look(options: &PreviewOptions, config: &Config) -> Result<(Site, Preview), String> {
     let (start, saved) = match (options.source.as_deref(), &options.url) {
         (Some(source), None) if is_address(source) => (Some(config::page_url(source)?), None),
         (Some(source), Some(_)) if is_address(source) => return Err("--url is only for a saved page".to_owned()),
         (Some(path), url) => (url.clone(), Some(read(Path::new(path))?)),
         (None, _) => (None, None),
     };
-    let named = loaded.sites().iter().find(|site| Some(&site.name) == options.site.as_ref());
+    let named = config.scraper.sites.iter().find(|site| Some(&site.name) == options.site.as_ref());
     let mut site = match (named, &options.site) {
         (Some(site), _) => site.clone(),
-        (None, Some(name)) if !loaded.sites().is_empty() || options.source.is_none() => {
-            let names: Vec<_> = loaded.sites().iter().map(|site| site.name.as_str()).collect();
+        (None, Some(name)) if !config.scraper.sites.is_empty() || options.source.is_none() => {
+            let names: Vec<_> = config.scraper.sites.iter().map(|site| site.name.as_str()).collect();
             let names = if names.is_empty() { "none".to_owned() } else { names.join(", ") };
             return Err(format!("the configuration has no site {name:?}; it has {names}"));
         }
         (None, name) => {
             let url = start.clone().map_or_else(|| config::page_url(NOWHERE), Ok)?;
-            SiteSettings::new(name.clone().unwrap_or_else(|| SiteSettings::name_for(&url)), vec![url.into()])
+            Site::new(name.clone().unwrap_or_else(|| Site::name_for(&url)), vec![url.into()])
         }
     };
     if let Some(start) = start {
@@ -110,7 +110,7 @@ fn look(options: &PreviewOptions, loaded: &Loaded) -> Result<(SiteSettings, Prev
         }
         site.start = vec![start.into()];
     }
-    let tls = loaded.config.tls.client().map_err(|error| format!("[tls]: {error}"))?;
+    let tls = config.tls.client().map_err(|error| format!("[tls]: {error}"))?;
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
     let runtime = runtime.map_err(|error| error.to_string())?;
     let preview = runtime.block_on(preview::run(&site, &tls, options.pages.get(), saved));
@@ -136,7 +136,7 @@ fn lines(items: &[Item]) -> String {
 }
 
 /// Returns the items, the links, and the settings to paste.
-fn describe(site: &SiteSettings, preview: &Preview, is_configured: bool) -> String {
+fn describe(site: &Site, preview: &Preview, is_configured: bool) -> String {
     let mut text = String::new();
     // Writing to a string cannot fail.
     for item in &preview.items {
@@ -169,17 +169,17 @@ fn describe(site: &SiteSettings, preview: &Preview, is_configured: bool) -> Stri
 }
 
 /// Returns a table of the item's values, each with its source.
-fn values(site: &SiteSettings, item: &Item) -> String {
+fn values(site: &Site, item: &Item) -> String {
     let order = |name: &str| symphony_extract::product::FIELDS.iter().position(|field| *field == name);
     let mut fields: Vec<_> = item.values().collect();
     fields.sort_by_key(|(name, _)| order(name).unwrap_or(usize::MAX));
     let rows = fields.into_iter().map(|(name, value)| {
         let own = site.fields.as_ref().and_then(|fields| fields.get(name));
-        let source = match (own, item.fields.get(Item::SOURCES).and_then(|sources| sources.get(name)?.as_str())) {
+        let source = match (own, item.source(name)) {
             (Some(field), _) => Cell::plain(field.selector.as_deref().unwrap_or("the item itself")),
-            (None, Some("page")) => Cell::styled("guessed from the page", WARNING),
-            (None, Some("url")) => Cell::styled("guessed from the address", WARNING),
-            (None, source) => Cell::optional(source),
+            (None, Some(Source::Page)) => Cell::styled("guessed from the page", WARNING),
+            (None, Some(Source::Url)) => Cell::styled("guessed from the address", WARNING),
+            (None, _) => Cell::optional(item.fields.get(Item::SOURCES).and_then(|sources| sources.get(name)?.as_str())),
         };
         let mut value = preview::as_text(value);
         if let Some((end, _)) = value.char_indices().nth(VALUE_CHARS_MAX) {

@@ -2,25 +2,26 @@
 
 use std::{fs, io};
 
-use symphony_config as config;
+use symphony_config::{Config, Shop};
 use symphony_model::feed::FeedSettings;
 
-use super::{DevError, options::DevOptions, plan::Plan};
+use super::{DevError, options::DevOptions};
 
 /// The name of the demonstration's feed, and the start of the names of its files.
 const DEMONSTRATION: &str = "demo-supplier";
 
 /// Adds a feed for all files unless some are configured, and a supplier to the usual demonstration shop. Returns the
 /// user's files in words.
-pub(super) fn choose(plan: &Plan, options: &DevOptions, feeds: &mut Vec<FeedSettings>) -> Result<String, DevError> {
+pub(super) fn choose(config: &mut Config, options: &DevOptions) -> Result<String, DevError> {
+    let feeds = &mut config.feeds;
     if !feeds.is_empty() {
         return Ok(feeds.iter().map(|feed| feed.path.as_str()).collect::<Vec<_>>().join(", "));
     }
     let feed = |name: &str, path: String| FeedSettings { name: name.to_owned(), path, ..FeedSettings::default() };
-    let has_shop = plan.sites.iter().any(|site| site.is_in_process);
+    let has_shop = config.scraper.sites.iter().any(|site| site.is_in_process);
     // A single pass counts the shop's items, and a shop of another size lacks the products of the list.
-    if has_shop && !options.once && plan.config.shop.products == config::Shop::default().products {
-        let folder = &plan.config.ftp_server.root;
+    if has_shop && !options.once && config.shop.products == Shop::default().products {
+        let folder = &config.ftp_server.root;
         let path = folder.join(format!("{DEMONSTRATION}.csv"));
         let write = || -> io::Result<()> {
             if path.try_exists()? { Ok(()) } else { fs::write(&path, symphony_shop::SUPPLIER_LIST) }

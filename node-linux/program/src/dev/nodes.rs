@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, mem, net::SocketAddr, sync::Arc};
 
 use symphony_adapters::{broker::Broker, driver::Status, http::Listener, task, tls::Tls};
 use symphony_cluster::keys::Hangups;
-use symphony_config::{Additions, Config, RetentionPolicy};
+use symphony_config::Config;
 use symphony_pipeline::{
     PipelineError,
     web::{DevControl, WebNode},
@@ -35,8 +35,6 @@ pub(super) enum NodeError {
 
 pub(super) struct Nodes {
     tls: Tls,
-    additions: Additions,
-    policy: RetentionPolicy,
     queue: Arc<dyn Broker>,
     control: DevControl,
     setups: BTreeMap<u16, NodeSetup>,
@@ -68,8 +66,6 @@ impl Nodes {
     pub(super) fn new(
         planned: BTreeMap<u16, PlannedNode>,
         tls: Tls,
-        additions: Additions,
-        policy: RetentionPolicy,
         queue: Arc<dyn Broker>,
         control_url: String,
         csrf: String,
@@ -81,7 +77,7 @@ impl Nodes {
             states.insert(id, NodeState::Bound(listener));
         }
         let control = DevControl { url: control_url, csrf, nodes: seen.subscribe() };
-        Self { tls, additions, policy, queue, control, setups, states: Mutex::new(states), seen }
+        Self { tls, queue, control, setups, states: Mutex::new(states), seen }
     }
 
     pub(super) async fn start_all(&self) -> Result<(), PipelineError> {
@@ -120,13 +116,11 @@ impl Nodes {
         let stop = CancellationToken::new();
         let listener = listen::with_hosts(Listener::from(listener), &setup.config);
         // The nodes start one after the other, so the later ones could not answer a question.
-        let node =
-            WebNode::start(&setup.config, &self.additions, &self.tls, listener, true, &stop).await.map_err(failed)?;
+        let node = WebNode::start(&setup.config, &self.tls, listener, true, &stop).await.map_err(failed)?;
         let Some(node) = node else { return Err(NodeError::Stopped(id)) };
         let node = node.with_own_queue(Arc::clone(&self.queue));
         let status = node.status();
-        let task =
-            task::spawn(node.serve(Hangups::none(), self.policy.clone(), Some(self.control.clone()), stop.clone()));
+        let task = task::spawn(node.serve(Hangups::none(), Some(self.control.clone()), stop.clone()));
         *state = NodeState::Running(RunningNode { stop, task });
         self.seen.send_modify(|seen| drop(seen.insert(id, Some(status))));
         Ok(())

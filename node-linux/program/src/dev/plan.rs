@@ -12,14 +12,15 @@ use std::{
 
 use symphony_adapters::ftp_server::FtpServer;
 use symphony_cluster::{election::ElectionError, keys};
-use symphony_config::{self as config, Config, Member, MemberKind, Secret, SiteSettings};
+use symphony_config::{self as config, Config, Member, MemberKind, Secret};
 use symphony_pipeline::PipelineError;
 use symphony_service::{ServiceError, listen};
 use tokio::net::{TcpListener, TcpSocket};
 
 use super::{
-    DevError, data,
+    DevError, data, feeds,
     options::{DevOptions, OwnServer},
+    sites,
 };
 
 /// Web nodes, by id.
@@ -68,8 +69,8 @@ pub(super) struct Plan {
     /// API token.
     pub(super) token_file: PathBuf,
     pub(super) config: Config,
-    /// The sites to scrape.
-    pub(super) sites: Vec<SiteSettings>,
+    /// The user's files that become items, in words.
+    pub(super) own_lists: String,
     pub(super) nodes: BTreeMap<u16, PlannedNode>,
     pub(super) shop: TcpListener,
     pub(super) ftp: FtpServer,
@@ -137,11 +138,13 @@ impl Plan {
             config.manager.web.push(format!("http://{}", address(listener)?));
         }
         config.web.managers = vec![format!("http://{}", addresses.manager)];
+        sites::choose(&mut config, &options.addresses, addresses.shop);
+        let own_lists = feeds::choose(&mut config, options)?;
         let nodes = plan_nodes(data, &mut config, web)?;
         Ok(Self {
             data: data.to_owned(),
             config,
-            sites: Vec::new(),
+            own_lists,
             nodes,
             shop,
             ftp,

@@ -25,8 +25,8 @@ const FIGURE_TIMEOUT: Duration = Duration::from_millis(500);
 /// Most subjects of mails that one check prints.
 const SUBJECTS_MAX: u32 = 20;
 
-/// Prints the addresses. `own_lists` names the files that become items.
-pub(super) fn print_table(plan: &Plan, own_lists: &str) {
+/// Prints the addresses.
+pub(super) fn print_table(plan: &Plan) {
     let addresses = &plan.addresses;
     let row = |what: &str, whereabouts: String, why: &str| println!("  {what:<9} {whereabouts:<34} {why}");
     println!("symphony dev, data in {}\n", plan.data.display());
@@ -36,13 +36,13 @@ pub(super) fn print_table(plan: &Plan, own_lists: &str) {
         "the items, through the manager, wherever the leader is",
     );
     let shop = format!("http://{}/", addresses.shop);
-    for site in &plan.sites {
+    for site in &plan.config.scraper.sites {
         for start in &site.start {
             let what = if *start == shop { "shop" } else { "site" };
             row(what, start.clone(), &format!("scraped as {:?}", site.name));
         }
     }
-    if !plan.sites.iter().any(|site| site.start.contains(&shop)) {
+    if !plan.config.scraper.sites.iter().any(|site| site.start.contains(&shop)) {
         row("shop", shop, "a demonstration shop");
     }
     for (id, node) in &plan.nodes {
@@ -50,7 +50,11 @@ pub(super) fn print_table(plan: &Plan, own_lists: &str) {
         row(&format!("web-{id}"), format!("http://{}/app/", node.address), &format!("elects on UDP {election}"));
     }
     row("ftp", format!("ftp://{}/", addresses.ftp), "processed data on their way");
-    row("lists", plan.config.ftp_server.root.display().to_string(), &format!("drop price lists here: {own_lists}"));
+    row(
+        "lists",
+        plan.config.ftp_server.root.display().to_string(),
+        &format!("drop price lists here: {}", plan.own_lists),
+    );
     match plan.config.mail.url.as_ref().and_then(|url| url.expose().strip_prefix("file:")) {
         Some(folder) => row("mail", folder.to_owned(), "one file a mail"),
         None => row("mail", plan.config.mail.to.join(","), "through the server of mail.url"),

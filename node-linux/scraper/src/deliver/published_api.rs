@@ -17,7 +17,7 @@ use axum::{
 };
 use serde::Deserialize;
 use symphony_adapters::{broker::Broker, http::Problem, task};
-use symphony_config::SiteSettings;
+use symphony_config::Site;
 use symphony_model::api::{
     Changed,
     published::{PAGE_LEN_MAX, PATH, PublishAgain, PublishedMessage, PublishedPage, PublishedSite, PublishedSites},
@@ -39,8 +39,8 @@ const QUEUE_LEN_MAX: u64 = 10_000;
 const RETRY_AFTER: Duration = Duration::from_secs(5);
 
 /// Returns the routes for the sites below `state`.
-pub(crate) fn routes(state: &std::path::Path, sites: &[SiteSettings], broker: Arc<dyn Broker>) -> Router {
-    let folder = |site: &SiteSettings| {
+pub(crate) fn routes(state: &std::path::Path, sites: &[Site], broker: Arc<dyn Broker>) -> Router {
+    let folder = |site: &Site| {
         let slug = slug(&site.name)?;
         Some((slug.clone(), SiteFolder { name: site.name.clone(), path: state.join(slug) }))
     };

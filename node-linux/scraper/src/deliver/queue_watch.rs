@@ -99,7 +99,7 @@ impl<'a> QueueWatch<'a> {
     }
 
     async fn renew_mark(&self, server: &dyn QueueServer) -> Result<(), AgainError> {
-        let path = self.around.state.join(FILE);
+        let path = self.around.settings.state.join(FILE);
         let file = path.clone();
         let content = task::blocking(move || files::read(&file)).await??.unwrap_or_default();
         let known: Option<Digest> = String::from_utf8_lossy(&content).trim().parse().ok();

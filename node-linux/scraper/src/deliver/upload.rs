@@ -39,11 +39,6 @@ pub trait Upload: Send + Sync + 'static {
     /// # Errors
     /// [`UploadError`]. The scraper keeps the file and tries again.
     async fn upload(&self, name: &str, content: Vec<u8>) -> Result<(), UploadError>;
-
-    /// Returns whether CSV files begin with a byte order mark, which Excel needs to read them as UTF-8.
-    fn wants_byte_order_mark(&self) -> bool {
-        true
-    }
 }
 
 /// An upload failed.

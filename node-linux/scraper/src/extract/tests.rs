@@ -1,7 +1,7 @@
 use std::collections::HashSet;
 
 use serde_json::{Value, json};
-use symphony_config::SiteSettings;
+use symphony_config::Site;
 use symphony_model::item::Item;
 
 use super::*;
@@ -19,7 +19,7 @@ const PAGE: &str = r#"<!doctype html><title> The  page </title><base href="/shop
     <li class=item><b>No key</b><i>£5</i></li><li class=item id=c><i>£6</i></li></ul>"#;
 
 fn content(toml: &str, url: &str, body: &str) -> PageContent {
-    let site: SiteSettings = toml::from_str(&format!("name='s'\nstart=['{url}']\n{toml}")).unwrap();
+    let site: Site = toml::from_str(&format!("name='s'\nstart=['{url}']\n{toml}")).unwrap();
     let (plan, url) = (SitePlan::compile(&site).unwrap(), Url::parse(url).unwrap());
     let page = FetchedPage { body: body.into(), cut: false, content_type: None, validators: Validators::default() };
     extract(&Request { plan: &plan, url: &url, address: &url, explore: true, scraped_at_ms: 7 }, &page).unwrap()

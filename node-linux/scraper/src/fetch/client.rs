@@ -19,7 +19,7 @@ use reqwest::{
 };
 use serde::{Deserialize, Serialize};
 use symphony_adapters::{backoff::Backoff, task, tls::Tls};
-use symphony_config::{self as config, SiteSettings};
+use symphony_config::{self as config, Site};
 use url::Url;
 
 use super::{
@@ -139,7 +139,7 @@ impl Fetcher {
     ///
     /// # Errors
     /// [`ScrapeError::Configuration`], also if no TLS provider is installed or the system has no usable certificates.
-    pub(crate) fn new(site: &SiteSettings, plan: &SitePlan, tls: &Tls) -> Result<Self, ScrapeError> {
+    pub(crate) fn new(site: &Site, plan: &SitePlan, tls: &Tls) -> Result<Self, ScrapeError> {
         let wrong = |reason: String| ScrapeError::Configuration { site: site.name.clone(), reason };
         let headers = site.headers.iter().map(|(name, value)| {
             config::header(name, value.expose()).map_err(|reason| wrong(format!("headers.{name}: {reason}")))
@@ -273,7 +273,7 @@ impl Fetcher {
     }
 }
 
-fn client(builder: ClientBuilder, site: &SiteSettings, tls: &Tls) -> Result<Client, reqwest::Error> {
+fn client(builder: ClientBuilder, site: &Site, tls: &Tls) -> Result<Client, reqwest::Error> {
     let authorities = tls.authorities().iter().map(|authority| Certificate::from_der(authority));
     builder
         .tls_certs_merge(authorities.collect::<Result<Vec<_>, _>>()?)

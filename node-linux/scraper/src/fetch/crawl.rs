@@ -5,7 +5,7 @@ mod outcomes;
 
 use std::{collections::BTreeSet, sync::Arc};
 
-use symphony_config::SiteSettings;
+use symphony_config::Site;
 use tokio::task::{JoinError, JoinSet};
 use tokio_util::sync::CancellationToken;
 use url::Url;
@@ -40,7 +40,7 @@ pub(crate) struct CrawlLimits {
 }
 
 impl CrawlLimits {
-    pub(crate) fn of(site: &SiteSettings) -> Self {
+    pub(crate) fn of(site: &Site) -> Self {
         Self { pages_max: site.pages_max, items_max: site.items_max, concurrency: site.concurrency }
     }
 }

@@ -16,7 +16,7 @@ use symphony_adapters::{
     database::{Database, DatabaseError, Retention},
     ftp::{FtpClient, FtpError, RemoteFile},
 };
-use symphony_config::RetentionPolicy;
+use symphony_config::RetentionSettings;
 use symphony_model::records::{FileState, LedgerEntry, StoredFile, Token};
 
 use super::{
@@ -38,9 +38,7 @@ const REFUSED_WAIT: (Duration, Duration) = (Duration::from_secs(60), Duration::f
 const LOOKALIKES_MAX: usize = 10_000;
 
 pub(super) struct Cleanup {
-    policy: RetentionPolicy,
-    /// `retention.ftp_foreign`.
-    foreign_age: Option<Duration>,
+    retention: RetentionSettings,
     /// SHA-256 of files that have only the name of a report, so that each is read once.
     lookalikes: HashSet<String>,
     has_warned_of_last_copy: bool,
@@ -68,10 +66,9 @@ struct Records<'a> {
 }
 
 impl Cleanup {
-    pub(super) fn new(policy: RetentionPolicy, foreign_age: Option<Duration>) -> Self {
+    pub(super) fn new(retention: RetentionSettings) -> Self {
         Self {
-            policy,
-            foreign_age,
+            retention,
             lookalikes: HashSet::new(),
             has_warned_of_last_copy: false,
             next_at: Instant::now(),
@@ -131,7 +128,7 @@ impl Cleanup {
 
         // A dead file is the only copy of its content. Its entry stays while it is on the server.
         for dead in database.dead_files(DEAD_READ_MAX).await?.0 {
-            let age = self.policy.at(dead.given_up_at_ms.min(dead.file.modified_at_ms), start_ms).dead;
+            let age = self.retention.at(dead.given_up_at_ms.min(dead.file.modified_at_ms), start_ms).dead;
             if !is_skipped(&dead) && is_older(dead.given_up_at_ms, now_ms, age) && find(&by_path, &dead.file).is_none()
             {
                 database.retry_files(token, Some(&dead.file.path)).await?;
@@ -148,10 +145,10 @@ impl Cleanup {
         Records { database, now_ms, start_ms }: &Records<'_>,
     ) -> Result<Option<(Uploader, StoredFile)>, DatabaseError> {
         // A file may have waited on the server during the upgrade.
-        let report_age = self.policy.at(file.modified_at_ms.min(*stored_at_ms), *start_ms).ftp;
+        let report_age = self.retention.at(file.modified_at_ms.min(*stored_at_ms), *start_ms).ftp;
         let is_due = |uploader| match uploader {
             Uploader::Scraper => report::has_name(path) && is_older(*stored_at_ms, *now_ms, report_age),
-            Uploader::Other => is_older(*stored_at_ms, *now_ms, self.foreign_age),
+            Uploader::Other => is_older(*stored_at_ms, *now_ms, self.retention.ftp_foreign),
         };
         let (is_report_due, is_other_due) = (is_due(Uploader::Scraper), is_due(Uploader::Other));
         if !(is_report_due || is_other_due) || self.refused_until.is_some_and(|until| Instant::now() < until) {
@@ -181,7 +178,7 @@ impl Cleanup {
         start_ms: Option<i64>,
     ) -> Result<Option<StoredFile>, DatabaseError> {
         let Some(copy) = database.stored_copy(file).await? else { return Ok(None) };
-        let limits = self.policy.at(copy.stored_at_ms, start_ms);
+        let limits = self.retention.at(copy.stored_at_ms, start_ms);
         let limits = Retention { files: limits.files, files_size: limits.files_size, history: None, dead: None };
         Ok((copy.stored_at_ms >= database.expired(&limits).await?.files).then_some(copy))
     }

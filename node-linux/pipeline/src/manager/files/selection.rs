@@ -1,6 +1,6 @@
 //! Decides by their names which entries of the FTP server are fetched.
 
-use symphony_config::{FtpAdditions, PathPattern};
+use symphony_config::{Ftp, PathPattern};
 
 /// Names under which programs write a file that is not complete yet. Hidden names are never listed.
 const UNFINISHED: [&str; 14] = [
@@ -30,7 +30,7 @@ pub(super) struct FileSelection {
 }
 
 impl FileSelection {
-    pub(super) fn new(settings: &FtpAdditions) -> Self {
+    pub(super) fn new(settings: &Ftp) -> Self {
         let unfinished = UNFINISHED.into_iter().filter_map(|pattern| pattern.to_owned().try_into().ok()).collect();
         Self { include: settings.include.clone(), exclude: settings.exclude.clone(), unfinished }
     }

@@ -90,7 +90,7 @@ pub(super) fn start(
 ) -> (LeadershipHandle, JoinHandle<()>) {
     let (publish, fence) = watch::channel(None);
     let (fenced, reports) = mpsc::channel(REPORTS_MAX);
-    let handle = LeadershipHandle { election: election.clone(), views: None, fence, fenced };
+    let handle = LeadershipHandle { election: election.clone(), original: None, fence, fenced };
     promoter.ownership.up();
     let me = election.borrow().id.0;
     (handle, task::spawn(Task { me, promoter, publish }.run(election, reports, shutdown)))

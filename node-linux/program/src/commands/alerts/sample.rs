@@ -4,7 +4,7 @@ use std::error::Error;
 
 use serde_json::json;
 use symphony_adapters::{database::Bundle, smtp::OutgoingMail, unix_time::now_ms};
-use symphony_config::Loaded;
+use symphony_config::Config;
 use symphony_model::{
     alert::{Alert, Channel},
     change::ChangeSummary,
@@ -16,7 +16,7 @@ use symphony_pipeline::{
 
 /// Sends `alert`, or else an invented one. Returns where it went.
 pub(super) async fn send(
-    loaded: &Loaded,
+    config: &Config,
     manager_url: &str,
     channel: &Channel,
     alert: Option<&Alert>,
@@ -24,19 +24,19 @@ pub(super) async fn send(
     let mut alert = alert.cloned().map_or_else(invented, Ok)?;
     // A receiver must not take the sample for a change that it has to act on.
     alert.change.id = 0;
-    let notices = Notices::new(loaded.additions().web.public_url.as_deref().unwrap_or(manager_url));
-    let (tls, id) = (loaded.config.tls.client()?, format!("sample-{}", now_ms()));
+    let notices = Notices::new(config.web.public_url.as_deref().unwrap_or(manager_url));
+    let (tls, id) = (config.tls.client()?, format!("sample-{}", now_ms()));
     if let Some(url) = &channel.webhook {
         let (request, _) = notices.of_alerts(channel, Bundle::Webhook(vec![alert]));
         WebhookClient::new(&tls)?.post(url, &id, request.body).await?;
         return Ok("posted to the webhook".to_owned());
     }
-    let mailer = mailer(&loaded.config.mail, &tls)?.ok_or("set mail.url and mail.to in this configuration")?;
+    let mailer = mailer(&config.mail, &tls)?.ok_or("set mail.url and mail.to in this configuration")?;
     let changes = ChangeSummary { counts: [(alert.change.kind, 1)].into(), first: vec![alert.change] };
     let (text, envelope) = notices.of_alerts(channel, Bundle::Mail(changes));
     let mail = OutgoingMail { id, subject: format!("Sample: {}", text.subject), text: text.body };
     mailer.send_except(&mail, &envelope.to, envelope.html.as_deref(), &[]).await?.result()?;
-    let to = if envelope.to.is_empty() { &loaded.config.mail.to } else { &envelope.to };
+    let to = if envelope.to.is_empty() { &config.mail.to } else { &envelope.to };
     Ok(format!("sent to {}", to.join(", ")))
 }
 

@@ -6,7 +6,7 @@ use std::env;
 
 use hyper_util::client::proxy::matcher::Matcher;
 use reqwest::Proxy;
-use symphony_config::SiteSettings;
+use symphony_config::Site;
 use thiserror::Error;
 use url::Url;
 
@@ -28,7 +28,7 @@ pub(super) struct UnusableProxy(String);
 
 impl Proxies {
     /// Returns the proxies of a site. `NO_PROXY` does not apply to the site's own setting.
-    pub(super) fn of(site: &SiteSettings) -> Self {
+    pub(super) fn of(site: &Site) -> Self {
         if let Some(proxy) = &site.proxy {
             let proxy = Some(parse("the site's proxy", proxy.expose()));
             return Self::new(proxy.clone(), proxy, "");

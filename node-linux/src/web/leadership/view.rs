@@ -2,7 +2,10 @@
 
 #![allow(deprecated, reason = "these items use each other")]
 
-use std::time::{Duration, Instant};
+use std::{
+    sync::Arc,
+    time::{Duration, Instant},
+};
 
 use symphony_adapters::{
     database::Database,
@@ -11,6 +14,7 @@ use symphony_adapters::{
     lease::{BootTime, Lease},
     task,
 };
+use symphony_pipeline::web::leadership::StatusSource;
 use symphony_raft::{DocumentVersion, NodeId, Role};
 use tokio::{
     sync::{mpsc, watch},
@@ -18,7 +22,7 @@ use tokio::{
 };
 use tokio_util::sync::CancellationToken;
 
-use crate::web::leadership::{LeadershipHandle, PromotionConfig};
+use super::{LeadershipHandle, Promotion, PromotionConfig};
 
 /// The lease of a leader whose election has no leases: a hundred years.
 const UNLIMITED: Duration = Duration::from_secs(100 * 365 * 24 * 3600);
@@ -57,19 +61,6 @@ pub struct Candidate {
     pub health: Health,
 }
 
-/// The first argument of `leadership::start`, which decides the type of the second.
-pub trait Promotion {
-    /// The election, as the node sees it.
-    type Election;
-
-    /// Starts the task that promotes the node.
-    fn start(
-        self,
-        election: watch::Receiver<Self::Election>,
-        shutdown: CancellationToken,
-    ) -> (LeadershipHandle, JoinHandle<()>);
-}
-
 impl Promotion for Candidate {
     type Election = ElectionView;
 
@@ -82,7 +73,7 @@ impl Promotion for Candidate {
         let (sender, statuses) = watch::channel(status(me, &views.borrow_and_update()));
         let (mut handle, promoter) =
             PromotionConfig { url, managers, database, client, raise, health }.start(statuses, shutdown);
-        handle.views = Some(Views { me, receiver: views.clone() });
+        handle.0.original = Some(Arc::new(Views { me, receiver: views.clone() }));
         task::spawn(async move {
             loop {
                 tokio::select! {
@@ -99,36 +90,19 @@ impl Promotion for Candidate {
 }
 
 /// The views of a [`Candidate`]. A handle reads them itself, because the task that converts them may be late.
-#[derive(Clone, Debug)]
-pub(crate) struct Views {
+#[derive(Debug)]
+struct Views {
     me: u16,
     receiver: watch::Receiver<ElectionView>,
 }
 
-impl Views {
+impl StatusSource for Views {
     /// Returns the latest view. It has no lease if the election has ended.
-    pub(crate) fn status(&self) -> Status {
+    fn status(&self) -> Status {
         let view = self.receiver.borrow().clone();
         let status = status(self.me, &view);
         let lease = status.lease.filter(|_| self.receiver.has_changed().is_ok());
         Status { lease, leader: status.leader.or(view.leader.map(NodeId)), ..status }
-    }
-}
-
-impl LeadershipHandle {
-    /// Waits until this node is promoted, or is no longer.
-    #[deprecated(since = "0.2.0", note = "call `LeadershipHandle::current` before each write")]
-    pub async fn promotion_changed(&mut self) {
-        let before = self.current().promoted;
-        loop {
-            let changed = tokio::select! {
-                changed = self.election.changed() => changed,
-                changed = self.fence.changed() => changed,
-            };
-            if self.current().promoted != before || changed.is_err() {
-                return;
-            }
-        }
     }
 }
 
