@@ -68,6 +68,7 @@ const RUNNERS: &[(&str, &str, Runner)] = &[
     ("docs/members.md", "A lost majority", Reads("tests/operations/run")),
     ("docs/members.md", "The shared value", Reads("tests/operations/run")),
     ("docs/members.md", "Change the key", Here(&[], reader::changes_the_key)),
+    ("docs/exec.md", "", Scripts(&["node-linux/program/src/cli/exec.rs"])),
     ("docs/operations.md", "Install", Here(&["openssl"], reader::creates_secrets)),
     ("docs/operations.md", "Kubernetes", Reads("tests/deploy/kubernetes.py")),
     ("docs/operations.md", "Docker Swarm", Reads("tests/deploy/swarm")),
