@@ -1,8 +1,11 @@
 //! Text for searching and for people.
 
+mod phrases;
+
 use serde_json::Value;
 use unicode_normalization::UnicodeNormalization as _;
 
+pub use self::phrases::{Phrases, is_unspaced};
 use crate::item::Item;
 
 /// Returns a text in lower case and without accents, so that `Café` and `cafe` are equal.

@@ -8,7 +8,7 @@ use toml::Table;
 const LAYERS: [(&str, &str); 11] = [
     ("core", ""),
     ("model", ""),
-    ("node-linux/extract", ""),
+    ("node-linux/extract", "model"),
     ("node-linux/feed", "model extract"),
     ("adapters", "raft model"),
     ("node-linux/config", "raft model extract adapters"),

@@ -2,11 +2,12 @@
 
 use std::ops::Range;
 
+use symphony_model::text::Phrases;
+
 use super::{
     entry::{Price, positive},
     outline::{Outline, Part, only},
     vocabulary::{PRICE, PRICE_NAME},
-    words::Words,
 };
 use crate::{
     html::{Deadline, Unreadable},
@@ -20,7 +21,7 @@ const CHARS_MAX: usize = 64;
 /// Most amounts that are read from a page.
 const AMOUNTS_MAX: usize = 3000;
 
-static CENTS_NAME: Words = Words::new("cent*|decimal*|fraction");
+static CENTS_NAME: Phrases = Phrases::new("cent*|decimal*|fraction");
 
 /// An amount that the page shows.
 pub(super) struct Amount {

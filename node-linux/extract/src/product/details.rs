@@ -1,6 +1,7 @@
 //! What the visible page states about its subject besides name and price: stock, identifiers, brand and image.
 
 use scraper::Html;
+use symphony_model::text::Phrases;
 
 use super::{
     address::Addresses,
@@ -8,7 +9,6 @@ use super::{
     outline::{only, prefix},
     page::{NEAR, Page},
     vocabulary::{BRAND, CONDITION, GTIN, IN_STOCK, PREORDER, SKU, SOLD_OUT},
-    words::Words,
 };
 
 impl Page<'_> {
@@ -109,7 +109,7 @@ impl Page<'_> {
     }
 
     /// Returns the text after a label that starts a piece or follows a mark. The text may be the next piece.
-    fn value_of(&self, labels: &Words, piece: usize) -> Option<&str> {
+    fn value_of(&self, labels: &Phrases, piece: usize) -> Option<&str> {
         let is_filler = |char: char| char.is_whitespace() || ":：.#-–№".contains(char);
         let (before, after) = labels.find(Some(self.outline.lower(&only(piece))).filter(|it| it.len() <= 100)?)?;
         if before.trim_end().ends_with(char::is_alphabetic) {

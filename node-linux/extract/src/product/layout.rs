@@ -2,13 +2,15 @@
 
 use std::collections::HashMap;
 
+use symphony_model::text::Phrases;
+
 use super::{
     address::Addresses,
     amounts::Amount,
     metadata::Metadata,
     outline::{Outline, Part, Piece},
     vocabulary::{BUY, CARD_NAME, FOREIGN_NAME},
-    words::{Words, likeness, word_set},
+    words::{likeness, word_set},
 };
 use crate::html::{Deadline, Unreadable};
 
@@ -18,8 +20,8 @@ const TEASER_PIECES_MAX: usize = 80;
 /// Longest heading, in bytes.
 const HEADING_MAX: usize = 400;
 
-static TITLE_NAME: Words = Words::new("title|name|heading");
-static LOGO_NAME: Words = Words::new("logo|site title|site name");
+static TITLE_NAME: Phrases = Phrases::new("title|name|heading");
+static LOGO_NAME: Phrases = Phrases::new("logo|site title|site name");
 
 /// The roles of the parts of a page.
 pub(super) struct Layout {

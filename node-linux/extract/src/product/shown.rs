@@ -1,5 +1,7 @@
 //! Judges which of the visible amounts is the price of the page's subject.
 
+use symphony_model::text::Phrases;
+
 use super::{
     amounts::Amount,
     entry::{Price, is_same},
@@ -9,7 +11,6 @@ use super::{
         AFTER_OTHER_AMOUNT, BADGE, BEFORE_OTHER_AMOUNT, CART, CART_NAME, CURRENT_NAME, FORMER, FORMER_NAME,
         OTHER_AMOUNT_NAME, PRICE, PRICE_NAME, REGULAR,
     },
-    words::Words,
 };
 use crate::money::{Doubt, Money, is_crossed_out};
 
@@ -141,7 +142,7 @@ impl<'a> Context<'a> {
         Self { label: if is_badge || label.len() > 80 { "" } else { label }, before, rest, next }
     }
 
-    fn is_labelled(&self, words: &Words) -> bool {
+    fn is_labelled(&self, words: &Phrases) -> bool {
         words.occur_in(self.before) || words.occur_in(self.label)
     }
 
@@ -185,7 +186,7 @@ fn judge<'a>(page: &Page<'_>, amount: &'a Amount) -> Option<Candidate<'a>> {
         let mut inside = page.amounts.iter().skip(first).take_while(|it| it.piece < part.pieces.end);
         inside.all(|it| is_same(&it.price.money, &amount.price.money))
     };
-    let is_called = |words: &Words| close.iter().take(3).any(|part| is_alone(part) && words.occur_in(&part.names));
+    let is_called = |words: &Phrases| close.iter().take(3).any(|part| is_alone(part) && words.occur_in(&part.names));
     let context = Context::of(page, amount, &close);
 
     let is_crossed = close.iter().any(|it| is_crossed_out(it.element));

@@ -1,9 +1,9 @@
 //! The phrases that shops use, in the languages of the larger markets, and the names that they give to elements.
 
-use super::words::Words;
+use symphony_model::text::Phrases;
 
 /// The text of a button that buys.
-pub(super) static BUY: Words = Words::new(
+pub(super) static BUY: Phrases = Phrases::new(
     "add to cart|add to basket|add to bag|add to trolley|add to shopping|add to my|add to order|buy|order now|\
      pre-order|preorder|purchase|in den warenkorb|in den einkaufswagen|zum warenkorb hinzu*|kaufen|bestellen|\
      vorbestellen|ajouter au panier|ajouter à mon panier|acheter|j'achète|commander|añadir a*|agregar a*|comprar|\
@@ -16,7 +16,7 @@ pub(super) static BUY: Words = Words::new(
 );
 
 /// A statement that the product cannot be bought.
-pub(super) static SOLD_OUT: Words = Words::new(
+pub(super) static SOLD_OUT: Phrases = Phrases::new(
     "out of stock|sold out|currently unavailable|temporarily unavailable|no longer available|not in stock|\
      discontinued|ausverkauft|nicht verfügbar|nicht mehr verfügbar|nicht lieferbar|nicht auf lager|nicht vorrätig|\
      vergriffen|épuisé*|rupture de stock|indisponible|agotado|sin stock|no disponible|esgotado|indisponível|\
@@ -27,18 +27,18 @@ pub(super) static SOLD_OUT: Words = Words::new(
 );
 
 /// A statement that the product can be ordered before its release.
-pub(super) static PREORDER: Words =
-    Words::new("pre-order|preorder|vorbestell*|précommande*|preventa|pré-venda|preordin*|przedsprzedaż|предзаказ");
+pub(super) static PREORDER: Phrases =
+    Phrases::new("pre-order|preorder|vorbestell*|précommande*|preventa|pré-venda|preordin*|przedsprzedaż|предзаказ");
 
 /// A statement that the product can be bought.
-pub(super) static IN_STOCK: Words = Words::new(
+pub(super) static IN_STOCK: Phrases = Phrases::new(
     "in stock|auf lager|sofort lieferbar|vorrätig|en stock|disponibilità immediata|em estoque|op voorraad|\
      w magazynie|skladem|skladom|na sklade|raktáron|în stoc|i lager|på lager|varastossa|stokta|в наличии|в наявності|\
      במלאי|在庫あり|有货|現貨|còn hàng",
 );
 
 /// The label of the shop's identifier for a product.
-pub(super) static SKU: Words = Words::new(
+pub(super) static SKU: Phrases = Phrases::new(
     "sku|asin|product code|product id|product number|product no|product #|item code|item id|item number|item no|\
      item #|item#|article number|article no|article code|art. no|art.no|art no|catalogue number|cat no|stock code|\
      stock number|style code|style number|style no|style #|web id|web code|ref|reference|code|artikelnummer|\
@@ -52,30 +52,30 @@ pub(super) static SKU: Words = Words::new(
 );
 
 /// The label of a barcode number.
-pub(super) static GTIN: Words =
-    Words::new("ean|ean13|ean-13|ean code|ean kód|kod ean|gtin|gtin-13|upc|isbn|isbn-13|barcode|штрихкод|janコード");
+pub(super) static GTIN: Phrases =
+    Phrases::new("ean|ean13|ean-13|ean code|ean kód|kod ean|gtin|gtin-13|upc|isbn|isbn-13|barcode|штрихкод|janコード");
 
 /// The label of a brand.
-pub(super) static BRAND: Words = Words::new(
+pub(super) static BRAND: Phrases = Phrases::new(
     "brand|brand name|manufacturer|marke|hersteller|marque|marca|merk|marka|producent|značka|výrobce|výrobca|márka|\
      varumärke|бренд|производитель|виробник|מותג|ブランド|品牌|브랜드",
 );
 
 /// The label of a price.
-pub(super) static PRICE: Words = Words::new(
+pub(super) static PRICE: Phrases = Phrases::new(
     "price|now|preis|jetzt|prix|precio|preço|por|prezzo|prijs|cena|ár|preț|pret|pris|hinta|hind|kaina|fiyat*|цена|\
      ціна|τιμή|מחיר|السعر|価|价|價|판매가|giá|harga|ราคา",
 );
 
 /// The label of a former or recommended price.
-pub(super) static FORMER: Words = Words::new(
+pub(super) static FORMER: Phrases = Phrases::new(
     "was|list price|rrp|msrp|mrp|m.r.p|compare at|old price|original price|previous price|retail price|reg|uvp|statt|\
      vorher|prix conseillé|ancien prix|au lieu de|antes|de:|pvp|precio recomendado|prezzo consigliato|\
      prezzo di listino|adviesprijs|původní cena|pôvodná cena|běžná cena|старая цена|定価|原价|原價|定價|建議售價|市價|정가",
 );
 
 /// Words before an amount that is not the price: delivery, savings, instalments, thresholds and totals.
-pub(super) static BEFORE_OTHER_AMOUNT: Words = Words::new(
+pub(super) static BEFORE_OTHER_AMOUNT: Phrases = Phrases::new(
     "shipping|delivery|postage|save|saving*|discount|coupon|voucher|over|above|under|spend|deposit|payments|\
      instalment*|installment*|monthly|warranty|subtotal|total|versand*|lieferung|spar*|ersparnis|rabatt|gutschein|\
      grundpreis|pfand|livraison|économi*|dont|envío|ahorr*|cuotas|frete|economi*|spedizione|risparmi*|verzend*|\
@@ -84,26 +84,26 @@ pub(super) static BEFORE_OTHER_AMOUNT: Words = Words::new(
 );
 
 /// Phrases that may stand before the price, although they have a word of [`BEFORE_OTHER_AMOUNT`].
-pub(super) static BADGE: Words = Words::new(
+pub(super) static BADGE: Phrases = Phrases::new(
     "free delivery|free shipping|discount price|kostenloser versand|versandkostenfrei|livraison gratuite|envío gratis|\
      frete grátis|spedizione gratuita|gratis verzending|darmowa dostawa|doprava zdarma|бесплатная доставка",
 );
 
 /// The label or name of a price without a reduction.
-pub(super) static REGULAR: Words = Words::new("regular|normal*|standard");
+pub(super) static REGULAR: Phrases = Phrases::new("regular|normal*|standard");
 
 /// The name of an element that shows the total of the cart.
-pub(super) static CART_NAME: Words = Words::new("cart|basket|bag");
+pub(super) static CART_NAME: Phrases = Phrases::new("cart|basket|bag");
 
 /// Words right after an amount that is not the price.
-pub(super) static AFTER_OTHER_AMOUNT: Words = Words::new(
+pub(super) static AFTER_OTHER_AMOUNT: Phrases = Phrases::new(
     "off|shipping|delivery|cashback|or more|per month|a month|/mo|/ mo|/month|/ month|/kg|/ kg|/l|/ l|/100|/ 100|/oz|\
      / oz|/ ounce|/ count|per kg|per 100|versand*|rabatt|gespart|mtl|/monat|pro monat|livraison|/mois|par mois|/mes|\
      /mês|de descuento|de desconto|spedizione|di spedizione|korting|/мес|в месяц|적립*",
 );
 
 /// The heading of a page that shows a message or a form instead of a product.
-pub(super) static NOTICE: Words = Words::new(
+pub(super) static NOTICE: Phrases = Phrases::new(
     "404|not found|error|oops|sorry|maintenance|back soon|be right back|access denied|unavailable|\
      no longer available|log in|login|sign in|search|results|delivery|shipping|\
      nicht gefunden|fehler|wartung*|anmelden|suche|suchergebnis*|versand*|introuvable|erreur|connexion|recherche|\
@@ -112,43 +112,44 @@ pub(super) static NOTICE: Words = Words::new(
 );
 
 /// The whole heading of the cart.
-pub(super) static CART: Words = Words::new(
+pub(super) static CART: Phrases = Phrases::new(
     "cart|your cart|my cart|shopping cart|your shopping cart|your basket|my basket|shopping basket|your bag|checkout|\
      warenkorb|ihr warenkorb|dein warenkorb|mon panier|votre panier|carrito|carrinho|carrello|winkelwagen|koszyk|корзина",
 );
 
 /// Words that turn a statement about the stock into a condition or a promise.
-pub(super) static CONDITION: Words = Words::new("if|when|back in|wenn|sobald|wieder|dès que|cuando|quando");
+pub(super) static CONDITION: Phrases = Phrases::new("if|when|back in|wenn|sobald|wieder|dès que|cuando|quando");
 
 /// The name of an element with navigation or with other products.
-pub(super) static FOREIGN_NAME: Words = Words::new(
+pub(super) static FOREIGN_NAME: Phrases = Phrases::new(
     "related|upsell*|up sell*|crosssell*|cross sell*|xsell|recommend*|similar*|recently|also bought|also like|\
      also viewed|sponsored|bestsellers|minicart|mini cart|minibasket|mini basket|cart drawer|filter|filters|facet*|\
      breadcrumb*|crumbs|navbar|megamenu|cookie*|newsletter|modal|popover|tooltip",
 );
 
 /// The name of an element that presents one product of many.
-pub(super) static CARD_NAME: Words = Words::new("card|tile|teaser|item|result");
+pub(super) static CARD_NAME: Phrases = Phrases::new("card|tile|teaser|item|result");
 
 /// The name of an element with a price.
-pub(super) static PRICE_NAME: Words =
-    Words::new("price*|ourprice|saleprice|productprice|preis*|prix|precio|preco|prezzo|prijs|cena|pris|fiyat|cost");
+pub(super) static PRICE_NAME: Phrases =
+    Phrases::new("price*|ourprice|saleprice|productprice|preis*|prix|precio|preco|prezzo|prijs|cena|pris|fiyat|cost");
 
 /// The name of an element with the price to pay, where there are several.
-pub(super) static CURRENT_NAME: Words = Words::new("sale|sales|saleprice|special|final|current|now|new|actual|our*");
+pub(super) static CURRENT_NAME: Phrases =
+    Phrases::new("sale|sales|saleprice|special|final|current|now|new|actual|our*");
 
 /// The name of an element with a former price.
-pub(super) static FORMER_NAME: Words = Words::new(
+pub(super) static FORMER_NAME: Phrases = Phrases::new(
     "old|oldprice|was|wasprice|original|strike*|crossed|line through|compare at|compare price|price compare|\
      list price|listprice|rrp|msrp|uvp|previous",
 );
 
 /// The name of an element with an amount that is not the price.
-pub(super) static OTHER_AMOUNT_NAME: Words = Words::new(
+pub(super) static OTHER_AMOUNT_NAME: Phrases = Phrases::new(
     "shipping*|delivery|saving*|save|installment*|instalment*|monthly|financ*|klarna|afterpay|coupon|warranty|\
      per unit|price unit|subtotal",
 );
 
 /// The name of a button that buys.
-pub(super) static BUY_NAME: Words =
-    Words::new("add to cart|addtocart|add cart|add to basket|addtobasket|add to bag|addtobag|buy|tocart");
+pub(super) static BUY_NAME: Phrases =
+    Phrases::new("add to cart|addtocart|add cart|add to basket|addtobasket|add to bag|addtobag|buy|tocart");
