@@ -10,6 +10,7 @@ use std::{cmp::Ordering, fmt};
 
 use scraper::ElementRef;
 use serde_json::{Value, json};
+use symphony_model::item::Money;
 
 use crate::{
     line::Line,
@@ -22,19 +23,19 @@ pub use crate::{locale::sign::has_currency, look::is_crossed_out};
 /// Most crossed-out or hidden prices that are passed over among the matches of a selector.
 const PASSED_MAX: usize = 64;
 
-/// An amount of money.
+/// A price as a page states it. An item stores it as [`Money`].
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub struct Money {
+pub struct StatedPrice {
     /// A decimal number with a point and the currency's usual number of decimal digits: `12.30`.
     pub amount: String,
     /// [`Currency::UNKNOWN`] if nothing names it.
     pub currency: Currency,
 }
 
-impl Money {
+impl StatedPrice {
     /// Returns `{"amount":"12.30","currency":"EUR"}`.
     pub fn to_json(&self) -> Value {
-        json!({ "amount": self.amount, "currency": self.currency.code() })
+        json!(Money { amount: self.amount.clone(), currency: self.currency.code().to_owned() })
     }
 
     /// Returns the amount as a number, for comparisons.
@@ -52,9 +53,9 @@ impl Money {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Reading {
     /// The price to pay.
-    pub price: Option<Money>,
+    pub price: Option<StatedPrice>,
     /// A crossed-out or former price beside it.
-    pub old_price: Option<Money>,
+    pub old_price: Option<StatedPrice>,
     /// Why `price` may be wrong, or why an amount was not taken for it.
     pub doubt: Option<Doubt>,
 }

@@ -10,7 +10,7 @@ use symphony_extract::{
     encoding::decode,
     html::{Deadline, parse},
     locale::{Currency, Locale, Separator, Settings},
-    money::{self, Money, Reading},
+    money::{self, Reading, StatedPrice},
     number, text,
 };
 use url::Url;
@@ -68,7 +68,7 @@ fn check(reading: &Reading, locale: &Locale<'_>) {
 }
 
 /// An amount is a plain number, and is read back as it is.
-fn check_amount(money: &Money, locale: &Locale<'_>) {
+fn check_amount(money: &StatedPrice, locale: &Locale<'_>) {
     let digits = money.amount.strip_prefix('-').unwrap_or(&money.amount);
     let (whole, fraction) = digits.split_once('.').unwrap_or((digits, "0"));
     assert!([whole, fraction].iter().all(|it| !it.is_empty() && it.bytes().all(|byte| byte.is_ascii_digit())));

@@ -3,7 +3,7 @@
 use std::collections::HashSet;
 
 use super::{
-    Doubt, Money, Reading,
+    Doubt, Reading, StatedPrice,
     amount::{self, Amount, has_cents},
 };
 use crate::{
@@ -61,17 +61,17 @@ pub(super) fn read(line: &Line, locale: &Locale<'_>, stated: Option<Sign>, any_r
 }
 
 /// Returns money with the decimal digits that the currency has, and more only if they are not zero.
-pub(super) fn money(mut decimal: Decimal, currency: Currency) -> Option<Money> {
+pub(super) fn money(mut decimal: Decimal, currency: Currency) -> Option<StatedPrice> {
     let digits = currency.minor_digits();
     decimal.fraction = format!("{:0<digits$}", decimal.fraction.trim_end_matches('0'));
     decimal.negative &= decimal.whole != "0" || !decimal.is_integer();
     (decimal.whole.len().max(decimal.fraction.len()) <= DIGITS_MAX)
-        .then(|| Money { amount: decimal.to_string(), currency })
+        .then(|| StatedPrice { amount: decimal.to_string(), currency })
 }
 
 struct Price {
     amount: Amount,
-    money: Money,
+    money: StatedPrice,
     doubt: Option<Doubt>,
 }
 
@@ -105,7 +105,8 @@ fn candidates(line: &Line, locale: &Locale<'_>, stated: Option<Sign>) -> Vec<Pri
         let digits = shown.amount.numeral.digits.replace(['.', ',', ' '], "");
         let copy = prices.iter().find(|it| is_spoken(it) && it.money.amount.replace('.', "") == digits);
         let (wrong, right) = (shown.money.clone(), copy.map(|it| (it.money.clone(), it.doubt)));
-        let shown: HashSet<Money> = prices.iter().filter(|it| !is_spoken(it)).map(|it| it.money.clone()).collect();
+        let shown: HashSet<StatedPrice> =
+            prices.iter().filter(|it| !is_spoken(it)).map(|it| it.money.clone()).collect();
         prices.retain(|it| !is_spoken(it) || it.amount.role > Role::Plain || shown.contains(&it.money));
         if let Some(right) = right {
             prices.iter_mut().filter(|it| it.money == wrong).for_each(|it| (it.money, it.doubt) = right.clone());

@@ -12,7 +12,7 @@ use super::{
 use crate::{
     html::{Deadline, Unreadable},
     locale::Locale,
-    money::{Money, has_currency, of_element, of_text},
+    money::{StatedPrice, has_currency, of_element, of_text},
 };
 
 /// Longest text around a price, in characters. An amount in a longer one is a part of a sentence.
@@ -31,7 +31,7 @@ pub(super) struct Amount {
     pub(super) pieces: Range<usize>,
     pub(super) price: Price,
     /// A former price in the same text.
-    pub(super) old_price: Option<Money>,
+    pub(super) old_price: Option<StatedPrice>,
     pub(super) has_currency: bool,
 }
 

@@ -9,7 +9,7 @@ use url::Url;
 use super::{Product, Source, outline::prefix};
 use crate::{
     locale::Currency,
-    money::{Doubt, Money, Reading},
+    money::{Doubt, Reading, StatedPrice},
     text::fold,
 };
 
@@ -26,7 +26,7 @@ pub(super) const PREORDER: &str = "preorder";
 /// A price above zero.
 #[derive(Clone, Debug)]
 pub(super) struct Price {
-    pub(super) money: Money,
+    pub(super) money: StatedPrice,
     pub(super) doubt: Option<Doubt>,
 }
 
@@ -35,7 +35,7 @@ pub(super) struct Price {
 pub(super) struct Entry {
     pub(super) texts: BTreeMap<&'static str, (String, Source)>,
     pub(super) price: Option<(Price, Source)>,
-    pub(super) old_price: Option<(Money, Source)>,
+    pub(super) old_price: Option<(StatedPrice, Source)>,
     pub(super) url: Option<Url>,
     pub(super) variant: Option<String>,
 }
@@ -50,7 +50,7 @@ impl Entry {
         self.get("sku").or(self.get("gtin")).map(str::to_owned)
     }
 
-    pub(super) fn money(&self) -> Option<&Money> {
+    pub(super) fn money(&self) -> Option<&StatedPrice> {
         self.price.as_ref().map(|(price, _)| &price.money)
     }
 
@@ -94,25 +94,25 @@ impl Entry {
     }
 
     /// Returns the old price if it is above the price, and in its currency.
-    fn valid_old_price(&self) -> Option<(Money, Source)> {
+    fn valid_old_price(&self) -> Option<(StatedPrice, Source)> {
         let ((old, source), price) = self.old_price.as_ref().zip(self.money())?;
         let is_valid = old.value() > price.value() && may_share_currency(old, price);
-        is_valid.then(|| (Money { currency: price.currency, ..old.clone() }, *source))
+        is_valid.then(|| (StatedPrice { currency: price.currency, ..old.clone() }, *source))
     }
 }
 
 /// Returns whether two amounts are equal, and their currencies do not differ.
-pub(super) fn is_same(a: &Money, b: &Money) -> bool {
+pub(super) fn is_same(a: &StatedPrice, b: &StatedPrice) -> bool {
     a.cmp_amount(b).is_eq() && may_share_currency(a, b)
 }
 
-pub(super) fn may_share_currency(a: &Money, b: &Money) -> bool {
+pub(super) fn may_share_currency(a: &StatedPrice, b: &StatedPrice) -> bool {
     a.currency == b.currency || a.currency == Currency::UNKNOWN || b.currency == Currency::UNKNOWN
 }
 
 /// Returns the price of a reading, unless it is a placeholder: zero, or seven and more nines.
 pub(super) fn positive(reading: Reading) -> Option<Price> {
-    let is_nines = |money: &Money| {
+    let is_nines = |money: &StatedPrice| {
         money.amount.split('.').next().is_some_and(|it| it.len() > 6 && it.bytes().all(|it| it == b'9'))
     };
     let money = reading.price.filter(|money| money.value() > 0.0 && !is_nines(money))?;

@@ -12,7 +12,7 @@ use super::{
         OTHER_AMOUNT_NAME, PRICE, PRICE_NAME, REGULAR,
     },
 };
-use crate::money::{Doubt, Money, is_crossed_out};
+use crate::money::{Doubt, StatedPrice, is_crossed_out};
 
 /// The least score of a price.
 const SCORE_MIN: f64 = -1.5;
@@ -40,7 +40,7 @@ pub(super) struct Shown<'a> {
 }
 
 impl Candidate<'_> {
-    pub(super) fn money(&self) -> &Money {
+    pub(super) fn money(&self) -> &StatedPrice {
         &self.amount.price.money
     }
 
@@ -89,13 +89,13 @@ impl<'a> Shown<'a> {
     }
 
     /// Returns the likeliest place where an amount is shown and not crossed out.
-    pub(super) fn find(&self, money: &Money) -> Option<&Candidate<'a>> {
+    pub(super) fn find(&self, money: &StatedPrice) -> Option<&Candidate<'a>> {
         let same = self.candidates.iter().filter(|it| !it.is_former && it.money().cmp_amount(money).is_eq());
         same.rev().max_by(|a, b| a.score.total_cmp(&b.score))
     }
 
     /// Returns the former price beside a price.
-    pub(super) fn old_price(&self, price: &Candidate<'_>) -> Option<Money> {
+    pub(super) fn old_price(&self, price: &Candidate<'_>) -> Option<StatedPrice> {
         let gap = |it: &Candidate<'_>| it.amount.piece.abs_diff(price.amount.piece);
         let former = self
             .candidates

@@ -10,7 +10,7 @@ use super::{
     schema::Described,
     subject::Evidence,
 };
-use crate::money::Money;
+use crate::money::StatedPrice;
 
 /// Returns the variants in the descriptions of the page's product, the selected one first.
 pub(super) fn of(own: &[&Described], evidence: &Evidence<'_>) -> Vec<Entry> {
@@ -53,7 +53,7 @@ pub(super) fn cheapest<'a>(offers: impl Iterator<Item = &'a Entry>) -> Option<&'
     let mut offers = offers.peekable();
     let first = currency(offers.peek()?);
     let rank = |it: &Entry| (it.price.is_none(), currency(it) != first, it.get("availability") == Some(OUT_OF_STOCK));
-    let value = |it: &Entry| it.money().map_or(0.0, Money::value);
+    let value = |it: &Entry| it.money().map_or(0.0, StatedPrice::value);
     offers.min_by(|a, b| rank(a).cmp(&rank(b)).then(value(a).total_cmp(&value(b))))
 }
 
