@@ -1,29 +1,20 @@
 //! Whether an item can be bought.
 
+mod vocabulary;
+
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
+use unicode_normalization::char::is_combining_mark;
 
+use self::vocabulary::{ALMOST, CONDITIONS, DENIALS, LABELS, OTHER_TIME};
+pub use self::vocabulary::{PHRASES, Place, TERMS};
 use crate::{item::Item, text::fold};
 
 /// The fields that tell the stock. The first one that is understood counts.
 pub const FIELDS: [&str; 4] = ["availability", "stock", "in_stock", "available"];
 
-/// Phrases in the texts of selectors, without accents and spaces. Negations come first, because they contain the others.
-const PHRASES: [(Stock, &str); 3] = [
-    (
-        Stock::OutOfStock,
-        "outofstock soldout unavailable notavailable nolongeravailable notinstock nostock discontinued ausverkauft \
-         vergriffen epuise rupture indisponible horsstock agotado sinstock nodisponible esaurito nondisponibile \
-         uitverkocht",
-    ),
-    (Stock::Preorder, "preorder backorder vorbestell precommande preventa preordin"),
-    (Stock::InStock, "instock available auflager lieferbar verfugbar vorratig enstock disponib opvoorraad"),
-];
-
-/// Words that deny a phrase, or put it into the future.
-const NEGATIONS: [&str; 9] = ["no", "not", "nicht", "kein", "non", "pas", "niet", "sin", "0"];
-const LATER: [&str; 11] =
-    ["soon", "when", "from", "again", "bald", "ab", "wieder", "bientot", "proximamente", "presto", "binnenkort"];
+/// Stands between the clauses of a text that [`plain`] returns.
+const MARK: &str = "|";
 
 /// Whether an item can be bought.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
@@ -48,9 +39,19 @@ impl Stock {
         match value {
             Value::Bool(is_in) => Some(Self::of_truth(*is_in)),
             Value::Number(pieces) => Some(Self::of_truth(pieces.as_f64()? > 0.0)),
-            Value::String(text) => Self::from_name(text).or_else(|| Self::of_text(&fold(text))),
+            Value::String(text) => Self::from_name(text).or_else(|| Self::of_field(text)),
             Value::Null | Value::Array(_) | Value::Object(_) => None,
         }
+    }
+
+    /// Reads a text of a page, which may be about anything. The result is none, or that of [`Stock::of_value`].
+    pub fn of_statement(text: &str) -> Option<Self> {
+        Self::of_phrase(&plain(text)).filter(|(_, place)| *place == Place::Anywhere).map(|(stock, _)| stock)
+    }
+
+    /// Reads one of the [`TERMS`].
+    pub fn of_term(term: &str) -> Option<Self> {
+        TERMS.iter().find(|(_, terms)| terms.contains(&term)).map(|(stock, _)| *stock)
     }
 
     /// Returns the name in JSON and in the database.
@@ -80,28 +81,80 @@ impl Stock {
         if is_in { Self::InStock } else { Self::OutOfStock }
     }
 
-    fn of_text(text: &str) -> Option<Self> {
-        let words: Vec<_> = text.split(|char: char| !char.is_alphanumeric()).filter(|word| !word.is_empty()).collect();
-        match words.as_slice() {
-            ["yes" | "true" | "ja" | "oui" | "si"] => return Some(Self::InStock),
-            ["no" | "false" | "nein" | "non"] => return Some(Self::OutOfStock),
+    fn of_field(text: &str) -> Option<Self> {
+        let plain = plain(text.rsplit("schema.org/").next()?);
+        let words = words(LABELS.strip(&plain).unwrap_or(&plain));
+        let short_answer = match words.as_slice() {
+            ["yes" | "true" | "ja" | "oui" | "si" | "sofort"] | ["back", "in", "stock"] => Some(Self::InStock),
+            ["no" | "false" | "nein" | "non"] => Some(Self::OutOfStock),
             [pieces] | [pieces, "left"] | ["only", pieces, "left", ..] | ["nur", "noch", pieces, ..] => {
-                if let Ok(pieces) = pieces.parse::<u64>() {
-                    return Some(Self::of_truth(pieces > 0 && !text.trim_start().starts_with('-')));
-                }
+                pieces.parse::<u64>().ok().map(|pieces| Self::of_truth(pieces > 0 && !text.trim().starts_with('-')))
             }
-            _ => {}
+            _ => None,
+        };
+        short_answer.or_else(|| Self::of_term(&words.concat())).or_else(|| Some(Self::of_phrase(&plain)?.0))
+    }
+
+    /// Reads the phrase in a [`plain`] text. Returns none if the words around it leave a doubt.
+    fn of_phrase(text: &str) -> Option<(Self, Place)> {
+        if let ["only", pieces, "left"] = words(text).as_slice() {
+            return Some((Self::of_truth(!is_zero(pieces)), Place::Anywhere));
         }
-        let joined = words.concat();
-        let (stock, _) =
-            PHRASES.iter().find(|(_, phrases)| phrases.split(' ').any(|phrase| joined.contains(phrase)))?;
-        let has_any = |some: &[&str]| words.iter().any(|word| some.contains(word));
-        match stock {
-            Self::InStock if has_any(&NEGATIONS) => Some(Self::OutOfStock),
-            Self::InStock if has_any(&LATER) => None,
-            stock => Some(*stock),
+        let (stock, place, (before, after)) =
+            PHRASES.iter().find_map(|(stock, place, phrases)| Some((*stock, *place, phrases.find(text)?)))?;
+        let clause = before.rsplit(MARK).next()?;
+        if stock != Self::InStock {
+            return (!CONDITIONS.occur_in(clause) && !ALMOST.occur_in(clause)).then_some((stock, place));
+        }
+        // "In stock, ships from Berlin" is clear, but "In stock, from May" is not.
+        let later_clauses = after.split_once(MARK).filter(|_| place == Place::Anywhere).map(|(_, rest)| rest);
+        let ignored = later_clauses.and_then(|rest| rest.trim_start().split_once(' ')).map_or("", |(_, rest)| rest);
+        let context = text.strip_suffix(ignored)?;
+        let is_answered_no = match words(after).as_slice() {
+            [answer] => denies(answer),
+            [pieces, _unit] => is_zero(pieces),
+            _ => false,
+        };
+        if CONDITIONS.occur_in(context) {
+            None
+        } else if denies(clause) || is_answered_no {
+            Some((Self::OutOfStock, place))
+        } else {
+            (!denies(context) && !OTHER_TIME.occur_in(context)).then_some((stock, place))
         }
     }
+}
+
+/// Returns the folded words of a text and a [`MARK`] after each clause, separated by spaces. `InStock` is two words, and
+/// `1.5` is one.
+fn plain(text: &str) -> String {
+    let (mut spaced, mut last) = (String::new(), ' ');
+    let mut chars = text.chars().peekable();
+    while let Some(char) = chars.next() {
+        let next = chars.peek().copied().unwrap_or(' ');
+        match char {
+            '.' | ',' if last.is_ascii_digit() && next.is_ascii_digit() => spaced.push(char),
+            '.' | ',' | ';' | '!' | '|' => spaced.extend([" ", MARK, " "]),
+            '-' | '–' | '—' if last.is_whitespace() && next.is_whitespace() => spaced.push_str(MARK),
+            _ if last.is_lowercase() && char.is_uppercase() => spaced.extend([' ', char]),
+            _ if char.is_alphanumeric() || is_combining_mark(char) => spaced.push(char),
+            _ => spaced.push(' '),
+        }
+        last = char;
+    }
+    fold(&spaced).split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
+fn words(plain: &str) -> Vec<&str> {
+    plain.split_whitespace().filter(|word| *word != MARK).collect()
+}
+
+fn denies(plain: &str) -> bool {
+    DENIALS.occur_in(plain) || plain.split_whitespace().any(is_zero)
+}
+
+fn is_zero(word: &str) -> bool {
+    word.chars().all(|char| matches!(char, '0' | '.' | ','))
 }
 
 #[cfg(test)]

@@ -17,6 +17,11 @@ impl Phrases {
         Self { list, buckets: OnceLock::new() }
     }
 
+    /// Returns the phrases, without the `*` of a stem.
+    pub fn all(&self) -> impl Iterator<Item = &'static str> {
+        self.list.split('|').map(|phrase| phrase.trim_end_matches('*'))
+    }
+
     /// Returns whether a lowercase text has one of the phrases.
     pub fn occur_in(&self, text: &str) -> bool {
         self.find(text).is_some()

@@ -27,6 +27,7 @@ use std::{cell::OnceCell, collections::BTreeMap};
 
 use scraper::Html;
 use serde_json::Value;
+use symphony_model::stock::Stock;
 use url::Url;
 
 pub use self::entry::gtin;
@@ -142,12 +143,10 @@ pub fn read(html: &Html, url: &Url, locale: &Locale<'_>, deadline: Deadline) -> 
 fn guess(page: &Page<'_>, shown: &Shown<'_>, addresses: &Addresses) -> Entry {
     let mut entry = Entry::default();
     // A sold-out product often has no price, so the best amount may be that of something else.
-    let best = shown
-        .best()
-        .filter(|best| best.is_clear() || best.distance <= 5 || page.availability != Some(entry::OUT_OF_STOCK));
+    let best = shown.best().filter(|best| best.is_clear() || best.distance <= 5 || !page.is_sold_out());
     entry.set_price(best.map(|best| shown.price(best)), Source::Page);
     entry.add("name", page.name(), Source::Page);
-    entry.add("availability", page.availability, Source::Page);
+    entry.add("availability", page.availability.map(Stock::name), Source::Page);
     entry.add("sku", page.sku.as_ref(), Source::Page);
     entry.add("gtin", page.gtin(), Source::Page);
     entry.add("brand", page.brand(), Source::Page);

@@ -1,14 +1,14 @@
 //! What the visible page states about its subject besides name and price: stock, identifiers, brand and image.
 
 use scraper::Html;
-use symphony_model::text::Phrases;
+use symphony_model::{stock::Stock, text::Phrases};
 
 use super::{
     address::Addresses,
-    entry::{self, clean, gtin, web_address},
+    entry::{clean, gtin, web_address},
     outline::{only, prefix},
     page::{NEAR, Page},
-    vocabulary::{BRAND, CONDITION, GTIN, IN_STOCK, PREORDER, SKU, SOLD_OUT},
+    vocabulary::{BRAND, GTIN, SKU},
 };
 
 impl Page<'_> {
@@ -35,26 +35,13 @@ impl Page<'_> {
     }
 
     /// Returns the nearest statement about the stock.
-    pub(super) fn find_availability(&self) -> Option<&'static str> {
+    pub(super) fn find_availability(&self) -> Option<Stock> {
         let is_near =
             |piece: &&usize| self.distance(**piece) <= NEAR || self.buttons.iter().any(|it| it.abs_diff(**piece) <= 10);
-        self.own.iter().filter(is_near).find_map(|piece| {
-            let text = Some(self.outline.lower(&only(*piece)))
-                .filter(|text| text.chars().count() <= 50 && !CONDITION.occur_in(text))?;
-            // Beside a button that works, such a phrase is about another size or another store.
-            if SOLD_OUT.occur_in(text) {
-                return (!self.can_buy).then_some(entry::OUT_OF_STOCK);
-            }
-
-            if text.starts_with("only ")
-                && text.trim_end_matches('!').ends_with(" left")
-                && text.split(' ').count() == 3
-            {
-                return Some(entry::IN_STOCK);
-            }
-            let stock = [(&PREORDER, entry::PREORDER), (&IN_STOCK, entry::IN_STOCK)];
-            stock.into_iter().find(|(words, _)| words.occur_in(text)).map(|(_, it)| it)
-        })
+        let texts = self.own.iter().filter(is_near).map(|piece| self.outline.text(&only(*piece)));
+        let mut stocks = texts.filter(|text| text.chars().count() <= 50).filter_map(Stock::of_statement);
+        // Beside a button that works, "sold out" is about another size or another store.
+        stocks.find(|stock| *stock != Stock::OutOfStock || !self.can_buy)
     }
 
     /// Returns the identifiers that are labelled as the shop's, or in an element named `sku`, the nearest first.

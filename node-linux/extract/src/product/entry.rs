@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use scraper::Html;
 use serde_json::Value;
+use symphony_model::stock::Stock;
 use url::Url;
 
 use super::{Product, Source, outline::prefix};
@@ -18,10 +19,6 @@ const TEXT_MAX: usize = 500;
 
 /// Longest address, in bytes.
 const ADDRESS_MAX: usize = 2048;
-
-pub(super) const IN_STOCK: &str = "in_stock";
-pub(super) const OUT_OF_STOCK: &str = "out_of_stock";
-pub(super) const PREORDER: &str = "preorder";
 
 /// A price above zero.
 #[derive(Clone, Debug)]
@@ -48,6 +45,10 @@ impl Entry {
     /// Returns the SKU, or else the GTIN.
     pub(super) fn id(&self) -> Option<String> {
         self.get("sku").or(self.get("gtin")).map(str::to_owned)
+    }
+
+    pub(super) fn is_sold_out(&self) -> bool {
+        self.get("availability") == Some(Stock::OutOfStock.name())
     }
 
     pub(super) fn money(&self) -> Option<&StatedPrice> {
@@ -154,14 +155,7 @@ pub fn gtin(text: &str) -> Option<String> {
 pub(super) fn availability(text: &str) -> Option<&'static str> {
     let name = text.trim_end_matches('/').rsplit(['/', ':']).next()?;
     let letters: String = prefix(name, 40).chars().filter(char::is_ascii_alphabetic).collect();
-    match letters.to_ascii_lowercase().as_str() {
-        "instock" | "limitedavailability" | "onlineonly" | "instoreonly" | "madetoorder" | "available" => {
-            Some(IN_STOCK)
-        }
-        "outofstock" | "soldout" | "discontinued" | "oos" | "unavailable" => Some(OUT_OF_STOCK),
-        "preorder" | "presale" | "backorder" | "availablefororder" => Some(PREORDER),
-        _ => None,
-    }
+    Stock::of_term(&letters.to_ascii_lowercase()).map(Stock::name)
 }
 
 /// Resolves a link to an HTTP or HTTPS address.

@@ -4,7 +4,7 @@ use std::collections::HashSet;
 
 use super::{
     Source,
-    entry::{Entry, OUT_OF_STOCK, is_same, may_share_currency},
+    entry::{Entry, is_same, may_share_currency},
     subject::Evidence,
     variants::cheapest,
     words::{shared, word_set},
@@ -63,7 +63,7 @@ pub(super) fn complete(entries: &mut [Entry], open_graph: &Entry, guessed: &Entr
 /// Lets a clear visible price win over a declared one that the page does not show as current.
 fn settle_price(entry: &mut Entry, guessed: &Entry, evidence: &Evidence<'_>) {
     let Some(best) = evidence.shown.best() else { return };
-    let is_sold_out = entry.get("availability") == Some(OUT_OF_STOCK);
+    let is_sold_out = entry.is_sold_out();
     let Some((declared, _)) = &mut entry.price else {
         if best.is_clear() || !is_sold_out {
             entry.price.clone_from(&guessed.price);

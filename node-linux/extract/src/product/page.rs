@@ -1,6 +1,7 @@
 //! The visible page: its heading, its amounts and the buttons that buy.
 
 use scraper::Html;
+use symphony_model::stock::Stock;
 
 use super::{
     address::Addresses,
@@ -9,7 +10,7 @@ use super::{
     layout::Layout,
     metadata::Metadata,
     outline::{Outline, Part, only, prefix},
-    vocabulary::{BUY, BUY_NAME, CART, NOTICE, SOLD_OUT},
+    vocabulary::{BUY, BUY_NAME, CART, NOTICE},
 };
 use crate::{
     html::{Deadline, Unreadable},
@@ -36,7 +37,7 @@ pub(super) struct Page<'a> {
     /// Whether the heading announces the cart, or an error, a login or the like where nothing can be bought.
     pub(super) is_notice: bool,
     /// The nearest statement about the stock.
-    pub(super) availability: Option<&'static str>,
+    pub(super) availability: Option<Stock>,
     /// The pieces that are not foreign, the nearest to the heading first.
     pub(super) own: Vec<usize>,
 }
@@ -111,6 +112,10 @@ impl<'a> Page<'a> {
         })
     }
 
+    pub(super) fn is_sold_out(&self) -> bool {
+        self.availability == Some(Stock::OutOfStock)
+    }
+
     /// Returns whether the text about the subject is too short for an article.
     pub(super) fn is_brief(&self) -> bool {
         self.own.iter().map(|piece| self.outline.text(&only(*piece)).len()).sum::<usize>() < 1500
@@ -151,5 +156,5 @@ fn buys(outline: &Outline<'_>, part: &Part<'_>) -> bool {
         None if is_button => is_named() || ["value", "aria-label", "alt"].into_iter().any(is_labelled),
         None => part.tag() == "a" && text.is_empty() && is_named(),
     };
-    buys && part.element.attr("type") != Some("hidden") && !SOLD_OUT.occur_in(text)
+    buys && part.element.attr("type") != Some("hidden") && Stock::of_statement(text) != Some(Stock::OutOfStock)
 }

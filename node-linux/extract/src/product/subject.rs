@@ -4,7 +4,7 @@ use std::{cell::OnceCell, collections::HashSet};
 
 use super::{
     address::Addresses,
-    entry::{Entry, OUT_OF_STOCK, is_same},
+    entry::{Entry, is_same},
     metadata::Metadata,
     page::{NEAR, Page},
     schema::{Described, Structured},
@@ -80,8 +80,8 @@ impl<'a> Evidence<'a> {
                 let is_placed = best.distance <= NEAR / 3 && (is_apart || (has_identifier && best.is_clear()));
                 has_button || has_sku || (is_placed && count(&signs) >= 2)
             }
-            None if page.layout.has_stray_heading => has_sku && has_button && page.availability == Some(OUT_OF_STOCK),
-            None if page.availability == Some(OUT_OF_STOCK) => {
+            None if page.layout.has_stray_heading => has_sku && has_button && page.is_sold_out(),
+            None if page.is_sold_out() => {
                 let is_named = page.outline.lineage(heading.index).take(3).any(|it| it.names.starts_with("product "));
                 has_sku || has_button || has_identifier || is_declared || (is_named && is_apart)
             }

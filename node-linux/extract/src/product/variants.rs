@@ -6,7 +6,7 @@ use url::Url;
 
 use super::{
     Source, VARIANTS_MAX,
-    entry::{Entry, OUT_OF_STOCK, is_same},
+    entry::{Entry, is_same},
     schema::Described,
     subject::Evidence,
 };
@@ -52,7 +52,7 @@ pub(super) fn cheapest<'a>(offers: impl Iterator<Item = &'a Entry>) -> Option<&'
     let currency = |it: &Entry| it.money().map(|money| money.currency);
     let mut offers = offers.peekable();
     let first = currency(offers.peek()?);
-    let rank = |it: &Entry| (it.price.is_none(), currency(it) != first, it.get("availability") == Some(OUT_OF_STOCK));
+    let rank = |it: &Entry| (it.price.is_none(), currency(it) != first, it.is_sold_out());
     let value = |it: &Entry| it.money().map_or(0.0, StatedPrice::value);
     offers.min_by(|a, b| rank(a).cmp(&rank(b)).then(value(a).total_cmp(&value(b))))
 }

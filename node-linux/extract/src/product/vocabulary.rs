@@ -15,28 +15,6 @@ pub(super) static BUY: Phrases = Phrases::new(
      购买|購買|장바구니 담기|구매하기|바로구매|mua ngay|thêm vào giỏ|beli|หยิบใส่|ซื้อ",
 );
 
-/// A statement that the product cannot be bought.
-pub(super) static SOLD_OUT: Phrases = Phrases::new(
-    "out of stock|sold out|currently unavailable|temporarily unavailable|no longer available|not in stock|\
-     discontinued|ausverkauft|nicht verfügbar|nicht mehr verfügbar|nicht lieferbar|nicht auf lager|nicht vorrätig|\
-     vergriffen|épuisé*|rupture de stock|indisponible|agotado|sin stock|no disponible|esgotado|indisponível|\
-     esaurito|non disponibile|uitverkocht|niet op voorraad|niet leverbaar|niedostępny|wyprzedan*|brak w magazynie|\
-     vyprodáno|není skladem|vypredané|nedostupn*|elfogyott|nincs raktáron|stoc epuizat|slutsåld|slut i lager|utsolgt|\
-     udsolgt|loppuunmyyty|tükendi|stokta yok|нет в наличии|немає в наявності|εξαντλήθηκε|אזל|غير متوفر|在庫切れ|売り切れ|\
-     缺货|缺貨|售罄|售完|품절|hết hàng|stok habis",
-);
-
-/// A statement that the product can be ordered before its release.
-pub(super) static PREORDER: Phrases =
-    Phrases::new("pre-order|preorder|vorbestell*|précommande*|preventa|pré-venda|preordin*|przedsprzedaż|предзаказ");
-
-/// A statement that the product can be bought.
-pub(super) static IN_STOCK: Phrases = Phrases::new(
-    "in stock|auf lager|sofort lieferbar|vorrätig|en stock|disponibilità immediata|em estoque|op voorraad|\
-     w magazynie|skladem|skladom|na sklade|raktáron|în stoc|i lager|på lager|varastossa|stokta|в наличии|в наявності|\
-     במלאי|在庫あり|有货|現貨|còn hàng",
-);
-
 /// The label of the shop's identifier for a product.
 pub(super) static SKU: Phrases = Phrases::new(
     "sku|asin|product code|product id|product number|product no|product #|item code|item id|item number|item no|\
@@ -116,9 +94,6 @@ pub(super) static CART: Phrases = Phrases::new(
     "cart|your cart|my cart|shopping cart|your shopping cart|your basket|my basket|shopping basket|your bag|checkout|\
      warenkorb|ihr warenkorb|dein warenkorb|mon panier|votre panier|carrito|carrinho|carrello|winkelwagen|koszyk|корзина",
 );
-
-/// Words that turn a statement about the stock into a condition or a promise.
-pub(super) static CONDITION: Phrases = Phrases::new("if|when|back in|wenn|sobald|wieder|dès que|cuando|quando");
 
 /// The name of an element with navigation or with other products.
 pub(super) static FOREIGN_NAME: Phrases = Phrases::new(
