@@ -16,12 +16,10 @@ const RAW_TEXT: &[&str] = &["script", "style", "title", "textarea", "xmp", "ifra
 /// The text of a page.
 #[derive(Debug)]
 pub struct Decoded<'a> {
-    /// The text, without a byte order mark.
+    /// The text, without a byte order mark. Bytes that are not valid in the encoding are replaced by U+FFFD.
     pub text: Cow<'a, str>,
     /// The encoding of the page. The queries of its links use it, too.
     pub encoding: &'static Encoding,
-    /// Whether some bytes were not valid in the encoding. They are replaced by U+FFFD.
-    pub damaged: bool,
 }
 
 /// Decodes a page. The first of these decides: a byte order mark, the charset of `content_type`, a `meta` element, an
@@ -31,8 +29,8 @@ pub fn decode<'a>(body: &'a [u8], content_type: Option<&str>, url: &Url) -> Deco
         let declared = content_type.and_then(of_header).or_else(|| of_markup(body, content_type));
         (declared.unwrap_or_else(|| guess(body, url.domain())), 0)
     });
-    let (text, damaged) = encoding.decode_without_bom_handling(body.get(mark..).unwrap_or_default());
-    Decoded { text, encoding, damaged }
+    let (text, _) = encoding.decode_without_bom_handling(body.get(mark..).unwrap_or_default());
+    Decoded { text, encoding }
 }
 
 fn of_header(content_type: &str) -> Option<&'static Encoding> {

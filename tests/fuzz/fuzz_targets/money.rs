@@ -21,7 +21,7 @@ fuzz_target!(|body: &[u8]| {
     if let Ok(valid) = str::from_utf8(body)
         && decoded.encoding.name() == "UTF-8"
     {
-        assert!(!decoded.damaged && valid.ends_with(&*decoded.text));
+        assert!(valid.ends_with(&*decoded.text));
     }
     let page = &*decoded.text;
     let Ok(html) = parse(page, Deadline::after(Duration::from_secs(3600))) else { return };

@@ -48,14 +48,13 @@ fn an_undeclared_encoding_is_guessed() {
 }
 
 #[test]
-fn invalid_bytes_are_reported() {
-    let cases: [(&[u8], _, _); 3] = [
-        (b"\xef\xbb\xbf\xc3\xa9", "é", false),
-        (b"<meta charset=utf-8>\xe9", "<meta charset=utf-8>\u{fffd}", true),
-        (b"\xc3\xa9\xc3\xa9\xc3\xa9\xc3", "ééé\u{fffd}", true),
+fn invalid_bytes_are_replaced() {
+    let cases: [(&[u8], _); 3] = [
+        (b"\xef\xbb\xbf\xc3\xa9", "é"),
+        (b"<meta charset=utf-8>\xe9", "<meta charset=utf-8>\u{fffd}"),
+        (b"\xc3\xa9\xc3\xa9\xc3\xa9\xc3", "ééé\u{fffd}"),
     ];
-    for (body, text, damaged) in cases {
-        let found = decoded(body, "text/html");
-        assert_eq!((&*found.text, found.damaged), (text, damaged));
+    for (body, text) in cases {
+        assert_eq!(decoded(body, "text/html").text, text);
     }
 }
