@@ -114,7 +114,10 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Document<PEERS_MAX, VALUE_M
         if member.id == self.own.id {
             self.own = member;
         } else {
-            self.replace_other(member.id, member).ok_or(ChangeError::TooManyMembers)?;
+            self.others.retain(|other| other.id != member.id);
+            if member.kind != MemberKind::NonMember {
+                self.others.push(member).map_err(|_| ChangeError::TooManyMembers)?;
+            }
         }
         let (voters, witnesses) = (self.count(MemberKind::Voter), self.count(MemberKind::Witness));
         let future_voters = voters + self.count(MemberKind::JoiningVoter);
@@ -129,15 +132,36 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Document<PEERS_MAX, VALUE_M
     }
 
     /// Decodes another node's copy, and returns it as node `id` keeps it; none if there is no room for it.
-    ///
-    /// The copy of a removed node lists all members as others, so it may need one place more than the result.
     pub(crate) fn decode_for(id: NodeId, bytes: &[u8]) -> Option<Self> {
         let ((version, origin, sender, count), mut rest) =
             postcard::take_from_bytes::<(DocumentVersion, u32, Member, u32)>(bytes).ok()?;
-        let (mut own, mut others) = (Member::outside(id), Vec::new());
-        for _ in 0..count {
-            let member: Member;
+        let listed = (0..count).map(|_| {
+            let member;
             (member, rest) = postcard::take_from_bytes(rest).ok()?;
+            Some(member)
+        });
+        let (own, others) = Self::members_for(id, sender, listed)?;
+        Some(Self { version, origin, own, others, value: postcard::from_bytes(rest).ok()? })
+    }
+
+    /// Returns the document as node `id` keeps it; none if there is no room for its members.
+    #[cfg(feature = "messages")]
+    pub(crate) fn kept_by(self, id: NodeId) -> Option<Self> {
+        let (own, others) = Self::members_for(id, self.own, self.others.iter().copied().map(Some))?;
+        Some(Self { own, others, ..self })
+    }
+
+    /// Splits the members of `sender`'s copy into node `id` and the others; none if one is missing or has no room.
+    ///
+    /// The copy of a removed node lists all members as others, so it may need one place more than the result.
+    fn members_for(
+        id: NodeId,
+        sender: Member,
+        listed: impl Iterator<Item = Option<Member>>,
+    ) -> Option<(Member, Vec<Member, PEERS_MAX>)> {
+        let (mut own, mut others) = (Member::outside(id), Vec::new());
+        for member in listed {
+            let member = member?;
             if member.id == id {
                 own = member;
             } else {
@@ -149,27 +173,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Document<PEERS_MAX, VALUE_M
         } else if sender.kind != MemberKind::NonMember {
             others.push(sender).ok()?;
         }
-        Some(Self { version, origin, own, others, value: postcard::from_bytes(rest).ok()? })
-    }
-
-    /// Returns the document as node `id` keeps it; none if there is no room for its members.
-    #[cfg(feature = "messages")]
-    pub(crate) fn kept_by(mut self, id: NodeId) -> Option<Self> {
-        if self.own.id != id {
-            let sender = self.own;
-            self.own = self.member(id);
-            self.replace_other(id, sender)?;
-        }
-        Some(self)
-    }
-
-    /// Takes node `old` out of the other members, and adds `new` if it is a member. Returns none if there is no room.
-    fn replace_other(&mut self, old: NodeId, new: Member) -> Option<()> {
-        self.others.retain(|member| member.id != old);
-        if new.kind != MemberKind::NonMember {
-            self.others.push(new).ok()?;
-        }
-        Some(())
+        Some((own, others))
     }
 
     fn count(&self, kind: MemberKind) -> u32 {
