@@ -167,7 +167,8 @@ impl<const PEERS_MAX: usize> Config<PEERS_MAX> {
         check_members(members, members.len().saturating_sub(1), PEERS_MAX)?;
         check_votes(members)?;
         let own = *members.iter().find(|member| member.id == id).ok_or(ConfigError::OwnIdMissing)?;
-        Self::build(own, members, digest(members), Settings { id, timing, cluster, keys }, seed)
+        timing.check()?;
+        Ok(Self::build(own, members, digest(members), Settings { id, timing, cluster, keys }, seed))
     }
 
     /// Checks and returns the configuration of a node that joins a cluster. `known` are members that it can ask for the
@@ -187,17 +188,17 @@ impl<const PEERS_MAX: usize> Config<PEERS_MAX> {
         if known.iter().any(|member| member.id == id) {
             return Err(ConfigError::DuplicateId(id));
         }
-        Self::build(Member::outside(id), known, 0, Settings { id, timing, cluster, keys }, seed)
+        timing.check()?;
+        Ok(Self::build(Member::outside(id), known, 0, Settings { id, timing, cluster, keys }, seed))
     }
 
-    fn build(own: Member, members: &[Member], origin: u32, settings: Settings, seed: u64) -> Result<Self, ConfigError> {
-        settings.timing.check()?;
+    pub(crate) fn build(own: Member, members: &[Member], origin: u32, settings: Settings, seed: u64) -> Self {
         let mut peers = Vec::new();
         for member in members.iter().filter(|member| member.id != own.id) {
             // There is room: the number of members was checked.
             let _ = peers.push(*member);
         }
-        Ok(Self { settings, own, peers, origin, expected_origin: 0, seed, has_exclusive_leases: false })
+        Self { settings, own, peers, origin, expected_origin: 0, seed, has_exclusive_leases: false }
     }
 
     /// Returns the configuration of a node that joins only the cluster with this [`crate::Document::origin`].

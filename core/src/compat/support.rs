@@ -1,8 +1,6 @@
 //! What the deprecated crate `symphony-core` and the migration of state files need beyond the interface of this crate.
 //! The hidden functions are no interface for other programs.
 
-use heapless::Vec;
-
 use crate::{
     config::{Config, Member, Settings, Timing, check_members, check_votes, digest},
     error::ConfigError,
@@ -48,9 +46,7 @@ impl<const PEERS_MAX: usize> Config<PEERS_MAX> {
         if check_votes(members) == Err(ConfigError::NoVoter) {
             return Err(ConfigError::NoVoter);
         }
-        let peers: Vec<_, PEERS_MAX> = members.iter().filter(|member| member.id != id).copied().collect();
-        let (settings, origin) = (Settings { id, timing, cluster, keys }, digest(members));
-        Ok(Self { settings, own, peers, origin, expected_origin: 0, seed, has_exclusive_leases: false })
+        Ok(Self::build(own, members, digest(members), Settings { id, timing, cluster, keys }, seed))
     }
 }
 
