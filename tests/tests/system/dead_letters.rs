@@ -12,7 +12,7 @@ use symphony_adapters::{
 };
 use symphony_tests::{
     cluster::{Cluster, GRACE, TOKEN},
-    contract::broker::ready,
+    contract::{block_on, broker::ready},
     database::item,
     servers::{
         rabbitmq::{self, RabbitMq},
@@ -31,18 +31,13 @@ pub(crate) fn trials() -> Vec<Trial> {
     vec![
         trial(&format!("dead_letters::{promise}::rabbitmq"), rabbitmq::PROGRAMS, || {
             let rabbitmq = RabbitMq::started();
-            run(&rabbitmq.url());
+            block_on(bad_messages_among_items(&rabbitmq.url()));
         }),
         trial(&format!("dead_letters::{promise}::embedded"), &[], || {
             let folder = tempfile::tempdir().unwrap();
-            run(&format!("sqlite:{}", folder.path().join("queue.db").display()));
+            block_on(bad_messages_among_items(&format!("sqlite:{}", folder.path().join("queue.db").display())));
         }),
     ]
-}
-
-fn run(broker: &str) {
-    let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build().unwrap();
-    runtime.block_on(bad_messages_among_items(broker));
 }
 
 async fn bad_messages_among_items(url: &str) {

@@ -13,6 +13,7 @@ use symphony::shop;
 use symphony_adapters::http::api::{ItemsRequest, LeaderInfo, TERM_HEADER};
 use symphony_tests::{
     cluster::{Cluster, ELECTION_TIMEOUT_MAX, TOKEN},
+    contract::block_on,
     database::incoming,
     servers::{
         postgres::{PROGRAMS, Postgres},
@@ -35,8 +36,7 @@ const BATCH: usize = 20;
 
 pub(crate) fn trials() -> Vec<Trial> {
     vec![trial("frozen::a_leader_that_was_frozen_cannot_write_one_row_once_thawed", PROGRAMS, || {
-        let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build().unwrap();
-        runtime.block_on(a_frozen_leader());
+        block_on(a_frozen_leader());
     })]
 }
 

@@ -9,6 +9,7 @@ use symphony::shop;
 use symphony_adapters::http::api::{ItemsRequest, LeaderInfo, TERM_HEADER};
 use symphony_tests::{
     cluster::{Cluster, GRACE, TOKEN},
+    contract::block_on,
     database::incoming,
     servers::{
         postgres::{PROGRAMS, Postgres},
@@ -23,23 +24,13 @@ use crate::PROGRAM;
 const TERMS_LOST: u64 = 40;
 
 pub(crate) fn trials() -> Vec<Trial> {
-    let run = |case: fn() -> std::pin::Pin<Box<dyn Future<Output = ()>>>| {
-        move || {
-            let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build().unwrap();
-            runtime.block_on(case());
-        }
-    };
     vec![
-        trial(
-            "lost_states::a_cluster_that_lost_all_records_writes_again_beyond_the_fence",
-            PROGRAMS,
-            run(|| Box::pin(all_records_lost())),
-        ),
-        trial(
-            "lost_states::a_second_cluster_on_one_database_never_leads_and_says_why",
-            PROGRAMS,
-            run(|| Box::pin(a_second_cluster())),
-        ),
+        trial("lost_states::a_cluster_that_lost_all_records_writes_again_beyond_the_fence", PROGRAMS, || {
+            block_on(all_records_lost());
+        }),
+        trial("lost_states::a_second_cluster_on_one_database_never_leads_and_says_why", PROGRAMS, || {
+            block_on(a_second_cluster());
+        }),
     ]
 }
 

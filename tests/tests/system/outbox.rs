@@ -12,6 +12,7 @@ use symphony_adapters::{
     tls::Tls,
 };
 use symphony_tests::{
+    contract::block_on,
     database::leader,
     servers::{smtp::SmtpServer, trial},
     symphony::until,
@@ -26,14 +27,10 @@ const MAILS: usize = 6;
 pub(crate) fn trials() -> Vec<Trial> {
     let smtp = |name: &str, test: fn()| trial(name, &[SmtpServer::PROGRAM], test);
     vec![
-        smtp("outbox::a_burst_leaves_as_one_digest", || run(a_burst_leaves_as_one_digest())),
-        smtp("outbox::mails_that_nobody_will_ever_take_are_dead_one_by_one_and_seen", || run(dead_mails())),
-        smtp("outbox::what_a_server_does_not_take_yet_waits_and_is_not_lost", || run(waiting_mails())),
+        smtp("outbox::a_burst_leaves_as_one_digest", || block_on(a_burst_leaves_as_one_digest())),
+        smtp("outbox::mails_that_nobody_will_ever_take_are_dead_one_by_one_and_seen", || block_on(dead_mails())),
+        smtp("outbox::what_a_server_does_not_take_yet_waits_and_is_not_lost", || block_on(waiting_mails())),
     ]
-}
-
-fn run(test: impl Future<Output = ()>) {
-    tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build().unwrap().block_on(test);
 }
 
 async fn a_burst_leaves_as_one_digest() {

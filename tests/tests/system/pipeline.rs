@@ -21,6 +21,7 @@ use symphony_adapters::{
 };
 use symphony_tests::{
     cluster::{Cluster, GRACE, TOKEN, programs},
+    contract::block_on,
     servers::{
         free_port,
         postgres::Postgres,
@@ -39,10 +40,7 @@ const PRODUCTS: usize = 240;
 
 pub(crate) fn trials() -> Vec<Trial> {
     let name = "pipeline::nothing_is_lost_or_doubled_when_the_leader_dies_in_mid_flow";
-    vec![trial(name, &programs(&[Vsftpd::PROGRAM, SmtpServer::PROGRAM]), || {
-        let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build().unwrap();
-        runtime.block_on(the_leader_dies_in_mid_flow());
-    })]
+    vec![trial(name, &programs(&[Vsftpd::PROGRAM, SmtpServer::PROGRAM]), || block_on(the_leader_dies_in_mid_flow()))]
 }
 
 async fn the_leader_dies_in_mid_flow() {

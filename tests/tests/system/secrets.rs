@@ -6,6 +6,7 @@ use libtest_mimic::Trial;
 use symphony::{config, shop};
 use symphony_tests::{
     cluster::{Cluster, GRACE, TOKEN, programs},
+    contract::block_on,
     secrets::lines_with,
     servers::{
         certificates::Certificates,
@@ -27,10 +28,7 @@ const MAIL_PASSWORD: &str = "dishwasher";
 
 pub(crate) fn trials() -> Vec<Trial> {
     let name = "secrets::no_filter_of_the_log_shows_a_secret";
-    vec![trial(name, &programs(&[Vsftpd::PROGRAM, SmtpServer::PROGRAM]), || {
-        let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build().unwrap();
-        runtime.block_on(no_filter_shows_a_secret());
-    })]
+    vec![trial(name, &programs(&[Vsftpd::PROGRAM, SmtpServer::PROGRAM]), || block_on(no_filter_shows_a_secret()))]
 }
 
 async fn no_filter_shows_a_secret() {

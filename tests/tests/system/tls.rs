@@ -16,6 +16,7 @@ use symphony_adapters::{
 };
 use symphony_tests::{
     cluster::{Cluster, GRACE, programs},
+    contract::block_on,
     servers::{
         certificates::{Certificate, Certificates},
         free_port, postgres,
@@ -55,7 +56,7 @@ pub(crate) fn trials() -> Vec<Trial> {
 
 fn run(test: impl Future<Output = ()>) {
     symphony_adapters::tls::install_provider();
-    tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build().unwrap().block_on(test);
+    block_on(test);
 }
 
 /// Asserts the error for connecting by IP address to a server whose certificate names only `localhost`.

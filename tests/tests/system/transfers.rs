@@ -11,7 +11,10 @@ use std::{
 
 use libtest_mimic::Trial;
 use symphony_adapters::ftp::FtpError;
-use symphony_tests::servers::{disk, files::FileServer, trial, vsftpd::Vsftpd};
+use symphony_tests::{
+    contract::block_on,
+    servers::{disk, files::FileServer, trial, vsftpd::Vsftpd},
+};
 use tokio::time::timeout;
 
 use crate::PROGRAM;
@@ -37,23 +40,21 @@ pub(crate) fn trials() -> Vec<Trial> {
 /// Returns one trial for each server. With both, a large transfer lasts long enough to be disturbed.
 fn on_both<F: Future<Output = ()> + 'static>(name: &str, test: TransferTest<F>) -> [Trial; 2] {
     [
-        trial(&format!("transfers::{name}::vsftpd"), &[Vsftpd::PROGRAM], move || run(test(FileServer::slow_vsftpd()))),
-        trial(&format!("transfers::{name}::own"), &[], move || run(test(FileServer::own(PROGRAM)))),
+        trial(&format!("transfers::{name}::vsftpd"), &[Vsftpd::PROGRAM], move || {
+            block_on(test(FileServer::slow_vsftpd()));
+        }),
+        trial(&format!("transfers::{name}::own"), &[], move || block_on(test(FileServer::own(PROGRAM)))),
     ]
 }
 
 fn on_full_disks(name: &str) -> [Trial; 2] {
     let vsftpd = disk::trial(&format!("transfers::{name}::vsftpd"), &[Vsftpd::PROGRAM], || {
-        run(full_disk(FileServer::Vsftpd(Vsftpd::start_with_disk_of(DISK_SIZE))));
+        block_on(full_disk(FileServer::Vsftpd(Vsftpd::start_with_disk_of(DISK_SIZE))));
     });
     let own = disk::trial(&format!("transfers::{name}::own"), &[], || {
-        run(full_disk(FileServer::own_with_disk_of(PROGRAM, DISK_SIZE)));
+        block_on(full_disk(FileServer::own_with_disk_of(PROGRAM, DISK_SIZE)));
     });
     [vsftpd, own]
-}
-
-fn run(test: impl Future<Output = ()>) {
-    tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build().unwrap().block_on(test);
 }
 
 /// Drives a transfer until `has_begun` holds. Panics if the transfer ends first.
