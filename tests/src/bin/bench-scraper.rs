@@ -5,7 +5,7 @@ use std::{fs, path::Path, process::ExitCode, time::Duration};
 use clap::Parser;
 use serde_json::Value;
 use symphony_tests::{
-    servers::{free_port, wait_until},
+    servers::{free_port, process::status_figure, wait_until},
     symphony::{PATIENCE, Stand, Symphony},
 };
 
@@ -115,7 +115,7 @@ fn large_run(program: &str, own: &str, items: usize) -> Sizes {
     let mut scraper = Symphony::start(program, folder.path(), "scraper", ["scraper", "--once"], &[]);
     let mut memory = 0.0;
     let has_ended = wait_until(RUN_TIME_MAX, || {
-        memory = peak_memory(scraper.id()).unwrap_or(memory);
+        memory = status_figure(scraper.id(), "VmHWM").map_or(memory, |kib| kib as f64 * 1024.0);
         !scraper.is_running()
     });
     assert!(has_ended, "{}", scraper.log());
@@ -123,13 +123,6 @@ fn large_run(program: &str, own: &str, items: usize) -> Sizes {
     assert!(scraper.log().contains(&format!(" items_new={items} ")), "{}", scraper.log());
     let sizes = file_sizes(&folder.path().join("ftp"));
     Sizes { memory, reports: sizes.iter().sum(), largest: sizes.into_iter().fold(0.0, f64::max) }
-}
-
-/// Returns the largest resident set of a running process so far, in bytes.
-fn peak_memory(process: u32) -> Option<f64> {
-    let status = fs::read_to_string(format!("/proc/{process}/status")).ok()?;
-    let kilobytes = status.lines().find_map(|line| line.strip_prefix("VmHWM:"))?.split_whitespace().next()?;
-    Some(kilobytes.parse::<f64>().ok()? * 1024.0)
 }
 
 fn file_sizes(folder: &Path) -> Vec<f64> {

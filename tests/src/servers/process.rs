@@ -108,6 +108,13 @@ impl Drop for Process {
     }
 }
 
+/// Returns a figure of `/proc/ID/status`, such as `VmHWM`; none if the process has ended. Sizes are in KiB.
+#[must_use]
+pub fn status_figure(id: u32, name: &str) -> Option<u64> {
+    let status = fs::read_to_string(format!("/proc/{id}/status")).ok()?;
+    status.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(':'))?.split_whitespace().next()?.parse().ok()
+}
+
 /// A shell that kills a process group when the pipe from this process closes: on drop, and also if this process is
 /// itself killed.
 #[derive(Debug)]

@@ -8,7 +8,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use crate::symphony::Visitor;
+use crate::{servers::process::status_figure, symphony::Visitor};
 
 /// Linux counts the processor time of a process in this unit on every architecture of ours (`USER_HZ`).
 const TICK: Duration = Duration::from_millis(10);
@@ -37,7 +37,7 @@ pub(super) struct Sample {
 
 /// Samples one process.
 pub(super) struct Sampler {
-    process: PathBuf,
+    id: u32,
     data: PathBuf,
     metrics: String,
     visitor: Visitor,
@@ -55,24 +55,21 @@ impl Sampler {
             format!("http://{authority}")
         };
         let products = visitor.products(&base("shop")).await as f64;
-        let (process, metrics) = (PathBuf::from(format!("/proc/{id}")), format!("{}/metrics", base("start")));
-        Self { process, data, metrics, visitor, begun: Instant::now(), products }
+        let metrics = format!("{}/metrics", base("start"));
+        Self { id, data, metrics, visitor, begun: Instant::now(), products }
     }
 
     /// Takes a sample. Returns `None` if the program does not answer or has exited.
     pub(super) async fn sample(&self) -> Option<Sample> {
         let metrics = self.visitor.try_get(&self.metrics).await?.text().await.ok()?;
-        let status = fs::read_to_string(self.process.join("status")).ok()?;
-        let status = |key: &str| -> Option<u64> {
-            status.lines().find_map(|line| line.strip_prefix(key))?.split_whitespace().next()?.parse().ok()
-        };
+        let process = PathBuf::from(format!("/proc/{}", self.id));
         Some(Sample {
             at: self.begun.elapsed(),
             runs: items_seen(&metrics)? / self.products,
-            processor: processor_time(&fs::read_to_string(self.process.join("stat")).ok()?)?,
-            memory: status("RssAnon:")? * 1024,
-            files: self.process.join("fd").read_dir().ok()?.count() as u64,
-            threads: status("Threads:")?,
+            processor: processor_time(&fs::read_to_string(process.join("stat")).ok()?)?,
+            memory: status_figure(self.id, "RssAnon")? * 1024,
+            files: process.join("fd").read_dir().ok()?.count() as u64,
+            threads: status_figure(self.id, "Threads")?,
             disk: disk_use(&self.data),
         })
     }

@@ -19,7 +19,7 @@ use crate::{
     cluster::Cluster,
     contract::broker::ready,
     database::item,
-    servers::{postgres::Postgres, rabbitmq::RabbitMq},
+    servers::{postgres::Postgres, process::status_figure, rabbitmq::RabbitMq},
     symphony::{Symphony, Visitor},
 };
 
@@ -111,12 +111,12 @@ impl Stage {
 
     /// Returns the manager's resident anonymous memory in bytes. Mapped files do not count.
     pub(super) fn memory_of_manager(&self) -> u64 {
-        memory(self.manager.as_ref().expect("a manager"), "RssAnon:")
+        status_figure(self.manager.as_ref().expect("a manager").id(), "RssAnon").expect("a running manager") * 1024
     }
 
     /// Returns the most resident memory that the web node has ever had, in bytes.
     pub(super) fn peak_memory_of_node(&self) -> u64 {
-        memory(&self.web, "VmHWM:")
+        status_figure(self.web.id(), "VmHWM").expect("a running node") * 1024
     }
 
     /// Returns the URL of the database.
@@ -210,13 +210,6 @@ impl Stage {
         self.stop_manager();
         block_in_place(|| self.web.stop(PATIENCE));
     }
-}
-
-/// Returns a size from the status of a process, in bytes.
-fn memory(process: &Symphony, name: &str) -> u64 {
-    let status = std::fs::read_to_string(format!("/proc/{}/status", process.id())).expect("the status of the process");
-    let line = status.lines().find_map(|line| line.strip_prefix(name)).expect("a line with this name");
-    line.trim().trim_end_matches(" kB").parse::<u64>().expect("a number") * 1024
 }
 
 /// Publishes an item, and retries until it is confirmed. The database recognises duplicates by their message id.
