@@ -97,9 +97,6 @@ impl BoardCluster {
     }
 
     /// Writes the key file of a Linux node.
-    ///
-    /// # Panics
-    /// If the file cannot be written.
     pub fn write_keys(&self, path: &Path) {
         let mut file = fs::OpenOptions::new().create(true).write(true).truncate(true).mode(0o600).open(path).unwrap();
         writeln!(file, "send 1 {}", hex::encode(self.key)).unwrap();
@@ -175,9 +172,6 @@ pub struct Board {
 
 impl Board {
     /// Starts the board whose flash is in `folder`, or a new one if there is none.
-    ///
-    /// # Panics
-    /// If it does not start.
     #[must_use]
     pub fn start(folder: &Path, cluster: &BoardCluster) -> Self {
         let folder = folder.join("board");
@@ -231,9 +225,6 @@ impl Board {
     }
 
     /// Resets the board, and waits until it has started again.
-    ///
-    /// # Panics
-    /// If the emulator does not listen, or the board does not start.
     pub fn reset(&mut self) {
         let starts = self.starts().len();
         self.tell_emulator("system_reset");
@@ -241,9 +232,6 @@ impl Board {
     }
 
     /// Makes the processor jump to an invalid address, and waits until the watchdog has restarted the board.
-    ///
-    /// # Panics
-    /// If the emulator does not listen, or the board does not start.
     pub fn crash(&mut self) {
         let starts = self.starts().len();
         let socket = self.folder.join("debugger");
@@ -261,9 +249,6 @@ impl Board {
     }
 
     /// Presses the button SELECT for a second, twice: the emulated button counts as down until it was released once.
-    ///
-    /// # Panics
-    /// If the emulator does not listen.
     pub fn press_select(&self) {
         for _ in 0..2 {
             self.tell_emulator("sendkey ctrl 1000");
@@ -272,9 +257,6 @@ impl Board {
 
     /// Samples the emulator 100 times, and returns how often all its threads slept. A thread that waits for a busy
     /// processor does not sleep.
-    ///
-    /// # Panics
-    /// If the emulator does not listen.
     #[must_use]
     pub fn percent_asleep(&self) -> usize {
         let answer = self.tell_emulator("info cpus");

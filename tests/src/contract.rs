@@ -3,9 +3,6 @@
 pub mod broker;
 
 /// Runs one test to its end on a runtime of its own.
-///
-/// # Panics
-/// If the runtime cannot be built, or the test panics.
 pub fn block_on<T>(test: impl Future<Output = T>) -> T {
     tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build().unwrap().block_on(test)
 }

@@ -1,4 +1,6 @@
 //! Benches, contracts, faults and end-to-end tests of Symphony.
+//!
+//! A function that returns neither `Result` nor `Option` panics if it cannot do its work, which fails the test.
 
 pub mod board;
 pub mod chaos;

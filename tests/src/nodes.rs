@@ -47,9 +47,6 @@ struct Member {
 
 impl NodeCluster {
     /// Prepares three members with the same key, which do not run yet.
-    ///
-    /// # Panics
-    /// If the files cannot be made.
     #[must_use]
     pub fn new(program: &'static str) -> Self {
         let folder = tempfile::tempdir().expect("a folder");
@@ -83,18 +80,12 @@ impl NodeCluster {
     }
 
     /// Runs `symphony key`.
-    ///
-    /// # Panics
-    /// If it fails.
     pub fn key(&self, arguments: &[&str]) {
         let arguments = [&["key"], arguments].concat();
         Symphony::start(self.program, self.folder.path(), "key", arguments, &[]).succeed();
     }
 
     /// Copies the first member's keys to the others.
-    ///
-    /// # Panics
-    /// If that fails.
     pub fn copy_keys(&self) {
         for id in [2, 3] {
             fs::copy(self.path("1.keys"), self.path(&format!("{id}.keys"))).expect("the keys are copied");
@@ -102,9 +93,6 @@ impl NodeCluster {
     }
 
     /// Starts or restarts a member.
-    ///
-    /// # Panics
-    /// If it cannot be started.
     pub fn start(&mut self, id: u16) {
         let address = |(id, member): (u16, &Member)| {
             format!("{{id={id},address=\"127.0.0.1:{}\",url=\"http://{}\"}}", member.election, member.operations)
@@ -114,9 +102,6 @@ impl NodeCluster {
     }
 
     /// Starts a further node, which asks a member for the others.
-    ///
-    /// # Panics
-    /// If it cannot be started.
     pub fn join(&mut self, id: u16, known: u16) {
         let operations = format!("127.0.0.1:{}", free_port());
         self.members.push(Member { election: free_port(), operations, process: None });
@@ -131,9 +116,6 @@ impl NodeCluster {
     }
 
     /// Runs a command that asks a member, and returns what it prints.
-    ///
-    /// # Panics
-    /// If it fails.
     #[must_use]
     pub fn ask(&self, id: u16, arguments: &[&str]) -> String {
         let mut command = self.command(id, arguments);

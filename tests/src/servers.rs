@@ -91,9 +91,6 @@ pub fn impossible(name: &str, need: &str) -> Trial {
 
 /// Returns a loopback port outside the ephemeral range that is free for TCP and UDP. A lock file reserves it against
 /// other callers until this process ends.
-///
-/// # Panics
-/// If the lock file cannot be created.
 #[must_use]
 pub fn free_port() -> u16 {
     // One folder for each user, because users cannot open each other's lock files.

@@ -52,9 +52,6 @@ pub struct Symphony {
 impl Symphony {
     /// Starts `program` in `folder`, where it leaves its output as `NAME.out` and its log as `NAME.log`; a second start
     /// under the same name adds to the log. The configuration comes from the arguments and `variables` alone.
-    ///
-    /// # Panics
-    /// If it cannot be started.
     #[must_use]
     pub fn start<A: AsRef<OsStr>>(
         program: &str,
@@ -122,9 +119,6 @@ impl Symphony {
     }
 
     /// Returns whether it is still running.
-    ///
-    /// # Panics
-    /// If the status of the process cannot be read.
     pub fn is_running(&mut self) -> bool {
         self.process.ended().is_none()
     }
@@ -201,9 +195,6 @@ impl Stand {
     }
 
     /// Makes the link.
-    ///
-    /// # Panics
-    /// If that fails.
     #[must_use]
     pub fn new() -> Self {
         let folder = tempfile::tempdir().expect("a folder");
@@ -233,18 +224,12 @@ pub struct Visitor {
 
 impl Visitor {
     /// Creates a client.
-    ///
-    /// # Panics
-    /// If the client cannot be built.
     #[must_use]
     pub fn new() -> Self {
         Self::with_authorities(None)
     }
 
     /// Creates a client that trusts the authority in this PEM file.
-    ///
-    /// # Panics
-    /// If the client cannot be built.
     #[must_use]
     pub fn trusting(ca: &Path) -> Self {
         let ca = fs::read(ca).expect("a file of the authority");
@@ -252,9 +237,6 @@ impl Visitor {
     }
 
     /// Creates a client whose requests carry this token.
-    ///
-    /// # Panics
-    /// If the client cannot be built.
     #[must_use]
     pub fn bearing(token: &str) -> Self {
         let header: HeaderValue = format!("Bearer {token}").parse().expect("a token");
@@ -278,9 +260,6 @@ impl Visitor {
     }
 
     /// Sends a GET request, and returns the response with any status.
-    ///
-    /// # Panics
-    /// If the request fails.
     pub async fn get(&self, url: &str) -> Response {
         self.client.get(url).send().await.unwrap_or_else(|error| panic!("GET {url}: {error}"))
     }
@@ -304,9 +283,6 @@ impl Visitor {
     }
 
     /// Fetches all items of a web node, page by page.
-    ///
-    /// # Panics
-    /// If the node does not answer as it should.
     pub async fn items(&self, node: &str) -> Vec<StoredItem> {
         let mut items = Vec::new();
         let mut url = format!("{node}/v1/items?limit=200");
@@ -321,9 +297,6 @@ impl Visitor {
     }
 
     /// Asserts that `url` is answered with a problem of this status, and returns it.
-    ///
-    /// # Panics
-    /// If it is answered otherwise.
     pub async fn problem(&self, url: &str, status: u16) -> Value {
         problem(self.get(url).await, status).await
     }
@@ -351,9 +324,6 @@ impl Default for Visitor {
 }
 
 /// Asserts that an answer is a problem (RFC 9457) of this status, and returns it.
-///
-/// # Panics
-/// If it is not.
 pub async fn problem(response: Response, status: u16) -> Value {
     let url = response.url().clone();
     assert_eq!(response.status(), status, "{url}");

@@ -56,9 +56,6 @@ pub const PROMISES: &[(&str, Promise)] = &[
 ];
 
 /// Opens a broker and waits until it can be used.
-///
-/// # Panics
-/// If it cannot.
 pub async fn ready(url: &str, queue: &str) -> Arc<dyn Broker> {
     let broker = broker::open(url, queue).await.unwrap();
     until("a broker that is ready", async || broker.health().ok()).await;

@@ -30,9 +30,6 @@ pub struct Certificates {
 
 impl Certificates {
     /// Creates a new authority, as `symphony cert dev` makes it, and a certificate `server` for this machine.
-    ///
-    /// # Panics
-    /// If it cannot be made.
     #[must_use]
     pub fn new() -> Self {
         let folder = tempfile::tempdir().expect("a folder");
@@ -47,9 +44,6 @@ impl Certificates {
     }
 
     /// Returns the TLS settings of a client that trusts the authority.
-    ///
-    /// # Panics
-    /// If the file cannot be read.
     #[must_use]
     pub fn client(&self) -> Tls {
         Tls::new(Some(&self.ca())).expect("an authority")
@@ -142,18 +136,12 @@ impl Default for Certificates {
 
 impl Certificate {
     /// Loads the certificate and its key for Symphony's servers.
-    ///
-    /// # Panics
-    /// If it cannot be used.
     #[must_use]
     pub fn identity(&self) -> Identity {
         Identity::read(&self.certificate, &self.key).expect("a certificate")
     }
 
     /// Copies both files into `folder`, for a server that wants them there.
-    ///
-    /// # Panics
-    /// If they cannot be copied.
     pub fn copy_to(&self, folder: &Path, [certificate, key]: [&str; 2]) {
         fs::copy(&self.certificate, folder.join(certificate)).expect("a copy of the certificate");
         fs::copy(&self.key, folder.join(key)).expect("a copy of the key");

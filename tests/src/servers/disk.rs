@@ -46,9 +46,6 @@ impl Disk {
     }
 
     /// Creates the folder `mount`, and mounts a disk of this many bytes on it.
-    ///
-    /// # Panics
-    /// If mounting fails.
     #[must_use]
     pub fn mount(mount: &Path, bytes: usize) -> Self {
         fs::create_dir_all(mount).expect("a folder to mount on");
@@ -71,9 +68,6 @@ impl Disk {
     }
 
     /// Writes a script to `path` that runs `program` with the same arguments in the disk's namespace.
-    ///
-    /// # Panics
-    /// If it cannot be written.
     pub fn write_program(&self, path: &Path, program: &str) {
         // Enter the working directory again: the inherited one belongs to the old namespace, which lacks the disk.
         let script = format!(

@@ -33,27 +33,18 @@ pub enum FileServer {
 
 impl FileServer {
     /// Starts vsftpd, at full speed.
-    ///
-    /// # Panics
-    /// If it does not listen.
     #[must_use]
     pub fn vsftpd() -> Self {
         Self::Vsftpd(Vsftpd::start())
     }
 
     /// Starts a vsftpd that takes seconds to transfer [`FileServer::large`] bytes.
-    ///
-    /// # Panics
-    /// If it does not listen.
     #[must_use]
     pub fn slow_vsftpd() -> Self {
         Self::Vsftpd(Vsftpd::start_slow(RATE))
     }
 
     /// Starts the role `ftp` of `program`.
-    ///
-    /// # Panics
-    /// If it does not listen.
     #[must_use]
     pub fn own(program: &str) -> Self {
         Self::Own(Own::start(program, None))
@@ -69,9 +60,6 @@ impl FileServer {
     }
 
     /// Returns a client that has logged in.
-    ///
-    /// # Panics
-    /// If the connection or the login fails.
     pub async fn connect(&self) -> FtpClient {
         FtpClient::connect(&self.settings()).await.expect("a server that lets us in")
     }
@@ -152,9 +140,6 @@ impl FileServer {
     }
 
     /// Restarts the server with the same address and files.
-    ///
-    /// # Panics
-    /// If it does not listen.
     pub fn restart(&mut self) {
         match self {
             Self::Vsftpd(server) => server.restart(),

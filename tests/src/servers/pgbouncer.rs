@@ -27,9 +27,6 @@ impl PgBouncer {
     pub const PROGRAM: &str = "pgbouncer";
 
     /// Starts a pooler with its default settings, except for the lines in `settings`.
-    ///
-    /// # Panics
-    /// If it does not start.
     #[must_use]
     pub fn start(server: &Postgres, settings: &str) -> Self {
         let folder = TempDir::with_prefix("symphony-pgbouncer-").expect("a temporary folder");

@@ -35,9 +35,6 @@ impl Postfix {
     }
 
     /// Starts it and waits until it listens.
-    ///
-    /// # Panics
-    /// If it does not.
     #[must_use]
     pub fn start() -> Self {
         let folder = tempfile::tempdir().expect("a folder");
@@ -86,17 +83,11 @@ impl Postfix {
     }
 
     /// Sets the replies to recipients, as lines of an access table such as `bob@example.org 450 later`.
-    ///
-    /// # Panics
-    /// If the table cannot be written.
     pub fn refuse_recipients(&self, table: &str) {
         fs::write(self.folder.path().join("etc/recipients"), table).expect("a table");
     }
 
     /// Sets the replies to the mails of senders, once they have arrived.
-    ///
-    /// # Panics
-    /// If the table cannot be written.
     pub fn refuse_senders(&self, table: &str) {
         fs::write(self.folder.path().join("etc/senders"), table).expect("a table");
     }

@@ -26,9 +26,6 @@ pub struct Process {
 
 impl Process {
     /// Starts the program with its output in the file `log`.
-    ///
-    /// # Panics
-    /// If it cannot be started.
     #[must_use]
     pub fn start(command: &mut Command, log: PathBuf) -> Self {
         let output = File::create(&log).expect("a log file");
@@ -37,9 +34,6 @@ impl Process {
     }
 
     /// Starts the program with its standard error in the file `log`. Leaves standard output as `command` has set it.
-    ///
-    /// # Panics
-    /// If it cannot be started.
     #[must_use]
     pub fn start_with_errors_in(command: &mut Command, log: PathBuf) -> Self {
         let errors = File::options().create(true).append(true).open(&log).expect("a log file");
@@ -74,9 +68,6 @@ impl Process {
     }
 
     /// Returns the exit status, or `None` if the program is running.
-    ///
-    /// # Panics
-    /// If the status of the process cannot be read.
     pub fn ended(&mut self) -> Option<ExitStatus> {
         self.child.try_wait().expect("the state of our own child")
     }

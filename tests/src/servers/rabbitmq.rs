@@ -75,9 +75,6 @@ impl RabbitMq {
     }
 
     /// Creates and starts a node.
-    ///
-    /// # Panics
-    /// If it does not start.
     #[must_use]
     pub fn started() -> Self {
         let mut node = Self::new();
@@ -86,9 +83,6 @@ impl RabbitMq {
     }
 
     /// Creates and starts the nodes of a cluster. All but the first listen on IPv6, if the machine has it.
-    ///
-    /// # Panics
-    /// If one does not start.
     #[must_use]
     pub fn cluster(size: usize) -> Vec<Self> {
         let mut nodes: Vec<_> = (0..size).map(|_| Self::new()).collect();
@@ -117,9 +111,6 @@ impl RabbitMq {
 
     /// Sets the users, virtual hosts, queues and policies for when the node is started next, in the format of
     /// RabbitMQ's definitions. They replace the account `guest`.
-    ///
-    /// # Panics
-    /// If they cannot be written.
     pub fn define(&mut self, definitions: &serde_json::Value) {
         let path = self.folder.path().join("definitions.json");
         fs::write(&path, definitions.to_string()).expect("a file of definitions");
@@ -127,9 +118,6 @@ impl RabbitMq {
     }
 
     /// Runs `rabbitmqctl`.
-    ///
-    /// # Panics
-    /// If it fails.
     pub fn control(&self, arguments: &[&str]) {
         let mut command = self.command("rabbitmqctl");
         let output = command.args(["--timeout", "60"]).args(arguments).output().expect("rabbitmqctl runs");
@@ -161,9 +149,6 @@ impl RabbitMq {
     }
 
     /// Chooses a port for TLS, and this certificate for when the node is started next.
-    ///
-    /// # Panics
-    /// If the settings cannot be written.
     pub fn certify(&mut self, certificate: &Certificate) {
         let port = *self.tls_port.get_or_insert_with(free_port);
         let (pem, key) = (certificate.certificate.display(), certificate.key.display());
@@ -210,9 +195,6 @@ impl RabbitMq {
     }
 
     /// Asks the node to stop, and waits until it has.
-    ///
-    /// # Panics
-    /// If it does not.
     pub fn stop(&mut self) {
         if let Some((mut server, _guard)) = self.server.take() {
             // To the whole process group: the node is a child of its start script.

@@ -43,27 +43,18 @@ impl SmtpServer {
     pub const PROGRAM: &str = "aiosmtpd";
 
     /// Starts it and waits until it listens.
-    ///
-    /// # Panics
-    /// If it does not.
     #[must_use]
     pub fn start() -> Self {
         Self::start_as(None, false)
     }
 
     /// Starts one that asks for STARTTLS, with this certificate.
-    ///
-    /// # Panics
-    /// If it does not listen.
     #[must_use]
     pub fn start_with_tls(certificate: &Certificate) -> Self {
         Self::start_as(Some(certificate.clone()), false)
     }
 
     /// Starts one that speaks TLS from the first byte, with this certificate.
-    ///
-    /// # Panics
-    /// If it does not listen.
     #[must_use]
     pub fn start_with_wrapped_tls(certificate: &Certificate) -> Self {
         Self::start_as(Some(certificate.clone()), true)
@@ -80,9 +71,6 @@ impl SmtpServer {
     }
 
     /// Ends it, with all its connections, and starts it again at the same address.
-    ///
-    /// # Panics
-    /// If it does not listen again.
     pub fn restart(&mut self) {
         self.stop();
         let program = find_program(Self::PROGRAM).expect("aiosmtpd is installed");
@@ -112,18 +100,12 @@ impl SmtpServer {
 
     /// Returns the mails kept so far, in the order they came, each after a line with the envelope's sender and
     /// recipients.
-    ///
-    /// # Panics
-    /// If they cannot be read.
     #[must_use]
     pub fn received(&self) -> Vec<String> {
         self.paths().iter().map(|path| fs::read_to_string(path).expect("a mail in UTF-8")).collect()
     }
 
     /// Returns the same mails, decoded by Python's library.
-    ///
-    /// # Panics
-    /// If they cannot be read.
     #[must_use]
     pub fn decoded(&self) -> Vec<ReceivedMail> {
         let read = |path: &PathBuf| fs::read(path.with_extension("json")).expect("a decoded mail");

@@ -37,18 +37,12 @@ impl Vsftpd {
     pub const USER: &str = "anonymous";
 
     /// Starts it and waits until it listens.
-    ///
-    /// # Panics
-    /// If it does not.
     #[must_use]
     pub fn start() -> Self {
         Self::start_with("", HomeDisk::Shared)
     }
 
     /// Starts one that moves at most this many bytes a second.
-    ///
-    /// # Panics
-    /// If it does not listen.
     #[must_use]
     pub fn start_slow(bytes_per_second: usize) -> Self {
         // Without sendfile, the file position shows how much the server has read.
@@ -56,36 +50,24 @@ impl Vsftpd {
     }
 
     /// Starts one whose users may upload files, and neither delete nor rename any.
-    ///
-    /// # Panics
-    /// If it does not listen.
     #[must_use]
     pub fn start_without_deletion() -> Self {
         Self::start_with("anon_other_write_enable=NO\n", HomeDisk::Shared)
     }
 
     /// Starts one with a disk of this many bytes for its users; see [`super::disk::Disk::can_be_had`].
-    ///
-    /// # Panics
-    /// If it does not listen.
     #[must_use]
     pub fn start_with_disk_of(bytes: usize) -> Self {
         Self::start_with("", HomeDisk::Own(bytes))
     }
 
     /// Starts one that asks for TLS, with this certificate.
-    ///
-    /// # Panics
-    /// If it does not listen.
     #[must_use]
     pub fn start_with_tls(certificate: &Certificate) -> Self {
         Self::start_with(&Self::tls_settings(certificate), HomeDisk::Shared)
     }
 
     /// Starts one with further lines of configuration, which override earlier ones.
-    ///
-    /// # Panics
-    /// If it does not listen.
     #[must_use]
     pub fn start_with_settings(more: &str) -> Self {
         Self::start_with(more, HomeDisk::Shared)
@@ -120,9 +102,6 @@ impl Vsftpd {
     }
 
     /// Restarts the server with the same address and files.
-    ///
-    /// # Panics
-    /// If it does not listen.
     pub fn restart(&mut self) {
         self.stop();
         let program = find_program(Self::PROGRAM).expect("vsftpd is installed");

@@ -37,9 +37,6 @@ impl FtpDaemon {
     }
 
     /// Starts ProFTPD with further lines of configuration.
-    ///
-    /// # Panics
-    /// If it does not listen.
     #[must_use]
     pub fn proftpd(more: &str) -> Self {
         let (folder, address) = prepare("::$HOME:/bin/sh");
@@ -57,9 +54,6 @@ impl FtpDaemon {
     }
 
     /// Starts Pure-FTPd with further options.
-    ///
-    /// # Panics
-    /// If it does not listen.
     #[must_use]
     pub fn pure_ftpd(more: &[&str]) -> Self {
         let (folder, address) = prepare("::$HOME/./::::::::::::");
