@@ -93,12 +93,6 @@ impl Network {
         self.link(from, to).cut = cut;
     }
 
-    /// Returns whether the link from one machine to another is cut.
-    #[must_use]
-    pub fn is_cut(&self, from: usize, to: usize) -> bool {
-        self.links[from][to].cut
-    }
-
     /// Repairs all links that are cut. Datagrams that are held back stay so.
     pub fn repair(&mut self) {
         for link in self.links.iter_mut().flatten() {
