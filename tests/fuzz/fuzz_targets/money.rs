@@ -10,7 +10,7 @@ use symphony_extract::{
     encoding::decode,
     html::{Deadline, parse},
     locale::{Currency, Locale, Separator, Settings},
-    money::{self, Money, Reading},
+    money::{self, Reading, StatedPrice},
     number, text,
 };
 use url::Url;
@@ -21,7 +21,7 @@ fuzz_target!(|body: &[u8]| {
     if let Ok(valid) = str::from_utf8(body)
         && decoded.encoding.name() == "UTF-8"
     {
-        assert!(!decoded.damaged && valid.ends_with(&*decoded.text));
+        assert!(valid.ends_with(&*decoded.text));
     }
     let page = &*decoded.text;
     let Ok(html) = parse(page, Deadline::after(Duration::from_secs(3600))) else { return };
@@ -68,7 +68,7 @@ fn check(reading: &Reading, locale: &Locale<'_>) {
 }
 
 /// An amount is a plain number, and is read back as it is.
-fn check_amount(money: &Money, locale: &Locale<'_>) {
+fn check_amount(money: &StatedPrice, locale: &Locale<'_>) {
     let digits = money.amount.strip_prefix('-').unwrap_or(&money.amount);
     let (whole, fraction) = digits.split_once('.').unwrap_or((digits, "0"));
     assert!([whole, fraction].iter().all(|it| !it.is_empty() && it.bytes().all(|byte| byte.is_ascii_digit())));

@@ -2,16 +2,17 @@
 
 use std::ops::Range;
 
+use symphony_model::text::Phrases;
+
 use super::{
     entry::{Price, positive},
     outline::{Outline, Part, only},
     vocabulary::{PRICE, PRICE_NAME},
-    words::Words,
 };
 use crate::{
     html::{Deadline, Unreadable},
     locale::Locale,
-    money::{Money, has_currency, of_element, of_text},
+    money::{StatedPrice, has_currency, of_element, of_text},
 };
 
 /// Longest text around a price, in characters. An amount in a longer one is a part of a sentence.
@@ -20,7 +21,7 @@ const CHARS_MAX: usize = 64;
 /// Most amounts that are read from a page.
 const AMOUNTS_MAX: usize = 3000;
 
-static CENTS_NAME: Words = Words::new("cent*|decimal*|fraction");
+static CENTS_NAME: Phrases = Phrases::new("cent*|decimal*|fraction");
 
 /// An amount that the page shows.
 pub(super) struct Amount {
@@ -30,7 +31,7 @@ pub(super) struct Amount {
     pub(super) pieces: Range<usize>,
     pub(super) price: Price,
     /// A former price in the same text.
-    pub(super) old_price: Option<Money>,
+    pub(super) old_price: Option<StatedPrice>,
     pub(super) has_currency: bool,
 }
 

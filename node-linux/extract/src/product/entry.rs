@@ -4,12 +4,13 @@ use std::collections::BTreeMap;
 
 use scraper::Html;
 use serde_json::Value;
+use symphony_model::stock::Stock;
 use url::Url;
 
 use super::{Product, Source, outline::prefix};
 use crate::{
     locale::Currency,
-    money::{Doubt, Money, Reading},
+    money::{Doubt, Reading, StatedPrice},
     text::fold,
 };
 
@@ -19,14 +20,10 @@ const TEXT_MAX: usize = 500;
 /// Longest address, in bytes.
 const ADDRESS_MAX: usize = 2048;
 
-pub(super) const IN_STOCK: &str = "in_stock";
-pub(super) const OUT_OF_STOCK: &str = "out_of_stock";
-pub(super) const PREORDER: &str = "preorder";
-
 /// A price above zero.
 #[derive(Clone, Debug)]
 pub(super) struct Price {
-    pub(super) money: Money,
+    pub(super) money: StatedPrice,
     pub(super) doubt: Option<Doubt>,
 }
 
@@ -35,7 +32,7 @@ pub(super) struct Price {
 pub(super) struct Entry {
     pub(super) texts: BTreeMap<&'static str, (String, Source)>,
     pub(super) price: Option<(Price, Source)>,
-    pub(super) old_price: Option<(Money, Source)>,
+    pub(super) old_price: Option<(StatedPrice, Source)>,
     pub(super) url: Option<Url>,
     pub(super) variant: Option<String>,
 }
@@ -50,7 +47,11 @@ impl Entry {
         self.get("sku").or(self.get("gtin")).map(str::to_owned)
     }
 
-    pub(super) fn money(&self) -> Option<&Money> {
+    pub(super) fn is_sold_out(&self) -> bool {
+        self.get("availability") == Some(Stock::OutOfStock.name())
+    }
+
+    pub(super) fn money(&self) -> Option<&StatedPrice> {
         self.price.as_ref().map(|(price, _)| &price.money)
     }
 
@@ -94,25 +95,25 @@ impl Entry {
     }
 
     /// Returns the old price if it is above the price, and in its currency.
-    fn valid_old_price(&self) -> Option<(Money, Source)> {
+    fn valid_old_price(&self) -> Option<(StatedPrice, Source)> {
         let ((old, source), price) = self.old_price.as_ref().zip(self.money())?;
         let is_valid = old.value() > price.value() && may_share_currency(old, price);
-        is_valid.then(|| (Money { currency: price.currency, ..old.clone() }, *source))
+        is_valid.then(|| (StatedPrice { currency: price.currency, ..old.clone() }, *source))
     }
 }
 
 /// Returns whether two amounts are equal, and their currencies do not differ.
-pub(super) fn is_same(a: &Money, b: &Money) -> bool {
+pub(super) fn is_same(a: &StatedPrice, b: &StatedPrice) -> bool {
     a.cmp_amount(b).is_eq() && may_share_currency(a, b)
 }
 
-pub(super) fn may_share_currency(a: &Money, b: &Money) -> bool {
+pub(super) fn may_share_currency(a: &StatedPrice, b: &StatedPrice) -> bool {
     a.currency == b.currency || a.currency == Currency::UNKNOWN || b.currency == Currency::UNKNOWN
 }
 
 /// Returns the price of a reading, unless it is a placeholder: zero, or seven and more nines.
 pub(super) fn positive(reading: Reading) -> Option<Price> {
-    let is_nines = |money: &Money| {
+    let is_nines = |money: &StatedPrice| {
         money.amount.split('.').next().is_some_and(|it| it.len() > 6 && it.bytes().all(|it| it == b'9'))
     };
     let money = reading.price.filter(|money| money.value() > 0.0 && !is_nines(money))?;
@@ -154,14 +155,7 @@ pub fn gtin(text: &str) -> Option<String> {
 pub(super) fn availability(text: &str) -> Option<&'static str> {
     let name = text.trim_end_matches('/').rsplit(['/', ':']).next()?;
     let letters: String = prefix(name, 40).chars().filter(char::is_ascii_alphabetic).collect();
-    match letters.to_ascii_lowercase().as_str() {
-        "instock" | "limitedavailability" | "onlineonly" | "instoreonly" | "madetoorder" | "available" => {
-            Some(IN_STOCK)
-        }
-        "outofstock" | "soldout" | "discontinued" | "oos" | "unavailable" => Some(OUT_OF_STOCK),
-        "preorder" | "presale" | "backorder" | "availablefororder" => Some(PREORDER),
-        _ => None,
-    }
+    Stock::of_term(&letters.to_ascii_lowercase()).map(Stock::name)
 }
 
 /// Resolves a link to an HTTP or HTTPS address.
