@@ -10,6 +10,9 @@ COPY core/Cargo.toml core/
 COPY core/compat/Cargo.toml core/compat/
 COPY model/Cargo.toml model/
 COPY adapters/Cargo.toml adapters/
+COPY adapters/protocols/Cargo.toml adapters/protocols/
+COPY client/Cargo.toml client/
+COPY store/Cargo.toml store/
 COPY node-linux/Cargo.toml node-linux/
 COPY node-linux/cluster/Cargo.toml node-linux/cluster/
 COPY node-linux/config/Cargo.toml node-linux/config/
@@ -22,7 +25,7 @@ COPY node-linux/service/Cargo.toml node-linux/service/
 COPY node-linux/shop/Cargo.toml node-linux/shop/
 COPY tests/Cargo.toml tests/
 COPY tests/sim/Cargo.toml tests/sim/
-RUN for member in core core/compat model adapters node-linux/*/ node-linux tests tests/sim; do \
+RUN for member in core core/compat model adapters adapters/protocols client store node-linux/*/ node-linux tests tests/sim; do \
         mkdir $member/src && touch $member/src/lib.rs; done \
     && echo 'fn main() {}' | tee node-linux/src/main.rs tests/sim/src/main.rs \
     && sed -i '/^\[\[/,$d' adapters/Cargo.toml tests/Cargo.toml tests/sim/Cargo.toml
@@ -34,12 +37,14 @@ RUN --mount=type=cache,target=/usr/local/cargo/registry,sharing=locked \
 COPY core core
 COPY model model
 COPY adapters adapters
+COPY client client
+COPY store store
 COPY node-linux node-linux
 # For `symphony --version`: docker build --build-arg SYMPHONY_COMMIT=$(git rev-parse HEAD)
 ARG SYMPHONY_COMMIT
 RUN --mount=type=cache,target=/usr/local/cargo/registry,sharing=locked \
     --mount=type=cache,target=/build/target,sharing=locked \
-    find core model adapters node-linux -name '*.rs' -exec touch {} + \
+    find core model adapters client store node-linux -name '*.rs' -exec touch {} + \
     && if [ "$(uname -m)" = x86_64 ]; then fold=,--icf=all; fi \
     && cargo rustc --locked --profile image -p symphony --bin symphony -- -C link-arg=-Wl,-z,pack-relative-relocs$fold \
     && cp target/image/symphony /symphony

@@ -50,7 +50,7 @@ impl ManagerRole {
             config,
             fetches_files,
             broker,
-            database,
+            database: database.into(),
             mailer,
             bearer,
             tls,

@@ -2,11 +2,9 @@
 
 use std::{process::Stdio, time::Duration};
 
-use symphony_adapters::{
-    driver::Status,
-    http::{ClientError, WebClient},
-};
+use symphony_client::WebClient;
 use symphony_config::{self as config, CheckScope};
+use symphony_protocols::{driver::Status, http::ClientError};
 use tokio::{
     io::AsyncReadExt as _,
     process::{ChildStderr, Command},

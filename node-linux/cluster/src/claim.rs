@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use symphony_adapters::{
+use symphony_protocols::{
     driver::{Commander, LeaseHold, Status},
     lease::BootTime,
 };

@@ -14,15 +14,16 @@ mod survey;
 pub mod waiting;
 
 use sha2::{Digest as _, Sha256};
-use symphony_adapters::{
+use symphony_client::WebClient;
+use symphony_config as config;
+use symphony_protocols::{
     driver::{Driver, DriverError, Status},
-    http::{Health, WebClient},
-    store::{PEERS_MAX, State, Store, StoreError},
+    http::Health,
+    state_file::{PEERS_MAX, State, Store, StoreError},
     task,
     tls::Tls,
     udp::Names,
 };
-use symphony_config as config;
 use symphony_raft::{
     Alarm, ClusterId, Config, ConfigError, DocumentVersion, Instant, Key, KeyRing, Member, MemberKind, Node, NodeId,
     Timing,

@@ -16,11 +16,11 @@ mod wake_timer;
 
 use std::{ffi::OsString, time::Duration};
 
-use symphony_adapters::{
+use symphony_config as config;
+use symphony_protocols::{
     backoff::Backoff,
     driver::{Commander, EndCode, Status},
 };
-use symphony_config as config;
 use tokio::{
     sync::watch,
     time::{Instant, timeout},

@@ -5,11 +5,11 @@
 
 use std::{os::fd::RawFd, path::PathBuf, process::Stdio, time::Duration};
 
-use symphony_adapters::{
+use symphony_config as config;
+use symphony_protocols::{
     driver::{Commander, Status},
     lease::BootTime,
 };
-use symphony_config as config;
 use symphony_raft::NodeId;
 use tokio::{process::Command, sync::watch, time::timeout};
 

@@ -19,7 +19,7 @@ use std::{
 };
 
 use sha2::{Digest as _, Sha256};
-use symphony_adapters::secret::{current_user, is_exposed, is_padding, is_trusted, stray_character, to_utf8};
+use symphony_protocols::secret::{current_user, is_exposed, is_padding, is_trusted, stray_character, to_utf8};
 use symphony_raft::{Key, KeyRing};
 use thiserror::Error;
 use zeroize::Zeroizing;

@@ -18,13 +18,14 @@ use std::{sync::Arc, time::Duration};
 
 use axum::http::StatusCode;
 use serde::de::DeserializeOwned;
-use symphony_adapters::{
+use symphony_client::WebClient;
+use symphony_model::api::MemberInfo;
+use symphony_protocols::{
     driver::{Commander, Driver, Status, TenureReport},
-    http::{ClientError, Health, Problem, WebClient},
+    http::{ClientError, Health, Problem},
     task,
     tls::Expiry,
 };
-use symphony_model::api::MemberInfo;
 use tokio::{
     sync::{Mutex, watch},
     time::Instant,

@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
-use symphony_adapters::{
+use symphony_config::{CheckScope, Config};
+use symphony_protocols::{
     driver::Status,
     http::{Health, operations, serve},
     task,
 };
-use symphony_config::{CheckScope, Config};
 use symphony_service::{ServiceError, listen};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;

@@ -3,12 +3,13 @@
 use std::time::Duration;
 
 use axum::Router;
-use symphony_adapters::{
+use symphony_client::WebClient;
+use symphony_config::{self as config, Config};
+use symphony_protocols::{
     driver::Driver,
-    http::{Bearer, Health, Listener, WebClient, operations},
+    http::{Bearer, Health, Listener, operations},
     tls::{Expiry, Tls},
 };
-use symphony_config::{self as config, Config};
 use symphony_service::{ServiceError, listen};
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;

@@ -1,6 +1,6 @@
 //! Settings of the FTP client and the FTP server, from the configuration.
 
-use symphony_adapters::{
+use symphony_protocols::{
     ftp::{FtpAddress, FtpSettings, Security},
     ftp_server::FtpServerSettings,
     tls::Tls,

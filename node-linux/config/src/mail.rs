@@ -1,6 +1,6 @@
 //! Settings of the mailer, from the configuration.
 
-use symphony_adapters::smtp::MailSettings;
+use symphony_protocols::smtp::MailSettings;
 
 use crate::Mail;
 

@@ -6,9 +6,10 @@ use axum::{
     http::StatusCode,
     routing::get,
 };
-use symphony_adapters::{database::Database, http::Problem};
 use symphony_model::change::{ChangeFeed, ChangeQuery};
+use symphony_protocols::http::Problem;
 use symphony_service::openapi::Operation;
+use symphony_store::Store;
 
 use crate::web::failure;
 
@@ -16,11 +17,11 @@ const LOST: &str = "retention has deleted changes after this cursor, or the data
                     cursor with cursor=now, read /v1/items, and continue from that cursor";
 
 /// Returns the route.
-pub(crate) fn routes<S>(database: Database) -> Router<S> {
+pub(crate) fn routes<S>(database: Store) -> Router<S> {
     Router::new().route("/v1/changes", get(feed)).with_state(database)
 }
 
-async fn feed(State(database): State<Database>, Query(query): Query<ChangeQuery>) -> Result<Json<ChangeFeed>, Problem> {
+async fn feed(State(database): State<Store>, Query(query): Query<ChangeQuery>) -> Result<Json<ChangeFeed>, Problem> {
     let full = |text: Option<String>| text.filter(|text| !text.is_empty());
     let query = ChangeQuery { site: full(query.site), item: full(query.item), cursor: full(query.cursor), ..query };
     let feed = database.change_feed(&query).await.map_err(|error| failure::of_read(&error))?;

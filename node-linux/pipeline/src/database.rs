@@ -2,14 +2,14 @@
 
 use std::time::Duration;
 
-use symphony_adapters::{
+use symphony_config as config;
+use symphony_protocols::{
     backoff::Backoff,
-    database::{Database, DatabaseError},
     http::{Health, Listener},
     tls::Tls,
 };
-use symphony_config as config;
 use symphony_service::listen;
+use symphony_store::{DatabaseError, Store};
 use tokio_util::sync::CancellationToken;
 
 use crate::PipelineError;
@@ -26,12 +26,12 @@ pub(crate) async fn open_database(
     health: &Health,
     listener: Listener,
     shutdown: &CancellationToken,
-) -> Result<Option<(Database, Listener)>, PipelineError> {
+) -> Result<Option<(Store, Listener)>, PipelineError> {
     let dependency = health.dependency("database");
     let open = async {
         let mut backoff = Backoff::new(RETRY_MIN, RETRY_MAX);
         loop {
-            match Database::open_with_tls(settings.url.expose(), tls).await {
+            match Store::open(settings.url.expose(), Some(tls)).await {
                 Err(error @ DatabaseError::Unavailable(_)) => {
                     tracing::warn!(%error, "waiting for the database");
                     dependency.down(error.to_string());

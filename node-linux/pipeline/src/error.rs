@@ -1,11 +1,9 @@
 //! Errors of the pipeline's roles.
 
-use symphony_adapters::{
-    broker::BrokerError, database::DatabaseError, ftp_server::FtpServerError, http::BearerError,
-    smtp::MailSettingsError,
-};
 use symphony_cluster::NodeError;
+use symphony_protocols::{broker::BrokerError, ftp_server::FtpServerError, http::BearerError, smtp::MailSettingsError};
 use symphony_service::ServiceError;
+use symphony_store::DatabaseError;
 use thiserror::Error;
 
 use crate::manager::ManagerError;

@@ -1,7 +1,7 @@
 //! Role `ftp`: the FTP server between scraper and manager.
 
-use symphony_adapters::{ftp_server::FtpServer, http::Health};
 use symphony_config::{self as config, Config};
+use symphony_protocols::{ftp_server::FtpServer, http::Health};
 use symphony_service::listen;
 use tokio_util::sync::CancellationToken;
 

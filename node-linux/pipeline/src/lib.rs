@@ -34,6 +34,6 @@ mod stages;
 #[cfg(test)]
 mod testing;
 pub mod web;
-mod wording;
+pub mod wording;
 
 pub use error::PipelineError;

@@ -26,8 +26,8 @@ mod write_check;
 
 use std::sync::LazyLock;
 
-use symphony_adapters::{broker, http::Health, smtp::Mailer, tls::Tls};
 use symphony_config::{self as config, Config};
+use symphony_protocols::{broker, http::Health, smtp::Mailer, tls::Tls};
 use symphony_service::listen;
 use tokio_util::sync::CancellationToken;
 

@@ -2,8 +2,9 @@
 
 use std::{fmt::Display, time::Duration};
 
-use symphony_adapters::{database::Database, http::ClientError};
 use symphony_model::pipeline::{Stage, StageName};
+use symphony_protocols::http::ClientError;
+use symphony_store::Store;
 use tokio::time::timeout;
 
 /// Longest wait for one source of the report. All sources are asked at the same time.
@@ -24,7 +25,7 @@ pub(crate) struct StoredStages {
 }
 
 impl StoredStages {
-    pub(crate) async fn read(source: &Database) -> Self {
+    pub(crate) async fn read(source: &Store) -> Self {
         let [leader, database, files, mails] =
             [StageName::Leader, StageName::Database, StageName::Files, StageName::Mails].map(Stage::new);
         let figures =

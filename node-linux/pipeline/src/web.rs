@@ -25,17 +25,17 @@ mod watchdog;
 
 use std::sync::Arc;
 
-use symphony_adapters::{
+use symphony_cluster::{NodeError, RunningNode, election, keys::Hangups};
+use symphony_config::{self as config, Config};
+use symphony_protocols::{
     broker::Broker,
-    database::Database,
     driver::{Commander, Status},
     http::{Bearer, Health, Listener},
     tls::Tls,
 };
-use symphony_cluster::{NodeError, RunningNode, election, keys::Hangups};
-use symphony_config::{self as config, Config};
 use symphony_raft::{Command, Term};
 use symphony_service::{ServiceError, listen};
+use symphony_store::Store;
 use tokio::sync::{mpsc, watch};
 use tokio_util::sync::CancellationToken;
 
@@ -52,7 +52,7 @@ pub use state::WebState;
 pub struct WebNode {
     config: Config,
     listener: Listener,
-    database: Database,
+    database: Store,
     node: RunningNode,
     promotion: PromotionConfig,
     /// Terms that the next election must exceed.

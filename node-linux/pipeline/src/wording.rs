@@ -3,7 +3,7 @@
 use symphony_model::records::{DeadFile, FileState, Leader, MailText, NewFile, Token};
 
 /// Returns the mail about a change of leader, with the `reason` from the history if that is known.
-pub(crate) fn new_leader(leader: &Leader, reason: Option<&str>) -> MailText {
+pub fn new_leader(leader: &Leader, reason: Option<&str>) -> MailText {
     let Leader { token: Token { term, holder }, url } = leader;
     let reason = reason.map(|reason| format!("Reason: {reason}.\n")).unwrap_or_default();
     MailText {
@@ -13,7 +13,7 @@ pub(crate) fn new_leader(leader: &Leader, reason: Option<&str>) -> MailText {
 }
 
 /// Returns the mail about a stored file.
-pub(crate) fn new_file(file: &NewFile) -> MailText {
+pub fn new_file(file: &NewFile) -> MailText {
     let NewFile { path, content_type, sha256, content, .. } = file;
     MailText {
         subject: format!("New file {}", name(path)),
@@ -25,7 +25,7 @@ pub(crate) fn new_file(file: &NewFile) -> MailText {
 }
 
 /// Returns the mail about a file that can never be stored.
-pub(crate) fn dead_file(file: &FileState, reason: &str) -> MailText {
+pub fn dead_file(file: &FileState, reason: &str) -> MailText {
     let FileState { path, size, .. } = file;
     let reason: String = reason.chars().take(DeadFile::REASON_LEN_MAX).collect();
     MailText {
@@ -50,40 +50,4 @@ pub(crate) fn skipped(path: &str, reason: &str) -> MailText {
 
 fn name(path: &str) -> &str {
     path.rsplit('/').next().unwrap_or(path)
-}
-
-#[cfg(test)]
-mod tests {
-    use std::time::Duration;
-
-    use sha2::{Digest as _, Sha256};
-    use symphony_adapters::database::Database;
-
-    use super::*;
-
-    /// A new wording must also go into `adapters/src/compat/mails.rs`.
-    #[tokio::test]
-    async fn programs_that_call_the_database_directly_send_the_same_mails() {
-        let folder = tempfile::tempdir().unwrap();
-        let database = Database::open(&format!("sqlite:{}/data", folder.path().display())).await.unwrap();
-        let leader = Leader { token: Token { term: 7, holder: 2 }, url: "http://b".into() };
-        let file = NewFile {
-            path: "/out/a.csv".into(),
-            modified_at_ms: 1,
-            content_type: "text/csv".into(),
-            sha256: hex::encode(Sha256::digest("abc")),
-            content: "abc".into(),
-        };
-        let dead = FileState { path: "/out/b.csv".into(), size: 9, modified_at_ms: 2 };
-        let reason = "\u{fc}".repeat(DeadFile::REASON_LEN_MAX + 1);
-
-        database.promote(&leader).await.unwrap();
-        database.store_file(&leader.token, &file).await.unwrap();
-        database.give_up_file(&leader.token, &dead, &reason).await.unwrap();
-
-        let outbox = database.claim_mails(&leader.token, 9, Duration::from_secs(1)).await.unwrap();
-        let texts: Vec<_> =
-            outbox.into_iter().map(|row| MailText { subject: row.mail.subject, body: row.mail.body }).collect();
-        assert_eq!(texts, [new_leader(&leader, None), new_file(&file), dead_file(&dead, &reason)]);
-    }
 }

@@ -17,21 +17,21 @@ mod stalls;
 use std::{future::Future, sync::Arc, time::Instant};
 
 use futures_util::TryFutureExt as _;
-use symphony_adapters::{
-    broker::{Broker as _, embedded::EmbeddedBroker},
-    database::Database,
-    http::{self, Health, Listener},
-    secret::create_private_files,
-};
 use symphony_cluster::election;
 use symphony_config::Config;
 use symphony_pipeline::{
     PipelineError,
     manager::{ManagerRole, mailer},
 };
+use symphony_protocols::{
+    broker::{Broker as _, embedded::EmbeddedBroker},
+    http::{self, Health, Listener},
+    secret::create_private_files,
+};
 use symphony_scraper::{self as scraper, Connections, LatestFindings, Progress, ScrapeError, role::FtpUpload};
 use symphony_service::{ServiceError, listen};
 use symphony_shop as shop;
+use symphony_store::Store;
 use tokio::{net::TcpListener, sync::watch, task::JoinSet};
 use tokio_util::sync::CancellationToken;
 
@@ -84,7 +84,7 @@ pub(crate) async fn run(options: &DevOptions, config: Config, shutdown: Cancella
 struct Pipeline {
     nodes: Arc<Nodes>,
     broker: Arc<EmbeddedBroker>,
-    database: Database,
+    database: Store,
     progress: watch::Receiver<Progress>,
     findings: watch::Receiver<LatestFindings>,
     /// Cancelled when a single run of the scraper has uploaded its files.
@@ -110,7 +110,7 @@ async fn start(
     let broker = Arc::new(EmbeddedBroker::open(plan.config.broker.url.expose(), &plan.config.broker.queue).await?);
     plan.write_token()?;
     let Plan { config, nodes, shop, ftp, manager, control, addresses, .. } = plan;
-    let database = Database::open_with_tls(config.database.url.expose(), &tls).await?;
+    let database = Store::open(config.database.url.expose(), Some(&tls)).await?;
 
     let called = |socket: TcpListener| listen::with_hosts(Listener::from(socket), &config);
     let manager = called(manager);

@@ -40,7 +40,7 @@ pub fn main(version: &'static str) -> ExitCode {
     if let Some(code) = symphony_cluster::exec::guard::main() {
         return code;
     }
-    symphony_adapters::tls::install_provider();
+    symphony_protocols::tls::install_provider();
     let definition = || Cli::command().version(version);
     let parse = |matches| Cli::from_arg_matches(&matches).map_err(|error| error.format(&mut definition()));
     let cli = match definition().try_get_matches().and_then(parse) {
@@ -95,9 +95,9 @@ fn play(command: &RoleCommand, mut loaded: Loaded) -> ExitCode {
     for warning in warnings {
         tracing::warn!("{warning}");
     }
-    symphony_adapters::descriptors::raise_limit();
+    symphony_protocols::descriptors::raise_limit();
     // Metrics that are recorded earlier are lost.
-    symphony_adapters::http::metrics::install();
+    symphony_protocols::http::metrics::install();
     symphony_cluster::metric_help::describe();
     symphony_pipeline::metric_help::describe();
     symphony_scraper::metric_help::describe();

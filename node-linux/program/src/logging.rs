@@ -8,8 +8,8 @@ use std::{
     panic,
 };
 
-use symphony_adapters::direction::escape_marks;
 use symphony_config::{Log, LogFormat};
+use symphony_protocols::direction::escape_marks;
 use thiserror::Error;
 use tracing_subscriber::{
     Layer as _,

@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use symphony_adapters::{broker::Broker, tls::Tls};
 use symphony_config::{Scraper, Site};
+use symphony_protocols::{broker::Broker, tls::Tls};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 

@@ -5,9 +5,9 @@ use std::{
     sync::{Arc, atomic::AtomicBool},
 };
 
-use symphony_adapters::{tls::Tls, unix_time::now_ms};
 use symphony_config::Site;
 use symphony_model::item::Item;
+use symphony_protocols::{tls::Tls, unix_time::now_ms};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 use url::Url;

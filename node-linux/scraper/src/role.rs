@@ -3,14 +3,14 @@
 use std::sync::Arc;
 
 use async_trait::async_trait;
-use symphony_adapters::{
+use symphony_config::{self as config, Config};
+use symphony_protocols::{
     broker::{self, Broker, BrokerError},
     ftp::{FtpClient, FtpSettings},
     http::{Health, operations, serve},
     task,
     tls::Tls,
 };
-use symphony_config::{self as config, Config};
 use symphony_service::{ServiceError, listen};
 use thiserror::Error;
 use tokio::{sync::watch, time};
@@ -93,7 +93,7 @@ impl FtpUpload {
 #[async_trait]
 impl Upload for FtpUpload {
     async fn upload(&self, name: &str, content: Vec<u8>) -> Result<(), UploadError> {
-        let failed = |error: symphony_adapters::ftp::FtpError| UploadError(error.to_string());
+        let failed = |error: symphony_protocols::ftp::FtpError| UploadError(error.to_string());
         let mut client = FtpClient::connect(&self.settings).await.map_err(failed)?;
         client.upload(&self.folder, name, &content).await.map_err(failed)?;
         client.quit().await;

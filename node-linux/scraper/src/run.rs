@@ -10,9 +10,9 @@ use std::{
     time::{Duration, Instant},
 };
 
-use symphony_adapters::{broker::Broker, task, tls::Tls, unix_time::now_ms};
 use symphony_config::{Scraper, Site};
 use symphony_model::run::RunResult;
+use symphony_protocols::{broker::Broker, task, tls::Tls, unix_time::now_ms};
 use time::OffsetDateTime;
 use tokio::sync::{Notify, mpsc, watch};
 use tokio_util::sync::CancellationToken;

@@ -25,8 +25,8 @@ use std::{
 };
 
 use futures_util::future::join_all;
-use symphony_adapters::{broker::Broker, tls::Tls};
 use symphony_config::{self as config, Site};
+use symphony_protocols::{broker::Broker, tls::Tls};
 use tokio::sync::{Notify, Semaphore, watch};
 use tokio_util::sync::CancellationToken;
 

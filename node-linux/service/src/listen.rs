@@ -2,13 +2,13 @@
 
 use std::{io, net::SocketAddr};
 
-use symphony_adapters::{
+use symphony_config::Config;
+use symphony_protocols::{
     dual_stack,
     http::{Health, Listener, operations, serve},
     task,
     tls::Tls,
 };
-use symphony_config::Config;
 use tokio::{net::TcpListener, task::JoinHandle};
 use tokio_util::sync::CancellationToken;
 

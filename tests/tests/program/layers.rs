@@ -1,24 +1,32 @@
 //! The dependencies between our crates, as ARCHITECTURE.md draws them.
 
-use std::{fs, path::Path};
+use std::{collections::BTreeMap, fs, path::Path};
 
 use toml::Table;
 
 /// The folder of each crate, and the crates that it may use.
-const LAYERS: [(&str, &str); 12] = [
+const LAYERS: [(&str, &str); 14] = [
     ("core", ""),
     ("model", ""),
     ("node-linux/extract", "model"),
     ("node-linux/feed", "model extract"),
-    ("adapters", "raft model"),
-    ("node-linux/config", "raft model extract adapters"),
-    ("node-linux/service", "raft model adapters config"),
-    ("node-linux/cluster", "raft model adapters config service"),
-    ("node-linux/pipeline", "raft model adapters config service cluster feed"),
-    ("node-linux/scraper", "model extract adapters config service"),
-    ("node-linux/shop", "adapters config service"),
-    ("node-linux/program", "raft model extract feed adapters config service cluster pipeline scraper shop"),
+    ("adapters/protocols", "raft model"),
+    ("client", "model protocols"),
+    ("store", "raft model protocols"),
+    ("node-linux/config", "raft model extract protocols"),
+    ("node-linux/service", "raft model protocols client config"),
+    ("node-linux/cluster", "raft model protocols client config service"),
+    ("node-linux/pipeline", "raft model protocols client store config service cluster feed"),
+    ("node-linux/scraper", "model extract protocols client config service"),
+    ("node-linux/shop", "protocols config service"),
+    (
+        "node-linux/program",
+        "raft model extract feed protocols client store config service cluster pipeline scraper shop",
+    ),
 ];
+
+/// The crates that keep the released interfaces. No layer may use them.
+const FACADES: [&str; 3] = ["core/compat", "adapters", "node-linux"];
 
 fn manifest(folder: &str) -> Table {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("..").join(folder).join("Cargo.toml");
@@ -40,7 +48,58 @@ fn no_crate_depends_on_one_above_or_beside_it() {
 fn every_crate_of_the_program_has_a_layer() {
     let workspace = manifest(".");
     let members = workspace["workspace"]["members"].as_array().unwrap().iter().map(|member| member.as_str().unwrap());
-    for member in members.filter(|member| member.starts_with("node-linux/")) {
+    for member in members.filter(|member| !member.starts_with("tests") && !FACADES.contains(member)) {
         assert!(LAYERS.iter().any(|(folder, _)| *folder == member), "{member}");
+    }
+}
+
+#[test]
+fn no_layer_uses_a_facade_even_in_its_tests() {
+    for (folder, _) in LAYERS {
+        let manifest = manifest(folder);
+        let tables = ["dependencies", "dev-dependencies"].into_iter().filter_map(|name| manifest.get(name)?.as_table());
+        for name in tables.flat_map(Table::keys) {
+            assert!(
+                !["symphony", "symphony-adapters", "symphony-core"].contains(&name.as_str()),
+                "{folder} uses {name}"
+            );
+        }
+    }
+}
+
+/// A subject may use those that `lib.rs` declares before it, and its own files may not use each other in a circle.
+#[test]
+fn no_module_of_the_store_imports_its_parent_or_in_a_circle() {
+    let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("../store/src");
+    let library = fs::read_to_string(source.join("lib.rs")).unwrap();
+    let subjects: Vec<_> =
+        library.lines().filter_map(|line| line.strip_prefix("mod ")?.split([' ', ';']).next()).collect();
+    assert!(subjects.len() > 10, "{subjects:?}");
+    for (place, subject) in subjects.iter().enumerate() {
+        let files = match source.join(subject).read_dir() {
+            Ok(entries) => entries.map(|entry| entry.unwrap().path()).collect(),
+            Err(_) => vec![source.join(subject).with_extension("rs")],
+        };
+        let mut siblings = BTreeMap::new();
+        for file in files {
+            let text = fs::read_to_string(&file).unwrap();
+            let code = text.split("#[cfg(test)]").next().unwrap();
+            assert!(!code.contains("super::"), "{} imports its parent", file.display());
+            let used: &mut Vec<_> = siblings.entry(file.file_stem().unwrap().to_str().unwrap().to_owned()).or_default();
+            for path in code.split("crate::").skip(1) {
+                let mut names = path.split("::").map(|name| name.split([';', ' ', '\n']).next().unwrap());
+                match names.next().unwrap() {
+                    name if name == *subject => used.push(names.next().unwrap().to_owned()),
+                    name => assert!(subjects[..place].contains(&name), "{} imports {name}", file.display()),
+                }
+            }
+        }
+        assert!(siblings.values().flatten().all(|name| siblings.contains_key(name)), "{subject}: {siblings:?}");
+        while let Some((leaf, _)) =
+            siblings.iter().find(|(_, used)| used.iter().all(|name| !siblings.contains_key(name)))
+        {
+            siblings.remove(&leaf.clone());
+        }
+        assert!(siblings.is_empty(), "{subject} has a circle: {siblings:?}");
     }
 }

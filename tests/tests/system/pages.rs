@@ -31,7 +31,7 @@ use Runner::{Board, Here, Reads, Scripts};
 const RUNNERS: &[(&str, &str, Runner)] = &[
     ("README.md", "Install, run and test", Scripts(&[".ci/steps/install"])),
     ("README.md", "Track prices", Here(&["curl"], reader::tries_it)),
-    ("README.md", "Run a job on one machine at a time", Scripts(&["node-linux/src/cli/exec.rs"])),
+    ("README.md", "Run a job on one machine at a time", Scripts(&["node-linux/program/src/cli/exec.rs"])),
     ("README.md", "Put the election into firmware", Scripts(&["tests/firmware/simulator.py"])),
     ("README.md", "Run the tests", Scripts(&[".ci/steps/test"])),
     ("CONTRIBUTING.md", "", Scripts(&[".ci/steps/dev", ".ci/steps/test", ".ci/steps/format", ".ci/steps/lint"])),
@@ -58,7 +58,7 @@ const RUNNERS: &[(&str, &str, Runner)] = &[
     ("docs/tracking.md", "", Here(&["curl"], reader::tracks_prices)),
     ("docs/debian.md", "", Scripts(&["tests/debian/boot", "tests/debian/package"])),
     // The test `exec` runs this example of `--help`.
-    ("docs/exec.md", "", Scripts(&["node-linux/src/cli/exec.rs"])),
+    ("docs/exec.md", "", Scripts(&["node-linux/program/src/cli/exec.rs"])),
     ("docs/data.md", "Backup", Here(reader::BACKUP_PROGRAMS, reader::saves_and_restores)),
     ("docs/data.md", "Dead letters", Here(&[], reader::looks_at_dead_letters)),
     ("docs/members.md", "Status and history", Here(&[], reader::operates)),
@@ -68,7 +68,6 @@ const RUNNERS: &[(&str, &str, Runner)] = &[
     ("docs/members.md", "A lost majority", Reads("tests/operations/run")),
     ("docs/members.md", "The shared value", Reads("tests/operations/run")),
     ("docs/members.md", "Change the key", Here(&[], reader::changes_the_key)),
-    ("docs/exec.md", "", Scripts(&["node-linux/program/src/cli/exec.rs"])),
     ("docs/operations.md", "Install", Here(&["openssl"], reader::creates_secrets)),
     ("docs/operations.md", "Kubernetes", Reads("tests/deploy/kubernetes.py")),
     ("docs/operations.md", "Docker Swarm", Reads("tests/deploy/swarm")),

@@ -11,7 +11,7 @@ use axum::{
     routing::{get, post, put},
 };
 use serde::{Deserialize, Serialize};
-use symphony_adapters::{
+use symphony_protocols::{
     driver::{Commander, DriverError, Status},
     http::{Bearer, Problem, require_token_to_change},
 };
@@ -120,7 +120,7 @@ mod tests {
     use std::{collections::BTreeMap, time::Duration};
 
     use serde_json::Value;
-    use symphony_adapters::{driver::Driver, http, store::Store, udp};
+    use symphony_protocols::{driver::Driver, http, state_file::Store, udp};
     use symphony_raft::{ClusterId, Config, Key, KeyRing, Member, Timing};
     use tokio::{net::TcpListener, time::Instant};
     use tokio_util::sync::CancellationToken;
@@ -179,7 +179,7 @@ mod tests {
             let router = routes(driver.commander(), driver.status(), book, Bearer::new(TOKEN).ok());
             tokio::spawn(http::serve(listener, router, CancellationToken::new()));
             // Installs the provider of TLS that every client needs.
-            http::WebClient::new(Bearer::new(TOKEN).unwrap()).unwrap();
+            symphony_client::WebClient::new(Bearer::new(TOKEN).unwrap()).unwrap();
             let client = reqwest::Client::builder().no_proxy().build().unwrap();
             nodes.insert(u64::from(id), ApiNode { driver, url, client });
         }

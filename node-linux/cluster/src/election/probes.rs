@@ -9,8 +9,8 @@ use axum::{
     response::{IntoResponse as _, Response},
     routing::get,
 };
-use symphony_adapters::{driver::Status, http::Problem, lease::Lease};
 use symphony_model::api::LeaderInfo;
+use symphony_protocols::{driver::Status, http::Problem, lease::Lease};
 use symphony_service::openapi::Operation;
 use tokio::sync::watch;
 

@@ -7,13 +7,14 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use metrics::gauge;
-use symphony_adapters::{
+use symphony_client::WebClient;
+use symphony_model::api::{MemberInfo, Members};
+use symphony_protocols::{
     driver::{Commander, Driver, Status},
-    http::{Health, WebClient},
+    http::Health,
     lease::Lease,
     task,
 };
-use symphony_model::api::{MemberInfo, Members};
 use symphony_raft::Term;
 use tokio::{sync::watch, time::sleep};
 

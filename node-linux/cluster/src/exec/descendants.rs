@@ -7,7 +7,7 @@ use std::{
 };
 
 use rustix::process::{Pid, Signal, WaitOptions, getpid, set_child_subreaper, wait};
-use symphony_adapters::backoff::Backoff;
+use symphony_protocols::backoff::Backoff;
 
 use crate::processes;
 

@@ -27,7 +27,7 @@ use clap::Parser;
 use futures_util::future::OptionFuture;
 use rustix::process::{Pid, Signal, setsid};
 use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM};
-use symphony_adapters::lease::BootTime;
+use symphony_protocols::lease::BootTime;
 use tokio::signal::unix::{self as signals, SignalKind};
 
 use super::{

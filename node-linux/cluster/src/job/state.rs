@@ -2,8 +2,8 @@
 
 use std::{collections::VecDeque, sync::Arc, time::Duration};
 
-use symphony_adapters::unix_time::now_ms;
 use symphony_config::{self as config, CheckScope};
+use symphony_protocols::unix_time::now_ms;
 use tokio::time::Instant;
 
 use super::{CheckReport, CheckState, JobEvent, JobEventKind, ProgramReport, ProgramState};

@@ -9,7 +9,7 @@ use axum::{
     routing::{get, post},
 };
 use serde::Deserialize;
-use symphony_adapters::{
+use symphony_protocols::{
     driver::TenureReport,
     http::{Bearer, Problem, require_token},
 };

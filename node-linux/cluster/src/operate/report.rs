@@ -7,13 +7,13 @@ use std::{
 
 use futures_util::future::join_all;
 use serde::{Deserialize, Serialize};
-use symphony_adapters::{
+use symphony_model::api::MemberInfo;
+use symphony_protocols::{
     driver::{EndCode, PeerContact, TenureReport},
     http::Problem,
     lease::Lease,
     unix_time::now_ms,
 };
-use symphony_model::api::MemberInfo;
 use symphony_raft::Role;
 use tokio::time::{Instant, sleep};
 

@@ -54,6 +54,12 @@ const MOVES: &[(&str, &str)] = &[
     // Names of release 0.2.
     ("symphony::dev", "symphony_program::dev"),
     ("symphony::logging", "symphony_program::logging"),
+    ("symphony_adapters", "symphony_protocols"),
+    ("symphony_adapters::store", "symphony_protocols::state_file"),
+    ("symphony_adapters::database", "symphony_protocols::sql"),
+    ("symphony_adapters::database", "symphony_store"),
+    ("symphony_adapters::database::items::order", "symphony_store::items::messages"),
+    ("symphony_adapters::database::open", "symphony_store::schema::open"),
 ];
 
 /// Returns the directives that give moved modules the levels of their old names. Of two directives for one module the
@@ -120,6 +126,8 @@ mod tests {
         for (old, module, neighbour) in [
             ("symphony::cluster", "symphony_cluster::operate::history", "symphony_cluster::election"),
             ("symphony::roles::dev", "symphony_program::dev::nodes", "symphony_program::logging"),
+            ("symphony_adapters::database", "symphony_store::fence::eviction", "symphony_protocols::broker"),
+            ("symphony_adapters::broker", "symphony_protocols::broker::amqp", "symphony_store"),
             ("symphony::logging", "symphony_program::logging::queue", "symphony_program::dev"),
             ("symphony::roles", "symphony_cluster::exec", "symphony_cluster::keys"),
             ("symphony::web::leadership", "symphony_pipeline::web::leadership", "symphony_pipeline::web::files"),

@@ -3,7 +3,7 @@
 use std::{collections::BTreeSet, time::Duration};
 
 use serde::{Deserialize, Serialize};
-use symphony_adapters::database;
+use symphony_model::records;
 
 use crate::limit;
 
@@ -64,7 +64,7 @@ impl RetentionSettings {
     }
 }
 
-impl From<&RetentionSettings> for database::Retention {
+impl From<&RetentionSettings> for records::Retention {
     fn from(RetentionSettings { files, files_size, history, dead, .. }: &RetentionSettings) -> Self {
         Self { files: *files, files_size: *files_size, history: *history, dead: *dead }
     }

@@ -1,6 +1,6 @@
 //! Checks URLs and addresses.
 
-use symphony_adapters::database::PostgresUrl;
+use symphony_protocols::sql::PostgresUrl;
 use url::Url;
 
 /// Checks a URL with one of `schemes` and a host, or one of `path_schemes` and a path. Error messages do not contain

@@ -1,7 +1,6 @@
 //! The wording of alerts, digests and mails about sites.
 
 use serde_json::json;
-use symphony_adapters::database::{Bundle, RunDigest};
 use symphony_model::{
     alert::{Alert, Channel, Envelope},
     change::{ChangeKind, ChangeSummary},
@@ -9,6 +8,7 @@ use symphony_model::{
     run::RunResult,
     text::with_separators,
 };
+use symphony_store::{Bundle, RunSummary};
 use url::form_urlencoded::byte_serialize;
 
 use super::{
@@ -53,7 +53,7 @@ impl Notices {
     }
 
     /// Returns the mail about the changes of a run.
-    pub(crate) fn of_run(&self, RunDigest { site, result, changes, .. }: &RunDigest) -> (MailText, Envelope) {
+    pub(crate) fn of_run(&self, RunSummary { site, result, changes, .. }: &RunSummary) -> (MailText, Envelope) {
         let listed_max = if is_all_new(changes) { LISTED_NEW_MAX } else { LISTED_MAX };
         let mut letter = self.list(changes, listed_max, &format!("/app/changes?site={}", encoded(site)));
         letter.subject = format!("{} ({site})", letter.subject);

@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use reqwest::{Certificate, Client, StatusCode, header::CONTENT_TYPE, redirect};
-use symphony_adapters::tls::{self, Tls};
 use symphony_model::api::IDEMPOTENCY_KEY_HEADER;
+use symphony_protocols::tls::{self, Tls};
 use thiserror::Error;
 
 /// Longest request.

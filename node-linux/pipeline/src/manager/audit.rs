@@ -11,16 +11,13 @@ use std::{
     time::Duration,
 };
 
-use symphony_adapters::{
-    backoff::Backoff,
-    broker::Broker,
-    database::{Database, DatabaseError},
-    http::{ClientError, WebClient},
-};
+use symphony_client::WebClient;
 use symphony_model::api::{
     Changed,
     published::{PATH, PublishAgain, PublishedMessage, PublishedPage, PublishedSite, PublishedSites},
 };
+use symphony_protocols::{backoff::Backoff, broker::Broker, http::ClientError};
+use symphony_store::{DatabaseError, Store};
 use thiserror::Error;
 use tokio::{
     sync::watch,
@@ -51,7 +48,7 @@ pub(super) struct Audit {
     /// A client without the token.
     pub(super) client: WebClient,
     pub(super) broker: Arc<dyn Broker>,
-    pub(super) database: Database,
+    pub(super) database: Store,
     pub(super) check: WriteCheck,
     /// Items that this manager holds.
     pub(super) backlog: Backlog,

@@ -11,18 +11,19 @@ use axum::{
     routing::{get, post},
 };
 use serde::Deserialize;
-use symphony_adapters::{database::Database, http::Problem};
 use symphony_model::{
     api::{Changed, DeadLetterInfo, DeadList},
     records::Token,
 };
+use symphony_protocols::http::Problem;
 use symphony_service::openapi::Operation;
+use symphony_store::Store;
 
 use super::{dead_letters::LetterStore, leader_api::no_leader, route::Route, unavailable::unavailable};
 use crate::compat::dead_api::{Files, Letters, Mails, REPLAY_PATH, Replayed, Retried};
 
 /// Returns the routes.
-pub(super) fn routes(store: LetterStore, database: Database, route: Route) -> Router {
+pub(super) fn routes(store: LetterStore, database: Store, route: Route) -> Router {
     let letters = Router::new()
         .route("/v1/dead-letters", get(list_letters))
         .route("/v1/dead-letter", get(show_letter))
@@ -40,10 +41,10 @@ pub(super) fn routes(store: LetterStore, database: Database, route: Route) -> Ro
     letters.merge(rows)
 }
 
-type Store = State<LetterStore>;
+type LetterState = State<LetterStore>;
 type JsonResult<T> = Result<Json<T>, Problem>;
 
-async fn list_letters(State(store): Store, Query(limit): Query<Limit>) -> JsonResult<Letters> {
+async fn list_letters(State(store): LetterState, Query(limit): Query<Limit>) -> JsonResult<Letters> {
     Ok(Json(store.list(limit.get()?).await.map_err(unavailable)?.into()))
 }
 
@@ -54,17 +55,20 @@ struct LetterQuery {
     id: String,
 }
 
-async fn show_letter(State(store): Store, Query(LetterQuery { id }): Query<LetterQuery>) -> JsonResult<DeadLetterInfo> {
+async fn show_letter(
+    State(store): LetterState,
+    Query(LetterQuery { id }): Query<LetterQuery>,
+) -> JsonResult<DeadLetterInfo> {
     store.show(&id).await.map_err(unavailable)?.map(Json).ok_or_else(|| unknown("dead letter", &id))
 }
 
-async fn retry_letters(State(store): Store, Query(selection): Query<Selection<String>>) -> JsonResult<Replayed> {
+async fn retry_letters(State(store): LetterState, Query(selection): Query<Selection<String>>) -> JsonResult<Replayed> {
     let id = selection.id()?;
     let changed = store.replay(id.as_deref()).await.map_err(unavailable)?;
     confirm("retried", "dead letter", id.as_ref(), changed)
 }
 
-async fn discard_letters(State(store): Store, Query(selection): Query<Selection<String>>) -> JsonResult<Changed> {
+async fn discard_letters(State(store): LetterState, Query(selection): Query<Selection<String>>) -> JsonResult<Changed> {
     let id = selection.id()?;
     let changed = store.discard(id.as_deref()).await.map_err(unavailable)?;
     confirm("discarded", "dead letter", id.as_ref(), changed)
@@ -73,7 +77,7 @@ async fn discard_letters(State(store): Store, Query(selection): Query<Selection<
 /// Dead mails and files are rows of the database, which only a leader's token can change.
 #[derive(Clone)]
 struct Rows {
-    database: Database,
+    database: Store,
     route: Route,
 }
 

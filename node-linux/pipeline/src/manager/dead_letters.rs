@@ -5,12 +5,12 @@ mod store;
 
 use std::time::Duration;
 
-use symphony_adapters::{
+use symphony_model::records::NewMail;
+use symphony_protocols::{
     backoff::Backoff,
     broker::{BrokerError, Delivery},
-    database::{Database, DatabaseError},
 };
-use symphony_model::records::NewMail;
+use symphony_store::{DatabaseError, Store};
 use tokio::{
     sync::mpsc,
     time::{sleep, timeout},
@@ -79,7 +79,7 @@ impl DeadLetters {
 
 impl DeadLetterMails {
     /// Puts mails into the outbox until every [`DeadLetters`] is dropped, or for a while after `shutdown`.
-    pub(super) async fn run(mut self, database: Database, route: Route, shutdown: CancellationToken) {
+    pub(super) async fn run(mut self, database: Store, route: Route, shutdown: CancellationToken) {
         let work = async {
             while let Some(mail) = self.mails.recv().await {
                 enqueue(&database, &route, &mail).await;
@@ -102,7 +102,7 @@ async fn drained(shutdown: &CancellationToken) {
     sleep(DRAIN_TIMEOUT).await;
 }
 
-async fn enqueue(database: &Database, route: &Route, mail: &NewMail) {
+async fn enqueue(database: &Store, route: &Route, mail: &NewMail) {
     let mut backoff = Backoff::new(WAIT.0, WAIT.1);
     for _ in 0..ATTEMPTS_MAX {
         if let Some(leader) = route.current() {

@@ -16,16 +16,17 @@ use std::{
 
 use metrics::{counter, gauge};
 use sha2::{Digest as _, Sha256};
-use symphony_adapters::{
+use symphony_client::WebClient;
+use symphony_config as config;
+use symphony_model::records::{FileState, Token};
+use symphony_protocols::{
     backoff::Backoff,
-    database::{Database, DatabaseError},
     ftp::{FtpClient, FtpError, FtpSettings, RemoteFile},
-    http::{ClientError, Dependency, WebClient},
+    http::{ClientError, Dependency},
     task,
     tls::Tls,
 };
-use symphony_config as config;
-use symphony_model::records::{FileState, Token};
+use symphony_store::{DatabaseError, Store};
 use thiserror::Error;
 use tokio::{
     sync::Notify,
@@ -56,7 +57,7 @@ pub(super) struct Files {
     pub(super) settings: FtpSettings,
     pub(super) folder: String,
     pub(super) every: Duration,
-    pub(super) database: Database,
+    pub(super) database: Store,
     pub(super) client: WebClient,
     pub(super) route: Route,
     pub(super) health: Dependency,
@@ -99,7 +100,7 @@ impl Files {
     pub(super) fn new(
         config: &config::Config,
         tls: &Tls,
-        database: Database,
+        database: Store,
         client: WebClient,
         route: Route,
         health: Dependency,
@@ -315,7 +316,7 @@ impl Files {
         let leader = self.route.current().ok_or_else(|| RoundError::Leader("none is known".into()))?;
         let state = state(file);
         let mail = wording::dead_file(&state, reason);
-        match self.database.give_up_file_with_mail(&leader.token, &state, reason, mail).await {
+        match self.database.give_up_file(&leader.token, &state, reason, mail).await {
             Ok(()) => drop(self.memory.dead.insert(state)),
             Err(DatabaseError::Fenced(leader)) => {
                 self.route.follow_fence(leader);

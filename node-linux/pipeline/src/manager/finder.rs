@@ -3,11 +3,9 @@
 use std::time::Duration;
 
 use futures_util::{StreamExt as _, stream::FuturesUnordered};
-use symphony_adapters::{
-    backoff::Backoff,
-    database::Database,
-    http::{Dependency, WebClient},
-};
+use symphony_client::WebClient;
+use symphony_protocols::{backoff::Backoff, http::Dependency};
+use symphony_store::Store;
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
@@ -23,7 +21,7 @@ const CALM: Duration = Duration::from_secs(15);
 /// Keeps the route up to date.
 pub(super) struct Finder {
     pub(super) route: Route,
-    pub(super) database: Database,
+    pub(super) database: Store,
     pub(super) client: WebClient,
     /// Base URLs of the web nodes.
     pub(super) web: Vec<String>,

@@ -7,11 +7,11 @@ use axum::{
     response::{IntoResponse as _, Response},
     routing::get,
 };
-use symphony_adapters::http::Problem;
 use symphony_model::{
     api::LeaderInfo,
     records::{Leader, Token},
 };
+use symphony_protocols::http::Problem;
 use symphony_service::{format::request::JsonBody, openapi::Operation};
 
 use super::{

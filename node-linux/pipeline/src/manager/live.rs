@@ -14,7 +14,7 @@ use axum::{
     routing::get,
 };
 use futures_util::{StreamExt as _, stream::FuturesUnordered};
-use symphony_adapters::{
+use symphony_protocols::{
     backoff::Backoff,
     http::{Problem, Proxy, events::Feed},
 };

@@ -7,14 +7,14 @@
 use std::{future::Future, sync::Arc, time::Duration};
 
 use metrics::counter;
-use symphony_adapters::{
+use symphony_model::records::{ClaimedDigest, ClaimedMail, MailOutcome, NewMail, Token};
+use symphony_protocols::{
     backoff::Backoff,
-    database::{Database, DatabaseError},
     http::Dependency,
     lease::{BootTime, Lease},
     smtp::{MailError, Mailer, OutgoingMail},
 };
-use symphony_model::records::{ClaimedDigest, ClaimedMail, MailOutcome, NewMail, Token};
+use symphony_store::{DatabaseError, Store};
 use tokio::{
     sync::Notify,
     time::{sleep, timeout},
@@ -51,7 +51,7 @@ const DIGEST_PART_LEN_MAX: usize = 2000;
 
 /// Sends the mails in the outbox.
 pub(super) struct Mails {
-    pub(super) database: Database,
+    pub(super) database: Store,
     pub(super) mailer: Arc<Mailer>,
     pub(super) route: Route,
     pub(super) health: Dependency,
@@ -302,7 +302,7 @@ pub(super) async fn drained(shutdown: &CancellationToken) {
 
 #[cfg(test)]
 mod tests {
-    use symphony_adapters::{http::Health, smtp::MailSettings};
+    use symphony_protocols::{http::Health, smtp::MailSettings};
 
     use super::*;
 
@@ -350,7 +350,7 @@ mod tests {
         let database = format!("sqlite:{}", folder.path().join("symphony.db").display());
         let mails = Mails {
             wake: Arc::default(),
-            database: Database::open(&database).await.unwrap(),
+            database: Store::open(&database, None).await.unwrap(),
             mailer: Arc::new(Mailer::new(&settings).unwrap()),
             route: Route::new(),
             health: Health::new().dependency("mail"),

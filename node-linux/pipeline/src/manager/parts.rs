@@ -4,17 +4,15 @@ use std::{io, sync::Arc};
 
 use axum::{Json, Router, routing::get};
 use futures_util::FutureExt as _;
-use symphony_adapters::{
+use symphony_client::WebClient;
+use symphony_config::Config;
+use symphony_protocols::{
     broker::Broker,
-    database::Database,
-    http::{
-        Bearer, ClientError, Health, Listener, Proxy, WebClient, operations, require_token, require_token_to_change,
-        serve,
-    },
+    http::{Bearer, ClientError, Health, Listener, Proxy, operations, require_token, require_token_to_change, serve},
     smtp::Mailer,
     tls::Tls,
 };
-use symphony_config::Config;
+use symphony_store::Store;
 use thiserror::Error;
 use tokio::{
     sync::watch,
@@ -51,7 +49,7 @@ pub struct ManagerRole {
     /// Message queue.
     pub broker: Arc<dyn Broker>,
     /// Database with the fence, the ledger of files and the outbox of mails.
-    pub database: Database,
+    pub database: Store,
     /// Sends the mails. Without one, they stay in the outbox.
     pub mailer: Option<Mailer>,
     /// Token of requests that change something.

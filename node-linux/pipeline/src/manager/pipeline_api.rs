@@ -7,11 +7,10 @@ use std::sync::{
 
 use axum::{Json, Router, routing::get};
 use futures_util::future::join_all;
-use symphony_adapters::{
-    database::Database,
-    http::{Health, WebClient},
-};
+use symphony_client::WebClient;
 use symphony_model::pipeline::{PipelineReport, Stage, StageName, StageState};
+use symphony_protocols::http::Health;
+use symphony_store::Store;
 use tokio::sync::watch;
 
 use super::{dead_letters::LetterStore, route::Route};
@@ -51,7 +50,7 @@ pub(super) struct PipelineSources {
     pub(super) letters: LetterStore,
     /// The number of items that the queue has lost.
     pub(super) lost: watch::Receiver<usize>,
-    pub(super) database: Database,
+    pub(super) database: Store,
     pub(super) route: Route,
     pub(super) health: Health,
     pub(super) items: Backlog,

@@ -3,7 +3,8 @@
 use std::{sync::Arc, time::Duration};
 
 use metrics::gauge;
-use symphony_adapters::{broker::Broker, database::Database, http::Dependency};
+use symphony_protocols::{broker::Broker, http::Dependency};
+use symphony_store::Store;
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
@@ -20,7 +21,7 @@ const MEASURE_EVERY: Duration = Duration::from_secs(5);
 /// Checks `broker` and `database` until `shutdown`.
 pub(super) async fn run(
     (broker, broker_health): (Arc<dyn Broker>, Dependency),
-    (database, database_health): (Database, Dependency),
+    (database, database_health): (Store, Dependency),
     letters: LetterStore,
     shutdown: CancellationToken,
 ) {

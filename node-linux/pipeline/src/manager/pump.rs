@@ -19,7 +19,7 @@ mod upload;
 
 use std::{collections::VecDeque, sync::Arc, time::Duration};
 
-use symphony_adapters::{
+use symphony_protocols::{
     backoff::Backoff,
     broker::{Broker, BrokerError, Consumer, Delivery},
 };

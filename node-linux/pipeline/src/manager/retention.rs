@@ -6,8 +6,9 @@ use std::{
 };
 
 use metrics::counter;
-use symphony_adapters::{database::Database, smtp::Mailer};
 use symphony_config::RetentionSettings;
+use symphony_protocols::smtp::Mailer;
+use symphony_store::Store;
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
@@ -24,7 +25,7 @@ const MAIL_FILES_MAX: usize = 10_000;
 pub(super) async fn run(
     letters: LetterStore,
     mailer: Option<Arc<Mailer>>,
-    database: Database,
+    database: Store,
     retention: RetentionSettings,
     shutdown: CancellationToken,
 ) {

@@ -3,7 +3,8 @@
 pub(super) mod broker;
 pub(super) mod web;
 
-use symphony_adapters::http::{Bearer, WebClient};
+use symphony_client::WebClient;
+use symphony_protocols::http::Bearer;
 
 /// API token of the tests.
 pub(super) fn bearer() -> Bearer {

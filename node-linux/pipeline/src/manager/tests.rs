@@ -12,14 +12,14 @@ use axum::Router;
 use reqwest::{Response, StatusCode, header::AUTHORIZATION, redirect};
 use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
-use symphony_adapters::{
+use symphony_model::records::{Leader, MailOutcome, NewFile, Token};
+use symphony_protocols::{
     broker::{self, Broker, Depth},
-    database::Database,
     ftp_server::{FtpServer, FtpServerSettings},
     http::{ClientError, health::DependencyStatus, serve},
     smtp::MailSettings,
 };
-use symphony_model::records::{Leader, MailOutcome, NewFile, Token};
+use symphony_store::Store;
 use tempfile::TempDir;
 use tokio::{
     io::{AsyncReadExt as _, AsyncWriteExt as _},
@@ -53,7 +53,7 @@ struct RunningManager {
     folder: TempDir,
     /// Unused where the test brings its own.
     broker: RecordingBroker,
-    database: Database,
+    database: Store,
     health: Health,
     shutdown: CancellationToken,
     manager: JoinHandle<Result<(), ManagerError>>,
@@ -81,7 +81,7 @@ impl RunningManager {
     async fn start_in(folder: TempDir, with: With) -> Self {
         let database = open(&folder).await;
         if let Some(leader) = &with.fence {
-            database.promote(leader).await.unwrap();
+            database.promote(leader, crate::wording::new_leader(leader, None)).await.unwrap();
         }
         let mails = folder.path().join("mails").display().to_string();
         let mail = MailSettings {
@@ -157,8 +157,8 @@ impl RunningManager {
     }
 }
 
-async fn open(folder: &TempDir) -> Database {
-    Database::open(&format!("sqlite:{}", folder.path().join("symphony.db").display())).await.unwrap()
+async fn open(folder: &TempDir) -> Store {
+    Store::open(&format!("sqlite:{}", folder.path().join("symphony.db").display()), None).await.unwrap()
 }
 
 fn browser() -> reqwest::Client {

@@ -6,17 +6,18 @@ use axum::{
     routing::get,
 };
 use serde::Deserialize;
-use symphony_adapters::{database::Database, http::Problem};
 use symphony_model::{
     api::{TraceResponse, TraceStep, TraceStepKind},
     records::{Trace, TracedFile, TracedMessage},
 };
+use symphony_protocols::http::Problem;
 use symphony_service::openapi::Operation;
+use symphony_store::Store;
 
 use super::{dead_letters::LetterStore, unavailable::unavailable};
 
 /// Returns the route.
-pub(super) fn routes(database: Database, letters: LetterStore) -> Router {
+pub(super) fn routes(database: Store, letters: LetterStore) -> Router {
     Router::new().route("/v1/trace", get(trace)).with_state((database, letters))
 }
 
@@ -28,7 +29,7 @@ struct TraceQuery {
 }
 
 async fn trace(
-    State((database, letters)): State<(Database, LetterStore)>,
+    State((database, letters)): State<(Store, LetterStore)>,
     Query(TraceQuery { item }): Query<TraceQuery>,
 ) -> Result<Json<TraceResponse>, Problem> {
     let stored = database.trace(&item).await.map_err(unavailable)?;

@@ -10,12 +10,12 @@ use axum::{
     response::{IntoResponse as _, Response},
     routing::{any, get},
 };
-use symphony_adapters::http::{
+use symphony_config as config;
+use symphony_model::records::Leader;
+use symphony_protocols::http::{
     Problem, Proxy, ProxyError,
     target::{TargetError, target},
 };
-use symphony_config as config;
-use symphony_model::records::Leader;
 
 use super::{
     leader_api::no_leader,

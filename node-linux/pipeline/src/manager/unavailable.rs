@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use symphony_adapters::http::Problem;
+use symphony_protocols::http::Problem;
 
 /// `Retry-After` of the response.
 const RETRY_AFTER: Duration = Duration::from_secs(1);

@@ -4,11 +4,9 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use metrics::counter;
-use symphony_adapters::{
-    database::{Database, DatabaseError},
-    tls::Tls,
-};
 use symphony_model::records::{ClaimedMail, MailOutcome};
+use symphony_protocols::tls::Tls;
+use symphony_store::{DatabaseError, Store};
 use tokio::{sync::OnceCell, time::sleep};
 use tokio_util::sync::CancellationToken;
 
@@ -27,7 +25,7 @@ const CLAIM_FOR: Duration = webhook::TIMEOUT.saturating_mul(3);
 
 /// Posts alerts to webhooks.
 pub(super) struct Webhooks {
-    database: Database,
+    database: Store,
     route: Route,
     tls: Tls,
     /// Made for the first request, because it reads the system's certificates.
@@ -35,7 +33,7 @@ pub(super) struct Webhooks {
 }
 
 impl Webhooks {
-    pub(super) fn new(database: Database, route: Route, tls: Tls) -> Self {
+    pub(super) fn new(database: Store, route: Route, tls: Tls) -> Self {
         Self { database, route, tls, client: OnceCell::new() }
     }
 
@@ -129,9 +127,10 @@ mod tests {
         tokio::spawn(axum::serve(listener, Router::new().route("/secret/{status}", post(receive))).into_future());
 
         let folder = tempfile::tempdir().unwrap();
-        let database = Database::open(&format!("sqlite:{}/data", folder.path().display())).await.unwrap();
+        let database = Store::open(&format!("sqlite:{}/data", folder.path().display()), None).await.unwrap();
         let token = Token { term: 1, holder: 1 };
-        database.promote(&Leader { token: token.clone(), url: String::new() }).await.unwrap();
+        let leader = Leader { token: token.clone(), url: String::new() };
+        database.promote(&leader, crate::wording::new_leader(&leader, None)).await.unwrap();
         let rules = [204, 404, 503].map(|status| {
             let webhook = Some(format!("http://{address}/secret/{status}"));
             let channel = Channel { rule: status.to_string(), to: Vec::new(), webhook };
@@ -139,7 +138,7 @@ mod tests {
         });
         let item = json!({"id": "a", "site": "s", "url": "u", "title": "Lamp", "fields": {}, "scraped_at_ms": 1});
         let batch = [Incoming::new("m", serde_json::from_value(item).unwrap())];
-        database.store_items_with_alerts(&token, &batch, &rules.into_iter().collect()).await.unwrap();
+        database.store_items(&token, &batch, &rules.into_iter().collect()).await.unwrap();
         let word = |channel: &_, bundle| Notices::new("").of_alerts(channel, bundle);
         database.bundle_alerts(&token, &database.due_channels().await.unwrap(), word).await.unwrap();
 

@@ -2,11 +2,9 @@
 
 use std::time::Duration;
 
-use symphony_adapters::{
-    database::{Database, DatabaseError},
-    http::WebClient,
-};
+use symphony_client::WebClient;
 use symphony_model::records::Leader;
+use symphony_store::{DatabaseError, Store};
 use tokio::time::timeout;
 
 use super::route::Route;
@@ -20,7 +18,7 @@ pub(super) struct WriteCheck {
     pub(super) client: WebClient,
     pub(super) route: Route,
     /// Without one, the word of the leader counts.
-    pub(super) database: Option<Database>,
+    pub(super) database: Option<Store>,
 }
 
 impl WriteCheck {

@@ -7,12 +7,12 @@ use axum::{
     response::{IntoResponse, Response},
 };
 use serde::Serialize;
-use symphony_adapters::http::health::Readiness;
 use symphony_cluster::election::{
     probes,
     waiting::{self, LeaderQuery, Stopping},
 };
 use symphony_model::records::Counts;
+use symphony_protocols::http::health::Readiness;
 use symphony_service::openapi::Operation;
 
 use super::WebState;

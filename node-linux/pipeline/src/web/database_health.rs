@@ -2,10 +2,8 @@
 
 use std::time::Duration;
 
-use symphony_adapters::{
-    database::Database,
-    http::{Dependency, Health, health::DependencyStatus},
-};
+use symphony_protocols::http::{Dependency, Health, health::DependencyStatus};
+use symphony_store::Store;
 use tokio::time::{Instant, timeout};
 
 use super::{WebState, ticks::every};
@@ -55,7 +53,7 @@ struct Pulse {
 }
 
 impl Pulse {
-    async fn check(&mut self, database: &Database) -> Result<(), String> {
+    async fn check(&mut self, database: &Store) -> Result<(), String> {
         require_writable(database).await?;
         if database.is_sqlite() && self.committed_at.is_some_and(|at| at.elapsed() < SQLITE_PULSE_EVERY) {
             return Ok(());
@@ -73,6 +71,6 @@ impl Pulse {
     }
 }
 
-async fn require_writable(database: &Database) -> Result<(), String> {
+async fn require_writable(database: &Store) -> Result<(), String> {
     database.why_unwritable().await.map_err(|error| error.to_string())?.map_or(Ok(()), Err)
 }

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use symphony_adapters::database::DatabaseError;
 use symphony_model::records::Token;
+use symphony_store::DatabaseError;
 use tokio::time::Interval;
 
 use super::{WebState, leadership::LeadershipHandle, ticks::every};

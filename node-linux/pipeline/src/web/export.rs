@@ -18,9 +18,10 @@ use axum::{
     routing::get,
 };
 use serde::de::DeserializeOwned;
-use symphony_adapters::{database::Database, http::Problem};
 use symphony_model::listing::ItemSelection;
+use symphony_protocols::http::Problem;
 use symphony_service::openapi::Operation;
+use symphony_store::Store;
 use time::OffsetDateTime;
 use tokio::{sync::Semaphore, time::timeout};
 
@@ -36,7 +37,7 @@ static EXPORTS: Semaphore = Semaphore::const_new(EXPORTS_MAX);
 const TURN_WAIT_MAX: Duration = Duration::from_secs(10);
 
 /// Returns the routes below a prefix.
-pub(super) fn routes(prefix: &str) -> Router<Database> {
+pub(super) fn routes(prefix: &str) -> Router<Store> {
     Router::new()
         .route(&path::<ItemSelection>(prefix), get(export::<ItemSelection>))
         .route(&path::<ChangeSelection>(prefix), get(export::<ChangeSelection>))
@@ -66,7 +67,7 @@ fn operation<L: List + schemars::JsonSchema>() -> Operation {
 }
 
 async fn export<L: List + DeserializeOwned>(
-    State(database): State<Database>,
+    State(database): State<Store>,
     Path(format): Path<ExportFormat>,
     Query(list): Query<L>,
 ) -> Result<Response, Problem> {

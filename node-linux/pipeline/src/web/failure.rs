@@ -3,8 +3,9 @@
 use std::time::Duration;
 
 use axum::http::StatusCode;
-use symphony_adapters::{database::DatabaseError, http::Problem};
 use symphony_model::{api::LeaderInfo, records::Token};
+use symphony_protocols::http::Problem;
+use symphony_store::DatabaseError;
 
 use super::{WebState, authority};
 

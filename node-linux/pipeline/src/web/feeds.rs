@@ -4,9 +4,9 @@ mod import;
 
 use std::{collections::HashSet, time::Duration};
 
-use symphony_adapters::database::{Database, DatabaseError, FetchedFile};
 use symphony_config::Config;
 use symphony_model::records::Token;
+use symphony_store::{DatabaseError, FetchedFile, Store};
 
 pub(super) use self::import::{check, content};
 use super::{WebState, duty::Duty};
@@ -46,7 +46,7 @@ pub(super) async fn run(web: WebState) {
 }
 
 async fn find_lists(
-    database: &Database,
+    database: &Store,
     config: &Config,
     token: &Token,
     search: &mut Option<Search>,

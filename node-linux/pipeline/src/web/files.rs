@@ -11,13 +11,14 @@ use axum::{
     response::{IntoResponse, Response},
 };
 use serde::Deserialize;
-use symphony_adapters::{database::DatabaseError, direction::is_mark, http::Problem};
 use symphony_model::{
     api::{FORMAT_HEADER, FileResponse},
     records::{Outcome, Page, StoredFile},
     run::is_report,
 };
+use symphony_protocols::{direction::is_mark, http::Problem};
 use symphony_service::openapi::Operation;
+use symphony_store::DatabaseError;
 use tokio::sync::Semaphore;
 
 use super::{WebState, authority::Authorized, failure, items};
@@ -42,7 +43,7 @@ pub(super) async fn store(
     let is_news =
         if is_report(&file.path) { web.config.mail.reports } else { web.config.feed_of(&file.path).is_none() };
     let mail = is_news.then(|| wording::new_file(&file));
-    let outcome = web.database.store_file_with_optional_mail(&token, &file, mail).await;
+    let outcome = web.database.store_file(&token, &file, mail).await;
     if let Err(error @ DatabaseError::Invalid(_)) = &outcome {
         return Err(upload::wrong_hash(file).await.unwrap_or_else(|| failure::of_write(&web, &token, error)));
     }
@@ -74,8 +75,9 @@ pub(super) async fn list(
     State(web): State<WebState>,
     Query(query): Query<FileQuery>,
 ) -> Result<(HeaderMap, Json<Page<StoredFile>>), Problem> {
-    let page = web.database.files(query.cursor.as_deref(), query.limit).await;
-    let page = page.map_err(|error| failure::of_read(&error))?;
+    let page = web.database.files(None, query.cursor.as_deref(), query.limit).await;
+    let Page { rows, next } = page.map_err(|error| failure::of_read(&error))?;
+    let page = Page { rows: rows.into_iter().map(|(file, _)| file).collect(), next };
     let headers = items::link_to_next("/v1/files", page.next.as_deref(), |link| {
         if let Some(limit) = query.limit {
             link.append_pair("limit", &limit.to_string());

@@ -5,11 +5,11 @@ use axum::{
     extract::State,
     http::{HeaderMap, HeaderValue, header},
 };
-use symphony_adapters::http::Problem;
 use symphony_model::{
     api::{ItemResult, ItemsRequest, ItemsResponse},
     records::Outcome,
 };
+use symphony_protocols::http::Problem;
 use symphony_service::{format::request::JsonBody, openapi::Operation};
 use url::form_urlencoded::Serializer;
 
@@ -28,7 +28,7 @@ pub(super) async fn store(
         let max = ItemsRequest::ENTRIES_MAX;
         return Err(Problem::unprocessable(format!("{entries} items in one request: 1 to {max} are taken")));
     }
-    let outcomes = web.database.store_items_with_alerts(&token, &request.items, &web.alerting.rules).await;
+    let outcomes = web.database.store_items(&token, &request.items, &web.alerting.rules).await;
     let outcomes = outcomes.map_err(|error| failure::of_write(&web, &token, &error))?;
     let results: Vec<_> = request
         .items

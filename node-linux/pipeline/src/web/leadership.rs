@@ -11,12 +11,7 @@ pub(crate) mod testing;
 
 use std::{fmt::Debug, panic::RefUnwindSafe, sync::Arc};
 
-use symphony_adapters::{
-    database::Database,
-    driver::Status,
-    http::{Health, WebClient},
-    lease::BootTime,
-};
+use symphony_client::WebClient;
 use symphony_cluster::{
     election::waiting::{Standing, Standings},
     operate::Cluster,
@@ -25,6 +20,8 @@ use symphony_model::{
     api::LeaderInfo,
     records::{Leader, Token},
 };
+use symphony_protocols::{driver::Status, http::Health, lease::BootTime};
+use symphony_store::Store;
 use tokio::{
     sync::{mpsc, watch},
     task::JoinHandle,
@@ -65,7 +62,7 @@ pub struct PromotionConfig {
     /// Base URLs of the managers, which are told of a new leader.
     pub managers: Vec<String>,
     /// The database with the fence.
-    pub database: Database,
+    pub database: Store,
     /// Client for the managers.
     pub client: WebClient,
     /// Receives the term of a fence that is ahead of the election. The next election must be for a later term.

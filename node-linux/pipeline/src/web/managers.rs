@@ -4,7 +4,7 @@ use std::{sync::Arc, time::Duration};
 
 use axum::{Json, Router, routing::get};
 use futures_util::future::select_ok;
-use symphony_adapters::http::WebClient;
+use symphony_client::WebClient;
 use symphony_model::pipeline::{PipelineReport, Stage, StageName};
 
 use super::WebState;

@@ -2,8 +2,8 @@
 
 use std::{collections::HashMap, time::Duration};
 
-use symphony_adapters::database::{Bundle, Database, DatabaseError};
 use symphony_model::records::Token;
+use symphony_store::{Bundle, DatabaseError, Store};
 use tokio::time::Instant;
 
 use super::{WebState, duty::Duty};
@@ -28,29 +28,29 @@ pub(super) async fn run(web: WebState) {
             }
         };
         // One of the two may keep failing, which must not hold up the other.
-        let digests = close_digests(&web, &token).await;
+        let summaries = close_summaries(&web, &token).await;
         let has_more = bundle_alerts(&web.database, &web.alerting, &token, &mut paused).await;
-        if matches!(digests, Ok(true)) || matches!(has_more, Ok(true)) {
+        if matches!(summaries, Ok(true)) || matches!(has_more, Ok(true)) {
             duty.hurry();
         }
-        duty.ended(&token, digests.and(has_more).map(drop));
+        duty.ended(&token, summaries.and(has_more).map(drop));
     }
 }
 
-/// Returns whether more digests may be due.
-async fn close_digests(web: &WebState, token: &Token) -> Result<bool, DatabaseError> {
+/// Returns whether more summaries may be due.
+async fn close_summaries(web: &WebState, token: &Token) -> Result<bool, DatabaseError> {
     let WebState { database, config, alerting, .. } = web;
-    let digests = database.due_digests().await?;
-    for digest in &digests {
-        let mail = (config.mails_runs() && digest.changes.total() > 0).then(|| alerting.notices.of_run(digest));
-        database.close_digest(token, digest, mail).await?;
+    let summaries = database.due_summaries().await?;
+    for summary in &summaries {
+        let mail = (config.mails_runs() && summary.changes.total() > 0).then(|| alerting.notices.of_run(summary));
+        database.close_summary(token, summary, mail).await?;
     }
-    Ok(!digests.is_empty())
+    Ok(!summaries.is_empty())
 }
 
 /// Bundles the alerts of each channel that is not `paused`. Returns whether a webhook may have more.
 async fn bundle_alerts(
-    database: &Database,
+    database: &Store,
     alerting: &Alerting,
     token: &Token,
     paused: &mut HashMap<String, Instant>,

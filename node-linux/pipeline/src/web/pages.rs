@@ -38,7 +38,7 @@ use axum::{
 };
 use maud::{Markup, html};
 use sha2::{Digest, Sha256};
-use symphony_adapters::database::DatabaseError;
+use symphony_store::DatabaseError;
 use tokio_util::sync::CancellationToken;
 
 pub use self::console::DevControl;

@@ -7,17 +7,18 @@ use axum::{
     routing::get,
 };
 use serde::Deserialize;
-use symphony_adapters::{database::Database, http::Problem};
 use symphony_model::{
     listing::{ItemSelection, ItemSort, ListedItem},
     records::Page,
 };
+use symphony_protocols::http::Problem;
 use symphony_service::openapi::Operation;
+use symphony_store::Store;
 
 use super::{export, failure, items::link_to_next};
 
 /// Returns the routes.
-pub(crate) fn routes<S>(database: Database) -> Router<S> {
+pub(crate) fn routes<S>(database: Store) -> Router<S> {
     Router::new()
         .route("/v1/items", get(list))
         .route("/v1/items/{id}", get(one))
@@ -39,8 +40,8 @@ pub(crate) fn describe() -> Vec<Operation> {
 }
 
 /// `GET /v1/items/{id}`.
-pub(super) async fn one(State(database): State<Database>, Path(id): Path<String>) -> Result<Json<ListedItem>, Problem> {
-    let item = database.listed_item(&id).await.map_err(|error| failure::of_read(&error))?;
+pub(super) async fn one(State(database): State<Store>, Path(id): Path<String>) -> Result<Json<ListedItem>, Problem> {
+    let item = database.item(&id).await.map_err(|error| failure::of_read(&error))?;
     item.map(Json).ok_or_else(|| Problem::not_found("there is no item of this id"))
 }
 
@@ -60,13 +61,13 @@ struct ListQuery {
 
 /// `GET /v1/items`: a page of items, with a link to the next page.
 async fn list(
-    State(database): State<Database>,
+    State(database): State<Store>,
     Query(query): Query<ListQuery>,
 ) -> Result<(HeaderMap, Json<Page<ListedItem>>), Problem> {
     let ListQuery { search, site, field, value, hide_gone, sort, cursor, limit } = query;
     let selection = ItemSelection { search, site, field, value, hide_gone, sort }.without_blanks();
     let cursor = cursor.as_deref().filter(|cursor| !cursor.trim().is_empty());
-    let page = database.listed_items(&selection, cursor, limit).await.map_err(|error| failure::of_read(&error))?;
+    let page = database.items(&selection, cursor, limit).await.map_err(|error| failure::of_read(&error))?;
     let headers = link_to_next("/v1/items", page.next.as_deref(), |link| {
         link.extend_pairs(selection.parameters()).extend_pairs(limit.map(|limit| ("limit", limit.to_string())));
     });

@@ -3,8 +3,9 @@
 use std::time::Duration;
 
 use metrics::{counter, gauge};
-use symphony_adapters::{database::DatabaseError, unix_time::now_ms};
 use symphony_model::records::{Deleted, Token};
+use symphony_protocols::unix_time::now_ms;
+use symphony_store::DatabaseError;
 use tokio::time::{Instant, sleep};
 
 use super::{WebState, duty::Duty};
@@ -34,7 +35,7 @@ pub(super) async fn summarize(web: WebState) {
     let mut duty = Duty::new(&web, SUMMARIZE_EVERY, "cannot prepare the items of an earlier release; trying again");
     loop {
         let token = duty.next().await;
-        duty.ended(&token, in_steps(|| async { Ok(web.database.summarize_items(&token).await? > 0) }).await);
+        duty.ended(&token, in_steps(|| async { Ok(web.database.catch_up_items(&token).await? > 0) }).await);
     }
 }
 
@@ -67,7 +68,7 @@ async fn delete_expired(web: &WebState, token: &Token) -> Result<(), DatabaseErr
         let expired = web.database.expired(&(&limits).into()).await?;
         while web.leadership.current().promoted.as_ref() == Some(token) {
             let begun = Instant::now();
-            let deleted = web.database.delete_expired_since(token, &expired, since_ms).await?;
+            let deleted = web.database.delete_expired(token, &expired, since_ms).await?;
             if deleted == Deleted::default() {
                 break;
             }

@@ -1,8 +1,8 @@
 //! `POST /v1/runs`: the start of a run, the items that are gone, and its result.
 
 use axum::{Json, extract::State};
-use symphony_adapters::http::Problem;
 use symphony_model::run::{RunMessage, RunResponse};
+use symphony_protocols::http::Problem;
 use symphony_service::{format::request::JsonBody, openapi::Operation};
 
 use super::{
@@ -21,7 +21,7 @@ pub(super) async fn store(
         return Err(Problem::unprocessable(format!("{count} gone items in one request: up to {max} are taken")));
     }
     let turned = message.result.as_ref().map(|result| web.alerting.notices.of_site(&message.site, result));
-    let gone = web.database.store_run_with_alerts(&token, &message, &web.alerting.rules, turned).await;
+    let gone = web.database.store_run(&token, &message, &web.alerting.rules, turned).await;
     let gone = gone.map_err(|error| failure::of_write(&web, &token, &error))?;
     if message.result.is_some() {
         web.alerting.run_ended.notify_one();

@@ -10,7 +10,7 @@ use axum::{
     extract::DefaultBodyLimit,
     routing::{get, post},
 };
-use symphony_adapters::{
+use symphony_protocols::{
     broker::Broker,
     http::{self, Listener},
     task,

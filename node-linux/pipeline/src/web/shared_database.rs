@@ -1,16 +1,17 @@
 //! Raises an alarm on a follower that could not continue its leader's work, because it has another database or a
 //! read-only one.
 //!
-//! The follower compares the [pulse](Database::pulse) in its database with the one that the leader reads. If the
+//! The follower compares the [pulse](Store::pulse) in its database with the one that the leader reads. If the
 //! leader does not tell, the follower must at least find that leader at the fence.
 
 use std::{collections::BTreeSet, net::IpAddr, time::Duration};
 
 use serde::Deserialize;
-use symphony_adapters::{database::Database, http::WebClient};
+use symphony_client::WebClient;
 use symphony_cluster::operate::Cluster;
 use symphony_config::{self as config, MemberKind};
 use symphony_model::records::Token;
+use symphony_store::Store;
 use tokio::time::sleep;
 
 use super::WebState;
@@ -70,7 +71,7 @@ pub(super) async fn watch(web: WebState, cluster: Cluster, client: WebClient) {
 }
 
 /// Warns at the start if the voters seem to be on several machines, which cannot share a SQLite file.
-pub(super) fn warn_of_separate_files(database: &Database, node: &config::Node) {
+pub(super) fn warn_of_separate_files(database: &Store, node: &config::Node) {
     let voters = node.members.iter().filter(|member| member.kind == MemberKind::Voter);
     let hosts =
         voters.filter_map(|member| member.address.rsplit_once(':')).map(|(host, _)| host.trim_matches(['[', ']']));

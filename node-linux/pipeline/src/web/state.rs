@@ -2,11 +2,9 @@
 
 use std::sync::Arc;
 
-use symphony_adapters::{
-    database::Database,
-    http::{Bearer, Health},
-};
 use symphony_config::Config;
+use symphony_protocols::http::{Bearer, Health};
+use symphony_store::Store;
 
 use super::leadership::LeadershipHandle;
 use crate::alerts::Alerting;
@@ -15,7 +13,7 @@ use crate::alerts::Alerting;
 #[derive(Clone)]
 pub struct WebState {
     /// The shared database.
-    pub database: Database,
+    pub database: Store,
     /// Who leads, and whether this node may write.
     pub leadership: LeadershipHandle,
     /// Token of requests that change something.
@@ -31,7 +29,7 @@ impl WebState {
     pub fn new(
         config: Config,
         url: &str,
-        database: Database,
+        database: Store,
         leadership: LeadershipHandle,
         bearer: Bearer,
         health: Health,

@@ -6,7 +6,7 @@
 
 use std::time::Duration;
 
-use symphony_adapters::{driver::Commander, tls};
+use symphony_protocols::{driver::Commander, tls};
 use symphony_service::own_client;
 use tokio::time::{Instant, sleep};
 
@@ -68,10 +68,10 @@ async fn wait_for_answer(client: &reqwest::Client, url: &str, timing: Timing) {
 mod tests {
     use std::{collections::BTreeMap, net::SocketAddr};
 
-    use symphony_adapters::{
+    use symphony_protocols::{
         driver::{Driver, Status},
         http::{Health, operations, serve},
-        store::Store,
+        state_file::Store,
         udp,
     };
     use symphony_raft::{ClusterId, Command, Config, Key, KeyRing, Member, NodeId, Timing as ElectionTiming};

@@ -11,7 +11,7 @@ use std::{
 
 use clap::{Args, Subcommand};
 use serde::Serialize;
-use symphony_adapters::http::{ClientError, WebClient};
+use symphony_client::WebClient;
 use symphony_config::Sources;
 use symphony_model::{
     alert::{Alert, Examined, Rule},
@@ -20,6 +20,7 @@ use symphony_model::{
     text,
 };
 use symphony_pipeline::alerts::{self, Line, encoded, many};
+use symphony_protocols::http::ClientError;
 
 use super::manager::{self, ManagerTarget, format_time};
 use crate::output::{self, one_line};

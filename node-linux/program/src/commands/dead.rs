@@ -4,7 +4,7 @@ use std::process::ExitCode;
 
 use clap::{Args, Subcommand};
 use serde::{Serialize, de::DeserializeOwned};
-use symphony_adapters::http::WebClient;
+use symphony_client::WebClient;
 use symphony_config::Sources;
 use symphony_model::{
     api::{Changed, DeadKind, DeadLetterInfo, DeadList},

@@ -8,10 +8,11 @@ use std::{
 };
 
 use clap::{Args, ValueEnum, builder::PossibleValuesParser};
-use symphony_adapters::http::{ClientError, WebClient};
+use symphony_client::WebClient;
 use symphony_config::Sources;
 use symphony_model::{change::ChangeKind, listing::ItemSort};
 use symphony_pipeline::web::ExportFormat;
+use symphony_protocols::http::ClientError;
 use thiserror::Error;
 use url::form_urlencoded::Serializer;
 

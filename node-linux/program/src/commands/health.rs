@@ -4,8 +4,8 @@ use std::{net::SocketAddr, process::ExitCode, time::Duration};
 
 use clap::{Args, ValueEnum as _};
 use rustls::ClientConfig;
-use symphony_adapters::tls::{self, Tls, TlsError};
 use symphony_config::{Config, Role, Sources};
+use symphony_protocols::tls::{self, Tls, TlsError};
 use thiserror::Error;
 use tokio::runtime;
 use url::Url;

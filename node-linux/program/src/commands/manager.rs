@@ -5,11 +5,9 @@ use std::process::ExitCode;
 use clap::Args;
 use futures_util::future::LocalBoxFuture;
 use serde::Serialize;
-use symphony_adapters::{
-    http::{ClientError, WebClient},
-    tls::TlsError,
-};
+use symphony_client::WebClient;
 use symphony_config::{Config, Sources};
+use symphony_protocols::{http::ClientError, tls::TlsError};
 use thiserror::Error;
 use time::{OffsetDateTime, macros::format_description};
 use tokio::runtime;

@@ -3,9 +3,10 @@
 use std::process::ExitCode;
 
 use clap::{Args, Subcommand, ValueEnum};
-use symphony_adapters::http::{ClientError, WebClient};
+use symphony_client::WebClient;
 use symphony_config::{self as config, Sources};
 use symphony_model::api::{MemberInfo, Members};
+use symphony_protocols::http::ClientError;
 
 use super::{
     node_target::{NodeTarget, at_leader, latest},

@@ -9,16 +9,14 @@ use std::{
 
 use serde::Serialize;
 use serde_json::json;
-use symphony_adapters::{
-    http::{ClientError, WebClient},
-    unix_time::now_ms,
-};
+use symphony_client::WebClient;
 use symphony_cluster::{
     job::{CheckState, ProgramState},
     operate::{ClusterReport, MemberReport, MemberState, format_span},
 };
 use symphony_config::Sources;
 use symphony_model::pipeline::{PipelineReport, StageName, StageState};
+use symphony_protocols::{http::ClientError, unix_time::now_ms};
 
 use super::{
     manager::{RequestError, explain, format_time, print_answer},

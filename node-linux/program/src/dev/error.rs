@@ -2,11 +2,12 @@
 
 use std::{io, path::PathBuf};
 
-use symphony_adapters::{broker::BrokerError, database::DatabaseError};
 use symphony_cluster::election::ElectionError;
 use symphony_pipeline::PipelineError;
+use symphony_protocols::broker::BrokerError;
 use symphony_scraper::ScrapeError;
 use symphony_service::ServiceError;
+use symphony_store::DatabaseError;
 use thiserror::Error;
 
 /// An error that ended `dev`.

@@ -2,13 +2,13 @@
 
 use std::{collections::BTreeMap, mem, net::SocketAddr, sync::Arc};
 
-use symphony_adapters::{broker::Broker, driver::Status, http::Listener, task, tls::Tls};
 use symphony_cluster::keys::Hangups;
 use symphony_config::Config;
 use symphony_pipeline::{
     PipelineError,
     web::{DevControl, WebNode},
 };
+use symphony_protocols::{broker::Broker, driver::Status, http::Listener, task, tls::Tls};
 use symphony_service::{ServiceError, listen};
 use thiserror::Error;
 use tokio::{

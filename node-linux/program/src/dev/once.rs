@@ -6,8 +6,8 @@ use std::{
 };
 
 use serde::Serialize;
-use symphony_adapters::{driver::Status, unix_time::now_ms};
 use symphony_model::records::Counts;
+use symphony_protocols::{driver::Status, unix_time::now_ms};
 use symphony_scraper::Severity;
 
 use super::{Pipeline, report};
@@ -94,9 +94,9 @@ async fn look(pipeline: &Pipeline, started_at_ms: i64) -> Result<(Vec<String>, C
     // Each step is read after the one that feeds it.
     let unsettled = pipeline.broker.unsettled().await?;
     let uploaded = totals.files_uploaded.min(FILES_CHECKED_MAX.into());
-    let latest = pipeline.database.files(None, Some(FILES_CHECKED_MAX)).await?.rows;
-    let delivered = latest.iter().filter(|file| file.stored_at_ms >= started_at_ms).count() as u64;
-    let unwritten = pipeline.database.due_digests().await?.len() + pipeline.database.due_channels().await?.len();
+    let latest = pipeline.database.files(None, None, Some(FILES_CHECKED_MAX)).await?.rows;
+    let delivered = latest.iter().filter(|(file, _)| file.stored_at_ms >= started_at_ms).count() as u64;
+    let unwritten = pipeline.database.due_summaries().await?.len() + pipeline.database.due_channels().await?.len();
     let counts = pipeline.database.counts().await?;
     let scraped = totals.items_seen.saturating_sub(totals.items_refused);
     let missing = [

@@ -10,10 +10,10 @@ use std::{
     time::Duration,
 };
 
-use symphony_adapters::ftp_server::FtpServer;
 use symphony_cluster::{election::ElectionError, keys};
 use symphony_config::{self as config, Config, Member, MemberKind, Secret};
 use symphony_pipeline::PipelineError;
+use symphony_protocols::ftp_server::FtpServer;
 use symphony_service::{ServiceError, listen};
 use tokio::net::{TcpListener, TcpSocket};
 

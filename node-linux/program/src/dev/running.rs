@@ -2,8 +2,8 @@
 
 use std::{fs, path::Path};
 
-use symphony_adapters::http::Bearer;
 use symphony_config::Config;
+use symphony_protocols::http::Bearer;
 
 use super::{
     options::DATA_FOLDER,

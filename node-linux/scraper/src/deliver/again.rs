@@ -7,11 +7,11 @@ use std::{io, path::PathBuf, sync::Arc};
 
 use bytes::Bytes;
 use futures_util::future::try_join_all;
-use symphony_adapters::{
+use symphony_model::item::Item;
+use symphony_protocols::{
     broker::{Broker, BrokerError, Message},
     task,
 };
-use symphony_model::item::Item;
 use thiserror::Error;
 
 use super::publish::QUEUE_MAX;

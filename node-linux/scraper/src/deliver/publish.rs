@@ -10,12 +10,12 @@ use std::{
 
 use bytes::Bytes;
 use futures_util::{StreamExt as _, stream::FuturesUnordered};
-use symphony_adapters::{
+use symphony_model::item::Item;
+use symphony_protocols::{
     backoff::Backoff,
     broker::{Broker, BrokerError, Message},
     unix_time::now_ms,
 };
-use symphony_model::item::Item;
 use tokio::{io, sync::mpsc, time::timeout};
 use tokio_util::sync::CancellationToken;
 

@@ -16,12 +16,12 @@ use axum::{
     routing::get,
 };
 use serde::Deserialize;
-use symphony_adapters::{broker::Broker, http::Problem, task};
 use symphony_config::Site;
 use symphony_model::api::{
     Changed,
     published::{PAGE_LEN_MAX, PATH, PublishAgain, PublishedMessage, PublishedPage, PublishedSite, PublishedSites},
 };
+use symphony_protocols::{broker::Broker, http::Problem, task};
 use symphony_service::format::request::JsonBody;
 use tokio::sync::Mutex;
 

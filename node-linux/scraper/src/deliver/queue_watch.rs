@@ -6,12 +6,12 @@
 
 use std::time::Duration;
 
-use symphony_adapters::{
+use symphony_model::api::published::PAGE_LEN_MAX;
+use symphony_protocols::{
     backoff::Backoff,
     broker::{BrokerError, server::QueueServer},
     task,
 };
-use symphony_model::api::published::PAGE_LEN_MAX;
 use tokio::time::{sleep, timeout};
 
 use super::again::{self, AgainError, SiteFolder};

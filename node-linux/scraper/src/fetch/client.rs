@@ -18,8 +18,8 @@ use reqwest::{
     redirect,
 };
 use serde::{Deserialize, Serialize};
-use symphony_adapters::{backoff::Backoff, task, tls::Tls};
 use symphony_config::{self as config, Site};
+use symphony_protocols::{backoff::Backoff, task, tls::Tls};
 use url::Url;
 
 use super::{

@@ -8,7 +8,7 @@ use std::{
     thread,
 };
 
-use symphony_adapters::{task, unix_time::now_ms};
+use symphony_protocols::{task, unix_time::now_ms};
 use tokio::sync::Semaphore;
 use url::Url;
 

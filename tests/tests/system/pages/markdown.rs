@@ -6,9 +6,10 @@ use std::{
 };
 
 /// Top-level folders of the repository. Inline code that begins with one of them is taken as a path.
-const FOLDERS: [&str; 11] = [
+const FOLDERS: [&str; 13] = [
     ".ci/",
     "adapters/",
+    "client/",
     "contrib/",
     "core/",
     "deploy/",
@@ -16,6 +17,7 @@ const FOLDERS: [&str; 11] = [
     "model/",
     "node-linux/",
     "node-mcu/",
+    "store/",
     "tests/",
     ".github/",
 ];

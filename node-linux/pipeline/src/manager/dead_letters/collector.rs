@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use symphony_adapters::{
+use symphony_protocols::{
     backoff::Backoff,
     broker::{
         BrokerError, DeadLetter,

@@ -6,18 +6,15 @@
 
 use std::{sync::Arc, time::Duration};
 
-use symphony_adapters::{
-    broker::{Broker, BrokerError, DeadLetter, Delivery, Depth, Message, server::QueueServer},
-    database::{
-        Database, DatabaseError,
-        dead_letters::{LetterFilter, NewLetter, StoredLetter},
-    },
-    unix_time::now_ms,
-};
 use symphony_model::{
     api::{DeadLetterInfo, DeadList},
     item::Item,
 };
+use symphony_protocols::{
+    broker::{Broker, BrokerError, DeadLetter, Delivery, Depth, Message, server::QueueServer},
+    unix_time::now_ms,
+};
+use symphony_store::{DatabaseError, LetterFilter, NewLetter, Store, StoredLetter};
 use thiserror::Error;
 use tokio::{
     sync::{mpsc, oneshot},
@@ -48,7 +45,7 @@ const REQUESTS_MAX: usize = 16;
 #[derive(Clone)]
 pub(in crate::manager) struct LetterStore {
     pub(super) broker: Arc<dyn Broker>,
-    database: Database,
+    database: Store,
     /// Asks the collector for a round. It drops the sender afterwards.
     requests: mpsc::Sender<oneshot::Sender<()>>,
 }
@@ -66,7 +63,7 @@ pub(in crate::manager) enum LetterError {
 
 impl LetterStore {
     /// Returns the store, and the task that fills it.
-    pub(in crate::manager) fn new(broker: Arc<dyn Broker>, database: Database, check: WriteCheck) -> (Self, Collector) {
+    pub(in crate::manager) fn new(broker: Arc<dyn Broker>, database: Store, check: WriteCheck) -> (Self, Collector) {
         let (sender, requests) = mpsc::channel(REQUESTS_MAX);
         let store = Self { broker, database, requests: sender };
         (store.clone(), Collector { store, check, requests })

@@ -11,13 +11,13 @@ use std::{
 };
 
 use metrics::counter;
-use symphony_adapters::{
+use symphony_config::RetentionSettings;
+use symphony_model::records::{FileState, LedgerEntry, Retention, StoredFile, Token};
+use symphony_protocols::{
     backoff::Backoff,
-    database::{Database, DatabaseError, Retention},
     ftp::{FtpClient, FtpError, RemoteFile},
 };
-use symphony_config::RetentionSettings;
-use symphony_model::records::{FileState, LedgerEntry, StoredFile, Token};
+use symphony_store::{DatabaseError, Store};
 
 use super::{
     FILE_SIZE_MAX, ROUND_TIME, RoundError, report,
@@ -59,7 +59,7 @@ enum Uploader {
 
 /// The database and its times during one run.
 struct Records<'a> {
-    database: &'a Database,
+    database: &'a Store,
     now_ms: i64,
     /// The start of retention, if any data are older.
     start_ms: Option<i64>,
@@ -84,7 +84,7 @@ impl Cleanup {
         &mut self,
         ftp: &mut FtpClient,
         scan: &Scan,
-        (database, token): (&Database, &Token),
+        (database, token): (&Store, &Token),
     ) -> Result<Vec<RemoteFile>, RoundError> {
         let begun = Instant::now();
         if begun < self.next_at {
@@ -174,7 +174,7 @@ impl Cleanup {
     async fn lasting_copy(
         &self,
         file: &FileState,
-        database: &Database,
+        database: &Store,
         start_ms: Option<i64>,
     ) -> Result<Option<StoredFile>, DatabaseError> {
         let Some(copy) = database.stored_copy(file).await? else { return Ok(None) };
@@ -183,12 +183,7 @@ impl Cleanup {
         Ok((copy.stored_at_ms >= database.expired(&limits).await?.files).then_some(copy))
     }
 
-    async fn uploader(
-        &mut self,
-        path: &str,
-        copy: &StoredFile,
-        database: &Database,
-    ) -> Result<Uploader, DatabaseError> {
+    async fn uploader(&mut self, path: &str, copy: &StoredFile, database: &Store) -> Result<Uploader, DatabaseError> {
         if !report::has_name(path) || self.lookalikes.contains(&copy.sha256) {
             return Ok(Uploader::Other);
         }

@@ -9,8 +9,8 @@ use std::{
 };
 
 use metrics::counter;
-use symphony_adapters::database::{Database, DatabaseError};
 use symphony_model::records::{DeadFile, FileState, Token};
+use symphony_store::{DatabaseError, Store};
 
 use crate::wording;
 
@@ -37,7 +37,7 @@ impl Skipped {
         &mut self,
         (root, reasons): (&str, BTreeMap<String, String>),
         undecided: &HashSet<&str>,
-        (database, token): (&Database, &Token),
+        (database, token): (&Store, &Token),
     ) -> Result<(), DatabaseError> {
         let reasons = bounded(root, reasons);
         let before = mem::replace(&mut self.before, reasons.keys().cloned().collect());
@@ -47,7 +47,7 @@ impl Skipped {
         for (path, reason) in reasons.iter().filter(|(path, _)| before.contains(*path)) {
             if shown.get(path.as_str()) != Some(&reason.as_str()) {
                 let state = FileState { path: path.clone(), size: 0, modified_at_ms: 0 };
-                database.give_up_file_with_mail(token, &state, reason, wording::skipped(path, reason)).await?;
+                database.give_up_file(token, &state, reason, wording::skipped(path, reason)).await?;
                 tracing::warn!(path, reason, "not fetched from the FTP server");
                 counter!("symphony_manager_files_total", "outcome" => "refused").increment(1);
             }

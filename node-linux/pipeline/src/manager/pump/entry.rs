@@ -1,10 +1,10 @@
 //! An item or a message about a run on its way from the queue to the leader, with the delivery that brought it.
 
-use symphony_adapters::{
+use symphony_model::{item::Item, run::RunMessage};
+use symphony_protocols::{
     broker::{Delivery, Message},
     unix_time::now_ms,
 };
-use symphony_model::{item::Item, run::RunMessage};
 use symphony_service::format::unknown::Parsed;
 use tokio::time::Instant;
 

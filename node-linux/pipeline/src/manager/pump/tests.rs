@@ -6,8 +6,9 @@ mod runs;
 use std::{sync::Arc, time::Duration};
 
 use futures_util::FutureExt as _;
-use symphony_adapters::{broker::Message, database::Database, http::Health};
 use symphony_model::item::Item;
+use symphony_protocols::{broker::Message, http::Health};
+use symphony_store::Store;
 use tokio::{task::JoinHandle, time::sleep};
 use tokio_util::sync::CancellationToken;
 
@@ -43,7 +44,7 @@ impl Running {
         Self::start_with(broker, timeouts, None)
     }
 
-    fn start_with(broker: &RecordingBroker, timeouts: Timeouts, database: Option<Database>) -> Self {
+    fn start_with(broker: &RecordingBroker, timeouts: Timeouts, database: Option<Store>) -> Self {
         let (route, health, shutdown) = (Route::new(), Health::new(), CancellationToken::new());
         let (dead_letters, mails) = dead_letters::channel();
         let uploader = Uploader::new(
@@ -362,7 +363,7 @@ async fn a_leader_that_stores_nothing_causes_no_dead_letter_and_no_delivery() {
 #[tokio::test]
 async fn no_item_is_suspected_while_the_database_does_not_commit() {
     let folder = tempfile::tempdir().unwrap();
-    let database = Database::open(&format!("sqlite:{}", folder.path().join("symphony.db").display())).await.unwrap();
+    let database = Store::open(&format!("sqlite:{}", folder.path().join("symphony.db").display()), None).await.unwrap();
     database.close().await;
     let broker = filled(4);
     let web = StandIn::start(7, vec![Mood::Status(503); 4]).await;

@@ -7,14 +7,15 @@ use std::{
 };
 
 use futures_util::{StreamExt as _, stream};
-use symphony_adapters::{
-    backoff::Backoff,
-    http::{ClientError, Dependency, WebClient},
-};
+use symphony_client::WebClient;
 use symphony_model::{
     api::{ItemResult, ItemsRequest},
     records::{Incoming, Leader, Outcome},
     run::RunMessage,
+};
+use symphony_protocols::{
+    backoff::Backoff,
+    http::{ClientError, Dependency},
 };
 use tokio::time::{Instant, sleep, timeout_at};
 use tokio_util::sync::CancellationToken;

@@ -13,12 +13,12 @@ use axum::{
     response::{IntoResponse as _, Response},
     routing::{get, post},
 };
-use symphony_adapters::http::Problem;
 use symphony_model::{
     api::{FileResponse, ItemResult, ItemsRequest, ItemsResponse, LeaderInfo, TERM_HEADER},
     records::{Leader, Outcome, Token},
     run::{RunMessage, RunResponse},
 };
+use symphony_protocols::http::Problem;
 use tokio::{net::TcpListener, time::sleep};
 use tokio_util::task::AbortOnDropHandle;
 

@@ -25,7 +25,7 @@ async fn items_files_and_mails_reach_their_places_once() {
     assert!(mails[0].contains("bad") && mails.iter().any(|mail| mail.contains("run.csv")), "{mails:?}");
     let counts = running.database.counts().await.unwrap();
     assert_eq!((counts.items, counts.files, counts.mails_sent, counts.mails_waiting), (2, 1, 3, 0));
-    let file = &running.database.files(None, None).await.unwrap().rows[0];
+    let (file, _) = &running.database.files(None, None, None).await.unwrap().rows[0];
     assert_eq!((file.path.as_str(), file.content_type.as_str(), file.size), ("/run.csv", "text/csv", 15));
 
     // A new manager knows only the ledger, and fetches only new files.
@@ -98,7 +98,7 @@ async fn a_file_in_the_ledger_is_not_sent_again() {
     let web = StandIn::start(1, []).await;
     let folder = TempDir::new().unwrap();
     let database = open(&folder).await;
-    database.promote(&web.leader(1)).await.unwrap();
+    database.promote(&web.leader(1), crate::wording::new_leader(&web.leader(1), None)).await.unwrap();
     let known = ftp_root.path().join("known.csv");
     std::fs::write(&known, "known").unwrap();
     let modified = std::fs::metadata(&known).unwrap().modified().unwrap();
@@ -110,7 +110,7 @@ async fn a_file_in_the_ledger_is_not_sent_again() {
         sha256: hex::encode(Sha256::digest("known")),
         content: b"known".to_vec(),
     };
-    database.store_file(&web.leader(1).token, &file).await.unwrap();
+    database.store_file(&web.leader(1).token, &file, Some(crate::wording::new_file(&file))).await.unwrap();
     std::fs::write(ftp_root.path().join("new.csv"), "new").unwrap();
     let running = RunningManager::start_in(folder, With { ftp: Some(ftp), ..With::default() }).await;
     eventually(async || web.set(|script| script.files.contains(&"/new.csv".to_owned()))).await;

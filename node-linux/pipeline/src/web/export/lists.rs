@@ -4,7 +4,6 @@ use std::{collections::BTreeMap, io, iter};
 
 use serde::Deserialize;
 use serde_json::{Map, Value};
-use symphony_adapters::database::{Database, DatabaseError};
 use symphony_model::{
     change::{Change, ChangeKind, ChangeQuery},
     item::Money,
@@ -13,6 +12,7 @@ use symphony_model::{
     stock::Stock,
     table::{Cell, FieldColumns},
 };
+use symphony_store::{DatabaseError, Store};
 
 use super::{
     ExportFormat,
@@ -31,22 +31,22 @@ pub(super) trait List: Send + Sync + 'static {
     const NAME: &str;
 
     /// Refuses an invalid selection, and fails if the database does not answer.
-    fn check(&self, database: &Database) -> impl Future<Output = Result<(), DatabaseError>> + Send {
+    fn check(&self, database: &Store) -> impl Future<Output = Result<(), DatabaseError>> + Send {
         database.ping()
     }
 
     /// Writes all rows. It blocks.
-    fn export(self, database: &Database, format: ExportFormat, output: &mut Output) -> io::Result<()>;
+    fn export(self, database: &Store, format: ExportFormat, output: &mut Output) -> io::Result<()>;
 }
 
 impl List for ItemSelection {
     const NAME: &str = "items";
 
-    async fn check(&self, database: &Database) -> Result<(), DatabaseError> {
-        database.listed_items(&self.clone().without_blanks(), None, Some(1)).await.map(drop)
+    async fn check(&self, database: &Store) -> Result<(), DatabaseError> {
+        database.items(&self.clone().without_blanks(), None, Some(1)).await.map(drop)
     }
 
-    fn export(self, database: &Database, format: ExportFormat, output: &mut Output) -> io::Result<()> {
+    fn export(self, database: &Store, format: ExportFormat, output: &mut Output) -> io::Result<()> {
         const AFTER: [&str; 8] = [
             "stock_state",
             "previous_price",
@@ -108,11 +108,11 @@ impl ChangeSelection {
 impl List for ChangeSelection {
     const NAME: &str = "changes";
 
-    async fn check(&self, database: &Database) -> Result<(), DatabaseError> {
+    async fn check(&self, database: &Store) -> Result<(), DatabaseError> {
         database.latest_changes(&self.query(None, Some(1))).await.map(drop)
     }
 
-    fn export(self, database: &Database, format: ExportFormat, output: &mut Output) -> io::Result<()> {
+    fn export(self, database: &Store, format: ExportFormat, output: &mut Output) -> io::Result<()> {
         let headings = "id at kind site item_id title url old_price old_price_currency price price_currency \
                         price_change_percent old_stock stock old_title old_url fields";
         let page = async |cursor| database.latest_changes(&self.query(cursor, PAGE_LEN)).await;
@@ -138,7 +138,7 @@ pub(super) struct SiteSelection {}
 impl List for SiteSelection {
     const NAME: &str = "sites";
 
-    fn export(self, database: &Database, format: ExportFormat, output: &mut Output) -> io::Result<()> {
+    fn export(self, database: &Store, format: ExportFormat, output: &mut Output) -> io::Result<()> {
         let headings = words("name running_since finished_at next_at items new changed gone failed_pages problems");
         let rows = rows_of(iter::once(output.client().wait_for(database.site_states())));
         format.write(output, &headings, rows, |SiteState { name, running_since_ms, last_run }| {
@@ -167,9 +167,9 @@ pub(super) struct FileSelection {
 impl List for FileSelection {
     const NAME: &str = "files";
 
-    fn export(self, database: &Database, format: ExportFormat, output: &mut Output) -> io::Result<()> {
+    fn export(self, database: &Store, format: ExportFormat, output: &mut Output) -> io::Result<()> {
         let rows = all_pages(output.client(), async |cursor| {
-            let Page { rows, next } = database.listed_files(self.reports, cursor.as_deref(), PAGE_LEN).await?;
+            let Page { rows, next } = database.files(self.reports, cursor.as_deref(), PAGE_LEN).await?;
             Ok(Page { rows: rows.into_iter().map(|(file, _)| file).collect(), next })
         });
         format.write(output, &words("path size content_type modified_at stored_at sha256"), rows, |file: StoredFile| {

@@ -3,16 +3,14 @@
 use std::ops::ControlFlow;
 
 use bytes::Bytes;
-use symphony_adapters::{
-    database::{Database, DatabaseError, ListStep},
-    task,
-};
 use symphony_feed::{CheckedList, Scope};
 use symphony_model::{
     feed::{FeedSettings, ListEffect, ListReport, ListState, PriceList},
     item::Item,
     records::Token,
 };
+use symphony_protocols::task;
+use symphony_store::{DatabaseError, ListStep, Store};
 use tokio::{
     sync::mpsc,
     time::{Instant, sleep},
@@ -32,7 +30,7 @@ const READ_ATTEMPTS_MAX: i64 = 3;
 
 /// Works on a list until it is stored or set aside. After an error, the next call continues.
 pub(super) async fn import(
-    database: &Database,
+    database: &Store,
     alerting: &Alerting,
     token: &Token,
     mut list: PriceList,
@@ -58,14 +56,14 @@ pub(super) async fn import(
         list.effect = ListEffect { before, missing: missing.len() as u64, ..ListEffect::default() };
         list.stored_row = 0;
     }
-    if list.state == ListState::Waiting && list.effect.missing > before / 2 {
+    if list.must_be_held() {
         return import.set_aside(list, ListState::Held).await;
     }
     import.store(list, checked, missing).await
 }
 
 /// Returns the content of a stored file; nothing if it is deleted.
-pub(in crate::web) async fn content(database: &Database, sha256: &str) -> Result<Bytes, DatabaseError> {
+pub(in crate::web) async fn content(database: &Store, sha256: &str) -> Result<Bytes, DatabaseError> {
     let size = database.file(sha256).await?.map_or(0, |file| file.size);
     let mut content = Vec::with_capacity(usize::try_from(size).unwrap_or_default());
     while (content.len() as u64) < size {
@@ -93,7 +91,7 @@ fn refused(reason: &str) -> (ListReport, Option<CheckedList>) {
 }
 
 struct Import<'a> {
-    database: &'a Database,
+    database: &'a Store,
     alerting: &'a Alerting,
     token: &'a Token,
 }

@@ -2,8 +2,8 @@
 
 use bytes::{Buf as _, Bytes};
 use futures_util::{Stream, stream};
-use symphony_adapters::database::{Database, DatabaseError};
 use symphony_model::records::StoredFile;
+use symphony_store::{DatabaseError, Store};
 use tokio::sync::{Semaphore, SemaphorePermit};
 
 /// Bytes of a download that are held in memory.
@@ -15,13 +15,13 @@ static READ_AHEAD: Semaphore = Semaphore::const_new(4);
 
 /// Streams the content as fast as the client reads it. After an error, the response is shorter than its
 /// `Content-Length`.
-pub(super) fn parts(database: Database, file: StoredFile) -> impl Stream<Item = Result<Vec<u8>, DatabaseError>> {
+pub(super) fn parts(database: Store, file: StoredFile) -> impl Stream<Item = Result<Vec<u8>, DatabaseError>> {
     let download = Download { database, file, offset: 0, unsent: Bytes::new(), permit: None };
     stream::try_unfold(download, |mut download| async move { Ok(download.next().await?.map(|part| (part, download))) })
 }
 
 struct Download {
-    database: Database,
+    database: Store,
     file: StoredFile,
     /// Bytes read from the database.
     offset: u64,

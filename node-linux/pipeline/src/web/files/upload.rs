@@ -8,8 +8,8 @@ use axum::{
     http::StatusCode,
 };
 use sha2::{Digest, Sha256};
-use symphony_adapters::{http::Problem, task};
 use symphony_model::records::NewFile;
+use symphony_protocols::{http::Problem, task};
 use symphony_service::format::unknown;
 
 use super::CONTENT_SIZE_MAX;

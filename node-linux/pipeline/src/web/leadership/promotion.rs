@@ -3,18 +3,13 @@
 use std::{future::pending, time::Duration};
 
 use async_trait::async_trait;
-use symphony_adapters::{
-    backoff::Backoff,
-    database::{Database, DatabaseError},
-    driver::Status,
-    http::Dependency,
-    task,
-};
 use symphony_cluster::operate::{Cluster, ReasonCode};
 use symphony_model::{
     api::LeaderInfo,
     records::{Leader, Token},
 };
+use symphony_protocols::{backoff::Backoff, driver::Status, http::Dependency, task};
+use symphony_store::{DatabaseError, Store};
 use tokio::{
     sync::{mpsc, watch},
     task::JoinHandle,
@@ -39,15 +34,15 @@ const REPORTS_MAX: usize = 1;
 /// The fence: the latest leader that may write.
 #[async_trait]
 pub(super) trait Fence: Send + Sync + 'static {
-    /// See [`Database::take_over`].
+    /// See [`Store::take_over`].
     async fn promote(&self, leader: &Leader) -> Result<(), DatabaseError>;
-    /// See [`Database::leader`].
+    /// See [`Store::leader`].
     async fn leader(&self) -> Result<Option<Leader>, DatabaseError>;
 }
 
 /// The fence in the database. Raising it adds the mail about the new leader to the outbox.
 pub(super) struct DatabaseFence {
-    pub(super) database: Database,
+    pub(super) database: Store,
     /// The cluster whose history knows why a leader was elected. Other programs have none.
     pub(super) cluster: watch::Receiver<Option<Cluster>>,
 }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use symphony_adapters::{
+use symphony_protocols::{
     driver::Status,
     lease::{BootTime, Lease},
 };

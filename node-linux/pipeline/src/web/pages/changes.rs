@@ -7,13 +7,13 @@ use axum::{
 use maud::{Markup, html};
 use serde::Deserialize;
 use serde_json::Value;
-use symphony_adapters::database::{Database, DatabaseError};
 use symphony_model::{
     change::{Change, ChangeKind, ChangeQuery, ChangedValues, FieldChange},
     item::Money,
     listing::ListedItem,
     records::Page as Rows,
 };
+use symphony_store::{DatabaseError, Store};
 
 use super::{
     Page, fields, items,
@@ -104,7 +104,7 @@ pub(super) fn table(changes: &[Change], shows_item: bool, shows_site: bool, now_
     }
 }
 
-async fn content(database: &Database, overviews: &Overviews, query: ChangesQuery) -> Result<Markup, DatabaseError> {
+async fn content(database: &Store, overviews: &Overviews, query: ChangesQuery) -> Result<Markup, DatabaseError> {
     let [site, kind, item, cursor] = [query.site, query.kind, query.item, query.cursor].map(list::filled);
     let unknown = |kind| DatabaseError::Invalid(format!("{kind:?} is no kind of change"));
     let kind = kind.map(|kind| ChangeKind::from_name(&kind).ok_or_else(|| unknown(kind))).transpose()?;

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use maud::{Markup, html};
-use symphony_adapters::driver::Status;
 use symphony_cluster::operate::Cluster;
+use symphony_protocols::driver::Status;
 use tokio::sync::watch;
 
 use super::Frames;

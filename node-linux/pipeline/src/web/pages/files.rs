@@ -38,7 +38,7 @@ pub(super) async fn page(
     let frame = frames.read(Section::Files).await;
     let cursor = list::filled(query.cursor);
     let kept = web.config.retention.of_files().unwrap_or_default();
-    match web.database.listed_files(Some(query.reports), cursor.as_deref(), None).await {
+    match web.database.files(Some(query.reports), cursor.as_deref(), None).await {
         Ok(rows) => Page::ok(layout::page(&frame, "Files", &render(query.reports, cursor.is_none(), &rows, &kept))),
         Err(error) => Page::database_error(&frame, &error),
     }

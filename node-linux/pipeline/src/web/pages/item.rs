@@ -10,12 +10,12 @@ use axum::{
 };
 use maud::{Markup, html};
 use serde_json::Value;
-use symphony_adapters::database::DatabaseError;
 use symphony_model::{
     change::{Change, ChangeQuery},
     listing::{ItemSelection, ListedItem},
     records::{Page as Rows, Trace},
 };
+use symphony_store::DatabaseError;
 use tokio::{sync::Semaphore, time::timeout};
 
 use super::{
@@ -78,7 +78,7 @@ async fn content(
     headers: &HeaderMap,
     refusal: Option<&Refusal>,
 ) -> Result<Option<(String, Markup)>, DatabaseError> {
-    let Some(row) = web.database.listed_item(id).await? else { return Ok(None) };
+    let Some(row) = web.database.item(id).await? else { return Ok(None) };
     let trace = async {
         let Ok(_permit) = timeout(TRACE_WAIT_MAX, TRACES.acquire()).await else { return Ok(None) };
         web.database.trace(id).await

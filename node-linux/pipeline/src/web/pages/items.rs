@@ -51,7 +51,7 @@ pub(super) async fn page(
     let ItemsQuery { search, site, field, value, gone, sort, cursor } = query;
     let selection = ItemSelection { search, site, field, value, hide_gone: !gone, sort }.without_blanks();
     let cursor = list::filled(cursor);
-    let items = web.database.listed_items(&selection, cursor.as_deref(), None);
+    let items = web.database.items(&selection, cursor.as_deref(), None);
     match tokio::try_join!(items, overviews.latest(&web.database)) {
         Ok((page, overview)) => {
             Page::ok(layout::page(&frame, "Items", &render(&selection, cursor.is_none(), &page, &overview)))

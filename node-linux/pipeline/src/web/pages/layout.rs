@@ -3,7 +3,7 @@
 use std::{sync::Arc, time::Duration};
 
 use maud::{DOCTYPE, Markup, html};
-use symphony_adapters::{broker::Broker, direction::is_mark};
+use symphony_protocols::{broker::Broker, direction::is_mark};
 use tokio::time::timeout;
 
 use crate::web::{WebState, leadership::Leadership};

@@ -4,7 +4,7 @@
 
 use std::sync::Arc;
 
-use symphony_adapters::database::{Database, DatabaseError};
+use symphony_store::{DatabaseError, Store};
 
 use crate::cached::Cached;
 
@@ -18,9 +18,9 @@ pub(super) struct Overview {
 pub(super) struct Overviews(Cached<Arc<Overview>>);
 
 impl Overviews {
-    pub(super) async fn latest(&self, database: &Database) -> Result<Arc<Overview>, DatabaseError> {
+    pub(super) async fn latest(&self, database: &Store) -> Result<Arc<Overview>, DatabaseError> {
         let read = async {
-            let (sites, counts) = tokio::try_join!(database.sites(), database.counts())?;
+            let (sites, counts) = tokio::try_join!(database.sites_with_items(), database.counts())?;
             Ok(Arc::new(Overview { sites, items: counts.items }))
         };
         self.0.try_get(read).await

@@ -8,12 +8,12 @@ use axum::{
 };
 use maud::{Markup, html};
 use serde::Deserialize;
-use symphony_adapters::database::DatabaseError;
 use symphony_feed::Scope;
 use symphony_model::{
     feed::{FeedSettings, ListReport, ListState, PriceList},
     records::StoredFile,
 };
+use symphony_store::DatabaseError;
 use tokio::sync::Semaphore;
 
 use super::{

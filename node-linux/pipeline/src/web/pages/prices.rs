@@ -1,12 +1,12 @@
 //! The prices that an item has had.
 
-use symphony_adapters::database::{Database, DatabaseError};
 use symphony_model::{
     change::{Change, ChangeKind, ChangeQuery},
     item::Money,
     listing::ListedItem,
     records::Page,
 };
+use symphony_store::{DatabaseError, Store};
 
 /// Changes that are read at once.
 const PAGE_LEN: Option<u32> = Some(200);
@@ -20,7 +20,7 @@ pub(super) struct PriceStep {
 }
 
 /// Returns the whole history of an item's price, the oldest step first.
-pub(super) async fn history(database: &Database, row: &ListedItem) -> Result<Vec<PriceStep>, DatabaseError> {
+pub(super) async fn history(database: &Store, row: &ListedItem) -> Result<Vec<PriceStep>, DatabaseError> {
     let item = &row.stored.item;
     let mut query = ChangeQuery { item: Some(item.id.clone()), limit: PAGE_LEN, ..ChangeQuery::default() };
     // Retention may have deleted all changes, and a leader of an earlier release records none.

@@ -1,14 +1,14 @@
 //! The offers of all shops and suppliers for the product of an item.
 
 use maud::{Markup, html};
-use symphony_adapters::database::{Database, DatabaseError};
 use symphony_model::{gtin, item::Item};
+use symphony_store::{DatabaseError, Store};
 
 use super::{items, offer, time};
 
 /// Returns a section with the items that have the same GTIN, the cheapest of each currency first; nothing if there is no
 /// other.
-pub(super) async fn section(database: &Database, own: &Item, now_ms: i64) -> Result<Markup, DatabaseError> {
+pub(super) async fn section(database: &Store, own: &Item, now_ms: i64) -> Result<Markup, DatabaseError> {
     let Some(gtin) = gtin::of(own) else { return Ok(html! {}) };
     let mut rows = database.items_with_gtin(&gtin).await?;
     let own_currency = own.price().map(|(_, price)| price.currency);

@@ -6,7 +6,7 @@
 
 use axum::http::{HeaderMap, header};
 use maud::{Markup, html};
-use symphony_adapters::http::Bearer;
+use symphony_protocols::http::Bearer;
 
 use super::time;
 

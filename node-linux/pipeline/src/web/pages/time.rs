@@ -1,7 +1,7 @@
 //! Formats times.
 
 use maud::{Markup, html};
-pub(super) use symphony_adapters::unix_time::now_ms;
+pub(super) use symphony_protocols::unix_time::now_ms;
 use time::{OffsetDateTime, format_description::BorrowedFormatItem, macros::format_description};
 
 const MINUTE_MS: i64 = 60_000;

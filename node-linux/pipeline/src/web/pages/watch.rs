@@ -12,10 +12,11 @@ use axum::{
 };
 use maud::{Markup, html};
 use serde::Deserialize;
-use symphony_adapters::{database::DatabaseError, smtp};
 use symphony_model::{
     alert::Watch, item::Money, listing::ListedItem, price::typed_amount, records::Token, stock::Stock,
 };
+use symphony_protocols::smtp;
+use symphony_store::DatabaseError;
 
 use super::{item, items, layout::Frames, list, session::Session, value};
 use crate::web::{WebState, leadership::Leadership};
@@ -51,7 +52,7 @@ pub(super) async fn set(
 ) -> Response {
     let done = async {
         let token = authorize(&web, &headers, &form)?;
-        let item = web.database.listed_item(&id).await.map_err(|error| not_stored(&web, &token, &error))?;
+        let item = web.database.item(&id).await.map_err(|error| not_stored(&web, &token, &error))?;
         let item = item.ok_or((StatusCode::NOT_FOUND, String::new()))?;
         let watch = form.watch(&item).map_err(|reason| (StatusCode::UNPROCESSABLE_ENTITY, reason))?;
         web.database.set_watch(&token, &watch).await.map_err(|error| not_stored(&web, &token, &error))

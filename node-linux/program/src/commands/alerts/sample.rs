@@ -3,7 +3,6 @@
 use std::error::Error;
 
 use serde_json::json;
-use symphony_adapters::{database::Bundle, smtp::OutgoingMail, unix_time::now_ms};
 use symphony_config::Config;
 use symphony_model::{
     alert::{Alert, Channel},
@@ -13,6 +12,8 @@ use symphony_pipeline::{
     alerts::{Notices, webhook::WebhookClient},
     manager::mailer,
 };
+use symphony_protocols::{smtp::OutgoingMail, unix_time::now_ms};
+use symphony_store::Bundle;
 
 /// Sends `alert`, or else an invented one. Returns where it went.
 pub(super) async fn send(

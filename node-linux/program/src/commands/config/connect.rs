@@ -3,8 +3,8 @@
 use std::{fmt::Write as _, process::ExitCode, time::Duration};
 
 use futures_util::future::join_all;
-use symphony_adapters::{broker, database, finding::Finding, ftp, smtp, tls::Tls};
 use symphony_config::{Loaded, Role, ftp_client, mail_client};
+use symphony_protocols::{broker, finding::Finding, ftp, smtp, tls::Tls};
 use tokio::{runtime, time::timeout};
 
 use crate::{
@@ -85,7 +85,7 @@ impl Server {
                 Self::Broker => {
                     broker::check::check(config.broker.url.expose(), &config.broker.queue, tls, as_manager).await
                 }
-                Self::Database => database::check::check(config.database.url.expose(), tls).await,
+                Self::Database => symphony_store::check(config.database.url.expose(), tls).await,
                 Self::Ftp => {
                     ftp::check::check(&ftp_client(&config.ftp, tls), &config.ftp.folder, as_scraper, as_manager).await
                 }

@@ -8,7 +8,6 @@ use std::{
     process::ExitCode,
 };
 
-use symphony_adapters::direction::escape_marks;
 use symphony_config::PathPattern;
 use symphony_feed::{CheckedList, Scope};
 use symphony_model::{
@@ -16,6 +15,7 @@ use symphony_model::{
     text::fold,
 };
 use symphony_pipeline::alerts::many;
+use symphony_protocols::direction::escape_marks;
 
 use super::PreviewOptions;
 use crate::{

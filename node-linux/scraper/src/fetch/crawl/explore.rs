@@ -2,7 +2,7 @@
 
 use std::collections::{HashSet, VecDeque};
 
-use symphony_adapters::task;
+use symphony_protocols::task;
 use url::Url;
 
 use super::Crawl;

@@ -3,8 +3,9 @@ use std::sync::{
     atomic::{AtomicBool, AtomicU32, Ordering},
 };
 
-use symphony_adapters::{
-    http::{Bearer, Health, WebClient},
+use symphony_client::WebClient;
+use symphony_protocols::{
+    http::{Bearer, Health},
     lease::{BootTime, Lease},
 };
 use tokio::sync::Semaphore;
