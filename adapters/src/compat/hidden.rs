@@ -25,6 +25,11 @@ pub(crate) mod database {
         pub use symphony_store::check;
     }
 
+    #[doc(hidden)]
+    pub mod dead_letters {
+        pub use symphony_store::{LetterFilter, NewLetter, StoredLetter};
+    }
+
     /// Gives the methods that have kept their names.
     #[doc(hidden)]
     impl Deref for Database {

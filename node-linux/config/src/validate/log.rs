@@ -10,6 +10,7 @@ const OWN_CRATES: &[&str] = &[
     "",
     "_",
     "_adapters",
+    "_client",
     "_cluster",
     "_config",
     "_core",
@@ -17,10 +18,12 @@ const OWN_CRATES: &[&str] = &[
     "_model",
     "_pipeline",
     "_program",
+    "_protocols",
     "_raft",
     "_scraper",
     "_service",
     "_shop",
+    "_store",
 ];
 
 /// The libraries that write to the log.
