@@ -84,6 +84,19 @@
 //!   need the same cipher.
 //! - `record` lets a node record its inputs, and replays them. It needs an allocator.
 //! - `messages` gives access to the election without datagrams, for tests.
+//!
+//! # Modules
+//!
+//! - `node`, `event`, `alarm`, `error`: `Node`, the public interface; its events, alarms and errors.
+//! - `election`: follower, candidate, leader; transfer of leadership; what each peer is owed.
+//! - `election::succession`, `election::exclusive`: the order in which followers campaign; leases that a hand-over
+//!   waits for.
+//! - `document`, `election::document`: the members and one shared value; the eight rules by which they change without a
+//!   log.
+//! - `persistence`, `state`: holds back messages until the state is saved; the state itself.
+//! - `message`: messages between nodes, and their encoding.
+//! - `secure`, `keys`: handshake, encryption, replay window; specifies every byte of a datagram.
+//! - `record`: feature `record`, the only part that allocates: records every input of the election, and replays them.
 
 #![no_std]
 #![forbid(unsafe_code)]

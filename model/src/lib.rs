@@ -1,6 +1,8 @@
-//! The data that Symphony's roles exchange: items, records and the types of the HTTP API.
+//! The data that Symphony's roles exchange, and the decisions about them.
 //!
-//! This crate does no I/O and depends on no other crate of Symphony. `symphony-adapters` stores and sends these types.
+//! This crate does no I/O and depends on no other crate of Symphony.
+//! Other programs may use the modules that are not hidden. Of the hidden ones, `change` decides what counts as a change,
+//! `alert` which alert fires, `feed` what becomes of a price list, and `run` what a run means for its site.
 
 #[doc(hidden)]
 pub mod alert;

@@ -51,6 +51,9 @@ pub(crate) mod database {
 pub(crate) mod ftp {
     use std::collections::HashMap;
 
+    #[doc(hidden)]
+    pub use symphony_protocols::ftp::check;
+
     use crate::ftp::RemoteFile;
 
     /// Finds the files that did not change between two listings.

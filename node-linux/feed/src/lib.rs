@@ -4,6 +4,11 @@
 //! its faults, and for its items.
 //!
 //! This crate is a part of the program `symphony`. Only that is an interface: names here may change in any release.
+//!
+//! - `archive`, `encoding`, `charset`, `quotes`, `workbook`, `table`: from bytes to rows of cells.
+//! - `headings`, `vocabulary`, `layout`: the row of headings; the meaning of each column.
+//! - `amount`, `price`, `row`: from cells to an item.
+//! - `check`, `refusal`: the reading of a whole list, and its report.
 
 mod amount;
 mod archive;
