@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 pub use self::{
-    offers::Offers,
+    offers::{OFFERS_MAX, Offers},
     order::is_ahead,
     state::{Dirty, ItemState, LastKnown, MessageKind, Notes},
     update::{Raised, Update},

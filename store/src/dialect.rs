@@ -77,11 +77,12 @@ static POSTGRES: Dialect = Dialect {
     // FOR SHARE blocks promotions until the transaction ends. FOR KEY SHARE would not, because they change no key.
     take_token: "
         SELECT CAST(EXTRACT(EPOCH FROM clock_timestamp()) * 1000 AS BIGINT)
-        FROM fence, set_config('symphony.token', $1::bigint || ':' || $2::bigint, true)
+        FROM fence, set_config('symphony.token', $1::bigint || ':' || $2::bigint, true),
+            pg_advisory_xact_lock_shared('fence'::regclass::oid::int, 0)
         WHERE resource = 'leader' AND term = $1 AND holder = $2 FOR SHARE OF fence",
-    // FOR SHARE overtakes those who wait for the row, so overlapping writes could hold it for ever. Locks of a table are
-    // granted in order, and this one lets readers pass.
-    stop_writes: Some("LOCK TABLE fence IN EXCLUSIVE MODE"),
+    // FOR SHARE overtakes those who wait for the row, so overlapping writes could hold it for ever. Advisory locks are
+    // granted in order.
+    stop_writes: Some("SELECT 1 FROM pg_advisory_xact_lock('fence'::regclass::oid::int, 0)"),
     own_number: Some("SELECT pg_backend_pid()::bigint"),
     commit: "COMMIT",
     offers: "

@@ -5,14 +5,14 @@ use std::{cmp::Ordering, collections::HashMap};
 use super::{Change, ChangeKind, Offer};
 use crate::{gtin, item::Item};
 
+/// Most offers of one product that are compared and shown.
+pub const OFFERS_MAX: u32 = 50;
+
 /// The present offers for some GTINs. An item with another GTIN is not compared.
 #[derive(Default)]
 pub struct Offers(pub HashMap<String, Vec<Offer>>);
 
 impl Offers {
-    /// Most offers of one product that are compared and shown.
-    pub const MAX: u32 = 50;
-
     /// Notes in a change which offers of other sites it passes, and takes its price. `item` is the state after it.
     pub(super) fn compare(&mut self, item: &Item, change: &mut Change) {
         let Some(offers) = gtin::of(item).and_then(|gtin| self.0.get_mut(&gtin)) else { return };

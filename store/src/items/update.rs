@@ -5,7 +5,7 @@ use std::collections::{BTreeSet, HashMap};
 use serde::Deserialize;
 use symphony_model::{
     alert::Rules,
-    change::{Offer, Offers, Update},
+    change::{OFFERS_MAX, Offer, Offers, Update},
     gtin,
     item::{Item, Money},
     records::Token,
@@ -78,7 +78,7 @@ pub(crate) async fn offers(write: &mut Write, gtins: BTreeSet<String>) -> Result
         return Ok(Offers::default());
     }
     let select = write.session.dialect.offers;
-    let rows = write.session.run(select, &[&value::keys(gtins.iter())?, &Offers::MAX]).await?;
+    let rows = write.session.run(select, &[&value::keys(gtins.iter())?, &OFFERS_MAX]).await?;
     let mut offers: HashMap<_, Vec<_>> = gtins.into_iter().map(|gtin| (gtin, Vec::new())).collect();
     for OfferRow { gtin, site, id, price_currency, price_micros } in rows.all()? {
         let price = Money::of_micros(price_micros, price_currency);

@@ -1,7 +1,7 @@
 //! Reads an item by its id, a page of a list, or the offers of a product.
 
 use symphony_model::{
-    change::Offers,
+    change::OFFERS_MAX,
     listing::{ItemSelection, ListedItem},
     records::Page,
 };
@@ -36,9 +36,9 @@ impl Store {
         Ok(row::items(self.session().await?.run_composed(select, Values::of(&[&id])?).await?)?.pop())
     }
 
-    /// Returns up to [`Offers::MAX`] items with this [`symphony_model::gtin`] that are not gone.
+    /// Returns up to [`OFFERS_MAX`] items with this [`symphony_model::gtin`] that are not gone.
     pub async fn items_with_gtin(&self, gtin: &str) -> Result<Vec<ListedItem>, DatabaseError> {
         let select = format!("{} WHERE gtin = $1 AND gone_at_ms IS NULL LIMIT $2", row::select(Order::ID));
-        row::items(self.session().await?.run_composed(select, Values::of(&[&gtin, &Offers::MAX])?).await?)
+        row::items(self.session().await?.run_composed(select, Values::of(&[&gtin, &OFFERS_MAX])?).await?)
     }
 }
