@@ -17,9 +17,6 @@ pub struct Download(Response);
 
 impl WebClient {
     /// Sends `GET` with the token, and returns when the response begins.
-    ///
-    /// # Errors
-    /// Any [`ClientError`].
     #[doc(hidden)]
     pub async fn download(&self, base_url: &str, path: &str) -> Result<Download, ClientError> {
         let request = self.authorized(self.client.get(join(base_url, path)));
@@ -30,9 +27,6 @@ impl WebClient {
 
 impl Download {
     /// Returns the next part; none at the end of a complete body.
-    ///
-    /// # Errors
-    /// [`ClientError::Unavailable`] if the response breaks off.
     pub async fn next(&mut self) -> Result<Option<Bytes>, ClientError> {
         let part = timeout(PART_TIMEOUT, self.0.chunk()).await.map_err(|error| unavailable(&error))?;
         part.map_err(|error| unavailable(&error))

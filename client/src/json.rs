@@ -17,17 +17,11 @@ impl WebClient {
     }
 
     /// Sends `GET` to any server, without the token, and returns the status of the response.
-    ///
-    /// # Errors
-    /// [`ClientError::Unavailable`] if there is no response.
     pub async fn get_status(&self, url: &str, timeout: Duration) -> Result<reqwest::StatusCode, ClientError> {
         Ok(send(self.client.get(url).timeout(timeout)).await?.status())
     }
 
     /// Sends `GET` with the token, and reads JSON.
-    ///
-    /// # Errors
-    /// Any [`ClientError`].
     pub async fn get_json<T: DeserializeOwned>(
         &self,
         base_url: &str,

@@ -59,25 +59,16 @@ pub struct WebClient {
 impl WebClient {
     /// Returns a client that trusts Mozilla's certificate authorities. It does not follow redirects and ignores
     /// proxies.
-    ///
-    /// # Errors
-    /// [`ClientError::Unavailable`] if TLS cannot be set up.
     pub fn new(bearer: Bearer) -> Result<Self, ClientError> {
         Self::with_tls(&default_tls()?, Some(bearer))
     }
 
     /// Returns a client that trusts the certificate authorities of `tls`.
-    ///
-    /// # Errors
-    /// [`ClientError::Unavailable`] if TLS cannot be set up.
     pub fn with_tls(tls: &Tls, bearer: Option<Bearer>) -> Result<Self, ClientError> {
         Ok(Self { client: build(builder(), tls)?, bearer })
     }
 
     /// Returns a client without a token, which trusts Mozilla's certificate authorities.
-    ///
-    /// # Errors
-    /// [`ClientError::Unavailable`] if TLS cannot be set up.
     pub fn anonymous() -> Result<Self, ClientError> {
         Self::with_tls(&default_tls()?, None)
     }
@@ -154,26 +145,17 @@ impl WebClient {
     }
 
     /// Checks whether a process is ready: `GET /readyz`.
-    ///
-    /// # Errors
-    /// Any [`ClientError`] if it is not ready or does not respond.
     pub async fn readiness(&self, base_url: &str) -> Result<(), ClientError> {
         check(send(self.client.get(join(base_url, "/readyz")).timeout(LEADER_TIMEOUT)).await?).await.map(drop)
     }
 
     /// Returns the report of a web node, manager or scraper on the pipeline: `GET /v1/pipeline`.
-    ///
-    /// # Errors
-    /// Any [`ClientError`].
     pub async fn pipeline(&self, base_url: &str) -> Result<PipelineReport, ClientError> {
         let request = self.client.get(join(base_url, "/v1/pipeline")).timeout(PIPELINE_TIMEOUT);
         read(check(send(request).await?).await?).await
     }
 
     /// Announces the leader to a manager: `PUT /v1/leader`.
-    ///
-    /// # Errors
-    /// Any [`ClientError`].
     pub async fn announce(&self, manager_base_url: &str, leader: &LeaderInfo) -> Result<(), ClientError> {
         let put = self.authorized(self.client.put(join(manager_base_url, "/v1/leader"))).timeout(LEADER_TIMEOUT);
         check(send(put.json(leader)).await?).await.map(drop)

@@ -247,9 +247,6 @@ impl NodeCluster {
 }
 
 /// Returns the id of the cluster, derived from its name as the nodes do.
-///
-/// # Panics
-/// Never.
 #[must_use]
 pub fn cluster_id() -> ClusterId {
     ClusterId(*Sha256::digest(NAME).first_chunk().expect("32 bytes"))

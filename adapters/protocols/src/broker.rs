@@ -118,9 +118,6 @@ pub trait Broker: Send + Sync + 'static {
     fn consume(&self, prefetch: u16) -> BrokerFuture<'_, Box<dyn Consumer>>;
 
     /// Counts the messages in the queue and in the dead-letter queue.
-    ///
-    /// # Errors
-    /// [`BrokerError::Disconnected`].
     fn depth(&self) -> BrokerFuture<'_, Depth>;
 
     /// Returns the dead letters with this id, or all, the oldest first: up to `limit`, or fewer if they are large
@@ -128,9 +125,6 @@ pub trait Broker: Send + Sync + 'static {
     ///
     /// They stay in the dead-letter queue. With RabbitMQ, no other process can see them during the call, and each call
     /// counts against the `delivery-limit` of a policy. A manager therefore moves RabbitMQ's letters to the database.
-    ///
-    /// # Errors
-    /// [`BrokerError::Disconnected`].
     fn dead_letters<'a>(&'a self, id: Option<&'a str>, limit: usize) -> BrokerFuture<'a, Vec<DeadLetter>>;
 
     /// Publishes a message to the dead-letter queue, so that operators see why it could not be published. A body that
@@ -170,9 +164,6 @@ pub trait Broker: Send + Sync + 'static {
     }
 
     /// Returns whether the broker can be used now.
-    ///
-    /// # Errors
-    /// [`BrokerError::Disconnected`] with the reason.
     fn health(&self) -> Result<(), BrokerError>;
 
     /// Returns the server of the queue; none if the queue belongs to this process.
@@ -278,37 +269,22 @@ impl Delivery {
 /// Settles one delivery of a broker.
 pub trait Settle: Send + Sync {
     /// See [`Delivery::ack`].
-    ///
-    /// # Errors
-    /// [`BrokerError::Disconnected`].
     fn ack(self: Box<Self>) -> BrokerFuture<'static, ()>;
     /// See [`Delivery::requeue`].
-    ///
-    /// # Errors
-    /// [`BrokerError::Disconnected`].
     fn requeue(self: Box<Self>) -> BrokerFuture<'static, ()>;
     /// See [`Delivery::reject`].
-    ///
-    /// # Errors
-    /// [`BrokerError::Disconnected`].
     fn reject<'a>(self: Box<Self>, message: &'a Message, reason: &'a str) -> BrokerFuture<'a, ()>;
 }
 
 /// Opens a queue in RabbitMQ (`amqp://…`, `amqps://…`) or in a file (`sqlite:PATH`).
 ///
 /// Returns at once. The connection to RabbitMQ is made in the background.
-///
-/// # Errors
-/// [`BrokerError::Configuration`] for a URL or a name that cannot be used.
 pub async fn open(url: &str, queue: &str) -> Result<Arc<dyn Broker>, BrokerError> {
     let tls = Tls::new(None).map_err(|error| BrokerError::Configuration(error.to_string()))?;
     open_with_tls(url, queue, &tls).await
 }
 
 /// As [`open`]. With `amqps://`, the server needs a certificate that `tls` trusts.
-///
-/// # Errors
-/// [`BrokerError::Configuration`] for a URL or a name that cannot be used.
 #[cfg_attr(not(feature = "amqp"), expect(unused_variables, reason = "only the connection to RabbitMQ uses TLS"))]
 pub async fn open_with_tls(url: &str, queue: &str, tls: &Tls) -> Result<Arc<dyn Broker>, BrokerError> {
     check_queue_name(queue)?;

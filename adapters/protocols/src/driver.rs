@@ -154,26 +154,17 @@ pub struct Commander {
 
 impl Commander {
     /// Carries out a command.
-    ///
-    /// # Errors
-    /// [`DriverError::Command`], [`DriverError::Ended`].
     pub async fn command(&self, command: Command) -> Result<(), DriverError> {
         Ok(self.ask(|answer| Request::Command { command, answer }).await??)
     }
 
     /// Returns the status, with details about the members.
-    ///
-    /// # Errors
-    /// [`DriverError::Ended`].
     pub async fn view(&self) -> Result<ClusterView, DriverError> {
         self.ask(|answer| Request::View { answer }).await
     }
 
     /// Changes the members, the shared value, or both: see [`Node::change`]. Refuses with
     /// [`ChangeError::InProgress`] if the document is no longer `base`, so that no other change is overwritten.
-    ///
-    /// # Errors
-    /// [`DriverError::Change`], [`DriverError::Ended`].
     pub async fn change(
         &self,
         base: DocumentVersion,
@@ -187,9 +178,6 @@ impl Commander {
     ///
     /// When that time is over, the node hands the leadership over, and campaigns again only after the next call.
     /// Without a first call, there is no watchdog.
-    ///
-    /// # Errors
-    /// [`DriverError::Ended`].
     pub async fn feed_watchdog(&self, patience: std::time::Duration) -> Result<(), DriverError> {
         let requests = self.requests.upgrade().ok_or(DriverError::Ended)?;
         requests.send(Request::Watchdog { patience }).await.map_err(|_| DriverError::Ended)
@@ -222,9 +210,6 @@ struct Proposal {
 
 impl Driver {
     /// Starts a node on a thread of its own. `addresses` says where the other members are: see [`crate::udp::resolve`].
-    ///
-    /// # Errors
-    /// [`DriverError::Start`], [`DriverError::PauseFile`].
     pub fn start(
         config: impl Into<Config<PEERS_MAX>>,
         stored: (Store, State),
@@ -236,9 +221,6 @@ impl Driver {
 
     /// Like [`Self::start`], but looks the members' names up itself. It uses the addresses that `socket` can send to,
     /// and finds out over which family a member with both IPv4 and IPv6 answers.
-    ///
-    /// # Errors
-    /// [`DriverError::Start`], [`DriverError::PauseFile`].
     pub fn start_with_names(
         config: impl Into<Config<PEERS_MAX>>,
         stored: (Store, State),
@@ -296,9 +278,6 @@ impl Driver {
     }
 
     /// Carries out a command.
-    ///
-    /// # Errors
-    /// [`DriverError::Command`], [`DriverError::Ended`].
     pub async fn command(&self, command: Command) -> Result<(), DriverError> {
         self.commander().command(command).await
     }
@@ -310,9 +289,6 @@ impl Driver {
     }
 
     /// Replaces the cluster's keys, from the next datagram on.
-    ///
-    /// # Errors
-    /// [`DriverError::Ended`].
     pub async fn set_keys(&self, keys: KeyRing) -> Result<(), DriverError> {
         let (answer, answered) = oneshot::channel();
         self.requests.send(Request::Keys { keys, answer }).await.map_err(|_| DriverError::Ended)?;

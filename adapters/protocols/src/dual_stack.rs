@@ -32,9 +32,6 @@ pub fn canonical(mut address: SocketAddr) -> SocketAddr {
 }
 
 /// Opens a UDP socket. `[::]` includes IPv4, even if `net.ipv6.bindv6only` is set.
-///
-/// # Errors
-/// The address is in use, or does not belong to this machine.
 pub async fn bind_udp(address: SocketAddr) -> io::Result<UdpSocket> {
     if !is_dual(address) {
         return UdpSocket::bind(address).await;
@@ -45,9 +42,6 @@ pub async fn bind_udp(address: SocketAddr) -> io::Result<UdpSocket> {
 }
 
 /// Like [`bind_udp`], for TCP.
-///
-/// # Errors
-/// The address is in use, or does not belong to this machine.
 pub async fn bind_tcp(address: SocketAddr) -> io::Result<TcpListener> {
     if !is_dual(address) {
         return TcpListener::bind(address).await;

@@ -261,9 +261,6 @@ impl FtpClient {
     }
 
     /// Returns the absolute path of a folder. A relative one is below the account's home.
-    ///
-    /// # Errors
-    /// [`FtpError::Name`], [`FtpError::Closed`].
     #[doc(hidden)]
     pub fn absolute(&self, folder: &str) -> Result<String, FtpError> {
         name::absolute(&self.session.as_ref().ok_or(FtpError::Closed)?.home, folder)

@@ -132,9 +132,6 @@ impl std::fmt::Debug for Acceptors {
 
 impl FtpServer {
     /// Starts to listen, and opens the folder.
-    ///
-    /// # Errors
-    /// [`FtpServerError`].
     pub async fn bind(settings: FtpServerSettings) -> Result<Self, FtpServerError> {
         let FtpServerSettings { listen, root, user, password, passive_ports, idle_timeout } = settings;
         let (min, max) = (*passive_ports.start(), *passive_ports.end());

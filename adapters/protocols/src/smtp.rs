@@ -172,17 +172,11 @@ impl fmt::Debug for Transport {
 
 impl Mailer {
     /// Checks the settings. Trusts Mozilla's certificate authorities. Connects when a mail is sent.
-    ///
-    /// # Errors
-    /// [`MailSettingsError`].
     pub fn new(settings: &MailSettings) -> Result<Self, MailSettingsError> {
         Self::with_tls(settings, &Tls::new(None)?)
     }
 
     /// As [`Mailer::new`], but trusts the certificate authorities of `tls`.
-    ///
-    /// # Errors
-    /// [`MailSettingsError`].
     pub fn with_tls(settings: &MailSettings, tls: &Tls) -> Result<Self, MailSettingsError> {
         let (from, to) = compose::parties(settings)?;
         let transport = match Route::parse(&settings.url, tls)? {
@@ -199,9 +193,6 @@ impl Mailer {
     /// Sends a mail to all recipients. Returns when the server has accepted it.
     ///
     /// If the server refuses some recipients, the others get the mail, and the error names those that did not.
-    ///
-    /// # Errors
-    /// [`MailError`].
     pub fn send<'a>(&'a self, mail: &'a OutgoingMail) -> BoxFuture<'a, Result<(), MailError>> {
         Box::pin(async move { self.send_except(mail, &[], None, &[]).await?.result() })
     }
@@ -244,17 +235,11 @@ impl Mailer {
 
     /// Deletes mails that were written to files before `before`, and the oldest while there are more than `files_max`.
     /// Returns how many. Does nothing if mails are sent to a server.
-    ///
-    /// # Errors
-    /// An error of the file system.
     pub async fn expire(&self, before: SystemTime, files_max: usize) -> io::Result<u64> {
         self.expire_since(SystemTime::UNIX_EPOCH, before, files_max).await
     }
 
     /// As [`Mailer::expire`], but keeps all mails that were written before `since`.
-    ///
-    /// # Errors
-    /// An error of the file system.
     pub async fn expire_since(&self, since: SystemTime, before: SystemTime, files_max: usize) -> io::Result<u64> {
         let Transport::Files(_, folder) = &self.transport else { return Ok(0) };
         let folder = folder.clone();

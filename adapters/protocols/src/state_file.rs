@@ -71,9 +71,6 @@ pub struct Store {
 
 impl Store {
     /// Opens the state file at `path`. If there is none, creates it, with its folder, for a node that has never run.
-    ///
-    /// # Errors
-    /// [`StoreError`].
     pub fn open(path: &Path) -> Result<(Self, State), StoreError> {
         let io = |source| StoreError::Io { path: path.to_owned(), source };
         if !path.try_exists().map_err(io)? {
@@ -91,9 +88,6 @@ impl Store {
     }
 
     /// Reads the state file at `path` without locking or changing it. A node must not run with the result.
-    ///
-    /// # Errors
-    /// [`StoreError`].
     pub fn peek(path: &Path) -> Result<State, StoreError> {
         let mut file = File::open(path).map_err(|source| StoreError::Io { path: path.to_owned(), source })?;
         Ok(read_newest(&mut file, path)?.state)
@@ -143,9 +137,6 @@ impl Store {
 }
 
 /// Reads the state of a node that may be running. To start a node, use [`Store::open`].
-///
-/// # Errors
-/// [`StoreError::Lost`], [`StoreError::Later`], [`StoreError::Io`].
 pub fn read(path: &Path) -> Result<State, StoreError> {
     let mut file = File::open(path).map_err(|source| StoreError::Io { path: path.to_owned(), source })?;
     Ok(read_newest(&mut file, path)?.state)

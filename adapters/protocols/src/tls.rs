@@ -110,9 +110,6 @@ impl Tls {
     /// certificate of its own.
     ///
     /// The file replaces Mozilla's list, because a private authority is meant to be the only one.
-    ///
-    /// # Errors
-    /// [`TlsError`], naming the file.
     pub fn new(ca: Option<&Path>) -> Result<Self, TlsError> {
         let authorities = ca.map(Authorities::read).transpose()?;
         let roots = match &authorities {

@@ -28,9 +28,6 @@ const LOOKUP_TIMEOUT: Duration = Duration::from_secs(2);
 const LOG_INTERVAL: Duration = Duration::from_secs(60);
 
 /// Opens a socket at `listen`; port 0 takes a free one. A socket at `[::]` takes IPv4 too.
-///
-/// # Errors
-/// The address is in use, or does not belong to this machine.
 pub async fn bind(listen: SocketAddr) -> io::Result<UdpSocket> {
     dual_stack::bind_udp(listen).await
 }

@@ -119,9 +119,6 @@ impl KeyFileError {
 }
 
 /// Reads the keys.
-///
-/// # Errors
-/// [`KeyFileError`], with advice for the operator.
 pub fn load(path: &Path) -> Result<KeyRing, KeyFileError> {
     Ok(KeyFile::read(path)?.ring())
 }

@@ -377,9 +377,6 @@ impl Tls {
     }
 
     /// Returns the certificates for all connections.
-    ///
-    /// # Errors
-    /// [`TlsError`] with the file and advice.
     pub fn load(&self) -> Result<symphony_protocols::tls::Tls, TlsError> {
         let tls = self.client()?;
         Ok(match (&self.certificate, &self.key) {
@@ -389,9 +386,6 @@ impl Tls {
     }
 
     /// Returns the certificates for outgoing connections.
-    ///
-    /// # Errors
-    /// [`TlsError`] with the file.
     pub fn client(&self) -> Result<symphony_protocols::tls::Tls, TlsError> {
         symphony_protocols::tls::Tls::new(self.ca.as_deref())
     }

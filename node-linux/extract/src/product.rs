@@ -99,9 +99,6 @@ impl Source {
 }
 
 /// Reads the products of the page at `url`.
-///
-/// # Errors
-/// [`Unreadable::Time`] if the deadline passes.
 pub fn read(html: &Html, url: &Url, locale: &Locale<'_>, deadline: Deadline) -> Result<Products, Unreadable> {
     let metadata = Metadata::of(html);
     let addresses = Addresses::of(url, &metadata);

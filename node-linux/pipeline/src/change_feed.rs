@@ -16,7 +16,6 @@ use crate::web::failure;
 const LOST: &str = "retention has deleted changes after this cursor, or the database was replaced or restored: get a \
                     cursor with cursor=now, read /v1/items, and continue from that cursor";
 
-/// Returns the route.
 pub(crate) fn routes<S>(database: Store) -> Router<S> {
     Router::new().route("/v1/changes", get(feed)).with_state(database)
 }

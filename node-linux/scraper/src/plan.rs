@@ -62,9 +62,6 @@ pub(crate) struct UrlPattern(Regex);
 
 impl SitePlan {
     /// Checks and compiles a site's configuration.
-    ///
-    /// # Errors
-    /// [`ScrapeError::Configuration`] with the site and the key.
     pub(crate) fn compile(site: &Site) -> Result<Self, ScrapeError> {
         Self::try_compile(site).map_err(|reason| ScrapeError::Configuration { site: site.name.clone(), reason })
     }

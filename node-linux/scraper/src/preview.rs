@@ -50,9 +50,6 @@ pub struct Preview {
 }
 
 /// Visits the first pages of a site. A `saved` page stands for the first start page, and nothing is requested then.
-///
-/// # Errors
-/// [`ScrapeError::Configuration`].
 pub async fn run(site: &Site, tls: &Tls, pages_max: usize, saved: Option<Vec<u8>>) -> Result<Preview, ScrapeError> {
     let plan = Arc::new(SitePlan::compile(site)?);
     let fetcher = Arc::new(Fetcher::new(site, &plan, tls)?);

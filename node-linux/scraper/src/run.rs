@@ -137,9 +137,6 @@ impl SiteRunner {
     }
 
     /// Scrapes the site once. The next run is due after `every`.
-    ///
-    /// # Errors
-    /// [`ScrapeError::State`], [`ScrapeError::Unreachable`], [`ScrapeError::NoItems`].
     pub(crate) async fn run(&self, every: Option<Duration>) -> Result<(), ScrapeError> {
         self.meter.started();
         self.is_resting.send_if_modified(std::mem::take);

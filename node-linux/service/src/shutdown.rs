@@ -30,9 +30,6 @@ impl Shutdown {
     /// runtime hangs, with exit code 143 (SIGTERM) or 130 (SIGINT).
     ///
     /// Call it once, within a tokio runtime.
-    ///
-    /// # Errors
-    /// An error if the system refuses a signal handler.
     pub fn on_signals() -> io::Result<Self> {
         let shutdown = Self::new();
         let ending = Arc::new(AtomicBool::new(false));

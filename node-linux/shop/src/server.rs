@@ -22,9 +22,6 @@ use crate::{
 };
 
 /// Serves the shop, its health and its metrics until `shutdown`.
-///
-/// # Errors
-/// Errors of the listener.
 pub async fn serve(
     listener: impl Into<Listener>,
     settings: config::Shop,

@@ -74,9 +74,6 @@ impl Arguments {
 }
 
 /// Parses the sizes of clusters: a number, or a range such as `3-5`.
-///
-/// # Errors
-/// A message for the user.
 pub fn parse_sizes(text: &str) -> Result<Sizes, String> {
     let (low, high) = text.split_once('-').unwrap_or((text, text));
     let parse = |part: &str| part.parse::<usize>().map_err(|error| error.to_string());

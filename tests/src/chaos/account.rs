@@ -58,9 +58,6 @@ pub struct Difference {
 }
 
 /// Compares the stored messages with `published`, which maps message ids to item ids.
-///
-/// # Errors
-/// The database is unavailable.
 pub async fn difference(database: &str, published: &BTreeMap<String, String>) -> sqlx::Result<Difference> {
     let mut session = PgConnection::connect(database).await?;
     let rows: Vec<(String, String)> =
@@ -178,9 +175,6 @@ pub async fn prepare(database: &str) {
 
 /// Counts the database's contents. Finds stale rows by PostgreSQL's commit timestamps (`track_commit_timestamp`): no
 /// row of a term may be committed after the promotion of a later term.
-///
-/// # Errors
-/// The database is unavailable.
 pub async fn audit(database: &str) -> sqlx::Result<Stored> {
     let mut session = PgConnection::connect(database).await?;
     let (messages, effects, stale, files, terms): (i64, i64, i64, i64, i64) = sqlx::query_as(

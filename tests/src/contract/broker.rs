@@ -77,9 +77,6 @@ pub async fn next(consumer: &mut Box<dyn Consumer>) -> Delivery {
 }
 
 /// Waits until the broker has these numbers of ready messages and dead letters.
-///
-/// # Panics
-/// If it does not in time.
 pub async fn settles_at(broker: &Arc<dyn Broker>, ready: u64, dead: u64) {
     let expected = Depth { ready, dead };
     until(&format!("{expected:?}"), async || broker.depth().await.ok().filter(|depth| *depth == expected)).await;

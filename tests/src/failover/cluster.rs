@@ -32,9 +32,6 @@ pub struct FailoverCluster {
 
 impl FailoverCluster {
     /// Starts all nodes.
-    ///
-    /// # Errors
-    /// No socket, no file or no valid timing.
     pub async fn start(settings: &FailoverSettings) -> Result<Self, String> {
         let mut cluster = Self {
             folder: tempfile::tempdir().map_err(|error| error.to_string())?,
@@ -82,9 +79,6 @@ impl FailoverCluster {
     }
 
     /// Restarts a stopped node from its persistent state.
-    ///
-    /// # Errors
-    /// Its socket or file cannot be opened.
     pub async fn revive(&mut self, id: u16) -> Result<(), String> {
         let address = *self.sockets.get(&id).ok_or("no such node")?;
         let socket = bind(address).await?;

@@ -67,9 +67,6 @@ impl AmqpBroker {
     ///
     /// With `amqps`, the server needs a certificate that `tls` trusts. Without a virtual host, `/` is used, which can
     /// also be written as `%2f`. Needs a tokio runtime.
-    ///
-    /// # Errors
-    /// [`BrokerError::Configuration`] for a URL or a queue name that cannot be used.
     pub fn open(url: &str, queue: &str, tls: Tls) -> Result<Self, BrokerError> {
         let uris = address::parse(url)?;
         let topology = Topology::new(queue)?;

@@ -50,9 +50,6 @@ impl EmbeddedBroker {
     }
 
     /// Returns the number of messages that wait, or are delivered and not settled yet.
-    ///
-    /// # Errors
-    /// [`BrokerError::Disconnected`] if the file cannot be read.
     pub async fn unsettled(&self) -> Result<u64, BrokerError> {
         self.file.unsettled(&self.queue).await
     }

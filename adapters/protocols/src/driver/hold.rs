@@ -59,9 +59,6 @@ impl LeaseHold {
 impl Commander {
     /// Returns a claim on the exclusive lease; none if this node has no such lease, or has asked for its release.
     /// [`super::Status::lease`] tells when to try again.
-    ///
-    /// # Errors
-    /// [`DriverError::Ended`].
     pub async fn hold_lease(&self) -> Result<Option<LeaseHold>, DriverError> {
         self.ask(|answer| Request::Hold { answer }).await
     }

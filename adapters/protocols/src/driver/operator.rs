@@ -50,25 +50,16 @@ pub struct Recording {
 
 impl Commander {
     /// Returns details of the node.
-    ///
-    /// # Errors
-    /// [`DriverError::Ended`].
     pub async fn inspect(&self) -> Result<Inspection, DriverError> {
         self.ask(|answer| Request::Inspect { answer }).await
     }
 
     /// Returns the latest leaders since the start, the oldest first.
-    ///
-    /// # Errors
-    /// [`DriverError::Ended`].
     pub async fn tenures(&self) -> Result<Vec<TenureReport>, DriverError> {
         self.ask(|answer| Request::Tenures { answer }).await
     }
 
     /// Returns the latest inputs of the node.
-    ///
-    /// # Errors
-    /// [`DriverError::Ended`].
     pub async fn recording(&self) -> Result<Recording, DriverError> {
         self.ask(|answer| Request::Recording { answer }).await
     }
@@ -88,9 +79,6 @@ impl Commander {
     /// Keeps the node from leading, also after a restart, or ends that. A paused node still votes.
     ///
     /// This is independent of [`symphony_raft::Command::Pause`]: the node campaigns only if neither forbids it.
-    ///
-    /// # Errors
-    /// [`DriverError::PauseFile`], [`DriverError::Command`], [`DriverError::Ended`].
     pub async fn set_paused(&self, is_paused: bool) -> Result<(), DriverError> {
         let commander = self.clone();
         // The task and the lock keep file and node equal if the caller gives up, or if there are two callers.

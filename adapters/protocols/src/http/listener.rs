@@ -45,9 +45,6 @@ impl Listener {
     }
 
     /// Returns the address of the socket.
-    ///
-    /// # Errors
-    /// An error of the system.
     pub fn local_addr(&self) -> io::Result<SocketAddr> {
         self.socket.local_addr()
     }
@@ -59,9 +56,6 @@ impl Listener {
     }
 
     /// Returns two handles of the same socket. While either exists, new connections wait and are not refused.
-    ///
-    /// # Errors
-    /// An error of the system.
     pub fn split(self) -> io::Result<(Self, Self)> {
         let Self { socket, tls, hosts } = self;
         let socket = socket.into_std()?;

@@ -75,17 +75,11 @@ pub enum ProxyError {
 impl Proxy {
     /// Returns a proxy that trusts Mozilla's certificate authorities, for clients that use plain HTTP. It passes
     /// redirects and compressed bodies on as they are.
-    ///
-    /// # Errors
-    /// [`ClientError::Unavailable`] if TLS cannot be set up.
     pub fn new() -> Result<Self, ClientError> {
         Self::with_tls(&client::default_tls()?, "http")
     }
 
     /// Returns a proxy that trusts the certificate authorities of `tls`. `scheme` is that of the clients' URLs.
-    ///
-    /// # Errors
-    /// [`ClientError::Unavailable`] if TLS cannot be set up.
     pub fn with_tls(tls: &Tls, scheme: &'static str) -> Result<Self, ClientError> {
         Ok(Self { client: client::build(builder(), tls)?, scheme })
     }

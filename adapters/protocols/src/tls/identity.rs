@@ -36,9 +36,6 @@ impl Identity {
     /// Reads a certificate chain and its private key from PEM files.
     ///
     /// Refuses a key that other users can access (see [`is_exposed`]).
-    ///
-    /// # Errors
-    /// [`TlsError`], naming the file.
     pub fn read(certificate: &Path, key: &Path) -> Result<Self, TlsError> {
         let chain = read_certificates(certificate)?;
         let private = read_key(key)?;

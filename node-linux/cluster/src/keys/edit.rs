@@ -29,9 +29,6 @@ pub enum RotationStep {
 }
 
 /// Writes a file with one new key, with its folder. It never overwrites one.
-///
-/// # Errors
-/// [`KeyFileError::Io`].
 pub fn generate(path: &Path) -> Result<(), KeyFileError> {
     let io = KeyFileError::io(path);
     let file = KeyFile { send: new_key(1).map_err(&io)?, receive: None };

@@ -66,9 +66,6 @@ pub struct Hangups(Option<Signal>);
 
 impl Hangups {
     /// Installs a handler for SIGHUP, which then no longer ends the process.
-    ///
-    /// # Errors
-    /// The system refused the signal handler.
     pub fn listen() -> io::Result<Self> {
         signal(SignalKind::hangup()).map(|signal| Self(Some(signal)))
     }

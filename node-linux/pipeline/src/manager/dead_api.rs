@@ -22,7 +22,6 @@ use symphony_store::Store;
 use super::{dead_letters::LetterStore, leader_api::no_leader, route::Route, unavailable::unavailable};
 use crate::compat::dead_api::{Files, Letters, Mails, REPLAY_PATH, Replayed, Retried};
 
-/// Returns the routes.
 pub(super) fn routes(store: LetterStore, database: Store, route: Route) -> Router {
     let letters = Router::new()
         .route("/v1/dead-letters", get(list_letters))

@@ -22,7 +22,6 @@ use super::{
 /// Largest announcement, in bytes.
 const BODY_SIZE_MAX: usize = 4 * 1024;
 
-/// Returns the routes.
 pub(super) fn routes(route: Route) -> Router {
     Router::new()
         .route("/v1/leader", get(show).put(announce))

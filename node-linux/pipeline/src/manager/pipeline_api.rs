@@ -58,7 +58,6 @@ pub(super) struct PipelineSources {
 }
 
 impl PipelineSources {
-    /// Returns the route.
     pub(super) fn routes(self) -> Router {
         let (sources, latest) = (Arc::new(self), Cached::default());
         let report = move || async move { Json(latest.get(Box::pin(sources.report())).await) };

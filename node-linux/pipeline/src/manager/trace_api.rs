@@ -16,7 +16,6 @@ use symphony_store::Store;
 
 use super::{dead_letters::LetterStore, unavailable::unavailable};
 
-/// Returns the route.
 pub(super) fn routes(database: Store, letters: LetterStore) -> Router {
     Router::new().route("/v1/trace", get(trace)).with_state((database, letters))
 }

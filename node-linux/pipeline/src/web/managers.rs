@@ -34,7 +34,6 @@ impl Managers {
         Self { urls: urls.into(), client, web, latest: Cached::default() }
     }
 
-    /// Returns the route.
     pub(super) fn routes(self) -> Router {
         Router::new().route("/v1/pipeline", get(move || async move { Json(self.pipeline().await) }))
     }

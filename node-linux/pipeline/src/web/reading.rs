@@ -17,7 +17,6 @@ use symphony_store::Store;
 
 use super::{export, failure, items::link_to_next};
 
-/// Returns the routes.
 pub(crate) fn routes<S>(database: Store) -> Router<S> {
     Router::new()
         .route("/v1/items", get(list))

@@ -32,9 +32,6 @@ use crate::{change_feed, gauge::as_gauge};
 const COUNT_EVERY: Duration = Duration::from_secs(5);
 
 /// Serves the routes of the web role and those of `others` until `shutdown`. Then it finishes the requests in flight.
-///
-/// # Errors
-/// Errors of the listener.
 pub async fn serve(
     listener: Listener,
     web: WebState,

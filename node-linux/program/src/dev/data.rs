@@ -18,9 +18,6 @@ const DATABASES: [&str; 2] = ["symphony.db", "queue.db"];
 const LOOK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Creates the folder, and makes existing files in it private.
-///
-/// # Errors
-/// [`DevError::Data`].
 pub(super) fn prepare(folder: &Path) -> Result<(), DevError> {
     let unusable = |source| DevError::Data { folder: folder.to_owned(), source };
     fs::create_dir_all(folder).map_err(unusable)?;
@@ -60,9 +57,6 @@ pub(super) struct Watch {
 
 impl Watch {
     /// Remembers the current folder and databases.
-    ///
-    /// # Errors
-    /// [`DevError::Data`].
     pub(super) fn start(folder: &Path, servers: &[OwnServer]) -> Result<Self, DevError> {
         let own = DATABASES.into_iter().skip(servers.contains(&OwnServer::Database).into());
         let paths = [folder.to_owned()].into_iter().chain(own.map(|name| folder.join(name)));
@@ -79,9 +73,6 @@ impl Watch {
     }
 
     /// Checks that all of them still exist.
-    ///
-    /// # Errors
-    /// [`DevError::DataLost`].
     pub(super) fn check(&self) -> Result<(), DevError> {
         let is_lost = |path: &Path, before| match identity(path) {
             Ok(now) => now != before,

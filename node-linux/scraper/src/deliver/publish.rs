@@ -55,9 +55,6 @@ pub(crate) struct Publisher<'a> {
 impl Publisher<'_> {
     /// Publishes items in batches. Each batch is in the journal before it is published. Returns the confirmed items and
     /// the dead letters when the queue is closed and empty, or the grace period is over.
-    ///
-    /// # Errors
-    /// Errors of the journal.
     pub(crate) async fn drain(
         &self,
         journal: &mut Journal,
@@ -87,9 +84,6 @@ impl Publisher<'_> {
     }
 
     /// Publishes a batch that is in the journal. Returns false if the shutdown came first.
-    ///
-    /// # Errors
-    /// Errors of the journal.
     pub(crate) async fn publish(
         &self,
         journal: &mut Journal,

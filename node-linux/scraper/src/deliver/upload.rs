@@ -73,9 +73,6 @@ impl Outgoing {
 
     /// Writes the files of a run, and returns their names. Writes nothing if the data are the same as last time, or if
     /// the run is incomplete and the `known` items have not changed. Blocks.
-    ///
-    /// # Errors
-    /// Errors of the file system.
     pub(crate) fn put(&self, slug: &str, report: &Report<'_>, data: Digest, known: Digest) -> io::Result<Vec<String>> {
         let last = files::read(&self.last)?.and_then(|bytes| serde_json::from_slice::<Last>(&bytes).ok());
         let (data, known) = (data.to_string(), known.to_string());

@@ -51,9 +51,6 @@ fn write_whole(path: &Path, write: impl FnOnce(&mut dyn Write) -> io::Result<()>
 }
 
 /// Returns the content of a file; none if there is no such file.
-///
-/// # Errors
-/// Errors of the file system.
 pub(crate) fn read(path: &Path) -> io::Result<Option<Vec<u8>>> {
     match fs::read(path) {
         Ok(content) => Ok(Some(content)),
@@ -70,9 +67,6 @@ pub(crate) struct FinishedFile {
 }
 
 /// Returns the completely written files in a folder, sorted by name.
-///
-/// # Errors
-/// Errors of the file system.
 pub(crate) fn list(folder: &Path) -> io::Result<Vec<FinishedFile>> {
     let mut files = Vec::new();
     let entries = match fs::read_dir(folder) {
@@ -98,9 +92,6 @@ pub(crate) fn list(folder: &Path) -> io::Result<Vec<FinishedFile>> {
 }
 
 /// Removes files that a crash left incomplete. No other task may write in the folder.
-///
-/// # Errors
-/// Errors of the file system.
 pub(crate) fn remove_parts(folder: &Path) -> io::Result<()> {
     for entry in fs::read_dir(folder)? {
         let entry = entry?;

@@ -61,9 +61,6 @@ impl Journal {
     }
 
     /// Marks items as confirmed or as dead letters. This is not synced: if a line is lost, its item is published twice.
-    ///
-    /// # Errors
-    /// Errors of the file system.
     pub(crate) async fn sent(&mut self, batch: &[(&Publication, Settled)]) -> io::Result<()> {
         let mut lines = Vec::new();
         for (publication, settled) in batch {
@@ -98,9 +95,6 @@ pub(crate) fn compact(folder: &Path, ledger: &Ledger) -> io::Result<()> {
 }
 
 /// Reads the lines about one item from a journal that another task may be writing. Blocks.
-///
-/// # Errors
-/// Errors of the file system.
 pub(crate) fn read_item(folder: &Path, id: Digest) -> io::Result<Ledger> {
     check_format(folder).map_err(invalid)?;
     let (id, mut ledger) = (id.to_string(), Ledger::default());
@@ -122,9 +116,6 @@ pub(crate) struct Confirmed {
 }
 
 /// Reads the first `limit` items that are `wanted`, from a journal that another task may be writing. Blocks.
-///
-/// # Errors
-/// Errors of the file system.
 pub(crate) fn read_confirmed(folder: &Path, wanted: &dyn Fn(Digest) -> bool, limit: usize) -> io::Result<Confirmed> {
     check_format(folder).map_err(invalid)?;
     let mut lines = BTreeMap::new();

@@ -10,9 +10,6 @@ use super::{files, ledger::Ledger};
 const FILE: &str = "run-start";
 
 /// Returns the start of a new run, which is `earliest_ms` or later. When this returns, it is on the disk. Blocks.
-///
-/// # Errors
-/// Errors of the file system.
 pub(crate) fn advance(folder: &Path, ledger: &Ledger, earliest_ms: i64) -> io::Result<i64> {
     let path = folder.join(FILE);
     let before = files::read(&path)?.and_then(|content| str::from_utf8(&content).ok()?.trim().parse().ok());

@@ -41,9 +41,6 @@ const NOT_ALLOWED: u16 = 530;
 const HEALTH_REMEDY: &str = "Check that most nodes of RabbitMQ run, and read their logs.";
 
 /// See [`crate::broker::check::check`].
-///
-/// # Errors
-/// [`BrokerError::Configuration`] for a URL or a name that cannot be used.
 pub(in crate::broker) async fn check(
     url: &str,
     queue: &str,

@@ -56,9 +56,6 @@ impl Link {
     }
 
     /// Returns the connection if it is open now.
-    ///
-    /// # Errors
-    /// [`BrokerError::Disconnected`] with the reason.
     pub(super) fn connection(&self) -> Result<Arc<OpenConnection>, BrokerError> {
         match &*self.state.borrow() {
             LinkState::Up(connection) if connection.is_open() => Ok(connection.clone()),

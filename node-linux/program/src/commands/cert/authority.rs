@@ -38,9 +38,6 @@ pub struct CertName {
 
 impl CertName {
     /// Reads `NAME[,ALIAS…]`.
-    ///
-    /// # Errors
-    /// An explanation for people.
     pub fn parse(text: &str) -> Result<Self, String> {
         let mut names = text.split(',').map(str::trim);
         let name = names.next().unwrap_or_default();

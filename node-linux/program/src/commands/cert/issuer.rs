@@ -25,9 +25,6 @@ pub enum IssuerError {
 }
 
 /// Returns the authority with this certificate and private key, both in PEM.
-///
-/// # Errors
-/// [`IssuerError`]
 pub fn issuer(certificate: &str, key: &str) -> Result<Issuer<'static, KeyPair>, IssuerError> {
     let key = KeyPair::from_pem(key).map_err(|_| IssuerError::Key)?;
     let der = CertificateDer::from_pem_slice(certificate.as_bytes()).map_err(|_| IssuerError::Certificate)?;
