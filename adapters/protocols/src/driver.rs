@@ -78,7 +78,7 @@ pub struct Status {
 pub struct ClusterView {
     /// The status at the time of the request.
     pub status: Status,
-    /// The digest of the cluster's first document: see [`symphony_raft::Document::origin`].
+    /// The hash of the cluster's first document: see [`symphony_raft::Document::origin`].
     pub origin: u32,
     /// The latest document that this node, as a leader, knows to be committed.
     pub committed: Option<DocumentVersion>,

@@ -110,7 +110,7 @@ pub struct Started {
     pub driver: Driver,
     /// The keys in use.
     pub keys: LiveKeys,
-    /// The digest of the first members of its cluster.
+    /// The hash of the first members of its cluster.
     pub(crate) origin: u32,
 }
 

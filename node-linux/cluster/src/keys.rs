@@ -305,8 +305,8 @@ impl KeyEntry {
 
     /// Returns a hash that identifies the key without revealing it.
     fn fingerprint(&self) -> String {
-        let digest = Sha256::new().chain_update(FINGERPRINT_LABEL).chain_update(*self.secret).finalize();
-        digest.iter().take(4).map(|byte| format!("{byte:02x}")).collect()
+        let hash = Sha256::new().chain_update(FINGERPRINT_LABEL).chain_update(*self.secret).finalize();
+        hash.iter().take(4).map(|byte| format!("{byte:02x}")).collect()
     }
 }
 

@@ -91,7 +91,7 @@ impl RunningNode {
         &self.driver
     }
 
-    /// Returns the digest of the first members of the cluster.
+    /// Returns the hash of the first members of the cluster.
     pub fn origin(&self) -> u32 {
         self.origin
     }

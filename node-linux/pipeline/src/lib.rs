@@ -3,7 +3,7 @@
 //! - `web`: HTTP interface of items and files; promotion of a new leader (`leadership.rs`); retention.
 //! - `web::outbox`, `web::feeds`, `web::duty`: the leader's work beside requests: alerts into mails, price lists into
 //!   items.
-//! - `alerts`, `manager::webhooks`: the wording of alerts, digests and mails about sites and lists; requests to
+//! - `alerts`, `manager::webhooks`: the wording of alerts, summaries and mails about sites and lists; requests to
 //!   webhooks.
 //! - `web::reading`, `web::export`, `change_feed`: items, exports and changes for programs; managers serve them too.
 //! - `web::pages`: the pages, each in a file of its name; their layout, style and login.

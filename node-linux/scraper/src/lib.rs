@@ -17,10 +17,10 @@
 
 mod compat;
 mod deliver;
-mod digest;
 mod error;
 mod extract;
 mod fetch;
+mod hash;
 pub mod metric_help;
 mod plan;
 pub mod preview;

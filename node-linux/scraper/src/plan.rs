@@ -5,7 +5,7 @@ use symphony_config::{self as config, Field, FieldKind, Matcher, Site};
 use symphony_extract::{locale, product};
 use url::Url;
 
-use crate::{ScrapeError, digest::Digest, fetch::address::normalize};
+use crate::{ScrapeError, fetch::address::normalize, hash::Hash128};
 
 /// Version of the extraction. Raise it when pages are read differently, so that cached pages are read again.
 const READING: u32 = 3;
@@ -27,7 +27,7 @@ pub(crate) struct SitePlan {
     pub(crate) mode: Mode,
     pub(crate) locale: locale::Settings,
     /// A hash that changes when the same page would be read differently.
-    pub(crate) fingerprint: Digest,
+    pub(crate) fingerprint: Hash128,
 }
 
 /// Where the fields of an item come from.
@@ -187,14 +187,14 @@ fn query(key: &str, text: Option<&str>) -> Result<Option<Query>, String> {
     text.map(compile).transpose()
 }
 
-fn fingerprint(site: &Site) -> Digest {
+fn fingerprint(site: &Site) -> Hash128 {
     let links = (&site.follow, &site.next);
     let items = (&site.name, &site.item, &site.items_on, &site.script, &site.key, &site.title);
     let fields = (&site.fields, site.is_automatic(), &site.currency, &site.decimal);
     // Headers and the proxy can select another language or currency.
     let headers: Vec<_> = site.headers.iter().map(|(name, value)| (name, value.expose())).collect();
     let requests = (headers, &site.user_agent, site.proxy.as_ref().map(config::Secret::expose));
-    Digest::of(&(READING, links, items, fields, requests))
+    Hash128::of(&(READING, links, items, fields, requests))
 }
 
 pub(crate) fn slug(name: &str) -> Option<String> {

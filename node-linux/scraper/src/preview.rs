@@ -14,13 +14,13 @@ use url::Url;
 
 use crate::{
     Progress, ScrapeError,
-    digest::Values,
     extract::{Request, content::Standing, extract},
     fetch::{
         client::{FetchedPage, Fetcher, PAGE_SIZE_MAX, Validators},
         crawl::{Crawl, CrawlLimits, Harvest},
         visit::{Tools, Visit, VisitOutcome},
     },
+    hash::Values,
     plan::SitePlan,
     progress::{
         Meter,
@@ -92,7 +92,7 @@ fn read_saved(plan: &SitePlan, crawl: &mut Crawl<'_>, body: Vec<u8>) -> Option<H
         },
         Err(error) => VisitOutcome::Failed(error.to_string()),
     };
-    crawl.digest(Visit { stop, outcome, retries: 0, bytes: 0 })
+    crawl.absorb(Visit { stop, outcome, retries: 0, bytes: 0 })
 }
 
 /// Returns each item once. A product's own page wins over a list that mentions it.

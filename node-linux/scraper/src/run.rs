@@ -26,12 +26,12 @@ use crate::{
         runs::{self, RunEnd, RunReporter},
         upload::Outgoing,
     },
-    digest::Digest,
     fetch::{
         client::Fetcher,
         crawl::{Crawl, CrawlLimits},
         visit::Tools,
     },
+    hash::Hash128,
     plan::SitePlan,
     progress::{
         Meter, Progress,
@@ -338,7 +338,7 @@ impl Crawled {
         journal::compact(folder, &ledger)?;
         tools.pages.iter().try_for_each(|pages| pages.tidy(|place| routes.contains_key(&place), complete))?;
 
-        let data = Digest::of_members(["[", "]"], published().map(|published| format!("\"{}\"", published.content)));
+        let data = Hash128::of_members(["[", "]"], published().map(|published| format!("\"{}\"", published.content)));
         let (file, items, summary) = seen.finish(&ledger)?;
         let (site, finished_at) = (&plan.name, OffsetDateTime::now_utc());
         let report = Report {
@@ -352,7 +352,7 @@ impl Crawled {
             has_byte_order_mark: around.settings.csv_byte_order_mark,
         };
         let reports = match failure {
-            None => Outgoing::new(folder).put(&plan.slug, &report, data, ledger.digest())?,
+            None => Outgoing::new(folder).put(&plan.slug, &report, data, ledger.hash())?,
             Some(_) => Vec::new(),
         };
         if !reports.is_empty() {

@@ -21,7 +21,7 @@ async fn post_file(leader: &Node, format: &str) -> Response {
 }
 
 #[tokio::test]
-async fn unknown_fields_are_accepted_and_change_no_digest() {
+async fn unknown_fields_are_accepted_and_change_no_hash() {
     let folder = tempfile::tempdir().unwrap();
     let leader = Node::start_leader(1, &folder).await;
     let mut body = json!({"items": [item(1)], "batch": 7});

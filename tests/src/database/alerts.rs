@@ -1,4 +1,4 @@
-//! Alerts and digests: each is written once, with its change or its run.
+//! Alerts and summaries: each is written once, with its change or its run.
 
 use std::time::Duration;
 
@@ -26,7 +26,7 @@ promises![
     a_digest_waits_for_its_time_and_keeps_its_changes,
     a_webhook_gets_all_alerts_in_order_and_no_mail_server_gets_them,
     the_alerts_of_a_first_run_wait_for_its_end,
-    a_digest_of_a_run_waits_for_its_items_and_is_written_once,
+    a_summary_of_a_run_waits_for_its_items_and_is_written_once,
     a_site_that_breaks_or_recovers_causes_one_mail,
 ];
 
@@ -65,13 +65,13 @@ async fn mails(database: &Database, token: &Token) -> Vec<String> {
     claimed.filter(|row| !row.mail.key.starts_with("leader-")).map(|row| row.mail.subject).collect()
 }
 
-async fn close_digests(database: &Database, token: &Token) {
-    for digest in database.due_digests().await.unwrap() {
+async fn close_summaries(database: &Database, token: &Token) {
+    for summary in database.due_digests().await.unwrap() {
         let mail =
-            (digest.changes.total() > 0).then(|| (text(format!("{:?}", digest.changes.counts)), Envelope::default()));
+            (summary.changes.total() > 0).then(|| (text(format!("{:?}", summary.changes.counts)), Envelope::default()));
         // The answer to the first attempt may be lost.
-        database.close_digest(token, &digest, mail.clone()).await.unwrap();
-        database.close_digest(token, &digest, mail).await.unwrap();
+        database.close_digest(token, &summary, mail.clone()).await.unwrap();
+        database.close_digest(token, &summary, mail).await.unwrap();
     }
 }
 
@@ -204,11 +204,11 @@ async fn the_alerts_of_a_first_run_wait_for_its_end(url: String) {
     for first in [0, 400] {
         let batch: Vec<_> = (first..first + 400).map(incoming).collect();
         database.store_items_with_alerts(&token, &batch, &rules).await.unwrap();
-        close_digests(&database, &token).await;
+        close_summaries(&database, &token).await;
         assert_eq!(mails(&database, &token).await, [""; 0]);
     }
     database.store_run(&token, &run(1, &[], Some(RunResult::default()))).await.unwrap();
-    close_digests(&database, &token).await;
+    close_summaries(&database, &token).await;
     assert_eq!(mails(&database, &token).await, ["{New: 800}", "800"]);
 
     database.store_run(&token, &run(2, &[], None)).await.unwrap();
@@ -216,7 +216,7 @@ async fn the_alerts_of_a_first_run_wait_for_its_end(url: String) {
     assert_eq!(mails(&database, &token).await, ["1"], "later runs hold nothing");
 }
 
-async fn a_digest_of_a_run_waits_for_its_items_and_is_written_once(url: String) {
+async fn a_summary_of_a_run_waits_for_its_items_and_is_written_once(url: String) {
     let (database, token) = open_as_leader(&url).await;
     let result = |items_new, items_gone| Some(RunResult { items_new, items_gone, ..RunResult::default() });
     database.store_items(&token, &[incoming(1)]).await.unwrap();
@@ -228,7 +228,7 @@ async fn a_digest_of_a_run_waits_for_its_items_and_is_written_once(url: String) 
     for message in [run(500, &[], result(2, 0)), run(2_000, &[], result(0, 0)), run(3_000, &[1], result(0, 1))] {
         for _ in 0..2 {
             database.store_run(&token, &message).await.unwrap();
-            close_digests(&database, &token).await;
+            close_summaries(&database, &token).await;
         }
     }
     assert_eq!(mails(&database, &token).await, ["{New: 2}", "{Gone: 1}"]);

@@ -28,7 +28,7 @@ const DISCARDED_MAX: usize = 1024 * 1024;
 #[derive(Clone)]
 pub struct Bearer {
     header: HeaderValue,
-    digest: [u8; 32],
+    hash: [u8; 32],
 }
 
 /// Why a text cannot be used as a token.
@@ -61,7 +61,7 @@ impl Bearer {
         }
         let mut header = HeaderValue::from_str(&format!("{SCHEME} {token}")).map_err(|_| BearerError::Character)?;
         header.set_sensitive(true);
-        Ok(Self { header, digest: Sha256::digest(token).into() })
+        Ok(Self { header, hash: Sha256::digest(token).into() })
     }
 
     /// Returns the value of the header `Authorization`.
@@ -73,7 +73,7 @@ impl Bearer {
     /// Returns whether `guess` is the token. The comparison takes the same time however much of it is right.
     #[must_use]
     pub fn is_token(&self, guess: &str) -> bool {
-        Sha256::digest(guess).ct_eq(&self.digest).into()
+        Sha256::digest(guess).ct_eq(&self.hash).into()
     }
 
     /// Returns the HMAC-SHA-256 of `text` in hexadecimal. Every process with the same token can verify it.
@@ -90,7 +90,7 @@ impl Bearer {
 
     #[expect(clippy::expect_used, reason = "the error cannot occur")]
     fn mac(&self, text: &str) -> Hmac<Sha256> {
-        Hmac::<Sha256>::new_from_slice(&self.digest).expect("HMAC takes keys of any length").chain_update(text)
+        Hmac::<Sha256>::new_from_slice(&self.hash).expect("HMAC takes keys of any length").chain_update(text)
     }
 
     /// Returns whether a request carries the token.

@@ -97,8 +97,8 @@ fn message_id(from: &Mailbox, mail: &OutgoingMail) -> Result<String, MailError> 
     let domain = from.email.domain();
     let domain = if domain.is_ascii() { domain } else { "localhost" };
     let content = Sha256::new().chain_update(subject).chain_update([0]).chain_update(text).finalize();
-    let digest = hex::encode(content.get(..8).unwrap_or_default());
-    Ok(format!("<{id}.{digest}.symphony@{domain}>"))
+    let hash = hex::encode(content.get(..8).unwrap_or_default());
+    Ok(format!("<{id}.{hash}.symphony@{domain}>"))
 }
 
 #[cfg(test)]

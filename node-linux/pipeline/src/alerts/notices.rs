@@ -1,4 +1,4 @@
-//! The wording of alerts, digests and mails about sites.
+//! The wording of alerts, summaries and mails about sites.
 
 use serde_json::json;
 use symphony_model::{
@@ -19,7 +19,7 @@ use super::{
 /// Most changes that a mail lists. Some mail programs cut a mail after 100 KB.
 const LISTED_MAX: usize = 100;
 
-/// Most changes that a digest lists if all of them are new items, as in a first run.
+/// Most changes that a summary lists if all of them are new items, as in a first run.
 const LISTED_NEW_MAX: usize = 10;
 
 /// Most problems that a mail names, and the longest of them in characters.

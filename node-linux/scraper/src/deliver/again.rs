@@ -16,7 +16,7 @@ use thiserror::Error;
 
 use super::publish::QUEUE_MAX;
 use crate::{
-    digest::Digest,
+    hash::Hash128,
     remember::{ledger::Published, seen::Earlier},
 };
 
@@ -40,7 +40,7 @@ pub(crate) struct SiteFolder {
 pub(crate) async fn publish(
     broker: &dyn Broker,
     site: &SiteFolder,
-    items: &[(Digest, Published)],
+    items: &[(Hash128, Published)],
 ) -> Result<u64, AgainError> {
     let (folder, wanted) = (site.path.clone(), items.iter().map(|(id, _)| *id).collect());
     let seen = Arc::new(task::blocking(move || Earlier::find(&folder, &wanted)).await??);
@@ -61,7 +61,7 @@ pub(crate) async fn publish(
 ///
 /// Its id is that of the last message, extended by the content. The same id would be refused for an item that has moved
 /// to another page since.
-fn message(seen: &Earlier, id: Digest, last: &Published) -> Option<Message> {
+fn message(seen: &Earlier, id: Hash128, last: &Published) -> Option<Message> {
     let mut item = seen.get(id, last.content)?;
     // The journals of release 0.0 have no times.
     if last.scraped_at_ms != 0 {

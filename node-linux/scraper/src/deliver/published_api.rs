@@ -27,7 +27,7 @@ use tokio::sync::Mutex;
 
 use super::again::{self, SiteFolder};
 use crate::{
-    digest::Digest,
+    hash::Hash128,
     plan::slug,
     remember::journal::{self, Confirmed},
 };
@@ -63,7 +63,7 @@ impl Sites {
         self.folders.get(site).ok_or_else(|| Problem::not_found(format!("there is no site {site:?}")))
     }
 
-    async fn read(&self, site: &str, wanted: impl Fn(Digest) -> bool + Send + 'static) -> Result<Confirmed, Problem> {
+    async fn read(&self, site: &str, wanted: impl Fn(Hash128) -> bool + Send + 'static) -> Result<Confirmed, Problem> {
         let (folder, turn) = (self.folder(site)?.path.clone(), Arc::clone(&self.reading).lock_owned().await);
         let read = move || {
             let _turn = turn;
@@ -75,7 +75,7 @@ impl Sites {
 
 #[derive(Deserialize)]
 struct PageQuery {
-    after: Option<Digest>,
+    after: Option<Hash128>,
 }
 
 async fn list(State(sites): State<Arc<Sites>>) -> Result<Json<PublishedSites>, Problem> {
@@ -114,7 +114,7 @@ async fn publish_again(
     if sites.broker.depth().await.is_ok_and(|depth| depth.ready > QUEUE_LEN_MAX) {
         return Err(unavailable("the queue is too long to publish items again"));
     }
-    let wanted: HashSet<Digest> = items.iter().filter_map(|id| id.parse().ok()).collect();
+    let wanted: HashSet<Hash128> = items.iter().filter_map(|id| id.parse().ok()).collect();
     let confirmed = sites.read(&site, move |id| wanted.contains(&id)).await?;
     let changed = again::publish(&*sites.broker, folder, &confirmed.items).await.map_err(unavailable)?;
     tracing::warn!(site = folder.name, items = changed, "published items again that the database lacks");

@@ -16,7 +16,7 @@ use tokio::time::{sleep, timeout};
 
 use super::again::{self, AgainError, SiteFolder};
 use crate::{
-    digest::Digest,
+    hash::Hash128,
     remember::{files, journal},
     run::{SiteRunner, Surroundings},
 };
@@ -102,12 +102,12 @@ impl<'a> QueueWatch<'a> {
         let path = self.around.settings.state.join(FILE);
         let file = path.clone();
         let content = task::blocking(move || files::read(&file)).await??.unwrap_or_default();
-        let known: Option<Digest> = String::from_utf8_lossy(&content).trim().parse().ok();
+        let known: Option<Hash128> = String::from_utf8_lossy(&content).trim().parse().ok();
         let next = match known {
             Some(mark) if server.has_mark(&mark.to_string()).await? => return Ok(()),
-            Some(mark) => Digest::of(&mark),
+            Some(mark) => Hash128::of(&mark),
             // A scraper that begins each time without a state uses the same mark each time.
-            None => Digest::of(&self.sites.iter().map(|site| site.site_folder().name).collect::<Vec<_>>()),
+            None => Hash128::of(&self.sites.iter().map(|site| site.site_folder().name).collect::<Vec<_>>()),
         };
         server.set_mark(&next.to_string()).await?;
         if known.is_some() {

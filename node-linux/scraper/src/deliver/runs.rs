@@ -21,7 +21,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::{
     ScrapeError,
-    digest::Digest,
+    hash::Hash128,
     progress::findings::{Finding, Severity},
 };
 
@@ -56,7 +56,7 @@ pub(crate) struct RunEnd {
     /// The figures and reports. [`RunReporter::end`] adds the times.
     pub(crate) result: RunResult,
     /// All items that are gone; none unless the crawl was complete.
-    pub(crate) gone: Vec<Digest>,
+    pub(crate) gone: Vec<Hash128>,
 }
 
 impl<'a> RunReporter<'a> {
@@ -128,10 +128,10 @@ impl<'a> RunReporter<'a> {
         published.map_err(|_| reason)
     }
 
-    fn message(&self, part: &str, gone: &[Digest], result: Option<RunResult>) -> Message {
+    fn message(&self, part: &str, gone: &[Hash128], result: Option<RunResult>) -> Message {
         let (site, started_at_ms) = (self.site.to_owned(), self.started_at_ms);
-        let id = format!("run-{}-{part}", Digest::of(&(&site, started_at_ms)));
-        let run = RunMessage { site, started_at_ms, gone: gone.iter().map(Digest::to_string).collect(), result };
+        let id = format!("run-{}-{part}", Hash128::of(&(&site, started_at_ms)));
+        let run = RunMessage { site, started_at_ms, gone: gone.iter().map(Hash128::to_string).collect(), result };
         let body = Bytes::from(serde_json::to_vec(&run).unwrap_or_default());
         Message { id, content_type: RunMessage::CONTENT_TYPE.to_owned(), body }
     }

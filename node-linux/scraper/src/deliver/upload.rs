@@ -18,7 +18,7 @@ use tokio::{
 };
 
 use super::report::Report;
-use crate::{digest::Digest, progress::Progress, remember::files};
+use crate::{hash::Hash128, progress::Progress, remember::files};
 
 /// Most waiting files of a site. If the file server is unavailable for longer, no further files are written. The first
 /// run after that writes the current data.
@@ -73,7 +73,13 @@ impl Outgoing {
 
     /// Writes the files of a run, and returns their names. Writes nothing if the data are the same as last time, or if
     /// the run is incomplete and the `known` items have not changed. Blocks.
-    pub(crate) fn put(&self, slug: &str, report: &Report<'_>, data: Digest, known: Digest) -> io::Result<Vec<String>> {
+    pub(crate) fn put(
+        &self,
+        slug: &str,
+        report: &Report<'_>,
+        data: Hash128,
+        known: Hash128,
+    ) -> io::Result<Vec<String>> {
         let last = files::read(&self.last)?.and_then(|bytes| serde_json::from_slice::<Last>(&bytes).ok());
         let (data, known) = (data.to_string(), known.to_string());
         let is_unchanged = |last: &Last| last.data == data || (!report.statistics.complete && last.known == known);

@@ -7,7 +7,7 @@ use serde_json::Value;
 use symphony_model::item::Item;
 use url::Url;
 
-use crate::digest::Digest;
+use crate::hash::Hash128;
 
 /// Content of a page.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -22,7 +22,7 @@ pub(crate) struct PageContent {
     /// Target of a `meta` element that redirects. The page has no other content then.
     pub(crate) refresh: Option<Url>,
     /// Ids of the items that lack a required field.
-    pub(crate) incomplete: Vec<Digest>,
+    pub(crate) incomplete: Vec<Hash128>,
     /// Number of items without their key.
     pub(crate) keyless: u32,
     /// Whether items or links were left out because of a limit.
@@ -45,18 +45,18 @@ impl PageContent {
 /// An item on a page.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Found {
-    pub(crate) id: Digest,
+    pub(crate) id: Hash128,
     pub(crate) item: Item,
     pub(crate) standing: Standing,
     /// Other ids under which the item may have been published.
-    pub(crate) aliases: Vec<Digest>,
+    pub(crate) aliases: Vec<Hash128>,
     /// Its id by the canonical link of the page, if that names another page.
-    pub(crate) canonical: Option<Digest>,
+    pub(crate) canonical: Option<Hash128>,
 }
 
 impl Found {
     /// Gives the item another id.
-    pub(crate) fn rename(&mut self, id: Digest) {
+    pub(crate) fn rename(&mut self, id: Hash128) {
         self.id = id;
         self.item.id = id.to_string();
     }

@@ -17,12 +17,12 @@ use super::{
     fields::{FieldReader, as_text},
 };
 use crate::{
-    digest::Digest,
     extract::{
         content::{Found, PageContent, Standing},
         tracking::without_tracking,
     },
     fetch::address::{is_same_site, moved_to},
+    hash::Hash128,
     plan::Mode,
 };
 
@@ -124,7 +124,7 @@ impl PageItems<'_> {
             self.content.keyless += 1;
             return true;
         }
-        let id = Digest::of_key(&plan.name, &key);
+        let id = Hash128::of_key(&plan.name, &key);
         if draft.lacks_required {
             self.content.incomplete.push(id);
             return true;
@@ -147,8 +147,12 @@ impl PageItems<'_> {
         let found = Found {
             id,
             standing,
-            aliases: former_keys.iter().filter(|old| **old != key).map(|old| Digest::of_key(&plan.name, old)).collect(),
-            canonical: canonical.map(|url| Digest::of_key(&plan.name, &format!("{url}{}", draft.suffix))),
+            aliases: former_keys
+                .iter()
+                .filter(|old| **old != key)
+                .map(|old| Hash128::of_key(&plan.name, old))
+                .collect(),
+            canonical: canonical.map(|url| Hash128::of_key(&plan.name, &format!("{url}{}", draft.suffix))),
             item: Item {
                 id: id.to_string(),
                 site: plan.name.clone(),

@@ -11,9 +11,9 @@ use super::{
     document::{Document, Part},
 };
 use crate::{
-    digest::Place,
     extract::content::{PageContent, Standing},
     fetch::address::{is_same_site, moved_to},
+    hash::Place,
 };
 
 /// Most bytes of links from one page. With a long `base`, links are far longer than in the page.

@@ -6,9 +6,9 @@ use symphony_model::item::Item;
 
 use super::*;
 use crate::{
-    digest::Digest,
     extract::content::{Found, Obstacle},
     fetch::client::Validators,
+    hash::Hash128,
 };
 
 const PAGE: &str = r#"<!doctype html><title> The  page </title><base href="/shop/">
@@ -35,7 +35,7 @@ fn fields(toml: &str, body: &str) -> Value {
 }
 
 fn item_id(site: &str, key: &str) -> String {
-    Digest::of_key(site, key).to_string()
+    Hash128::of_key(site, key).to_string()
 }
 
 fn urls(urls: &[Url]) -> Vec<&str> {

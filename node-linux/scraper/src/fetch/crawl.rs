@@ -16,8 +16,8 @@ use super::{
     visit::{Errand, Tools, Visit, visit},
 };
 use crate::{
-    digest::{Digest, Place},
     extract::content::Found,
+    hash::{Hash128, Place},
     plan::{Mode, SitePlan, UrlPattern},
     progress::{
         Meter,
@@ -52,7 +52,7 @@ pub(crate) struct Harvest {
     pub(crate) is_paged: bool,
     pub(crate) items: Vec<Found>,
     /// Ids of the items that lack a required field.
-    pub(crate) incomplete: Vec<Digest>,
+    pub(crate) incomplete: Vec<Hash128>,
 }
 
 /// A running crawl. Dropping it cancels its requests.
@@ -133,7 +133,7 @@ impl<'a> Crawl<'a> {
             };
             match joined? {
                 Ok(visit) => {
-                    if let Some(harvest) = self.digest(visit) {
+                    if let Some(harvest) = self.absorb(visit) {
                         return Some(harvest);
                     }
                 }

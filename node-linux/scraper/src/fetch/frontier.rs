@@ -6,8 +6,8 @@ use url::Url;
 
 use super::address::{is_same_site, moved_to};
 use crate::{
-    digest::Place,
     extract::{looks_like_a_product, tracking::without_tracking},
+    hash::Place,
     plan::SitePlan,
     remember::routes::{Reading, Route, Routes},
 };

@@ -18,8 +18,8 @@ use super::{
     pace::Paused,
 };
 use crate::{
-    digest::Values,
     extract::{ExtractError, Request, content::PageContent, extract},
+    hash::Values,
     plan::SitePlan,
     remember::pages::{Pages, Remembered},
 };

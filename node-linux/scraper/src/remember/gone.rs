@@ -6,7 +6,7 @@ use super::{
     sort::Sorted,
 };
 use crate::{
-    digest::Digest,
+    hash::Hash128,
     plan::{FieldPlan, SitePlan},
     progress::findings::Severity,
 };
@@ -22,7 +22,7 @@ pub(crate) struct Unseen {
     /// Number of those that may still exist.
     pub(crate) unconfirmed: u64,
     /// All that are gone, also since earlier runs. It is empty after a crawl that was not complete.
-    pub(crate) gone: Vec<Digest>,
+    pub(crate) gone: Vec<Hash128>,
 }
 
 /// Records what a run at `now_ms` has seen, and what is gone. After a crawl that is not `complete`, no further item is

@@ -25,7 +25,7 @@ use super::{
     seen::id_of,
     spool,
 };
-use crate::digest::Digest;
+use crate::hash::Hash128;
 
 const FILE: &str = "journal.jsonl";
 
@@ -95,7 +95,7 @@ pub(crate) fn compact(folder: &Path, ledger: &Ledger) -> io::Result<()> {
 }
 
 /// Reads the lines about one item from a journal that another task may be writing. Blocks.
-pub(crate) fn read_item(folder: &Path, id: Digest) -> io::Result<Ledger> {
+pub(crate) fn read_item(folder: &Path, id: Hash128) -> io::Result<Ledger> {
     check_format(folder).map_err(invalid)?;
     let (id, mut ledger) = (id.to_string(), Ledger::default());
     spool::scan(&folder.join(FILE), |_, line| {
@@ -110,18 +110,18 @@ pub(crate) fn read_item(folder: &Path, id: Digest) -> io::Result<Ledger> {
 /// Items whose last message the broker has confirmed.
 pub(crate) struct Confirmed {
     /// In the order of their ids.
-    pub(crate) items: Vec<(Digest, Published)>,
+    pub(crate) items: Vec<(Hash128, Published)>,
     /// The last id that was read, if more may follow.
-    pub(crate) next: Option<Digest>,
+    pub(crate) next: Option<Hash128>,
 }
 
 /// Reads the first `limit` items that are `wanted`, from a journal that another task may be writing. Blocks.
-pub(crate) fn read_confirmed(folder: &Path, wanted: &dyn Fn(Digest) -> bool, limit: usize) -> io::Result<Confirmed> {
+pub(crate) fn read_confirmed(folder: &Path, wanted: &dyn Fn(Hash128) -> bool, limit: usize) -> io::Result<Confirmed> {
     check_format(folder).map_err(invalid)?;
     let mut lines = BTreeMap::new();
     spool::scan(&folder.join(FILE), |_, line| {
         let id = line.strip_prefix(b"{\"sent\":").and_then(id_of).filter(|id| wanted(*id));
-        let has_room = |id: &Digest| lines.len() < limit || lines.last_key_value().is_some_and(|(last, _)| id <= last);
+        let has_room = |id: &Hash128| lines.len() < limit || lines.last_key_value().is_some_and(|(last, _)| id <= last);
         if let Some(id) = id.filter(has_room) {
             lines.insert(id, line.to_vec());
         }
@@ -139,7 +139,7 @@ pub(crate) fn read_confirmed(folder: &Path, wanted: &dyn Fn(Digest) -> bool, lim
 /// Returns a text that changes with the journal. Blocks.
 pub(crate) fn version(folder: &Path) -> String {
     let metadata = folder.join(FILE).metadata().ok();
-    Digest::of(&metadata.map(|metadata| (metadata.len(), metadata.modified().ok()))).to_string()
+    Hash128::of(&metadata.map(|metadata| (metadata.len(), metadata.modified().ok()))).to_string()
 }
 
 /// A line of the journal.
@@ -156,9 +156,9 @@ enum Line<P> {
 /// A line that marks an item as published or as a dead letter.
 #[derive(Serialize, Deserialize)]
 struct Sent {
-    id: Digest,
-    content: Digest,
-    message_id: Digest,
+    id: Hash128,
+    content: Hash128,
+    message_id: Hash128,
     #[serde(default)]
     scraped_at_ms: i64,
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -174,7 +174,7 @@ struct Sent {
 }
 
 impl Sent {
-    fn new(id: Digest, published: &Published) -> Self {
+    fn new(id: Hash128, published: &Published) -> Self {
         let Published { content, message_id, scraped_at_ms, queued_at_ms, refused, seen_at_ms, gone, trail } =
             published.clone();
         Self {

@@ -7,8 +7,8 @@ use symphony_model::item::{Item, Money};
 
 use super::ledger::Published;
 use crate::{
-    digest::Digest,
     extract::content::{Found, Standing},
+    hash::Hash128,
     plan::{FieldPlan, SitePlan},
     progress::findings::{Findings, Severity},
 };
@@ -23,7 +23,7 @@ pub(crate) struct Losses {
 
 impl Losses {
     /// Counts a known item. Returns whether it has lost a field.
-    pub(crate) fn count(&mut self, plan: &SitePlan, id: Digest, found: &Found, before: &Published) -> bool {
+    pub(crate) fn count(&mut self, plan: &SitePlan, id: Hash128, found: &Found, before: &Published) -> bool {
         self.known += 1;
         let lost = lost(plan, id, found, before);
         for name in &lost {
@@ -37,7 +37,7 @@ impl Losses {
     pub(crate) fn mend(
         &self,
         plan: &SitePlan,
-        (id, before): (Digest, &Published),
+        (id, before): (Hash128, &Published),
         found: &mut Found,
         stored: Option<Item>,
         findings: &mut Findings,
@@ -78,7 +78,7 @@ impl Losses {
 }
 
 /// Returns the fields that an item had and lacks now, except for those that come and go.
-fn lost<'a>(plan: &'a SitePlan, id: Digest, found: &Found, before: &'a Published) -> Vec<&'a str> {
+fn lost<'a>(plan: &'a SitePlan, id: Hash128, found: &Found, before: &'a Published) -> Vec<&'a str> {
     let is_sold_out = found.item.fields.get("availability").is_some_and(|value| value == "out_of_stock");
     let is_lasting = |name: &&str| match plan.field(name) {
         _ if *name == "price" && is_sold_out => false,
@@ -92,7 +92,7 @@ fn lost<'a>(plan: &'a SitePlan, id: Digest, found: &Found, before: &'a Published
         // Release 0.1 has not recorded the fields. An item that has changed is taken to have had its price.
         None => {
             let has_changed =
-                |_: &&str| Digest::of_content(&Item { id: id.to_string(), ..found.item.clone() }) != before.content;
+                |_: &&str| Hash128::of_content(&Item { id: id.to_string(), ..found.item.clone() }) != before.content;
             price_field(plan).filter(is_lost).filter(has_changed).into_iter().collect()
         }
     }

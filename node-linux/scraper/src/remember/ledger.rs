@@ -10,8 +10,8 @@ use symphony_model::item::Item;
 
 use super::foreign::ForeignLines;
 use crate::{
-    digest::{Digest, Place, Values},
     extract::content::Found,
+    hash::{Hash128, Place, Values},
 };
 
 /// Items that a site has not shown for this long are forgotten.
@@ -24,9 +24,9 @@ const UNSEEN_MAX: usize = 100_000;
 #[derive(Debug, Default)]
 pub(crate) struct Ledger {
     /// Published items, by id. A hash table would need three times their size while it grows.
-    pub(crate) published: BTreeMap<Digest, Published>,
+    pub(crate) published: BTreeMap<Hash128, Published>,
     /// Items that are not confirmed yet, by id.
-    pub(crate) pending: BTreeMap<Digest, Publication>,
+    pub(crate) pending: BTreeMap<Hash128, Publication>,
     /// When items were last forgotten, in milliseconds since the Unix epoch.
     pub(crate) forgot_at_ms: Option<i64>,
     /// When the current run started, in milliseconds since the Unix epoch. It is not in the journal.
@@ -34,9 +34,9 @@ pub(crate) struct Ledger {
     /// The lines that are not understood, or only in part.
     pub(crate) foreign: ForeignLines,
     /// The items of those lines. They are never forgotten, because such a line would bring an old state back.
-    pub(crate) pinned: HashSet<Digest>,
+    pub(crate) pinned: HashSet<Hash128>,
     /// Ids by [`Trail::alias`].
-    aliases: HashMap<Digest, Digest>,
+    aliases: HashMap<Hash128, Hash128>,
     /// The lists of field names, which most items share.
     names: HashSet<Arc<Vec<String>>>,
 }
@@ -44,9 +44,9 @@ pub(crate) struct Ledger {
 /// The last published state of an item.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Published {
-    /// [`Digest::of_content`] when it was last seen.
-    pub(crate) content: Digest,
-    pub(crate) message_id: Digest,
+    /// [`Hash128::of_content`] when it was last seen.
+    pub(crate) content: Hash128,
+    pub(crate) message_id: Hash128,
     /// Time of scraping in the last message, in milliseconds since the Unix epoch.
     pub(crate) scraped_at_ms: i64,
     /// When the broker confirmed it, if known, in milliseconds since the Unix epoch.
@@ -72,15 +72,15 @@ pub(crate) struct Trail {
     pub(crate) fields: Arc<Vec<String>>,
     /// The id that its key gives, if it is published under another.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) alias: Option<Box<Digest>>,
+    pub(crate) alias: Option<Box<Hash128>>,
 }
 
 /// A message to publish.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Publication {
-    /// [`Digest::of_content`]
-    pub(crate) content: Digest,
-    pub(crate) message_id: Digest,
+    /// [`Hash128::of_content`]
+    pub(crate) content: Hash128,
+    pub(crate) message_id: Hash128,
     pub(crate) item: Item,
     #[serde(default)]
     pub(crate) trail: Option<Trail>,
@@ -89,7 +89,7 @@ pub(crate) struct Publication {
 /// The broker's answer to a publication.
 #[derive(Debug)]
 pub(crate) struct Settled {
-    pub(crate) id: Digest,
+    pub(crate) id: Hash128,
     /// When it was confirmed, or why it is a dead letter.
     pub(crate) queued_at_ms: Result<i64, Box<str>>,
 }
@@ -107,8 +107,8 @@ pub(crate) enum News {
 
 impl Ledger {
     /// Returns the id under which an item is published, with its state; none for a new item.
-    pub(crate) fn find(&self, found: &Found) -> Option<(Digest, &Published)> {
-        let entry = |id: &Digest| Some((*id, self.published.get(id)?));
+    pub(crate) fn find(&self, found: &Found) -> Option<(Hash128, &Published)> {
+        let entry = |id: &Hash128| Some((*id, self.published.get(id)?));
         let alias_of = |published: &Published| published.trail.as_ref()?.alias.as_deref().copied();
         let aliased = || self.aliases.get(&found.id).and_then(entry).filter(|(_, it)| alias_of(it) == Some(found.id));
         let former = || found.aliases.iter().filter_map(entry).find(|(_, published)| alias_of(published).is_none());
@@ -122,8 +122,8 @@ impl Ledger {
     /// that rises and falls back gives three messages. So does an item that returns after it was forgotten. The time is
     /// always later than that of the previous message, even if the clock was set back, because the database keeps the
     /// latest state. For the same reason, an item that may have been gone is later than the start of every run.
-    pub(crate) fn record(&mut self, id: Digest, mut item: Item, trail: Trail, may_move: bool) -> News {
-        let content = Digest::of_content(&item);
+    pub(crate) fn record(&mut self, id: Hash128, mut item: Item, trail: Trail, may_move: bool) -> News {
+        let content = Hash128::of_content(&item);
         let before = self.published.get(&id);
         if before.map_or(self.forgot_at_ms.is_some(), |before| before.gone) {
             item.scraped_at_ms = item.scraped_at_ms.max(self.run_start_ms.saturating_add(1));
@@ -139,14 +139,14 @@ impl Ledger {
         let predecessor = before.map(|before| before.message_id.to_string());
         let predecessor = predecessor.or_else(|| self.forgot_at_ms.map(|at| at.to_string()));
         let news = if before.is_some() { News::Changed } else { News::New };
-        let message_id = Digest::of(&(id, content, predecessor));
+        let message_id = Hash128::of(&(id, content, predecessor));
         let publication = Publication { content, message_id, item, trail: Some(trail) };
         self.insert(id, Published::of(&publication));
         news(publication)
     }
 
     /// Sets the state of an item, which is no longer pending then.
-    pub(crate) fn insert(&mut self, id: Digest, mut published: Published) {
+    pub(crate) fn insert(&mut self, id: Hash128, mut published: Published) {
         if let Some(trail) = &mut published.trail {
             match self.names.get(&trail.fields) {
                 Some(shared) => trail.fields = Arc::clone(shared),
@@ -184,13 +184,13 @@ impl Ledger {
     }
 
     /// Returns the items that are not gone.
-    pub(crate) fn present(&self) -> impl Iterator<Item = (&Digest, &Published)> {
+    pub(crate) fn present(&self) -> impl Iterator<Item = (&Hash128, &Published)> {
         self.published.iter().filter(|(_, published)| !published.gone)
     }
 
     /// Returns a hash of all items that are not gone.
-    pub(crate) fn digest(&self) -> Digest {
-        Digest::of_members(
+    pub(crate) fn hash(&self) -> Hash128 {
+        Hash128::of_members(
             ["{", "}"],
             self.present().map(|(id, published)| format!("\"{id}\":\"{}\"", published.content)),
         )
@@ -218,16 +218,16 @@ impl Published {
 }
 
 impl Trail {
-    pub(crate) fn new(item: &Item, place: Place, listed: bool, alias: Option<Digest>) -> Self {
+    pub(crate) fn new(item: &Item, place: Place, listed: bool, alias: Option<Hash128>) -> Self {
         let fields = Arc::new(item.fields.keys().cloned().collect());
         Self { place, listed, values: Values::of(item), fields, alias: alias.map(Box::new) }
     }
 }
 
 impl Publication {
-    pub(crate) fn id(&self) -> Digest {
+    pub(crate) fn id(&self) -> Hash128 {
         // Only a journal that was edited has other ids.
-        self.item.id.parse().unwrap_or_else(|_| Digest::of(&self.item.id))
+        self.item.id.parse().unwrap_or_else(|_| Hash128::of(&self.item.id))
     }
 }
 
@@ -235,8 +235,8 @@ impl Publication {
 pub(crate) mod tests {
     use super::*;
 
-    pub(crate) fn id(key: &str) -> Digest {
-        Digest::of_key("s", key)
+    pub(crate) fn id(key: &str) -> Hash128 {
+        Hash128::of_key("s", key)
     }
 
     pub(crate) fn item(key: &str, title: &str, scraped_at_ms: i64) -> Item {

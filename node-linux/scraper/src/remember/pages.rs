@@ -16,9 +16,9 @@ use serde::{Deserialize, Serialize};
 
 use super::spool::{self, Span, Spool};
 use crate::{
-    digest::{Digest, Place},
     extract::content::PageContent,
     fetch::client::Validators,
+    hash::{Hash128, Place},
 };
 
 /// Most bytes of pages that are kept from one run to the next. A run may add as many.
@@ -51,7 +51,7 @@ struct Index {
 
 impl Pages {
     /// Opens the cache for pages that are read as `fingerprint` says, and removes all others in its folder.
-    pub(crate) fn open(folder: &Path, fingerprint: Digest) -> io::Result<Self> {
+    pub(crate) fn open(folder: &Path, fingerprint: Hash128) -> io::Result<Self> {
         fs::create_dir_all(folder)?;
         let path = folder.join(format!("{fingerprint}.jsonl"));
         for entry in fs::read_dir(folder)? {
@@ -149,7 +149,7 @@ mod tests {
     #[test]
     fn a_page_is_recalled_only_as_it_would_be_read_today() {
         let folder = tempfile::tempdir().unwrap();
-        let open = |reading: u8| Pages::open(folder.path(), Digest::of(&reading)).unwrap();
+        let open = |reading: u8| Pages::open(folder.path(), Hash128::of(&reading)).unwrap();
         open(1).remember(place("a"), &page("old")).unwrap();
         open(1).remember(place("a"), &page("new")).unwrap();
         assert_eq!(recall(&open(1), "a"), Some(page("new")));
@@ -160,7 +160,7 @@ mod tests {
     #[test]
     fn a_torn_page_spoils_no_other() {
         let folder = tempfile::tempdir().unwrap();
-        let open = || Pages::open(folder.path(), Digest::of(&1)).unwrap();
+        let open = || Pages::open(folder.path(), Hash128::of(&1)).unwrap();
         let pages = open();
         pages.remember(place("a"), &page("1")).unwrap();
         pages.file.set_len(50).unwrap();
@@ -171,7 +171,7 @@ mod tests {
     #[test]
     fn unknown_pages_are_removed_only_after_a_complete_run() {
         let folder = tempfile::tempdir().unwrap();
-        let open = || Pages::open(folder.path(), Digest::of(&1)).unwrap();
+        let open = || Pages::open(folder.path(), Hash128::of(&1)).unwrap();
         for name in ["a", "b", "c"] {
             open().remember(place(name), &page(name)).unwrap();
         }

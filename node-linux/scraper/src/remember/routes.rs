@@ -13,7 +13,7 @@ use super::{
     foreign::ForeignLines,
     ledger::{Ledger, Trail},
 };
-use crate::digest::Place;
+use crate::hash::Place;
 
 const FILE: &str = "routes.jsonl";
 

@@ -15,7 +15,7 @@ use super::{
 };
 use crate::{
     deliver::report::Summary,
-    digest::{Digest, Values},
+    hash::{Hash128, Values},
 };
 
 /// The last seen state of each known item, one on each line.
@@ -25,7 +25,7 @@ const FILE: &str = "items.jsonl";
 pub(crate) struct Seen {
     path: PathBuf,
     spool: Spool,
-    items: BTreeMap<Digest, (Span, Values)>,
+    items: BTreeMap<Hash128, (Span, Values)>,
     pub(crate) summary: Summary,
 }
 
@@ -37,11 +37,11 @@ impl Seen {
     }
 
     /// Returns the values of an item that was seen.
-    pub(crate) fn values(&self, id: Digest) -> Option<Values> {
+    pub(crate) fn values(&self, id: Hash128) -> Option<Values> {
         self.items.get(&id).map(|(_, values)| *values)
     }
 
-    pub(crate) fn add(&mut self, id: Digest, item: &Item, values: Values) -> io::Result<()> {
+    pub(crate) fn add(&mut self, id: Hash128, item: &Item, values: Values) -> io::Result<()> {
         let span = self.spool.push(&item.to_message()?)?;
         self.items.insert(id, (span, values));
         self.summary.add(item);
@@ -49,12 +49,12 @@ impl Seen {
     }
 
     /// Returns the ids in their order.
-    pub(crate) fn ids(&self) -> impl Iterator<Item = Digest> {
+    pub(crate) fn ids(&self) -> impl Iterator<Item = Hash128> {
         self.items.keys().copied()
     }
 
     /// Finds items as earlier runs have seen them.
-    pub(crate) fn earlier(&self, wanted: &HashSet<Digest>) -> io::Result<Earlier> {
+    pub(crate) fn earlier(&self, wanted: &HashSet<Hash128>) -> io::Result<Earlier> {
         Earlier::scan(&self.path, wanted)
     }
 
@@ -84,16 +84,16 @@ impl Seen {
 /// Items as earlier runs have seen them.
 pub(crate) struct Earlier {
     file: Option<File>,
-    lines: HashMap<Digest, Span>,
+    lines: HashMap<Hash128, Span>,
 }
 
 impl Earlier {
     /// Finds items in a site's folder. Blocks.
-    pub(crate) fn find(folder: &Path, wanted: &HashSet<Digest>) -> io::Result<Self> {
+    pub(crate) fn find(folder: &Path, wanted: &HashSet<Hash128>) -> io::Result<Self> {
         Self::scan(&folder.join(FILE), wanted)
     }
 
-    fn scan(path: &Path, wanted: &HashSet<Digest>) -> io::Result<Self> {
+    fn scan(path: &Path, wanted: &HashSet<Hash128>) -> io::Result<Self> {
         let mut lines = HashMap::new();
         // A run may replace the file meanwhile, so the positions and the lines come from the same open file.
         let file = if wanted.is_empty() { None } else { spool::open(path)? };
@@ -107,13 +107,13 @@ impl Earlier {
     }
 
     /// Returns an item if it has the published `content`. After a crash, the file may be older than the journal.
-    pub(crate) fn get(&self, id: Digest, content: Digest) -> Option<Item> {
+    pub(crate) fn get(&self, id: Hash128, content: Hash128) -> Option<Item> {
         let line = self.lines.get(&id)?.read(self.file.as_ref()?).ok()?;
-        serde_json::from_slice(&line).ok().filter(|item| Digest::of_content(item) == content)
+        serde_json::from_slice(&line).ok().filter(|item| Hash128::of_content(item) == content)
     }
 }
 
 /// Returns the id with which a JSON object starts.
-pub(super) fn id_of(line: &[u8]) -> Option<Digest> {
+pub(super) fn id_of(line: &[u8]) -> Option<Hash128> {
     str::from_utf8(line.strip_prefix(b"{\"id\":\"")?.get(..32)?).ok()?.parse().ok()
 }

@@ -21,9 +21,9 @@ use super::{
     spool::{self, Span, Spool},
 };
 use crate::{
-    digest::{Digest, Place, Values},
     extract::content::{Found, Standing},
     fetch::crawl::Harvest,
+    hash::{Hash128, Place, Values},
     plan::SitePlan,
     progress::{Meter, findings::Findings, statistics::Statistics},
 };
@@ -36,9 +36,9 @@ pub(crate) struct Sorter {
     held: Vec<(Hold, Span)>,
     losses: Losses,
     /// Known items that have lost a field.
-    damaged: HashSet<Digest>,
+    damaged: HashSet<Hash128>,
     /// What the pages with the same canonical link have shown, by the id that the link gives.
-    twins: HashMap<Digest, Twins>,
+    twins: HashMap<Hash128, Twins>,
     /// Pages that have shown an item of their own.
     item_pages: HashSet<Place>,
     pub(crate) sorted: Sorted,
@@ -49,7 +49,7 @@ pub(crate) struct Sorted {
     pub(crate) ledger: Ledger,
     pub(crate) seen: Seen,
     /// Known items that their page shows, but not so that they can be read.
-    pub(crate) unreadable: HashSet<Digest>,
+    pub(crate) unreadable: HashSet<Hash128>,
     /// Only the figures about items are set.
     pub(crate) statistics: Statistics,
     pub(crate) findings: Findings,
@@ -207,7 +207,7 @@ impl Sorter {
     }
 
     /// Records an item unless its id was seen, and sends it if it is news. `id` replaces its own.
-    fn accept(&mut self, sighting: Sighting, id: Option<Digest>, queue: &Queue) -> io::Result<()> {
+    fn accept(&mut self, sighting: Sighting, id: Option<Hash128>, queue: &Queue) -> io::Result<()> {
         let Sighting { mut found, place, is_paged } = sighting;
         let Sorted { ledger, seen, statistics, findings, .. } = &mut self.sorted;
         let own_id = found.id;

@@ -27,7 +27,7 @@ pub(super) struct StepClock {
 
 /// Returns a hash of everything that tells a node from others. A new field of [`Snapshot`] does not compile until it
 /// is handled.
-pub(super) fn digest(snapshot: &FullSnapshot<PEERS>, clock: StepClock) -> u64 {
+pub(super) fn hash(snapshot: &FullSnapshot<PEERS>, clock: StepClock) -> u64 {
     let FullSnapshot {
         basic,
         lag,

@@ -60,8 +60,8 @@ pub(super) struct Node {
     /// When its round of pre-votes began, if it is a pre-candidate.
     round: Instant,
     election_timer: Instant,
-    /// States of a node with the same digest are equal.
-    pub(super) digest: u64,
+    /// States of a node with the same hash are equal.
+    pub(super) hash: u64,
 }
 
 /// A state that is being saved.
@@ -93,7 +93,7 @@ impl Node {
             save: None,
             round: Instant::MIN,
             election_timer: Instant::MAX,
-            digest: 0,
+            hash: 0,
         };
         node.poll();
         node.update();
@@ -236,7 +236,7 @@ impl Node {
         let save = self.save.as_ref().map_or(0, |save| 1 + u64::from(save.is_stored) + 4 * vote(&save.state));
         let disk = vote(&self.disk) << 8 | vote(&self.stored) << 16 | save << 24;
         let clock = StepClock { now: self.clock, is_finer: self.is_finer };
-        self.digest = canonical::digest(&full, clock) ^ disk.wrapping_mul(0x9E37_79B9_7F4A_7C15);
+        self.hash = canonical::hash(&full, clock) ^ disk.wrapping_mul(0x9E37_79B9_7F4A_7C15);
         let has_saved_own_vote = (self.stored.term(), self.stored.vote()) == (snapshot.term, Some(id(self.own)));
         if own_vote_counts && !has_saved_own_vote { violation::COUNTED_EARLY } else { 0 }
     }

@@ -157,9 +157,9 @@ impl Possible {
     }
 
     fn number(&self, node: Node) -> Number {
-        let digest = node.digest;
+        let hash = node.hash;
         let mut numbers = self.numbers.lock().unwrap();
-        *numbers.entry(digest).or_insert_with(|| {
+        *numbers.entry(hash).or_insert_with(|| {
             let mut states = self.states.write().unwrap();
             let steps = self.events.iter().map(|_| OnceLock::new()).collect();
             states.push(Arc::new(CachedState { node, steps, idle: Default::default() }));

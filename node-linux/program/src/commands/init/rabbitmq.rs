@@ -28,9 +28,9 @@ pub(super) fn definitions(account: &str, password: &str) -> io::Result<String> {
 
 /// Returns the salt, and the SHA-256 of salt and password, in Base64.
 fn hash(salt: [u8; SALT_SIZE], password: &str) -> String {
-    let digest = Sha256::new().chain_update(salt).chain_update(password).finalize();
+    let hash = Sha256::new().chain_update(salt).chain_update(password).finalize();
     let mut bytes = salt.to_vec();
-    bytes.extend_from_slice(&digest);
+    bytes.extend_from_slice(&hash);
     STANDARD.encode(bytes)
 }
 

@@ -7,7 +7,6 @@ use url::Url;
 
 use super::Crawl;
 use crate::{
-    digest::Place,
     extract::content::{Obstacle, PageContent},
     fetch::{
         address::normalize,
@@ -15,6 +14,7 @@ use crate::{
         frontier::{Stop, Way},
         sitemap::{self, Sitemap},
     },
+    hash::Place,
     remember::routes::{HOPS_MAX, Reading},
 };
 

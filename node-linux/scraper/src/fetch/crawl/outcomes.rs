@@ -4,13 +4,13 @@ use url::Url;
 
 use super::{Crawl, Harvest};
 use crate::{
-    digest::Place,
     extract::content::{Found, PageContent, Standing},
     fetch::{
         client::Redirect,
         frontier::{Admission, Stop, Way},
         visit::{Visit, VisitOutcome},
     },
+    hash::Place,
     progress::Visited,
     remember::routes::{HOPS_MAX, Reading},
 };
@@ -20,7 +20,7 @@ const ITEM_SIZE_MEAN_MAX: usize = 1024;
 
 impl Crawl<'_> {
     /// Counts a visit, queues the pages that it found, and returns its items.
-    pub(crate) fn digest(&mut self, visit: Visit) -> Option<Harvest> {
+    pub(crate) fn absorb(&mut self, visit: Visit) -> Option<Harvest> {
         let Visit { stop, outcome, retries, bytes } = visit;
         self.statistics.retries += u64::from(retries);
         self.statistics.bytes += bytes;

@@ -9,9 +9,9 @@ use url::Url;
 
 /// The first half of the SHA-256 of a value's JSON. It is written as 32 hexadecimal digits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub(crate) struct Digest([u8; 16]);
+pub(crate) struct Hash128([u8; 16]);
 
-impl Digest {
+impl Hash128 {
     pub(crate) fn of<T: Serialize>(value: &T) -> Self {
         Self::finish(Sha256::new_with_prefix(serde_json::to_vec(value).unwrap_or_default()))
     }
@@ -41,13 +41,13 @@ impl Digest {
     }
 }
 
-impl fmt::Display for Digest {
+impl fmt::Display for Hash128 {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{:032x}", u128::from_be_bytes(self.0))
     }
 }
 
-impl FromStr for Digest {
+impl FromStr for Hash128 {
     type Err = hex::FromHexError;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
@@ -55,13 +55,13 @@ impl FromStr for Digest {
     }
 }
 
-impl Serialize for Digest {
+impl Serialize for Hash128 {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         serializer.collect_str(self)
     }
 }
 
-impl<'de> Deserialize<'de> for Digest {
+impl<'de> Deserialize<'de> for Hash128 {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         String::deserialize(deserializer)?.parse().map_err(D::Error::custom)
     }
@@ -104,9 +104,9 @@ mod tests {
 
     #[test]
     fn hashes_are_those_in_existing_state_folders() {
-        assert_eq!(Digest::of_key("shop", "KI-0001").to_string(), "26ccc6f3a7a6e48ebea054932c9f9766");
+        assert_eq!(Hash128::of_key("shop", "KI-0001").to_string(), "26ccc6f3a7a6e48ebea054932c9f9766");
         assert_eq!(fnv(b"a"), 0xaf63_dc4c_8601_ec8c);
         let members = ["\"a\"", "\"b\""].map(str::to_owned);
-        assert_eq!(Digest::of_members(["[", "]"], members.into_iter()), Digest::of(&["a", "b"]));
+        assert_eq!(Hash128::of_members(["[", "]"], members.into_iter()), Hash128::of(&["a", "b"]));
     }
 }
