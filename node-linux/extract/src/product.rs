@@ -27,6 +27,7 @@ use std::{cell::OnceCell, collections::BTreeMap};
 
 use scraper::Html;
 use serde_json::Value;
+pub use symphony_model::item::Source;
 use symphony_model::stock::Stock;
 use url::Url;
 
@@ -68,34 +69,6 @@ pub struct Product {
     pub variant: Option<String>,
     /// Why the price may be wrong.
     pub doubt: Option<Doubt>,
-}
-
-/// Where a value comes from.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub enum Source {
-    /// A script element with JSON-LD.
-    JsonLd,
-    /// Attributes of microdata or RDFa.
-    Microdata,
-    /// Meta elements.
-    OpenGraph,
-    /// A guess from the visible page.
-    Page,
-    /// A guess from the address.
-    Url,
-}
-
-impl Source {
-    /// Returns the name that users see.
-    pub fn as_str(self) -> &'static str {
-        match self {
-            Self::JsonLd => "json-ld",
-            Self::Microdata => "microdata",
-            Self::OpenGraph => "opengraph",
-            Self::Page => "page",
-            Self::Url => "url",
-        }
-    }
 }
 
 /// Reads the products of the page at `url`.

@@ -27,7 +27,7 @@ pub fn new_file(file: &NewFile) -> MailText {
 /// Returns the mail about a file that can never be stored.
 pub fn dead_file(file: &FileState, reason: &str) -> MailText {
     let FileState { path, size, .. } = file;
-    let reason: String = reason.chars().take(DeadFile::REASON_LEN_MAX).collect();
+    let reason = cut_reason(reason);
     MailText {
         subject: format!("File {} was given up", name(path)),
         body: format!(
@@ -46,6 +46,11 @@ pub(crate) fn skipped(path: &str, reason: &str) -> MailText {
              Path: {path}\nReason: {reason}\n"
         ),
     }
+}
+
+/// Cuts the reason of a dead file to what the database keeps.
+pub(crate) fn cut_reason(reason: &str) -> String {
+    reason.chars().take(DeadFile::REASON_LEN_MAX).collect()
 }
 
 fn name(path: &str) -> &str {

@@ -1,11 +1,11 @@
 //! Turns the products of a page into the fields of items.
 
-use serde_json::{Map, Value};
+use serde_json::{Map, Value, json};
 use symphony_extract::{
     money::Doubt,
     product::{Product, Products},
 };
-use symphony_model::item::Item;
+use symphony_model::item::{Item, Source};
 use url::Url;
 
 use super::{Request, fields::url_value, items::Draft};
@@ -55,11 +55,12 @@ fn draft_of(plan: &SitePlan, product: &Product) -> Draft {
 
 /// Adds the fields of a product that no selector reads, and the source of every value.
 fn add(plan: &SitePlan, draft: &mut Draft, product: &Product) {
-    let mut sources: Map<String, Value> = draft.fields.keys().map(|name| (name.clone(), "selector".into())).collect();
+    let mut sources: Map<String, Value> =
+        draft.fields.keys().map(|name| (name.clone(), json!(Source::Selector))).collect();
     for (&name, (value, source)) in product.fields.iter().filter(|(name, _)| plan.field(name).is_none()) {
         let image = value.as_str().filter(|_| name == "image").and_then(|url| Url::parse(url).ok());
         draft.fields.insert(name.to_owned(), image.as_ref().map_or_else(|| value.clone(), url_value));
-        sources.insert(name.to_owned(), source.as_str().into());
+        sources.insert(name.to_owned(), json!(source));
     }
     draft.fields.insert(Item::SOURCES.to_owned(), Value::Object(sources));
     if let Some(doubt) = product.doubt.filter(|_| plan.field("price").is_none()) {

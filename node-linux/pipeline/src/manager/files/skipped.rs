@@ -72,7 +72,7 @@ fn bounded(root: &str, reasons: BTreeMap<String, String>) -> BTreeMap<String, St
         while path.len() > SHOWN_PATH_LEN_MAX {
             path.pop();
         }
-        (path, reason.chars().take(DeadFile::REASON_LEN_MAX).collect())
+        (path, wording::cut_reason(&reason))
     });
     entries.collect()
 }
