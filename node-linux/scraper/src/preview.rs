@@ -14,13 +14,13 @@ use url::Url;
 
 use crate::{
     Progress, ScrapeError,
-    digest::Values,
     extract::{Request, content::Standing, extract},
     fetch::{
         client::{FetchedPage, Fetcher, PAGE_SIZE_MAX, Validators},
         crawl::{Crawl, CrawlLimits, Harvest},
         visit::{Tools, Visit, VisitOutcome},
     },
+    hash::Values,
     plan::SitePlan,
     progress::{
         Meter,
@@ -50,9 +50,6 @@ pub struct Preview {
 }
 
 /// Visits the first pages of a site. A `saved` page stands for the first start page, and nothing is requested then.
-///
-/// # Errors
-/// [`ScrapeError::Configuration`].
 pub async fn run(site: &Site, tls: &Tls, pages_max: usize, saved: Option<Vec<u8>>) -> Result<Preview, ScrapeError> {
     let plan = Arc::new(SitePlan::compile(site)?);
     let fetcher = Arc::new(Fetcher::new(site, &plan, tls)?);
@@ -95,7 +92,7 @@ fn read_saved(plan: &SitePlan, crawl: &mut Crawl<'_>, body: Vec<u8>) -> Option<H
         },
         Err(error) => VisitOutcome::Failed(error.to_string()),
     };
-    crawl.digest(Visit { stop, outcome, retries: 0, bytes: 0 })
+    crawl.absorb(Visit { stop, outcome, retries: 0, bytes: 0 })
 }
 
 /// Returns each item once. A product's own page wins over a list that mentions it.

@@ -26,12 +26,12 @@ use crate::{
         runs::{self, RunEnd, RunReporter},
         upload::Outgoing,
     },
-    digest::Digest,
     fetch::{
         client::Fetcher,
         crawl::{Crawl, CrawlLimits},
         visit::Tools,
     },
+    hash::Hash128,
     plan::SitePlan,
     progress::{
         Meter, Progress,
@@ -137,9 +137,6 @@ impl SiteRunner {
     }
 
     /// Scrapes the site once. The next run is due after `every`.
-    ///
-    /// # Errors
-    /// [`ScrapeError::State`], [`ScrapeError::Unreachable`], [`ScrapeError::NoItems`].
     pub(crate) async fn run(&self, every: Option<Duration>) -> Result<(), ScrapeError> {
         self.meter.started();
         self.is_resting.send_if_modified(std::mem::take);
@@ -341,7 +338,7 @@ impl Crawled {
         journal::compact(folder, &ledger)?;
         tools.pages.iter().try_for_each(|pages| pages.tidy(|place| routes.contains_key(&place), complete))?;
 
-        let data = Digest::of_members(["[", "]"], published().map(|published| format!("\"{}\"", published.content)));
+        let data = Hash128::of_members(["[", "]"], published().map(|published| format!("\"{}\"", published.content)));
         let (file, items, summary) = seen.finish(&ledger)?;
         let (site, finished_at) = (&plan.name, OffsetDateTime::now_utc());
         let report = Report {
@@ -355,7 +352,7 @@ impl Crawled {
             has_byte_order_mark: around.settings.csv_byte_order_mark,
         };
         let reports = match failure {
-            None => Outgoing::new(folder).put(&plan.slug, &report, data, ledger.digest())?,
+            None => Outgoing::new(folder).put(&plan.slug, &report, data, ledger.hash())?,
             Some(_) => Vec::new(),
         };
         if !reports.is_empty() {
