@@ -15,6 +15,7 @@ pub mod proxy;
 pub mod secrets;
 pub mod servers;
 pub mod soak;
+pub mod sources;
 pub mod symphony;
 pub mod terms;
 pub mod throughput;

@@ -4,6 +4,7 @@ use std::{collections::BTreeSet, fs, path::Path};
 
 use symphony_tests::{
     nodes::NodeCluster,
+    sources::rust_below,
     symphony::{Symphony, Visitor, until},
 };
 
@@ -85,16 +86,7 @@ fn after(text: &str, marker: &str) -> impl Iterator<Item = (String, String)> {
     })
 }
 
-/// Returns the Rust source of the adapters and of all roles.
+/// Returns the Rust source of all crates that may record metrics.
 fn source() -> String {
-    let (mut text, mut paths) =
-        (String::new(), vec![Path::new(ROOT).join("adapters"), Path::new(ROOT).join("node-linux")]);
-    while let Some(path) = paths.pop() {
-        if path.is_dir() && !path.ends_with("tests") {
-            paths.extend(path.read_dir().unwrap().map(|entry| entry.unwrap().path()));
-        } else if path.extension().is_some_and(|extension| extension == "rs") {
-            text += &fs::read_to_string(&path).unwrap();
-        }
-    }
-    text
+    rust_below(&["adapters", "client", "node-linux", "store"], "tests")
 }

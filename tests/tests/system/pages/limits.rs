@@ -1,18 +1,15 @@
 //! Compares the tables of docs/limits.md with the constants of the source and the defaults of the settings.
 
-use std::{fs, path::Path};
+use symphony_tests::sources::rust_below;
 
-use super::{
-    markdown::{Page, repository},
-    reader::Place,
-};
+use super::{markdown::Page, reader::Place};
 
 /// The folders whose constants the table may name.
 const SOURCES: [&str; 7] = ["adapters", "core", "model", "node-linux", "node-mcu/ffi", "node-mcu/src", "store"];
 
 /// Several files may have a constant of one name. One of them must have the table's value.
 pub(crate) fn every_limit_is_that_of_the_source() {
-    let source: String = SOURCES.iter().map(|folder| rust_below(&repository().join(folder))).collect();
+    let source = rust_below(&SOURCES, "target");
     let settings = Place::new().run("symphony config example");
     let page = Page::read("docs/limits.md");
     let rows = page.rows();
@@ -26,16 +23,6 @@ pub(crate) fn every_limit_is_that_of_the_source() {
         };
         let agrees = definitions.iter().any(|definition| evaluate(definition) == quantity(limit));
         assert!(agrees, "{what}: the page says {limit}, but {name} is one of {definitions:?}");
-    }
-}
-
-fn rust_below(path: &Path) -> String {
-    if path.is_dir() && !path.ends_with("target") {
-        path.read_dir().unwrap().map(|entry| rust_below(&entry.unwrap().path())).collect()
-    } else if path.extension().is_some_and(|extension| extension == "rs") {
-        fs::read_to_string(path).unwrap()
-    } else {
-        String::new()
     }
 }
 
