@@ -7,7 +7,7 @@ use std::{
 
 use libtest_mimic::Trial;
 use sqlx::{Connection, PgConnection};
-use symphony_adapters::database::{Database, DatabaseError, ItemQuery, MailText, Outcome};
+use symphony_adapters::database::{Database, DatabaseError, ItemQuery, MailText, Outcome, Token};
 use symphony_tests::{
     database::{assert_fenced, cases, incoming, leader, open_as_leader, run},
     proxy::Proxy,
@@ -17,6 +17,7 @@ use symphony_tests::{
     },
     symphony::until,
 };
+use tokio::task::JoinHandle;
 
 /// The server aborts a transaction that is idle for this long.
 const IDLE_TIME_MAX: Duration = Duration::from_secs(5);
@@ -100,15 +101,17 @@ async fn a_turn_is_one_process_s_until_it_ends(url: String) {
     until("the lock of a closed connection", async || takes(&other).await.then_some(())).await;
 }
 
+fn start_write(database: &Database, token: &Token, number: usize) -> JoinHandle<Result<Vec<Outcome>, DatabaseError>> {
+    let (database, token) = (database.clone(), token.clone());
+    tokio::spawn(async move { database.store_items(&token, &[incoming(number)]).await })
+}
+
 async fn a_promotion_waits_for_an_open_write(url: String) {
     let (old, token) = open_as_leader(&url).await;
     let new = Database::open(&url).await.unwrap();
     let mut holder = hold_items(&url).await;
 
-    let write = tokio::spawn({
-        let (old, token) = (old.clone(), token.clone());
-        async move { old.store_items(&token, &[incoming(1)]).await }
-    });
+    let write = start_write(&old, &token, 1);
     blocked(&mut holder, 1).await;
     let promotion = tokio::spawn({
         let new = new.clone();
@@ -130,16 +133,12 @@ async fn no_write_overtakes_a_promotion_that_waits(url: String) {
     let (old, token) = open_as_leader(&url).await;
     let new = Database::open(&url).await.unwrap();
     let mut holder = hold_items(&url).await;
-    let write = |number| {
-        let (old, token) = (old.clone(), token.clone());
-        tokio::spawn(async move { old.store_items(&token, &[incoming(number)]).await })
-    };
 
-    let earlier = write(1);
+    let earlier = start_write(&old, &token, 1);
     blocked(&mut holder, 1).await;
     let promotion = tokio::spawn(async move { new.promote(&leader(2, 2)).await });
     blocked(&mut holder, 2).await;
-    let later = write(2);
+    let later = start_write(&old, &token, 2);
     blocked(&mut holder, 3).await;
     sqlx::raw_sql("COMMIT").execute(&mut holder).await.unwrap();
 
@@ -162,10 +161,7 @@ async fn a_write_that_is_cut_off_leaves_nothing_and_lets_the_promotion_through(u
     let (old, token) = open_as_leader(&url).await;
     let new = Database::open(&url).await.unwrap();
     let mut holder = hold_items(&url).await;
-    let write = tokio::spawn({
-        let (old, token) = (old.clone(), token.clone());
-        async move { old.store_items(&token, &[incoming(1)]).await }
-    });
+    let write = start_write(&old, &token, 1);
     blocked(&mut holder, 1).await;
     sqlx::query(
         "SELECT pg_terminate_backend(pid) FROM pg_stat_activity \
@@ -187,10 +183,7 @@ async fn a_write_whose_caller_went_away_leaves_nothing(url: String) {
     let (old, token) = open_as_leader(&url).await;
     let new = Database::open(&url).await.unwrap();
     let mut holder = hold_items(&url).await;
-    let write = tokio::spawn({
-        let (old, token) = (old.clone(), token.clone());
-        async move { old.store_items(&token, &[incoming(1)]).await }
-    });
+    let write = start_write(&old, &token, 1);
     blocked(&mut holder, 1).await;
     write.abort();
     assert!(write.await.unwrap_err().is_cancelled());

@@ -44,6 +44,13 @@ impl Running {
         Self::start_with(broker, timeouts, None)
     }
 
+    /// Starts a pump that knows `web` as the leader, with the id 1.
+    fn led_by(web: &StandIn, broker: &RecordingBroker, timeouts: Timeouts) -> Self {
+        let running = Self::start(broker, timeouts);
+        running.route.offer(web.leader(1)).unwrap();
+        running
+    }
+
     fn start_with(broker: &RecordingBroker, timeouts: Timeouts, database: Option<Store>) -> Self {
         let (route, health, shutdown) = (Route::new(), Health::new(), CancellationToken::new());
         let (dead_letters, mails) = dead_letters::channel();
@@ -82,6 +89,14 @@ fn filled(count: usize) -> RecordingBroker {
     broker
 }
 
+fn often_delivered(count: usize) -> RecordingBroker {
+    let broker = RecordingBroker::default();
+    for id in ids(count) {
+        broker.put_redelivered(message(&id), 99);
+    }
+    broker
+}
+
 fn ids(count: usize) -> Vec<String> {
     (0..count).map(|number| format!("m{number:02}")).collect()
 }
@@ -99,8 +114,7 @@ fn long() -> Timeouts {
 async fn items_are_uploaded_in_batches_and_acked_once_stored() {
     let broker = filled(20);
     let web = StandIn::start(7, []).await;
-    let running = Running::start(&broker, long());
-    running.route.offer(web.leader(1)).unwrap();
+    let running = Running::led_by(&web, &broker, long());
     running.finished(20).await;
     assert_eq!(sorted(broker.acked()), ids(20));
     assert_eq!(web.stored(), ids(20));
@@ -115,8 +129,7 @@ async fn items_that_arrive_during_an_upload_are_the_next_batch() {
     let broker = filled(1);
     let web = StandIn::start(7, []).await;
     web.set(|script| script.otherwise = Mood::NotLeader(None));
-    let running = Running::start(&broker, long());
-    running.route.offer(web.leader(1)).unwrap();
+    let running = Running::led_by(&web, &broker, long());
     eventually(async || !web.posts().is_empty()).await;
     for id in &ids(6)[1..] {
         broker.put(message(id));
@@ -138,8 +151,7 @@ async fn a_batch_of_large_items_is_smaller() {
         broker.put(raw_message(&id, item.to_message().unwrap()));
     }
     let web = StandIn::start(7, []).await;
-    let running = Running::start(&broker, long());
-    running.route.offer(web.leader(1)).unwrap();
+    let running = Running::led_by(&web, &broker, long());
     running.finished(BATCH_LEN).await;
     assert_eq!(web.posts().iter().map(|(_, ids)| ids.len()).collect::<Vec<_>>(), [5, 3]);
     running.stop().await;
@@ -176,8 +188,7 @@ async fn no_message_is_acked_before_a_2xx() {
         let broker = filled(5);
         let web = StandIn::start(7, []).await;
         web.set(|script| script.otherwise = mood.clone());
-        let running = Running::start(&broker, long());
-        running.route.offer(web.leader(1)).unwrap();
+        let running = Running::led_by(&web, &broker, long());
         eventually(async || web.posts().len() >= 4).await;
         assert_eq!((broker.acked(), broker.rejected().len()), (vec![], 0), "{mood:?}");
         assert!(!running.health.is_ready(), "{mood:?}");
@@ -193,8 +204,7 @@ async fn no_message_is_acked_before_a_2xx() {
 async fn a_duplicate_is_acked_and_a_conflict_is_a_dead_letter() {
     let broker = filled(1);
     let web = StandIn::start(7, [Mood::Duplicate, Mood::Conflict]).await;
-    let mut running = Running::start(&broker, long());
-    running.route.offer(web.leader(1)).unwrap();
+    let mut running = Running::led_by(&web, &broker, long());
     running.finished(1).await;
     assert_eq!(broker.acked(), ["m00"]);
     broker.put(message("again"));
@@ -209,8 +219,7 @@ async fn a_change_of_leader_between_batches_loses_nothing() {
     let broker = filled(20);
     let (old, new) = (StandIn::start(7, [Mood::Store]).await, StandIn::start(8, []).await);
     old.set(|script| script.otherwise = Mood::NotLeader(None));
-    let running = Running::start(&broker, long());
-    running.route.offer(old.leader(1)).unwrap();
+    let running = Running::led_by(&old, &broker, long());
     eventually(async || old.posts().len() >= 2 && broker.acked().len() >= BATCH_LEN).await;
     let acked = broker.acked();
     assert_eq!(sorted(acked), old.stored());
@@ -228,8 +237,7 @@ async fn a_node_that_does_not_lead_names_the_leader() {
     let broker = filled(3);
     let new = StandIn::start(8, []).await;
     let old = StandIn::start(7, [Mood::NotLeader(Some(new.info(2)))]).await;
-    let running = Running::start(&broker, long());
-    running.route.offer(old.leader(1)).unwrap();
+    let running = Running::led_by(&old, &broker, long());
     running.finished(3).await;
     assert_eq!(new.stored(), ids(3));
     assert_eq!(running.route.current(), Some(new.leader(2)));
@@ -241,8 +249,7 @@ async fn a_request_is_repeated_if_its_response_is_lost() {
     // The node stores the items, but its response is lost.
     let broker = filled(2);
     let web = StandIn::start(7, [Mood::HangUp, Mood::Duplicate]).await;
-    let running = Running::start(&broker, long());
-    running.route.offer(web.leader(1)).unwrap();
+    let running = Running::led_by(&web, &broker, long());
     running.finished(2).await;
     let posts = web.posts();
     assert_eq!(posts[0], posts[1]);
@@ -258,8 +265,7 @@ async fn a_message_that_is_no_item_is_a_dead_letter() {
     broker.put(Message { content_type: "text/plain".into(), ..message("typed") });
     broker.put(message("m02"));
     let web = StandIn::start(7, []).await;
-    let running = Running::start(&broker, long());
-    running.route.offer(web.leader(1)).unwrap();
+    let running = Running::led_by(&web, &broker, long());
     running.finished(7).await;
     assert_eq!(sorted(broker.acked()), ids(3));
     let rejected = broker.rejected();
@@ -276,8 +282,7 @@ async fn an_item_with_unknown_fields_is_stored_and_a_later_one_is_a_dead_letter(
     broker.put(raw_message("more", [br#"{"colour":"red","#, &message("more").body[1..]].concat()));
     broker.put(Message { content_type: "application/vnd.symphony.item.v2+json".into(), ..message("later") });
     let web = StandIn::start(7, []).await;
-    let running = Running::start(&broker, long());
-    running.route.offer(web.leader(1)).unwrap();
+    let running = Running::led_by(&web, &broker, long());
     running.finished(2).await;
     assert_eq!(web.stored(), ["more"]);
     assert!(broker.rejected()["later"].starts_with("later-format:"));
@@ -289,8 +294,7 @@ async fn an_item_that_the_leader_refuses_is_a_dead_letter_and_the_others_are_sto
     let broker = filled(16);
     let web = StandIn::start(7, []).await;
     web.set(|script| script.poison = ["m03", "m11"].map(|id| (id.into(), Mood::Content)).into());
-    let running = Running::start(&broker, long());
-    running.route.offer(web.leader(1)).unwrap();
+    let running = Running::led_by(&web, &broker, long());
     running.finished(16).await;
     let rejected = broker.rejected();
     assert_eq!(rejected.keys().collect::<Vec<_>>(), ["m03", "m11"]);
@@ -304,8 +308,7 @@ async fn an_item_that_the_leader_fails_to_store_is_a_dead_letter_after_its_last_
     let broker = filled(8);
     let web = StandIn::start(7, []).await;
     web.set(|script| script.poison = vec![("m05".into(), Mood::Status(500))]);
-    let running = Running::start(&broker, long());
-    running.route.offer(web.leader(1)).unwrap();
+    let running = Running::led_by(&web, &broker, long());
     eventually(async || broker.acked().len() == 7).await;
     // A failure counts only if the leader stores other items at the same time.
     for number in 8.. {
@@ -323,14 +326,10 @@ async fn an_item_that_the_leader_fails_to_store_is_a_dead_letter_after_its_last_
 
 #[tokio::test]
 async fn deliveries_during_an_outage_do_not_count_against_an_item() {
-    let broker = RecordingBroker::default();
-    for id in ids(2) {
-        broker.put_redelivered(message(&id), 99);
-    }
+    let broker = often_delivered(2);
     let web = StandIn::start(7, []).await;
     web.set(|script| script.poison = vec![("m01".into(), Mood::Status(503))]);
-    let running = Running::start(&broker, long());
-    running.route.offer(web.leader(1)).unwrap();
+    let running = Running::led_by(&web, &broker, long());
     let attempts = || web.posts().iter().filter(|(_, ids)| ids == &["m01"]).count();
     eventually(async || attempts() > 6 || !broker.rejected().is_empty()).await;
     web.set(|script| script.poison.clear());
@@ -343,14 +342,10 @@ async fn deliveries_during_an_outage_do_not_count_against_an_item() {
 async fn a_leader_that_stores_nothing_causes_no_dead_letter_and_no_delivery() {
     // With and without time to try each item alone.
     for upload in [Duration::from_secs(20), Duration::from_millis(300)] {
-        let broker = RecordingBroker::default();
-        for id in ids(2) {
-            broker.put_redelivered(message(&id), 99);
-        }
+        let broker = often_delivered(2);
         let web = StandIn::start(7, []).await;
         web.set(|script| script.otherwise = Mood::Status(503));
-        let running = Running::start(&broker, Timeouts { upload, ..long() });
-        running.route.offer(web.leader(1)).unwrap();
+        let running = Running::led_by(&web, &broker, Timeouts { upload, ..long() });
         eventually(async || web.posts().len() >= 12).await;
         assert_eq!((broker.rejected().len(), broker.acked().len(), broker.requeued().len()), (0, 0, 0));
         web.set(|script| script.otherwise = Mood::Store);
@@ -377,13 +372,9 @@ async fn no_item_is_suspected_while_the_database_does_not_commit() {
 #[tokio::test]
 async fn an_item_is_tried_again_when_the_leader_has_recovered() {
     // The leader fails three times with both items and three times with the first one. Then it recovers.
-    let broker = RecordingBroker::default();
-    for id in ids(2) {
-        broker.put_redelivered(message(&id), 99);
-    }
+    let broker = often_delivered(2);
     let web = StandIn::start(7, vec![Mood::Status(503); 6]).await;
-    let running = Running::start(&broker, long());
-    running.route.offer(web.leader(1)).unwrap();
+    let running = Running::led_by(&web, &broker, long());
     running.finished(2).await;
     assert_eq!((sorted(broker.acked()), broker.rejected().len()), (ids(2), 0));
     assert_eq!(broker.requeued(), Vec::<String>::new());
@@ -392,14 +383,10 @@ async fn an_item_is_tried_again_when_the_leader_has_recovered() {
 
 #[tokio::test]
 async fn a_refused_item_does_not_make_a_failed_one_a_dead_letter() {
-    let broker = RecordingBroker::default();
-    for id in ids(2) {
-        broker.put_redelivered(message(&id), 99);
-    }
+    let broker = often_delivered(2);
     let web = StandIn::start(7, []).await;
     web.set(|script| script.poison = vec![("m00".into(), Mood::Status(503)), ("m01".into(), Mood::Content)]);
-    let running = Running::start(&broker, long());
-    running.route.offer(web.leader(1)).unwrap();
+    let running = Running::led_by(&web, &broker, long());
     eventually(async || web.posts().len() > 12).await;
     assert_eq!(broker.rejected().keys().collect::<Vec<_>>(), ["m01"]);
     running.stop().await;
@@ -410,8 +397,7 @@ async fn messages_stay_in_the_queue_while_the_leader_is_not_ready() {
     let broker = filled(3);
     let web = StandIn::start(7, []).await;
     web.set(|script| (script.is_ready, script.otherwise) = (false, Mood::Status(503)));
-    let running = Running::start(&broker, Timeouts { upload: Duration::from_millis(300), ..long() });
-    running.route.offer(web.leader(1)).unwrap();
+    let running = Running::led_by(&web, &broker, Timeouts { upload: Duration::from_millis(300), ..long() });
     eventually(async || web.looks() >= 5).await;
     assert_eq!((broker.at_rest_and_in_hand(), web.posts().len()), ((3, 0), 0));
     assert!(!running.health.is_ready());
@@ -437,8 +423,7 @@ async fn shutdown_finishes_the_request_in_flight_and_requeues_the_rest() {
     // The second request never gets a response.
     let broker = filled(12);
     let web = StandIn::start(7, [Mood::Store, Mood::Hang]).await;
-    let running = Running::start(&broker, Timeouts { drain: Duration::from_millis(200), ..long() });
-    running.route.offer(web.leader(1)).unwrap();
+    let running = Running::led_by(&web, &broker, Timeouts { drain: Duration::from_millis(200), ..long() });
     eventually(async || web.posts().len() == 2).await;
     running.stop().await;
     assert_eq!(broker.acked().len(), 8);

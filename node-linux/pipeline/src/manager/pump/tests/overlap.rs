@@ -6,8 +6,7 @@ use super::*;
 async fn pump(broker: &RecordingBroker) -> (Running, StandIn) {
     let web = StandIn::start(7, []).await;
     web.set(|script| script.poison = vec![("m00".into(), Mood::NotLeader(None))]);
-    let running = Running::start(broker, long());
-    running.route.offer(web.leader(1)).unwrap();
+    let running = Running::led_by(&web, broker, long());
     (running, web)
 }
 
@@ -51,8 +50,7 @@ async fn two_batches_that_no_leader_stores_return_to_the_queue_once_and_in_order
     let timeouts = Timeouts { upload: Duration::from_millis(300), ..long() };
     let web = StandIn::start(7, []).await;
     web.set(|script| script.otherwise = Mood::NotLeader(None));
-    let running = Running::start(&broker, timeouts);
-    running.route.offer(web.leader(1)).unwrap();
+    let running = Running::led_by(&web, &broker, timeouts);
     eventually(async || !web.posts().is_empty()).await;
     web.set(|script| script.is_ready = false);
     eventually(async || broker.at_rest_and_in_hand() == (2 * BATCH_LEN, 0)).await;

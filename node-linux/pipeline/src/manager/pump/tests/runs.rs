@@ -19,8 +19,7 @@ async fn pump(names: &[&str], poison: &[(&str, Mood)], timeouts: Timeouts) -> (R
     }
     let web = StandIn::start(7, []).await;
     web.set(|script| script.poison = poison.iter().map(|(name, mood)| ((*name).into(), mood.clone())).collect());
-    let running = Running::start(&broker, timeouts);
-    running.route.offer(web.leader(1)).unwrap();
+    let running = Running::led_by(&web, &broker, timeouts);
     (running, web)
 }
 

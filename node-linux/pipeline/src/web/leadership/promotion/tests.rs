@@ -93,6 +93,14 @@ async fn promoted_becomes(node: &TestNode, expected: Option<Token>) {
     eventually(async || node.handle.current().promoted == expected).await;
 }
 
+/// Starts a node that wins `term`, and waits for its promotion.
+async fn promoted(door: Door, term: u64) -> TestNode {
+    let node = start_with(door);
+    node.election.send_replace(won(term));
+    promoted_becomes(&node, token(term)).await;
+    node
+}
+
 #[tokio::test]
 async fn winning_an_election_is_not_enough_without_the_fence() {
     let door = Door::new(0, false);
@@ -115,9 +123,7 @@ async fn the_fence_is_raised_for_as_long_as_it_takes() {
 
 #[tokio::test]
 async fn losing_the_election_ends_the_promotion_at_once() {
-    let node = start_with(Door::new(0, true));
-    node.election.send_replace(won(1));
-    promoted_becomes(&node, token(1)).await;
+    let node = promoted(Door::new(0, true), 1).await;
     // The task does not run in between: the handle itself must reflect the latest election.
     node.election.send_replace(status(1, None));
     assert_eq!(node.handle.current().promoted, None, "a leader that steps down stays in its term");
@@ -129,9 +135,7 @@ async fn losing_the_election_ends_the_promotion_at_once() {
 
 #[tokio::test]
 async fn a_lease_that_ran_out_suspends_the_promotion() {
-    let node = start_with(Door::new(0, true));
-    node.election.send_replace(won(1));
-    promoted_becomes(&node, token(1)).await;
+    let node = promoted(Door::new(0, true), 1).await;
     let now = BootTime::now();
     for over in [None, Some(Lease::new(now, Duration::ZERO))] {
         node.election.send_replace(Status { lease: over, ..won(1) });
@@ -143,9 +147,7 @@ async fn a_lease_that_ran_out_suspends_the_promotion() {
 
 #[tokio::test]
 async fn a_lease_runs_out_while_the_machine_sleeps() {
-    let node = start_with(Door::new(0, true));
-    node.election.send_replace(won(1));
-    promoted_becomes(&node, token(1)).await;
+    let node = promoted(Door::new(0, true), 1).await;
     // The web role has not been notified yet.
     let resumed = BootTime::now() + LEASE;
     assert_eq!(node.handle.current_at(resumed).promoted, None);
@@ -154,9 +156,7 @@ async fn a_lease_runs_out_while_the_machine_sleeps() {
 #[tokio::test]
 async fn a_fence_that_moved_on_ends_the_promotion_until_the_next_term() {
     let door = Door::new(0, true);
-    let node = start_with(door.clone());
-    node.election.send_replace(won(4));
-    promoted_becomes(&node, token(4)).await;
+    let node = promoted(door.clone(), 4).await;
     node.handle.fenced(&Token { term: 3, holder: 1 });
     tokio::task::yield_now().await;
     assert_eq!(node.handle.current().promoted, token(4), "news of an earlier term is old");
@@ -170,9 +170,7 @@ async fn a_fence_that_moved_on_ends_the_promotion_until_the_next_term() {
 #[tokio::test]
 async fn a_fence_that_an_older_copy_of_the_database_has_forgotten_is_raised_again() {
     let door = Door::new(0, true);
-    let node = start_with(door.clone());
-    node.election.send_replace(won(4));
-    promoted_becomes(&node, token(4)).await;
+    let node = promoted(door.clone(), 4).await;
     let older = Leader { token: Token { term: 2, holder: 3 }, url: "http://three".into() };
     for forgotten in [Some(older), None] {
         door.at.send_replace(forgotten);
@@ -243,15 +241,11 @@ async fn a_follower_learns_where_the_leader_is() {
 
 #[tokio::test]
 async fn nobody_leads_without_a_driver_or_after_shutdown() {
-    let node = start_with(Door::new(0, true));
-    node.election.send_replace(won(1));
-    promoted_becomes(&node, token(1)).await;
+    let node = promoted(Door::new(0, true), 1).await;
     node.shutdown.cancel();
     promoted_becomes(&node, None).await;
 
-    let mut node = start_with(Door::new(0, true));
-    node.election.send_replace(won(1));
-    promoted_becomes(&node, token(1)).await;
+    let mut node = promoted(Door::new(0, true), 1).await;
     let (gone, _) = watch::channel(status(0, None));
     drop(std::mem::replace(&mut node.election, gone));
     assert_eq!(node.handle.current().promoted, None);
