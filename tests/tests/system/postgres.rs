@@ -148,13 +148,16 @@ async fn no_write_overtakes_a_promotion_that_waits(url: String) {
 }
 
 async fn a_refused_promotion_waits_for_no_write(url: String) {
-    let database = Database::open(&url).await.unwrap();
-    database.promote(&leader(5, 1)).await.unwrap();
-    let mut writer = PgConnection::connect(&url).await.unwrap();
-    sqlx::raw_sql("BEGIN; SELECT 1 FROM fence FOR SHARE").execute(&mut writer).await.unwrap();
-    for late in [leader(4, 1), leader(5, 2)] {
-        assert_fenced(database.promote(&late).await, Some(&leader(5, 1)));
+    let (database, token) = open_as_leader(&url).await;
+    let late = Database::open(&url).await.unwrap();
+    let mut holder = hold_items(&url).await;
+    let write = tokio::spawn(async move { database.store_items(&token, &[incoming(1)]).await });
+    blocked(&mut holder, 1).await;
+    for refused in [leader(0, 1), leader(1, 2)] {
+        assert_fenced(late.promote(&refused).await, Some(&leader(1, 1)));
     }
+    sqlx::raw_sql("COMMIT").execute(&mut holder).await.unwrap();
+    assert_eq!(write.await.unwrap().unwrap(), [Outcome::Stored]);
 }
 
 async fn a_write_that_is_cut_off_leaves_nothing_and_lets_the_promotion_through(url: String) {
