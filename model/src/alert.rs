@@ -159,7 +159,7 @@ impl<'a> Examined<'a> {
             Event::PriceFell => self.fall.zip(rule.price_fell).is_some_and(|(fall, least)| fall >= least),
             Event::BackInStock => match (values.old_stock, values.stock) {
                 (Some(Stock::OutOfStock | Stock::Preorder), Some(Stock::InStock)) => true,
-                (_, Some(Stock::InStock) | None) => *kind == ChangeKind::Back,
+                (_, Some(Stock::InStock) | None) => *kind == ChangeKind::Back && !values.retired,
                 (_, Some(Stock::OutOfStock | Stock::Preorder)) => false,
             },
             Event::OutOfStock => {

@@ -112,6 +112,10 @@ pub struct ChangedValues {
     /// Those that have become cheaper than the item by this change.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub undercut_by: Vec<Offer>,
+    /// With `gone`: the item is no longer tracked, and may still be on sale. With `back`: it is tracked again.
+    // The database finds this at the end of the JSON.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub retired: bool,
 }
 
 /// The price of an item.
@@ -163,6 +167,7 @@ impl ChangedValues {
             old_at_ms: old.map(|old| old.scraped_at_ms),
             undercuts: Vec::new(),
             undercut_by: Vec::new(),
+            retired: false,
         }
     }
 

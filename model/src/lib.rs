@@ -24,6 +24,8 @@ pub mod records;
 pub mod run;
 pub mod schema;
 #[doc(hidden)]
+pub mod steering;
+#[doc(hidden)]
 pub mod stock;
 #[doc(hidden)]
 pub mod table;

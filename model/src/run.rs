@@ -6,7 +6,7 @@ mod site;
 
 use serde::{Deserialize, Serialize};
 
-pub use self::site::SiteRuns;
+pub use self::site::{Condition, SiteRuns};
 
 /// A message about a run, and the body of `POST /v1/runs`. Repeating it changes nothing.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]

@@ -55,8 +55,17 @@ mod changes {
     pub(crate) mod history;
 }
 
+/// Sites, feeds and rules.
+mod definitions {
+    pub(crate) mod edit;
+    pub(crate) mod latest;
+    pub(crate) mod names;
+    pub(crate) mod rows;
+}
+
 /// The runs of each site, and the summaries of their changes.
 mod sites {
+    mod listed;
     pub(crate) mod overview;
     pub(crate) mod runs;
     pub(crate) mod summary;
@@ -74,6 +83,7 @@ mod items {
     mod inbox;
     mod lacking;
     mod messages;
+    mod retirement;
     mod row;
     mod trace;
     pub(crate) mod update;
@@ -116,6 +126,7 @@ pub use symphony_protocols::sql::{DatabaseError, Lock};
 
 pub use self::{
     alerts::bundle::Bundle,
+    definitions::latest::{DefinitionHead, Revised},
     letters::{LetterFilter, NewLetter, StoredLetter},
     lists::{queue::FetchedFile, steps::ListStep},
     schema::check::check,

@@ -3,6 +3,7 @@ mod alerts;
 mod changes;
 mod dead_files;
 mod dead_letters;
+mod definitions;
 mod fence;
 mod files;
 mod guard;
@@ -45,6 +46,7 @@ pub fn cases() -> Vec<Case> {
         items::cases(),
         changes::cases(),
         alerts::cases(),
+        definitions::cases(),
         pages::cases(),
         lists::cases(),
         files::cases(),

@@ -51,6 +51,8 @@ pub struct Notes {
     pub confirmed_at_ms: Option<i64>,
     /// When the item left its site.
     pub gone_at_ms: Option<i64>,
+    /// Equals `gone_at_ms` if the item is gone only because it is no longer tracked.
+    pub retired_at_ms: Option<i64>,
     /// The price before its latest change.
     pub old_price: Option<Money>,
     /// The time of that change.
@@ -92,8 +94,10 @@ impl ItemState {
         let has_returned = |gone_ms: &mut i64| {
             at_ms > *gone_ms || order::is_ahead(*gone_ms, now_ms) && !order::is_ahead(at_ms, now_ms)
         };
-        let is_back = self.notes.gone_at_ms.take_if(has_returned).is_some();
-        let values = self.compared_with(&item);
+        let gone_at_ms = self.notes.gone_at_ms.take_if(has_returned);
+        let is_back = gone_at_ms.is_some();
+        let retired = is_back && self.notes.retired_at_ms.take() == gone_at_ms;
+        let values = ChangedValues { retired, ..self.compared_with(&item) };
         if kind == MessageKind::Repeated && !differs {
             // A delayed message from before must not replace this state. A time in the future counts as now.
             self.notes.confirmed_at_ms = Some(at_ms.min(now_ms));
@@ -109,19 +113,34 @@ impl ItemState {
 
     /// Marks the item as gone, unless it was seen after `at_ms`.
     pub(super) fn leave(&mut self, at_ms: i64, now_ms: i64) -> Option<Change> {
-        if self.notes.gone_at_ms.is_some() || self.is_confirmed_after(at_ms) || !self.is_before(at_ms, now_ms) {
+        if self.notes.gone_at_ms.is_some() || !self.is_unseen_since(at_ms, now_ms) {
             return None;
         }
-        (self.notes.gone_at_ms, self.dirty) = (Some(at_ms), self.dirty.max(Dirty::Notes));
-        let values = ChangedValues { stock: None, ..self.compared_with(&self.item) };
-        Some(self.change(ChangeKind::Gone, at_ms, values, now_ms))
+        Some(self.mark_gone(at_ms, false, now_ms))
+    }
+
+    /// Marks the item as no longer tracked, whenever it was seen.
+    pub(super) fn retire(&mut self, at_ms: i64, now_ms: i64) -> Option<Change> {
+        self.notes.gone_at_ms.is_none().then(|| self.mark_gone(at_ms, true, now_ms))
+    }
+
+    fn mark_gone(&mut self, at_ms: i64, retired: bool, now_ms: i64) -> Change {
+        (self.notes.gone_at_ms, self.notes.retired_at_ms) = (Some(at_ms), retired.then_some(at_ms));
+        self.dirty = self.dirty.max(Dirty::Notes);
+        let values = ChangedValues { stock: None, retired, ..self.compared_with(&self.item) };
+        self.change(ChangeKind::Gone, at_ms, values, now_ms)
+    }
+
+    /// Returns whether the item was last seen before `at_ms`.
+    pub(super) fn is_unseen_since(&self, at_ms: i64, now_ms: i64) -> bool {
+        !self.is_confirmed_after(at_ms) && self.is_before(at_ms, now_ms)
     }
 
     /// Drops the notes that an earlier release has made untrue by replacing the item. `latest` is its latest change.
     pub(super) fn catch_up(&mut self, latest: Option<&Change>) {
-        let Notes { confirmed_at_ms, gone_at_ms, .. } = self.notes;
+        let Notes { confirmed_at_ms, gone_at_ms, retired_at_ms, .. } = self.notes;
         let gone_at_ms = gone_at_ms.filter(|gone_ms| *gone_ms >= self.item.scraped_at_ms);
-        self.notes = Notes { confirmed_at_ms, gone_at_ms, ..Notes::default() };
+        self.notes = Notes { confirmed_at_ms, gone_at_ms, retired_at_ms, ..Notes::default() };
         let price = self.item.price().map(|(_, price)| price);
         if let Some(latest) = latest.filter(|latest| latest.values.price == price) {
             self.note(&latest.values, latest.at_ms);

@@ -10,6 +10,7 @@ use super::{Change, ChangeKind, ItemState, MessageKind, Offers, order};
 use crate::{
     alert::{Channel, Event, Examined, Rule, Rules, Watch},
     item::Item,
+    steering::definition::Names,
     text,
 };
 
@@ -99,6 +100,37 @@ impl<'a> Update<'a> {
         count
     }
 
+    /// Marks the items of a site as no longer tracked, without alerts. Returns how many. With a time, those that were
+    /// seen after it stay.
+    pub fn retire(&mut self, site: &str, at_ms: Option<i64>) -> u64 {
+        let now_ms = self.now_ms;
+        let is_unseen = |state: &&mut ItemState| at_ms.is_none_or(|at_ms| state.is_unseen_since(at_ms, now_ms));
+        let of_site = self.states.values_mut().filter(|state| state.item.site == site).filter(is_unseen);
+        let changes: Vec<_> = of_site.filter_map(|state| state.retire(at_ms.unwrap_or(now_ms), now_ms)).collect();
+        let count = changes.len() as u64;
+        changes.into_iter().for_each(|change| self.record(change));
+        count
+    }
+
+    /// Applies the messages about an item of a removed site. They only complete its history.
+    pub fn apply_late_messages(&mut self, messages: Vec<(Item, MessageKind)>) {
+        let (id, alerts) = (messages.first().map(|(item, _)| item.id.clone()), self.alerts.len());
+        self.apply_messages(messages);
+        self.alerts.truncate(alerts);
+        let state = id.and_then(|id| self.states.get_mut(&id));
+        let change = state.and_then(|state| state.retire(self.now_ms, self.now_ms));
+        change.into_iter().for_each(|change| self.record(change));
+    }
+
+    /// Gives the items the names that their sites have got since they were stored.
+    pub fn follow_renames(&mut self, names: &Names) {
+        for ItemState { item, .. } in self.states.values_mut() {
+            if let Some(name) = names.moving_to(&item.site) {
+                item.site.clone_from(name);
+            }
+        }
+    }
+
     /// Renews the notes of items that an earlier release has written, from their `latest` changes.
     pub fn catch_up(&mut self, latest: &[Change]) {
         let latest: HashMap<_, _> = latest.iter().map(|change| (&change.item_id, change)).collect();
@@ -116,6 +148,9 @@ impl<'a> Update<'a> {
         let mut change = Change { id: self.last_id, ..change };
         if let Some(ItemState { item, .. }) = self.states.get(&change.item_id) {
             self.offers.compare(item, &mut change);
+            if change.kind == ChangeKind::Gone && change.values.retired {
+                return self.changes.push(change);
+            }
             let watches = self.watches.get(&change.item_id).into_iter().flatten();
             let (examined, text) = (LazyCell::new(|| Examined::new(&change)), LazyCell::new(|| text::of_item(item)));
             for rule in self.rules.candidates(item, || &text).chain(watches) {

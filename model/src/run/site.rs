@@ -7,6 +7,45 @@ use super::RunResult;
 /// Longest wait for the end of a site's first run. Its scraper may never return.
 const FIRST_RUN_MS: i64 = 24 * 3600 * 1000;
 
+/// Time after which a run that has not begun is overdue. Clocks differ, and its message may wait in the queue.
+const OVERDUE_AFTER_MS: i64 = 5 * 60_000;
+
+/// Time after which a run that has not ended is overdue. A scraper that dies during a run reports no end.
+const RUN_TIME_USUAL_MAX_MS: i64 = 24 * 3_600_000;
+
+/// The state of a site, the worst last. The database stores the numbers.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Condition {
+    /// No run has ended.
+    Unknown = 0,
+    /// The last run has read all pages.
+    Works = 1,
+    /// It has missed some.
+    Incomplete = 2,
+    /// A run should have begun or ended by now.
+    Overdue = 3,
+    /// The site cannot be read as it is configured.
+    Broken = 4,
+}
+
+impl Condition {
+    /// Returns the condition after a run.
+    pub fn after(run: Option<&RunResult>) -> Self {
+        match run {
+            None => Self::Unknown,
+            Some(run) if run.is_broken() => Self::Broken,
+            Some(run) if !run.complete || run.errors > 0 => Self::Incomplete,
+            Some(_) => Self::Works,
+        }
+    }
+
+    /// Returns the time after which a site is overdue.
+    pub fn overdue_at_ms(running_since_ms: Option<i64>, last_run: Option<&RunResult>) -> Option<i64> {
+        let next = || Some(last_run?.next_at_ms?.saturating_add(OVERDUE_AFTER_MS));
+        running_since_ms.map(|since_ms| since_ms.saturating_add(RUN_TIME_USUAL_MAX_MS)).or_else(next)
+    }
+}
+
 /// What is known of the runs of a site.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
 pub struct SiteRuns {

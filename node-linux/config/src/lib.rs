@@ -15,6 +15,7 @@
 //! - `section`, `alerts`: every setting, with its default.
 //! - `validate`: the checks of values.
 //! - `load`, `tree`, `environment`, `secret_file`, `deserialize`: merge file, variables and flags into a [`Config`].
+//! - `definition`: sites, feeds and rules as JSON, for the database and the API. `public`: which hosts are private.
 //! - `error`, `origin`, `known`: messages that name the line of a mistake, and the key that was meant.
 //! - `compat`: keys, limits and names in `log.filter` of earlier releases. A module that moves needs a row there.
 //!
@@ -22,6 +23,7 @@
 
 mod alerts;
 mod compat;
+pub mod definition;
 mod deserialize;
 pub mod duration;
 mod environment;
@@ -34,6 +36,7 @@ mod mail;
 mod origin;
 mod path;
 mod pattern;
+mod public;
 mod role;
 mod secret;
 mod secret_file;
@@ -50,6 +53,7 @@ pub use ftp::{ftp_client, ftp_server};
 pub use load::{Loaded, Setting, Sources};
 pub use mail::mail_client;
 pub use pattern::PathPattern;
+pub use public::{is_local, is_public, is_public_host};
 pub use role::Role;
 pub use secret::Secret;
 pub use section::*;

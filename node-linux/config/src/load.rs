@@ -5,7 +5,7 @@ use std::{ffi::OsString, io, path::PathBuf, sync::Arc};
 use toml::de::DeTable;
 
 use crate::{
-    Config, ConfigError, Role, compat, deserialize, environment,
+    Config, ConfigError, Role, compat, definition, deserialize, environment,
     error::Problem,
     known,
     origin::{Origin, Place, Source},
@@ -76,6 +76,7 @@ impl Sources {
         config.retention.set_keys = tree::keys(&tree, "retention").cloned().collect();
         warnings.extend(compat::widen_election_timeouts(&mut config.node, &tree));
         ConfigError::check(validate::problems(&config, &tree, self.role))?;
+        warnings.extend(definition::placeholders(&config));
         Ok(Loaded { config, tree, warnings })
     }
 

@@ -1,6 +1,7 @@
 //! Secrets in the configuration.
 
 use serde::{Deserialize, Serialize, Serializer};
+use symphony_model::steering::definition::PLACEHOLDER;
 
 /// A value that logs and error messages do not show. It is serialized as a placeholder.
 #[derive(Clone, Default, PartialEq, Eq, Deserialize)]
@@ -9,9 +10,6 @@ pub struct Secret(String);
 impl Secret {
     /// Name of the type for serde, which marks values that error messages must not quote.
     pub(crate) const TYPE_NAME: &str = "Secret";
-
-    /// Placeholder.
-    const PLACEHOLDER: &str = "[secret]";
 
     /// Returns the secret.
     #[must_use]
@@ -28,12 +26,12 @@ impl From<String> for Secret {
 
 impl std::fmt::Debug for Secret {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str(Self::PLACEHOLDER)
+        f.write_str(PLACEHOLDER)
     }
 }
 
 impl Serialize for Secret {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        serializer.serialize_str(if self.0.is_empty() { "" } else { Self::PLACEHOLDER })
+        serializer.serialize_str(if self.0.is_empty() { "" } else { PLACEHOLDER })
     }
 }

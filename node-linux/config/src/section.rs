@@ -87,15 +87,15 @@ impl Config {
     }
 
     /// Returns whether each run that has changed something causes a mail.
-    pub fn mails_runs(&self) -> bool {
-        self.mail.run_digest.unwrap_or(self.alerts.is_empty())
+    pub fn mails_runs(&self, has_rules: bool) -> bool {
+        self.mail.run_digest.unwrap_or(!has_rules)
     }
+}
 
-    /// Returns the first feed whose pattern fits a path. The scraper's reports belong to none.
-    pub fn feed_of(&self, path: &str) -> Option<&FeedSettings> {
-        let fits = |feed: &&FeedSettings| PathPattern::try_from(feed.path.clone()).is_ok_and(|it| it.matches_end(path));
-        self.feeds.iter().filter(|_| !is_report(path)).find(fits)
-    }
+/// Returns the first feed whose pattern fits a path. The scraper's reports belong to none.
+pub fn feed_of<'a>(feeds: &'a [FeedSettings], path: &str) -> Option<&'a FeedSettings> {
+    let fits = |feed: &&FeedSettings| PathPattern::try_from(feed.path.clone()).is_ok_and(|it| it.matches_end(path));
+    feeds.iter().filter(|_| !is_report(path)).find(fits)
 }
 
 /// Returns the port on all addresses of this machine.
@@ -152,6 +152,8 @@ pub struct Api {
     pub token: Secret,
     /// More host names, without port, under which clients call the HTTP servers of this process.
     pub hosts: Vec<String>,
+    /// Whether sites from the API may reach private addresses, and use a proxy of their own.
+    pub private_network: bool,
 }
 
 impl Api {

@@ -40,6 +40,15 @@ pub(crate) fn problems(config: &Config, tree: &Table, role: Option<Role>) -> Vec
     check.problems
 }
 
+/// Returns the problems of the sites, feeds and rules of a configuration.
+pub(crate) fn problems_of_definitions(config: &Config, tree: &Table) -> Vec<Problem> {
+    let mut check = Check { tree, problems: Vec::new() };
+    alerts::check(&mut check, &config.alerts);
+    feeds::check(&mut check, config);
+    scraper(&mut check, config, None);
+    check.problems
+}
+
 /// Collects problems with the source of each value.
 struct Check<'a> {
     tree: &'a Table,

@@ -7,7 +7,7 @@ mod notices;
 pub mod webhook;
 
 use symphony_config::Config;
-use symphony_model::alert::{Rule, Rules};
+use symphony_model::alert::Rule;
 use tokio::sync::Notify;
 
 pub(crate) use self::list_notices::{list_page, standing};
@@ -16,9 +16,8 @@ pub use self::{
     notices::{Notices, encoded, many},
 };
 
-/// The rules and the wording by which a leader reports changes.
+/// The wording by which a leader reports changes.
 pub(crate) struct Alerting {
-    pub(crate) rules: Rules,
     pub(crate) notices: Notices,
     /// Tells the outbox that a run has ended.
     pub(crate) run_ended: Notify,
@@ -29,7 +28,7 @@ impl Alerting {
     pub(crate) fn new(config: &Config, own_url: &str) -> Self {
         let pages = config.web.public_url.as_ref().or(config.web.managers.first());
         let notices = Notices::new(pages.map_or(own_url, String::as_str));
-        Self { rules: Rules::from_iter(rules(config)), notices, run_ended: Notify::new() }
+        Self { notices, run_ended: Notify::new() }
     }
 }
 

@@ -11,7 +11,7 @@ use crate::{cli::roles::RoleCommand, dev};
 pub(crate) async fn run(command: &RoleCommand, mut config: Config, shutdown: Shutdown) -> Result<(), Box<dyn Error>> {
     let shutdown = shutdown.token().clone();
     match command {
-        RoleCommand::Web(_) => symphony_pipeline::web::run(&config, shutdown).await?,
+        RoleCommand::Web(_) => Box::pin(symphony_pipeline::web::run(&config, shutdown)).await?,
         RoleCommand::Manager(_) => symphony_pipeline::manager::run(config, shutdown).await?,
         RoleCommand::Scraper(options) => {
             config.scraper.sites.iter_mut().filter(|_| options.once).for_each(|site| site.every = None);

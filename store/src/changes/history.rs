@@ -137,7 +137,7 @@ pub(crate) async fn between(
     changes(session.run_composed(select, values).await?)
 }
 
-fn changes(rows: Rows) -> Result<Vec<Change>, DatabaseError> {
+pub(crate) fn changes(rows: Rows) -> Result<Vec<Change>, DatabaseError> {
     let change = |ChangeRow { id, kind, item_id, site, at_ms, stored_at_ms, detail: values }| Change {
         id,
         kind,

@@ -11,6 +11,7 @@ use symphony_model::{
 };
 use symphony_protocols::sql::DatabaseError;
 
+use crate::definitions::names;
 use crate::items::inbox::{self, Message};
 use crate::items::update;
 use crate::query::value;
@@ -41,7 +42,18 @@ impl Store {
             let mut update = update::read(&mut write, value::keys(by_item.keys())?, rules).await?;
             let gtins = update::gtins(by_item.values().flatten().map(|(item, _)| item));
             update.offers = update::offers(&mut write, gtins).await?;
-            by_item.into_values().for_each(|messages| update.apply_messages(messages));
+            let sites: Vec<_> = by_item.values().flatten().map(|(item, _)| (&*item.site, item.scraped_at_ms)).collect();
+            let names = names::of_messages(&mut write, &sites).await?;
+            update.follow_renames(&names);
+            for mut messages in by_item.into_values() {
+                // The inbox has the hash of the message as it was sent.
+                messages.iter_mut().for_each(|(item, _)| item.site = names.present(&item.site).to_owned());
+                if messages.iter().all(|(item, _)| names.is_late(&item.site, item.scraped_at_ms)) {
+                    update.apply_late_messages(messages);
+                } else {
+                    update.apply_messages(messages);
+                }
+            }
             update::save(&mut write, update).await?;
         }
         write.commit().await?;
@@ -62,11 +74,17 @@ impl Store {
         let mut write = self.write(token).await?;
         // This also locks out other messages about runs.
         let mut update = update::read(&mut write, value::keys(message.gone.iter())?, rules).await?;
-        let gone = update.leave(&site, message.started_at_ms);
+        let names = names::of_messages(&mut write, &[(&site, message.started_at_ms)]).await?;
+        let site = names.present(&site);
+        if names.is_late(site, message.started_at_ms) {
+            return write.commit().await.map(|()| 0);
+        }
+        update.follow_renames(&names);
+        let gone = update.leave(site, message.started_at_ms);
         update::save(&mut write, update).await?;
-        runs::start(&mut write, &site, message.started_at_ms).await?;
+        runs::start(&mut write, site, message.started_at_ms).await?;
         if let Some(result) = &message.result {
-            runs::finish(&mut write, &site, message.started_at_ms, result, turned).await?;
+            runs::finish(&mut write, site, message.started_at_ms, result, turned).await?;
         }
         write.commit().await.map(|()| gone)
     }

@@ -20,43 +20,45 @@ const SORT_TITLE_LEN: usize = 40;
 
 const SELECT: &str = "
     SELECT id, site, url, title, CAST(fields AS TEXT) AS fields, scraped_at_ms, stored_at_ms, revision, confirmed_at_ms,
-        gone_at_ms, old_price, price_changed_at_ms, price_change, last_known
+        gone_at_ms, old_price, price_changed_at_ms, price_change, last_known, retired_at_ms
     FROM items WHERE id = ANY (ARRAY(SELECT value ->> 0 FROM jsonb_array_elements($1::jsonb)))";
 
 /// `summarized_at_ms` equals `stored_at_ms` while the notes are current. Releases before 0.2 write no notes.
 const WRITE_ALL: &str = "
     INSERT INTO items (id, site, url, title, fields, scraped_at_ms, stored_at_ms, revision, gtin, search_text, sort_title,
         price_currency, price_micros, confirmed_at_ms, gone_at_ms, old_price, price_changed_at_ms, price_change,
-        last_known, first_stored_at_ms, summarized_at_ms, term)
+        last_known, retired_at_ms, first_stored_at_ms, summarized_at_ms, term)
     SELECT value ->> 0 AS id, value ->> 1 AS site, value ->> 2 AS url, value ->> 3 AS title, value -> 4 AS fields,
         CAST(value ->> 5 AS BIGINT) AS scraped_at_ms, CAST(value ->> 6 AS BIGINT) AS stored_at_ms,
         CAST(value ->> 7 AS BIGINT) AS revision, value ->> 8 AS gtin, value ->> 9 AS search_text,
         value ->> 10 AS sort_title, value ->> 11 AS price_currency, CAST(value ->> 12 AS BIGINT) AS price_micros,
         CAST(value ->> 13 AS BIGINT) AS confirmed_at_ms, CAST(value ->> 14 AS BIGINT) AS gone_at_ms,
         value ->> 15 AS old_price, CAST(value ->> 16 AS BIGINT) AS price_changed_at_ms,
-        CAST(value ->> 17 AS BIGINT) AS price_change, value ->> 18 AS last_known, $2, $2, $3
+        CAST(value ->> 17 AS BIGINT) AS price_change, value ->> 18 AS last_known,
+        CAST(value ->> 19 AS BIGINT) AS retired_at_ms, $2, $2, $3
     FROM jsonb_array_elements($1::jsonb) WHERE true
     ON CONFLICT (id) DO UPDATE SET (site, url, title, fields, scraped_at_ms, stored_at_ms, revision, gtin, search_text,
         sort_title, price_currency, price_micros, confirmed_at_ms, gone_at_ms, old_price, price_changed_at_ms,
-        price_change, last_known, summarized_at_ms, term)
+        price_change, last_known, retired_at_ms, summarized_at_ms, term)
     = (excluded.site, excluded.url, excluded.title, excluded.fields, excluded.scraped_at_ms, excluded.stored_at_ms,
         excluded.revision, excluded.gtin, excluded.search_text, excluded.sort_title, excluded.price_currency,
         excluded.price_micros, excluded.confirmed_at_ms, excluded.gone_at_ms, excluded.old_price,
-        excluded.price_changed_at_ms, excluded.price_change, excluded.last_known, excluded.summarized_at_ms,
-        excluded.term)";
+        excluded.price_changed_at_ms, excluded.price_change, excluded.last_known, excluded.retired_at_ms,
+        excluded.summarized_at_ms, excluded.term)";
 
 const WRITE_NOTES: &str = "
     UPDATE items SET gtin = noted.gtin, search_text = noted.search_text, sort_title = noted.sort_title,
         price_currency = noted.price_currency, price_micros = noted.price_micros,
         confirmed_at_ms = noted.confirmed_at_ms, gone_at_ms = noted.gone_at_ms, old_price = noted.old_price,
         price_changed_at_ms = noted.price_changed_at_ms, price_change = noted.price_change,
-        last_known = noted.last_known, summarized_at_ms = noted.stored_at_ms
+        last_known = noted.last_known, retired_at_ms = noted.retired_at_ms, summarized_at_ms = noted.stored_at_ms
     FROM (SELECT value ->> 0 AS id, CAST(value ->> 6 AS BIGINT) AS stored_at_ms, value ->> 8 AS gtin,
         value ->> 9 AS search_text, value ->> 10 AS sort_title, value ->> 11 AS price_currency,
         CAST(value ->> 12 AS BIGINT) AS price_micros, CAST(value ->> 13 AS BIGINT) AS confirmed_at_ms,
         CAST(value ->> 14 AS BIGINT) AS gone_at_ms, value ->> 15 AS old_price,
         CAST(value ->> 16 AS BIGINT) AS price_changed_at_ms, CAST(value ->> 17 AS BIGINT) AS price_change,
-        value ->> 18 AS last_known FROM jsonb_array_elements($1::jsonb)) AS noted
+        value ->> 18 AS last_known, CAST(value ->> 19 AS BIGINT) AS retired_at_ms
+        FROM jsonb_array_elements($1::jsonb)) AS noted
     WHERE items.id = noted.id";
 
 #[derive(Deserialize)]
@@ -75,6 +77,7 @@ struct StateRow {
     price_changed_at_ms: Option<i64>,
     price_change: Option<i64>,
     last_known: Option<LastKnown>,
+    retired_at_ms: Option<i64>,
 }
 
 batch_row! {
@@ -98,6 +101,7 @@ batch_row! {
         price_changed_at_ms: Option<i64>,
         price_change: Option<i64>,
         last_known: &'a Option<LastKnown>,
+        retired_at_ms: Option<i64>,
     }
 }
 
@@ -122,7 +126,9 @@ pub(crate) async fn write(write: &mut Write, states: &BTreeMap<String, ItemState
 fn state(row: StateRow) -> ItemState {
     let StateRow { id, site, url, title, fields, scraped_at_ms, stored_at_ms, revision, .. } = row;
     let StateRow { confirmed_at_ms, gone_at_ms, old_price, price_changed_at_ms, price_change, last_known, .. } = row;
-    let notes = Notes { confirmed_at_ms, gone_at_ms, old_price, price_changed_at_ms, price_change, last_known };
+    let retired_at_ms = row.retired_at_ms;
+    let notes =
+        Notes { confirmed_at_ms, gone_at_ms, retired_at_ms, old_price, price_changed_at_ms, price_change, last_known };
     let item = Item { id, site, url, title, fields, scraped_at_ms };
     ItemState { item, stored_at_ms, revision, notes, dirty: Dirty::Nothing }
 }
@@ -151,5 +157,6 @@ fn new_state(ItemState { item, stored_at_ms, revision, notes, .. }: &ItemState) 
         price_changed_at_ms: notes.price_changed_at_ms,
         price_change: notes.price_change,
         last_known: &notes.last_known,
+        retired_at_ms: notes.retired_at_ms,
     }
 }

@@ -13,6 +13,7 @@ use symphony_model::{
 use symphony_protocols::sql::DatabaseError;
 
 use crate::changes::history;
+use crate::definitions::names;
 use crate::items::update;
 use crate::lists::versions;
 use crate::mails::outbox;
@@ -40,7 +41,8 @@ pub struct ListStep {
 impl Store {
     /// Carries out a step, and updates `list`. After an error, read the list again.
     ///
-    /// If `fields` are given, items keep their other fields. The last step adds the `mail` for the finished list.
+    /// If `fields` are given, items keep their other fields. The last step adds the `mail` for the finished list. The list of
+    /// a removed feed is forgotten, and becomes outdated.
     pub async fn store_list_step(
         &self,
         token: &Token,
@@ -50,6 +52,12 @@ impl Store {
         mail: impl FnOnce(&PriceList) -> Option<(MailText, Envelope)>,
     ) -> Result<(), DatabaseError> {
         let mut write = self.write(token).await?;
+        history::lock(&mut write).await?;
+        let (feed, now_ms) = (list.settings.name.as_str(), write.now_ms);
+        if names::of_messages(&mut write, &[(feed, now_ms)]).await?.is_late(feed, now_ms) {
+            list.state = ListState::Outdated;
+            return write.finish("DELETE FROM price_lists WHERE id = $1", &[&list.id]).await.map(drop);
+        }
         let is_first = list.state != ListState::Storing;
         if is_first {
             (list.state, list.stored_row) = (ListState::Storing, 0);

@@ -59,6 +59,7 @@ const FILES: &[Files] = &[
     files!("0021_changes"),
     files!("0022_lists"),
     files!("0023_feeds"),
+    files!("0024_definitions"),
 ];
 
 /// Returns the migrations of SQLite or of PostgreSQL.

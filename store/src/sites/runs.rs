@@ -3,7 +3,7 @@
 use symphony_model::{
     alert::Envelope,
     records::MailText,
-    run::{RunResult, SiteRuns},
+    run::{Condition, RunResult, SiteRuns},
 };
 use symphony_protocols::sql::DatabaseError;
 
@@ -25,6 +25,8 @@ const START: &str = "
 const FINISH: &str = "
     UPDATE sites SET result_started_at_ms = $2, result = $3, stored_at_ms = $4, digest_due_at_ms = $5 WHERE name = $1";
 
+const JUDGE: &str = "UPDATE sites SET condition = $2, overdue_at_ms = $3, judged_at_ms = stored_at_ms WHERE name = $1";
+
 /// Returns what is known of the runs of a site.
 pub(crate) async fn read(session: &mut Session, site: &str) -> Result<Option<SiteRuns>, DatabaseError> {
     session.run(SELECT, &[&site]).await?.first()
@@ -35,8 +37,16 @@ pub(crate) async fn start(write: &mut Write, site: &str, started_at_ms: i64) -> 
     let before = read(&mut write.session, site).await?;
     if let Some(runs) = SiteRuns::started(before, started_at_ms, write.now_ms) {
         write.session.run(START, &[&site, &runs.started_at_ms, &runs.stored_at_ms, &runs.summary_due_at_ms]).await?;
+        judge(write, site, &runs).await?;
     }
     Ok(())
+}
+
+/// Notes the condition of a site, by which lists are ordered.
+pub(crate) async fn judge(write: &mut Write, site: &str, runs: &SiteRuns) -> Result<(), DatabaseError> {
+    let condition = Condition::after(runs.result.as_ref()) as i64;
+    let overdue_at_ms = Condition::overdue_at_ms(runs.running_since_ms(), runs.result.as_ref());
+    write.session.run(JUDGE, &[&site, &condition, &overdue_at_ms]).await.map(drop)
 }
 
 /// Stores the result of a run, unless it is known or a later run has ended. Adds the mail `turned` if the site has broken
@@ -52,6 +62,7 @@ pub(crate) async fn finish(
     let Some(runs) = before.finished(started_at_ms, result, write.now_ms) else { return Ok(()) };
     let result = value::json(result)?;
     write.session.run(FINISH, &[&site, &started_at_ms, &result, &runs.stored_at_ms, &runs.summary_due_at_ms]).await?;
+    judge(write, site, &runs).await?;
     if let Some((text, envelope)) = turned.filter(|_| before.is_broken() != runs.is_broken()) {
         outbox::insert(write, &text.with_key(format!("site-{site:.100}-{started_at_ms}")), &envelope).await?;
     }

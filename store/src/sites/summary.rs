@@ -13,13 +13,23 @@ use crate::changes::history::{self, EXAMPLES_MAX, First};
 use crate::mails::outbox;
 use crate::store::Store;
 
-/// Returns the sites whose summary is due within `$1` milliseconds.
+/// Returns the sites whose summary is due by the time `$1` plus `$2`. A renamed one waits until its changes have its name.
 const DUE: &str = "
-    SELECT name, result_started_at_ms, result, digested, digest_due_at_ms > now_ms AS may_wait
-    FROM sites, (SELECT CAST(EXTRACT(EPOCH FROM clock_timestamp()) * 1000 AS BIGINT) AS now_ms) AS clock
-    WHERE digest_due_at_ms <= now_ms + $1";
+    SELECT name, result_started_at_ms, result, digested, digest_due_at_ms > $1 AS may_wait FROM sites
+    WHERE digest_due_at_ms IS NOT NULL AND digest_due_at_ms <= $1 + $2
+    AND NOT EXISTS (SELECT 1 FROM definitions WHERE is_busy = 1 AND definitions.name = sites.name)
+    ORDER BY digest_due_at_ms LIMIT 1000";
 
 const COUNT: &str = "SELECT COUNT(*) FROM changes WHERE site = $1 AND kind = $2 AND id > $3 AND id <= $4";
+
+// These leave out the retired items, which have not left their site.
+const COUNT_GONE: &str = r#"
+    SELECT COUNT(*) FROM changes
+    WHERE site = $1 AND kind = $2 AND id > $3 AND id <= $4 AND detail NOT LIKE '%,"retired":true}'"#;
+const FIRST_GONE: &str = r#"
+    SELECT id, kind, item_id, site, at_ms, stored_at_ms, detail FROM changes
+    WHERE site IN ($1, $1) AND kind = 'gone' AND id > $2 AND id <= $3 AND detail NOT LIKE '%,"retired":true}'
+    ORDER BY site, id LIMIT $4"#;
 
 const CLOSE: &str = "
     UPDATE sites SET digested = $3, digest_due_at_ms = NULL, is_known = is_known | $4
@@ -52,14 +62,16 @@ struct DueRow {
 impl Store {
     /// Returns the summaries of the runs that have ended, and whose changes are stored.
     pub async fn due_summaries(&self) -> Result<Vec<RunSummary>, DatabaseError> {
+        let now_ms = self.now_ms().await?;
         let mut session = self.session().await?;
-        let sites = session.run(DUE, &[&SiteRuns::STRAGGLERS_MS]).await?.all()?;
+        let sites = session.run(DUE, &[&now_ms, &SiteRuns::STRAGGLERS_MS]).await?.all()?;
         let mut summaries = Vec::new();
         for DueRow { name: site, result_started_at_ms: run, result, digested, may_wait } in sites {
             let ids = (digested, history::bounds(&mut session).await?.last);
             let mut changes = ChangeSummary::default();
             for kind in ChangeKind::ALL {
-                if let Some(count @ 1..) = session.run(COUNT, &[&site, &kind.name(), &ids.0, &ids.1]).await?.value()? {
+                let select = if kind == ChangeKind::Gone { COUNT_GONE } else { COUNT };
+                if let Some(count @ 1..) = session.run(select, &[&site, &kind.name(), &ids.0, &ids.1]).await?.value()? {
                     changes.counts.insert(kind, count);
                 }
             }
@@ -68,7 +80,11 @@ impl Store {
             }
             for kind in changes.counts.keys() {
                 let query = ChangeQuery { site: Some(site.clone()), kind: Some(*kind), ..ChangeQuery::default() };
-                changes.first.extend(history::between(&mut session, &query, ids, First::Oldest, EXAMPLES_MAX).await?);
+                changes.first.extend(if *kind == ChangeKind::Gone {
+                    history::changes(session.run(FIRST_GONE, &[&site, &ids.0, &ids.1, &EXAMPLES_MAX]).await?)?
+                } else {
+                    history::between(&mut session, &query, ids, First::Oldest, EXAMPLES_MAX).await?
+                });
             }
             summaries.push(RunSummary { site, result, changes, ids, run });
             // The changes of many sites would take much memory.

@@ -8,7 +8,13 @@ use symphony_model::{
 };
 
 use super::{
-    alerts::rule, changes::run, dead_files::state, dead_letters::letter, files::file, incoming, leader, promises,
+    alerts::rule,
+    changes::run,
+    dead_files::state,
+    dead_letters::letter,
+    definitions::{scraper, site},
+    files::file,
+    incoming, leader, promises,
 };
 
 promises![
@@ -188,6 +194,7 @@ async fn filled(url: &str) -> (Database, AnyConnection) {
     database.set_watch(&leader.token, &watch).await.unwrap();
     let list = FetchedFile { path: "/list".into(), sha256: "s".into(), modified_at_ms: 1, stored_at_ms: 1 };
     database.add_price_list(&leader.token, &FeedSettings::default(), &list).await.unwrap();
+    database.declare(&leader.token, &scraper(1, &[site("other", "a")]), &[]).await.unwrap();
     database.store_file(&leader.token, &file("/a", b"content")).await.unwrap();
     database.give_up_file(&leader.token, &state("/b", 1), "too large").await.unwrap();
     database.keep_letters(&[letter("m", None)]).await.unwrap();

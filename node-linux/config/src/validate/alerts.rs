@@ -2,6 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use symphony_model::steering::definition::PLACEHOLDER;
+
 use super::{Check, text};
 use crate::{AlertSettings, path::Path};
 
@@ -41,7 +43,9 @@ pub(super) fn check(check: &mut Check<'_>, alerts: &[AlertSettings]) {
             check.accept(text::mail_address(address), &path.key("to").index(index));
         }
         if let Some(url) = &rule.channel.webhook {
-            if let Err(message) = text::url(url, &["http", "https"], &[]) {
+            // The placeholder stands for the webhook that the database has for this rule.
+            let is_kept = url == PLACEHOLDER && settings.name.is_some();
+            if !is_kept && let Err(message) = text::url(url, &["http", "https"], &[]) {
                 check.secret_problem(&path.key("webhook"), message);
             }
             let message = "a rule has either `to` or `webhook`: write two rules for both";

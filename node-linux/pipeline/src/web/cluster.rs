@@ -55,12 +55,14 @@ struct Status {
     /// A random value in this node's database, which the leader keeps changing. Nodes that share a database read the
     /// same one. None while the database is unavailable.
     pulse: Option<String>,
+    /// Where the files of nodes or scrapers disagree about a site, a feed or a rule: the first 20, in words.
+    disagreements: Vec<String>,
 }
 
 /// `GET /v1/status`: the cluster as this node sees it.
 pub(super) async fn status(State(web): State<WebState>) -> Response {
     let leadership = web.leadership.current();
-    let (counts, pulse) = tokio::join!(web.database.counts(), web.database.pulse());
+    let (counts, pulse, defined) = tokio::join!(web.database.counts(), web.database.pulse(), web.definitions.current());
     let status = Status {
         node: leadership.me,
         term: leadership.term,
@@ -70,6 +72,7 @@ pub(super) async fn status(State(web): State<WebState>) -> Response {
         readiness: web.health.report().status,
         counts: counts.ok(),
         pulse: pulse.ok(),
+        disagreements: defined.map(|defined| web.disagreements(&defined)).unwrap_or_default(),
     };
     (NO_STORE, Json(status)).into_response()
 }

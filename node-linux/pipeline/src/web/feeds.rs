@@ -1,15 +1,14 @@
-//! Turns the files of `[[feeds]]` into items, on the leader.
+//! Turns the files of feeds into items, on the leader.
 
 mod import;
 
-use std::{collections::HashSet, time::Duration};
+use std::{collections::HashSet, sync::Arc, time::Duration};
 
-use symphony_config::Config;
 use symphony_model::records::Token;
 use symphony_store::{DatabaseError, FetchedFile, Store};
 
 pub(super) use self::import::{check, content};
-use super::{WebState, duty::Duty};
+use super::{WebState, definitions::Feeds, duty::Duty};
 
 /// Time between searches for lists.
 const EVERY: Duration = Duration::from_secs(1);
@@ -17,9 +16,10 @@ const EVERY: Duration = Duration::from_secs(1);
 /// Longest time between the time of a stored file and its commit, in milliseconds.
 const COMMIT_MS: i64 = 120_000;
 
-/// The search for files in one term. It begins with the oldest, so a new feed finds the files that came before it.
+/// The search for files in one term, for one set of feeds. It begins with the oldest, so a new feed finds the files that came before it.
 struct Search {
     token: Token,
+    feeds: Arc<Feeds>,
     since_ms: i64,
     /// The files since then that are known.
     seen: HashSet<FetchedFile>,
@@ -32,9 +32,10 @@ pub(super) async fn run(web: WebState) {
     loop {
         let token = duty.next().await;
         let turn = async {
-            find_lists(&web.database, &web.config, &token, &mut search).await?;
+            let feeds = Arc::clone(&web.definitions.current().await?.feeds);
+            find_lists(&web.database, &feeds, &token, &mut search).await?;
             let Some((list, has_newer)) = web.database.next_price_list().await? else { return Ok(false) };
-            Box::pin(import::import(&web.database, &web.alerting, &token, list, has_newer)).await.map(|()| true)
+            Box::pin(import::import(&web, &token, list, has_newer)).await.map(|()| true)
         };
         let has_worked = turn.await;
         if matches!(has_worked, Ok(true)) {
@@ -47,20 +48,26 @@ pub(super) async fn run(web: WebState) {
 
 async fn find_lists(
     database: &Store,
-    config: &Config,
+    feeds: &Arc<Feeds>,
     token: &Token,
     search: &mut Option<Search>,
 ) -> Result<(), DatabaseError> {
-    if config.feeds.is_empty() {
+    if feeds.active().next().is_none() {
+        *search = None;
         return Ok(());
     }
     let search = match search {
-        Some(search) if search.token == *token => search,
+        Some(search) if search.token == *token && Arc::ptr_eq(&search.feeds, feeds) => search,
         _ => {
-            for feed in &config.feeds {
+            for feed in feeds.active() {
                 database.renew_price_lists(token, feed).await?;
             }
-            search.insert(Search { token: token.clone(), since_ms: i64::MIN, seen: HashSet::new() })
+            search.insert(Search {
+                token: token.clone(),
+                feeds: Arc::clone(feeds),
+                since_ms: i64::MIN,
+                seen: HashSet::new(),
+            })
         }
     };
     let (settled_ms, mut from_ms) = (database.now_ms().await? - COMMIT_MS, search.since_ms);
@@ -68,7 +75,9 @@ async fn find_lists(
         let files = database.fetched_files(from_ms).await?;
         let last_ms = files.last().map_or(from_ms, |file| file.stored_at_ms);
         for file in files {
-            if let Some(feed) = config.feed_of(&file.path).filter(|_| !search.seen.contains(&file)) {
+            if let Some(feed) =
+                feeds.of(&file.path).filter(|feed| feeds.is_active(feed) && !search.seen.contains(&file))
+            {
                 database.add_price_list(token, feed, &file).await?;
                 search.seen.insert(file);
             }

@@ -40,8 +40,8 @@ pub(super) async fn store(
     let _permit = UPLOADS.acquire().await;
     let file = upload::read(form, headers.contains_key(FORMAT_HEADER)).await?;
     // The mails about a price list tell what it has changed.
-    let is_news =
-        if is_report(&file.path) { web.config.mail.reports } else { web.config.feed_of(&file.path).is_none() };
+    let defined = web.definitions.current().await.map_err(|error| failure::of_write(&web, &token, &error))?;
+    let is_news = if is_report(&file.path) { web.config.mail.reports } else { defined.feeds.of(&file.path).is_none() };
     let mail = is_news.then(|| wording::new_file(&file));
     let outcome = web.database.store_file(&token, &file, mail).await;
     if let Err(error @ DatabaseError::Invalid(_)) = &outcome {

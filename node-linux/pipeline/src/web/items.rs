@@ -28,7 +28,8 @@ pub(super) async fn store(
         let max = ItemsRequest::ENTRIES_MAX;
         return Err(Problem::unprocessable(format!("{entries} items in one request: 1 to {max} are taken")));
     }
-    let outcomes = web.database.store_items(&token, &request.items, &web.alerting.rules).await;
+    let defined = web.definitions.current().await.map_err(|error| failure::of_write(&web, &token, &error))?;
+    let outcomes = web.database.store_items(&token, &request.items, &defined.rules).await;
     let outcomes = outcomes.map_err(|error| failure::of_write(&web, &token, &error))?;
     let results: Vec<_> = request
         .items

@@ -42,7 +42,8 @@ async fn close_summaries(web: &WebState, token: &Token) -> Result<bool, Database
     let WebState { database, config, alerting, .. } = web;
     let summaries = database.due_summaries().await?;
     for summary in &summaries {
-        let mail = (config.mails_runs() && summary.changes.total() > 0).then(|| alerting.notices.of_run(summary));
+        let is_wanted = summary.changes.total() > 0 && config.mails_runs(web.definitions.current().await?.has_rules());
+        let mail = is_wanted.then(|| alerting.notices.of_run(summary));
         database.close_summary(token, summary, mail).await?;
     }
     Ok(!summaries.is_empty())

@@ -35,12 +35,17 @@ pub(super) async fn summarize(web: WebState) {
     let mut duty = Duty::new(&web, SUMMARIZE_EVERY, "cannot prepare the items of an earlier release; trying again");
     loop {
         let token = duty.next().await;
-        duty.ended(&token, in_steps(|| async { Ok(web.database.catch_up_items(&token).await? > 0) }).await);
+        let step = || async {
+            Ok(web.database.catch_up_items(&token).await? > 0 || web.database.catch_up_sites(&token).await?)
+        };
+        duty.ended(&token, in_steps(step).await);
     }
 }
 
 /// Repeats a step until it returns false, with pauses of the same length for other writes.
-async fn in_steps<S: Future<Output = Result<bool, DatabaseError>>>(step: impl Fn() -> S) -> Result<(), DatabaseError> {
+pub(super) async fn in_steps<S: Future<Output = Result<bool, DatabaseError>>>(
+    step: impl Fn() -> S,
+) -> Result<(), DatabaseError> {
     loop {
         let begun = Instant::now();
         if !step().await? {

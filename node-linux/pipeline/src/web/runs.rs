@@ -20,8 +20,10 @@ pub(super) async fn store(
     if count > max {
         return Err(Problem::unprocessable(format!("{count} gone items in one request: up to {max} are taken")));
     }
-    let turned = message.result.as_ref().map(|result| web.alerting.notices.of_site(&message.site, result));
-    let gone = web.database.store_run(&token, &message, &web.alerting.rules, turned).await;
+    let defined = web.definitions.current().await.map_err(|error| failure::of_write(&web, &token, &error))?;
+    let site = defined.present_name(&message.site);
+    let turned = message.result.as_ref().map(|result| web.alerting.notices.of_site(site, result));
+    let gone = web.database.store_run(&token, &message, &defined.rules, turned).await;
     let gone = gone.map_err(|error| failure::of_write(&web, &token, &error))?;
     if message.result.is_some() {
         web.alerting.run_ended.notify_one();

@@ -19,7 +19,7 @@ use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 
 use super::{
-    WebState, cluster, database_health, feeds, files, items,
+    WebState, cluster, database_health, definitions, feeds, files, items,
     openapi::OPENAPI,
     outbox,
     pages::{self, Frames},
@@ -45,6 +45,8 @@ pub async fn serve(
         task::spawn(count_rows(web.clone())),
         task::spawn(retention::run(web.clone())),
         task::spawn(retention::summarize(web.clone())),
+        task::spawn(definitions::keep_declared(web.clone())),
+        task::spawn(definitions::settle(web.clone())),
         task::spawn(feeds::run(web.clone())),
         task::spawn(outbox::run(web.clone())),
     ];

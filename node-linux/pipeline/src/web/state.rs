@@ -6,6 +6,7 @@ use symphony_config::Config;
 use symphony_protocols::http::{Bearer, Health};
 use symphony_store::Store;
 
+use super::definitions::Definitions;
 use super::leadership::LeadershipHandle;
 use crate::alerts::Alerting;
 
@@ -22,6 +23,7 @@ pub struct WebState {
     pub health: Health,
     pub(crate) config: Arc<Config>,
     pub(crate) alerting: Arc<Alerting>,
+    pub(super) definitions: Definitions,
 }
 
 impl WebState {
@@ -35,6 +37,7 @@ impl WebState {
         health: Health,
     ) -> Self {
         let alerting = Arc::new(Alerting::new(&config, url));
-        Self { database, leadership, bearer, health, config: Arc::new(config), alerting }
+        let definitions = Definitions::new(&config, database.clone(), leadership.clone());
+        Self { database, leadership, bearer, health, config: Arc::new(config), alerting, definitions }
     }
 }

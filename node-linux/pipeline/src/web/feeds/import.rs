@@ -16,7 +16,10 @@ use tokio::{
     time::{Instant, sleep},
 };
 
-use crate::alerts::Alerting;
+use crate::{
+    alerts::Alerting,
+    web::{WebState, definitions::Definitions},
+};
 
 /// Most items in one transaction, and the size of their texts at which it is full. Other writes wait that long.
 const STEP_ITEMS: usize = 500;
@@ -30,13 +33,12 @@ const READ_ATTEMPTS_MAX: i64 = 3;
 
 /// Works on a list until it is stored or set aside. After an error, the next call continues.
 pub(super) async fn import(
-    database: &Store,
-    alerting: &Alerting,
+    WebState { database, alerting, definitions, .. }: &WebState,
     token: &Token,
     mut list: PriceList,
     has_newer: bool,
 ) -> Result<(), DatabaseError> {
-    let import = Import { database, alerting, token };
+    let import = Import { database, alerting, definitions, token };
     let is_begun = list.state == ListState::Storing;
     if has_newer && !is_begun {
         return import.set_aside(list, ListState::Outdated).await;
@@ -93,6 +95,7 @@ fn refused(reason: &str) -> (ListReport, Option<CheckedList>) {
 struct Import<'a> {
     database: &'a Store,
     alerting: &'a Alerting,
+    definitions: &'a Definitions,
     token: &'a Token,
 }
 
@@ -126,7 +129,7 @@ impl Import<'_> {
         mut checked: CheckedList,
         mut missing: Vec<String>,
     ) -> Result<(), DatabaseError> {
-        let Self { database, alerting, token } = self;
+        let Self { database, alerting, definitions, token } = self;
         let fields = list.settings.changes_only.then(|| checked.fields());
         let (batches, mut received) = mpsc::channel(1);
         let after = u32::try_from(list.stored_row).unwrap_or(u32::MAX);
@@ -134,7 +137,7 @@ impl Import<'_> {
         // This owns the receiver, so the reading ends with it.
         let storing = async move {
             let mut has_rows = true;
-            while list.state != ListState::Stored {
+            while !matches!(list.state, ListState::Stored | ListState::Outdated) {
                 let mut rows = Vec::new();
                 if has_rows {
                     let stopped = || DatabaseError::Unavailable("a checked list cannot be read again".into());
@@ -143,7 +146,8 @@ impl Import<'_> {
                 let gone =
                     if has_rows { Vec::new() } else { missing.split_off(missing.len().saturating_sub(STEP_ITEMS)) };
                 let (step, begun) = (ListStep { rows, gone, is_last: !has_rows && missing.is_empty() }, Instant::now());
-                let how = (&alerting.rules, fields.as_deref());
+                let defined = definitions.current().await?;
+                let how = (&*defined.rules, fields.as_deref());
                 database.store_list_step(token, &mut list, step, how, |list| alerting.notices.of_list(list)).await?;
                 // SQLite does not queue its writers. They try again at intervals, and need a gap.
                 if database.is_sqlite() {

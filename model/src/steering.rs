@@ -1,0 +1,3 @@
+//! How users steer the cluster: what is tracked, and who does the work.
+
+pub mod definition;

@@ -1,0 +1,63 @@
+//! Finds the site of a message that was on its way when the site was renamed or removed.
+
+use std::collections::HashMap;
+
+use super::{Definition, State};
+
+/// The names that no longer mean what they meant.
+#[derive(Debug, Default)]
+pub struct Names {
+    /// Present names by former ones.
+    renamed: HashMap<String, String>,
+    /// Present names by the former ones that items may still have.
+    moving: HashMap<String, String>,
+    /// For each removed site, the time up to which its messages are late.
+    removed: HashMap<String, i64>,
+}
+
+impl Names {
+    /// Returns the key of the definitions that have given up a name. Most names have none.
+    pub fn key(name: &str) -> String {
+        format!("former:{name:.100}")
+    }
+
+    /// Takes all sites and feeds that have or had some names.
+    pub fn new(definitions: &[Definition]) -> Self {
+        let mut names = Self::default();
+        for definition in definitions {
+            let Definition { name, former_names, moving_from, .. } = definition;
+            names.renamed.extend(former_names.iter().map(|former| (former.clone(), name.clone())));
+            names.moving.extend(moving_from.iter().map(|former| (former.clone(), name.clone())));
+            if definition.state == State::Removed {
+                // Nothing has told another publisher to stop, so what it reads later is news.
+                let until_ms = if definition.settings.is_null() { definition.wanted_at_ms } else { i64::MAX };
+                names.removed.insert(name.clone(), until_ms);
+            }
+        }
+        for definition in definitions.iter().filter(|definition| definition.exists()) {
+            names.renamed.remove(&definition.name);
+            names.removed.remove(&definition.name);
+        }
+        names
+    }
+
+    /// Returns the present name of a site.
+    pub fn present<'a>(&'a self, name: &'a str) -> &'a str {
+        self.renamed.get(name).map_or(name, String::as_str)
+    }
+
+    /// Returns the name that a stored item is about to get.
+    pub fn moving_to(&self, name: &str) -> Option<&String> {
+        self.moving.get(name)
+    }
+
+    /// Returns whether a message from the time `at_ms` belongs to a removed site. `name` is the present one.
+    pub fn is_late(&self, name: &str, at_ms: i64) -> bool {
+        self.removed.get(name).is_some_and(|until_ms| at_ms <= *until_ms)
+    }
+
+    /// Returns whether such a message shows that another publisher still reads a removed site.
+    pub fn revives(&self, name: &str, at_ms: i64) -> bool {
+        self.removed.contains_key(name) && !self.is_late(name, at_ms)
+    }
+}

@@ -1,0 +1,75 @@
+//! Definitions in the API.
+
+use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value};
+
+use super::{Definition, Kind, State};
+use crate::run::RunResult;
+
+/// A site, a feed or a rule.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, schemars::JsonSchema)]
+#[schemars(rename = "Definition")]
+pub struct DefinitionView {
+    /// What it describes.
+    pub kind: Kind,
+    /// Its name.
+    pub name: String,
+    /// The permanent id of a site.
+    pub id: Option<String>,
+    /// Where it stands.
+    pub state: State,
+    /// Whether a new name or the removal has not reached all items yet.
+    pub busy: bool,
+    /// Rises with each change of the settings. In quotes, it is the `ETag`.
+    pub version: u64,
+    /// The keys of its table in a configuration file, with `[secret]` for each secret. Null if it is undefined.
+    pub settings: Value,
+    /// The processes whose files have it. Without any, it can be edited.
+    pub declared_by: Vec<DeclaredBy>,
+    /// Start of a run that has not ended.
+    pub running_since_ms: Option<i64>,
+    /// The result of the latest run that has ended.
+    pub last_run: Option<RunResult>,
+}
+
+/// A process whose file has a definition.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct DeclaredBy {
+    /// `node-N` or `scraper-HEX`.
+    pub source: String,
+    /// Its name for people.
+    pub label: String,
+    /// Whether its file has the content that counts.
+    pub counts: bool,
+}
+
+/// A page of definitions, by name.
+#[derive(Clone, Debug, Default, Deserialize, schemars::JsonSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct DefinitionQuery {
+    /// `next` of the previous page.
+    pub cursor: Option<String>,
+    /// Rows on a page, 1 to 200. The default is 50.
+    pub limit: Option<u32>,
+}
+
+/// The body of `PUT`: the keys of a table of the configuration file. Another `name` than that of the path renames it.
+/// `[secret]` keeps a secret.
+#[derive(Clone, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+#[serde(transparent)]
+pub struct SettingsRequest(pub Map<String, Value>);
+
+impl From<Definition> for DefinitionView {
+    /// Converts a row, whose secrets the caller must hide.
+    fn from(definition: Definition) -> Self {
+        let declared_by = definition.declarations.iter().map(|file| DeclaredBy {
+            source: file.source.clone(),
+            label: file.label.clone(),
+            counts: definition.counts(file),
+        });
+        let (declared_by, busy) = (declared_by.collect(), definition.is_busy());
+        let Definition { kind, id, name, state, settings, version, .. } = definition;
+        let id = Some(id).filter(|_| kind == Kind::Site);
+        Self { kind, name, id, state, busy, version, settings, declared_by, running_since_ms: None, last_run: None }
+    }
+}

@@ -1,0 +1,225 @@
+//! Checks the settings in a request like those of a file, and refuses what only a file may do.
+
+use serde_json::{Map, Value, json};
+use symphony_model::steering::definition::{Kind, PLACEHOLDER, file_name};
+use url::Url;
+
+use super::{of_feed, without_account};
+use crate::{
+    AlertSettings, Config, Site, deserialize,
+    error::Problem,
+    is_public_host,
+    origin::Origin,
+    path::Segment,
+    tree::{self, Table, TableEntry, TreeNode},
+    validate,
+};
+
+/// Longest name of a rule, in bytes, and longest name of a site or address of a page, as the scraper has them.
+const RULE_NAME_SIZE_MAX: usize = 100;
+const SITE_NAME_SIZE_MAX: usize = 64;
+const ADDRESS_SIZE_MAX: usize = 2048;
+
+/// Returns the settings of a request as the database stores them. The placeholder keeps a secret of the settings `before`.
+/// `config` is that of the leader.
+///
+/// # Errors
+/// All problems in words, without secrets.
+pub fn checked(kind: Kind, mut keys: Map<String, Value>, before: &Value, config: &Config) -> Result<Value, String> {
+    keys.retain(|_, value| !value.is_null());
+    refuse_files_and_accounts(&keys)?;
+    keep_secrets(&mut keys, before)?;
+    let name = keys.get("name").and_then(Value::as_str).unwrap_or_default().to_owned();
+    let (document, depth) = match kind {
+        Kind::Site => (json!({"scraper": {"sites": [keys]}}), 3),
+        Kind::Feed => (json!({"feeds": [keys]}), 2),
+        Kind::Rule => (json!({"alerts": [keys]}), 2),
+    };
+    let tree = document.as_object().map(table).unwrap_or_default();
+    let mut own: Config = deserialize::from_table(tree.clone()).map_err(|error| words(&[error.into()], depth))?;
+    own.ftp.depth = config.ftp.depth;
+    let problems = validate::problems_of_definitions(&own, &tree);
+    if !problems.is_empty() {
+        return Err(words(&problems, depth));
+    }
+    check_name(kind, &name)?;
+    own.scraper.sites.iter().try_for_each(|site| check_reach(site, config))?;
+    let sites = own.scraper.sites.iter().map(Site::settings);
+    let mut all = sites.chain(own.feeds.iter().map(of_feed)).chain(own.alerts.iter().map(AlertSettings::settings));
+    Ok(all.next().unwrap_or_default())
+}
+
+/// These checks come first, because the errors of others quote the value.
+fn refuse_files_and_accounts(keys: &Map<String, Value>) -> Result<(), String> {
+    let headers = match keys.get("headers") {
+        Some(Value::Object(headers)) => Some(headers),
+        Some(_) => return Err("headers: expected a table of names and values".into()),
+        None => None,
+    };
+    if let Some(key) = keys.keys().chain(headers.into_iter().flat_map(Map::keys)).find(|key| key.ends_with("_file")) {
+        return Err(format!("{key}: only a configuration file may read a value from a file; give the value itself"));
+    }
+    let start =
+        keys.get("start").map_or(&[][..], |start| start.as_array().map_or(std::slice::from_ref(start), Vec::as_slice));
+    if start.iter().filter_map(Value::as_str).any(|address| without_account(address).is_some()) {
+        return Err("start: the scraper sends no user and password of an address; set headers.Authorization".into());
+    }
+    Ok(())
+}
+
+/// Replaces each placeholder by its secret. Headers are kept only for the servers that have got them before.
+fn keep_secrets(keys: &mut Map<String, Value>, before: &Value) -> Result<(), String> {
+    let keep = |key: &str, value: &mut Value, kept: Option<&Value>| {
+        if *value == PLACEHOLDER {
+            *value = kept.cloned().ok_or_else(|| format!("{key}: there is no secret to keep; give its value"))?;
+        }
+        Ok::<_, String>(())
+    };
+    for key in ["proxy", "webhook"] {
+        keys.get_mut(key).map_or(Ok(()), |value| keep(key, value, before.get(key)))?;
+    }
+    let known = origins(before.get("start"));
+    let is_redirected = origins(keys.get("start")).iter().any(|origin| !known.contains(origin))
+        || keys.get("proxy").is_some_and(|proxy| Some(proxy) != before.get("proxy"));
+    for (name, value) in keys.get_mut("headers").and_then(Value::as_object_mut).into_iter().flatten() {
+        let (key, kept) = (format!("headers.{name}"), before.get("headers").and_then(|headers| headers.get(name)));
+        if *value == PLACEHOLDER && kept.is_some() && is_redirected {
+            return Err(format!("{key}: a secret is not sent to another host or proxy; give its value again"));
+        }
+        keep(&key, value, kept)?;
+    }
+    Ok(())
+}
+
+fn origins(start: Option<&Value>) -> Vec<url::Origin> {
+    let addresses = start.and_then(Value::as_array).into_iter().flatten().filter_map(Value::as_str);
+    addresses.filter_map(|address| Url::parse(address).ok()).map(|url| url.origin()).collect()
+}
+
+/// The name is a part of URLs, and that of a site is a part of file names.
+fn check_name(kind: Kind, name: &str) -> Result<(), String> {
+    let is_plain = !matches!(name, "" | "." | "..") && !name.contains(char::is_control);
+    match kind {
+        Kind::Site if name.len() > SITE_NAME_SIZE_MAX || file_name(name).is_none() => {
+            Err(format!("name: needs a letter or a digit, and at most {SITE_NAME_SIZE_MAX} characters"))
+        }
+        Kind::Rule if name.starts_with("alerts[") => Err("name: this is for the rules of a file without a name".into()),
+        _ if !is_plain || name.len() > RULE_NAME_SIZE_MAX => {
+            Err(format!("name: expected a name of 1 to {RULE_NAME_SIZE_MAX} bytes"))
+        }
+        _ => Ok(()),
+    }
+}
+
+fn check_reach(site: &Site, config: &Config) -> Result<(), String> {
+    const REMEDY: &str = "set api.private_network = true on the web nodes to allow that";
+    let start: Vec<_> = site.start.iter().filter_map(|start| Url::parse(start).ok()).collect();
+    if site
+        .start
+        .iter()
+        .map(String::len)
+        .chain(start.iter().map(|url| url.as_str().len()))
+        .any(|len| len > ADDRESS_SIZE_MAX)
+    {
+        Err(format!("start: an address has at most {ADDRESS_SIZE_MAX} bytes"))
+    } else if config.api.private_network {
+        Ok(())
+    } else if let Some(url) = start.iter().find(|url| !is_public_host(url)) {
+        Err(format!("start: {} is in a private network; {REMEDY}", url.host_str().unwrap_or_default()))
+    } else if site.private_network {
+        Err(format!("private_network: the site would reach private addresses; {REMEDY}"))
+    } else if site.proxy.is_some() {
+        Err(format!("proxy: through a proxy, the site could reach private addresses; {REMEDY}"))
+    } else {
+        Ok(())
+    }
+}
+
+/// Describes problems by their keys below the `depth` of the entry.
+fn words(problems: &[Problem], depth: usize) -> String {
+    let line = |problem: &Problem| {
+        let key = problem.path.segments().iter().skip(depth).map(|segment| match segment {
+            Segment::Key(key) => format!(".{key}"),
+            Segment::Index(index) => format!("[{index}]"),
+        });
+        match key.collect::<String>().strip_prefix('.') {
+            Some(key) => format!("{key}: {}", problem.message),
+            None => problem.message.clone(),
+        }
+    };
+    problems.iter().map(line).collect::<Vec<_>>().join("; ")
+}
+
+fn table(keys: &Map<String, Value>) -> Table {
+    let keys = keys.iter().filter(|(_, value)| !value.is_null());
+    keys.map(|(key, value)| (key.clone(), TableEntry::new(Origin::Default, untyped(value)))).collect()
+}
+
+fn untyped(value: &Value) -> tree::Value {
+    match value {
+        Value::Null => tree::Value::Unset,
+        Value::Bool(truth) => tree::Value::Boolean(*truth),
+        Value::Number(number) => match number.as_i128() {
+            Some(integer) => tree::Value::Integer(integer),
+            None => tree::Value::Float(number.as_f64().unwrap_or(f64::NAN)),
+        },
+        Value::String(text) => tree::Value::String(text.clone()),
+        Value::Array(values) => tree::Value::Array(
+            values.iter().map(|it| TreeNode { value: untyped(it), origin: Origin::Default }).collect(),
+        ),
+        Value::Object(keys) => tree::Value::Table(table(keys)),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn site(more: &Value, before: &Value, private_network: bool) -> Result<Value, String> {
+        let mut keys = json!({"name": "a", "start": ["https://a.example/"]}).as_object().unwrap().clone();
+        keys.extend(more.as_object().unwrap().clone());
+        let mut config = Config::default();
+        config.api.private_network = private_network;
+        checked(Kind::Site, keys, before, &config)
+    }
+
+    #[test]
+    fn a_mistake_is_named_by_its_key_without_its_secret() {
+        for (more, key) in [
+            (json!({"evry": "1h"}), "evry"),
+            (json!({"fields": {"price": {"selector": ".."}}}), "fields.price.selector"),
+            (json!({"name": "a".repeat(65)}), "name"),
+            (json!({"name": "--"}), "name"),
+            (json!({"proxy_file": "hush"}), "proxy_file"),
+            (json!({"headers": {"Cookie_file": "hush"}}), "Cookie_file"),
+            (json!({"headers": "hush"}), "headers"),
+            (json!({"headers": {"Cookie": "hush\n"}}), "headers.Cookie"),
+            (json!({"headers": {"Cookie": PLACEHOLDER}}), "headers.Cookie"),
+            (json!({"start": ["ftp://me:hush@a.example/"]}), "start"),
+            (json!({"start": "https://me:hush@a.example/"}), "start"),
+        ] {
+            let error = site(&more, &Value::Null, true).unwrap_err();
+            assert!(error.starts_with(&format!("{key}: ")) && !error.contains("hush"), "{error}");
+        }
+    }
+
+    #[test]
+    fn private_addresses_need_the_setting() {
+        let hosts = ["localhost", "127.1", "[::ffff:127.0.0.1]", "shop.internal"];
+        let starts = hosts.map(|host| json!({"start": [format!("http://{host}/")]}));
+        for more in starts.iter().chain(&[json!({"private_network": true}), json!({"proxy": "http://p.example/"})]) {
+            assert!(site(more, &Value::Null, false).is_err() && site(more, &Value::Null, true).is_ok(), "{more}");
+        }
+    }
+
+    #[test]
+    fn a_kept_header_goes_only_where_it_went_before() {
+        let before = site(&json!({"headers": {"Cookie": "hush"}}), &Value::Null, true).unwrap();
+        let edit = |key: &str, value| site(&json!({"headers": {"Cookie": PLACEHOLDER}, key: value}), &before, true);
+        assert_eq!(edit("start", json!(["https://a.example/more"])).unwrap()["headers"], before["headers"]);
+        for start in [json!(["https://b.example/"]), json!(["http://a.example/"])] {
+            assert!(edit("start", start).is_err());
+        }
+        assert!(edit("proxy", json!("http://p.example/")).is_err());
+    }
+}

@@ -1,0 +1,140 @@
+//! Changes definitions: by the declarations of files, and by requests.
+
+use symphony_model::{
+    records::Token,
+    steering::definition::{Catalog, Definition, Kind, Refusal, Source, State, name_key},
+};
+use symphony_protocols::sql::DatabaseError;
+
+use crate::changes::history;
+use crate::definitions::rows::{self, Row};
+use crate::query::value;
+use crate::store::Store;
+use crate::write::Write;
+
+const NOTE_SOURCE: &str = "
+    INSERT INTO definition_sources (id, digest) VALUES ($1, $2) ON CONFLICT (id) DO UPDATE SET digest = $2";
+
+const FORGET_DIGESTS: &str = "
+    UPDATE definition_sources SET digest = '' WHERE id = ANY (ARRAY(SELECT value ->> 0 FROM jsonb_array_elements($1::jsonb)))";
+
+/// These give the runs and the held alerts of the site `$1` the name `$2`. Items and changes follow in steps.
+const RENAME: [&str; 3] = [
+    "DELETE FROM sites WHERE name = $2 AND name <> $1",
+    "UPDATE sites SET name = $2 WHERE name = $1",
+    "UPDATE alerts SET held_for = $2 WHERE held_for = $1",
+];
+
+/// No run of a removed site ends, so its summary and its held alerts wait no longer.
+const HURRY_SUMMARY: &str = "UPDATE sites SET digest_due_at_ms = 0 WHERE name = $1 AND digest_due_at_ms IS NOT NULL";
+
+/// These let a removed feed begin anew if it is added again: it finds the files that were not stored, and reads the
+/// latest stored one again, because its settings differ.
+const RESET_LISTS: [&str; 2] = [
+    "DELETE FROM price_lists WHERE feed = $1 AND state IN ('waiting', 'held', 'refused', 'accepted', 'storing')",
+    "UPDATE price_lists SET settings = settings || ' ' WHERE feed = $1 AND state = 'stored'",
+];
+
+impl Store {
+    /// Replaces the entries of a source. An unchanged declaration writes nothing. What the source drops is dropped for
+    /// the `silent` sources too.
+    ///
+    /// # Errors
+    /// [`DatabaseError::Invalid`] if [`Source::check`] fails. [`DatabaseError::Unavailable`] also while the declaration
+    /// needs a name that the items of a renamed site still have.
+    pub async fn declare(&self, token: &Token, source: &Source, silent: &[String]) -> Result<(), DatabaseError> {
+        source.check().map_err(DatabaseError::Invalid)?;
+        // A scraper without sites needs no row. That of a web node shows that its file lacks what others have.
+        let digest = (!source.entries.is_empty() || Source::node(&source.id).is_some()).then(|| source.digest());
+        let known = self.read("SELECT digest FROM definition_sources WHERE id = $1", &[&source.id]).await?.value()?;
+        if known == digest {
+            return Ok(());
+        }
+        self.replace_source(token, source, silent, digest).await
+    }
+
+    /// Drops all declarations of a source, and the note that it has made any.
+    pub async fn forget_source(&self, token: &Token, id: &str) -> Result<(), DatabaseError> {
+        let source = Source { id: id.to_owned(), label: String::new(), entries: Vec::new() };
+        self.replace_source(token, &source, &[], None).await
+    }
+
+    /// Returns the definitions that have or had some names.
+    pub async fn catalog(&self, kind: Kind, names: &[&str]) -> Result<Catalog, DatabaseError> {
+        let mut session = self.session().await?;
+        let found = rows::with_keys(&mut session, &keys(kind, names)).await?;
+        Ok(Catalog::new(rows::bodies(&found), rows::with_items(&mut session, names).await?, 0))
+    }
+
+    /// Lets `decide` change the definitions that have or had some names. After a refusal, nothing has changed.
+    pub async fn edit_definitions(
+        &self,
+        token: &Token,
+        kind: Kind,
+        names: &[&str],
+        decide: impl FnOnce(&mut Catalog) -> Result<Definition, Refusal>,
+    ) -> Result<Result<Definition, Refusal>, DatabaseError> {
+        let mut write = self.write(token).await?;
+        let (before, mut catalog) = read(&mut write, &keys(kind, names), names).await?;
+        let decision = decide(&mut catalog);
+        if decision.is_ok() && !rows::changed(&before, &catalog.rows).is_empty() {
+            save(&mut write, &before, &catalog).await?;
+        }
+        write.commit().await.map(|()| decision)
+    }
+
+    async fn replace_source(
+        &self,
+        token: &Token,
+        source: &Source,
+        silent: &[String],
+        digest: Option<String>,
+    ) -> Result<(), DatabaseError> {
+        let sites = source.entries.iter().filter(|entry| entry.kind == Kind::Site);
+        let names: Vec<_> = sites.map(|entry| entry.name.as_str()).collect();
+        let mut write = self.write(token).await?;
+        let (before, mut catalog) = read(&mut write, &source.keys(), &names).await?;
+        catalog.declare(source, silent).map_err(|refusal| DatabaseError::Unavailable(refusal.to_string()))?;
+        save(&mut write, &before, &catalog).await?;
+        match digest {
+            Some(digest) => write.finish(NOTE_SOURCE, &[&source.id, &digest]).await.map(drop),
+            None => write.finish("DELETE FROM definition_sources WHERE id = $1", &[&source.id]).await.map(drop),
+        }
+    }
+}
+
+fn keys(kind: Kind, names: &[&str]) -> Vec<String> {
+    names.iter().map(|name| name_key(kind, name)).collect()
+}
+
+/// Reads the inputs of a decision. No other transaction changes definitions or items until this one ends.
+async fn read(write: &mut Write, keys: &[String], names: &[&str]) -> Result<(Vec<Row>, Catalog), DatabaseError> {
+    history::lock(write).await?;
+    let before = rows::with_keys(&mut write.session, keys).await?;
+    let catalog = Catalog::new(rows::bodies(&before), rows::with_items(&mut write.session, names).await?, write.now_ms);
+    Ok((before, catalog))
+}
+
+/// Writes the results of a decision.
+async fn save(write: &mut Write, before: &[Row], catalog: &Catalog) -> Result<(), DatabaseError> {
+    let changed = rows::changed(before, &catalog.rows);
+    rows::save(write, &changed).await?;
+    for (row, new) in changed.into_iter().filter(|(_, new)| new.kind.has_items()) {
+        if let Some(old) = row.map(|row| &row.body).filter(|old| old.name != new.name) {
+            for statement in RENAME {
+                write.session.run(statement, &[&old.name, &new.name]).await?;
+            }
+        }
+        if new.state == State::Removed && row.is_none_or(|row| row.body.state != State::Removed) {
+            let of_lists = RESET_LISTS.into_iter().filter(|_| new.kind == Kind::Feed);
+            for statement in of_lists.chain([HURRY_SUMMARY]).collect::<Vec<_>>() {
+                write.session.run(statement, &[&new.name]).await?;
+            }
+        }
+    }
+    if !catalog.overruled.is_empty() {
+        // An empty digest differs from every declaration, also from one without entries.
+        write.session.run(FORGET_DIGESTS, &[&value::keys(catalog.overruled.iter())?]).await?;
+    }
+    Ok(())
+}

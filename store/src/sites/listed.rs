@@ -1,0 +1,136 @@
+//! Lists sites, feeds and rules in pages, with their latest runs.
+
+use std::collections::HashMap;
+
+use serde::Deserialize;
+use symphony_model::{
+    records::{Page, Token},
+    run::{RunResult, SiteRuns},
+    steering::definition::{Definition, DefinitionQuery, DefinitionView, Kind},
+};
+use symphony_protocols::sql::DatabaseError;
+
+use crate::changes::history;
+use crate::definitions::rows::Row;
+use crate::query::{cursor, value};
+use crate::sites::runs;
+use crate::store::Store;
+
+const BY_NAME: &str = "
+    SELECT revision, body FROM definitions WHERE kind = $1 AND name > $2 AND state IN ('active', 'paused')
+    ORDER BY name LIMIT $3";
+
+/// Returns the first `$2` names after `$1` that items have. The recursion jumps along the index.
+const WITH_ITEMS: &str = "
+    WITH RECURSIVE names (site) AS (
+        SELECT MIN(site) FROM items WHERE site > $1
+        UNION ALL SELECT (SELECT MIN(items.site) FROM items WHERE items.site > names.site) FROM names
+        WHERE names.site IS NOT NULL)
+    SELECT site FROM names WHERE site IS NOT NULL LIMIT $2";
+
+const RUNS: &str = "
+    SELECT name, started_at_ms, result_started_at_ms, result FROM sites
+    WHERE name = ANY (ARRAY(SELECT value ->> 0 FROM jsonb_array_elements($1::jsonb)))";
+
+/// Returns the names of sites and feeds with runs, of defined sites, and the names `$1`, the worst at the time `$2` first.
+/// The numbers are those of `Condition`. A paused site comes last.
+const WORST_FIRST: &str = "
+    SELECT name, COUNT(*) OVER () AS total FROM (
+        SELECT name, MAX(rank) AS rank, MAX(state) AS state FROM (
+            SELECT name, CASE WHEN condition < 3 AND overdue_at_ms < $2 THEN 3 ELSE condition END AS rank, 0 AS state
+            FROM sites
+            UNION ALL SELECT name, 0, CASE state WHEN 'active' THEN 3 WHEN 'paused' THEN 2 ELSE 1 END FROM definitions
+            WHERE kind IN ('site', 'feed') AND state <> 'undefined' AND (kind = 'site' OR state <> 'active')
+            UNION ALL SELECT value ->> 0, 0, 0 FROM jsonb_array_elements($1::jsonb)
+        ) AS parts GROUP BY name
+    ) AS named WHERE state <> 1 ORDER BY state = 2, rank DESC, name LIMIT $3 OFFSET $4";
+
+const UNJUDGED: &str = "SELECT name FROM sites WHERE judged_at_ms <> stored_at_ms LIMIT 100";
+
+#[derive(Deserialize)]
+struct RunsRow {
+    name: String,
+    started_at_ms: i64,
+    result_started_at_ms: Option<i64>,
+    result: Option<RunResult>,
+}
+
+#[derive(Deserialize)]
+struct NameRow {
+    name: String,
+}
+
+impl Store {
+    /// Returns a page of definitions by name, with their secrets. The sites include those that only items tell of.
+    pub async fn definitions(
+        &self,
+        kind: Kind,
+        query: &DefinitionQuery,
+    ) -> Result<Page<DefinitionView>, DatabaseError> {
+        let (limit, after) = (cursor::limit(query.limit)? as usize, query.cursor.as_deref().unwrap_or_default());
+        let rows: Vec<Row> = self.read(BY_NAME, &[&kind.name(), &after, &(limit + 1)]).await?.all()?;
+        let mut found: Vec<_> = rows.into_iter().map(|row| row.body).collect();
+        // The page ends where one of its two parts does.
+        let mut end = None;
+        if kind == Kind::Site {
+            let names: Vec<String> = self.read(WITH_ITEMS, &[&after, &(limit + 1)]).await?.column()?;
+            let catalog = self.catalog(kind, &names.iter().map(String::as_str).collect::<Vec<_>>()).await?;
+            found.extend(names.iter().filter_map(|name| catalog.undefined(name)));
+            found.sort_by(|one, other| one.name.cmp(&other.name));
+            end = names.get(limit - 1).filter(|_| names.len() > limit).cloned();
+        }
+        let last = found.get(limit - 1).filter(|_| found.len() > limit).map(|last| last.name.clone());
+        let next = end.into_iter().chain(last).min();
+        found.retain(|definition| next.as_ref().is_none_or(|next| definition.name <= *next));
+        Ok(Page { rows: self.with_runs(found).await?, next })
+    }
+
+    /// Returns some sites and feeds, the worst first, and the number of all. `others` are names that items have, and that
+    /// may have neither a definition nor a run.
+    pub async fn worst_sites(
+        &self,
+        others: &[&str],
+        now_ms: i64,
+        (skipped, limit): (u32, u32),
+    ) -> Result<(Vec<DefinitionView>, u64), DatabaseError> {
+        let others = value::keys(others.iter())?;
+        let (rows, total) = self.read(WORST_FIRST, &[&others, &now_ms, &limit, &skipped]).await?.with_total()?;
+        let names: Vec<_> = rows.iter().map(|NameRow { name }| name.as_str()).collect();
+        let catalog = self.catalog(Kind::Site, &names).await?;
+        let definition = |name: &&str| {
+            let defined = catalog.get(Kind::Site, name).or_else(|| catalog.get(Kind::Feed, name));
+            defined.cloned().unwrap_or_else(|| Definition::undefined(name))
+        };
+        Ok((self.with_runs(names.iter().map(definition).collect()).await?, total))
+    }
+
+    /// Adds the latest runs to definitions.
+    pub async fn with_runs(&self, definitions: Vec<Definition>) -> Result<Vec<DefinitionView>, DatabaseError> {
+        let names = value::keys(definitions.iter().filter(|it| it.kind.has_items()).map(|it| &it.name))?;
+        let runs: Vec<RunsRow> = self.read(RUNS, &[&names]).await?.all()?;
+        let mut runs: HashMap<_, _> = runs.into_iter().map(|row| (row.name.clone(), row)).collect();
+        let view = |definition: Definition| match runs.remove(&definition.name) {
+            Some(RunsRow { started_at_ms, result_started_at_ms, result: last_run, .. }) => {
+                let runs = SiteRuns { started_at_ms, result_started_at_ms, ..SiteRuns::default() };
+                DefinitionView { running_since_ms: runs.running_since_ms(), last_run, ..definition.into() }
+            }
+            None => definition.into(),
+        };
+        Ok(definitions.into_iter().map(view).collect())
+    }
+
+    /// Notes the condition of some sites whose runs an earlier release has stored. Call it until it returns false.
+    pub async fn catch_up_sites(&self, token: &Token) -> Result<bool, DatabaseError> {
+        let names: Vec<String> = self.read(UNJUDGED, &[]).await?.column()?;
+        if names.is_empty() {
+            return Ok(false);
+        }
+        let mut write = self.write(token).await?;
+        history::lock(&mut write).await?;
+        for name in names {
+            let runs = runs::read(&mut write.session, &name).await?.unwrap_or_default();
+            runs::judge(&mut write, &name, &runs).await?;
+        }
+        write.commit().await.map(|()| true)
+    }
+}
