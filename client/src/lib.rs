@@ -2,6 +2,7 @@
 
 pub mod compat;
 mod dead;
+mod definitions;
 mod download;
 mod json;
 mod members;
@@ -31,7 +32,7 @@ use symphony_protocols::{
 };
 use url::form_urlencoded;
 
-pub use self::download::Download;
+pub use self::{definitions::DefinitionAction, download::Download};
 
 /// Longest wait for a connection.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);

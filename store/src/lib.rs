@@ -65,8 +65,8 @@ mod definitions {
 
 /// The runs of each site, and the summaries of their changes.
 mod sites {
-    mod listed;
-    pub(crate) mod overview;
+    pub(crate) mod listed;
+    mod overview;
     pub(crate) mod runs;
     pub(crate) mod summary;
 }

@@ -11,7 +11,7 @@ use symphony_model::{
 use url::Url;
 
 pub use self::request::checked;
-use crate::{AlertSettings, Config, Field, Secret, Site};
+use crate::{AlertSettings, Config, Field, Secret, Site, known};
 
 /// Most characters of a rule's name that identify it. The name is part of an index.
 const RULE_NAME_LEN_MAX: usize = 400;
@@ -75,6 +75,11 @@ impl Config {
         let feed = |feed: &FeedSettings| Entry { kind: Kind::Feed, name: feed.name.clone(), settings: of_feed(feed) };
         rules.chain(self.feeds.iter().map(feed)).collect()
     }
+}
+
+/// Returns whether a key such as `api.token` belongs to a section of the configuration. No key of a definition does.
+pub fn is_of_section(key: &str) -> bool {
+    key.split_once('.').is_some_and(|(section, _)| known::sections().contains(&section))
 }
 
 /// Replaces the secrets in the settings of a site or a rule by the placeholder.

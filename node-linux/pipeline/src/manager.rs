@@ -39,6 +39,7 @@ pub(crate) static OPENAPI: LazyLock<serde_json::Value> = LazyLock::new(|| {
     let groups = vec![
         ("Items", crate::web::reading::describe()),
         ("Changes", crate::change_feed::describe()),
+        ("Sites, feeds and rules", crate::web::definitions::routes::describe()),
         ("Problems", dead_api::describe()),
         ("Traces", trace_api::describe()),
         ("Leader", leader_api::describe()),

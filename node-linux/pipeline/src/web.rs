@@ -3,7 +3,7 @@
 mod authority;
 mod cluster;
 mod database_health;
-mod definitions;
+pub(crate) mod definitions;
 mod duty;
 mod export;
 pub(crate) mod failure;

@@ -15,6 +15,7 @@ use crate::{
         cert::CertCommand,
         config::ConfigCommand,
         dead::{DlqCommand, FilesCommand, MailCommand},
+        definitions::{self, DefinitionCommand, SiteCommand},
         export::{self, ExportOptions},
         generate::GenerateCommand,
         health::HealthOptions,
@@ -35,6 +36,7 @@ Examples:
   symphony dev                      run the whole pipeline in one process
   symphony preview URL              show the product and the price at an address
   symphony dev URL                  track them
+  symphony site add URL             track one more shop, without a restart
   symphony export -o items.xlsx     save all items as a spreadsheet
   symphony web -c web.toml --id 2   run web node 2 of a cluster
   symphony config example           print all keys with their defaults
@@ -78,6 +80,24 @@ pub(crate) enum Command {
     /// Show what a site, a saved page or a price list yields; needs no configuration, and writes nothing
     #[command(after_help = preview::EXAMPLES)]
     Preview(PreviewOptions),
+    /// Add, list, change, pause or remove the sites that are scraped; changes need api.token
+    #[command(after_help = definitions::SITE_EXAMPLES)]
+    Site {
+        #[command(subcommand)]
+        command: SiteCommand,
+    },
+    /// Add, list, change, pause or remove the feeds of price lists; changes need api.token
+    #[command(after_help = definitions::FEED_EXAMPLES)]
+    Feed {
+        #[command(subcommand)]
+        command: DefinitionCommand,
+    },
+    /// Add, list, change, pause or remove the rules of alerts; changes need api.token
+    #[command(after_help = definitions::RULE_EXAMPLES)]
+    Rule {
+        #[command(subcommand)]
+        command: DefinitionCommand,
+    },
     /// Save items, changes, sites or files as CSV, XLSX or JSON Lines
     #[command(after_help = export::EXAMPLES)]
     Export(ExportOptions),
@@ -175,6 +195,8 @@ impl Cli {
             Command::Preview(preview) => (Some(&preview.options), None, Vec::new()),
             Command::Export(export) => (Some(&export.options), None, Vec::new()),
             Command::Trace(trace) => (Some(&trace.manager.options), None, Vec::new()),
+            Command::Site { command } => (Some(command.options()), None, Vec::new()),
+            Command::Feed { command } | Command::Rule { command } => (Some(command.options()), None, Vec::new()),
             Command::Alerts { command } => (Some(&command.manager().options), None, Vec::new()),
             Command::Dlq { command } => (Some(&command.manager().options), None, Vec::new()),
             Command::Mail { command } => (Some(&command.manager().options), None, Vec::new()),

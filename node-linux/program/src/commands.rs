@@ -5,6 +5,7 @@ pub(crate) mod board;
 pub mod cert;
 pub(crate) mod config;
 pub(crate) mod dead;
+pub(crate) mod definitions;
 pub(crate) mod export;
 pub(crate) mod generate;
 pub(crate) mod health;

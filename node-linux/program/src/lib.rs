@@ -21,6 +21,7 @@ use std::{io, process::ExitCode, time::Duration};
 
 use clap::{CommandFactory as _, FromArgMatches as _};
 use symphony_config::Loaded;
+use symphony_model::steering::definition::Kind;
 use symphony_service::{ServiceError, shutdown::Shutdown};
 
 use crate::{
@@ -60,6 +61,9 @@ pub fn main(version: &'static str) -> ExitCode {
         Command::Config { command } => commands::config::run(&command, &sources),
         Command::Operate(command) => command.run(&sources),
         Command::Health(options) => health::run(&options, &sources),
+        Command::Site { command } => command.run(&sources),
+        Command::Feed { command } => command.run(Kind::Feed, &sources),
+        Command::Rule { command } => command.run(Kind::Rule, &sources),
         Command::Alerts { command } => command.run(&sources),
         Command::Dlq { command } => command.run(&sources),
         Command::Mail { command } => command.run(&sources),

@@ -97,6 +97,13 @@ impl Operation {
         self
     }
 
+    /// Adds a header that may be left out.
+    pub fn optional_header(mut self, name: &str, description: &str) -> Self {
+        self = self.parameter::<String>("header", name, description);
+        self.parameters.last_mut().into_iter().for_each(|header| set(header, &["required"], false.into()));
+        self
+    }
+
     /// Adds the fields of `T` as parameters of the query.
     pub fn query<T: JsonSchema>(mut self) -> Self {
         let query = T::json_schema(&mut self.schemas).into();

@@ -16,7 +16,7 @@ use crate::search::filter::Filter;
 use crate::search::index::{self, Estimate, matching};
 use crate::search::order::{Order, Position};
 use crate::search::row::{self, ListedRow};
-use crate::sites::overview;
+use crate::sites::listed;
 use crate::store::Store;
 
 /// Items in a window, of all sites together.
@@ -28,6 +28,9 @@ const SITE_WINDOW_LEN_MIN: usize = 1_000;
 /// Most matches for which the text index is used. They are spread over the table, while the items of a window are next
 /// to each other.
 const MATCHES_MAX: i64 = 2_000;
+
+/// Most sites whose ranges are merged. With more, the items are read by their time, or sorted.
+const SITES_MERGED_MAX: usize = 200;
 
 const IS_PRESENT: &str = "gone_at_ms IS NULL";
 const IS_GONE: &str = "gone_at_ms IS NOT NULL";
@@ -146,9 +149,9 @@ impl<'a> ItemList<'a> {
         };
         let sites = match site {
             Some(site) => site,
-            None => session.run(overview::WITH_ITEMS, &[]).await?.column()?,
+            None => session.run(listed::WITH_ITEMS, &[&"", &(SITES_MERGED_MAX + 1)]).await?.column()?,
         };
-        Ok(Ranges { sites: Some(sites), states })
+        Ok(Ranges { sites: Some(sites).filter(|sites| sites.len() <= SITES_MERGED_MAX), states })
     }
 
     /// Returns the position at which the first of the ranges' windows ends; none if all reach the end of the list.

@@ -21,7 +21,7 @@ const BY_NAME: &str = "
     ORDER BY name LIMIT $3";
 
 /// Returns the first `$2` names after `$1` that items have. The recursion jumps along the index.
-const WITH_ITEMS: &str = "
+pub(crate) const WITH_ITEMS: &str = "
     WITH RECURSIVE names (site) AS (
         SELECT MIN(site) FROM items WHERE site > $1
         UNION ALL SELECT (SELECT MIN(items.site) FROM items WHERE items.site > names.site) FROM names

@@ -12,7 +12,7 @@ use symphony_protocols::sql::DatabaseError;
 use crate::store::Store;
 
 /// Returns the names of the sites that have items. The recursion jumps along the index instead of reading all items.
-pub(crate) const WITH_ITEMS: &str = "
+const WITH_ITEMS: &str = "
     WITH RECURSIVE names (site) AS (
         SELECT MIN(site) FROM items
         UNION ALL SELECT (SELECT MIN(items.site) FROM items WHERE items.site > names.site) FROM names

@@ -64,7 +64,7 @@ async fn on_sale(database: &Database, site: &str) -> usize {
 
 /// Returns name and state of all sites, read in small pages.
 async fn listed(database: &Database) -> Vec<(String, State)> {
-    let (mut query, mut sites) = (DefinitionQuery { cursor: None, limit: Some(2) }, Vec::new());
+    let (mut query, mut sites) = (DefinitionQuery { limit: Some(2), ..DefinitionQuery::default() }, Vec::new());
     loop {
         let page = database.definitions(Kind::Site, &query).await.unwrap();
         sites.extend(page.rows.into_iter().map(|site| (site.name, site.state)));
@@ -225,7 +225,7 @@ async fn sites_are_listed_by_name_and_the_worst_first(url: String) {
         database.edit_definitions(&token, Kind::Site, &["paused"], |it| it.set_paused(Kind::Site, "paused", true));
     pause.await.unwrap().unwrap();
     let names: Vec<_> = listed(&database).await.into_iter().map(|(name, _)| name).collect();
-    assert_eq!(names, [&["a", "b", "c"][..], &defined].concat());
+    assert_eq!(names, ["a", "b", "broken", "c", "late", "new", "paused", "works"]);
     let (worst, total) = database.worst_sites(&["a"], 1_000_000, (1, 9)).await.unwrap();
     assert_eq!(worst.iter().map(|site| &*site.name).collect::<Vec<_>>(), ["late", "works", "a", "new", "paused"]);
     assert!(total == 6 && worst[0].last_run.is_some());

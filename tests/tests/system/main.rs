@@ -5,6 +5,7 @@ mod board;
 mod chaos;
 mod dead_disk;
 mod dead_letters;
+mod definitions;
 mod embedded_queue;
 mod exec;
 mod feeds;
@@ -56,6 +57,7 @@ fn main() -> ExitCode {
         chaos::trials(),
         dead_disk::trials(),
         dead_letters::trials(),
+        definitions::trials(),
         embedded_queue::trials(),
         exec::trials(),
         feeds::trials(),

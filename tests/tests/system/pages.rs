@@ -55,6 +55,7 @@ const RUNNERS: &[(&str, &str, Runner)] = &[
     ("docs/performance.md", "", Scripts(&[".ci/steps/throughput", ".ci/steps/simulate"])),
     ("docs/scraping.md", "", Here(&["curl"], reader::tracks_prices)),
     ("docs/servers.md", "", Here(&[], reader::tries_servers)),
+    ("docs/sites.md", "", Here(&[], reader::steers)),
     ("docs/tracking.md", "", Here(&["curl"], reader::tracks_prices)),
     ("docs/debian.md", "", Scripts(&["tests/debian/boot", "tests/debian/package"])),
     // The test `exec` runs this example of `--help`.

@@ -33,6 +33,8 @@ pub enum Expected {
     Anything,
     /// There is no such definition.
     Absent,
+    /// There is one.
+    Present,
     /// The definition has this version.
     Version(u64),
 }
@@ -57,20 +59,15 @@ impl fmt::Display for Refusal {
     }
 }
 
-impl Refusal {
-    /// Says that there is no such definition.
-    pub fn missing(kind: Kind, name: &str) -> Self {
-        Self::Missing(format!("there is no {0} {name:?}; `symphony {0} ls` lists them", kind.name()))
-    }
-}
-
 impl Expected {
     /// Compares with what is there.
     pub fn check(self, kind: Kind, name: &str, found: Option<&Definition>) -> Result<(), Refusal> {
         let kind = kind.name();
         Err(Refusal::Changed(match (self, found) {
             (Self::Absent, Some(_)) => format!("there is a {kind} {name:?} already"),
-            (Self::Version(_), None) => format!("the {kind} {name:?} has been renamed or removed meanwhile"),
+            (Self::Present | Self::Version(_), None) => {
+                format!("the {kind} {name:?} has been renamed or removed meanwhile")
+            }
             (Self::Version(version), Some(found)) if version != found.version => {
                 format!("somebody else has changed the {kind} {name:?} meanwhile; look at it, and edit it again")
             }
@@ -141,6 +138,16 @@ impl Catalog {
             .then(|| Definition::undefined(name))
     }
 
+    /// Says that there is no such definition, and what it is called now if it was renamed.
+    pub fn missing(&self, kind: Kind, name: &str) -> Refusal {
+        let had_name =
+            |row: &Definition| row.kind == kind && row.exists() && row.former_names.iter().any(|it| it == name);
+        match self.find(kind, name, had_name).and_then(|place| self.rows.get(place)) {
+            Some(row) => Refusal::Missing(format!("the site {name:?} is called {:?} now", row.name)),
+            None => missing(kind, name),
+        }
+    }
+
     /// Adds or replaces the definition `name` with checked settings. If they have another name, it is renamed.
     pub fn put(&mut self, kind: Kind, name: &str, settings: Value, expected: Expected) -> Result<Definition, Refusal> {
         let new_name = settings.get("name").and_then(Value::as_str).unwrap_or(name).to_owned();
@@ -158,7 +165,7 @@ impl Catalog {
         let place = place.unwrap_or_else(|| self.vacancy(kind, name));
         self.rows.get_mut(place).filter(|_| is_new).into_iter().for_each(|row| row.place = now_ms);
         self.set(place, &new_name, settings)?;
-        self.rows.get(place).cloned().ok_or_else(|| Refusal::missing(kind, name))
+        self.rows.get(place).cloned().ok_or_else(|| missing(kind, name))
     }
 
     /// Removes a definition, or retires the items of an undefined site. Only `silent` sources may declare it.
@@ -172,9 +179,9 @@ impl Catalog {
         let place = match self.existing(kind, name) {
             Some(place) => place,
             None if kind == Kind::Site && self.undefined(name).is_some() => self.vacancy(kind, name),
-            None => return Err(Refusal::missing(kind, name)),
+            None => return Err(self.missing(kind, name)),
         };
-        let row = self.rows.get_mut(place).ok_or_else(|| Refusal::missing(kind, name))?;
+        let row = self.rows.get_mut(place).ok_or_else(|| missing(kind, name))?;
         if row.exists() {
             expected.check(kind, name, Some(row))?;
         }
@@ -216,11 +223,12 @@ impl Catalog {
                 format!("only the items of {name:?} are known, so it can only be removed, or added with its address");
             return Err(Refusal::Conflict(text));
         }
-        self.existing(kind, name).and_then(|place| self.rows.get_mut(place)).ok_or_else(|| Refusal::missing(kind, name))
+        let refusal = self.missing(kind, name);
+        self.existing(kind, name).and_then(|place| self.rows.get_mut(place)).ok_or(refusal)
     }
 
     fn check_rename(&self, kind: Kind, name: &str, new_name: &str) -> Result<(), Refusal> {
-        let row = self.get(kind, name).ok_or_else(|| Refusal::missing(kind, name))?;
+        let row = self.get(kind, name).ok_or_else(|| missing(kind, name))?;
         if kind == Kind::Feed {
             let text =
                 "a feed cannot be renamed, because the ids of its items contain the name; remove it and add another";
@@ -376,6 +384,10 @@ fn blank(kind: Kind, name: &str, id: String) -> Definition {
         declarations: Vec::new(),
         contents: Vec::new(),
     }
+}
+
+fn missing(kind: Kind, name: &str) -> Refusal {
+    Refusal::Missing(format!("there is no {0} {name:?}; `symphony {0} ls` lists them", kind.name()))
 }
 
 fn busy(former_name: &str) -> Refusal {

@@ -43,10 +43,12 @@ pub struct DeclaredBy {
     pub counts: bool,
 }
 
-/// A page of definitions, by name.
+/// A page of definitions.
 #[derive(Clone, Debug, Default, Deserialize, schemars::JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct DefinitionQuery {
+    /// Only the sites that start on this host, with or without `www.`. A port follows unless it is the default.
+    pub host: Option<String>,
     /// `next` of the previous page.
     pub cursor: Option<String>,
     /// Rows on a page, 1 to 200. The default is 50.

@@ -1,4 +1,4 @@
-//! Leads users to the leader: redirects or forwards `/app/…`.
+//! Leads users to the leader: redirects or forwards `/app/…`, and forwards requests about sites, feeds and rules.
 
 use std::time::Duration;
 
@@ -11,7 +11,7 @@ use axum::{
     routing::{any, get},
 };
 use symphony_config as config;
-use symphony_model::records::Leader;
+use symphony_model::{records::Leader, steering::definition::Kind};
 use symphony_protocols::http::{
     Problem, Proxy, ProxyError,
     target::{TargetError, target},
@@ -34,14 +34,19 @@ pub(super) struct Traffic {
 }
 
 impl Traffic {
-    /// Returns the routes `/app/…` for any method, and `/`.
+    /// Returns the routes `/app/…` for any method, `/`, and those of sites, feeds and rules.
     pub(super) fn routes(self) -> Router {
+        let paths = Kind::ALL.into_iter().flat_map(|kind| [kind.path(), kind.path() + "/{*path}"]);
+        // After a redirect to another host, clients leave the token out.
+        let definitions = paths.fold(Router::new(), |router, path| router.route(&path, any(lead)));
+        let definitions = definitions.with_state(Self { way: config::RouteMode::Proxy, ..self.clone() });
         Router::new()
             .route("/", get(|| async { redirect("/app/") }))
             .route("/app", get(|| async { redirect("/app/") }))
             .route("/app/", any(lead))
             .route("/app/{*path}", any(lead))
             .with_state(self)
+            .merge(definitions)
     }
 }
 

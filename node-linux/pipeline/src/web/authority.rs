@@ -36,9 +36,7 @@ impl<T: FromRequest<WebState>> FromRequest<WebState> for Authorized<T> {
 
 /// Returns the token for the writes if this node leads in the term of the request.
 pub(super) fn authorize(leadership: &Leadership, headers: &HeaderMap) -> Result<Token, Problem> {
-    let Some(token) = &leadership.promoted else {
-        return Err(misdirected(leadership, "this node does not lead"));
-    };
+    let token = leading(leadership)?;
     let Some(term) = headers.get(TERM_HEADER) else {
         return Err(Problem::bad_request(format!("header {TERM_HEADER} is missing")));
     };
@@ -48,7 +46,12 @@ pub(super) fn authorize(leadership: &Leadership, headers: &HeaderMap) -> Result<
     if term != token.term {
         return Err(misdirected(leadership, &format!("the request is for term {term}")));
     }
-    Ok(token.clone())
+    Ok(token)
+}
+
+/// Returns the token for the writes if this node leads, in whichever term.
+pub(super) fn leading(leadership: &Leadership) -> Result<Token, Problem> {
+    leadership.promoted.clone().ok_or_else(|| misdirected(leadership, "this node does not lead"))
 }
 
 /// Describes an operation that needs [`Authorized`].

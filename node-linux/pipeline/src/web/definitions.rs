@@ -2,6 +2,7 @@
 
 mod defined;
 mod replica;
+pub(crate) mod routes;
 
 use std::{sync::Arc, time::Duration};
 

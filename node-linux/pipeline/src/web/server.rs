@@ -66,6 +66,7 @@ pub fn router(web: WebState, own_queue: Option<Arc<dyn Broker>>) -> Router {
             get(files::list).merge(post(files::store).layer(DefaultBodyLimit::max(files::BODY_SIZE_MAX))),
         )
         .route("/v1/runs", post(runs::store))
+        .merge(definitions::routes::routes())
         .merge(change_feed::routes(web.database.clone()))
         .route("/v1/files/{sha256}", get(files::one))
         .route("/v1/files/{sha256}/content", get(files::content))

@@ -10,19 +10,23 @@ use std::{
 };
 
 use clap::{Args, Subcommand};
-use serde::Serialize;
+use serde::{Deserialize as _, Serialize};
 use symphony_client::WebClient;
-use symphony_config::Sources;
+use symphony_config::{AlertSettings, Sources};
 use symphony_model::{
-    alert::{Alert, Examined, Rule},
+    alert::{Alert, Channel, Examined, Rule},
     change::{Change, ChangeFeed},
     item::Item,
+    steering::definition::Kind,
     text,
 };
 use symphony_pipeline::alerts::{self, Line, encoded, many};
 use symphony_protocols::http::ClientError;
 
-use super::manager::{self, ManagerTarget, format_time};
+use super::{
+    definitions,
+    manager::{self, ManagerTarget, format_time},
+};
 use crate::output::{self, one_line};
 
 /// Longest request to the manager.
@@ -36,7 +40,7 @@ const SHOWN_MAX: usize = 10;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum AlertsCommand {
-    /// Show which of the latest changes each rule of this configuration would have reported
+    /// Show which of the latest changes each rule of this configuration and of the cluster would have reported
     Test(TestOptions),
 }
 
@@ -85,7 +89,15 @@ impl AlertsCommand {
             Ok(loaded) => loaded,
             Err(error) => return output::refuse(&error),
         };
-        let rules = match chosen(alerts::rules(&loaded.config), options.rule.as_deref()) {
+        let mut rules = alerts::rules(&loaded.config);
+        let stored = definitions::stored(Kind::Rule, options.manager.url.as_ref(), &loaded.config);
+        // A rule of this file may be a draft of the one in the database.
+        let own: Vec<_> = rules.iter().map(|rule| rule.channel.rule.clone()).collect();
+        rules.extend(stored.into_iter().filter(|stored| !own.contains(&stored.name)).filter_map(|stored| {
+            let rule = AlertSettings::deserialize(stored.settings).ok()?.rule(0);
+            Some(Rule { channel: Channel { rule: stored.name, ..rule.channel }, ..rule })
+        }));
+        let rules = match chosen(rules, options.rule.as_deref()) {
             Ok(rules) => rules,
             Err(error) => return output::fail(error),
         };
@@ -108,7 +120,7 @@ impl AlertsCommand {
 fn chosen(mut rules: Vec<Rule>, name: Option<&str>) -> Result<Vec<Rule>, String> {
     if rules.is_empty() {
         return Err(
-            "the configuration has no [[alerts]]: add a rule, or name the file of the web nodes with --config".into()
+            "the configuration has no [[alerts]]: add a rule with `symphony rule add`, or name the file of the web nodes with --config".into()
         );
     }
     if let Some(name) = name {

@@ -26,7 +26,7 @@ pub(crate) struct ManagerTarget {
     pub(crate) options: Options,
     /// Base URL or HOST:PORT of the manager [default: `symphony dev` in this folder, or this machine at manager.listen]
     #[arg(long, value_name = "URL")]
-    url: Option<ServerUrl>,
+    pub(super) url: Option<ServerUrl>,
     /// Print the answer as JSON
     #[arg(long)]
     json: bool,
@@ -40,6 +40,9 @@ pub(super) enum RequestError {
     Setup(#[from] ClientError),
     #[error("{url}: {}", explain(error))]
     Client { url: String, error: ClientError },
+    /// The reason and the remedy in words.
+    #[error("{0}")]
+    Refused(String),
     #[error("[tls]: {0}")]
     Tls(#[from] TlsError),
     #[error(transparent)]

@@ -39,7 +39,7 @@ pub(crate) struct NodeTarget {
     pub(crate) options: Options,
     /// Base URL or HOST:PORT of any node [default: `symphony dev` in this folder, this machine, or another member]
     #[arg(long, value_name = "URL")]
-    url: Option<ServerUrl>,
+    pub(super) url: Option<ServerUrl>,
     /// Print the answer as JSON
     #[arg(long)]
     pub(super) json: bool,
@@ -71,7 +71,10 @@ impl NodeTarget {
     }
 
     /// Returns a client and the node's URL. The future is boxed, so that its code is generated once for all commands.
-    fn connect<'a>(&'a self, config: &'a Config) -> LocalBoxFuture<'a, Result<(WebClient, String), RequestError>> {
+    pub(super) fn connect<'a>(
+        &'a self,
+        config: &'a Config,
+    ) -> LocalBoxFuture<'a, Result<(WebClient, String), RequestError>> {
         Box::pin(async move {
             let (tls, dev) = (config.tls.client()?, RunningDev::find(config));
             let dev_urls = dev.as_ref().map(|dev| dev.nodes.as_slice()).unwrap_or_default();

@@ -7,6 +7,7 @@ use std::{fmt::Write as _, fs::File, io::Read as _, num::NonZeroUsize, path::Pat
 use clap::Args;
 use symphony_config::{self as config, Config, Site, Sources};
 use symphony_model::item::{Item, Source};
+use symphony_model::steering::definition::Kind;
 use symphony_scraper::preview::{self, Preview, SAVED_SIZE_MAX};
 use url::Url;
 
@@ -45,7 +46,7 @@ pub(crate) struct PreviewOptions {
     /// Address that the saved page came from
     #[arg(long, value_name = "URL", value_parser = config::page_url, requires = "source")]
     url: Option<Url>,
-    /// Use the settings of this site or feed in the configuration; if that has none, only the name
+    /// Use the settings of this site or feed in the configuration, or of this site in the cluster; else only the name
     #[arg(long, value_name = "NAME")]
     site: Option<String>,
     /// Most pages to visit
@@ -57,7 +58,7 @@ pub(crate) struct PreviewOptions {
 }
 
 pub(crate) fn run(options: &PreviewOptions, sources: &Sources) -> ExitCode {
-    let config = match sources.load() {
+    let mut config = match sources.load() {
         Ok(loaded) => loaded.config,
         Err(error) => return output::refuse(&error),
     };
@@ -66,6 +67,7 @@ pub(crate) fn run(options: &PreviewOptions, sources: &Sources) -> ExitCode {
     {
         return price_list::run(path, options, &config.feeds);
     }
+    add_stored_site(options, &mut config);
     let (site, preview) = match look(options, &config) {
         Ok(result) => result,
         Err(error) => return output::fail(one_line(&error)),
@@ -81,6 +83,20 @@ pub(crate) fn run(options: &PreviewOptions, sources: &Sources) -> ExitCode {
     let is_online = options.source.as_deref().is_none_or(is_address);
     let advice = format!("\nTo look further, add --pages {}", options.pages.get().saturating_mul(20));
     output::fail(format_args!("{}{}", one_line(failure), if goes_on && is_online { &advice } else { "" }))
+}
+
+/// Adds the site of `--site` from the cluster, if the configuration lacks it. A saved page causes no request.
+fn add_stored_site(options: &PreviewOptions, config: &mut Config) {
+    let Some(name) = options.site.as_ref().filter(|_| options.source.as_deref().is_none_or(is_address)) else { return };
+    if config.scraper.sites.iter().any(|site| site.name == *name) {
+        return;
+    }
+    let stored = super::definitions::stored(Kind::Site, None, config).into_iter().find(|site| site.name == *name);
+    let Some(mut site) = stored.and_then(|site| Site::of_settings(&site.settings).ok()) else { return };
+    if site.proxy.take().is_some() | !std::mem::take(&mut site.headers).is_empty() {
+        output::warn("the headers and the proxy of the site are secret, so this preview goes without them");
+    }
+    config.scraper.sites.push(site);
 }
 
 fn look(options: &PreviewOptions, config: &Config) -> Result<(Site, Preview), String> {

@@ -7,7 +7,7 @@ use std::{
     time::Duration,
 };
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use serde_json::json;
 use symphony_client::WebClient;
 use symphony_cluster::{
@@ -26,6 +26,8 @@ use super::{
 
 /// Longest wait for a report.
 pub(super) const TIMEOUT: Duration = Duration::from_secs(10);
+/// Longest wait for the part that needs the database.
+const WEB_TIMEOUT: Duration = Duration::from_secs(2);
 /// Time between two reports of `--watch`.
 const WATCH_INTERVAL: Duration = Duration::from_secs(1);
 /// Exit code if no leader accepts writes.
@@ -43,6 +45,15 @@ struct StatusReport {
     pipeline: Option<PipelineReport>,
     /// Why a web node has not reported on the pipeline.
     pipeline_error: Option<String>,
+    /// Where the files of nodes or scrapers disagree about a site, a feed or a rule.
+    disagreements: Vec<String>,
+}
+
+/// A part of a web node's answer to `GET /v1/status`.
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct WebStatus {
+    disagreements: Vec<String>,
 }
 
 pub(super) fn run(node: &NodeTarget, is_watching: bool, sources: &Sources) -> ExitCode {
@@ -62,9 +73,12 @@ pub(super) fn run(node: &NodeTarget, is_watching: bool, sources: &Sources) -> Ex
 }
 
 async fn fetch(client: &WebClient, url: &str) -> Result<StatusReport, ClientError> {
-    let (cluster, pipeline) = tokio::join!(client.get_json(url, "/v1/cluster", TIMEOUT), client.pipeline(url));
+    let (cluster, web) =
+        (client.get_json(url, "/v1/cluster", TIMEOUT), client.get_json(url, "/v1/status", WEB_TIMEOUT));
+    let (cluster, pipeline, web) = tokio::join!(cluster, client.pipeline(url), web);
+    let WebStatus { disagreements } = web.unwrap_or_default();
     let error = pipeline.as_ref().err().filter(|error| !matches!(error, ClientError::Refused { status: 404, .. }));
-    Ok(StatusReport { cluster: cluster?, pipeline_error: error.map(explain), pipeline: pipeline.ok() })
+    Ok(StatusReport { cluster: cluster?, pipeline_error: error.map(explain), pipeline: pipeline.ok(), disagreements })
 }
 
 /// Prints reports until the output is closed. When the node fails, another member takes its place.
@@ -120,7 +134,8 @@ fn text(report: &StatusReport) -> String {
         let notes = alarms.chain(problems).chain(member.error.iter().map(Cell::plain));
         notes.map(|note| format!("Node {}: {note}\n", member.id))
     });
-    let warnings = report.cluster.warnings.iter().map(|text| format!("Warning: {}\n", Cell::styled(text, WARNING)));
+    let warnings = report.cluster.warnings.iter().chain(&report.disagreements);
+    let warnings = warnings.map(|text| format!("Warning: {}\n", Cell::styled(text, WARNING)));
     let notes: String = notes.chain(warnings).collect();
     if !notes.is_empty() {
         let _ = write!(text, "\n{notes}");

@@ -242,6 +242,19 @@ pub(crate) fn operates(sections: &[Section]) {
     }
 }
 
+/// Runs the commands beside `dev`, with the demonstration shop in the place of `shop.example`.
+pub(crate) fn steers(sections: &[Section]) {
+    let (place, port) = (Place::new(), free_port());
+    let _shop = place.start("shop", &format!("exec symphony shop --products 8 --listen 127.0.0.1:{port}"), &[]);
+    let dev = place.dev_as("symphony dev --set api.private_network=true");
+    block_on(dev.leader(None));
+    for command in sections.iter().flat_map(|section| &section.commands) {
+        // Another host name than that of the shop of `dev`.
+        let command = command.replace("https://shop.example", &format!("http://localhost:{port}"));
+        assert_ne!(place.run(&command.replace("shop.example", "localhost")), "", "{command} prints nothing");
+    }
+}
+
 /// Gives a running node its new key.
 pub(crate) fn changes_the_key(sections: &[Section]) {
     let place = Place::new();

@@ -73,3 +73,72 @@ impl Replica {
         Ok(())
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use std::{fs, path::Path};
+
+    use serde_json::json;
+    use symphony_model::{
+        records::{Leader, MailText, Token},
+        steering::definition::{Entry, Source},
+    };
+
+    use super::*;
+
+    const TOKEN: Token = Token { term: 1, holder: 1 };
+
+    async fn open(folder: &Path) -> Store {
+        let store = Store::open(&format!("sqlite:{}", folder.join("data.db").display()), None).await.unwrap();
+        let mail = MailText { subject: String::new(), body: String::new() };
+        store.promote(&Leader { token: TOKEN, url: String::new() }, mail).await.unwrap();
+        store
+    }
+
+    async fn add(store: &Store, name: &str) {
+        let entry = Entry { kind: Kind::Site, name: name.into(), settings: json!({"name": name}) };
+        let source = Source { id: format!("scraper-{name}"), label: name.into(), entries: vec![entry] };
+        store.declare(&TOKEN, &source, &[]).await.unwrap();
+    }
+
+    async fn names(replica: &mut Replica, store: &Store) -> Vec<String> {
+        replica.refresh(store).await.unwrap();
+        replica.defined().sites().map(|site| site.name.clone()).collect()
+    }
+
+    #[tokio::test]
+    async fn only_what_has_changed_is_read_and_compiled() {
+        let folder = tempfile::tempdir().unwrap();
+        let (store, mut replica) = (open(folder.path()).await, Replica::default());
+        add(&store, "a").await;
+        names(&mut replica, &store).await;
+        let before = replica.defined();
+        names(&mut replica, &store).await;
+        assert!(Arc::ptr_eq(&before, &replica.defined()));
+        add(&store, "b").await;
+        assert_eq!(names(&mut replica, &store).await, ["a", "b"]);
+        let after = replica.defined();
+        assert!(
+            Arc::ptr_eq(&before.rules, &after.rules)
+                && std::ptr::eq(before.site("a").unwrap(), after.site("a").unwrap())
+        );
+        assert_eq!(before.sites().count(), 1);
+    }
+
+    #[tokio::test]
+    async fn a_restore_is_noticed_even_after_later_changes() {
+        let [folder, backup] = [(); 2].map(|()| tempfile::tempdir().unwrap());
+        let (store, mut replica) = (open(folder.path()).await, Replica::default());
+        add(&store, "kept").await;
+        store.close().await;
+        for file in folder.path().read_dir().unwrap().flatten() {
+            fs::copy(file.path(), backup.path().join(file.file_name())).unwrap();
+        }
+        let store = open(folder.path()).await;
+        add(&store, "lost").await;
+        assert_eq!(names(&mut replica, &store).await, ["kept", "lost"]);
+        let restored = open(backup.path()).await;
+        add(&restored, "new").await;
+        assert_eq!(names(&mut replica, &restored).await, ["kept", "new"]);
+    }
+}

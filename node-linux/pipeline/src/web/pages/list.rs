@@ -3,6 +3,7 @@
 use maud::{Markup, html};
 use url::form_urlencoded::Serializer;
 
+use super::overview::MANY_SITES;
 use crate::web::ExportFormat;
 
 /// Returns a path with a query.
@@ -11,10 +12,15 @@ pub(super) fn url<'a>(path: &str, parameters: impl IntoIterator<Item = (&'a str,
     if query.is_empty() { path.to_owned() } else { format!("{path}?{query}") }
 }
 
-/// Returns the choice of a site, if there is one to make.
+/// Returns the choice of a site, if there is one to make. One of many is typed.
 pub(super) fn site_field(sites: &[String], chosen: Option<&String>) -> Markup {
     html! {
-        @if sites.len() > 1 || chosen.is_some() {
+        @if sites.len() > MANY_SITES {
+            div.field {
+                label for="site" { "Site" }
+                input #site type="text" name="site" value=[chosen] placeholder="All sites";
+            }
+        } @else if sites.len() > 1 || chosen.is_some() {
             div.field {
                 label for="site" { "Site" }
                 select #site name="site" {

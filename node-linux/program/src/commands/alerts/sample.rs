@@ -7,6 +7,7 @@ use symphony_config::Config;
 use symphony_model::{
     alert::{Alert, Channel},
     change::ChangeSummary,
+    steering::definition::PLACEHOLDER,
 };
 use symphony_pipeline::{
     alerts::{Notices, webhook::WebhookClient},
@@ -28,6 +29,12 @@ pub(super) async fn send(
     let notices = Notices::new(config.web.public_url.as_deref().unwrap_or(manager_url));
     let (tls, id) = (config.tls.client()?, format!("sample-{}", now_ms()));
     if let Some(url) = &channel.webhook {
+        if url == PLACEHOLDER {
+            return Err(
+                "the database shows no webhook; put the rule with its URL into a file, and name it with --config"
+                    .into(),
+            );
+        }
         let (request, _) = notices.of_alerts(channel, Bundle::Webhook(vec![alert]));
         WebhookClient::new(&tls)?.post(url, &id, request.body).await?;
         return Ok("posted to the webhook".to_owned());

@@ -1,0 +1,202 @@
+//! The commands `add` and `edit`.
+
+use std::{
+    env,
+    fs::{self, File},
+    io::{self, IsTerminal as _, Write as _},
+    os::unix::fs::OpenOptionsExt as _,
+    path::Path,
+    process,
+};
+
+use serde_json::Value;
+use symphony_client::DefinitionAction;
+use symphony_config::{Site, page_url};
+use symphony_model::steering::definition::{DefinitionView, Expected, Kind, SettingsRequest, State};
+use symphony_protocols::unix_time::now_ms;
+use url::Url;
+
+use super::{
+    keys::{self, Given, Keys},
+    remote::Remote,
+    text,
+};
+use crate::{
+    commands::manager::{RequestError, print_answer},
+    output::{complain, one_line},
+};
+
+/// Makes changes, and prints each when it is made.
+pub(super) struct Changes {
+    pub(super) remote: Remote,
+    pub(super) json: bool,
+}
+
+impl Changes {
+    async fn put(&self, name: &str, keys: Keys, expected: Expected) -> Result<DefinitionView, RequestError> {
+        self.remote.send(name, DefinitionAction::Put(&SettingsRequest(keys), expected)).await
+    }
+
+    fn tell(&self, verb: &str, definition: &DefinitionView) -> Result<(), RequestError> {
+        print_answer(self.json, definition, |definition| text::done(verb, definition)).map(drop)
+    }
+
+    async fn add_one(&self, keys: Keys) -> Result<(), RequestError> {
+        let name = name_of(&keys).ok_or_else(|| refuse("name: each table needs a name"))?.to_owned();
+        self.tell("Added", &self.put(&name, keys, Expected::Absent).await?)
+    }
+}
+
+/// Adds each table of the file, or else one with the keys of the command line.
+pub(super) async fn add(changes: &Changes, given: Given) -> Result<(), RequestError> {
+    let tables = given.tables.clone().unwrap_or_else(|| vec![Keys::new()]);
+    let is_one = tables.len() == 1;
+    if !is_one && name_of(&given.over(Keys::new())).is_some() {
+        return Err(refuse("the file has several tables, which cannot share a name"));
+    }
+    for keys in tables.into_iter().map(|table| given.over(table)) {
+        let name = one_line(name_of(&keys).unwrap_or_default());
+        changes.add_one(keys).await.map_err(|error| if is_one { error } else { refuse(format!("{name}: {error}")) })?;
+    }
+    Ok(())
+}
+
+/// Adds a site for each shop among the addresses, or adds them to the site that it has.
+pub(super) async fn add_sites(changes: &Changes, addresses: &[String], given: Given) -> Result<(), RequestError> {
+    let keys = match given.tables.as_deref() {
+        _ if addresses.is_empty() => return add(changes, given).await,
+        None => given.over(Keys::new()),
+        Some([table]) => given.over(table.clone()),
+        Some(_) => return Err(refuse("with addresses, the file must have one site")),
+    };
+    let mut shops: Vec<(String, Vec<Url>)> = Vec::new();
+    for address in addresses {
+        let url = page_url(address).map_err(refuse)?;
+        let host = Site::new(String::new(), vec![url.to_string()]).hosts().concat();
+        let host = host.trim_start_matches("www.");
+        match shops.iter_mut().find(|(other, _)| other == host || keys.contains_key("name")) {
+            Some((_, urls)) if urls.contains(&url) => {}
+            Some((_, urls)) => urls.push(url),
+            None => shops.push((host.to_owned(), vec![url])),
+        }
+    }
+    for (host, urls) in shops {
+        let (name, site) = site_of(&changes.remote, name_of(&keys), &host, &urls).await?;
+        let mut merged = site.as_ref().map(keys_of).unwrap_or_default();
+        merged.extend(given.tables.iter().flatten().flatten().map(|(key, value)| (key.clone(), value.clone())));
+        let mut merged = given.over(merged);
+        let mut start = merged.remove("start").and_then(|start| start.as_array().cloned()).unwrap_or_default();
+        let known: Vec<_> = start.iter().filter_map(|address| Url::parse(address.as_str()?).ok()).collect();
+        let new: Vec<_> = urls.iter().filter(|url| !known.contains(url)).map(Url::as_str).collect();
+        start.extend(new.iter().copied().map(Value::from));
+        merged.extend([("start".to_owned(), start.into()), ("name".to_owned(), name.clone().into())]);
+        match site {
+            None => changes.add_one(merged).await?,
+            Some(site) if merged == keys_of(&site) => changes.tell("Nothing to add to", &site)?,
+            Some(site) => {
+                let verb = if new.is_empty() { "Changed".to_owned() } else { format!("Added {} to", new.join(", ")) };
+                changes.tell(&verb, &changes.put(&name, merged, Expected::Version(site.version)).await?)?;
+            }
+        }
+    }
+    Ok(())
+}
+
+/// Returns the name for the addresses of a shop, and its site if it has one.
+async fn site_of(
+    remote: &Remote,
+    name: Option<&str>,
+    host: &str,
+    urls: &[Url],
+) -> Result<(String, Option<DefinitionView>), RequestError> {
+    let defined = async |name: &str| {
+        Ok::<_, RequestError>(remote.find(name).await?.filter(|site| site.state != State::Undefined))
+    };
+    let usual = urls.first().map(Site::name_for).unwrap_or_default();
+    let mut sites = remote.of_host(host).await?;
+    if let Some(name) = name {
+        let site = sites.into_iter().find(|site| site.name == name);
+        if site.is_none() && defined(name).await?.is_some() {
+            return Err(refuse(format!(
+                "the site {name:?} reads another shop: choose another name, or edit its `start`"
+            )));
+        }
+        return Ok((name.to_owned(), site));
+    }
+    if sites.iter().any(|site| site.name == usual) {
+        sites.retain(|site| site.name == usual);
+    }
+    if sites.len() > 1 {
+        let names: Vec<_> = sites.iter().take(10).map(|site| site.name.as_str()).collect();
+        return Err(refuse(format!("{host} has the sites {}: choose one or a new one with --name", names.join(", "))));
+    }
+    match (sites.pop(), urls.first().and_then(Url::port)) {
+        (Some(site), _) => Ok((site.name.clone(), Some(site))),
+        (None, Some(port)) if defined(&usual).await?.is_some() => Ok((format!("{usual:.58}-{port}"), None)),
+        (None, _) => Ok((usual, None)),
+    }
+}
+
+/// Changes a definition by the keys that are given, or else in an editor.
+pub(super) async fn edit(changes: &Changes, name: &str, given: Given, unset: &[String]) -> Result<(), RequestError> {
+    let before = changes.remote.send(name, DefinitionAction::Get).await?;
+    if before.state == State::Undefined {
+        return Err(refuse(format!("only the items of {name:?} are known: use `symphony site add URL --name {name}`")));
+    }
+    let save = async |keys: Keys| {
+        let after = changes.put(name, keys, Expected::Version(before.version)).await?;
+        changes.tell(if after.version == before.version { "Nothing has changed in" } else { "Changed" }, &after)
+    };
+    // The leader says whose file it is, before anybody has typed in vain.
+    if given.tables.is_some() || !given.set.is_empty() || !unset.is_empty() || !before.declared_by.is_empty() {
+        let mut keys = given.tables.clone().map_or_else(|| Ok(keys_of(&before)), only)?;
+        for key in unset {
+            if keys::set(&mut keys, key, None).is_none() {
+                return Err(refuse(format!(
+                    "{key}: it is not set; `symphony {} show` lists the keys",
+                    given.kind.name()
+                )));
+            }
+        }
+        return save(given.over(keys)).await;
+    }
+    let path = env::temp_dir().join(format!("symphony-{}-{}.toml", process::id(), now_ms()));
+    let editor = editor(given.kind)?;
+    File::options().write(true).create_new(true).mode(0o600).open(&path)?.write_all(text::table(&before).as_bytes())?;
+    let edited = async { save(only(edit_file(&editor, given.kind, &path)?)?).await };
+    match edited.await {
+        Ok(()) => Ok(fs::remove_file(&path)?),
+        Err(error) => {
+            complain(format_args!("Your text is in {}. Correct it, and pass it with --file.", path.display()));
+            Err(error)
+        }
+    }
+}
+
+fn editor(kind: Kind) -> Result<String, RequestError> {
+    let named = ["VISUAL", "EDITOR"].into_iter().find_map(|name| env::var(name).ok().filter(|it| !it.is_empty()));
+    let advice = || refuse(format!("say how the {} changes: with --set, --unset, --name or --file", kind.name()));
+    named.or_else(|| io::stdin().is_terminal().then(|| "vi".to_owned())).ok_or_else(advice)
+}
+
+fn edit_file(editor: &str, kind: Kind, path: &Path) -> Result<Vec<Keys>, RequestError> {
+    // As in git, the editor is a command of the shell, so it may have arguments.
+    let status = process::Command::new("sh").args(["-c", &format!("{editor} \"$1\""), "sh"]).arg(path).status()?;
+    if status.success() { keys::read(kind, path) } else { Err(refuse(format!("the editor has failed: {status}"))) }
+}
+
+fn only(tables: Vec<Keys>) -> Result<Keys, RequestError> {
+    <[Keys; 1]>::try_from(tables).map(|[keys]| keys).map_err(|_| refuse("the file must have one table"))
+}
+
+fn keys_of(definition: &DefinitionView) -> Keys {
+    definition.settings.as_object().cloned().unwrap_or_default()
+}
+
+fn name_of(keys: &Keys) -> Option<&str> {
+    keys.get("name")?.as_str()
+}
+
+fn refuse(reason: impl Into<String>) -> RequestError {
+    RequestError::Refused(reason.into())
+}
