@@ -100,14 +100,17 @@ pub fn hide_secrets(settings: &mut Value) {
     }
 }
 
-/// Returns a warning for each header that has the placeholder in place of its secret.
+/// Returns a warning for each placeholder that cannot keep a secret: that of a header, or of a rule without a name.
 pub(crate) fn placeholders(config: &Config) -> impl Iterator<Item = String> {
-    config.scraper.sites.iter().flat_map(|site| {
-        let hidden = site.headers.iter().filter(|(_, value)| value.expose() == PLACEHOLDER);
-        hidden.map(|(name, _)| {
-            format!("the header {name} of the site {:?} is {PLACEHOLDER:?}: put its value in", site.name)
-        })
-    })
+    let is_hidden = |secret: &Secret| secret.expose() == PLACEHOLDER;
+    let headers = config.scraper.sites.iter().flat_map(move |site| {
+        let hidden = site.headers.iter().filter(move |(_, value)| is_hidden(value));
+        hidden.map(|(name, _)| format!("the header {name} of the site {:?}", site.name))
+    });
+    let unnamed = config.alerts.iter().enumerate().filter(|(_, rule)| rule.name.is_none());
+    let webhooks = unnamed.filter(move |(_, rule)| rule.webhook.as_ref().is_some_and(is_hidden));
+    let all = headers.chain(webhooks.map(|(index, _)| format!("alerts[{index}].webhook")));
+    all.map(|what| format!("{what} is {PLACEHOLDER:?}, which cannot work: put its value in"))
 }
 
 /// Returns an address with the placeholder for its user and password, if it has any.

@@ -13,6 +13,8 @@ CREATE TABLE definitions (
 );
 CREATE INDEX definitions_by_name ON definitions (kind, name, state);
 CREATE INDEX definitions_by_revision ON definitions (revision);
+CREATE INDEX definitions_paused ON definitions (kind, name) WHERE state = 'paused';
+CREATE INDEX definitions_removed ON definitions (kind, name) WHERE state = 'removed';
 CREATE INDEX definitions_busy ON definitions (name) WHERE is_busy = 1;
 
 -- Finds definitions by their names and their sources. See `Definition::keys`.

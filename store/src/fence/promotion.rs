@@ -48,6 +48,16 @@ impl Store {
         self.raise_fence(leader, mail, true).await
     }
 
+    /// Returns the token at the fence, unless the database belongs to another cluster, or to none yet.
+    pub async fn token_of_own_cluster(&self) -> Result<Option<Token>, DatabaseError> {
+        let select = "SELECT term, holder FROM fence WHERE resource = 'leader' AND cluster = $1";
+        self.read(select, &[&self.own_cluster()]).await?.first()
+    }
+
+    fn own_cluster(&self) -> String {
+        format!("{}/{:08x}", self.cluster, self.origin)
+    }
+
     async fn raise_fence(
         &self,
         Leader { token, url }: &Leader,
@@ -55,7 +65,7 @@ impl Store {
         evicts: bool,
     ) -> Result<(), DatabaseError> {
         let mut session = self.transaction().await?;
-        let own = format!("{}/{:08x}", self.cluster, self.origin);
+        let own = self.own_cluster();
         let yields = |owner: &Owner| owner.yields_to(&self.cluster, Term(token.term));
         let predecessor = other_cluster(&mut session, &own).await?;
         let may_own = predecessor.as_ref().is_none_or(yields);

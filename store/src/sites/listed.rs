@@ -35,15 +35,17 @@ const RUNS: &str = "
 /// Returns the names of sites and feeds with runs, of defined sites, and the names `$1`, the worst at the time `$2` first.
 /// The numbers are those of `Condition`. A paused site comes last.
 const WORST_FIRST: &str = "
-    SELECT name, COUNT(*) OVER () AS total FROM (
-        SELECT name, MAX(rank) AS rank, MAX(state) AS state FROM (
-            SELECT name, CASE WHEN condition < 3 AND overdue_at_ms < $2 THEN 3 ELSE condition END AS rank, 0 AS state
-            FROM sites
-            UNION ALL SELECT name, 0, CASE state WHEN 'active' THEN 3 WHEN 'paused' THEN 2 ELSE 1 END FROM definitions
-            WHERE kind IN ('site', 'feed') AND state <> 'undefined' AND (kind = 'site' OR state <> 'active')
-            UNION ALL SELECT value ->> 0, 0, 0 FROM jsonb_array_elements($1::jsonb)
-        ) AS parts GROUP BY name
-    ) AS named WHERE state <> 1 ORDER BY state = 2, rank DESC, name LIMIT $3 OFFSET $4";
+    SELECT name FROM (
+        SELECT name, CASE WHEN condition < 3 AND overdue_at_ms < $2 THEN 3 ELSE condition END AS rank FROM sites
+        UNION ALL SELECT name, 0 FROM definitions WHERE kind = 'site' AND state IN ('active', 'paused')
+        AND NOT EXISTS (SELECT 1 FROM sites WHERE sites.name = definitions.name)
+        UNION ALL SELECT value ->> 0, 0 FROM jsonb_array_elements($1::jsonb)
+        WHERE NOT EXISTS (SELECT 1 FROM sites WHERE sites.name = value ->> 0)
+    ) AS listed WHERE name NOT IN (
+        SELECT name FROM definitions AS removed WHERE state = 'removed' AND kind <> 'rule' AND NOT EXISTS (
+            SELECT 1 FROM definitions WHERE kind IN ('site', 'feed') AND name = removed.name AND state <> 'removed'))
+    ORDER BY CASE WHEN name IN (SELECT name FROM definitions WHERE state = 'paused' AND kind <> 'rule') THEN -1 ELSE rank END
+        DESC, name LIMIT $3 OFFSET $4";
 
 const UNJUDGED: &str = "SELECT name FROM sites WHERE judged_at_ms <> stored_at_ms LIMIT 100";
 
@@ -53,11 +55,6 @@ struct RunsRow {
     started_at_ms: i64,
     result_started_at_ms: Option<i64>,
     result: Option<RunResult>,
-}
-
-#[derive(Deserialize)]
-struct NameRow {
-    name: String,
 }
 
 impl Store {
@@ -85,23 +82,22 @@ impl Store {
         Ok(Page { rows: self.with_runs(found).await?, next })
     }
 
-    /// Returns some sites and feeds, the worst first, and the number of all. `others` are names that items have, and that
-    /// may have neither a definition nor a run.
+    /// Returns some sites and feeds, the worst first. `others` are the names that items have, but no defined site.
     pub async fn worst_sites(
         &self,
         others: &[&str],
         now_ms: i64,
         (skipped, limit): (u32, u32),
-    ) -> Result<(Vec<DefinitionView>, u64), DatabaseError> {
+    ) -> Result<Vec<DefinitionView>, DatabaseError> {
         let others = value::keys(others.iter())?;
-        let (rows, total) = self.read(WORST_FIRST, &[&others, &now_ms, &limit, &skipped]).await?.with_total()?;
-        let names: Vec<_> = rows.iter().map(|NameRow { name }| name.as_str()).collect();
+        let names: Vec<String> = self.read(WORST_FIRST, &[&others, &now_ms, &limit, &skipped]).await?.column()?;
+        let names: Vec<_> = names.iter().map(String::as_str).collect();
         let catalog = self.catalog(Kind::Site, &names).await?;
         let definition = |name: &&str| {
             let defined = catalog.get(Kind::Site, name).or_else(|| catalog.get(Kind::Feed, name));
             defined.cloned().unwrap_or_else(|| Definition::undefined(name))
         };
-        Ok((self.with_runs(names.iter().map(definition).collect()).await?, total))
+        self.with_runs(names.iter().map(definition).collect()).await
     }
 
     /// Adds the latest runs to definitions.

@@ -8,6 +8,7 @@ use symphony_adapters::{
 use symphony_model::{
     alert::{Event, Rule, Rules, Watch},
     change::{ChangeKind, ChangeQuery},
+    listing::{ItemSelection, ItemSort},
     run::{RunFinding, RunMessage, RunResult},
     steering::definition::{DefinitionQuery, Entry, Expected, Kind, Source, State},
 };
@@ -28,6 +29,7 @@ promises![
     a_site_of_another_publisher_is_listed_until_it_is_removed_and_returns_with_its_items,
     of_two_concurrent_edits_one_is_refused,
     sites_are_listed_by_name_and_the_worst_first,
+    the_items_of_many_sites_are_listed_in_order,
 ];
 
 pub(super) fn site(name: &str, host: &str) -> Entry {
@@ -170,7 +172,7 @@ async fn a_removed_site_has_no_item_on_sale_even_after_late_messages(url: String
     database.store_run(&token, &run(later_ms, &[], Some(RunResult::default()))).await.unwrap();
     assert_eq!((on_sale(&database, "shop").await, database.counts().await.unwrap().items), (0, 1_201));
     assert!(database.due_channels().await.unwrap().is_empty() && database.due_summaries().await.unwrap().is_empty());
-    assert_eq!((listed(&database).await, database.worst_sites(&["shop"], 0, (0, 9)).await.unwrap().1), (vec![], 0));
+    assert_eq!((listed(&database).await, database.worst_sites(&["shop"], 0, (0, 9)).await.unwrap()), (vec![], vec![]));
 
     declare(&database, &token, &[site("shop", "b")]).await;
     database.store_items(&token, &[of_site("shop", 2, later_ms)]).await.unwrap();
@@ -226,7 +228,20 @@ async fn sites_are_listed_by_name_and_the_worst_first(url: String) {
     pause.await.unwrap().unwrap();
     let names: Vec<_> = listed(&database).await.into_iter().map(|(name, _)| name).collect();
     assert_eq!(names, ["a", "b", "broken", "c", "late", "new", "paused", "works"]);
-    let (worst, total) = database.worst_sites(&["a"], 1_000_000, (1, 9)).await.unwrap();
+    let worst = database.worst_sites(&["a"], 1_000_000, (1, 9)).await.unwrap();
     assert_eq!(worst.iter().map(|site| &*site.name).collect::<Vec<_>>(), ["late", "works", "a", "new", "paused"]);
-    assert!(total == 6 && worst[0].last_run.is_some());
+    assert!(worst[0].last_run.is_some());
+}
+
+async fn the_items_of_many_sites_are_listed_in_order(url: String) {
+    let (database, token) = open_as_leader(&url).await;
+    let batch: Vec<_> = (100..400).map(|number| of_site(&format!("site-{}", 400 - number), number, 1)).collect();
+    database.store_items(&token, &batch).await.unwrap();
+    database.retire_items(&token, "site-299", &[item(101).id], 2).await.unwrap();
+    for (hide_gone, second) in [(false, 101), (true, 102)] {
+        let selection = ItemSelection { sort: ItemSort::Title, hide_gone, ..ItemSelection::default() };
+        let first = database.listed_items(&selection, None, Some(1)).await.unwrap();
+        let next = database.listed_items(&selection, first.next.as_deref(), Some(1)).await.unwrap();
+        assert_eq!([&first.rows[0].stored.item.id, &next.rows[0].stored.item.id], [&item(100).id, &item(second).id]);
+    }
 }

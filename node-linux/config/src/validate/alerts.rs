@@ -44,8 +44,9 @@ pub(super) fn check(check: &mut Check<'_>, alerts: &[AlertSettings]) {
         }
         if let Some(url) = &rule.channel.webhook {
             // The placeholder stands for the webhook that the database has for this rule.
-            let is_kept = url == PLACEHOLDER && settings.name.is_some();
-            if !is_kept && let Err(message) = text::url(url, &["http", "https"], &[]) {
+            if url != PLACEHOLDER
+                && let Err(message) = text::url(url, &["http", "https"], &[])
+            {
                 check.secret_problem(&path.key("webhook"), message);
             }
             let message = "a rule has either `to` or `webhook`: write two rules for both";

@@ -84,12 +84,15 @@ impl WebState {
 /// that the file counts whichever node leads.
 pub(super) async fn keep_declared(web: WebState) {
     let (mut ticks, mut has_failed) = (every(EVERY), false);
+    // The last leader's token holds until the next promotion. So when all nodes restart, no rule outlives its files.
+    let mut earlier = web.database.token_of_own_cluster().await.ok().flatten();
     loop {
         ticks.tick().await;
         let leadership = web.leadership.current();
         // The URL is known once the leader has raised the fence of this database.
-        let leader = leadership.leader.filter(|_| leadership.leader_url.is_some() && is_member(&web, leadership.me));
-        let token = leader.map(|holder| Token { term: leadership.term, holder });
+        let leader = leadership.leader.filter(|_| leadership.leader_url.is_some());
+        let token = leader.map(|holder| Token { term: leadership.term, holder }).or(earlier.take());
+        let token = token.filter(|_| is_member(&web, leadership.me));
         match Box::pin(web.definitions.declared(token)).await {
             Ok(_) | Err(DatabaseError::Fenced(_)) => has_failed = false,
             Err(error) if !std::mem::replace(&mut has_failed, true) => {

@@ -22,7 +22,7 @@ use crate::options::Options;
 
 pub(crate) const SITE_EXAMPLES: &str = "\
 Examples:
-  symphony site add https://shop.example/oak-table      one product; an address that is none tracks the whole shop
+  symphony site add https://shop.example/oak-table      a product, a list or a whole shop
   symphony site ls
   symphony site edit shop.example --name shop --every 6h
   symphony site edit shop --set fields.price.selector=.price --set fields.price.type=money

@@ -64,13 +64,14 @@ async fn content(web: &WebState, overviews: &Overviews, query: SitesQuery) -> Re
     };
     let others: Vec<_> = with_items.iter().flat_map(|it| &it.sites).filter(is_other).map(String::as_str).collect();
     let now_ms = time::now_ms();
-    let (sites, total) = web.database.worst_sites(&others, now_ms, (skipped, PAGE_LEN)).await?;
-    let next = Some(u64::from(skipped) + u64::from(PAGE_LEN)).filter(|next| *next < total).map(|next| next.to_string());
+    let mut sites = web.database.worst_sites(&others, now_ms, (skipped, PAGE_LEN + 1)).await?;
+    let next = sites.get(PAGE_LEN as usize).map(|_| skipped.saturating_add(PAGE_LEN).to_string());
+    sites.truncate(PAGE_LEN as usize);
     let is_paged = skipped > 0 || next.is_some();
     Ok(html! {
         div.heading {
             h1 { "Sites" }
-            @if is_paged && total > 0 { p.muted { (value::count(total)) ", the worst first" } }
+            @if is_paged { p.muted { "the worst first" } }
             @if !sites.is_empty() { (list::exports("sites", &[])) }
         }
         @if sites.is_empty() && !is_paged {

@@ -130,10 +130,13 @@ async fn site_of(
         let names: Vec<_> = sites.iter().take(10).map(|site| site.name.as_str()).collect();
         return Err(refuse(format!("{host} has the sites {}: choose one or a new one with --name", names.join(", "))));
     }
-    match (sites.pop(), urls.first().and_then(Url::port)) {
-        (Some(site), _) => Ok((site.name.clone(), Some(site))),
-        (None, Some(port)) if defined(&usual).await?.is_some() => Ok((format!("{usual:.58}-{port}"), None)),
-        (None, _) => Ok((usual, None)),
+    match sites.pop() {
+        Some(site) => Ok((site.name.clone(), Some(site))),
+        // The host has a site on another port.
+        None if defined(&usual).await?.is_some() => {
+            Ok((format!("{usual:.58}-{}", urls.first().and_then(Url::port_or_known_default).unwrap_or_default()), None))
+        }
+        None => Ok((usual, None)),
     }
 }
 
@@ -145,7 +148,11 @@ pub(super) async fn edit(changes: &Changes, name: &str, given: Given, unset: &[S
     }
     let save = async |keys: Keys| {
         let after = changes.put(name, keys, Expected::Version(before.version)).await?;
-        changes.tell(if after.version == before.version { "Nothing has changed in" } else { "Changed" }, &after)
+        match after.version == before.version {
+            true => changes.tell("Nothing has changed in", &after),
+            false if after.name != name => changes.tell(&format!("{name:?} is now"), &after),
+            false => changes.tell("Changed", &after),
+        }
     };
     // The leader says whose file it is, before anybody has typed in vain.
     if given.tables.is_some() || !given.set.is_empty() || !unset.is_empty() || !before.declared_by.is_empty() {

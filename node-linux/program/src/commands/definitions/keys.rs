@@ -108,7 +108,7 @@ fn typed(kind: Kind, key: &str, text: &str) -> Value {
     let parsed = toml::from_str::<Keys>(&format!("value = {text}")).ok().and_then(|mut keys| keys.remove("value"));
     let fitting = [Some(json!(text)), parsed.clone(), Some(json!([text]))].into_iter().flatten().find(fits);
     // The leader says what is wrong.
-    fitting.or(parsed).unwrap_or_else(|| json!(text))
+    fitting.or(parsed.filter(|it| it.is_array() || it.is_object())).unwrap_or_else(|| json!(text))
 }
 
 #[cfg(test)]

@@ -65,8 +65,8 @@ pub(super) fn table(definition: &DefinitionView) -> String {
         return format!("# The site {name:?} has items, but no settings: another publisher sends them.\n");
     };
     let hidden = match kind {
-        Kind::Rule => "stands for what is hidden. A rule of this name keeps its webhook.",
-        _ => "keeps a secret in `symphony site edit`. A configuration file needs the value.",
+        Kind::Rule if keys.contains_key("name") => "is hidden. A rule of this name keeps its webhook.",
+        _ => "is hidden. An edit keeps it, but a configuration file needs the value.",
     };
     let notes = [
         (*state == State::Paused).then(|| "Paused.".to_owned()),
