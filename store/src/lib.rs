@@ -94,7 +94,7 @@ mod search {
 /// Files from the FTP server.
 mod files {
     mod content;
-    mod dead;
+    pub(crate) mod dead;
     mod ledger;
     mod list;
 }
@@ -116,6 +116,7 @@ pub use symphony_protocols::sql::{DatabaseError, Lock};
 
 pub use self::{
     alerts::bundle::Bundle,
+    files::dead::cut_reason,
     letters::{LetterFilter, NewLetter, StoredLetter},
     lists::{queue::FetchedFile, steps::ListStep},
     schema::check::check,

@@ -3,7 +3,7 @@
 //! The roles do not call them: their wording is in `node-linux/pipeline/src/wording.rs`. `node-linux/tests/wording.rs`
 //! fails when the two differ.
 
-use crate::database::{Database, DatabaseError, DeadFile, FileState, Leader, MailText, NewFile, Outcome, Token};
+use crate::database::{Database, DatabaseError, FileState, Leader, MailText, NewFile, Outcome, Token};
 
 impl Database {
     /// As [`Database::promote_with_mail`], with a fixed English text.
@@ -32,7 +32,7 @@ impl Database {
     /// As [`Database::give_up_file_with_mail`], with a fixed English text.
     pub async fn give_up_file(&self, token: &Token, file: &FileState, reason: &str) -> Result<(), DatabaseError> {
         let FileState { path, size, .. } = file;
-        let reason: String = reason.chars().take(DeadFile::REASON_LEN_MAX).collect();
+        let reason = symphony_store::cut_reason(reason);
         let mail = MailText {
             subject: format!("File {} was given up", name(path)),
             body: format!(

@@ -1,6 +1,7 @@
 //! The wording of the mails that the database adds to its outbox, in the transaction of the change they report.
 
-use symphony_model::records::{DeadFile, FileState, Leader, MailText, NewFile, Token};
+use symphony_model::records::{FileState, Leader, MailText, NewFile, Token};
+use symphony_store::cut_reason;
 
 /// Returns the mail about a change of leader, with the `reason` from the history if that is known.
 pub fn new_leader(leader: &Leader, reason: Option<&str>) -> MailText {
@@ -46,11 +47,6 @@ pub(crate) fn skipped(path: &str, reason: &str) -> MailText {
              Path: {path}\nReason: {reason}\n"
         ),
     }
-}
-
-/// Cuts the reason of a dead file to what the database keeps.
-pub(crate) fn cut_reason(reason: &str) -> String {
-    reason.chars().take(DeadFile::REASON_LEN_MAX).collect()
 }
 
 fn name(path: &str) -> &str {

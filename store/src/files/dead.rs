@@ -19,6 +19,12 @@ const OLDEST: &str = "
     SELECT path, size, modified_at_ms, reason, given_up_at_ms, COUNT(*) OVER () AS total FROM dead_files
     ORDER BY given_up_at_ms, path LIMIT $1";
 
+/// Cuts the reason of a dead file to what the database keeps.
+#[must_use]
+pub fn cut_reason(reason: &str) -> String {
+    reason.chars().take(DeadFile::REASON_LEN_MAX).collect()
+}
+
 impl Store {
     /// Records that a file can never be stored, and why. The same transaction adds `mail` to the outbox, once for each
     /// state of the file.
@@ -31,7 +37,7 @@ impl Store {
     ) -> Result<(), DatabaseError> {
         let FileState { path, size, modified_at_ms } = file;
         value::check_path(path)?;
-        let reason: String = reason.chars().take(DeadFile::REASON_LEN_MAX).collect();
+        let reason = cut_reason(reason);
         let key = format!("dead-file-{}", hex::encode(Sha256::digest(format!("{size} {modified_at_ms} {path}"))));
         let mut write = self.write(token).await?;
         write.session.run(GIVE_UP, &[path, size, modified_at_ms, &reason, &write.now_ms, &write.term]).await?;

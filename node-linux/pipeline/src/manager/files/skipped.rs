@@ -72,7 +72,7 @@ fn bounded(root: &str, reasons: BTreeMap<String, String>) -> BTreeMap<String, St
         while path.len() > SHOWN_PATH_LEN_MAX {
             path.pop();
         }
-        (path, wording::cut_reason(&reason))
+        (path, symphony_store::cut_reason(&reason))
     });
     entries.collect()
 }
