@@ -124,7 +124,7 @@ impl Store {
     /// Keeps all that were rejected before `since_ms`. Returns how many were deleted.
     pub async fn expire_letters(&self, since_ms: i64, before_ms: i64, letters_max: u64) -> Result<u64, DatabaseError> {
         let values: Parameters<'_> = &[&i64::MIN, &since_ms, &before_ms, &letters_max];
-        if self.read(write::query_of(EXPIRE), values).await?.is_empty() {
+        if self.read(write::query_of(EXPIRE)?, values).await?.is_empty() {
             return Ok(0);
         }
         self.write_for_current_leader().await?.finish(EXPIRE, values).await

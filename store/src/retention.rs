@@ -132,7 +132,7 @@ impl Store {
         delete: &'static str,
         values: Parameters<'_>,
     ) -> Result<u64, DatabaseError> {
-        if self.read(write::query_of(delete), values).await?.is_empty() {
+        if self.read(write::query_of(delete)?, values).await?.is_empty() {
             return Ok(0);
         }
         self.write(token).await?.finish(delete, values).await

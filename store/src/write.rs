@@ -88,6 +88,8 @@ pub(crate) async fn fenced(mut session: Session) -> Result<DatabaseError, Databa
 
 /// Returns the query of a statement that deletes the rows `IN` a query, which follows on lines of its own. Running it
 /// first saves a write transaction while there is nothing to delete.
-pub(crate) fn query_of(delete: &'static str) -> &'static str {
-    delete.split_once("IN (\n").and_then(|(_, query)| query.strip_suffix(')')).unwrap_or("SELECT 1")
+pub(crate) fn query_of(delete: &'static str) -> Result<&'static str, DatabaseError> {
+    let query = delete.split_once("IN (\n").and_then(|(_, query)| query.strip_suffix(')'));
+    query
+        .ok_or_else(|| DatabaseError::Invalid(format!("this statement does not end with `IN (` and a query: {delete}")))
 }
