@@ -19,9 +19,10 @@ This command is a node of the cluster: run it instead of symphony node, on
 every machine that can lead.
 
 The program gets SYMPHONY_ID, and SYMPHONY_TERM as a fencing token: every later
-leader has a higher one. Two copies never run at once, even if Symphony is
-killed or frozen. Only a whole machine that was frozen can run its copy for a
-moment after it thaws, so let your storage refuse old tokens.
+leader has a higher one. The old copy ends before the next one starts, even if
+Symphony is killed or frozen. Let your storage refuse old tokens, because two
+copies can still run if a frozen machine thaws, children escape without a
+cgroup, no signal reaches the work, or members restart with shorter timeouts.
 
 The program starts as soon as its node has the lease. It is ended with:
   SIGTERM   at a hand-over or a stop, or after half a lease without a majority
