@@ -1,19 +1,18 @@
 """Starts real processes of target/debug/symphony, or of $SYMPHONY, and waits for them."""
 
 import os
-import random
 import re
-import socket
 import subprocess
 import tempfile
-import time
+from functools import partial
 from pathlib import Path
 
 import requests
+import waiting
+from waiting import DEADLINE, free_ports
 
 REPOSITORY = Path(__file__).resolve().parents[2]
 PROGRAM = os.environ.get("SYMPHONY", REPOSITORY / "target/debug/symphony")
-DEADLINE = 60 * int(os.environ.get("PATIENCE", 1))
 
 http = requests.Session()
 http.trust_env = False
@@ -27,29 +26,7 @@ def post(url, **options):
     return http.post(url, timeout=DEADLINE, allow_redirects=False, **options)
 
 
-def wait_for(what, condition):
-    """Returns the first true result of `condition`."""
-    deadline = time.monotonic() + DEADLINE
-    while time.monotonic() < deadline:
-        try:
-            if result := condition():
-                return result
-        except requests.ConnectionError:
-            pass
-        time.sleep(0.2)
-    raise AssertionError(f"waited {DEADLINE} s for {what}")
-
-
-def free_ports():
-    """Yields ports below those of outgoing connections, so that a restarted process gets its port back."""
-    for port in range(random.randrange(30200, 32500), 32768):
-        try:
-            with socket.socket() as tcp, socket.socket(type=socket.SOCK_DGRAM) as udp:
-                tcp.bind(("127.0.0.1", port))
-                udp.bind(("127.0.0.1", port))
-        except OSError:
-            continue
-        yield port
+wait_for = partial(waiting.wait_for, despite=[requests.ConnectionError])
 
 
 class Processes:
@@ -126,7 +103,7 @@ class Roles(Processes):
 
     def __init__(self, route="redirect"):
         super().__init__()
-        ports = free_ports()
+        ports = free_ports(30200, 32500)
         self.route = route
         names = [1, 2, 3, "manager", "scraper", "site", "ftp", "ftp health", "mail"]
         self.address = {name: f"127.0.0.1:{next(ports)}" for name in names}

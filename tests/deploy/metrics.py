@@ -12,12 +12,13 @@ import re
 import subprocess
 import sys
 import tempfile
-import time
 import urllib.error
 import urllib.parse
 import urllib.request
+from functools import partial
 
 import yaml
+from waiting import wait_for
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 OBSERVABILITY = ROOT / "deploy/observability"
@@ -68,16 +69,7 @@ def get(url, **request):
         return answer.read().decode()
 
 
-def until(what, condition):
-    deadline = time.monotonic() + PATIENCE_S
-    while time.monotonic() < deadline:
-        try:
-            if found := condition():
-                return found
-        except (urllib.error.URLError, ConnectionError, TimeoutError):
-            pass
-        time.sleep(0.5)
-    sys.exit(f"timed out after {PATIENCE_S} s waiting for {what}")
+until = partial(wait_for, despite=[urllib.error.URLError, ConnectionError, TimeoutError], seconds=PATIENCE_S)
 
 
 class Prometheus:

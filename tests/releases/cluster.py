@@ -3,48 +3,23 @@
 import glob
 import http.client
 import http.server
-import itertools
 import json
 import os
-import random
 import shutil
 import signal
-import socket
 import sqlite3
 import subprocess
 import tempfile
 import threading
-import time
 from contextlib import closing, contextmanager
 from pathlib import Path
 
-DEADLINE = 60 * int(os.environ.get("PATIENCE", "1"))
+from waiting import DEADLINE, free_ports, wait_for
+
 TOKEN = "a-token-for-these-tests"
 NODES = (1, 2, 3)
 PRODUCTS = 20
-
-# Below the ports of outgoing connections, so that a restarted process gets its port back.
-candidates = itertools.count(random.randrange(26000, 29000))
-
-
-def free_port():
-    for port in candidates:
-        with socket.socket() as tcp, socket.socket(type=socket.SOCK_DGRAM) as udp:
-            try:
-                tcp.bind(("127.0.0.1", port))
-                udp.bind(("127.0.0.1", port))
-            except OSError:
-                continue
-        return port
-
-
-def wait_for(what, condition):
-    """Returns the first true result of `condition`."""
-    deadline = time.monotonic() + DEADLINE
-    while not (result := condition()):
-        assert time.monotonic() < deadline, f"waited {DEADLINE} s for {what}"
-        time.sleep(0.1)
-    return result
+PORTS = free_ports(26000, 29000)
 
 
 def request(port, path, method="GET", body=None, term=None):
@@ -98,7 +73,7 @@ def postgres():
     initdb, server = (shutil.which(name, path=path) for name in ("initdb", "postgres"))
     assert initdb and server, "PostgreSQL is not installed"
     # PostgreSQL refuses to run as root.
-    user, port = "nobody" if os.geteuid() == 0 else None, free_port()
+    user, port = "nobody" if os.geteuid() == 0 else None, next(PORTS)
     with tempfile.TemporaryDirectory() as folder:
         if user:
             shutil.chown(folder, user)
@@ -133,7 +108,7 @@ class Cluster:
 
     def __init__(self, folder, database):
         self.folder, self.database, self.running = Path(folder), database, {}
-        self.port = {name: free_port() for name in (*NODES, "manager", "scraper", "ftp", "ftp control")}
+        self.port = {name: next(PORTS) for name in (*NODES, "manager", "scraper", "ftp", "ftp control")}
         self.shop = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Shop)
         self.shop.price = 10
         address = {name: f"127.0.0.1:{port}" for name, port in self.port.items()}
