@@ -22,8 +22,7 @@ async fn export(folder: &Path, url: &str, arguments: &[&str]) -> Output {
 
 #[tokio::test]
 async fn an_export_has_all_pages_of_its_list_in_their_order() {
-    let folder = tempfile::tempdir().unwrap();
-    let leader = Node::start_leader(1, &folder).await;
+    let leader = Node::start_leader(1).await;
     leader.store(1, &(0..450).map(item).collect::<Vec<_>>()).await.unwrap();
     let rows = table(&leader, "/app/export/items.csv?search=tea&sort=price_desc&site=").await;
     let expected: Vec<_> = (0..225).rev().map(|half| format!("{}.50", 2 * half)).collect();
@@ -39,8 +38,7 @@ async fn an_export_has_all_pages_of_its_list_in_their_order() {
 
 #[tokio::test]
 async fn text_from_a_shop_stays_text_and_no_field_is_lost() {
-    let folder = tempfile::tempdir().unwrap();
-    let leader = Node::start_leader(1, &folder).await;
+    let leader = Node::start_leader(1).await;
     let mut hostile = offer(1, "=1+1 @EUR", "in_stock", 1);
     hostile.item.title = "=2+2".into();
     hostile.item.fields.extend([("=x".to_owned(), json!(-1.5)), ("id".to_owned(), json!({"a": 1}))]);
@@ -54,8 +52,7 @@ async fn text_from_a_shop_stays_text_and_no_field_is_lost() {
 
 #[tokio::test]
 async fn an_export_that_fails_midway_does_not_look_complete() {
-    let folder = tempfile::tempdir().unwrap();
-    let leader = Node::start_leader(1, &folder).await;
+    let leader = Node::start_leader(1).await;
     // More than the buffers between server and client hold.
     let large = |number| {
         let mut large = item(number);
@@ -76,8 +73,8 @@ async fn an_export_that_fails_midway_does_not_look_complete() {
 
 #[tokio::test]
 async fn the_command_replaces_a_file_only_by_a_complete_export() {
-    let (folder, files) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
-    let leader = Node::start_leader(1, &folder).await;
+    let files = tempfile::tempdir().unwrap();
+    let leader = Node::start_leader(1).await;
     leader.store(1, &[item(1), item(2)]).await.unwrap();
     assert!(export(files.path(), &leader.url, &["--search", "tea", "-o", "tea.jsonl"]).await.status.success());
     let saved = || fs::read_to_string(files.path().join("tea.jsonl")).unwrap();

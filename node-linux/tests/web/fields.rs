@@ -12,8 +12,7 @@ struct Pages {
 }
 
 async fn pages(fields: Value) -> Pages {
-    let folder = tempfile::tempdir().unwrap();
-    let leader = Node::start_leader(1, &folder).await;
+    let leader = Node::start_leader(1).await;
     let mut incoming = item(1);
     incoming.item.fields = serde_json::from_value(fields).unwrap();
     leader.store(1, std::slice::from_ref(&incoming)).await.unwrap();
@@ -61,8 +60,7 @@ async fn a_guessed_name_is_marked_although_it_is_the_title() {
 
 #[tokio::test]
 async fn a_search_does_not_find_the_sources() {
-    let folder = tempfile::tempdir().unwrap();
-    let leader = Node::start_leader(1, &folder).await;
+    let leader = Node::start_leader(1).await;
     let mut incoming = item(2);
     incoming.item.fields.insert("_sources".into(), json!({"price": "microdata"}));
     leader.store(1, &[incoming]).await.unwrap();

@@ -1,48 +1,38 @@
 //! Requests of a later manager.
 
-use reqwest::{RequestBuilder, Response, multipart::Form};
+use reqwest::{Response, multipart::Form};
 use serde_json::json;
 use sha2::{Digest as _, Sha256};
-use symphony_adapters::{
-    database::Outcome,
-    http::{Problem, api::TERM_HEADER},
-};
+use symphony_adapters::{database::Outcome, http::Problem};
 
-use crate::{Node, browser, item, signed};
-
-fn post(leader: &Node, path: &str) -> RequestBuilder {
-    signed(browser().post(format!("{}{path}", leader.url))).header(TERM_HEADER, 1)
-}
+use crate::{Node, item};
 
 async fn post_file(leader: &Node, format: &str) -> Response {
     let form = Form::new().text("owner", "somebody").text("path", "/a").text("modified_at_ms", "1");
     let form = form.text("sha256", hex::encode(Sha256::digest("x"))).text("file", "x");
-    post(leader, "/v1/files").header("symphony-format", format).multipart(form).send().await.unwrap()
+    leader.post("/v1/files").header("symphony-format", format).multipart(form).send().await.unwrap()
 }
 
 #[tokio::test]
 async fn unknown_fields_are_accepted_and_change_no_hash() {
-    let folder = tempfile::tempdir().unwrap();
-    let leader = Node::start_leader(1, &folder).await;
+    let leader = Node::start_leader(1).await;
     let mut body = json!({"items": [item(1)], "batch": 7});
     body["items"][0]["priority"] = json!(1);
     body["items"][0]["item"]["colour"] = json!({"name": "red"});
-    assert_eq!(post(&leader, "/v1/items").json(&body).send().await.unwrap().status(), 200);
+    assert_eq!(leader.post("/v1/items").json(&body).send().await.unwrap().status(), 200);
     assert_eq!(leader.store(1, &[item(1)]).await.unwrap(), [Outcome::Duplicate]);
 }
 
 #[tokio::test]
 async fn a_sender_that_names_its_format_may_add_parts_to_a_file() {
-    let folder = tempfile::tempdir().unwrap();
-    let leader = Node::start_leader(1, &folder).await;
+    let leader = Node::start_leader(1).await;
     assert_eq!(post_file(&leader, "1").await.status(), 201);
 }
 
 #[tokio::test]
 async fn a_later_request_is_refused_as_later_and_nothing_is_stored() {
-    let folder = tempfile::tempdir().unwrap();
-    let leader = Node::start_leader(1, &folder).await;
-    let items = async |body| post(&leader, "/v1/items").header("symphony-format", 2).json(&body).send().await.unwrap();
+    let leader = Node::start_leader(1).await;
+    let items = async |body| leader.post("/v1/items").header("symphony-format", 2).json(&body).send().await.unwrap();
     for response in [items(json!({"items": [item(1)]})).await, items(json!(5)).await, post_file(&leader, "2").await] {
         let problem: Problem = response.json().await.unwrap();
         assert_eq!((problem.status, problem.kind.as_str()), (400, "urn:symphony:problem:later-format"));
@@ -54,8 +44,7 @@ async fn a_later_request_is_refused_as_later_and_nothing_is_stored() {
 
 #[tokio::test]
 async fn a_format_that_is_no_number_is_malformed_and_not_later() {
-    let folder = tempfile::tempdir().unwrap();
-    let leader = Node::start_leader(1, &folder).await;
+    let leader = Node::start_leader(1).await;
     for format in ["0", "-1", "two", ""] {
         let problem: Problem = post_file(&leader, format).await.json().await.unwrap();
         assert_eq!((problem.status, problem.kind.as_str()), (400, "about:blank"), "{format:?}");

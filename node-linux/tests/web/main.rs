@@ -10,7 +10,7 @@ mod offers;
 mod poll;
 mod watches;
 
-use std::{collections::BTreeMap, time::Duration};
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use axum::{Json, Router, http::StatusCode, routing::put};
 use reqwest::Response;
@@ -56,10 +56,21 @@ struct Node {
     election: watch::Sender<Status>,
     leadership: LeadershipHandle,
     _stop: DropGuard,
+    /// Holds the database, which all nodes of a test share.
+    folder: Arc<TempDir>,
 }
 
 impl Node {
-    async fn start(id: u16, folder: &TempDir, managers: Vec<String>) -> Self {
+    async fn start(id: u16, managers: Vec<String>) -> Self {
+        Self::start_in(Arc::new(tempfile::tempdir().unwrap()), id, managers).await
+    }
+
+    /// Starts another node with the same database.
+    async fn start_peer(&self, id: u16) -> Self {
+        Self::start_in(Arc::clone(&self.folder), id, Vec::new()).await
+    }
+
+    async fn start_in(folder: Arc<TempDir>, id: u16, managers: Vec<String>) -> Self {
         let database = Database::open(&format!("sqlite:{}", folder.path().join("web.db").display())).await.unwrap();
         let listener = TcpListener::bind(("127.0.0.1", 0)).await.unwrap();
         let url = format!("http://{}", listener.local_addr().unwrap());
@@ -82,11 +93,11 @@ impl Node {
             retention: config::Retention::default(),
         };
         tokio::spawn(web::serve(listener, state, Router::new(), stop.clone()));
-        Self { url, database, election, leadership, _stop: stop.drop_guard() }
+        Self { url, database, election, leadership, _stop: stop.drop_guard(), folder }
     }
 
-    async fn start_leader(term: u64, folder: &TempDir) -> Self {
-        let node = Self::start(1, folder, Vec::new()).await;
+    async fn start_leader(term: u64) -> Self {
+        let node = Self::start(1, Vec::new()).await;
         node.win(1, term).await;
         node
     }
@@ -105,10 +116,13 @@ impl Node {
         browser().get(format!("{}{path}", self.url)).send().await.unwrap()
     }
 
+    /// Returns a request with the API token, for term 1.
+    fn post(&self, path: &str) -> reqwest::RequestBuilder {
+        signed(browser().post(format!("{}{path}", self.url))).header(TERM_HEADER, 1)
+    }
+
     async fn json(&self, path: &str) -> Value {
-        let response = self.get(path).await;
-        assert_eq!(response.status(), 200, "GET {path}");
-        response.json().await.unwrap()
+        serde_json::from_str(&self.html(path).await).unwrap()
     }
 
     async fn html(&self, path: &str) -> String {
@@ -186,8 +200,7 @@ fn item(number: u32) -> Incoming {
 
 #[tokio::test]
 async fn an_item_is_stored_once_and_found_again() {
-    let folder = tempfile::tempdir().unwrap();
-    let leader = Node::start_leader(3, &folder).await;
+    let leader = Node::start_leader(3).await;
     assert_eq!(leader.store(3, &[item(1), item(2)]).await.unwrap(), [Outcome::Stored; 2]);
     assert_eq!(leader.store(3, &[item(2), item(3)]).await.unwrap(), [Outcome::Duplicate, Outcome::Stored]);
     let mut other = item(3);
@@ -204,8 +217,7 @@ async fn an_item_is_stored_once_and_found_again() {
 
 #[tokio::test]
 async fn pages_link_to_the_next_until_all_is_seen() {
-    let folder = tempfile::tempdir().unwrap();
-    let leader = Node::start_leader(1, &folder).await;
+    let leader = Node::start_leader(1).await;
     let items: Vec<_> = (0..25).map(item).collect();
     leader.store(1, &items).await.unwrap();
     let mut seen = std::collections::BTreeSet::new();
@@ -227,10 +239,9 @@ async fn pages_link_to_the_next_until_all_is_seen() {
 
 #[tokio::test]
 async fn a_follower_serves_reads_and_names_the_leader_to_writers() {
-    let folder = tempfile::tempdir().unwrap();
-    let leader = Node::start_leader(2, &folder).await;
+    let leader = Node::start_leader(2).await;
     leader.store(2, &[item(1)]).await.unwrap();
-    let follower = Node::start(2, &folder, Vec::new()).await;
+    let follower = leader.start_peer(2).await;
     follower.follow(1, 2);
     let expected = LeaderInfo { term: 2, node: 1, url: Some(leader.url.clone()) };
     until("the follower knows the leader's URL", async || {
@@ -263,8 +274,7 @@ async fn a_follower_serves_reads_and_names_the_leader_to_writers() {
 
 #[tokio::test]
 async fn the_refusal_reaches_a_client_that_reads_only_after_it_has_written_everything() {
-    let folder = tempfile::tempdir().unwrap();
-    let follower = Node::start(2, &folder, Vec::new()).await;
+    let follower = Node::start(2, Vec::new()).await;
     let body = vec![0_u8; 20 * 1024 * 1024];
     let mut stream = TcpStream::connect(follower.url.trim_start_matches("http://")).await.unwrap();
     let head = format!(
@@ -281,8 +291,7 @@ async fn the_refusal_reaches_a_client_that_reads_only_after_it_has_written_every
 
 #[tokio::test]
 async fn a_request_for_another_term_is_misdirected() {
-    let folder = tempfile::tempdir().unwrap();
-    let leader = Node::start_leader(5, &folder).await;
+    let leader = Node::start_leader(5).await;
     for term in [4, 6] {
         let error = leader.store(term, &[item(1)]).await.unwrap_err();
         assert!(matches!(error, ClientError::NotLeader { term: Some(5), .. }), "{error}");
@@ -292,9 +301,8 @@ async fn a_request_for_another_term_is_misdirected() {
 
 #[tokio::test]
 async fn a_leader_that_was_replaced_unawares_writes_nothing_and_steps_back() {
-    let folder = tempfile::tempdir().unwrap();
-    let stale = Node::start_leader(1, &folder).await;
-    let current = Node::start(2, &folder, Vec::new()).await;
+    let stale = Node::start_leader(1).await;
+    let current = stale.start_peer(2).await;
     current.win(2, 2).await;
     let error = stale.store(1, &[item(1)]).await.unwrap_err();
     let expected = LeaderInfo { term: 2, node: 2, url: Some(current.url.clone()) };
@@ -311,8 +319,7 @@ async fn a_leader_that_was_replaced_unawares_writes_nothing_and_steps_back() {
 
 #[tokio::test]
 async fn nobody_without_the_token_writes_and_everybody_reads() {
-    let folder = tempfile::tempdir().unwrap();
-    let leader = Node::start_leader(1, &folder).await;
+    let leader = Node::start_leader(1).await;
     let other = WebClient::new(Bearer::new("token-of-somebody-else").unwrap()).unwrap();
     let error = other.store_items(&leader.url, 1, &ItemsRequest { items: vec![item(1)] }).await.unwrap_err();
     assert!(matches!(error, ClientError::Refused { status: 401, .. }), "{error}");
@@ -331,13 +338,12 @@ async fn nobody_without_the_token_writes_and_everybody_reads() {
 
 #[tokio::test]
 async fn a_batch_has_bounds_and_a_form() {
-    let folder = tempfile::tempdir().unwrap();
-    let leader = Node::start_leader(1, &folder).await;
+    let leader = Node::start_leader(1).await;
     for count in [0, ItemsRequest::ENTRIES_MAX + 1] {
         let error = leader.store(1, &vec![item(1); count]).await.unwrap_err();
         assert!(matches!(error, ClientError::Refused { status: 422, .. }), "{count}: {error}");
     }
-    let post = || signed(browser().post(format!("{}/v1/items", leader.url))).header(TERM_HEADER, 1);
+    let post = || leader.post("/v1/items");
     for (request, status) in [
         (post().json(&json!({"items": [], "more": 1})), 422),
         (post().json(&json!({"items": [{"message_id": "a"}]})), 422),
@@ -355,8 +361,7 @@ async fn a_batch_has_bounds_and_a_form() {
 
 #[tokio::test]
 async fn a_file_is_stored_once_and_downloaded_as_it_was() {
-    let folder = tempfile::tempdir().unwrap();
-    let leader = Node::start_leader(4, &folder).await;
+    let leader = Node::start_leader(4).await;
     // Larger than one read.
     let content = "id,price\n1,2.50\n".repeat(10_000);
     let content = content.as_bytes();
@@ -385,8 +390,7 @@ async fn a_file_is_stored_once_and_downloaded_as_it_was() {
 
 #[tokio::test]
 async fn a_file_that_is_not_what_its_form_says_is_refused() {
-    let folder = tempfile::tempdir().unwrap();
-    let leader = Node::start_leader(1, &folder).await;
+    let leader = Node::start_leader(1).await;
     let error = client().store_file(&leader.url, 1, "/a", 1, "text/csv", &"0".repeat(64), b"x".to_vec()).await;
     assert!(matches!(error, Err(ClientError::Refused { status: 422, .. })), "{error:?}");
     let hash = hex::encode(Sha256::digest(b"x"));
@@ -395,7 +399,7 @@ async fn a_file_that_is_not_what_its_form_says_is_refused() {
         parts.iter().fold(form, |form, (name, text)| form.text(*name, (*text).to_owned()))
     };
     let full = [("path", "/a"), ("modified_at_ms", "1"), ("sha256", &hash), ("file", "x")];
-    let post = || signed(browser().post(format!("{}/v1/files", leader.url))).header(TERM_HEADER, 1);
+    let post = || leader.post("/v1/files");
     for missing in 0..full.len() {
         let mut parts = full.to_vec();
         parts.remove(missing);
@@ -416,8 +420,7 @@ async fn a_file_that_is_not_what_its_form_says_is_refused() {
 
 #[tokio::test]
 async fn a_page_shows_what_was_scraped_and_nothing_runs_in_it() {
-    let folder = tempfile::tempdir().unwrap();
-    let leader = Node::start_leader(1, &folder).await;
+    let leader = Node::start_leader(1).await;
     let mut hostile = item(7);
     hostile.item.id = "a/b?c".into();
     hostile.item.title = "<script>alert(1)</script>\"'>".into();
@@ -456,8 +459,7 @@ async fn a_manager_hears_of_the_leader_again_and_again() {
     });
     let listener = TcpListener::bind(("127.0.0.1", 0)).await.unwrap();
     let manager = format!("http://{}", listener.local_addr().unwrap());
-    let folder = tempfile::tempdir().unwrap();
-    let leader = Node::start(1, &folder, vec![manager]).await;
+    let leader = Node::start(1, vec![manager]).await;
     leader.win(1, 8).await;
     tokio::spawn(axum::serve(listener, Router::new().route("/v1/leader", take)).into_future());
     for _ in 0..2 {
@@ -468,8 +470,7 @@ async fn a_manager_hears_of_the_leader_again_and_again() {
 
 #[tokio::test]
 async fn readiness_follows_the_database() {
-    let folder = tempfile::tempdir().unwrap();
-    let node = Node::start(1, &folder, Vec::new()).await;
+    let node = Node::start(1, Vec::new()).await;
     until("ready", async || node.get("/readyz").await.status() == 200).await;
     let report = node.json("/readyz").await;
     assert_eq!(report["dependencies"][0]["name"], "database");

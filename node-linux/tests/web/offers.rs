@@ -1,9 +1,9 @@
 //! The pages about prices: changes, sites, gone items and the chart.
 
 use serde_json::{Value, json};
-use symphony_adapters::{database::Incoming, http::api::TERM_HEADER, unix_time::now_ms};
+use symphony_adapters::{database::Incoming, unix_time::now_ms};
 
-use crate::{Node, browser, fields::texts, item, signed};
+use crate::{Node, fields::texts, item};
 
 const HOUR_MS: i64 = 3_600_000;
 
@@ -18,8 +18,7 @@ pub(crate) fn offer(number: u32, price: &str, availability: &str, hours_ago: i64
 }
 
 async fn report(leader: &Node, run: Value) {
-    let request = signed(browser().post(format!("{}/v1/runs", leader.url))).header(TERM_HEADER, 1).json(&run);
-    assert_eq!(request.send().await.unwrap().status(), 200);
+    assert_eq!(leader.post("/v1/runs").json(&run).send().await.unwrap().status(), 200);
 }
 
 async fn leave(leader: &Node, id: &str, hours_ago: i64) {
@@ -28,8 +27,7 @@ async fn leave(leader: &Node, id: &str, hours_ago: i64) {
 
 #[tokio::test]
 async fn changes_show_old_and_new_values_and_the_largest_falls() {
-    let folder = tempfile::tempdir().unwrap();
-    let leader = Node::start_leader(1, &folder).await;
+    let leader = Node::start_leader(1).await;
     leader.store(1, &[offer(1, "249 EUR", "in_stock", 99), offer(2, "10 EUR", "in_stock", 99)]).await.unwrap();
     leader.store(1, &[offer(2, "5 EUR", "in_stock", 50)]).await.unwrap();
     leader.store(1, &[offer(1, "199 EUR", "out_of_stock", 1)]).await.unwrap();
@@ -44,8 +42,7 @@ async fn changes_show_old_and_new_values_and_the_largest_falls() {
 
 #[tokio::test]
 async fn a_gone_item_is_hidden_on_the_page_and_listed_by_the_api() {
-    let folder = tempfile::tempdir().unwrap();
-    let leader = Node::start_leader(1, &folder).await;
+    let leader = Node::start_leader(1).await;
     leader.store(1, &[offer(1, "1 EUR", "in_stock", 9), offer(2, "2 EUR", "in_stock", 9)]).await.unwrap();
     leave(&leader, "1", 1).await;
     assert_eq!(texts(&leader.html("/app/").await, "td.title a"), ["Blend number 2"]);
@@ -56,8 +53,7 @@ async fn a_gone_item_is_hidden_on_the_page_and_listed_by_the_api() {
 
 #[tokio::test]
 async fn the_chart_has_the_whole_history_and_no_line_while_the_item_is_gone() {
-    let folder = tempfile::tempdir().unwrap();
-    let leader = Node::start_leader(1, &folder).await;
+    let leader = Node::start_leader(1).await;
     // More changes than one query returns, of which only the first two are about the price.
     let stock = |hours| if hours % 2 == 0 { "in_stock" } else { "out_of_stock" };
     let mut states = vec![offer(1, "30 EUR", "in_stock", 1000), offer(1, "10 EUR", "in_stock", 900)];
@@ -79,8 +75,7 @@ async fn the_chart_has_the_whole_history_and_no_line_while_the_item_is_gone() {
 
 #[tokio::test]
 async fn a_broken_site_comes_first_with_its_remedy() {
-    let folder = tempfile::tempdir().unwrap();
-    let leader = Node::start_leader(1, &folder).await;
+    let leader = Node::start_leader(1).await;
     leader.store(1, &[item(1)]).await.unwrap();
     let finding = json!([{"broken": true, "text": "the selector `.price` finds nothing: correct it"}]);
     for (site, next_in_hours, findings) in [("a", 3, json!([])), ("b", -3, json!([])), ("c", 3, finding)] {

@@ -31,16 +31,15 @@ impl Visitor {
     }
 }
 
-async fn leader_with_an_item(folder: &tempfile::TempDir) -> Node {
-    let leader = Node::start_leader(1, folder).await;
+async fn leader_with_an_item() -> Node {
+    let leader = Node::start_leader(1).await;
     leader.store(1, &[offer(1, "249 EUR", "out_of_stock", 1)]).await.unwrap();
     leader
 }
 
 #[tokio::test]
 async fn a_watch_is_set_replaced_and_removed() {
-    let folder = tempfile::tempdir().unwrap();
-    let (leader, visitor) = (leader_with_an_item(&folder).await, Visitor::new());
+    let (leader, visitor) = (leader_with_an_item().await, Visitor::new());
     let ann = ("recipient", "a@example.org");
     assert_eq!(visitor.post(&leader, "watch", &[("price_below", " 199,90 "), ann]).await.status(), 303);
     assert_eq!(visitor.sees(&leader, "#alerts li b, .remark").await, ["a@example.org", "€199.90"]);
@@ -59,8 +58,7 @@ async fn a_watch_is_set_replaced_and_removed() {
 
 #[tokio::test]
 async fn a_form_with_a_mistake_sets_nothing_and_keeps_its_values() {
-    let folder = tempfile::tempdir().unwrap();
-    let (leader, visitor) = (leader_with_an_item(&folder).await, Visitor::new());
+    let (leader, visitor) = (leader_with_an_item().await, Visitor::new());
     for (price, recipient, advice) in [
         ("", "", "Enter a price"),
         ("1.299", "", "ambiguous"),
@@ -82,9 +80,8 @@ async fn a_form_with_a_mistake_sets_nothing_and_keeps_its_values() {
 
 #[tokio::test]
 async fn only_a_session_at_the_leader_changes_watches() {
-    let folder = tempfile::tempdir().unwrap();
-    let (leader, visitor) = (leader_with_an_item(&folder).await, Visitor::new());
-    let follower = Node::start(2, &folder, Vec::new()).await;
+    let (leader, visitor) = (leader_with_an_item().await, Visitor::new());
+    let follower = leader.start_peer(2).await;
     follower.follow(1, 1);
     until("the follower knows the leader", async || follower.leadership.current().leader_url.is_some()).await;
     for action in ["watch", "unwatch"] {
