@@ -21,7 +21,7 @@ use symphony_adapters::{
 use symphony_raft::{
     ClusterId, Command, CommandError, Config, Key, KeyRing, Member, NodeId, Retirement, Role, Term, Timing,
 };
-use tokio::{net::UdpSocket, sync::watch, time::timeout};
+use tokio::{net::UdpSocket, time::timeout};
 
 use crate::{PATIENCE, until};
 
@@ -165,8 +165,7 @@ async fn a_leader_is_elected_and_replaced_when_it_stops() {
 async fn a_leader_holds_a_lease_and_a_follower_none() {
     let cluster = DriverCluster::start(3).await;
     let (leader, _) = cluster.leader().await;
-    let mut status: watch::Receiver<Status> = cluster.drivers[&leader].status();
-    timeout(PATIENCE, status.wait_for(|status| status.lease.is_some())).await.unwrap().unwrap();
+    cluster.see(leader, |status| status.lease.is_some()).await;
     let follower = cluster.drivers.iter().find(|(id, _)| **id != leader).unwrap().1;
     assert_eq!(follower.status().borrow().lease, None);
     let refused = follower.command(Command::Transfer(None)).await;
@@ -177,15 +176,11 @@ async fn a_leader_holds_a_lease_and_a_follower_none() {
 async fn a_leader_that_resigns_is_replaced_before_it_goes() {
     let mut cluster = DriverCluster::start(3).await;
     let (leader, _) = cluster.leader().await;
-    let mut status = cluster.drivers[&leader].status();
-    timeout(PATIENCE, status.wait_for(|status| status.lease.is_some())).await.unwrap().unwrap();
+    cluster.see(leader, |status| status.lease.is_some()).await;
     cluster.drivers[&leader].resign(PATIENCE).await;
-    assert!(!status.borrow().is_leader());
+    assert!(!cluster.drivers[&leader].status().borrow().is_leader());
     assert_eq!(cluster.end_code(leader).await, Some(EndCode::Stopped));
-    timeout(PATIENCE, status.wait_for(|status| status.leader.is_some_and(|next| next.0 != leader)))
-        .await
-        .unwrap()
-        .unwrap();
+    cluster.see(leader, |status| status.leader.is_some_and(|next| next.0 != leader)).await;
     cluster.stop(leader).await;
     assert_ne!(cluster.leader().await.0, leader);
 }

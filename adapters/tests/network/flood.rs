@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 
 use tokio::{
     io::{AsyncWrite, AsyncWriteExt as _},
-    net::TcpListener,
+    net::TcpStream,
     task::JoinHandle,
 };
 
@@ -24,12 +24,9 @@ pub(crate) async fn flood(mut stream: impl AsyncWrite + Unpin, more: &str) -> us
 
 /// Sends `begin` to the first client, and then `more` repeatedly.
 pub(crate) async fn serve(begin: &'static str, more: &'static str) -> (SocketAddr, JoinHandle<usize>) {
-    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let address = listener.local_addr().unwrap();
-    let sent = tokio::spawn(async move {
-        let (mut stream, _) = listener.accept().await.unwrap();
+    crate::serve_once(async move |mut stream: TcpStream| {
         stream.write_all(begin.as_bytes()).await.unwrap();
         flood(stream, more).await
-    });
-    (address, sent)
+    })
+    .await
 }

@@ -1,69 +1,13 @@
 //! The FTP client with our own FTP server.
 
-use std::{
-    net::SocketAddr,
-    path::{Path, PathBuf},
-    time::Duration,
-};
-
 use symphony_adapters::{
-    ftp::{FtpClient, FtpError, FtpSettings, RemoteFile, Security},
+    ftp::{FtpClient, FtpError, FtpSettings, RemoteFile},
     ftp_server::{FtpServer, FtpServerError, FtpServerSettings},
     unix_time::now_ms,
 };
-use tokio::{net::TcpListener, time};
-use tokio_util::sync::CancellationToken;
+use tokio::net::TcpListener;
 
-/// A running server with a temporary folder.
-struct Running {
-    folder: tempfile::TempDir,
-    address: SocketAddr,
-    shutdown: CancellationToken,
-    task: tokio::task::JoinHandle<()>,
-}
-
-impl Running {
-    async fn start() -> Self {
-        Self::with_password("secret").await
-    }
-
-    async fn with_password(password: &str) -> Self {
-        let folder = tempfile::tempdir().unwrap();
-        let server = FtpServer::bind(settings(&folder.path().join("root"), password)).await.unwrap();
-        let (address, shutdown) = (server.local_address(), CancellationToken::new());
-        let task = tokio::spawn(server.serve(shutdown.clone()));
-        Self { folder, address, shutdown, task }
-    }
-
-    fn client(&self) -> FtpSettings {
-        FtpSettings {
-            address: self.address.to_string(),
-            user: "symphony".to_owned(),
-            password: "secret".to_owned(),
-            security: Security::Plain,
-            timeout: Duration::from_secs(10),
-        }
-    }
-
-    async fn connect(&self) -> FtpClient {
-        FtpClient::connect(&self.client()).await.unwrap()
-    }
-
-    fn path(&self, name: &str) -> PathBuf {
-        self.folder.path().join("root").join(name)
-    }
-}
-
-fn settings(root: &Path, password: &str) -> FtpServerSettings {
-    FtpServerSettings {
-        listen: SocketAddr::from(([127, 0, 0, 1], 0)),
-        root: root.to_owned(),
-        user: "symphony".to_owned(),
-        password: password.to_owned(),
-        passive_ports: 0..=0,
-        idle_timeout: FtpServerSettings::IDLE_TIMEOUT,
-    }
-}
+use crate::ftp_server::{Server, client_settings, server_settings};
 
 fn names(files: &[RemoteFile]) -> Vec<&str> {
     let mut names: Vec<_> = files.iter().map(|file| file.name.as_str()).collect();
@@ -73,8 +17,8 @@ fn names(files: &[RemoteFile]) -> Vec<&str> {
 
 #[tokio::test]
 async fn an_uploaded_file_is_listed_and_can_be_downloaded() {
-    let server = Running::start().await;
-    let mut client = server.connect().await;
+    let server = Server::start().await;
+    let mut client = server.client().await;
     let content: Vec<u8> = (0..300_000_u32).flat_map(u32::to_le_bytes).collect();
 
     let path = client.upload("/out/today", "items ü.csv", &content).await.unwrap();
@@ -91,8 +35,8 @@ async fn an_uploaded_file_is_listed_and_can_be_downloaded() {
 
 #[tokio::test]
 async fn an_upload_replaces_the_existing_file() {
-    let server = Running::start().await;
-    let mut client = server.connect().await;
+    let server = Server::start().await;
+    let mut client = server.client().await;
     client.upload("/", "a", b"the first version").await.unwrap();
     client.upload("/", "a", b"second").await.unwrap();
     assert_eq!(std::fs::read(server.path("a")).unwrap(), b"second");
@@ -101,8 +45,8 @@ async fn an_upload_replaces_the_existing_file() {
 
 #[tokio::test]
 async fn an_empty_file_can_be_uploaded() {
-    let server = Running::start().await;
-    let mut client = server.connect().await;
+    let server = Server::start().await;
+    let mut client = server.client().await;
     let path = client.upload("/", "empty", b"").await.unwrap();
     assert_eq!(client.list("/").await.unwrap()[0].size, 0);
     assert!(client.download(&path, 0).await.unwrap().is_empty());
@@ -110,8 +54,8 @@ async fn an_empty_file_can_be_uploaded() {
 
 #[tokio::test]
 async fn a_file_above_the_limit_is_refused_and_the_connection_stays_open() {
-    let server = Running::start().await;
-    let mut client = server.connect().await;
+    let server = Server::start().await;
+    let mut client = server.client().await;
     let path = client.upload("/", "a", &[7; 1000]).await.unwrap();
     assert!(matches!(client.download(&path, 999).await, Err(FtpError::TooLarge { size_max: 999, .. })));
     assert_eq!(client.download(&path, 1000).await.unwrap().len(), 1000);
@@ -119,27 +63,27 @@ async fn a_file_above_the_limit_is_refused_and_the_connection_stays_open() {
 
 #[tokio::test]
 async fn hidden_incomplete_and_unsafe_names_are_not_listed() {
-    let server = Running::start().await;
+    let server = Server::start().await;
     for name in [".hidden", ".a.part", "b.part", "back\\slash", "bell\u{7}", "line\nbreak", "good"] {
         std::fs::write(server.path(name), name).unwrap();
     }
     std::fs::create_dir(server.path("folder")).unwrap();
-    let files = server.connect().await.list("/").await.unwrap();
+    let files = server.client().await.list("/").await.unwrap();
     assert_eq!(names(&files), ["good"]);
 }
 
 #[tokio::test]
 async fn a_missing_folder_is_an_error_and_an_empty_one_is_not() {
-    let server = Running::start().await;
-    let mut client = server.connect().await;
+    let server = Server::start().await;
+    let mut client = server.client().await;
     assert!(matches!(client.list("/nowhere").await, Err(FtpError::FolderMissing(folder)) if folder == "/nowhere"));
     assert!(client.list("/").await.unwrap().is_empty());
 }
 
 #[tokio::test]
 async fn an_unsafe_name_is_not_uploaded() {
-    let server = Running::start().await;
-    let mut client = server.connect().await;
+    let server = Server::start().await;
+    let mut client = server.client().await;
     for name in ["../a", "a/b", "", "a\r\nDELE b", ".a"] {
         assert!(matches!(client.upload("/", name, b"x").await, Err(FtpError::Name { .. })), "{name:?}");
     }
@@ -149,9 +93,10 @@ async fn an_unsafe_name_is_not_uploaded() {
 
 #[tokio::test]
 async fn wrong_passwords_and_anonymous_users_are_refused() {
-    let server = Running::start().await;
+    let server = Server::start().await;
     for (user, password) in [("symphony", "wrong"), ("symphony", ""), ("anonymous", "a@example.org")] {
-        let settings = FtpSettings { user: user.to_owned(), password: password.to_owned(), ..server.client() };
+        let settings =
+            FtpSettings { user: user.to_owned(), password: password.to_owned(), ..client_settings(server.address) };
         let error = FtpClient::connect(&settings).await.unwrap_err();
         assert!(matches!(error, FtpError::Login(_)), "{user:?}: {error}");
     }
@@ -159,16 +104,16 @@ async fn wrong_passwords_and_anonymous_users_are_refused() {
 
 #[tokio::test]
 async fn a_server_without_a_password_accepts_nobody() {
-    let server = Running::with_password("").await;
-    let settings = FtpSettings { password: String::new(), ..server.client() };
+    let server = Server::start_with("", None).await;
+    let settings = FtpSettings { password: String::new(), ..client_settings(server.address) };
     assert!(matches!(FtpClient::connect(&settings).await, Err(FtpError::Login(_))));
 }
 
 #[tokio::test]
 async fn an_address_in_use_is_an_error() {
-    let server = Running::start().await;
+    let server = Server::start().await;
     let folder = tempfile::tempdir().unwrap();
-    let taken = FtpServerSettings { listen: server.address, ..settings(folder.path(), "secret") };
+    let taken = FtpServerSettings { listen: server.address, ..server_settings(folder.path(), "secret") };
     let error = FtpServer::bind(taken).await.unwrap_err();
     assert!(error.to_string().contains(&server.address.to_string()), "{error}");
 }
@@ -178,16 +123,16 @@ async fn a_root_that_cannot_be_a_folder_is_an_error() {
     let folder = tempfile::tempdir().unwrap();
     let root = folder.path().join("file");
     std::fs::write(&root, "").unwrap();
-    assert!(matches!(FtpServer::bind(settings(&root, "secret")).await, Err(FtpServerError::Root { .. })));
+    assert!(matches!(FtpServer::bind(server_settings(&root, "secret")).await, Err(FtpServerError::Root { .. })));
 }
 
 #[tokio::test]
 async fn shutdown_ends_the_sessions_and_frees_the_port() {
-    let server = Running::start().await;
-    let mut client = server.connect().await;
-    server.shutdown.cancel();
-    time::timeout(Duration::from_secs(10), server.task).await.unwrap().unwrap();
+    let server = Server::start().await;
+    let mut client = server.client().await;
+    let address = server.address;
+    server.stop().await;
     assert!(client.list("/").await.is_err());
     assert!(matches!(client.list("/").await, Err(FtpError::Closed)));
-    TcpListener::bind(server.address).await.unwrap();
+    TcpListener::bind(address).await.unwrap();
 }

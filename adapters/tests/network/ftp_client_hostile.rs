@@ -2,14 +2,14 @@
 
 use std::{net::SocketAddr, time::Duration};
 
-use symphony_adapters::ftp::{FtpClient, FtpError, FtpSettings, Security};
+use symphony_adapters::ftp::{FtpClient, FtpError, FtpSettings};
 use tokio::{
     io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader},
     net::{TcpListener, TcpStream},
     time::timeout,
 };
 
-use crate::flood;
+use crate::{flood, ftp_server::client_settings};
 
 /// The server's behaviour on a data connection.
 #[derive(Clone, Copy, PartialEq)]
@@ -112,19 +112,8 @@ async fn converse(stream: TcpStream, script: Script) -> Option<()> {
     }
 }
 
-fn settings() -> FtpSettings {
-    FtpSettings {
-        address: String::new(),
-        user: "symphony".to_owned(),
-        password: "secret".to_owned(),
-        security: Security::Plain,
-        timeout: FtpSettings::TIMEOUT,
-    }
-}
-
 async fn connect(script: Script) -> Result<FtpClient, FtpError> {
-    let address = start(script).await.to_string();
-    FtpClient::connect(&FtpSettings { address, timeout: Duration::from_secs(2), ..settings() }).await
+    FtpClient::connect(&FtpSettings { timeout: Duration::from_secs(2), ..client_settings(start(script).await) }).await
 }
 
 #[tokio::test]
@@ -137,7 +126,7 @@ async fn a_silent_server_causes_a_timeout() {
 async fn an_endless_reply_is_an_error() {
     for (begin, more) in [("220 ", "x"), ("", "220-x\r\n")] {
         let (address, sent) = flood::serve(begin, more).await;
-        let connected = FtpClient::connect(&FtpSettings { address: address.to_string(), ..settings() }).await;
+        let connected = FtpClient::connect(&client_settings(address)).await;
         assert!(matches!(connected, Err(FtpError::Connection { .. })), "{connected:?}");
         let sent = sent.await.unwrap();
         assert!(sent < flood::SIZE, "the client read all {sent} bytes of {more:?}");

@@ -7,7 +7,7 @@ use std::{
     net::SocketAddr,
     os::unix::fs::{PermissionsExt as _, symlink},
     panic,
-    path::PathBuf,
+    path::{Path, PathBuf},
     sync::{Arc, Mutex, Once},
     time::Duration,
 };
@@ -21,28 +21,30 @@ use symphony_adapters::{
 use tokio::{
     io::{AsyncBufReadExt as _, AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _, BufReader},
     net::{TcpSocket, TcpStream},
+    task::JoinHandle,
     time::timeout,
 };
 use tokio_rustls::{TlsConnector, client::TlsStream};
 use tokio_util::sync::{CancellationToken, DropGuard};
 
-/// Longest wait for an expected event.
-const PATIENCE: Duration = Duration::from_secs(120);
+use crate::PATIENCE;
+
 /// Address of attackers. The client with the password has 127.0.0.1.
 const ATTACKER: &str = "127.0.0.2";
 
 /// A running server with a temporary folder.
-struct Server {
+pub(crate) struct Server {
     folder: tempfile::TempDir,
-    address: SocketAddr,
+    pub(crate) address: SocketAddr,
     /// For clients that trust its certificate, if it has one.
     tls: Option<Arc<ClientConfig>>,
-    _shutdown: DropGuard,
+    shutdown: DropGuard,
+    task: JoinHandle<()>,
 }
 
 impl Server {
-    async fn start() -> Self {
-        Self::start_with(None).await
+    pub(crate) async fn start() -> Self {
+        Self::start_with("secret", None).await
     }
 
     async fn start_with_tls() -> Self {
@@ -54,38 +56,34 @@ impl Server {
         fs::write(&key, made.signing_key.serialize_pem()).unwrap();
         fs::set_permissions(&key, fs::Permissions::from_mode(0o600)).unwrap();
         let client = Tls::new(Some(&certificate)).unwrap().client();
-        Self { tls: Some(client), ..Self::start_with(Some(Identity::read(&certificate, &key).unwrap())).await }
+        Self {
+            tls: Some(client),
+            ..Self::start_with("secret", Some(Identity::read(&certificate, &key).unwrap())).await
+        }
     }
 
-    async fn start_with(identity: Option<Identity>) -> Self {
+    pub(crate) async fn start_with(password: &str, identity: Option<Identity>) -> Self {
         let folder = tempfile::tempdir().unwrap();
-        let settings = FtpServerSettings {
-            listen: SocketAddr::from(([127, 0, 0, 1], 0)),
-            root: folder.path().join("root"),
-            user: "symphony".to_owned(),
-            password: "secret".to_owned(),
-            passive_ports: 0..=0,
-            idle_timeout: FtpServerSettings::IDLE_TIMEOUT,
-        };
+        let settings = server_settings(&folder.path().join("root"), password);
         let server = FtpServer::bind(settings).await.unwrap().with_identity(identity);
         let (address, shutdown) = (server.local_address(), CancellationToken::new());
-        tokio::spawn(server.serve(shutdown.clone()));
-        Self { folder, address, tls: None, _shutdown: shutdown.drop_guard() }
+        let task = tokio::spawn(server.serve(shutdown.clone()));
+        Self { folder, address, tls: None, shutdown: shutdown.drop_guard(), task }
     }
 
-    fn path(&self, name: &str) -> PathBuf {
+    /// Stops the server, and waits until it has ended.
+    pub(crate) async fn stop(self) {
+        drop(self.shutdown);
+        timeout(Duration::from_secs(10), self.task).await.unwrap().unwrap();
+    }
+
+    pub(crate) fn path(&self, name: &str) -> PathBuf {
         self.folder.path().join("root").join(name)
     }
 
-    async fn client(&self) -> FtpClient {
-        let settings = FtpSettings {
-            address: self.address.to_string(),
-            user: "symphony".to_owned(),
-            password: "secret".to_owned(),
-            security: self.tls.clone().map_or(Security::Plain, Security::Explicit),
-            timeout: PATIENCE,
-        };
-        FtpClient::connect(&settings).await.unwrap()
+    pub(crate) async fn client(&self) -> FtpClient {
+        let security = self.tls.clone().map_or(Security::Plain, Security::Explicit);
+        FtpClient::connect(&FtpSettings { security, timeout: PATIENCE, ..client_settings(self.address) }).await.unwrap()
     }
 
     async fn connect(&self) -> Control<TcpStream> {
@@ -109,6 +107,27 @@ impl Server {
     async fn shake_hands(&self, stream: TcpStream) -> TlsStream<TcpStream> {
         let connector = TlsConnector::from(self.tls.clone().unwrap());
         connector.connect(ServerName::try_from("127.0.0.1").unwrap(), stream).await.unwrap()
+    }
+}
+
+pub(crate) fn server_settings(root: &Path, password: &str) -> FtpServerSettings {
+    FtpServerSettings {
+        listen: SocketAddr::from(([127, 0, 0, 1], 0)),
+        root: root.to_owned(),
+        user: "symphony".to_owned(),
+        password: password.to_owned(),
+        passive_ports: 0..=0,
+        idle_timeout: FtpServerSettings::IDLE_TIMEOUT,
+    }
+}
+
+pub(crate) fn client_settings(address: SocketAddr) -> FtpSettings {
+    FtpSettings {
+        address: address.to_string(),
+        user: "symphony".to_owned(),
+        password: "secret".to_owned(),
+        security: Security::Plain,
+        timeout: FtpSettings::TIMEOUT,
     }
 }
 
@@ -154,6 +173,14 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Control<S> {
         assert_eq!(self.ask("EPSV").await, "229");
         let port = self.text.split('|').nth(3).unwrap();
         SocketAddr::from(([127, 0, 0, 1], port.parse().unwrap()))
+    }
+
+    /// Begins a transfer, and returns its data connection.
+    async fn begin(&mut self, command: &str, content: impl AsRef<[u8]>) -> TcpStream {
+        let mut data = TcpStream::connect(self.passive().await).await.unwrap();
+        assert_eq!(self.ask(command).await, "150", "{command}");
+        data.write_all(content.as_ref()).await.unwrap();
+        data
     }
 
     /// Reads until the server ends the connection.
@@ -307,25 +334,19 @@ async fn an_interrupted_upload_changes_nothing() {
     fs::write(server.path("old"), "as it was").unwrap();
     for name in ["old", "new"] {
         let mut control = server.log_in().await;
-        let mut data = TcpStream::connect(control.passive().await).await.unwrap();
-        assert_eq!(control.ask(&format!("STOR {name}")).await, "150");
-        data.write_all(&vec![7; 3 << 20]).await.unwrap();
+        let data = control.begin(&format!("STOR {name}"), vec![7; 3 << 20]).await;
         data.set_zero_linger().unwrap();
         drop(data);
         assert_eq!(control.reply().await, "426");
     }
     // The system closes both connections of a killed client without an error.
     let mut control = server.log_in().await;
-    let mut data = TcpStream::connect(control.passive().await).await.unwrap();
-    assert_eq!(control.ask("STOR new").await, "150");
-    data.write_all(&vec![7; 3 << 20]).await.unwrap();
+    let data = control.begin("STOR new", vec![7; 3 << 20]).await;
     drop(control);
     drop(data);
 
     let mut control = server.log_in().await;
-    let mut data = TcpStream::connect(control.passive().await).await.unwrap();
-    assert_eq!(control.ask("STOR last").await, "150");
-    data.write_all(b"whole").await.unwrap();
+    let data = control.begin("STOR last", b"whole").await;
     drop(data);
     assert_eq!(control.reply().await, "226");
     assert_eq!(control.ask("SIZE new").await, "550");
@@ -341,15 +362,7 @@ async fn incomplete_uploads_are_deleted_at_the_next_start() {
     fs::create_dir(folder.path().join(".uploads")).unwrap();
     fs::write(folder.path().join(".uploads/3"), "half").unwrap();
     fs::write(folder.path().join("kept"), "whole").unwrap();
-    let settings = FtpServerSettings {
-        listen: SocketAddr::from(([127, 0, 0, 1], 0)),
-        root: folder.path().to_owned(),
-        user: "symphony".to_owned(),
-        password: "secret".to_owned(),
-        passive_ports: 0..=0,
-        idle_timeout: FtpServerSettings::IDLE_TIMEOUT,
-    };
-    FtpServer::bind(settings).await.unwrap();
+    FtpServer::bind(server_settings(folder.path(), "secret")).await.unwrap();
     assert_eq!(fs::read_dir(folder.path().join(".uploads")).unwrap().count(), 0);
     assert_eq!(fs::read(folder.path().join("kept")).unwrap(), b"whole");
 }
@@ -426,8 +439,7 @@ async fn data_connections_need_tls_and_resume_its_session() {
     assert_eq!(control.ask("RETR a").await, "521");
     assert_eq!(control.ask("PROT P").await, "200");
     for _ in 0..4 {
-        let data = TcpStream::connect(control.passive().await).await.unwrap();
-        assert_eq!(control.ask("RETR a").await, "150");
+        let data = control.begin("RETR a", "").await;
         let mut data = server.shake_hands(data).await;
         let mut content = String::new();
         data.read_to_string(&mut content).await.unwrap();
@@ -443,8 +455,7 @@ async fn an_upload_without_close_notify_is_incomplete() {
     for command in ["USER symphony", "PASS secret", "PBSZ 0", "PROT P"] {
         control.ask(command).await;
     }
-    let data = TcpStream::connect(control.passive().await).await.unwrap();
-    assert_eq!(control.ask("STOR a").await, "150");
+    let data = control.begin("STOR a", "").await;
     let mut data = server.shake_hands(data).await;
     data.write_all(b"half").await.unwrap();
     data.flush().await.unwrap();
@@ -459,8 +470,7 @@ async fn a_transfer_can_be_aborted() {
     let server = Server::start().await;
     fs::write(server.path("large"), vec![7; 32 << 20]).unwrap();
     let mut control = server.log_in().await;
-    let data = TcpStream::connect(control.passive().await).await.unwrap();
-    assert_eq!(control.ask("RETR large").await, "150");
+    let data = control.begin("RETR large", "").await;
     // Telnet's interrupt and synch signals.
     control.stream.write_all(b"\xff\xf4\xff\xf2").await.unwrap();
     assert_eq!(control.ask("ABOR").await, "426");

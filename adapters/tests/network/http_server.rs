@@ -13,11 +13,10 @@ use tokio::{
 };
 use tokio_util::sync::{CancellationToken, DropGuard};
 
+use crate::PATIENCE;
+
 /// More connections than a server keeps open.
 const CLIENTS: usize = 1030;
-
-/// Longest wait for an expected event.
-const PATIENCE: Duration = Duration::from_secs(120);
 
 /// Starts a server with an upload, and with a page that is larger than all socket buffers.
 async fn start() -> (SocketAddr, DropGuard) {

@@ -1,6 +1,6 @@
 //! The mailer with malicious mail servers, and with attackers on the network.
 
-use std::{future::Future, net::SocketAddr, sync::Arc, time::Duration};
+use std::{sync::Arc, time::Duration};
 
 use rcgen::{CertifiedKey, generate_simple_self_signed};
 use rustls::{ServerConfig, crypto::ring, pki_types::PrivateKeyDer};
@@ -10,26 +10,12 @@ use symphony_adapters::{
 };
 use tokio::{
     io::{AsyncBufReadExt as _, AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _, BufReader},
-    net::{TcpListener, TcpStream},
-    task::JoinHandle,
+    net::TcpStream,
     time::{sleep, timeout},
 };
 use tokio_rustls::TlsAcceptor;
 
-use crate::flood;
-
-/// Serves one connection. Returns the address of the server, and its task.
-async fn serve<T: Send + 'static, F: Future<Output = T> + Send + 'static>(
-    converse: impl FnOnce(TcpStream) -> F + Send + 'static,
-) -> (SocketAddr, JoinHandle<T>) {
-    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let address = listener.local_addr().unwrap();
-    let conversation = tokio::spawn(async move {
-        let (stream, _) = listener.accept().await.unwrap();
-        converse(stream).await
-    });
-    (address, conversation)
-}
+use crate::{flood, serve_once};
 
 /// Reads a command, and sends `reply`.
 async fn answer(stream: &mut (impl AsyncRead + AsyncWrite + Unpin), reply: &str) {
@@ -76,7 +62,7 @@ async fn an_endless_greeting_is_an_error() {
 async fn an_endless_reply_over_tls_is_an_error() {
     for scheme in ["smtp", "smtps"] {
         let (server, client) = tls();
-        let (address, conversation) = serve(async move |mut stream: TcpStream| {
+        let (address, conversation) = serve_once(async move |mut stream: TcpStream| {
             if scheme == "smtp" {
                 stream.write_all(b"220 ready\r\n").await.unwrap();
                 answer(&mut stream, "250-hello\r\n250 STARTTLS\r\n").await;
@@ -101,7 +87,7 @@ async fn an_endless_reply_over_tls_is_an_error() {
 #[tokio::test]
 async fn replies_injected_before_tls_do_not_confirm_a_mail() {
     let (server, client) = tls();
-    let (address, _conversation) = serve(async move |mut stream: TcpStream| {
+    let (address, _conversation) = serve_once(async move |mut stream: TcpStream| {
         stream.write_all(b"220 ready\r\n").await.unwrap();
         answer(&mut stream, "250-hello\r\n250 STARTTLS\r\n").await;
         // To EHLO, MAIL, RCPT, DATA and the mail itself.
@@ -119,7 +105,7 @@ async fn replies_injected_before_tls_do_not_confirm_a_mail() {
 #[tokio::test]
 async fn a_slow_endless_reply_causes_a_timeout() {
     let (_, client) = tls();
-    let (address, conversation) = serve(async move |mut stream: TcpStream| {
+    let (address, conversation) = serve_once(async move |mut stream: TcpStream| {
         while stream.write_all(b"2").await.is_ok() {
             sleep(Duration::from_millis(20)).await;
         }

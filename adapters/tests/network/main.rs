@@ -18,10 +18,18 @@ mod http_server;
 mod mailer;
 mod web_client;
 
-use std::time::{Duration, Instant};
+use std::{
+    net::SocketAddr,
+    time::{Duration, Instant},
+};
+
+use tokio::{
+    net::{TcpListener, TcpStream},
+    task::JoinHandle,
+};
 
 /// The time limit for an expected event.
-const PATIENCE: Duration = Duration::from_secs(60);
+const PATIENCE: Duration = Duration::from_secs(120);
 
 /// Polls `look` until it returns a value, and returns that value.
 async fn until<T>(what: &str, mut look: impl AsyncFnMut() -> Option<T>) -> T {
@@ -33,4 +41,17 @@ async fn until<T>(what: &str, mut look: impl AsyncFnMut() -> Option<T>) -> T {
         assert!(start.elapsed() < PATIENCE, "{what}: not within {PATIENCE:?}");
         tokio::time::sleep(Duration::from_millis(5)).await;
     }
+}
+
+/// Serves one connection. Returns the address of the server, and its task.
+async fn serve_once<T: Send + 'static, F: Future<Output = T> + Send + 'static>(
+    converse: impl FnOnce(TcpStream) -> F + Send + 'static,
+) -> (SocketAddr, JoinHandle<T>) {
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let address = listener.local_addr().unwrap();
+    let conversation = tokio::spawn(async move {
+        let (stream, _) = listener.accept().await.unwrap();
+        converse(stream).await
+    });
+    (address, conversation)
 }

@@ -3,14 +3,6 @@
 use super::*;
 
 impl Control<TcpStream> {
-    /// Begins an upload, and returns its data connection.
-    async fn begin(&mut self, command: &str, content: &str) -> TcpStream {
-        let mut data = TcpStream::connect(self.passive().await).await.unwrap();
-        assert_eq!(self.ask(command).await, "150", "{command}");
-        data.write_all(content.as_bytes()).await.unwrap();
-        data
-    }
-
     async fn upload(&mut self, command: &str, content: &str) {
         drop(self.begin(command, content).await);
         assert_eq!(self.reply().await, "226", "{command}");
@@ -134,9 +126,8 @@ async fn the_folder_after_the_options_of_ls_is_listed() {
     fs::create_dir(server.path("out")).unwrap();
     fs::write(server.path("out/report"), "").unwrap();
     let mut control = server.log_in().await;
-    let mut listing = String::new();
-    control.begin("LIST -l -a out", "").await.read_to_string(&mut listing).await.unwrap();
-    assert!(control.reply().await == "226" && listing.ends_with(" report\r\n"), "{listing}");
+    let listing = control.fetch("LIST -l -a out").await;
+    assert!(listing.ends_with(" report\r\n"), "{listing}");
 
     control.send("STAT -la out\r\nBYE").await;
     let mut replies = String::new();
