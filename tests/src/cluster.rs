@@ -11,7 +11,7 @@
 use std::{collections::BTreeMap, fs, path::Path, time::Duration};
 
 use serde::Serialize;
-use symphony::{config, keys};
+use symphony::{config, keys, shop};
 use tempfile::TempDir;
 
 use crate::{
@@ -58,6 +58,12 @@ impl Cluster {
     #[must_use]
     pub fn new(program: &str, nodes: u16, broker: &str, database: &str, more: &str, site: config::Site) -> Self {
         Self::over("http", program, nodes, broker, database, more, site)
+    }
+
+    /// Works like [`Self::new`], for web nodes alone: nothing listens at the addresses of broker and site.
+    #[must_use]
+    pub fn of_web_nodes(program: &str, nodes: u16, database: &str, more: &str) -> Self {
+        Self::new(program, nodes, "amqp://127.0.0.1:1", database, more, shop::site("http://127.0.0.1:1"))
     }
 
     /// Works like [`Self::new`], but the processes call each other by URLs with this scheme.

@@ -18,14 +18,12 @@ use sqlx::{Connection as _, SqliteConnection};
 use symphony::config;
 use symphony_adapters::broker::{self, Depth, Message};
 use symphony_tests::{
+    cluster::GRACE,
     secrets::lines_with,
     symphony::{PATIENCE, Symphony, Visitor, problem, until},
 };
 
 use crate::PROGRAM;
-
-/// Time limit for a graceful shutdown, in which requests finish and the leader hands over.
-const GRACE: Duration = Duration::from_secs(60);
 
 /// Time limit for a full pass. It is longer than the limit of `dev` itself.
 const PASS_TIME_MAX: Duration = Duration::from_secs(360);
@@ -51,7 +49,7 @@ async fn one_command_takes_a_whole_shop_to_the_database_again_and_again() {
     assert!(terms[0] >= 1 && terms[1] > terms[0], "terms only rise: {terms:?}");
     let mails = folder.path().join("data/mail").read_dir().unwrap().count();
     assert!(mails >= 3, "a mail for each leader and one for the first run, not {mails}");
-    let mut database = open(&folder.path().join("data/symphony.db")).await;
+    let mut database = open(folder.path()).await;
     // Beside other tests, the shop may get another port in the second round. That changes the address of every item.
     let others = sqlx::query_scalar(
         "SELECT subject FROM mails WHERE key NOT LIKE 'leader-%' AND state = 'sent' \
@@ -74,7 +72,7 @@ async fn settings_leave_out_the_byte_order_mark_and_the_messages_about_runs() {
         let report = fs::read_to_string(report).unwrap();
         assert!(report.starts_with(if has_mark { "\u{feff}id,title," } else { "id,title," }), "{report}");
 
-        let mut database = open(&folder.path().join("data/symphony.db")).await;
+        let mut database = open(folder.path()).await;
         let query = sqlx::query_scalar("SELECT count(*) FROM sites WHERE name = 'shop'");
         let runs: i64 = query.fetch_one(&mut database).await.unwrap();
         assert_eq!(runs, i64::from(has_runs));
@@ -89,7 +87,7 @@ async fn the_terminal_shows_the_mail_about_a_fallen_price() {
     let tells_of_fall = |line: &str| ["  mail  ", " → €", ", −"].iter().all(|part| line.contains(part));
     until("a line about a fall", async || dev.process.output().lines().any(tells_of_fall).then_some(())).await;
     dev.process.stop(GRACE);
-    let mut database = open(&folder.path().join("data/symphony.db")).await;
+    let mut database = open(folder.path()).await;
     let query = sqlx::query_scalar("SELECT body FROM mails WHERE subject LIKE '%−%'");
     let body: String = query.fetch_one(&mut database).await.unwrap();
     assert!(body.contains(&format!("{}/app/items/", dev.base("start"))), "{body}");
@@ -99,8 +97,7 @@ async fn the_terminal_shows_the_mail_about_a_fallen_price() {
 async fn the_menu_counts_the_dead_letters_of_the_queue() {
     let folder = tempfile::tempdir().unwrap();
     fs::create_dir(folder.path().join("data")).unwrap();
-    let queue = format!("sqlite:{}", folder.path().join("data/queue.db").display());
-    let queue = broker::open(&queue, &config::Broker::default().queue).await.unwrap();
+    let queue = broker::open(&sqlite(folder.path(), "queue.db"), &config::Broker::default().queue).await.unwrap();
     for id in ["one", "two"] {
         let message = Message { id: id.into(), content_type: "text/plain".into(), body: "no item".into() };
         queue.publish(&message).await.unwrap();
@@ -176,7 +173,7 @@ async fn every_item_arrives_once_though_the_leader_is_stopped_in_mid_flow() {
         assert!(terms.contains(&old.term) && terms.contains(&new.term), "both leaders stored some: {terms:?}");
     }
     dev.process.stop(GRACE);
-    let mut database = open(&folder.path().join("data/symphony.db")).await;
+    let mut database = open(folder.path()).await;
     let inbox: i64 = sqlx::query_scalar("SELECT COUNT(*) FROM inbox").fetch_one(&mut database).await.unwrap();
     assert_eq!(usize::try_from(inbox), Ok(products), "each message must be stored once");
     let about_leader = async |database: &mut SqliteConnection, term: u64| -> String {
@@ -185,8 +182,7 @@ async fn every_item_arrives_once_though_the_leader_is_stopped_in_mid_flow() {
     };
     let (first, second) = (about_leader(&mut database, old.term).await, about_leader(&mut database, new.term).await);
     assert!(first.contains("Reason: ") && second.contains(&format!("Reason: node {} ", old.id)), "{first}{second}");
-    let queue = format!("sqlite:{}", folder.path().join("data/queue.db").display());
-    let queue = broker::open(&queue, &config::Broker::default().queue).await.unwrap();
+    let queue = broker::open(&sqlite(folder.path(), "queue.db"), &config::Broker::default().queue).await.unwrap();
     assert_eq!(queue.depth().await.unwrap(), Depth::default(), "messages or dead letters remain");
 }
 
@@ -358,8 +354,7 @@ async fn dev_tells_when_its_database_stalls_and_when_it_is_back() {
     let mut dev = Dev::start(folder.path(), "dev", &settings).await;
     let node = dev.base("web-1");
     until("items", || async { (stored(&dev.visitor, &node).await? > 0).then_some(()) }).await;
-    let url = format!("sqlite:{}", folder.path().join("data/symphony.db").display());
-    let mut other = SqliteConnection::connect(&url).await.unwrap();
+    let mut other = SqliteConnection::connect(&sqlite(folder.path(), "symphony.db")).await.unwrap();
     sqlx::raw_sql("PRAGMA busy_timeout = 60000; BEGIN IMMEDIATE").execute(&mut other).await.unwrap();
     let says = |words: &'static str| {
         let output = dev.process.output();
@@ -462,6 +457,11 @@ async fn stored(visitor: &Visitor, node: &str) -> Option<usize> {
     usize::try_from(status["counts"]["items"].as_u64()?).ok()
 }
 
-async fn open(path: &Path) -> SqliteConnection {
-    SqliteConnection::connect(&format!("sqlite:{}?mode=ro", path.display())).await.unwrap()
+/// Returns the URL of a file among the data of `dev`.
+fn sqlite(folder: &Path, name: &str) -> String {
+    format!("sqlite:{}", folder.join("data").join(name).display())
+}
+
+async fn open(folder: &Path) -> SqliteConnection {
+    SqliteConnection::connect(&sqlite(folder, "symphony.db?mode=ro")).await.unwrap()
 }

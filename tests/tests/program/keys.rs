@@ -1,6 +1,6 @@
 //! The cluster's keys, on a running cluster of processes.
 
-use std::{fs, net::UdpSocket, os::unix::fs::PermissionsExt as _, process::Command, time::Duration};
+use std::{fs, net::UdpSocket, os::unix::fs::PermissionsExt as _, process::Command};
 
 use reqwest::StatusCode;
 use symphony_raft::{
@@ -8,15 +8,13 @@ use symphony_raft::{
     secure::{Endpoints, Envelope, HandshakeHeader, Header, Kind},
 };
 use symphony_tests::{
+    cluster::GRACE,
     nodes::{IDS, NodeCluster, cluster_id},
     servers::free_port,
     symphony::{Symphony, Visitor, until},
 };
 
 use crate::PROGRAM;
-
-/// Time limit for a graceful shutdown.
-const GRACE: Duration = Duration::from_secs(60);
 
 /// Reads the sending key of member 1 from its key file.
 fn sending_key(cluster: &NodeCluster) -> Key {

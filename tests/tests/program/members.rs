@@ -7,17 +7,15 @@ mod small_member;
 mod waiting;
 mod web;
 
-use std::{fs, time::Duration};
+use std::fs;
 
 use symphony_tests::{
+    cluster::GRACE,
     nodes::{IDS, NodeCluster},
     symphony::until,
 };
 
 use crate::PROGRAM;
-
-/// Time limit for a graceful shutdown.
-const GRACE: Duration = Duration::from_secs(60);
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_cluster_grows_and_loses_a_dead_member_and_its_leader_stays() {

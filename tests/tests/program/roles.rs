@@ -1,18 +1,14 @@
 //! Roles that need no external server, each in its own process.
 
-use std::time::Duration;
-
 use reqwest::StatusCode;
 use symphony_tests::{
+    cluster::GRACE,
     nodes::{IDS, NodeCluster},
     servers::free_port,
     symphony::{Symphony, Visitor, until},
 };
 
 use crate::PROGRAM;
-
-/// Time limit for a graceful shutdown.
-const GRACE: Duration = Duration::from_secs(60);
 
 #[tokio::test(flavor = "multi_thread")]
 async fn each_role_tells_how_it_is_and_ends_in_good_order_when_asked() {

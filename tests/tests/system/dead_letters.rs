@@ -67,9 +67,10 @@ async fn bad_messages_among_items(url: &str) {
         (status["counts"]["items"] == json!(ITEMS)).then_some(())
     })
     .await;
+    let list = format!("{}/v1/dead-letters", cluster.manager);
+    let dead_letters = || visitor.try_json::<DeadList<DeadLetterInfo>>(&list);
     let letters = until("the dead letters", || async {
-        let letters: DeadList<DeadLetterInfo> =
-            visitor.try_json(&format!("{}/v1/dead-letters", cluster.manager)).await?;
+        let letters = dead_letters().await?;
         // Another dead letter may arrive between counting and listing.
         (letters.entries.len() == bad.len() && letters.total == bad.len() as u64).then_some(letters)
     })
@@ -121,16 +122,14 @@ async fn bad_messages_among_items(url: &str) {
     let back = until("a letter replayed", async || dlq(&cluster, &["replay", "garbage"])).await;
     assert_eq!(back, "1 back in the queue\n");
     let again = until("the letter to be dead again", || async {
-        let letters: DeadList<DeadLetterInfo> =
-            visitor.try_json(&format!("{}/v1/dead-letters", cluster.manager)).await?;
+        let letters = dead_letters().await?;
         letters.entries.into_iter().find(|letter| letter.message_id == "garbage" && *letter != listed.entries[0])
     })
     .await;
     assert_eq!(again.reason, listed.entries[0].reason);
     assert!(again.rejected_at_ms > listed.entries[0].rejected_at_ms, "{again:?}");
     until("all letters to be replayed, and dead again", async || {
-        let letters: DeadList<DeadLetterInfo> =
-            visitor.try_json(&format!("{}/v1/dead-letters", cluster.manager)).await?;
+        let letters = dead_letters().await?;
         let is_new = |letter: &DeadLetterInfo| letter.rejected_at_ms > again.rejected_at_ms;
         if letters.entries.len() < bad.len() {
             return None;

@@ -46,10 +46,6 @@ pub(crate) fn trials() -> Vec<Trial> {
         .collect()
 }
 
-fn cluster(nodes: u16, url: &str) -> Cluster {
-    Cluster::new(PROGRAM, nodes, "amqp://127.0.0.1:1", url, FEEDS, symphony::shop::site("http://127.0.0.1:1"))
-}
-
 fn rows(numbers: impl Iterator<Item = usize>) -> String {
     numbers
         .fold("sku;name;price\n".to_owned(), |list, number| list + &format!("{number};Lamp {number};{number},50 €\n"))
@@ -70,7 +66,7 @@ async fn changes(database: &Database) -> usize {
 }
 
 fn the_next_leader_completes_a_list(url: &str) {
-    let cluster = cluster(3, url);
+    let cluster = Cluster::of_web_nodes(PROGRAM, 3, url, FEEDS);
     let mut nodes = [1, 2, 3].map(|id| cluster.start_node(id));
     block_on(async {
         let database = until("the database", async || Database::open(url).await.ok()).await;
@@ -88,7 +84,7 @@ fn the_next_leader_completes_a_list(url: &str) {
 }
 
 fn only_a_list_in_order_changes_items(url: &str) {
-    let cluster = cluster(1, url);
+    let cluster = Cluster::of_web_nodes(PROGRAM, 1, url, FEEDS);
     let mut node = cluster.start_node(1);
     block_on(async {
         let database = until("the database", async || Database::open(url).await.ok()).await;

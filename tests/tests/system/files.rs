@@ -1,37 +1,26 @@
 //! The FTP client against vsftpd, which lacks MLSD. Hostile names and deletion are also tested with our own server.
 
-use std::{fs, future::Future, time::Duration};
+use std::fs;
 
 use libtest_mimic::Trial;
-use symphony_adapters::ftp::{FtpClient, FtpError, FtpSettings, RemoteFile, Security};
-use symphony_tests::servers::{files::FileServer, trial, vsftpd::Vsftpd};
+use symphony_adapters::ftp::{FtpClient, FtpError, FtpSettings, RemoteFile};
+use symphony_tests::{
+    contract::block_on,
+    servers::{files::FileServer, trial, vsftpd::Vsftpd},
+};
 
 use crate::PROGRAM;
 
 pub(crate) fn trials() -> Vec<Trial> {
-    let vsftpd = |name: &str, test: fn()| trial(name, &[Vsftpd::PROGRAM], test);
     vec![
         vsftpd("files::an_uploaded_file_is_listed_and_comes_back_the_same", round_trip),
         vsftpd("files::an_upload_replaces_the_file_and_leaves_no_part", replace),
-        vsftpd("files::hidden_unfinished_and_hostile_names_are_not_listed::vsftpd", || {
-            hostile_names(&FileServer::vsftpd());
-        }),
-        trial("files::hidden_unfinished_and_hostile_names_are_not_listed::own", &[], || {
-            hostile_names(&FileServer::own(PROGRAM));
-        }),
-        vsftpd("files::a_file_is_deleted_as_it_was_listed_or_not_at_all::vsftpd", || deletion(&FileServer::vsftpd())),
-        trial("files::a_file_is_deleted_as_it_was_listed_or_not_at_all::own", &[], || {
-            deletion(&FileServer::own(PROGRAM));
-        }),
-        vsftpd("files::a_file_that_may_not_be_deleted_stays_as_it_is", || {
-            let server = FileServer::Vsftpd(Vsftpd::start_without_deletion());
-            fs::write(server.home().join("a"), "a").unwrap();
-            block_on(async {
-                let mut client = server.connect().await;
-                let listed = client.list("").await.unwrap();
-                assert!(matches!(client.remove(&listed[0]).await, Err(FtpError::Refused { .. })));
-                assert_eq!(client.list("").await.unwrap(), listed);
-            });
+        vsftpd("files::hidden_unfinished_and_hostile_names_are_not_listed::vsftpd", hostile_names),
+        own("files::hidden_unfinished_and_hostile_names_are_not_listed::own", hostile_names),
+        vsftpd("files::a_file_is_deleted_as_it_was_listed_or_not_at_all::vsftpd", deletion),
+        own("files::a_file_is_deleted_as_it_was_listed_or_not_at_all::own", deletion),
+        trial("files::a_file_that_may_not_be_deleted_stays_as_it_is", &[Vsftpd::PROGRAM], || {
+            block_on(refused_deletion(FileServer::Vsftpd(Vsftpd::start_without_deletion())));
         }),
         vsftpd("files::a_growing_file_is_listed_with_its_size_at_the_time", growing),
         vsftpd("files::a_missing_folder_and_an_oversized_file_are_errors_the_connection_survives", errors),
@@ -39,22 +28,12 @@ pub(crate) fn trials() -> Vec<Trial> {
     ]
 }
 
-fn settings(server: &Vsftpd) -> FtpSettings {
-    FtpSettings {
-        address: server.address().to_string(),
-        user: Vsftpd::USER.to_owned(),
-        password: "any".to_owned(),
-        security: Security::Plain,
-        timeout: Duration::from_secs(10),
-    }
+fn vsftpd<F: Future<Output = ()> + 'static>(name: &str, test: fn(FileServer) -> F) -> Trial {
+    trial(name, &[Vsftpd::PROGRAM], move || block_on(test(FileServer::vsftpd())))
 }
 
-async fn connect(server: &Vsftpd) -> FtpClient {
-    FtpClient::connect(&settings(server)).await.unwrap()
-}
-
-fn block_on(test: impl Future<Output = ()>) {
-    tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap().block_on(test);
+fn own<F: Future<Output = ()> + 'static>(name: &str, test: fn(FileServer) -> F) -> Trial {
+    trial(name, &[], move || block_on(test(FileServer::own(PROGRAM))))
 }
 
 fn names(files: &[RemoteFile]) -> Vec<&str> {
@@ -63,38 +42,32 @@ fn names(files: &[RemoteFile]) -> Vec<&str> {
     names
 }
 
-fn round_trip() {
-    let server = Vsftpd::start();
-    block_on(async {
-        let mut client = connect(&server).await;
-        let content: Vec<u8> = (0..300_000_u32).flat_map(u32::to_le_bytes).collect();
-        let path = client.upload("out/to day", "items ü.csv", &content).await.unwrap();
-        let local = server.home().join("out/to day/items ü.csv");
-        assert_eq!(path, local.to_str().unwrap());
+async fn round_trip(server: FileServer) {
+    let mut client = server.connect().await;
+    let content: Vec<u8> = (0..300_000_u32).flat_map(u32::to_le_bytes).collect();
+    let path = client.upload("out/to day", "items ü.csv", &content).await.unwrap();
+    let local = server.home().join("out/to day/items ü.csv");
+    assert_eq!(path, local.to_str().unwrap());
 
-        let files = client.list("out/to day").await.unwrap();
-        assert_eq!(names(&files), ["items ü.csv"]);
-        let modified = fs::metadata(&local).unwrap().modified().unwrap();
-        let modified_s = modified.duration_since(std::time::UNIX_EPOCH).unwrap().as_secs();
-        assert_eq!(files[0].modified_at_ms, i64::try_from(modified_s).unwrap() * 1000);
-        assert_eq!((files[0].path.as_str(), files[0].size), (path.as_str(), 1_200_000));
-        assert_eq!(client.download(&path, 1_200_000).await.unwrap(), content);
-        client.quit().await;
-    });
+    let files = client.list("out/to day").await.unwrap();
+    assert_eq!(names(&files), ["items ü.csv"]);
+    let modified = fs::metadata(&local).unwrap().modified().unwrap();
+    let modified_s = modified.duration_since(std::time::UNIX_EPOCH).unwrap().as_secs();
+    assert_eq!(files[0].modified_at_ms, i64::try_from(modified_s).unwrap() * 1000);
+    assert_eq!((files[0].path.as_str(), files[0].size), (path.as_str(), 1_200_000));
+    assert_eq!(client.download(&path, 1_200_000).await.unwrap(), content);
+    client.quit().await;
 }
 
-fn replace() {
-    let server = Vsftpd::start();
-    block_on(async {
-        let mut client = connect(&server).await;
-        client.upload("", "a", b"the first version").await.unwrap();
-        client.upload("", "a", b"second").await.unwrap();
-    });
+async fn replace(server: FileServer) {
+    let mut client = server.connect().await;
+    client.upload("", "a", b"the first version").await.unwrap();
+    client.upload("", "a", b"second").await.unwrap();
     assert_eq!(fs::read(server.home().join("a")).unwrap(), b"second");
     assert_eq!(fs::read_dir(server.home()).unwrap().count(), 1);
 }
 
-fn hostile_names(server: &FileServer) {
+async fn hostile_names(server: FileServer) {
     let long = "x".repeat(255);
     let good = ["good", "-la", "*", "e\u{301}té \u{1f4e6}", "\u{202e}gnp.exe", long.as_str()];
     let injected = "one\r\n-rw-r--r--    1 0        0               5 Nov 23  2025 injected";
@@ -108,68 +81,63 @@ fn hostile_names(server: &FileServer) {
     fs::write(server.home().join(not_utf8), "").unwrap();
     fs::create_dir(server.home().join("folder")).unwrap();
     std::os::unix::fs::symlink("/etc/passwd", server.home().join("link")).unwrap();
-    block_on(async {
-        let mut client = server.connect().await;
-        let files = client.list("").await.unwrap();
-        let mut expected = good.to_vec();
-        expected.sort_unstable();
-        assert_eq!(names(&files), expected);
-        for file in files {
-            assert_eq!(client.download(&file.path, 300).await.unwrap(), file.name.as_bytes());
-        }
-    });
+    let mut client = server.connect().await;
+    let files = client.list("").await.unwrap();
+    let mut expected = good.to_vec();
+    expected.sort_unstable();
+    assert_eq!(names(&files), expected);
+    for file in files {
+        assert_eq!(client.download(&file.path, 300).await.unwrap(), file.name.as_bytes());
+    }
 }
 
-fn deletion(server: &FileServer) {
+async fn deletion(server: FileServer) {
     for name in ["a", "b", "c"] {
         fs::write(server.home().join(name), name).unwrap();
     }
-    block_on(async {
-        let mut client = server.connect().await;
-        let mut listed = client.list("").await.unwrap();
-        listed.sort_by(|one, other| one.name.cmp(&other.name));
-        // After the listing, one file is replaced and one is deleted.
-        fs::write(server.home().join("b"), "another").unwrap();
-        fs::remove_file(server.home().join("c")).unwrap();
-        client.remove(&listed[0]).await.unwrap();
-        assert!(matches!(client.remove(&listed[1]).await, Err(FtpError::Changed(_))));
-        client.remove(&listed[2]).await.unwrap();
-        assert_eq!(names(&client.list("").await.unwrap()), ["b"]);
-    });
+    let mut client = server.connect().await;
+    let mut listed = client.list("").await.unwrap();
+    listed.sort_by(|one, other| one.name.cmp(&other.name));
+    // After the listing, one file is replaced and one is deleted.
+    fs::write(server.home().join("b"), "another").unwrap();
+    fs::remove_file(server.home().join("c")).unwrap();
+    client.remove(&listed[0]).await.unwrap();
+    assert!(matches!(client.remove(&listed[1]).await, Err(FtpError::Changed(_))));
+    client.remove(&listed[2]).await.unwrap();
+    assert_eq!(names(&client.list("").await.unwrap()), ["b"]);
     assert_eq!(fs::read(server.home().join("b")).unwrap(), b"another");
     // Our own server keeps a folder for uploads there.
     let mut entries = fs::read_dir(server.home()).unwrap().map(|entry| entry.unwrap().file_name());
     assert!(!entries.any(|name| name.to_string_lossy().ends_with(".old")), "a renamed file remains");
 }
 
-fn growing() {
-    let server = Vsftpd::start();
+async fn refused_deletion(server: FileServer) {
+    fs::write(server.home().join("a"), "a").unwrap();
+    let mut client = server.connect().await;
+    let listed = client.list("").await.unwrap();
+    assert!(matches!(client.remove(&listed[0]).await, Err(FtpError::Refused { .. })));
+    assert_eq!(client.list("").await.unwrap(), listed);
+}
+
+async fn growing(server: FileServer) {
     let local = server.home().join("a");
-    block_on(async {
-        let mut client = connect(&server).await;
-        for content in ["half", "half and half"] {
-            fs::write(&local, content).unwrap();
-            assert_eq!(client.list("").await.unwrap()[0].size, content.len() as u64);
-        }
-    });
+    let mut client = server.connect().await;
+    for content in ["half", "half and half"] {
+        fs::write(&local, content).unwrap();
+        assert_eq!(client.list("").await.unwrap()[0].size, content.len() as u64);
+    }
 }
 
-fn errors() {
-    let server = Vsftpd::start();
+async fn errors(server: FileServer) {
     fs::write(server.home().join("a"), [7; 1000]).unwrap();
-    block_on(async {
-        let mut client = connect(&server).await;
-        assert!(matches!(client.list("nowhere").await, Err(FtpError::FolderMissing(_))));
-        assert!(matches!(client.download("a", 999).await, Err(FtpError::TooLarge { size_max: 999, .. })));
-        assert!(matches!(client.download("b", 999).await, Err(FtpError::Refused { code: 550, .. })));
-        assert_eq!(client.download("a", 1000).await.unwrap().len(), 1000);
-    });
+    let mut client = server.connect().await;
+    assert!(matches!(client.list("nowhere").await, Err(FtpError::FolderMissing(_))));
+    assert!(matches!(client.download("a", 999).await, Err(FtpError::TooLarge { size_max: 999, .. })));
+    assert!(matches!(client.download("b", 999).await, Err(FtpError::Refused { code: 550, .. })));
+    assert_eq!(client.download("a", 1000).await.unwrap().len(), 1000);
 }
 
-fn stranger() {
-    let server = Vsftpd::start();
-    let settings = FtpSettings { user: "symphony".to_owned(), ..settings(&server) };
-    block_on(async {
-        assert!(matches!(FtpClient::connect(&settings).await, Err(FtpError::Login(_))));
-    });
+async fn stranger(server: FileServer) {
+    let settings = FtpSettings { user: "symphony".to_owned(), ..server.settings() };
+    assert!(matches!(FtpClient::connect(&settings).await, Err(FtpError::Login(_))));
 }

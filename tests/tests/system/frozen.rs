@@ -9,7 +9,6 @@ use std::{
 use libtest_mimic::Trial;
 use reqwest::StatusCode;
 use sqlx::{Connection as _, PgConnection};
-use symphony::shop;
 use symphony_adapters::http::api::{ItemsRequest, LeaderInfo, TERM_HEADER};
 use symphony_tests::{
     cluster::{Cluster, ELECTION_TIMEOUT_MAX, TOKEN},
@@ -43,8 +42,7 @@ pub(crate) fn trials() -> Vec<Trial> {
 async fn a_frozen_leader() {
     let postgres = tokio::task::spawn_blocking(Postgres::start).await.unwrap();
     let database = postgres.create_database();
-    // No web node talks to the broker, and nobody scrapes.
-    let cluster = Cluster::new(PROGRAM, 3, "amqp://127.0.0.1:1", &database, "", shop::site("http://127.0.0.1:1"));
+    let cluster = Cluster::of_web_nodes(PROGRAM, 3, &database, "");
     let nodes: BTreeMap<u16, Symphony> = cluster.urls().keys().map(|id| (*id, cluster.start_node(*id))).collect();
     let visitor = Visitor::new();
     let old = until("a leader", || leader(&cluster, &visitor)).await;

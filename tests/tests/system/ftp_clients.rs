@@ -70,18 +70,22 @@ fn transfer(has_tls: bool, test: ClientTest) {
     });
 }
 
-/// Serves a folder, and calls `test` with the port.
-fn with_server(root: &Path, identity: Option<Identity>, test: impl FnOnce(u16)) {
-    let settings = FtpServerSettings {
+/// Returns the settings of our server on a free port, with the account `symphony` and the password `secret`.
+pub(crate) fn server_settings(root: &Path) -> FtpServerSettings {
+    FtpServerSettings {
         listen: "127.0.0.1:0".parse().unwrap(),
         root: root.to_owned(),
         user: "symphony".to_owned(),
         password: "secret".to_owned(),
         passive_ports: 0..=0,
         idle_timeout: FtpServerSettings::IDLE_TIMEOUT,
-    };
+    }
+}
+
+/// Serves a folder, and calls `test` with the port.
+fn with_server(root: &Path, identity: Option<Identity>, test: impl FnOnce(u16)) {
     let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build().unwrap();
-    let server = runtime.block_on(FtpServer::bind(settings)).unwrap().with_identity(identity);
+    let server = runtime.block_on(FtpServer::bind(server_settings(root))).unwrap().with_identity(identity);
     let port = server.local_address().port();
     let shutdown = CancellationToken::new();
     let serving = runtime.spawn(server.serve(shutdown.clone()));

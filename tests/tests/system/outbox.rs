@@ -11,30 +11,25 @@ use symphony_adapters::{
     smtp::{MailSettings, Mailer},
     tls::Tls,
 };
-use symphony_tests::{
-    contract::block_on,
-    database::leader,
-    servers::{smtp::SmtpServer, trial},
-    symphony::until,
-};
+use symphony_tests::{database::leader, servers::smtp::SmtpServer, symphony::until};
 use tempfile::TempDir;
 use tokio::{net::TcpListener, task::JoinHandle};
 use tokio_util::sync::CancellationToken;
+
+use crate::mail::smtp;
 
 /// Mails in the outbox at the start, besides the one about the new leader.
 const MAILS: usize = 6;
 
 pub(crate) fn trials() -> Vec<Trial> {
-    let smtp = |name: &str, test: fn()| trial(name, &[SmtpServer::PROGRAM], test);
     vec![
-        smtp("outbox::a_burst_leaves_as_one_digest", || block_on(a_burst_leaves_as_one_digest())),
-        smtp("outbox::mails_that_nobody_will_ever_take_are_dead_one_by_one_and_seen", || block_on(dead_mails())),
-        smtp("outbox::what_a_server_does_not_take_yet_waits_and_is_not_lost", || block_on(waiting_mails())),
+        smtp("outbox::a_burst_leaves_as_one_digest", a_burst_leaves_as_one_digest),
+        smtp("outbox::mails_that_nobody_will_ever_take_are_dead_one_by_one_and_seen", dead_mails),
+        smtp("outbox::what_a_server_does_not_take_yet_waits_and_is_not_lost", waiting_mails),
     ]
 }
 
-async fn a_burst_leaves_as_one_digest() {
-    let smtp = tokio::task::spawn_blocking(SmtpServer::start).await.unwrap();
+async fn a_burst_leaves_as_one_digest(smtp: SmtpServer) {
     let outbox = Outbox::start(format!("smtp://{}", smtp.address()), &["ops@example.org"]).await;
     outbox.settles_at(Counts { mails_sent: 7, ..Counts::default() }).await;
     let received = smtp.received();
@@ -47,16 +42,14 @@ async fn a_burst_leaves_as_one_digest() {
     outbox.stop().await;
 }
 
-async fn dead_mails() {
-    let smtp = tokio::task::spawn_blocking(SmtpServer::start).await.unwrap();
+async fn dead_mails(smtp: SmtpServer) {
     let outbox = Outbox::start(format!("smtp://{}", smtp.address()), &["data-554@example.org"]).await;
     outbox.settles_at(Counts { mails_dead: 7, ..Counts::default() }).await;
     assert!(smtp.received().is_empty());
     outbox.stop().await;
 }
 
-async fn waiting_mails() {
-    let smtp = tokio::task::spawn_blocking(SmtpServer::start).await.unwrap();
+async fn waiting_mails(smtp: SmtpServer) {
     let outbox = Outbox::start(format!("smtp://{}", smtp.address()), &["data-451@example.org"]).await;
     until("trouble with the mail server", async || outbox.trouble().filter(|detail| detail.contains("451"))).await;
     assert_eq!(outbox.database.counts().await.unwrap(), Counts { mails_waiting: 7, ..Counts::default() });

@@ -79,12 +79,7 @@ const RUNNERS: &[(&str, &str, Runner)] = &[
 ];
 
 pub(crate) fn trials() -> Vec<Trial> {
-    let check = |name: &str, check: fn()| {
-        Trial::test(format!("pages: {name}"), move || {
-            check();
-            Ok(())
-        })
-    };
+    let check = |name: &str, check: fn()| trial(&format!("pages: {name}"), &[], check);
     let mut trials = vec![
         check("every command is run by something", every_command_is_run_by_something),
         check("every command of symphony exists", every_command_of_symphony_exists),

@@ -25,6 +25,8 @@ const IDLE_TIME_MAX: Duration = Duration::from_secs(5);
 /// One server for all trials, stopped when the last of them is over.
 type Shared = Arc<OnceLock<Postgres>>;
 
+type Write = JoinHandle<Result<Vec<Outcome>, DatabaseError>>;
+
 pub(crate) fn trials() -> Vec<Trial> {
     let server = Shared::default();
     let on_shared_server = |name: &str, case: fn(String) -> symphony_tests::database::Proof| {
@@ -59,11 +61,14 @@ pub(crate) fn trials() -> Vec<Trial> {
     trials
 }
 
-/// Locks the table `items`, so that a write blocks after it has checked the fence and written the inbox.
-async fn hold_items(url: &str) -> PgConnection {
-    let mut session = PgConnection::connect(url).await.unwrap();
-    sqlx::raw_sql("BEGIN; LOCK TABLE items IN SHARE MODE").execute(&mut session).await.unwrap();
-    session
+/// Starts a write, and waits until it blocks after it has checked the fence and written the inbox. Returns the session
+/// that has locked the table `items`, and the write.
+async fn start_held_write(url: &str, database: &Database, token: &Token) -> (PgConnection, Write) {
+    let mut holder = PgConnection::connect(url).await.unwrap();
+    sqlx::raw_sql("BEGIN; LOCK TABLE items IN SHARE MODE").execute(&mut holder).await.unwrap();
+    let write = start_write(database, token, 1);
+    blocked(&mut holder, 1).await;
+    (holder, write)
 }
 
 /// Waits until this many of the database's sessions wait for a lock.
@@ -101,7 +106,7 @@ async fn a_turn_is_one_process_s_until_it_ends(url: String) {
     until("the lock of a closed connection", async || takes(&other).await.then_some(())).await;
 }
 
-fn start_write(database: &Database, token: &Token, number: usize) -> JoinHandle<Result<Vec<Outcome>, DatabaseError>> {
+fn start_write(database: &Database, token: &Token, number: usize) -> Write {
     let (database, token) = (database.clone(), token.clone());
     tokio::spawn(async move { database.store_items(&token, &[incoming(number)]).await })
 }
@@ -109,10 +114,7 @@ fn start_write(database: &Database, token: &Token, number: usize) -> JoinHandle<
 async fn a_promotion_waits_for_an_open_write(url: String) {
     let (old, token) = open_as_leader(&url).await;
     let new = Database::open(&url).await.unwrap();
-    let mut holder = hold_items(&url).await;
-
-    let write = start_write(&old, &token, 1);
-    blocked(&mut holder, 1).await;
+    let (mut holder, write) = start_held_write(&url, &old, &token).await;
     let promotion = tokio::spawn({
         let new = new.clone();
         async move { new.promote(&leader(2, 2)).await }
@@ -132,10 +134,7 @@ async fn a_promotion_waits_for_an_open_write(url: String) {
 async fn no_write_overtakes_a_promotion_that_waits(url: String) {
     let (old, token) = open_as_leader(&url).await;
     let new = Database::open(&url).await.unwrap();
-    let mut holder = hold_items(&url).await;
-
-    let earlier = start_write(&old, &token, 1);
-    blocked(&mut holder, 1).await;
+    let (mut holder, earlier) = start_held_write(&url, &old, &token).await;
     let promotion = tokio::spawn(async move { new.promote(&leader(2, 2)).await });
     blocked(&mut holder, 2).await;
     let later = start_write(&old, &token, 2);
@@ -150,9 +149,7 @@ async fn no_write_overtakes_a_promotion_that_waits(url: String) {
 async fn a_refused_promotion_waits_for_no_write(url: String) {
     let (database, token) = open_as_leader(&url).await;
     let late = Database::open(&url).await.unwrap();
-    let mut holder = hold_items(&url).await;
-    let write = tokio::spawn(async move { database.store_items(&token, &[incoming(1)]).await });
-    blocked(&mut holder, 1).await;
+    let (mut holder, write) = start_held_write(&url, &database, &token).await;
     for refused in [leader(0, 1), leader(1, 2)] {
         assert_fenced(late.promote(&refused).await, Some(&leader(1, 1)));
     }
@@ -163,9 +160,7 @@ async fn a_refused_promotion_waits_for_no_write(url: String) {
 async fn a_write_that_is_cut_off_leaves_nothing_and_lets_the_promotion_through(url: String) {
     let (old, token) = open_as_leader(&url).await;
     let new = Database::open(&url).await.unwrap();
-    let mut holder = hold_items(&url).await;
-    let write = start_write(&old, &token, 1);
-    blocked(&mut holder, 1).await;
+    let (mut holder, write) = start_held_write(&url, &old, &token).await;
     sqlx::query(
         "SELECT pg_terminate_backend(pid) FROM pg_stat_activity \
          WHERE datname = current_database() AND wait_event_type = 'Lock'",
@@ -185,9 +180,7 @@ async fn a_write_that_is_cut_off_leaves_nothing_and_lets_the_promotion_through(u
 async fn a_write_whose_caller_went_away_leaves_nothing(url: String) {
     let (old, token) = open_as_leader(&url).await;
     let new = Database::open(&url).await.unwrap();
-    let mut holder = hold_items(&url).await;
-    let write = start_write(&old, &token, 1);
-    blocked(&mut holder, 1).await;
+    let (mut holder, write) = start_held_write(&url, &old, &token).await;
     write.abort();
     assert!(write.await.unwrap_err().is_cancelled());
     let start = Instant::now();
@@ -204,9 +197,7 @@ async fn a_take_over_ends_the_write_of_a_frozen_leader_and_no_other_transaction(
     let old = Database::open(&proxy.url()).await.unwrap();
     let mut person = PgConnection::connect(&url).await.unwrap();
     sqlx::raw_sql("BEGIN; SELECT 1 FROM fence FOR SHARE").execute(&mut person).await.unwrap();
-    let mut holder = hold_items(&url).await;
-    let write = tokio::spawn(async move { old.store_items(&token, &[incoming(1)]).await });
-    blocked(&mut holder, 1).await;
+    let (mut holder, write) = start_held_write(&url, &old, &token).await;
     proxy.pause();
     sqlx::raw_sql("COMMIT").execute(&mut holder).await.unwrap();
     let take_over = tokio::spawn({
@@ -235,12 +226,7 @@ async fn a_leader_that_pauses_in_a_write_does_not_block_promotion(url: String) {
     let (new, token) = open_as_leader(&url).await;
     let proxy = Proxy::start(&url).await;
     let old = Database::open(&proxy.url()).await.unwrap();
-    let mut holder = hold_items(&url).await;
-    let write = tokio::spawn({
-        let old = old.clone();
-        async move { old.store_items(&token, &[incoming(1)]).await }
-    });
-    blocked(&mut holder, 1).await;
+    let (mut holder, write) = start_held_write(&url, &old, &token).await;
     // Cut the leader off while its transaction is open.
     proxy.pause();
     let start = Instant::now();

@@ -5,7 +5,6 @@ use std::time::{Duration, Instant};
 use libtest_mimic::Trial;
 use reqwest::StatusCode;
 use sqlx::{Connection as _, PgConnection};
-use symphony::shop;
 use symphony_tests::{
     cluster::Cluster,
     database::run,
@@ -29,7 +28,7 @@ pub(crate) fn trials() -> Vec<Trial> {
 }
 
 async fn tables_that_take_long(database: String) {
-    let cluster = Cluster::new(PROGRAM, 1, "amqp://127.0.0.1:1", &database, "", shop::site("http://127.0.0.1:1"));
+    let cluster = Cluster::of_web_nodes(PROGRAM, 1, &database, "");
     let _node = cluster.start_node(1);
     let (visitor, url) = (Visitor::new(), format!("{}/readyz", cluster.urls()[&1]));
     let ready = async || visitor.try_get(&url).await.filter(|answer| answer.status() == StatusCode::OK);

@@ -49,25 +49,19 @@ enum Case {
 }
 
 pub(crate) fn trials() -> Vec<Trial> {
-    vec![
-        trial("retention::data_from_before_an_upgrade_stay_until_a_limit_is_set", &[Vsftpd::PROGRAM], || {
-            everything_gets_old(Vsftpd::start(), Case::Upgraded);
-        }),
-        trial("retention::what_is_done_with_disappears_when_it_is_old", &[Vsftpd::PROGRAM], || {
-            everything_gets_old(Vsftpd::start(), Case::Deleted);
-        }),
-        trial(
-            "retention::files_stay_on_a_server_that_deletes_none_and_are_not_fetched_again",
-            &[Vsftpd::PROGRAM],
-            || {
-                everything_gets_old(Vsftpd::start_without_deletion(), Case::FtpServerRefuses);
-            },
-        ),
-    ]
+    let cases = [
+        ("data_from_before_an_upgrade_stay_until_a_limit_is_set", Case::Upgraded),
+        ("what_is_done_with_disappears_when_it_is_old", Case::Deleted),
+        ("files_stay_on_a_server_that_deletes_none_and_are_not_fetched_again", Case::FtpServerRefuses),
+    ];
+    cases
+        .map(|(name, case)| trial(&format!("retention::{name}"), &[Vsftpd::PROGRAM], move || everything_gets_old(case)))
+        .into()
 }
 
 #[tokio::main(flavor = "multi_thread", worker_threads = 2)]
-async fn everything_gets_old(ftp: Vsftpd, case: Case) {
+async fn everything_gets_old(case: Case) {
+    let ftp = if case == Case::FtpServerRefuses { Vsftpd::start_without_deletion() } else { Vsftpd::start() };
     let folder = tempfile::tempdir().unwrap();
     let url = |name: &str| format!("sqlite:{}", folder.path().join(name).display());
     let (queue, database) = (url("queue.db"), url("symphony.db"));

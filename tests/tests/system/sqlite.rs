@@ -5,55 +5,42 @@ use std::time::Duration;
 use futures_util::future::try_join_all;
 use libtest_mimic::Trial;
 use sha2::{Digest as _, Sha256};
+use sqlx::{AssertSqlSafe, Connection as _, SqliteConnection};
 use symphony_adapters::database::{Database, NewFile, Outcome, Retention};
 use symphony_model::change::ChangeQuery;
-use symphony_tests::database::{assert_fenced, cases, incoming, leader, open_as_leader, promote, run};
+use symphony_tests::{
+    database::{assert_fenced, cases, incoming, leader, open_as_leader, promote, run},
+    servers::trial,
+};
 
 pub(crate) fn trials() -> Vec<Trial> {
-    let mut trials: Vec<_> = cases()
-        .into_iter()
-        .map(|(name, case)| {
-            Trial::test(format!("sqlite::{name}"), move || {
-                let folder = tempfile::tempdir()?;
-                run(case(url(&folder)));
-                Ok(())
-            })
-        })
-        .collect();
-    trials.push(Trial::test("sqlite::a_promotion_waits_for_an_open_write", || {
-        run(a_promotion_waits_for_an_open_write());
-        Ok(())
-    }));
-    trials.push(Trial::test("sqlite::many_nodes_that_make_the_file_at_once_all_open_it", || {
-        run(many_nodes_that_make_the_file_at_once_all_open_it());
-        Ok(())
-    }));
-    trials.push(Trial::test("sqlite::writers_take_turns_in_the_order_in_which_they_come", || {
-        run(writers_take_turns_in_the_order_in_which_they_come());
-        Ok(())
-    }));
-    trials.push(Trial::test("sqlite::a_token_cannot_be_committed", || {
-        run(a_token_cannot_be_committed());
-        Ok(())
-    }));
-    trials.push(Trial::test("sqlite::deleted_files_make_room_for_new_ones", || {
-        run(deleted_files_make_room_for_new_ones());
-        Ok(())
-    }));
+    let mut trials: Vec<_> = cases().into_iter().map(|(name, case)| in_new_file(name, case)).collect();
+    trials.extend([
+        in_new_file("a_promotion_waits_for_an_open_write", a_promotion_waits_for_an_open_write),
+        trial("sqlite::many_nodes_that_make_the_file_at_once_all_open_it", &[], || run(many_nodes_make_the_file())),
+        in_new_file("writers_take_turns_in_the_order_in_which_they_come", writers_take_turns),
+        in_new_file("a_token_cannot_be_committed", a_token_cannot_be_committed),
+        in_new_file("deleted_files_make_room_for_new_ones", deleted_files_make_room_for_new_ones),
+    ]);
     trials
+}
+
+/// Returns a test that gets the URL of a database that does not exist yet.
+fn in_new_file<F: Future<Output = ()> + 'static>(name: &str, case: fn(String) -> F) -> Trial {
+    trial(&format!("sqlite::{name}"), &[], move || {
+        let folder = tempfile::tempdir().unwrap();
+        run(case(url(&folder)));
+    })
 }
 
 fn url(folder: &tempfile::TempDir) -> String {
     format!("sqlite:{}", folder.path().join("data/symphony.db").display())
 }
 
-async fn a_promotion_waits_for_an_open_write() {
-    use sqlx::{Connection, SqliteConnection};
-
-    let folder = tempfile::tempdir().unwrap();
-    let (old, token) = open_as_leader(&url(&folder)).await;
-    let new = Database::open(&url(&folder)).await.unwrap();
-    let mut writer = SqliteConnection::connect(&url(&folder)).await.unwrap();
+async fn a_promotion_waits_for_an_open_write(url: String) {
+    let (old, token) = open_as_leader(&url).await;
+    let new = Database::open(&url).await.unwrap();
+    let mut writer = SqliteConnection::connect(&url).await.unwrap();
     let open_write = writer.begin_with("BEGIN IMMEDIATE").await.unwrap();
 
     let next = leader(2, 2);
@@ -67,7 +54,7 @@ async fn a_promotion_waits_for_an_open_write() {
     assert_fenced(old.store_items(&token, &[incoming(1)]).await, Some(&next));
 }
 
-async fn many_nodes_that_make_the_file_at_once_all_open_it() {
+async fn many_nodes_make_the_file() {
     for _ in 0..10 {
         let folder = tempfile::tempdir().unwrap();
         let nodes: Vec<_> = (0..6)
@@ -83,12 +70,9 @@ async fn many_nodes_that_make_the_file_at_once_all_open_it() {
 }
 
 /// A committed token row would let later writes pass without a token.
-async fn a_token_cannot_be_committed() {
-    use sqlx::{AssertSqlSafe, Connection, SqliteConnection};
-
-    let folder = tempfile::tempdir().unwrap();
-    let (_database, _) = open_as_leader(&url(&folder)).await;
-    let mut session = SqliteConnection::connect(&url(&folder)).await.unwrap();
+async fn a_token_cannot_be_committed(url: String) {
+    let (_database, _) = open_as_leader(&url).await;
+    let mut session = SqliteConnection::connect(&url).await.unwrap();
     let never = "INSERT OR IGNORE INTO never (id) VALUES (0)";
     for (setting, attempt, refusal) in [
         ("PRAGMA foreign_keys = ON", "PRAGMA foreign_keys = OFF", "FOREIGN KEY"),
@@ -105,9 +89,8 @@ async fn a_token_cannot_be_committed() {
     }
 }
 
-async fn writers_take_turns_in_the_order_in_which_they_come() {
-    let folder = tempfile::tempdir().unwrap();
-    let (database, token) = open_as_leader(&url(&folder)).await;
+async fn writers_take_turns(url: String) {
+    let (database, token) = open_as_leader(&url).await;
     let batches: Vec<_> = (0..20).map(|number| [incoming(number)]).collect();
     try_join_all(batches.iter().map(|batch| database.store_items(&token, batch))).await.unwrap();
     let feed = database.change_feed(&ChangeQuery::default()).await.unwrap().unwrap();
@@ -115,11 +98,10 @@ async fn writers_take_turns_in_the_order_in_which_they_come() {
     assert_eq!(stored, batches.into_iter().map(|[entry]| entry.item.id).collect::<Vec<_>>());
 }
 
-async fn deleted_files_make_room_for_new_ones() {
+async fn deleted_files_make_room_for_new_ones(url: String) {
     const FILE_SIZE: usize = 200_000;
 
-    let folder = tempfile::tempdir().unwrap();
-    let (database, token) = open_as_leader(&url(&folder)).await;
+    let (database, token) = open_as_leader(&url).await;
     let retention = Retention { files_size: Some(10 * FILE_SIZE as u64), ..Retention::default() };
     let mut sizes = Vec::new();
     for round in 0..20_u8 {
@@ -138,7 +120,7 @@ async fn deleted_files_make_room_for_new_ones() {
         }
         let expired = database.expired(&retention).await.unwrap();
         while database.delete_expired(&token, &expired).await.unwrap().files > 0 {}
-        sizes.push(std::fs::metadata(folder.path().join("data/symphony.db")).unwrap().len());
+        sizes.push(std::fs::metadata(url.trim_start_matches("sqlite:")).unwrap().len());
     }
     // 40 MB were written and 2 MB are kept. At most 4 MB were stored at any time.
     assert!(sizes[19] < 6_000_000, "{sizes:?}");

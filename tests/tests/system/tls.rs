@@ -9,7 +9,7 @@ use symphony_adapters::{
     broker::{self, BrokerError},
     database::Database,
     ftp::{FtpClient, FtpSettings, Security},
-    ftp_server::{FtpServer, FtpServerSettings},
+    ftp_server::FtpServer,
     http::{Health, Listener, WebClient, operations, serve},
     smtp::{MailSettings, Mailer, OutgoingMail},
     tls::Tls,
@@ -32,7 +32,7 @@ use symphony_tests::{
 use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
 
-use crate::PROGRAM;
+use crate::{PROGRAM, ftp_clients::server_settings};
 
 const PRODUCTS: usize = 30;
 
@@ -208,14 +208,7 @@ async fn own_file_server() {
     let certificates = Certificates::new();
     let folder = tempfile::tempdir().unwrap();
     let stop = CancellationToken::new();
-    let server = FtpServer::bind(FtpServerSettings {
-        listen: "127.0.0.1:0".parse().unwrap(),
-        root: folder.path().to_owned(),
-        user: "symphony".to_owned(),
-        password: "secret".to_owned(),
-        passive_ports: 0..=0,
-        idle_timeout: FtpServerSettings::IDLE_TIMEOUT,
-    });
+    let server = FtpServer::bind(server_settings(folder.path()));
     let server = server.await.unwrap().with_identity(Some(certificates.good().identity()));
     let settings = |security| FtpSettings {
         address: server.local_address().to_string(),

@@ -7,7 +7,6 @@ use std::{
 
 use reqwest::Response;
 use serde_json::Value;
-use symphony::shop;
 use symphony_tests::{
     cluster::Cluster,
     symphony::{Symphony, Visitor, until},
@@ -68,8 +67,7 @@ async fn a_node_tells_waiting_programs_when_it_leads_and_lets_them_go_when_it_st
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_web_node_does_the_same() {
-    let cluster =
-        Cluster::new(PROGRAM, 1, "amqp://127.0.0.1:1", "sqlite:items.db", "", shop::site("http://127.0.0.1:1"));
+    let cluster = Cluster::of_web_nodes(PROGRAM, 1, "sqlite:items.db", "");
     let (node, url) = (cluster.start_node(1), cluster.urls()[&1].clone());
     leads_and_stops(&url, events(&url).await, node).await;
 }

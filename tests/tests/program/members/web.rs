@@ -9,7 +9,6 @@ use std::{
     time::Instant,
 };
 
-use symphony::shop;
 use symphony_adapters::http::{
     Bearer, WebClient,
     api::{ItemsRequest, LeaderInfo},
@@ -105,8 +104,7 @@ struct Web {
 
 impl Web {
     fn new() -> Self {
-        let site = shop::site("http://127.0.0.1:1");
-        let cluster = Cluster::new(PROGRAM, 1, "amqp://127.0.0.1:1", "sqlite:items.db", "", site);
+        let cluster = Cluster::of_web_nodes(PROGRAM, 1, "sqlite:items.db", "");
         Self { cluster, ports: std::array::from_fn(|_| free_port()) }
     }
 

@@ -5,7 +5,6 @@ use std::{fs, path::Path};
 use reqwest::StatusCode;
 use serde_json::{Value, json};
 use sqlx::{AssertSqlSafe, Connection as _, SqliteConnection};
-use symphony::shop;
 use symphony_tests::{
     cluster::{Cluster, GRACE, TOKEN},
     database::incoming,
@@ -19,7 +18,7 @@ use crate::PROGRAM;
 pub(super) async fn a_leader_on_a_standby_is_not_ready() {
     let mut server = Postgres::start();
     let database = server.create_database();
-    let cluster = cluster(1, &database);
+    let cluster = Cluster::of_web_nodes(PROGRAM, 1, &database, "");
     let _node = cluster.start_node(1);
     until_it_stores(&cluster, 1).await;
     server.demote();
@@ -35,7 +34,7 @@ pub(super) async fn a_leader_without_its_synchronous_standby_is_not_ready() {
         execute(&database, &format!("ALTER SYSTEM SET synchronous_standby_names = '{standby}'")).await;
         execute(&database, "SELECT pg_reload_conf()").await;
     };
-    let cluster = cluster(1, &database);
+    let cluster = Cluster::of_web_nodes(PROGRAM, 1, &database, "");
     let _node = cluster.start_node(1);
     until_it_stores(&cluster, 1).await;
     wait_for("missing").await;
@@ -64,7 +63,7 @@ pub(super) async fn a_member_with_a_copy_of_the_database_raises_an_alarm() {
 /// Restarts one of three nodes with the file `other.db`, after `prepare` has had the folder.
 async fn assert_alarm_on_restart_with_other_file(prepare: impl AsyncFnOnce(&Path)) {
     const ALARM: &str = "use different databases";
-    let cluster = cluster(3, "sqlite:shared.db");
+    let cluster = Cluster::of_web_nodes(PROGRAM, 3, "sqlite:shared.db", "");
     let [one, two, mut third] = [1, 2, 3].map(|id| cluster.start_node(id));
     let (visitor, urls) = (Visitor::new(), cluster.urls());
     let leader_at = async |id| {
@@ -84,10 +83,6 @@ async fn assert_alarm_on_restart_with_other_file(prepare: impl AsyncFnOnce(&Path
     let (_, status) = status(&cluster, 3);
     assert!(status.lines().any(|line| line.starts_with("Node 3:") && line.contains(ALARM)), "{status}");
     assert!(!one.log().contains(ALARM) && !two.log().contains(ALARM));
-}
-
-fn cluster(nodes: u16, database: &str) -> Cluster {
-    Cluster::new(PROGRAM, nodes, "amqp://127.0.0.1:1", database, "", shop::site("http://127.0.0.1:1"))
 }
 
 /// Returns the exit code and the output of `symphony status` at a node.
