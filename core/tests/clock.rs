@@ -2,7 +2,7 @@
 
 use crate::common::{
     Cluster, HEARTBEAT, TICK, TIMEOUT_MAX, TIMEOUT_MIN, ms,
-    peer::{MESSAGE, Peer, acquainted_host},
+    peer::{MESSAGE, Peer, acquainted_host, host_with_peers},
     solo::{REQUEST, Solo},
 };
 use symphony_raft::{Alarm, Body, Boot, DATAGRAM_SIZE_MAX, Duration, Event, Instant, Output, Role, Verdict};
@@ -112,10 +112,7 @@ fn a_leader_whose_clock_wraps_while_it_is_cut_off_loses_its_lease() {
 /// clock lie far in the future.
 #[test]
 fn a_voter_whose_clock_wraps_keeps_its_promise_and_then_votes_and_campaigns_again() {
-    let mut host = acquainted_host();
-    let (mut two, mut three) = (Peer::new(2), Peer::new(3));
-    two.meet(&mut host);
-    three.meet(&mut host);
+    let (mut host, mut two, mut three) = host_with_peers();
     host.pass(TIMEOUT_MIN);
     let heartbeat = two.message(&host, 3, Body::Heartbeat { sent: host.now, echo: Some(host.now) });
     host.receive(&heartbeat).unwrap();

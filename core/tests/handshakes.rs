@@ -2,7 +2,7 @@
 
 use crate::common::{
     Host, State, TIMEOUT_MAX, ms,
-    peer::{MESSAGE, Peer, REPLY, REQUEST, acquainted_host, agreeing, handshake, host, known},
+    peer::{MESSAGE, Peer, REPLY, REQUEST, acquainted_host, agreeing, handshake, host, host_with_peers, known},
 };
 use symphony_raft::{DatagramError, Incarnation, Role, secure::Handshake};
 
@@ -68,10 +68,7 @@ fn the_requests_of_one_peer_do_not_hasten_those_to_another() {
 /// The peer may have restarted, and its request may have been lost.
 #[test]
 fn a_peer_is_asked_after_eight_messages_without_an_answer() {
-    let mut host = acquainted_host();
-    let (mut two, mut three) = (Peer::new(2), Peer::new(3));
-    two.meet(&mut host);
-    three.meet(&mut host);
+    let (mut host, mut two, _) = host_with_peers();
     let (mut unanswered, mut was_heard, mut requests) = (0, false, 0);
     for _ in 0..6000 {
         host.pass(10);
@@ -149,10 +146,7 @@ fn flood(host: &mut Host, datagrams: &[&[u8]]) -> usize {
 
 #[test]
 fn a_flood_of_requests_costs_little_and_does_not_delay_others() {
-    let mut host = acquainted_host();
-    let (mut two, mut three) = (Peer::new(2), Peer::new(3));
-    two.meet(&mut host);
-    three.meet(&mut host);
+    let (mut host, mut two, mut three) = host_with_peers();
     host.pass(100);
     assert_eq!(flood(&mut host, &[&forge(&two.request())]), 16);
     assert_eq!(host.receive(&two.request()), Err(DatagramError::Flood));

@@ -4,7 +4,10 @@ use std::collections::BTreeSet;
 
 use crate::common::{
     Host, START, State, TIMEOUT_MIN, config,
-    peer::{MESSAGE, Peer, REPLY, REQUEST, acquainted_host, agreeing, handshake, host, known, members_digest, restart},
+    peer::{
+        MESSAGE, Peer, REPLY, REQUEST, acquainted_host, agreeing, handshake, host, host_with_peers, known,
+        members_digest, restart,
+    },
     solo::{PEER_TIME, REQUEST as VOTE_REQUEST, VOTE},
     voters,
 };
@@ -186,10 +189,7 @@ fn a_node_that_has_lost_a_vote_retires() {
 /// Only a vote that was received counts, not a refusal, and not a pre-vote.
 #[test]
 fn a_reply_tells_the_peers_latest_run_and_its_latest_vote() {
-    let mut host = acquainted_host();
-    let (mut two, mut three) = (Peer::new(2), Peer::new(3));
-    two.meet(&mut host);
-    three.meet(&mut host);
+    let (mut host, mut two, mut three) = host_with_peers();
     while host.node.role() != Role::PreCandidate {
         host.pass(1);
     }

@@ -57,6 +57,14 @@ pub fn acquainted_host() -> Host {
     host(acquainted_state())
 }
 
+/// Starts node 1, and lets it meet its peers 2 and 3.
+pub fn host_with_peers() -> (Host, Peer, Peer) {
+    let (mut host, mut two, mut three) = (acquainted_host(), Peer::new(2), Peer::new(3));
+    two.meet(&mut host);
+    three.meet(&mut host);
+    (host, two, three)
+}
+
 pub fn acquainted_state() -> State {
     let known = |id| KnownPeer { id: NodeId(id), incarnation: Peer::new(id).incarnation };
     State::with_value([1; 8]).with_peers([2, 3].map(known))

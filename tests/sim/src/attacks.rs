@@ -88,6 +88,12 @@ fn elect(world: &mut World) -> Result<usize, String> {
     settled(world).ok_or_else(|| "the leader has gone".to_owned())
 }
 
+/// Returns three nodes that follow one leader, and that leader.
+fn elected() -> Result<(World, usize), String> {
+    let mut world = world(3);
+    elect(&mut world).map(|leader| (world, leader))
+}
+
 /// Returns the leader and its term, if it has a lease.
 fn leadership(world: &World, leader: usize) -> Option<(usize, u64)> {
     let leads = world.leader() == Some(leader) && world.has_lease(leader);
@@ -136,8 +142,7 @@ fn expect_retired(world: &World, node: usize) -> AttackResult {
 
 /// Sends datagrams with valid headers and wrong tags.
 fn forged_tags() -> AttackResult {
-    let mut world = world(3);
-    let leader = elect(&mut world)?;
+    let (mut world, leader) = elected()?;
     let (before, mut rng) = (leadership(&world, leader), Rng::new(1, 1));
     world.run(TIMEOUT_US * 5);
     let mut forged = recorded(&world);
@@ -151,8 +156,7 @@ fn forged_tags() -> AttackResult {
 
 /// Forges much higher counters. If they moved the replay window, authentic datagrams would be refused.
 fn forged_high_counter() -> AttackResult {
-    let mut world = world(3);
-    let leader = elect(&mut world)?;
+    let (mut world, leader) = elected()?;
     let before = leadership(&world, leader);
     for counter in [100_u32, 1 << 20, u32::MAX - 1, u32::MAX] {
         world.run(TIMEOUT_US);
@@ -166,8 +170,7 @@ fn forged_high_counter() -> AttackResult {
 
 /// Repeats all datagrams, in the same order and backwards, so that both ends of the replay window are tested.
 fn replay() -> AttackResult {
-    let mut world = world(3);
-    let leader = elect(&mut world)?;
+    let (mut world, leader) = elected()?;
     let before = leadership(&world, leader);
     world.run(TIMEOUT_US * 8);
     let all = recorded(&world);
@@ -179,8 +182,7 @@ fn replay() -> AttackResult {
 
 /// Repeats all datagrams from before a node's restart.
 fn replay_after_restart() -> AttackResult {
-    let mut world = world(3);
-    let leader = elect(&mut world)?;
+    let (mut world, leader) = elected()?;
     world.run(TIMEOUT_US * 2);
     let all = recorded(&world);
     for node in world.others(leader) {
@@ -214,8 +216,7 @@ fn held_heartbeats() -> AttackResult {
 
 /// Returns every datagram to its sender: unchanged, with the addresses exchanged, and with the sessions exchanged, too.
 fn reflection() -> AttackResult {
-    let mut world = world(3);
-    let leader = elect(&mut world)?;
+    let (mut world, leader) = elected()?;
     let before = leadership(&world, leader);
     world.run(TIMEOUT_US * 2);
     for exchanged in 0..3 {
@@ -250,8 +251,7 @@ fn other_cluster(cluster: ClusterId) -> AttackResult {
 
 /// Holds back everything that several incarnations of a node send, and delivers it when a later one is known.
 fn earlier_incarnations() -> AttackResult {
-    let mut world = world(3);
-    let leader = elect(&mut world)?;
+    let (mut world, leader) = elected()?;
     let node = world.others(leader)[0];
     let mut held = Vec::new();
     for other in world.others(node) {
@@ -275,8 +275,7 @@ fn earlier_incarnations() -> AttackResult {
 
 /// Sets up a new device with an id that is in use.
 fn copy_started_second() -> AttackResult {
-    let mut world = world(3);
-    let leader = elect(&mut world)?;
+    let (mut world, leader) = elected()?;
     let before = leadership(&world, leader);
     for of in 0..3 {
         let copy = world.add_machine(of, Disk::new(State::new([90 + of as u8; 8])));
@@ -370,8 +369,7 @@ fn without_answers(state: Option<State>) -> AttackResult {
 
 /// Starts a node with an old state, and repeats what was sent to its earlier incarnation with the same boot.
 fn old_state_with_old_messages() -> AttackResult {
-    let mut world = world(3);
-    let leader = elect(&mut world)?;
+    let (mut world, leader) = elected()?;
     let node = world.others(leader)[0];
     let disk = world.disk(node).clone();
     restart(&mut world, node)?;
@@ -390,8 +388,7 @@ fn old_state_with_old_messages() -> AttackResult {
 
 /// Loses the state of a node, and sets it up again with its old id.
 fn lost_state() -> AttackResult {
-    let mut world = world(3);
-    let leader = elect(&mut world)?;
+    let (mut world, leader) = elected()?;
     let node = world.others(leader)[0];
     let before = leadership(&world, leader);
     world.crash(node);
@@ -439,8 +436,7 @@ fn request_flood() -> AttackResult {
 /// datagrams are accepted. When the node restarts during the flood, its peers get to know it, though they are flooded,
 /// too.
 fn flood_from_earlier_incarnations() -> AttackResult {
-    let mut world = world(3);
-    let leader = elect(&mut world)?;
+    let (mut world, leader) = elected()?;
     let node = world.others(leader)[0];
     restart(&mut world, node)?;
     let has_current_session = |request: &Datagram| {
@@ -494,8 +490,7 @@ fn slow_handshakes() -> AttackResult {
 
 /// Repeats requests of earlier incarnations between the authentic ones, so that the only reply may go to them.
 fn displaced_requests() -> AttackResult {
-    let mut world = world(3);
-    let leader = elect(&mut world)?;
+    let (mut world, leader) = elected()?;
     let node = world.others(leader)[0];
     restart(&mut world, node)?;
     let old: Vec<_> = recorded(&world).into_iter().filter(|sent| sent.from == node && is_request(sent)).collect();

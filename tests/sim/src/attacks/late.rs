@@ -4,16 +4,15 @@
 use symphony_raft::{Duration, Member, Timing, secure::Kind};
 
 use super::{
-    AttackResult, TIMEOUT_US, elect, expect, expect_no_violation, expect_same, is_request, kind, leadership, recorded,
-    world,
+    AttackResult, TIMEOUT_US, elect, elected, expect, expect_no_violation, expect_same, is_request, kind, leadership,
+    recorded, world,
 };
 use crate::{attacker::Attacker, clock::RATE_TRUE_PPM, network::Datagram, plan::Plan, world::World};
 
 /// Delivers the pre-vote requests that a follower sent while it was cut off, one by one, when the lease depends on that
 /// follower alone. Each has an old timestamp of its clock.
 pub(super) fn late_pre_votes() -> AttackResult {
-    let mut world = world(3);
-    let leader = elect(&mut world)?;
+    let (mut world, leader) = elected()?;
     let [follower, other] = [0, 1].map(|index| world.others(leader)[index]);
     for node in [leader, other] {
         world.network.set_cut(follower, node, true);
