@@ -89,8 +89,7 @@ impl Store {
 
     /// Reads the state file at `path` without locking or changing it. A node must not run with the result.
     pub fn peek(path: &Path) -> Result<State, StoreError> {
-        let mut file = File::open(path).map_err(|source| StoreError::Io { path: path.to_owned(), source })?;
-        Ok(read_newest(&mut file, path)?.state)
+        read(path)
     }
 
     /// Puts `state` on stable storage. Blocks the thread until the disk is done.
@@ -196,7 +195,9 @@ fn write_anew(path: &Path, state: &State, sequence: u64) -> Result<File, StoreEr
     Ok(file)
 }
 
-pub(crate) fn folder(path: &Path) -> &Path {
+/// Returns the folder of a file: `.` for a bare name.
+#[must_use]
+pub fn folder(path: &Path) -> &Path {
     match path.parent() {
         Some(parent) if !parent.as_os_str().is_empty() => parent,
         _ => Path::new("."),

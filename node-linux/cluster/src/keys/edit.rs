@@ -8,6 +8,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use symphony_protocols::state_file::folder;
 use zeroize::Zeroizing;
 
 use super::{KeyEntry, KeyFile, KeyFileError, Stage};
@@ -151,13 +152,6 @@ fn write_new(path: &Path, keys: &KeyFile) -> io::Result<File> {
 
 fn sync_folder(path: &Path) -> io::Result<()> {
     File::open(folder(path)).and_then(|folder| folder.sync_all())
-}
-
-fn folder(path: &Path) -> &Path {
-    match path.parent() {
-        Some(parent) if !parent.as_os_str().is_empty() => parent,
-        _ => Path::new("."),
-    }
 }
 
 #[cfg(test)]
