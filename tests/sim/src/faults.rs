@@ -161,10 +161,22 @@ impl World {
         }
     }
 
-    fn cut_if(&mut self, cut: impl Fn(usize, usize) -> bool) {
+    /// Cuts each link for which `cut` holds, given its sender and its receiver.
+    pub fn cut_if(&mut self, cut: impl Fn(usize, usize) -> bool) {
         for (from, to) in pairs(self.size()).filter(|(from, to)| cut(*from, *to)) {
             self.network.set_cut(from, to, true);
         }
+    }
+
+    /// Cuts the links between two nodes.
+    pub fn cut(&mut self, one: usize, other: usize) {
+        self.network.set_cut(one, other, true);
+        self.network.set_cut(other, one, true);
+    }
+
+    /// Cuts all links of a node.
+    pub fn cut_off(&mut self, node: usize) {
+        self.cut_if(|from, to| from == node || to == node);
     }
 
     fn crash_and_restart(&mut self, node: usize, rng: &mut Rng) {

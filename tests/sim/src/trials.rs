@@ -139,8 +139,7 @@ impl Run {
             Loss::Cut | Loss::CutAndRestart => self.cut_off_leader(leader, matches!(loss, Loss::CutAndRestart)),
             Loss::HoldHeartbeats => self.release_heartbeats_of_dead_leader(leader),
             Loss::RestartOthers => {
-                self.world.network.set_cut(leader, other, true);
-                self.world.network.set_cut(other, leader, true);
+                self.world.cut(leader, other);
                 self.world.run(timeout_us * 3);
                 self.restart_all_but(&[leader, other]);
                 self.world.run(timeout_us * 2);
@@ -207,21 +206,14 @@ impl Run {
         let candidate = |world: &World| (0..world.size()).find(|node| is_candidate(world, *node));
         self.world.run_until(timeout_us * LEADER_TIMEOUTS_MAX, |world| candidate(world).is_some());
         if let Some(candidate) = candidate(&self.world) {
-            self.cut_off(candidate);
+            self.world.cut_off(candidate);
             let longest_us = if rng.percent(50) { timeout_us * 3 } else { timeout_us / 20 };
             self.world.run(rng.below(longest_us));
         }
     }
 
-    fn cut_off(&mut self, node: usize) {
-        for other in (0..self.world.size()).filter(|other| *other != node) {
-            self.world.network.set_cut(node, other, true);
-            self.world.network.set_cut(other, node, true);
-        }
-    }
-
     fn cut_off_leader(&mut self, leader: usize, others_restart: bool) {
-        self.cut_off(leader);
+        self.world.cut_off(leader);
         if others_restart {
             self.restart_all_but(&[leader]);
         }

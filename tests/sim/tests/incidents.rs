@@ -45,8 +45,12 @@ fn world_of(seed: u64, members: &[Member], change: impl FnOnce(&mut Plan)) -> Wo
     World::new(plan, false)
 }
 
-fn world(count: u16) -> World {
-    world_of(1, &voters(count), |_| {})
+/// Returns voters that follow one leader, and that leader.
+#[track_caller]
+fn elected(seed: u64, count: u16) -> (World, usize) {
+    let mut world = world_of(seed, &voters(count), |_| {});
+    let leader = elect(&mut world);
+    (world, leader)
 }
 
 /// Waits until all nodes follow one leader with a lease.
@@ -74,15 +78,6 @@ fn assert_no_violation(world: &World) {
     assert_eq!(violation(world), None);
 }
 
-fn cut(world: &mut World, a: usize, b: usize) {
-    world.network.set_cut(a, b, true);
-    world.network.set_cut(b, a, true);
-}
-
-fn cut_off(world: &mut World, node: usize) {
-    world.others(node).into_iter().for_each(|other| cut(world, node, other));
-}
-
 fn term(world: &World, node: usize) -> u64 {
     world.node(node).map_or(0, |node| node.term().0)
 }
@@ -100,10 +95,9 @@ fn role(world: &World, node: usize) -> Option<Role> {
 /// did not hear each other. The third heard both, and took part in one election after another for six minutes.
 #[test]
 fn a_partial_switch_failure_between_one_pair_of_three_deposes_nobody() {
-    let mut world = world(3);
-    let leader = elect(&mut world);
+    let (mut world, leader) = elected(1, 3);
     let (before, follower) = (term(&world, leader), world.others(leader)[0]);
-    cut(&mut world, leader, follower);
+    world.cut(leader, follower);
     world.run(TIMEOUT_US * 100);
     assert_eq!((role(&world, leader), term(&world, leader)), (Some(Role::Leader), before));
     world.network.repair();
@@ -116,8 +110,7 @@ fn a_partial_switch_failure_between_one_pair_of_three_deposes_nobody() {
 #[test]
 fn a_crash_between_a_vote_and_its_reply_makes_no_second_vote() {
     for (seed, outcome) in (0..20).flat_map(|seed| SaveOutcome::CRASHES.map(|outcome| (seed, outcome))) {
-        let mut world = world_of(seed, &voters(3), |_| {});
-        let leader = elect(&mut world);
+        let (mut world, leader) = elected(seed, 3);
         world.run(TIMEOUT_US);
         world.crash(leader);
         world.others(leader).into_iter().for_each(|node| world.set_next_save(node, outcome));
@@ -131,8 +124,7 @@ fn a_crash_between_a_vote_and_its_reply_makes_no_second_vote() {
 #[test]
 fn a_failed_sync_that_later_succeeds_violates_no_invariant() {
     for (seed, written) in (0..20).flat_map(|seed| [(seed, false), (seed, true)]) {
-        let mut world = world_of(seed, &voters(3), |_| {});
-        let leader = elect(&mut world);
+        let (mut world, leader) = elected(seed, 3);
         world.crash(leader);
         for node in world.others(leader) {
             world.set_next_save(node, SaveOutcome::SyncFailed { written });
@@ -149,7 +141,7 @@ fn a_node_with_a_dead_disk_neither_votes_nor_leads_again() {
     let mut world = world_of(1, &voters(3), |plan| plan.disk_blocks = false);
     let leader = elect(&mut world);
     world.set_disk_dead(leader, true);
-    cut_off(&mut world, leader);
+    world.cut_off(leader);
     let next = elect_another(&mut world, leader);
     world.network.repair();
     world.run(TIMEOUT_US * 5);
@@ -165,8 +157,7 @@ fn a_node_with_a_dead_disk_neither_votes_nor_leads_again() {
 /// etcd#20418: after a long pause, a leader acted as if it still led.
 #[test]
 fn a_leader_has_no_lease_after_a_pause_of_ten_timeouts() {
-    let mut world = world(5);
-    let old = elect(&mut world);
+    let (mut world, old) = elected(1, 5);
     world.pause(old, u64::from(u32::MAX));
     let new = elect_another(&mut world, old);
     world.run(TIMEOUT_US * 10);
@@ -183,8 +174,7 @@ fn a_leader_has_no_lease_after_a_pause_of_ten_timeouts() {
 fn clocks_that_jump_by_an_hour_elect_no_two_leaders() {
     const HOUR_US: u64 = 3_600_000_000;
     for node in 0..3 {
-        let mut world = world(3);
-        elect(&mut world);
+        let (mut world, _) = elected(1, 3);
         world.disturb_clock(node, |clock, now_us| clock.jump(now_us, HOUR_US));
         world.run(TIMEOUT_US * 2);
         assert!(world.run_until(TIMEOUT_US * 10, |world| leader_of_all(world).is_some()));
@@ -199,8 +189,7 @@ fn clocks_that_jump_by_an_hour_elect_no_two_leaders() {
 #[test]
 fn two_nodes_of_different_terms_elect_a_leader_with_pre_vote() {
     for seed in 0..20 {
-        let mut world = world_of(seed, &voters(3), |_| {});
-        let leader = elect(&mut world);
+        let (mut world, leader) = elected(seed, 3);
         world.crash(leader);
         // Only one: two that campaign at the same time are in the same term.
         let campaigns = |world: &World| {
@@ -210,7 +199,7 @@ fn two_nodes_of_different_terms_elect_a_leader_with_pre_vote() {
         assert!(world.run_until(TIMEOUT_US * 10, |world| campaigns(world).is_some()));
         let high = campaigns(&world).expect("there was one");
         let low = 3 - leader - high;
-        cut(&mut world, high, low);
+        world.cut(high, low);
         world.run(TIMEOUT_US * 5);
         assert!(term(&world, high) > term(&world, low));
         world.network.repair();
@@ -224,8 +213,7 @@ fn two_nodes_of_different_terms_elect_a_leader_with_pre_vote() {
 #[test]
 fn leases_hold_while_the_settings_are_changed_node_by_node() {
     for seed in 0..20 {
-        let mut world = world_of(seed, &voters(3), |_| {});
-        elect(&mut world);
+        let (mut world, _) = elected(seed, 3);
         for node in [0, 1, 2, 2, 1, 0] {
             let slow = world.plan.timings[node] == Timing::LOCAL;
             world.plan.timings[node] = if slow { slower(3) } else { Timing::LOCAL };
@@ -233,7 +221,7 @@ fn leases_hold_while_the_settings_are_changed_node_by_node() {
             world.restart(node, promise_us);
             world.run(promise_us + TIMEOUT_US);
             let leader = elect(&mut world);
-            cut_off(&mut world, leader);
+            world.cut_off(leader);
             elect_another(&mut world, leader);
             world.network.repair();
             elect(&mut world);
@@ -254,14 +242,9 @@ fn slower(times: u32) -> Timing {
 /// Thesis, section 9.6: without pre-vote, a node that comes back after a partition deposes a healthy leader.
 #[test]
 fn an_isolated_minority_that_rejoins_changes_nothing() {
-    let mut world = world(5);
-    let leader = elect(&mut world);
+    let (mut world, leader) = elected(1, 5);
     let (before, minority) = (term(&world, leader), world.others(leader)[..2].to_vec());
-    for node in &minority {
-        world.others(*node).into_iter().filter(|other| !minority.contains(other)).for_each(|other| {
-            cut(&mut world, *node, other);
-        });
-    }
+    world.cut_if(|from, to| minority.contains(&from) != minority.contains(&to));
     world.run(TIMEOUT_US * 50);
     world.network.repair();
     world.run(TIMEOUT_US * 10);
@@ -304,8 +287,7 @@ fn repeated_vote_replies_of_two_nodes_of_five_make_no_leader() {
 #[test]
 fn a_late_timeout_now_ends_no_lease() {
     for seed in 0..20 {
-        let mut world = world_of(seed, &voters(3), |_| {});
-        let leader = elect(&mut world);
+        let (mut world, leader) = elected(seed, 3);
         world.run(TIMEOUT_US);
         let successor = world.others(leader)[0];
         let transferred = term(&world, leader);
@@ -353,12 +335,9 @@ fn votes_are_not_split_for_ever() {
 /// The leader runs but has lost its quorum, and only the hub can lead.
 #[test]
 fn a_hub_takes_over_when_the_leader_has_lost_its_quorum() {
-    let mut world = world(5);
-    let leader = elect(&mut world);
+    let (mut world, leader) = elected(1, 5);
     let hub = world.others(leader)[0];
-    for node in world.others(hub) {
-        world.others(node).into_iter().filter(|other| *other != hub).for_each(|other| cut(&mut world, node, other));
-    }
+    world.cut_if(|from, to| from != hub && to != hub);
     assert_eq!(elect_another(&mut world, leader), hub);
     assert_no_violation(&world);
 }
@@ -366,13 +345,10 @@ fn a_hub_takes_over_when_the_leader_has_lost_its_quorum() {
 /// The same paper, "constrained election scenario": in addition, the leader is cut off.
 #[test]
 fn a_hub_takes_over_when_the_leader_is_cut_off_altogether() {
-    let mut world = world(5);
-    let leader = elect(&mut world);
+    let (mut world, leader) = elected(1, 5);
     let hub = world.others(leader)[0];
-    for node in world.others(hub) {
-        world.others(node).into_iter().filter(|other| *other != hub).for_each(|other| cut(&mut world, node, other));
-    }
-    cut_off(&mut world, leader);
+    world.cut_if(|from, to| from != hub && to != hub);
+    world.cut_off(leader);
     assert_eq!(elect_another(&mut world, leader), hub);
     assert_no_violation(&world);
 }
@@ -381,10 +357,9 @@ fn a_hub_takes_over_when_the_leader_is_cut_off_altogether() {
 /// the one that does not hear the leader wins no pre-vote.
 #[test]
 fn the_far_end_of_a_chain_does_not_depose_the_leader() {
-    let mut world = world(3);
-    let leader = elect(&mut world);
+    let (mut world, leader) = elected(1, 3);
     let (before, far) = (term(&world, leader), world.others(leader)[1]);
-    cut(&mut world, leader, far);
+    world.cut(leader, far);
     world.run(TIMEOUT_US * 50);
     assert_eq!((role(&world, leader), term(&world, leader)), (Some(Role::Leader), before));
     assert_eq!(world.checker.leaders().len(), 1);
@@ -395,8 +370,7 @@ fn the_far_end_of_a_chain_does_not_depose_the_leader() {
 /// delay the next election.
 #[test]
 fn held_heartbeats_of_a_dead_leader_delay_no_election() {
-    let mut world = world(3);
-    let leader = elect(&mut world);
+    let (mut world, leader) = elected(1, 3);
     let mut held = world.crash_with_datagrams_held(leader, TIMEOUT_US * 2 / 5);
     let crashed_us = world.now_us;
     while world.leader().is_none() {

@@ -5,7 +5,7 @@ use symphony_raft::{Duration, Member, Timing, secure::Kind};
 
 use super::{
     AttackResult, TIMEOUT_US, elect, elected, expect, expect_no_violation, expect_same, is_request, kind, leadership,
-    recorded, world,
+    recorded,
 };
 use crate::{attacker::Attacker, clock::RATE_TRUE_PPM, network::Datagram, plan::Plan, world::World};
 
@@ -14,10 +14,7 @@ use crate::{attacker::Attacker, clock::RATE_TRUE_PPM, network::Datagram, plan::P
 pub(super) fn late_pre_votes() -> AttackResult {
     let (mut world, leader) = elected()?;
     let [follower, other] = [0, 1].map(|index| world.others(leader)[index]);
-    for node in [leader, other] {
-        world.network.set_cut(follower, node, true);
-        world.network.set_cut(node, follower, true);
-    }
+    world.cut_off(follower);
     let known = recorded(&world).len();
     world.run(TIMEOUT_US * 5);
     let is_late = |sent: &Datagram| (sent.from, sent.to, kind(sent)) == (follower, leader, Some(Kind::Message));
@@ -78,10 +75,7 @@ pub(super) fn slow_leader_cut_off() -> AttackResult {
         if elect(&mut world)? != 0 {
             continue;
         }
-        for other in [1, 2] {
-            world.network.set_cut(0, other, true);
-            world.network.set_cut(other, 0, true);
-        }
+        world.cut_off(0);
         world.run(TIMEOUT_US * 4);
         expect_no_violation(&world)?;
     }
