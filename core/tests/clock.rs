@@ -70,8 +70,7 @@ fn a_small_step_back_changes_nothing() {
     assert_eq!(solo.election.lease(earlier), solo.lease());
     assert!(solo.election.peers(earlier).eq(solo.election.peers(solo.now)));
 
-    let mut cluster = Cluster::voters(3);
-    let leader = cluster.elect();
+    let (mut cluster, leader) = Cluster::elected(3);
     cluster.run(Duration::from_secs(1));
     let host = cluster.hosts.get_mut(&leader).unwrap();
     let (lease, now) = (host.node.lease(host.now), host.now);
@@ -87,8 +86,7 @@ fn a_small_step_back_changes_nothing() {
 /// A 32-bit counter of milliseconds wraps after 49.7 days.
 #[test]
 fn a_leader_whose_clock_wraps_while_it_is_cut_off_loses_its_lease() {
-    let mut cluster = Cluster::voters(3);
-    let first = cluster.elect();
+    let (mut cluster, first) = Cluster::elected(3);
     cluster.run(Duration::from_secs(1));
     assert_eq!(cluster.lease_holders(), [first]);
     cluster.cut_off(first);

@@ -8,8 +8,7 @@ const SECOND: Duration = Duration::from_secs(1);
 #[test]
 fn clusters_of_every_size_elect_a_leader_and_keep_it() {
     for size in 1..=7 {
-        let mut cluster = Cluster::voters(size);
-        let leader = cluster.elect();
+        let (mut cluster, leader) = Cluster::elected(size);
         let term = cluster.node(leader).term();
         cluster.run(SECOND * 10);
         assert_eq!((cluster.leaders(), cluster.node(leader).term()), (vec![leader], term), "{size} nodes");
@@ -19,8 +18,7 @@ fn clusters_of_every_size_elect_a_leader_and_keep_it() {
 
 #[test]
 fn a_leader_that_comes_back_after_a_crash_follows_its_successor() {
-    let mut cluster = Cluster::voters(3);
-    let first = cluster.elect();
+    let (mut cluster, first) = Cluster::elected(3);
     cluster.stop(first);
     let second = cluster.elect();
     cluster.start(first);
@@ -30,8 +28,7 @@ fn a_leader_that_comes_back_after_a_crash_follows_its_successor() {
 
 #[test]
 fn a_minority_has_no_leader() {
-    let mut cluster = Cluster::voters(3);
-    let leader = cluster.elect();
+    let (mut cluster, leader) = Cluster::elected(3);
     [1, 2, 3].into_iter().filter(|id| *id != leader).for_each(|id| cluster.stop(id));
     cluster.run(SECOND * 2);
     assert_eq!((cluster.leaders(), cluster.node(leader).leader()), (vec![], None));

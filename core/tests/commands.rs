@@ -34,8 +34,7 @@ fn a_paused_node_neither_campaigns_nor_leads_until_it_resumes() {
 
 #[test]
 fn a_paused_leader_hands_over_within_milliseconds_and_does_not_come_back() {
-    let mut cluster = Cluster::voters(3);
-    let leader = cluster.elect();
+    let (mut cluster, leader) = Cluster::elected(3);
     cluster.run(Duration::from_secs(1));
     let start = cluster.now;
     cluster.node(leader).handle_command(start, Command::Pause).unwrap();
@@ -113,8 +112,7 @@ fn a_node_that_is_told_its_leaders_term_does_not_disturb_the_leader() {
 
 #[test]
 fn one_leader_takes_the_whole_cluster_to_a_raised_term() {
-    let mut cluster = Cluster::voters(3);
-    let leader = cluster.elect();
+    let (mut cluster, leader) = Cluster::elected(3);
     cluster.run(Duration::from_secs(1));
     let start = cluster.now;
     cluster.node(leader).handle_command(start, Command::RaiseTerm(Term(1000))).unwrap();

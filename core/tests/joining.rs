@@ -6,8 +6,7 @@ use crate::common::{CLUSTER, Cluster, Host, SECOND, State, keys, ms, remove, set
 
 /// Returns a cluster of three after the recovery of node 3. The others are stopped.
 fn recovered() -> Cluster {
-    let mut cluster = Cluster::voters(3);
-    cluster.elect();
+    let (mut cluster, _) = Cluster::elected(3);
     (1..=3).for_each(|id| cluster.stop(id));
     cluster.states.get_mut(&3).unwrap().recover(b"").unwrap();
     cluster.start(3);
@@ -17,8 +16,7 @@ fn recovered() -> Cluster {
 
 #[test]
 fn a_joiner_whose_only_known_member_is_down_follows_the_leader() {
-    let mut cluster = Cluster::voters(3);
-    let leader = cluster.elect();
+    let (mut cluster, leader) = Cluster::elected(3);
     cluster.stop(leader % 3 + 1);
     cluster.join(4, Member::voter(leader % 3 + 1));
     cluster.change(leader, set(Member::voter(4)));
@@ -70,8 +68,7 @@ fn a_second_recovery_continues_above_the_given_term() {
 
 #[test]
 fn a_leader_that_dies_during_a_removal_does_not_block_the_survivors() {
-    let mut cluster = Cluster::voters(3);
-    let leader = cluster.elect();
+    let (mut cluster, leader) = Cluster::elected(3);
     cluster.change(leader, value(b""));
     cluster.run(SECOND);
     let (removed, other) = (leader % 3 + 1, (leader + 1) % 3 + 1);
@@ -84,8 +81,7 @@ fn a_leader_that_dies_during_a_removal_does_not_block_the_survivors() {
 
 #[test]
 fn a_removed_node_raises_an_alarm_until_it_is_added_again() {
-    let mut cluster = Cluster::voters(3);
-    let leader = cluster.elect();
+    let (mut cluster, leader) = Cluster::elected(3);
     let removed = leader % 3 + 1;
     cluster.change(leader, remove(removed));
     cluster.run_until(|cluster| cluster.hosts[&removed].node.alarms().eq([Alarm::Removed]));

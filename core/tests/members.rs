@@ -10,8 +10,7 @@ use symphony_raft::{
 
 #[test]
 fn a_cluster_grows_from_one_node_to_five_and_its_leader_never_changes() {
-    let mut cluster = Cluster::voters(1);
-    let leader = cluster.elect();
+    let (mut cluster, leader) = Cluster::elected(1);
     let term = cluster.node(leader).term();
     for id in 2..=5 {
         cluster.join(id, Member::voter(1));
@@ -33,8 +32,7 @@ fn a_cluster_grows_from_one_node_to_five_and_its_leader_never_changes() {
 /// A node that was added and does not run must not count: two of three voters would be needed, and one of them is dead.
 #[test]
 fn a_node_that_does_not_answer_gets_no_vote() {
-    let mut cluster = Cluster::voters(2);
-    let leader = cluster.elect();
+    let (mut cluster, leader) = Cluster::elected(2);
     cluster.change(leader, set(Member::voter(3)));
     cluster.run(SECOND * 3);
     assert_eq!(cluster.voters_of(leader), [1, 2]);
@@ -49,8 +47,7 @@ fn a_node_that_does_not_answer_gets_no_vote() {
 
 #[test]
 fn a_leader_that_removes_itself_hands_over_and_stops_taking_part() {
-    let mut cluster = Cluster::voters(3);
-    let leader = cluster.elect();
+    let (mut cluster, leader) = Cluster::elected(3);
     cluster.run(SECOND);
     cluster.change(leader, remove(leader));
     cluster.run_until(|cluster| cluster.leaders().iter().any(|next| *next != leader));
@@ -95,8 +92,7 @@ fn a_refusal_says_why() {
 
 #[test]
 fn a_value_survives_its_leader_and_every_restart() {
-    let mut cluster = Cluster::voters(3);
-    let leader = cluster.elect();
+    let (mut cluster, leader) = Cluster::elected(3);
     cluster.change(leader, value(b"set-point 42"));
     cluster.stop(leader);
     let next = cluster.elect();
@@ -109,8 +105,7 @@ fn a_value_survives_its_leader_and_every_restart() {
 /// The configuration may be an old one.
 #[test]
 fn a_restart_does_not_bring_back_the_members_of_the_configuration() {
-    let mut cluster = Cluster::voters(3);
-    let leader = cluster.elect();
+    let (mut cluster, leader) = Cluster::elected(3);
     cluster.run(SECOND);
     let removed = leader % 3 + 1;
     cluster.change(leader, remove(removed));
@@ -125,8 +120,7 @@ fn a_restart_does_not_bring_back_the_members_of_the_configuration() {
 /// leader in one term.
 #[test]
 fn a_node_is_replaced_and_the_old_one_cannot_elect_anybody() {
-    let mut cluster = Cluster::voters(3);
-    let leader = cluster.elect();
+    let (mut cluster, leader) = Cluster::elected(3);
     let removed = leader % 3 + 1;
     let rest = removed % 3 + 1;
     cluster.stop(removed);
@@ -145,8 +139,7 @@ fn a_node_is_replaced_and_the_old_one_cannot_elect_anybody() {
 /// Node 1 is no longer a member, and node 2 still needs its vote.
 #[test]
 fn a_leader_that_restarts_before_anybody_has_its_change_does_not_block_the_cluster() {
-    let mut cluster = Cluster::voters(2);
-    let leader = cluster.elect();
+    let (mut cluster, leader) = Cluster::elected(2);
     cluster.change(leader, value(b""));
     let other = 3 - leader;
     let now = cluster.now;
@@ -162,8 +155,7 @@ fn a_leader_that_restarts_before_anybody_has_its_change_does_not_block_the_clust
 /// Nodes 2 and 4 need the vote of node 3, which knows that it was removed.
 #[test]
 fn a_removed_node_that_alone_knows_of_its_removal_does_not_block_the_cluster() {
-    let mut cluster = Cluster::voters(4);
-    let leader = cluster.elect();
+    let (mut cluster, leader) = Cluster::elected(4);
     cluster.run(SECOND);
     cluster.change(leader, value(b""));
     let [removed, two, four] = [1, 2, 3].map(|step| (leader + step - 1) % 4 + 1);
@@ -204,8 +196,7 @@ fn a_node_that_joins_needs_members_to_ask() {
 /// With lists in files, {1, 2, 3} could shrink to {1} behind a partition, while {2, 3} elect a leader of their own.
 #[test]
 fn a_leader_behind_a_partition_cannot_remove_the_others_one_by_one() {
-    let mut cluster = Cluster::voters(3);
-    let leader = cluster.elect();
+    let (mut cluster, leader) = Cluster::elected(3);
     cluster.change(leader, value(b""));
     cluster.cut_off(leader);
     let (second, third, now) = (leader % 3 + 1, (leader + 1) % 3 + 1, cluster.now);
@@ -251,8 +242,7 @@ fn a_leader_that_began_alone_steps_down_without_its_new_quorum() {
 
 #[test]
 fn a_change_costs_one_round_trip_and_one_save_per_node_and_the_first_one_twice_that() {
-    let mut cluster = Cluster::voters(3);
-    let leader = cluster.elect();
+    let (mut cluster, leader) = Cluster::elected(3);
     cluster.run(SECOND + ms(10));
     assert_eq!(cluster.node(leader).document().version(), DocumentVersion::FIRST, "an election writes no document");
     for rounds in [2, 1, 1] {
@@ -275,8 +265,7 @@ fn a_change_costs_one_round_trip_and_one_save_per_node_and_the_first_one_twice_t
 
 #[test]
 fn an_edited_configuration_does_not_change_the_members() {
-    let mut cluster = Cluster::voters(3);
-    cluster.elect();
+    let (mut cluster, _) = Cluster::elected(3);
     cluster.members_of.insert(1, voters(1));
     cluster.start(1);
     cluster.elect();
@@ -327,8 +316,7 @@ fn a_recovered_cluster_has_later_terms_and_refuses_old_members() {
 
 #[test]
 fn two_recovered_survivors_are_different_clusters() {
-    let mut cluster = Cluster::voters(3);
-    cluster.elect();
+    let (mut cluster, _) = Cluster::elected(3);
     let [one, two] = [1, 2].map(|id| {
         let mut state = cluster.node(id).state().clone();
         assert_eq!(state.recover(&[0; 17]), Err(RecoverError::ValueTooLong));
@@ -341,8 +329,7 @@ fn two_recovered_survivors_are_different_clusters() {
 
 #[test]
 fn a_node_with_the_state_of_another_one_retires() {
-    let mut cluster = Cluster::voters(3);
-    cluster.elect();
+    let (mut cluster, _) = Cluster::elected(3);
     cluster.stop(1);
     cluster.states.insert(1, cluster.hosts[&2].saved.clone());
     cluster.start(1);

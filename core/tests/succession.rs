@@ -13,8 +13,7 @@ const ELECTION: u64 = 6;
 
 /// Returns a cluster that the voter with the highest id leads, just after a heartbeat has arrived.
 fn led_by_last(count: u16, save_time: Duration) -> Cluster {
-    let mut cluster = Cluster::voters(count);
-    let first = cluster.elect();
+    let (mut cluster, first) = Cluster::elected(count);
     cluster.run(SECOND);
     cluster.hosts.values_mut().for_each(|host| host.save_time = save_time);
     // Twice, so that every node has saved a vote.

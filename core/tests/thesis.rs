@@ -462,8 +462,7 @@ fn an_election_starts_when_a_majority_grants_pre_votes_of_this_round() {
 /// Sections 4.2.3 and 9.6.
 #[test]
 fn a_node_that_was_cut_off_comes_back_in_the_same_term_and_does_not_disturb_the_leader() {
-    let mut cluster = Cluster::voters(5);
-    let leader = cluster.elect();
+    let (mut cluster, leader) = Cluster::elected(5);
     let term = cluster.node(leader).term();
     let other = leader % 5 + 1;
     cluster.cut_off(other);

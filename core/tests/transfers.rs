@@ -158,8 +158,7 @@ fn a_second_transfer_waits_for_the_first() {
 #[test]
 fn a_transfer_takes_milliseconds_and_leaves_a_leader_if_the_successor_dies() {
     for dies in [false, true] {
-        let mut cluster = Cluster::voters(5);
-        let leader = cluster.elect();
+        let (mut cluster, leader) = Cluster::elected(5);
         cluster.run(Duration::from_secs(1));
         let (start, to, term) = (cluster.now, leader % 5 + 1, cluster.node(leader).term());
         cluster.node(leader).handle_command(start, Command::Transfer(Some(NodeId(to)))).unwrap();

@@ -18,8 +18,7 @@ fn write_until(cluster: &mut Cluster, leader: u16, done: impl Fn(&Cluster) -> bo
 }
 
 fn with_leader() -> (Cluster, u16) {
-    let mut cluster = Cluster::voters(3);
-    let leader = cluster.elect();
+    let (mut cluster, leader) = Cluster::elected(3);
     cluster.change(leader, value(b"first"));
     cluster.run(SECOND);
     (cluster, leader)

@@ -213,6 +213,14 @@ impl Cluster {
         Self::new(&voters(count), 0)
     }
 
+    /// Returns voters that agree on a leader, and that leader.
+    #[track_caller]
+    pub fn elected(count: u16) -> (Self, u16) {
+        let mut cluster = Self::voters(count);
+        let leader = cluster.elect();
+        (cluster, leader)
+    }
+
     /// Starts a node with its saved state, or restarts it.
     pub fn start(&mut self, id: u16) {
         self.stop(id);
