@@ -150,10 +150,12 @@ impl RunningManager {
             .collect()
     }
 
-    async fn stop(self) {
+    /// Stops the manager, and returns its folder.
+    async fn stop(self) -> TempDir {
         self.shutdown.cancel();
         timeout(Duration::from_secs(60), self.manager).await.expect("it did not stop").unwrap().unwrap();
         assert!(!self.health.is_ready());
+        self.folder
     }
 }
 
@@ -197,11 +199,12 @@ async fn web_node(folder: &TempDir, term: u64, managers: Vec<String>, stop: &Can
     url
 }
 
-/// Starts an FTP server for `folder`.
-async fn ftp_server(folder: PathBuf, stop: &CancellationToken) -> config::Ftp {
+/// Starts an FTP server. Returns its folder, and the settings of a client.
+async fn ftp_server(stop: &CancellationToken) -> (TempDir, config::Ftp) {
+    let folder = TempDir::new().unwrap();
     let server = FtpServer::bind(FtpServerSettings {
         listen: "127.0.0.1:0".parse().unwrap(),
-        root: folder,
+        root: folder.path().to_owned(),
         user: "user".into(),
         password: "password".into(),
         passive_ports: 0..=0,
@@ -211,7 +214,8 @@ async fn ftp_server(folder: PathBuf, stop: &CancellationToken) -> config::Ftp {
     .unwrap();
     let address = server.local_address().to_string();
     tokio::spawn(server.serve(stop.clone()));
-    config::Ftp { address, user: "user".into(), password: "password".to_owned().into(), ..config::Ftp::default() }
+    let (user, password) = ("user".into(), "password".to_owned().into());
+    (folder, config::Ftp { address, user, password, ..config::Ftp::default() })
 }
 
 #[tokio::test]

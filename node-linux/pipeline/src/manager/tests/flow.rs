@@ -5,8 +5,7 @@ use super::*;
 #[tokio::test]
 async fn items_files_and_mails_reach_their_places_once() {
     let stop = CancellationToken::new();
-    let ftp_root = TempDir::new().unwrap();
-    let ftp = ftp_server(ftp_root.path().to_owned(), &stop).await;
+    let (ftp_root, ftp) = ftp_server(&stop).await;
     let running = RunningManager::start(With { ftp: Some(ftp.clone()), mail: true, ..With::default() }).await;
     std::fs::write(ftp_root.path().join("run.csv"), "id,title\n1,One\n").unwrap();
     std::fs::write(ftp_root.path().join(".hidden.part"), "half").unwrap();
@@ -29,9 +28,7 @@ async fn items_files_and_mails_reach_their_places_once() {
     assert_eq!((file.path.as_str(), file.content_type.as_str(), file.size), ("/run.csv", "text/csv", 15));
 
     // A new manager knows only the ledger, and fetches only new files.
-    let RunningManager { folder, shutdown, manager, .. } = running;
-    shutdown.cancel();
-    manager.await.unwrap().unwrap();
+    let folder = running.stop().await;
     std::fs::write(ftp_root.path().join("run.json"), "[]").unwrap();
     let running = RunningManager::start_in(folder, With { ftp: Some(ftp), mail: true, ..With::default() }).await;
     eventually(async || running.database.counts().await.unwrap().mails_sent == 4).await;
@@ -59,9 +56,7 @@ async fn a_real_queue_arrives_whole_and_once_although_leader_and_manager_change(
     eventually(async || stored(&first).await > 0).await;
     web_node(&first.folder, 2, vec![first.url.clone()], &stop_two).await;
     eventually(async || first.leader().await["term"] == 2).await;
-    let RunningManager { folder, shutdown, manager, .. } = first;
-    shutdown.cancel();
-    manager.await.unwrap().unwrap();
+    let folder = first.stop().await;
     stop_one.cancel();
 
     let second = RunningManager::start_in(folder, with()).await;
@@ -76,9 +71,8 @@ async fn a_real_queue_arrives_whole_and_once_although_leader_and_manager_change(
 #[tokio::test]
 async fn a_file_waits_for_a_leader_that_takes_it() {
     let stop = CancellationToken::new();
-    let ftp_root = TempDir::new().unwrap();
+    let (ftp_root, ftp) = ftp_server(&stop).await;
     std::fs::write(ftp_root.path().join("run.csv"), "1").unwrap();
-    let ftp = ftp_server(ftp_root.path().to_owned(), &stop).await;
     let other = StandIn::start(1, []).await;
     other.set(|script| script.otherwise = Mood::NotLeader(None));
     let running = RunningManager::start(With { ftp: Some(ftp), fence: Some(other.leader(9)), ..With::default() }).await;
@@ -93,8 +87,7 @@ async fn a_file_waits_for_a_leader_that_takes_it() {
 #[tokio::test]
 async fn a_file_in_the_ledger_is_not_sent_again() {
     let stop = CancellationToken::new();
-    let ftp_root = TempDir::new().unwrap();
-    let ftp = ftp_server(ftp_root.path().to_owned(), &stop).await;
+    let (ftp_root, ftp) = ftp_server(&stop).await;
     let web = StandIn::start(1, []).await;
     let folder = TempDir::new().unwrap();
     let database = open(&folder).await;

@@ -78,8 +78,7 @@ async fn dead_letters_are_replayed_by_name_or_all_in_so_many_words() {
 #[tokio::test]
 async fn a_file_that_no_leader_takes_is_shown_left_alone_and_tried_again_when_asked() {
     let stop = CancellationToken::new();
-    let ftp_root = TempDir::new().unwrap();
-    let ftp = ftp_server(ftp_root.path().to_owned(), &stop).await;
+    let (ftp_root, ftp) = ftp_server(&stop).await;
     let web = StandIn::start(1, []).await;
     web.set(|script| script.poison = vec![("/bad.csv".into(), Mood::Content)]);
     for name in ["bad.csv", "good.csv"] {

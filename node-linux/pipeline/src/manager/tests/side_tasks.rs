@@ -4,9 +4,9 @@ use super::*;
 
 #[tokio::test]
 async fn a_manager_whose_ftp_login_and_mails_fail_is_ready() {
-    let (stop, ftp_root) = (CancellationToken::new(), TempDir::new().unwrap());
-    let ftp =
-        config::Ftp { password: "wrong".to_owned().into(), ..ftp_server(ftp_root.path().to_owned(), &stop).await };
+    let stop = CancellationToken::new();
+    let (_root, ftp) = ftp_server(&stop).await;
+    let ftp = config::Ftp { password: "wrong".to_owned().into(), ..ftp };
     let running = RunningManager::start(With { ftp: Some(ftp), mail: true, ..With::default() }).await;
     std::fs::remove_dir(running.folder.path().join("mails")).unwrap();
     web_node(&running.folder, 1, vec![running.url.clone()], &stop).await;
