@@ -224,10 +224,11 @@ mod tests {
 
     use super::*;
 
-    fn store() -> (tempfile::TempDir, PathBuf) {
+    fn open() -> (tempfile::TempDir, PathBuf, Store, State) {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("deep/node.state");
-        (folder, path)
+        let (store, state) = Store::open(&path).unwrap();
+        (folder, path, store, state)
     }
 
     fn at_term(state: &State, term: u64) -> State {
@@ -236,8 +237,7 @@ mod tests {
 
     #[test]
     fn what_was_saved_last_is_read_again() {
-        let (_folder, path) = store();
-        let (mut store, first) = Store::open(&path).unwrap();
+        let (_folder, path, mut store, first) = open();
         for term in 1..=5 {
             store.save(&at_term(&first, term)).unwrap();
         }
@@ -247,8 +247,7 @@ mod tests {
 
     #[test]
     fn a_damaged_slot_leaves_the_state_before_it() {
-        let (_folder, path) = store();
-        let (mut store, first) = Store::open(&path).unwrap();
+        let (_folder, path, mut store, first) = open();
         store.save(&at_term(&first, 1)).unwrap();
         store.save(&at_term(&first, 2)).unwrap();
         drop(store);
@@ -262,8 +261,8 @@ mod tests {
 
     #[test]
     fn a_damaged_file_does_not_make_a_new_node() {
-        let (_folder, path) = store();
-        drop(Store::open(&path).unwrap());
+        let (_folder, path, store, _) = open();
+        drop(store);
         for content in [vec![], vec![0; 5000], vec![0xFF; 10_000]] {
             fs::write(&path, content).unwrap();
             assert!(matches!(Store::open(&path), Err(StoreError::Lost(_))));
@@ -272,8 +271,7 @@ mod tests {
 
     #[test]
     fn a_slot_of_a_later_release_is_not_passed_over() {
-        let (_folder, path) = store();
-        let (mut store, first) = Store::open(&path).unwrap();
+        let (_folder, path, mut store, first) = open();
         store.save(&at_term(&first, 1)).unwrap();
         drop(store);
         let intact = fs::read(&path).unwrap();
@@ -292,8 +290,7 @@ mod tests {
 
     #[test]
     fn two_processes_cannot_use_one_state_file() {
-        let (_folder, path) = store();
-        let (mut store, state) = Store::open(&path).unwrap();
+        let (_folder, path, mut store, state) = open();
         assert!(matches!(Store::open(&path), Err(StoreError::InUse(_))));
         store.intact = false;
         store.save(&at_term(&state, 1)).unwrap();
@@ -302,8 +299,7 @@ mod tests {
 
     #[test]
     fn after_a_failure_a_new_file_is_written() {
-        let (_folder, path) = store();
-        let (mut store, first) = Store::open(&path).unwrap();
+        let (_folder, path, mut store, first) = open();
         let inode = |path: &Path| std::os::unix::fs::MetadataExt::ino(&fs::metadata(path).unwrap());
         let before = inode(&path);
         // A file that is open for reading only refuses writes, as a broken disk does.
@@ -317,8 +313,7 @@ mod tests {
 
     #[test]
     fn the_largest_state_fits_a_slot() {
-        let (_folder, path) = store();
-        let (mut store, first) = Store::open(&path).unwrap();
+        let (_folder, path, mut store, first) = open();
         let incarnation = Incarnation { salt: [0xFF; 8], boot: Boot(u32::MAX), session: Session(u32::MAX) };
         let peers = (0..PEERS_MAX).map(|_| KnownPeer { id: NodeId(u16::MAX), incarnation });
         let largest = first.with_peers(peers).with_vote(Term(u64::MAX), Some(NodeId(u16::MAX)));
@@ -330,8 +325,7 @@ mod tests {
 
     #[test]
     fn the_state_of_a_running_node_can_be_read() {
-        let (_folder, path) = store();
-        let (mut store, first) = Store::open(&path).unwrap();
+        let (_folder, path, mut store, first) = open();
         store.save(&at_term(&first, 7)).unwrap();
         assert_eq!(read(&path).unwrap(), at_term(&first, 7));
         fs::write(&path, [0; 5000]).unwrap();

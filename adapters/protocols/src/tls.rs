@@ -214,6 +214,13 @@ mod tests {
         client.process_new_packets().unwrap_err()
     }
 
+    /// Reads the authorities from a file with this content.
+    fn trusting(pem: &str) -> Result<Tls, TlsError> {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(&file, pem).unwrap();
+        Tls::new(Some(file.path()))
+    }
+
     #[test]
     fn installing_the_provider_twice_is_harmless() {
         install_provider();
@@ -228,10 +235,9 @@ mod tests {
 
     #[test]
     fn a_file_replaces_mozillas_list() {
-        let folder = tempfile::tempdir().unwrap();
-        let path = folder.path().join("ca.pem");
-        std::fs::write(&path, rcgen::generate_simple_self_signed(["ca".into()]).unwrap().cert.pem()).unwrap();
-        let refusal = refusal_of_a_false_signature(&Tls::new(Some(&path)).unwrap());
+        let refusal = refusal_of_a_false_signature(
+            &trusting(&rcgen::generate_simple_self_signed(["ca".into()]).unwrap().cert.pem()).unwrap(),
+        );
         assert_eq!(refusal, CertificateError::UnknownIssuer.into());
     }
 
@@ -243,17 +249,14 @@ mod tests {
 
     #[test]
     fn a_file_without_certificates_is_refused() {
-        let folder = tempfile::tempdir().unwrap();
-        let path = folder.path().join("ca.pem");
-        std::fs::write(&path, "not a certificate\n").unwrap();
-        assert!(matches!(Tls::new(Some(&path)), Err(TlsError::Empty(_))));
+        assert!(matches!(trusting("not a certificate\n"), Err(TlsError::Empty(_))));
     }
 
     #[test]
     fn a_broken_certificate_is_refused() {
-        let folder = tempfile::tempdir().unwrap();
-        let path = folder.path().join("ca.pem");
-        std::fs::write(&path, "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n").unwrap();
-        assert!(matches!(Tls::new(Some(&path)), Err(TlsError::Certificate { .. })));
+        assert!(matches!(
+            trusting("-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n"),
+            Err(TlsError::Certificate { .. })
+        ));
     }
 }

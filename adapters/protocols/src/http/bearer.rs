@@ -153,11 +153,12 @@ async fn discard_body(request: Request) {
 #[cfg(test)]
 mod tests {
     use axum::routing::get;
-    use tokio::net::TcpListener;
-    use tokio_util::sync::CancellationToken;
 
     use super::*;
-    use crate::http::{problem, server};
+    use crate::http::{
+        problem,
+        server::tests::{client, start},
+    };
 
     const TOKEN: &str = "0123456789abcdef";
 
@@ -210,14 +211,7 @@ mod tests {
         let router = require_token_to_change(routes, bearer.clone())
             .merge(secrets)
             .route("/open", get(|| async { "" }).post(|| async { "open" }));
-        let listener = TcpListener::bind(("127.0.0.1", 0)).await.unwrap();
-        let url = format!("http://{}", listener.local_addr().unwrap());
-        let shutdown = CancellationToken::new();
-        let _guard = shutdown.clone().drop_guard();
-        tokio::spawn(server::serve(listener, router, shutdown));
-
-        let _ = rustls::crypto::ring::default_provider().install_default();
-        let client = reqwest::Client::builder().no_proxy().build().unwrap();
+        let (url, client) = (start(router).await.url, client());
         let thing = format!("{url}/thing");
         assert_eq!(client.get(&thing).send().await.unwrap().text().await.unwrap(), "read");
         for method in [Method::POST, Method::PUT, Method::DELETE, Method::PATCH] {

@@ -281,20 +281,20 @@ fn method_label(method: &Method) -> &'static str {
 }
 
 #[cfg(test)]
-mod tests {
+pub(super) mod tests {
     use axum::{Json, extract::DefaultBodyLimit, routing::post};
     use serde_json::Value;
     use tokio::{net::TcpListener, sync::oneshot};
 
     use super::*;
 
-    struct Running {
-        url: String,
+    pub(crate) struct Running {
+        pub(crate) url: String,
         shutdown: CancellationToken,
         ended: tokio::task::JoinHandle<io::Result<()>>,
     }
 
-    async fn start(router: Router) -> Running {
+    pub(crate) async fn start(router: Router) -> Running {
         let listener = TcpListener::bind(("127.0.0.1", 0)).await.unwrap();
         let url = format!("http://{}", listener.local_addr().unwrap());
         let shutdown = CancellationToken::new();
@@ -302,7 +302,7 @@ mod tests {
         Running { url, shutdown, ended }
     }
 
-    fn client() -> reqwest::Client {
+    pub(crate) fn client() -> reqwest::Client {
         let _ = rustls::crypto::ring::default_provider().install_default();
         reqwest::Client::builder().no_proxy().build().unwrap()
     }
