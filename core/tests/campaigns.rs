@@ -53,8 +53,7 @@ fn a_leader_with_a_lease_that_learns_of_a_later_term_from_a_reply_campaigns_at_o
         (REFUSAL, false, false),
         (reply, false, false),
     ] {
-        let mut solo = Solo::voters(3);
-        solo.lead();
+        let mut solo = Solo::leading(3);
         if has_lease {
             solo.answer(2, 0);
         }

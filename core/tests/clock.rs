@@ -62,8 +62,7 @@ fn a_node_at_the_end_of_its_clock_does_not_panic() {
 /// A program may read the clock in one place and use the time in another.
 #[test]
 fn a_small_step_back_changes_nothing() {
-    let mut solo = Solo::voters(3);
-    solo.lead();
+    let mut solo = Solo::leading(3);
     solo.answer(2, 0);
     solo.wait(100);
     let earlier = solo.now - ms(HEARTBEAT);

@@ -90,8 +90,7 @@ fn a_raised_term_ends_every_role_and_is_saved_before_it_is_used() {
 #[test]
 fn an_earlier_term_changes_nothing() {
     for term in [0, 4, 5] {
-        let mut solo = Solo::voters(3);
-        solo.lead();
+        let mut solo = Solo::leading(3);
         command(&mut solo, Command::RaiseTerm(Term(term)));
         assert_eq!((solo.role(), solo.term(), solo.poll(), solo.unsaved.take()), (Role::Leader, 5, vec![], None));
     }
@@ -100,8 +99,7 @@ fn an_earlier_term_changes_nothing() {
 /// A deposed leader may learn of its successor's term from a database before it hears the successor.
 #[test]
 fn a_node_that_is_told_its_leaders_term_does_not_disturb_the_leader() {
-    let mut solo = Solo::voters(3);
-    solo.lead();
+    let mut solo = Solo::leading(3);
     command(&mut solo, Command::RaiseTerm(Term(6)));
     for _ in 0..20 {
         solo.hear(2, 6);

@@ -69,8 +69,7 @@ fn an_answer_to_a_pre_vote_does_not_make_heartbeats_late() {
 /// The follower promises something only if the heartbeat echoes a recent time.
 #[test]
 fn a_late_request_for_a_pre_vote_does_not_change_what_heartbeats_echo() {
-    let mut solo = Solo::voters(3);
-    solo.lead();
+    let mut solo = Solo::leading(3);
     solo.answer(2, 0);
     solo.receive(2, 4, Body::RequestPreVote { round: Instant::from_micros(5) });
     let sent = solo.wait(HEARTBEAT);

@@ -10,8 +10,7 @@ use symphony_raft::{Body, Command, Duration, Event, Instant, Member, Message, Re
 /// Section 6.2: the time counts from when the answered heartbeats were sent. A leader that is answered stays.
 #[test]
 fn a_leader_steps_down_when_no_quorum_has_answered_for_the_longest_timeout() {
-    let mut solo = Solo::voters(5);
-    solo.lead();
+    let mut solo = Solo::leading(5);
     for _ in 0..100 {
         solo.answer(2, 0);
         solo.answer(4, 0);
@@ -90,8 +89,7 @@ fn a_lease_is_as_old_as_the_latest_heartbeat_that_a_quorum_has_answered() {
 
 #[test]
 fn only_promises_to_this_leadership_make_a_lease() {
-    let mut solo = Solo::voters(3);
-    solo.lead();
+    let mut solo = Solo::leading(3);
     solo.pass(20);
     let reply = |echo, promise| Body::HeartbeatReply { echo, sent: PEER_TIME, promise, available: true };
     for (echo, promise) in [
@@ -131,8 +129,7 @@ fn a_late_reply_promises_no_more_than_the_heartbeat_has_earned() {
 /// Section 3.10: the request to campaign releases the voters from their promise, and it may arrive late.
 #[test]
 fn a_leader_that_hands_over_has_no_lease_for_the_rest_of_its_term() {
-    let mut solo = Solo::voters(3);
-    solo.lead();
+    let mut solo = Solo::leading(3);
     solo.answer(2, 0);
     assert!(solo.lease().is_some());
     solo.election.handle_command(solo.now, Command::Transfer(None)).unwrap();
@@ -146,8 +143,7 @@ fn a_leader_that_hands_over_has_no_lease_for_the_rest_of_its_term() {
 
 #[test]
 fn the_end_of_a_lease_is_reported_on_time() {
-    let mut solo = Solo::voters(3);
-    solo.lead();
+    let mut solo = Solo::leading(3);
     solo.events.clear();
     solo.receive(2, 5, solo.heartbeat_reply(0, 20));
     assert_eq!(solo.events, [Event::LeaseAcquired]);

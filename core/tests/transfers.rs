@@ -62,8 +62,7 @@ fn a_request_to_campaign_counts_only_if_it_is_recent_and_from_the_leader() {
 /// In the thesis, the leader goes on in its term. Here its lease ended with the transfer, so it needs a new term.
 #[test]
 fn a_leader_whose_successor_does_not_take_over_campaigns_after_the_longest_timeout() {
-    let mut solo = Solo::voters(3);
-    solo.lead();
+    let mut solo = Solo::leading(3);
     solo.answer(2, 0);
     solo.answer(3, 0);
     assert_eq!(transfer(&mut solo, Some(2)), Ok(()));
@@ -116,8 +115,7 @@ fn only_a_leader_hands_over_and_only_to_a_voter_that_answers_and_could_lead() {
 /// A request that could not be sent in its term would break the lease of the next one.
 #[test]
 fn a_request_to_campaign_is_sent_only_in_its_term_and_only_to_the_successor() {
-    let mut solo = Solo::voters(3);
-    solo.lead();
+    let mut solo = Solo::leading(3);
     solo.answer(2, 0);
     transfer(&mut solo, Some(2)).unwrap();
     solo.pass(HEARTBEAT);
@@ -135,8 +133,7 @@ fn a_request_to_campaign_is_sent_only_in_its_term_and_only_to_the_successor() {
 
 #[test]
 fn a_second_transfer_waits_for_the_first() {
-    let mut solo = Solo::voters(3);
-    solo.lead();
+    let mut solo = Solo::leading(3);
     solo.answer(3, 0);
     for (command, result) in [
         (Command::Transfer(None), Ok(())),
@@ -207,8 +204,7 @@ fn the_best_successor_has_the_highest_priority_and_has_answered_last() {
 /// Otherwise a late reply of an earlier heartbeat could name a successor that is paused by now.
 #[test]
 fn a_late_answer_does_not_make_a_peer_available_again() {
-    let mut solo = Solo::voters(3);
-    solo.lead();
+    let mut solo = Solo::leading(3);
     solo.wait(HEARTBEAT);
     let answer = |echo: Instant, available| Body::HeartbeatReply {
         echo: Some(echo),

@@ -54,6 +54,12 @@ impl Solo {
         Self::new(&voters(count))
     }
 
+    pub fn leading(count: u16) -> Self {
+        let mut solo = Self::voters(count);
+        solo.lead();
+        solo
+    }
+
     pub fn with(members: &[Member], timing: Timing, state: State) -> Self {
         let mut solo = Self::unsaved(config(1, members, timing, 5), state, START);
         (solo.members, solo.timing) = (members.to_vec(), timing);
