@@ -8,7 +8,7 @@
     reason = "a failed step fails the test"
 )]
 
-use std::{collections::BTreeMap, fs, path::Path, time::Duration};
+use std::{collections::BTreeMap, fmt::Display, fs, path::Path, time::Duration};
 
 use serde::Serialize;
 use symphony::{config, keys, shop};
@@ -16,7 +16,7 @@ use tempfile::TempDir;
 
 use crate::{
     servers::{free_port, postgres, rabbitmq},
-    symphony::Symphony,
+    symphony::{Symphony, Visitor, until},
 };
 
 /// The API token for requests that change data.
@@ -32,6 +32,14 @@ pub const GRACE: Duration = Duration::from_secs(60);
 #[must_use]
 pub fn programs(others: &[&'static str]) -> Vec<&'static str> {
     [rabbitmq::PROGRAMS, postgres::PROGRAMS, others].concat()
+}
+
+/// Waits until the roles with these base URLs are ready.
+pub async fn until_ready(visitor: &Visitor, urls: impl IntoIterator<Item = impl Display>) {
+    for url in urls {
+        let url = format!("{url}/readyz");
+        until(&url, async || visitor.try_get(&url).await.filter(|answer| answer.status() == 200)).await;
+    }
 }
 
 /// The configuration and addresses of a cluster. Its processes are started separately.

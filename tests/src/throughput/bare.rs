@@ -14,8 +14,8 @@ use lapin::{
 use sqlx::Connection as _;
 use symphony_model::{item::Item, text};
 
-use super::stage::{Stage, TAKE_TOKEN, message};
-use crate::database::item;
+use super::stage::{Stage, TAKE_TOKEN};
+use crate::{contract::message, database::item};
 
 /// Limit of unconfirmed publications, and of unacknowledged deliveries. Equals the manager's default prefetch.
 const WINDOW: u16 = 200;

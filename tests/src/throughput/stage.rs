@@ -8,17 +8,13 @@ use lapin::{
 };
 use sqlx::{Connection as _, PgConnection};
 use symphony::{config, shop};
-use symphony_adapters::{
-    broker::{Broker, Message},
-    item::Item,
-};
+use symphony_adapters::broker::Broker;
 use tokio::task::{JoinSet, block_in_place};
 
 use super::{list, rules};
 use crate::{
     cluster::Cluster,
-    contract::broker::ready,
-    database::item,
+    contract::{broker::ready, message},
     servers::{postgres::Postgres, process::status_figure, rabbitmq::RabbitMq},
     symphony::{Symphony, Visitor},
 };
@@ -216,10 +212,4 @@ impl Stage {
 async fn confirmed(broker: &dyn Broker, number: usize) {
     let message = message(number);
     crate::symphony::until("a confirm", async || broker.publish(&message).await.ok()).await;
-}
-
-/// Returns the message for the item with this number.
-pub(super) fn message(number: usize) -> Message {
-    let body = item(number).to_message().expect("JSON").into();
-    Message { id: format!("message-{number}"), content_type: Item::CONTENT_TYPE.into(), body }
 }

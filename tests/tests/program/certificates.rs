@@ -4,6 +4,7 @@ use std::time::{SystemTime, UNIX_EPOCH};
 
 use serde_json::Value;
 use symphony_tests::{
+    cluster::until_ready,
     servers::{certificates::Certificates, free_port},
     symphony::{Symphony, Visitor, until},
 };
@@ -32,8 +33,7 @@ async fn a_running_node_raises_an_alarm_30_days_before_its_certificate_expires_a
     })
     .await;
     let visitor = Visitor::trusting(&ca);
-    let ready = format!("https://{http}/readyz");
-    until("a ready node", async || visitor.try_get(&ready).await.filter(|answer| answer.status() == 200)).await;
+    until_ready(&visitor, [format!("https://{http}")]).await;
 
     let mut status = start("status", &format!("status --json --url https://{http} {trust}"));
     status.wait();

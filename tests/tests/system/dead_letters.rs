@@ -12,7 +12,7 @@ use symphony_adapters::{
 };
 use symphony_tests::{
     cluster::{Cluster, GRACE, TOKEN},
-    contract::{block_on, broker::ready},
+    contract::{block_on, broker::ready, message},
     database::item,
     servers::{
         rabbitmq::{self, RabbitMq},
@@ -44,7 +44,7 @@ async fn bad_messages_among_items(url: &str) {
     let queue = ready(url, &config::Broker::default().queue).await;
     let bad = bad_messages();
     for number in 0..ITEMS {
-        queue.publish(&good(number)).await.unwrap();
+        queue.publish(&message(number)).await.unwrap();
         match bad.get(number / 10).filter(|_| number % 10 == 5) {
             Some((message, _)) if message.body.len() > Message::BODY_LEN_MAX => by_a_stranger(url, message).await,
             Some((message, _)) => queue.publish(message).await.unwrap(),
@@ -181,12 +181,6 @@ async fn by_a_stranger(url: &str, message: &Message) {
     let options = lapin::options::BasicPublishOptions::default();
     let confirm = channel.basic_publish("".into(), queue.into(), options, &message.body, properties).await.unwrap();
     assert!(confirm.await.unwrap().is_ack());
-}
-
-fn good(number: usize) -> Message {
-    let item = item(number);
-    let body = item.to_message().unwrap().into();
-    Message { id: format!("message-{number}"), content_type: Item::CONTENT_TYPE.into(), body }
 }
 
 /// Returns messages that can never be stored, each with a part of the expected reason.

@@ -9,7 +9,6 @@ use std::{
 };
 
 use libtest_mimic::Trial;
-use reqwest::StatusCode;
 use serde_json::Value;
 use symphony::config;
 use symphony_adapters::{
@@ -17,7 +16,7 @@ use symphony_adapters::{
     item::Item,
 };
 use symphony_tests::{
-    cluster::{Cluster, GRACE, programs},
+    cluster::{Cluster, GRACE, programs, until_ready},
     servers::{find_program, free_port, impossible, postgres::Postgres, process::Process, rabbitmq::RabbitMq, trial},
     symphony::{Symphony, Visitor, until},
 };
@@ -87,10 +86,7 @@ fn take_the_manual_to_the_database(folder: &Path) {
         let start = Instant::now();
         let mut scraper = cluster.start("scraper", &["--once"]);
         let ftp = format!("http://127.0.0.1:{operations}");
-        for url in urls.values().chain([&cluster.manager, &ftp]) {
-            let url = format!("{url}/readyz");
-            until(&url, || async { (visitor.try_get(&url).await?.status() == StatusCode::OK).then_some(()) }).await;
-        }
+        until_ready(&visitor, urls.values().chain([&cluster.manager, &ftp])).await;
         finish(&mut scraper, &[("pages_fetched", pages), ("items_new", pages), ("errors", 0)]);
         println!("{} pages scraped and published in {:?}", expected.len(), start.elapsed());
         let status = format!("{}/v1/status", urls[&1]);

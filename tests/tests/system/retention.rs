@@ -20,8 +20,7 @@ use symphony_adapters::{
 };
 use symphony_tests::{
     cluster::{Cluster, GRACE, TOKEN},
-    contract::broker::ready,
-    database::item,
+    contract::{broker::ready, message},
     servers::{trial, vsftpd::Vsftpd},
     symphony::{Visitor, until},
 };
@@ -191,9 +190,7 @@ async fn old_data_stay(cluster: &Cluster, database: &str, ftp: &Vsftpd) {
 async fn publish(url: &str) {
     let queue = ready(url, &config::Broker::default().queue).await;
     for number in 0..ITEMS {
-        let body = item(number).to_message().unwrap().into();
-        let message = Message { id: number.to_string(), content_type: Item::CONTENT_TYPE.into(), body };
-        queue.publish(&message).await.unwrap();
+        queue.publish(&message(number)).await.unwrap();
     }
     let bad = Message { id: "bad".into(), content_type: Item::CONTENT_TYPE.into(), body: "{".into() };
     queue.publish(&bad).await.unwrap();

@@ -5,7 +5,7 @@ use std::{fs, time::Duration};
 use libtest_mimic::Trial;
 use symphony::{config, shop};
 use symphony_tests::{
-    cluster::{Cluster, GRACE, TOKEN, programs},
+    cluster::{Cluster, GRACE, TOKEN, programs, until_ready},
     contract::block_on,
     secrets::lines_with,
     servers::{
@@ -54,12 +54,7 @@ async fn no_filter_shows_a_secret() {
     roles.push(cluster.start_node(1));
     let visitor = Visitor::new();
     let web = &cluster.urls()[&1];
-    for url in [web, &format!("http://{shop_address}")] {
-        until(&format!("{url} to be ready"), || async {
-            visitor.try_get(&format!("{url}/readyz")).await.filter(|answer| answer.status() == 200)
-        })
-        .await;
-    }
+    until_ready(&visitor, [web, &format!("http://{shop_address}")]).await;
     let mut scraper = cluster.start("scraper", &["--once"]);
     scraper.succeed();
 

@@ -15,7 +15,7 @@ use symphony_adapters::{
     tls::Tls,
 };
 use symphony_tests::{
-    cluster::{Cluster, GRACE, programs},
+    cluster::{Cluster, GRACE, programs, until_ready},
     contract::block_on,
     servers::{
         certificates::{Certificate, Certificates},
@@ -259,12 +259,7 @@ async fn pipeline() {
 
     let visitor = Visitor::trusting(&certificates.ca());
     let web = &cluster.urls()[&1];
-    for url in [web, &cluster.manager, &format!("https://{shop_address}")] {
-        until(&format!("{url} to be ready"), || async {
-            visitor.try_get(&format!("{url}/readyz")).await.filter(|answer| answer.status() == 200)
-        })
-        .await;
-    }
+    until_ready(&visitor, [web, &cluster.manager, &format!("https://{shop_address}")]).await;
     // The manager is briefly not ready after it has found the leader, while it reconnects to consume.
     until("the manager to be ready by the command", || async {
         (cluster.start_as("health", "health", &["manager"], &[]).wait() == Some(0)).then_some(())
