@@ -19,7 +19,7 @@ use crate::{
 pub const NAME: &str = "symphony";
 
 /// The token of the cluster's HTTP interfaces.
-const TOKEN: &str = "api.token=token-of-the-tests";
+pub const TOKEN: &str = "token-of-the-tests";
 
 /// The number of datagrams that [`NodeCluster::talk`] waits for: several heartbeats and replies.
 const DATAGRAMS_EACH: u64 = 10;
@@ -126,8 +126,8 @@ impl NodeCluster {
     /// Starts a command that asks a member.
     #[must_use]
     pub fn command(&self, id: u16, arguments: &[&str]) -> Symphony {
-        let url = self.url(id);
-        let arguments = [arguments, &["--url", &url, "--set", TOKEN]].concat();
+        let (url, token) = (self.url(id), format!("api.token={TOKEN}"));
+        let arguments = [arguments, &["--url", &url, "--set", &token]].concat();
         Symphony::start(self.program, self.folder.path(), "command", arguments, &[])
     }
 
@@ -147,7 +147,7 @@ impl NodeCluster {
             "node.election_timeout_max=8s".to_owned(),
         ];
         // A node that joins needs only the key.
-        settings.extend(IDS.contains(&id).then(|| TOKEN.to_owned()));
+        settings.extend(IDS.contains(&id).then(|| format!("api.token={TOKEN}")));
         let arguments =
             settings.iter().flat_map(|setting| ["--set", setting]).chain(self.command.iter().map(String::as_str));
         let process = Symphony::start(self.program, self.folder.path(), &format!("node-{id}"), arguments, &[]);

@@ -10,6 +10,7 @@ use std::time::{Duration, Instant};
 pub use log::{Complaint, Complaints};
 pub use report::{SoakFigures, SoakReport};
 
+use crate::cluster::GRACE;
 use crate::symphony::{Symphony, until};
 use log::Log;
 use usage::Sampler;
@@ -30,9 +31,6 @@ const WARM_UP: Duration = Duration::from_secs(60);
 
 /// Time between two samples.
 const SAMPLE_EVERY: Duration = Duration::from_secs(1);
-
-/// Time for the program to end.
-const GRACE: Duration = Duration::from_secs(60);
 
 /// One scrape and some price changes a second, with retention limits that are reached during the warm-up. Election
 /// timeouts are long, because the machine may be busy.

@@ -5,14 +5,12 @@ use std::{collections::BTreeSet, fs, path::Path, time::Duration};
 use serde_json::{Value, json};
 use sqlx::{Connection as _, SqliteConnection};
 use symphony_tests::{
-    nodes::{IDS, NodeCluster},
+    nodes::{IDS, NodeCluster, TOKEN},
     symphony::{PATIENCE, Symphony, Visitor, until},
 };
 
 use crate::PROGRAM;
 
-/// The token of a [`NodeCluster`].
-const TOKEN: &str = "token-of-the-tests";
 /// Time before the next attempt, because each one asks all nodes.
 const INTERVAL: Duration = Duration::from_millis(200);
 

@@ -11,7 +11,7 @@ use std::{env, fs, process::Command};
 use libtest_mimic::Trial;
 use symphony_tests::{
     contract::block_on,
-    nodes::{IDS, NodeCluster},
+    nodes::{IDS, NodeCluster, TOKEN},
     servers::{trial, wait_until},
     symphony::{PATIENCE, Symphony, Visitor},
 };
@@ -207,7 +207,7 @@ impl Copies {
 
     fn pause(&self, id: u16) {
         let url = format!("{}/v1/election/pause", self.cluster.url(id));
-        let response = block_on(async { Visitor::bearing("token-of-the-tests").client().post(url).send().await });
+        let response = block_on(async { Visitor::bearing(TOKEN).client().post(url).send().await });
         response.unwrap().error_for_status().unwrap();
     }
 }
