@@ -7,8 +7,9 @@
 //! The store decides nothing about items, alerts and lists. It reads the inputs of a function of `symphony-model`, and
 //! writes its results.
 //!
-//! A statement is a constant in PostgreSQL's SQL, and `dialect` has all that SQLite spells differently. Only `search`
-//! composes its statements; `log.filter = "sqlx::query=debug"` shows them.
+//! A statement is a constant in PostgreSQL's SQL, and `dialect` has all that SQLite spells differently. `search`
+//! composes its statements, and a few others vary a phrase. `log.filter = "sqlx::query=debug"` shows each as an escaped
+//! string, without the values of its parameters.
 //!
 //! A module uses only those above it. This crate promises nothing to other programs. They use `symphony-adapters`.
 
