@@ -8,6 +8,7 @@ pub mod amqp;
 pub mod check;
 #[cfg(feature = "sql")]
 pub mod embedded;
+pub mod request;
 pub mod server;
 mod telemetry;
 

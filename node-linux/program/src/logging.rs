@@ -38,10 +38,11 @@ pub enum LoggingError {
 }
 
 /// Upper limit for every filter: all events of Symphony, and those of libraries from DEBUG on. At TRACE, suppaftp and
-/// lapin log passwords, and others may start to. html5ever warns of harmless mistakes in pages.
+/// lapin log passwords, and others may start to. html5ever warns of harmless mistakes in pages, and lapin prints
+/// each returned message in full.
 fn without_secrets() -> Targets {
     let libraries = Targets::new().with_default(LevelFilter::DEBUG).with_target("html5ever", LevelFilter::OFF);
-    libraries.with_target("symphony", LevelFilter::TRACE)
+    libraries.with_target("lapin::returned_messages", LevelFilter::OFF).with_target("symphony", LevelFilter::TRACE)
 }
 
 /// Starts the log. Text is coloured on a terminal, unless `NO_COLOR` is set. As JSON, each event is an object on one

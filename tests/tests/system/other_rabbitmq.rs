@@ -4,6 +4,7 @@ mod alarm;
 mod cluster;
 mod losses;
 mod policies;
+mod requests;
 mod rights;
 mod strangers;
 
@@ -56,6 +57,10 @@ pub(crate) fn trials() -> Vec<Trial> {
         shared!(rights::existing_queues_need_no_right_to_configure),
         shared!(rights::a_missing_right_makes_the_manager_unready_with_the_reason),
         shared!(rights::the_check_names_what_is_missing_and_changes_nothing),
+        shared!(requests::each_of_many_requests_gets_its_own_answer),
+        shared!(requests::a_request_without_an_answer_says_why),
+        shared!(requests::answers_go_on_after_a_lost_connection_and_a_deleted_queue),
+        shared!(requests::asking_needs_no_right_and_an_existing_queue_is_used_as_it_is),
         trial("other_rabbitmq::a_disk_alarm_neither_repeats_nor_holds_up_messages", PROGRAMS, alarm::run),
         trial("other_rabbitmq::the_loss_of_one_node_of_three_loses_nothing", PROGRAMS, cluster::run),
     ]
@@ -63,7 +68,18 @@ pub(crate) fn trials() -> Vec<Trial> {
 
 /// Starts the node that most tests share.
 fn start() -> RabbitMq {
-    let open = ["reading", "revived", "outage", "strangers", "deleted", "purged", "existing", "unreadable", "empty"];
+    let open = [
+        "reading",
+        "revived",
+        "outage",
+        "strangers",
+        "deleted",
+        "purged",
+        "existing",
+        "unreadable",
+        "empty",
+        "requests",
+    ];
     let grant = |user, vhost, [configure, write, read]: [&str; 3]| {
         json!({
             "user": user, "vhost": vhost, "configure": configure, "write": write, "read": read,
@@ -73,6 +89,7 @@ fn start() -> RabbitMq {
     let (publish, read) = (r"^amq\.default$", r"^symphony\.items(\.dead)?$");
     permissions.extend(["outage", "existing", "empty"].map(|vhost| grant("limited", vhost, ["", publish, read])));
     permissions.push(grant("limited", "unreadable", ["", "", ""]));
+    permissions.push(grant("limited", "requests", ["", publish, r"^given\.requests$"]));
     let limit = |vhost| {
         json!({
             "vhost": vhost, "name": "limit", "pattern": ".*", "apply-to": "queues", "priority": 0,

@@ -8,6 +8,8 @@
 //! the URL in turn. Without a connection, [`Broker::publish`] fails at once.
 
 mod address;
+mod answer;
+mod ask;
 pub(super) mod check;
 mod confirms;
 mod consumer;
@@ -20,21 +22,25 @@ mod mark;
 mod mend;
 mod publisher;
 mod reactor;
+mod reply;
 mod topology;
 mod unsettled;
 
 use std::{
+    convert::Infallible,
     sync::{Arc, OnceLock},
     time::Duration,
 };
 
+use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use lapin::uri::AMQPUri;
 use tokio::time::timeout;
 
-use self::{consumer::AmqpConsumer, link::Link, publisher::Publisher, topology::Topology};
+use self::{ask::Asker, consumer::AmqpConsumer, link::Link, publisher::Publisher, topology::Topology};
 use super::{
     Broker, BrokerError, BrokerFuture, Consumer, DeadLetter, Delivery, Depth, Message,
+    request::{Ask, AskError},
     server::{QueueServer, TakenLetters},
     telemetry,
 };
@@ -57,6 +63,7 @@ pub struct AmqpBroker {
     topology: Topology,
     tls: Tls,
     publisher: Arc<Publisher>,
+    asker: Asker,
     /// The connection of all consumers, opened for the first.
     consuming: OnceLock<Arc<Link>>,
 }
@@ -72,7 +79,7 @@ impl AmqpBroker {
         let topology = Topology::new(queue)?;
         let link = Link::spawn(uris.clone(), topology.clone(), tls.clone(), "publish");
         let publisher = Arc::new(Publisher::new(link, topology.clone()));
-        Ok(Self { uris, topology, tls, publisher, consuming: OnceLock::new() })
+        Ok(Self { uris, topology, tls, publisher, asker: Asker::default(), consuming: OnceLock::new() })
     }
 
     fn consuming(&self) -> &Arc<Link> {
@@ -179,6 +186,18 @@ impl QueueServer for AmqpBroker {
             connection.check_blocked()?;
             mark::exists(&connection, &self.topology, mark).await
         }))
+    }
+
+    fn ask(&self, request: Bytes, timeout: Duration) -> BoxFuture<'_, Result<Bytes, AskError>> {
+        Box::pin(self.asker.ask(&self.publisher.link, &self.topology, request, timeout))
+    }
+
+    fn answer<'a>(&'a self, answerer: &'a dyn Ask) -> BoxFuture<'a, Infallible> {
+        Box::pin(async move {
+            // A connection of its own: during an alarm, RabbitMQ stops reading from one that publishes an answer.
+            let link = Link::spawn(self.uris.clone(), self.topology.clone(), self.tls.clone(), "answer");
+            answer::serve(&link, &self.topology, answerer).await
+        })
     }
 }
 

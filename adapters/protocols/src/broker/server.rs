@@ -1,6 +1,14 @@
 //! What a queue on a server needs beyond [`Broker`](super::Broker): other people set its policies, and can delete it.
 
-use super::{BrokerFuture, DeadLetter, Delivery, Message};
+use std::{convert::Infallible, time::Duration};
+
+use bytes::Bytes;
+use futures_util::future::BoxFuture;
+
+use super::{
+    BrokerFuture, DeadLetter, Delivery, Message,
+    request::{Ask, AskError},
+};
 
 /// The server of a queue. See [`Broker::server`](super::Broker::server).
 pub trait QueueServer: Send + Sync {
@@ -24,6 +32,14 @@ pub trait QueueServer: Send + Sync {
     /// # Errors
     /// As [`QueueServer::set_mark`].
     fn has_mark<'a>(&'a self, mark: &'a str) -> BrokerFuture<'a, bool>;
+
+    /// Sends a request to one of those who [answer](QueueServer::answer), and waits up to `timeout`. Cancel safe.
+    fn ask(&self, request: Bytes, timeout: Duration) -> BoxFuture<'_, Result<Bytes, AskError>>;
+
+    /// Passes requests to `answerer`, several at once, until the future is dropped. Reconnects by itself.
+    ///
+    /// A call of `answerer` is cancelled when it has taken as long as the request's timeout.
+    fn answer<'a>(&'a self, answerer: &'a dyn Ask) -> BoxFuture<'a, Infallible>;
 }
 
 /// Dead letters that were delivered and are not acknowledged yet. Dropping this value returns them to their queue,

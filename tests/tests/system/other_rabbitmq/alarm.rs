@@ -1,7 +1,8 @@
 //! A node that blocks publishers, because its disk is full.
 
 use symphony_adapters::{broker::check::check, finding::Finding, tls::Tls};
-use symphony_tests::contract::broker::ready;
+use symphony_protocols::broker::request::AskError;
+use symphony_tests::contract::broker::{SOON, ready};
 
 use super::*;
 
@@ -22,6 +23,10 @@ pub(super) fn run() {
         let tls = Tls::new(None).unwrap();
         let is_blocked = |it: &Finding| matches!(it, Finding::Fault(flaw) if flaw.reason.contains("blocks publishers"));
         until("the alarm", async || check(&url, QUEUE, &tls, true).await.into_iter().find(is_blocked)).await;
+        // The first request may be confirmed before the connection is blocked.
+        let asker = ready(&url, QUEUE).await;
+        let ask = async || asker.server().unwrap().ask("work?".into(), SOON).await.err();
+        until("a blocked request", async || ask().await.filter(|it| matches!(it, AskError::Disconnected(_)))).await;
         let manager = roles.start_manager();
         roles.stores(1).await;
         assert!(roles.letters(1).await[0].reason.starts_with("not an item"));

@@ -42,7 +42,7 @@ pub(super) async fn the_check_names_what_is_missing_and_changes_nothing(node: &R
     for consumes in [true, false] {
         assert_eq!(flaws(&url, "missing", consumes).await, (0, 0));
     }
-    for queue in ["missing", "missing.dead"] {
+    for queue in ["missing", "missing.dead", "missing.requests"] {
         let passive = lapin::options::QueueDeclareOptions { passive: true, ..Default::default() };
         let (_connection, channel) = channel(&url).await;
         assert!(channel.queue_declare(queue.into(), passive, Default::default()).await.is_err());
@@ -54,10 +54,10 @@ pub(super) async fn the_check_names_what_is_missing_and_changes_nothing(node: &R
     assert_eq!(queue.depth().await.unwrap().ready, 1);
     assert_eq!(queue.consume(1).await.unwrap().next().await.redeliveries, 0);
 
-    assert_eq!(flaws(&node.url_of("limited", "existing"), QUEUE, true).await, (0, 0));
+    assert_eq!(flaws(&node.url_of("limited", "existing"), QUEUE, true).await, (1, 0), "no right to requests");
     assert_eq!(flaws(&node.url_of("limited", "existing"), QUEUE, false).await, (1, 0), "no right to marks");
     assert_eq!(flaws(&node.url_of("guest", "existing"), QUEUE, true).await, (0, 2), "other arguments");
-    assert_eq!(flaws(&node.url_of("limited", "empty"), QUEUE, true).await, (0, 2), "missing queues");
+    assert_eq!(flaws(&node.url_of("limited", "empty"), QUEUE, true).await, (1, 2), "missing queues");
     assert_eq!(flaws(&node.url_of("limited", "unreadable"), QUEUE, true).await.1, 3, "neither read nor write");
     assert_eq!(flaws(&node.url_of("limited", "purged"), QUEUE, true).await, (0, 1), "a closed virtual host");
     assert_eq!(flaws(&node.url_of("nobody", "empty"), QUEUE, true).await, (0, 1), "an unknown user");

@@ -86,7 +86,9 @@ async fn rights(connection: &Connection, topology: &Topology, consumes: bool, fi
             findings.push(reading(connection, name).await);
         }
     }
-    if !consumes {
+    if consumes {
+        findings.push(answering(connection, topology).await);
+    } else {
         findings.extend(marking(connection, topology).await);
     }
     // This comes last, because RabbitMQ may block the connection for it.
@@ -122,6 +124,39 @@ async fn queue(connection: &Connection, name: &ShortString, arguments: FieldTabl
 }
 
 async fn reading(connection: &Connection, name: &ShortString) -> Finding {
+    match try_reading(connection, name).await {
+        Ok(_) => Finding::works(format!("the account may read {name}")),
+        Err(error) => refusal(&error, &format!("Give the account the permission read for {name}.")),
+    }
+}
+
+/// Tries the queue of requests. A manager that cannot use it does all its other work.
+async fn answering(connection: &Connection, topology: &Topology) -> Finding {
+    let name = topology.requests();
+    let tried = async {
+        if try_reading(connection, name).await? {
+            return Ok(format!("the queue {name} exists, and the account may read it"));
+        }
+        // No queue has a negative length, so none is created.
+        let mut arguments = FieldTable::default();
+        arguments.insert("x-max-length".into(), AMQPValue::LongLongInt(-1));
+        match declare_one(connection, name, QueueDeclareOptions::durable(), arguments).await {
+            Err(error) if code(&error) != Some(PRECONDITION_FAILED) => Err(error),
+            _ => Ok(format!("the queue {name} can be created and read")),
+        }
+    };
+    match tried.await {
+        Ok(what) => Finding::works(what),
+        Err(error) => {
+            let is_refused = code(&error) == Some(ACCESS_REFUSED);
+            let remedy = if is_refused { sentence(&topology.requests_remedy()) } else { HEALTH_REMEDY.to_owned() };
+            Finding::warning(format!("the manager cannot answer scrapers: {}", explain(&error)), remedy)
+        }
+    }
+}
+
+/// Fails if the account may not read a queue. Otherwise returns whether the queue exists.
+pub(super) async fn try_reading(connection: &Connection, name: &ShortString) -> Result<bool, lapin::Error> {
     let mut arguments = FieldTable::default();
     // A priority must be a number, so no message is delivered.
     arguments.insert("x-priority".into(), AMQPValue::LongString("check".into()));
@@ -129,9 +164,10 @@ async fn reading(connection: &Connection, name: &ShortString) -> Finding {
         let channel = connection.create_channel().await?;
         channel.basic_consume(name.clone(), "".into(), BasicConsumeOptions::default(), arguments).await
     };
-    match consumed.await.err().filter(|error| !matches!(code(error), Some(PRECONDITION_FAILED | NOT_FOUND))) {
-        None => Finding::works(format!("the account may read {name}")),
-        Some(error) => refusal(&error, &format!("Give the account the permission read for {name}.")),
+    match consumed.await {
+        Err(error) if code(&error) == Some(NOT_FOUND) => Ok(false),
+        Err(error) if code(&error) != Some(PRECONDITION_FAILED) => Err(error),
+        _ => Ok(true),
     }
 }
 

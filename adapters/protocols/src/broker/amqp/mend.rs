@@ -35,7 +35,8 @@ pub(super) fn method(payload: &[u8]) -> Vec<u8> {
     delivery(payload).unwrap_or_else(|| payload.to_vec())
 }
 
-/// Returns a content header with only those properties that Symphony reads: content type, id and some headers.
+/// Returns a content header with only those properties that Symphony reads: content type, id, some headers, and
+/// those of a request.
 pub(super) fn content_header(payload: &[u8]) -> Vec<u8> {
     let Some((head, rest)) = payload.split_at_checked(CONTENT_HEAD_LEN) else { return payload.to_vec() };
     let mut kept = Properties::default();
@@ -94,13 +95,15 @@ impl Properties {
         ];
         for flag in all.into_iter().filter(|flag| flags & flag != 0) {
             match flag {
-                CONTENT_TYPE => put_short(&mut self.values, &text(reader.short()?)),
+                CONTENT_TYPE | CORRELATION_ID | REPLY_TO | EXPIRATION => {
+                    put_short(&mut self.values, &text(reader.short()?))
+                }
                 HEADERS => put_long(&mut self.values, &known_headers(reader.long()?)),
                 MESSAGE_ID => put_short(&mut self.values, &id(reader.short()?)),
                 DELIVERY_MODE | PRIORITY => drop(reader.take(1)?),
                 _ => drop(reader.short()?),
             }
-            self.flags |= flag & (CONTENT_TYPE | HEADERS | MESSAGE_ID);
+            self.flags |= flag & !(CONTENT_ENCODING | DELIVERY_MODE | PRIORITY);
         }
         Some(())
     }

@@ -1,4 +1,4 @@
-//! The queue and its dead-letter queue: durable quorum queues.
+//! The queue and its dead-letter queue, which are durable quorum queues, and the queue of requests.
 
 use std::time::Duration;
 
@@ -30,6 +30,13 @@ const DEAD_DELIVERY_LIMIT: i64 = i32::MAX as i64;
 /// lost. After a pause, RabbitMQ cancels the consumers, and they subscribe to the new queue.
 pub(super) const DELETION_GRACE: Duration = Duration::from_secs(1);
 
+/// Most requests that wait, and most bytes of them. RabbitMQ refuses further ones.
+const REQUESTS_MAX: i64 = 10_000;
+const REQUESTS_SIZE_MAX: i64 = 64 * 1024 * 1024;
+
+/// Time without an answerer after which RabbitMQ deletes the queue of requests, in milliseconds.
+const REQUESTS_EXPIRE_MS: i64 = 24 * 3600 * 1000;
+
 /// Reply codes of AMQP.
 pub(super) const ACCESS_REFUSED: u16 = 403;
 pub(super) const NOT_FOUND: u16 = 404;
@@ -43,20 +50,22 @@ pub(super) const MISSING_REMEDY: &str = "create the queue as docs/servers.md sho
 pub(super) const MISMATCH_REMEDY: &str = "set broker.queue to another name, delete the queue once it is empty, or take \
                                           the permission configure from the account to use the queue as it is";
 
-/// The names of the queue and its dead-letter queue.
+/// The names of the queues.
 #[derive(Clone, Debug)]
 pub(super) struct Topology {
     queue: ShortString,
     dead: ShortString,
+    requests: ShortString,
 }
 
 impl Topology {
-    /// Names the queues `NAME` and `NAME.dead`.
+    /// Names the queues `NAME`, `NAME.dead` and `NAME.requests`, or `NAME.req` if that is too long.
     pub(super) fn new(queue: &str) -> Result<Self, BrokerError> {
         let short = |name: String| {
             ShortString::try_new(name).map_err(|error| BrokerError::Configuration(format!("queue name: {error}")))
         };
-        Ok(Self { queue: short(queue.to_owned())?, dead: short(format!("{queue}.dead"))? })
+        let requests = short(format!("{queue}.requests")).or_else(|_| short(format!("{queue}.req")))?;
+        Ok(Self { queue: short(queue.to_owned())?, dead: short(format!("{queue}.dead"))?, requests })
     }
 
     /// The queue that messages are published to and consumed from.
@@ -67,6 +76,31 @@ impl Topology {
     /// The queue of rejected messages.
     pub(super) fn dead(&self) -> &ShortString {
         &self.dead
+    }
+
+    /// The queue of requests. Only those who answer declare it.
+    pub(super) fn requests(&self) -> &ShortString {
+        &self.requests
+    }
+
+    /// Returns the arguments of the queue of requests. It is a classic queue, so a request waits for no disk.
+    pub(super) fn request_arguments() -> FieldTable {
+        table([
+            ("x-queue-type", text("classic")),
+            ("x-max-length", AMQPValue::LongLongInt(REQUESTS_MAX)),
+            ("x-max-length-bytes", AMQPValue::LongLongInt(REQUESTS_SIZE_MAX)),
+            ("x-overflow", text("reject-publish")),
+            ("x-expires", AMQPValue::LongLongInt(REQUESTS_EXPIRE_MS)),
+        ])
+    }
+
+    /// Returns what to do if the account may not use the queue of requests.
+    pub(super) fn requests_remedy(&self) -> String {
+        format!(
+            "give the account the permissions configure and read for {}, or create that queue and give it read; \
+             until then, scrapers get no work through this manager",
+            self.requests
+        )
     }
 
     /// Returns names and arguments of both queues, in the order in which they are declared.
