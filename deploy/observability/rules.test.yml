@@ -228,6 +228,19 @@ tests:
           - exp_labels: { severity: warning, instance: "web1:8080", certificate: own }
             exp_annotations: { summary: "A certificate of web1:8080 (own) has at most 30 days left. Its log names the file." }
 
+  - name: one manager stands by, and later both
+    interval: 1m
+    input_series:
+      - { series: 'symphony_manager_consuming{instance="a:8000"}', values: 1x19 0x20 }
+      - { series: 'symphony_manager_consuming{instance="b:8000"}', values: 0x40 }
+    alert_rule_test:
+      - { eval_time: 29m, alertname: NoManagerConsumes }
+      - eval_time: 31m
+        alertname: NoManagerConsumes
+        exp_alerts:
+          - exp_labels: { severity: warning }
+            exp_annotations: { summary: "No manager consumes the queue. Their logs say why." }
+
   - name: a ready manager fails at its mail server
     interval: 1m
     input_series:

@@ -108,6 +108,12 @@ groups:
         labels: { severity: warning }
         annotations: { summary: "{{ $value }} messages wait, and they do not get fewer." }
 
+      - alert: NoManagerConsumes
+        expr: max(symphony_manager_consuming) == 0
+        for: 10m
+        labels: { severity: warning }
+        annotations: { summary: "No manager consumes the queue. Their logs say why." }
+
       - alert: DeadLetters
         expr: max(symphony_dead_letters) > 0
         labels: { severity: warning }

@@ -19,6 +19,7 @@ pub fn describe() {
     describe_counter!("symphony_deleted_total", "Old entries and files that retention has deleted.");
     describe_gauge!("symphony_queue_messages", "Messages that wait in the queue.");
     describe_gauge!("symphony_dead_letters", "Dead letters, in the queue and in the database.");
+    describe_gauge!("symphony_manager_consuming", "1 if this manager consumes the queue, and 0 if it stands by.");
     describe_counter!("symphony_manager_messages_total", "Messages that the manager has finished with.");
     describe_counter!(
         "symphony_manager_run_messages_total",

@@ -15,6 +15,7 @@ mod journal;
 mod lost_states;
 mod mail;
 mod manual;
+mod order;
 mod other_ftp;
 mod other_mail;
 mod other_postgres;
@@ -66,6 +67,7 @@ fn main() -> ExitCode {
         lost_states::trials(),
         mail::trials(),
         manual::trials(),
+        order::trials(),
         other_ftp::trials(),
         other_mail::trials(),
         other_postgres::trials(),

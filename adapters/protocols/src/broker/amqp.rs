@@ -41,7 +41,7 @@ use self::{ask::Asker, consumer::AmqpConsumer, link::Link, publisher::Publisher,
 use super::{
     Broker, BrokerError, BrokerFuture, Consumer, DeadLetter, Delivery, Depth, Message,
     request::{Ask, AskError},
-    server::{QueueServer, TakenLetters},
+    server::{Occupancy, QueueServer, SoleConsumer, TakenLetters},
     telemetry,
 };
 use crate::tls::Tls;
@@ -158,6 +158,15 @@ impl Broker for AmqpBroker {
 }
 
 impl QueueServer for AmqpBroker {
+    fn occupancy(&self) -> BrokerFuture<'_, Occupancy> {
+        Box::pin(in_time(consumer::sole::occupancy(self.consuming(), &self.topology, &self.publisher)))
+    }
+
+    fn consume_alone(&self, prefetch: u16) -> BrokerFuture<'_, SoleConsumer> {
+        let (link, topology, publisher) = (self.consuming().clone(), self.topology.clone(), self.publisher.clone());
+        Box::pin(consumer::sole::consume(link, topology, publisher, prefetch.max(1)))
+    }
+
     fn take_dead_letters(&self) -> BrokerFuture<'_, TakenLetters> {
         Box::pin(dead::take(self.consuming(), &self.topology))
     }

@@ -209,6 +209,24 @@ mod tests {
         delivery.ack().await.unwrap();
     }
 
+    #[tokio::test(flavor = "multi_thread")]
+    async fn what_a_dropped_consumer_returns_comes_before_later_messages() {
+        let folder = tempdir().unwrap();
+        let broker = EmbeddedBroker::open(&url(folder.path()), "items").await.unwrap();
+        let messages: Vec<_> = (0..60).map(|number| message(&number.to_string())).collect();
+        for message in &messages {
+            broker.publish(message).await.unwrap();
+        }
+        for _ in 0..20 {
+            let (mut consumer, mut held) = (broker.consume(20).await.unwrap(), Vec::new());
+            for message in &messages[..10] {
+                held.push(consumer.next().await);
+                assert_eq!(held.last().unwrap().message, *message);
+            }
+            drop(consumer);
+        }
+    }
+
     #[tokio::test]
     async fn a_file_that_another_process_holds_is_refused() {
         let folder = tempdir().unwrap();

@@ -4,14 +4,24 @@ use std::{convert::Infallible, time::Duration};
 
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
+use tokio_util::sync::CancellationToken;
 
 use super::{
-    BrokerFuture, DeadLetter, Delivery, Message,
+    BrokerFuture, Consumer, DeadLetter, Delivery, Message,
     request::{Ask, AskError},
 };
 
 /// The server of a queue. See [`Broker::server`](super::Broker::server).
 pub trait QueueServer: Send + Sync {
+    /// Returns whether the queue has a consumer.
+    fn occupancy(&self) -> BrokerFuture<'_, Occupancy>;
+
+    /// Subscribes once, as the only consumer. The caller makes sure that the queue has no other.
+    ///
+    /// # Errors
+    /// Any, also if another consumer turns out to be there.
+    fn consume_alone(&self, prefetch: u16) -> BrokerFuture<'_, SoleConsumer>;
+
     /// Takes some of the oldest dead letters, so that the caller can keep them elsewhere.
     fn take_dead_letters(&self) -> BrokerFuture<'_, TakenLetters>;
 
@@ -40,6 +50,31 @@ pub trait QueueServer: Send + Sync {
     ///
     /// A call of `answerer` is cancelled when it has taken as long as the request's timeout.
     fn answer<'a>(&'a self, answerer: &'a dyn Ask) -> BoxFuture<'a, Infallible>;
+}
+
+/// Who consumes a queue.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Occupancy {
+    /// It has a consumer.
+    Taken,
+    /// It has messages and no consumer.
+    Vacant,
+    /// It seems to have neither. RabbitMQ also says so of a queue that is busy, or elects its leader.
+    Idle,
+    /// The account may not ask.
+    Hidden,
+}
+
+/// A consumer whose messages keep their order, also for the next one.
+///
+/// It ends when it is dropped, when a delivery is requeued or dropped, when the connection is lost, and when the queue
+/// gets another consumer. All unsettled messages then return to the head of the queue, in the moment in which the queue
+/// stops counting this consumer.
+pub struct SoleConsumer {
+    /// Delivers nothing after the end.
+    pub consumer: Box<dyn Consumer>,
+    /// Cancelled at the end.
+    pub ended: CancellationToken,
 }
 
 /// Dead letters that were delivered and are not acknowledged yet. Dropping this value returns them to their queue,

@@ -21,7 +21,7 @@ use symphony_store::{DatabaseError, Store};
 use thiserror::Error;
 use tokio::{
     sync::watch,
-    time::{Instant, sleep},
+    time::{Instant, sleep, timeout},
 };
 use tokio_util::sync::CancellationToken;
 use url::form_urlencoded;
@@ -34,8 +34,10 @@ const INTERVAL: Duration = Duration::from_secs(5);
 const INTERVAL_MAX: Duration = Duration::from_secs(3600);
 /// The pause after reading a site is this many times as long as the reading, so that large sites take a small share.
 const PAUSE_FACTOR: u32 = 20;
-/// Time for which the queue must stay empty, so that other managers have stored what they hold.
+/// Time for which the queue must stay empty.
 const QUIET_TIME: Duration = Duration::from_secs(3);
+/// The same for a manager that stands by, and cannot see what the consumer holds. It outlasts the turn of a frozen one.
+const STANDBY_QUIET_TIME: Duration = Duration::from_secs(45);
 /// Longest request to a scraper.
 const TIMEOUT: Duration = Duration::from_secs(30);
 /// Most pages of a site that are read.
@@ -52,6 +54,7 @@ pub(super) struct Audit {
     pub(super) check: WriteCheck,
     /// Items that this manager holds.
     pub(super) backlog: Backlog,
+    pub(super) is_consuming: watch::Receiver<bool>,
     /// The number of items that are known to be lost, and have not arrived since.
     pub(super) lost: watch::Sender<usize>,
 }
@@ -190,6 +193,8 @@ impl Audit {
 
     async fn stays_quiet(&self) -> Result<(), AuditError> {
         if self.is_quiet().await && self.check.passes().await {
+            // This ends early if the manager consumes.
+            let _ = timeout(STANDBY_QUIET_TIME, self.is_consuming.clone().wait_for(|consumes| *consumes)).await;
             sleep(QUIET_TIME).await;
             if self.is_quiet().await && self.check.has_ready_leader().await {
                 return Ok(());

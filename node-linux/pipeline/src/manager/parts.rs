@@ -143,6 +143,7 @@ impl ManagerRole {
             database: database.clone(),
             check,
             backlog: pump.backlog.clone(),
+            is_consuming: pump.is_consuming.subscribe(),
             lost: watch::Sender::default(),
         };
         let mut pipeline = PipelineSources {

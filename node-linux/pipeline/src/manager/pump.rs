@@ -7,29 +7,35 @@
 //! A message that returns to the queue counts as delivered, and RabbitMQ allows few deliveries under a policy. So the
 //! pump holds the messages that a ready leader fails to store, and tries them again. It returns them if there is no
 //! such leader, and then reads no more until there is one.
+//!
+//! The messages about one item are stored in the order of the queue. One manager at a time consumes ([`turn`]), it begins
+//! at the oldest message that is not stored, and it uploads none before those that it must wait for ([`held`]). So a
+//! manager that was frozen may still upload what it holds: each message is either known, or the next of its item.
 
 mod acknowledge;
 mod batch;
 mod entry;
+mod held;
 mod overlap;
-mod runs;
+mod round;
 #[cfg(test)]
 mod tests;
+mod turn;
 mod upload;
 
-use std::{collections::VecDeque, sync::Arc, time::Duration};
+use std::{sync::Arc, time::Duration};
 
+use metrics::gauge;
 use symphony_protocols::{
     backoff::Backoff,
-    broker::{Broker, BrokerError, Consumer, Delivery},
+    broker::{Broker, BrokerError, server::SoleConsumer},
 };
-use tokio::time::sleep;
+use tokio::{sync::watch, time::sleep};
 use tokio_util::sync::CancellationToken;
 
 use self::{
     batch::{Batch, BatchEnd, Reader},
-    entry::Entry,
-    runs::RunEntry,
+    held::Held,
     upload::Uploaded,
 };
 pub(super) use self::{
@@ -51,66 +57,33 @@ pub(super) struct Pump {
     prefetch: u16,
     uploader: Uploader,
     dead_letters: DeadLetters,
-    /// Items that are being uploaded, or are held.
+    /// Messages that are being uploaded, or are held.
     pub(super) backlog: Backlog,
+    pub(super) is_consuming: watch::Sender<bool>,
     /// See [`READ_BACKOFF`].
     backoff: Backoff,
-}
-
-/// Messages that are read and not stored.
-#[derive(Default)]
-struct Held {
-    /// Items, in the parts in which they are uploaded.
-    items: Vec<Vec<Entry>>,
-    runs: VecDeque<RunEntry>,
-}
-
-impl Held {
-    fn items_len(&self) -> usize {
-        self.items.iter().map(Vec::len).sum()
-    }
-
-    fn len(&self) -> usize {
-        self.items_len() + self.runs.len()
-    }
-
-    fn is_empty(&self) -> bool {
-        self.items.is_empty() && self.runs.is_empty()
-    }
-
-    /// Returns whether a message has been held for too long.
-    fn is_overdue(&self) -> bool {
-        let items = self.items.iter().flatten().map(|entry| entry.arrived);
-        items.chain(self.runs.iter().map(|run| run.arrived)).min().is_some_and(|first| first.elapsed() > HOLD_TIME_MAX)
-    }
-
-    /// Returns the deliveries in the order in which they came.
-    fn into_deliveries(self) -> Vec<Delivery> {
-        let items = self.items.into_iter().flatten().map(|entry| (entry.number, entry.delivery));
-        let mut all: Vec<_> = items.chain(self.runs.into_iter().map(|run| (run.number, run.delivery))).collect();
-        all.sort_by_key(|(number, _)| *number);
-        all.into_iter().map(|(_, delivery)| delivery).collect()
-    }
 }
 
 impl Pump {
     pub(super) fn new(broker: Arc<dyn Broker>, prefetch: u16, uploader: Uploader, dead_letters: DeadLetters) -> Self {
         let backoff = Backoff::new(READ_BACKOFF.0, READ_BACKOFF.1);
-        Self { broker, prefetch: prefetch.max(1), uploader, dead_letters, backlog: Backlog::default(), backoff }
+        Self {
+            broker,
+            prefetch: prefetch.max(1),
+            uploader,
+            dead_letters,
+            backlog: Backlog::default(),
+            is_consuming: watch::Sender::default(),
+            backoff,
+        }
     }
 
     /// Runs until `shutdown`. Then finishes the requests in flight and returns all other messages to the queue.
     pub(super) async fn run(mut self, shutdown: CancellationToken) {
-        while let Some(consumer) = shutdown.run_until_cancelled(self.consume()).await {
+        self.set_consuming(false);
+        while let Some(consumer) = shutdown.run_until_cancelled(Box::pin(self.consume())).await {
             match consumer {
-                Ok(consumer) => {
-                    let mut reader = Reader::new(consumer, self.prefetch);
-                    let mut deliveries = self.upload_from(&mut reader, &shutdown).await.into_deliveries();
-                    // The reader is closed first, because it would get the messages again.
-                    deliveries.extend(reader.close());
-                    acknowledge::requeue_all(deliveries).await;
-                    self.backlog.set(0);
-                }
+                Ok(consumer) => Box::pin(self.pump(consumer, &shutdown)).await,
                 Err(error) => tracing::error!(%error, "cannot read the queue"),
             }
             shutdown.run_until_cancelled(sleep(self.backoff.next_wait())).await;
@@ -119,68 +92,84 @@ impl Pump {
 
     /// Starts reading the queue as soon as there is a leader that can store items. Without one, messages would only be
     /// returned to the queue, and each return counts as a delivery.
-    async fn consume(&self) -> Result<Box<dyn Consumer>, BrokerError> {
+    async fn consume(&self) -> Result<SoleConsumer, BrokerError> {
+        if let Some(server) = self.broker.server() {
+            return Ok(turn::wait(server, &self.uploader, self.prefetch).await);
+        }
+        // Only one process can open this queue.
         self.uploader.leader_ready().await;
-        self.broker.consume(self.prefetch).await
+        Ok(SoleConsumer { consumer: self.broker.consume(self.prefetch).await?, ended: CancellationToken::new() })
     }
 
-    /// Uploads items until `shutdown`, or until no leader is ready. Returns the messages that are not stored.
-    async fn upload_from(&mut self, reader: &mut Reader, shutdown: &CancellationToken) -> Held {
-        let mut held = Held::default();
+    /// Uploads the messages of one subscription, and returns the rest to the queue.
+    async fn pump(&mut self, SoleConsumer { consumer, ended }: SoleConsumer, shutdown: &CancellationToken) {
+        tracing::info!("this manager consumes the queue");
+        self.set_consuming(true);
+        let (mut reader, mut held) = (Reader::new(consumer, self.prefetch), Held::default());
+        let (check, backlog, is_shared) =
+            (self.uploader.check.clone(), self.backlog.clone(), self.broker.server().is_some());
+        tokio::select! {
+            biased;
+            () = ended.cancelled() => self.backoff.reset(),
+            () = self.upload_from(&mut reader, &mut held, shutdown) => {}
+            () = turn::cut_off(&check, &backlog), if is_shared => {
+                tracing::warn!("no leader is ready for this manager: leaving the queue to others");
+            }
+        }
+        // The reader is closed first, because it would get the messages again.
+        let mut deliveries = held.into_deliveries();
+        deliveries.extend(reader.close());
+        acknowledge::requeue_all(deliveries).await;
+        self.backlog.set(0);
+        self.set_consuming(false);
+    }
+
+    fn set_consuming(&self, is_consuming: bool) {
+        self.is_consuming.send_replace(is_consuming);
+        gauge!("symphony_manager_consuming").set(u8::from(is_consuming));
+    }
+
+    /// Uploads messages until `shutdown`, or until no leader is ready. Leaves those that are not stored in `held`.
+    async fn upload_from(&mut self, reader: &mut Reader, held: &mut Held, shutdown: &CancellationToken) {
         let mut retry = Backoff::new(HOLD_BACKOFF.0, HOLD_BACKOFF.1);
         loop {
             let Batch { items, end, .. } = tokio::select! {
                 biased;
-                () = shutdown.cancelled() => return held,
+                () = shutdown.cancelled() => return,
                 batch = reader.next_batch() => batch,
                 () = async { sleep(retry.next_wait()).await }, if !held.is_empty() => Batch::default(),
             };
             if held.is_empty() {
                 retry.reset();
             }
-            match end {
-                Some(BatchEnd::Run(run)) => held.runs.push_back(run),
+            let run = match end {
+                Some(BatchEnd::Run(run)) => Some(run),
                 Some(BatchEnd::Unreadable(delivery, reason)) => {
                     acknowledge::reject(delivery, &reason, &self.dead_letters).await;
+                    None
                 }
-                None => {}
-            }
-            let uploaded = match (held.is_empty(), items.is_empty()) {
-                (true, true) => continue,
-                (true, false) => self.upload_overlapping(items, reader, &mut held.items, shutdown).await,
-                (false, _) => self.upload(items, &mut held, shutdown).await,
+                None => None,
             };
+            let uploaded = match (held.is_empty() && run.is_none(), items.is_empty()) {
+                (true, true) => continue,
+                (true, false) => self.upload_overlapping(items, reader, held, shutdown).await,
+                (false, _) => {
+                    held.push_items(items);
+                    run.into_iter().for_each(|run| held.push_run(run));
+                    self.backlog.set(held.len());
+                    self.uploader.upload(held, shutdown).await
+                }
+            };
+            self.backlog.set(held.len());
             match uploaded {
                 Uploaded::Done => self.backoff.reset(),
+                Uploaded::Nothing if held.is_empty() => {}
                 Uploaded::Nothing if shutdown.run_until_cancelled(self.uploader.has_leader()).await == Some(true) => {}
-                Uploaded::Nothing | Uploaded::Stopped => return held,
+                Uploaded::Nothing | Uploaded::Stopped => return,
             }
-            // After a lost connection, the held messages arrive once more.
-            if held.len() > usize::from(self.prefetch) || held.is_overdue() {
-                return held;
+            if held.since().is_some_and(|since| since.elapsed() > HOLD_TIME_MAX) {
+                return;
             }
         }
-    }
-
-    /// Uploads a batch, then the held items, and then the messages about runs.
-    async fn upload(&mut self, batch: Vec<Entry>, held: &mut Held, shutdown: &CancellationToken) -> Uploaded {
-        held.items.extend(Some(batch).filter(|batch| !batch.is_empty()));
-        self.backlog.set(held.items_len());
-        let mut items = None;
-        if !held.items.is_empty() {
-            items = Some(self.uploader.upload(&mut held.items, shutdown).await);
-            self.backlog.set(held.items_len());
-        }
-        let stored = items == Some(Uploaded::Done);
-        // Without a leader, the items have used up the time for an upload.
-        let is_stuck = items == Some(Uploaded::Nothing)
-            && (held.runs.is_empty() || shutdown.run_until_cancelled(self.uploader.has_leader()).await != Some(true));
-        let runs = if is_stuck {
-            None
-        } else {
-            Box::pin(self.uploader.upload_runs(&mut held.runs, &held.items, stored, shutdown)).await
-        };
-        // A stored run does not show that the leader can store items.
-        runs.filter(|runs| *runs != Uploaded::Done).or(items).or(runs).unwrap_or(Uploaded::Nothing)
     }
 }

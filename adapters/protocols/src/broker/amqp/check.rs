@@ -100,7 +100,8 @@ async fn queue(connection: &Connection, name: &ShortString, arguments: FieldTabl
         Ok(_) => true,
         Err(error) if code(&error) == Some(NOT_FOUND) => false,
         Err(error) if code(&error) == Some(ACCESS_REFUSED) => {
-            let remedy = "Give the account a permission for this queue, so that Symphony can see its length.";
+            let remedy = "Give a manager's account the permission configure for this queue, so that it can see its length \
+                          and its consumers. Until then, run only one manager, or changes get lost.";
             return Finding::warning(format!("cannot tell whether {name} exists: {}", explain(&error)), remedy);
         }
         Err(error) => return Finding::fault(explain(&error), HEALTH_REMEDY),
@@ -156,7 +157,7 @@ async fn answering(connection: &Connection, topology: &Topology) -> Finding {
 }
 
 /// Fails if the account may not read a queue. Otherwise returns whether the queue exists.
-pub(super) async fn try_reading(connection: &Connection, name: &ShortString) -> Result<bool, lapin::Error> {
+async fn try_reading(connection: &Connection, name: &ShortString) -> Result<bool, lapin::Error> {
     let mut arguments = FieldTable::default();
     // A priority must be a number, so no message is delivered.
     arguments.insert("x-priority".into(), AMQPValue::LongString("check".into()));

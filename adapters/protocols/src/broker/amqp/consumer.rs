@@ -1,5 +1,7 @@
 //! Consuming with manual acknowledgements, across lost connections.
 
+pub(super) mod sole;
+
 use std::{sync::Arc, time::Duration};
 
 use futures_util::{FutureExt as _, StreamExt as _, future::BoxFuture};
@@ -23,7 +25,7 @@ use super::{
     link::{Link, OpenConnection},
     publisher::Publisher,
     topology::{DELETION_GRACE, Topology, explain},
-    unsettled::Unsettled,
+    unsettled::{Return, Unsettled},
 };
 use crate::{
     backoff::Backoff,
@@ -43,16 +45,21 @@ pub(super) struct AmqpConsumer {
 
 impl AmqpConsumer {
     pub(super) fn spawn(link: Arc<Link>, topology: Topology, publisher: Arc<Publisher>, prefetch: u16) -> Self {
+        let (consumer, subscriber) = Self::new(link, topology, publisher, prefetch);
+        task::spawn(async move {
+            subscriber.run().await;
+            subscriber.link.refusal.send_replace(None);
+        });
+        consumer
+    }
+
+    fn new(link: Arc<Link>, topology: Topology, publisher: Arc<Publisher>, prefetch: u16) -> (Self, Subscriber) {
         // Room for the whole prefetch, so that the receiver finds everything that the broker has sent without waiting.
         let (sender, deliveries) = mpsc::channel(usize::from(prefetch.max(1)));
         let dropped = CancellationToken::new();
         let subscriber =
             Subscriber { link, topology, publisher, prefetch, deliveries: sender, dropped: dropped.clone() };
-        task::spawn(async move {
-            subscriber.run().await;
-            subscriber.link.refusal.send_replace(None);
-        });
-        Self { deliveries, dropped }
+        (Self { deliveries, dropped }, subscriber)
     }
 }
 
@@ -61,8 +68,8 @@ impl Consumer for AmqpConsumer {
         Box::pin(async move {
             loop {
                 match self.deliveries.recv().await {
-                    // The connection is lost, so the broker delivers this message again.
-                    Some(received) if !received.settler.unsettled.is_open() => {}
+                    // The subscription has ended, so the broker delivers this message again.
+                    Some(received) if !received.settler.unsettled.is_open() || self.dropped.is_cancelled() => {}
                     Some(ReceivedMessage { message, redeliveries, settler }) => {
                         telemetry::delivered(NAME);
                         let published_at_ms = headers::milliseconds(&settler.properties, headers::PUBLISHED_AT);
@@ -216,10 +223,14 @@ impl Subscriber {
     /// reason in words.
     async fn subscribe(&self, connection: &OpenConnection) -> Result<Subscription, String> {
         reply(self.topology.declare(&connection.connection).map(Ok)).await??;
+        self.open(connection, Return::Singly).await
+    }
+
+    async fn open(&self, connection: &OpenConnection, returns: Return) -> Result<Subscription, String> {
         let channel = reply(connection.open_channel()).await?;
         match reply(self.consume(&channel)).await {
             Ok(consumer) => {
-                let unsettled = Arc::new(Unsettled::new(channel.clone(), self.dropped.clone()));
+                let unsettled = Arc::new(Unsettled::new(channel.clone(), self.dropped.clone(), returns));
                 Ok(Subscription { unsettled, channel, consumer })
             }
             Err(reason) => {

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use lapin::{
-    Channel, Connection, ErrorKind,
+    Channel, Connection, ErrorKind, Queue,
     options::QueueDeclareOptions,
     types::{AMQPValue, FieldTable, ShortString},
 };
@@ -171,8 +171,13 @@ pub(super) async fn declare_one(
 
 /// Returns the number of ready messages in a queue, without creating it.
 pub(super) async fn count(channel: &Channel, name: &ShortString) -> Result<u64, lapin::Error> {
+    Ok(inspect(channel, name).await?.message_count().into())
+}
+
+/// Returns the numbers of ready messages and of consumers of a queue, without creating it.
+pub(super) async fn inspect(channel: &Channel, name: &ShortString) -> Result<Queue, lapin::Error> {
     let passive = QueueDeclareOptions { passive: true, ..QueueDeclareOptions::default() };
-    Ok(channel.queue_declare(name.clone(), passive, FieldTable::default()).await?.message_count().into())
+    channel.queue_declare(name.clone(), passive, FieldTable::default()).await
 }
 
 /// Returns the reply code, if the broker has refused a request.

@@ -20,21 +20,31 @@ use tokio_util::sync::CancellationToken;
 use super::topology::explain;
 use crate::broker::BrokerError;
 
+/// How deliveries return to the queue.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Return {
+    /// Each by a frame of its own. Others may overtake it.
+    Singly,
+    /// All at once, by the end of the channel.
+    Together,
+}
+
 /// A channel with its unsettled deliveries. They keep it open.
 pub(super) struct Unsettled {
     channel: Channel,
     /// Whether each delivery is to be acknowledged, in the order of delivery.
     deliveries: Mutex<BTreeMap<DeliveryTag, bool>>,
-    /// Cancelled when the consumer is dropped.
+    /// Cancelled when the consumer is dropped, or is to end.
     dropped: CancellationToken,
+    returns: Return,
     /// Deliveries that return to the queue when the subscription has ended, and whether each was seen; none afterwards.
     /// RabbitMQ would otherwise deliver them to the dropped consumer once more, and count that.
     deferred: Mutex<Option<BTreeMap<DeliveryTag, bool>>>,
 }
 
 impl Unsettled {
-    pub(super) fn new(channel: Channel, dropped: CancellationToken) -> Self {
-        Self { channel, deliveries: Mutex::default(), dropped, deferred: Mutex::new(Some(BTreeMap::new())) }
+    pub(super) fn new(channel: Channel, dropped: CancellationToken, returns: Return) -> Self {
+        Self { channel, deliveries: Mutex::default(), dropped, returns, deferred: Mutex::new(Some(BTreeMap::new())) }
     }
 
     pub(super) fn insert(&self, tag: DeliveryTag) {
@@ -98,6 +108,12 @@ impl Unsettled {
 
     /// Notes a delivery that must wait for the end of the subscription. Returns false if it need not.
     fn defer(&self, tag: DeliveryTag, is_seen: bool) -> bool {
+        if self.returns == Return::Together {
+            if self.deliveries().contains_key(&tag) {
+                self.dropped.cancel();
+            }
+            return true;
+        }
         let mut deferred = self.deferred.lock().unwrap_or_else(PoisonError::into_inner);
         let Some(deferred) = deferred.as_mut().filter(|_| self.dropped.is_cancelled()) else { return false };
         deferred.entry(tag).or_insert(is_seen);

@@ -8,7 +8,7 @@ use std::{
 use futures_util::future::BoxFuture;
 use tokio::{
     runtime::Handle,
-    sync::{OwnedSemaphorePermit, Semaphore, mpsc},
+    sync::{OwnedSemaphorePermit, Semaphore, mpsc, watch},
     time::{sleep, timeout},
 };
 use tokio_util::sync::CancellationToken;
@@ -90,6 +90,13 @@ impl Claimer {
             {
                 permits.merge(more);
             }
+            // Later messages must not overtake those that an earlier consumer returns.
+            let claiming = self.file.claiming.lock().await;
+            tokio::select! {
+                biased;
+                () = self.ended() => return,
+                () = self.file.returning.closed() => {}
+            }
             // Listen before the query, so that no message published after it is missed.
             let ready = self.file.ready.notified();
             let claimed = match self.file.claim(&self.queue, self.holder, permits.num_permits()).await {
@@ -116,6 +123,7 @@ impl Claimer {
                     return;
                 }
             }
+            drop(claiming);
             if is_drained {
                 tokio::select! {
                     () = self.ended() => return,
@@ -178,13 +186,13 @@ impl Drop for EmbeddedSettler {
         let Some(claim) = self.claim.take() else { return };
         // Without a runtime the process is ending. The next one returns all claimed messages to the queue.
         if let Ok(runtime) = Handle::try_current() {
-            runtime.spawn(release(Arc::downgrade(&self.file), claim));
+            runtime.spawn(release(Arc::downgrade(&self.file), claim, self.file.returning.subscribe()));
         }
     }
 }
 
 /// Returns a message to the queue. Retries until that succeeds or the file is closed.
-async fn release(file: Weak<QueueFile>, claim: Claim) {
+async fn release(file: Weak<QueueFile>, claim: Claim, _returning: watch::Receiver<()>) {
     while let Some(file) = file.upgrade() {
         match file.release(claim).await {
             Ok(()) => return,

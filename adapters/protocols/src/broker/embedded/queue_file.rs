@@ -17,7 +17,7 @@ use std::{
 use futures_util::TryStreamExt as _;
 use sqlx::sqlite::{SqliteConnectOptions, SqliteJournalMode, SqlitePool, SqlitePoolOptions, SqliteSynchronous};
 use tokio::{
-    sync::Notify,
+    sync::{Notify, watch},
     time::{Instant, sleep},
 };
 
@@ -70,6 +70,10 @@ pub(super) struct QueueFile {
     pool: SqlitePool,
     /// Wakes consumers when a message is ready.
     pub(super) ready: Notify,
+    /// Each dropped delivery holds a receiver until its message is back in the queue.
+    pub(super) returning: watch::Sender<()>,
+    /// Locked by a consumer from its claim until it has handed out or dropped the messages.
+    pub(super) claiming: tokio::sync::Mutex<()>,
     /// The publishes and acknowledgements that are committed last.
     latest_group: Mutex<Option<Group>>,
     next_holder: AtomicI64,
@@ -136,6 +140,8 @@ impl QueueFile {
         let store = Arc::new(Self {
             pool,
             ready: Notify::new(),
+            returning: watch::Sender::default(),
+            claiming: tokio::sync::Mutex::default(),
             latest_group: Mutex::new(None),
             next_holder: AtomicI64::new(0),
             fault: Mutex::new(None),

@@ -1,13 +1,10 @@
 //! Collects the messages of the queue into batches.
 
 use futures_util::FutureExt as _;
-use symphony_model::api::ItemsRequest;
+use symphony_model::{api::ItemsRequest, run::RunMessage};
 use symphony_protocols::broker::{Consumer, Delivery};
 
-use super::{
-    entry::{Content, Entry},
-    runs::RunEntry,
-};
+use super::entry::{Content, Entry};
 
 /// Size of the message bodies at which a batch is full, in bytes. The last message may exceed it.
 const BATCH_SIZE_MAX: usize = 1024 * 1024;
@@ -24,7 +21,7 @@ pub(super) struct Batch {
 
 /// A message that ends a batch.
 pub(super) enum BatchEnd {
-    Run(RunEntry),
+    Run(Entry<RunMessage>),
     /// With the reason for its dead letter.
     Unreadable(Delivery, String),
 }
@@ -35,15 +32,13 @@ pub(super) struct Reader {
     pub(super) batch: Batch,
     /// Items in a full batch.
     len_max: usize,
-    /// Number of messages that were read.
-    read: u64,
 }
 
 impl Reader {
     pub(super) fn new(consumer: Box<dyn Consumer>, prefetch: u16) -> Self {
         // The prefetch holds two batches.
         let len_max = usize::from(prefetch).div_ceil(2).min(ItemsRequest::ENTRIES_MAX);
-        Self { consumer, batch: Batch::default(), len_max, read: 0 }
+        Self { consumer, batch: Batch::default(), len_max }
     }
 
     /// Waits for a message, and returns the batch with all that have arrived.
@@ -73,11 +68,10 @@ impl Reader {
 
     async fn read_one(&mut self) {
         let delivery = self.consumer.next().await;
-        self.read += 1;
         self.batch.size += delivery.message.body.len();
         match Content::of(&delivery.message) {
-            Ok(Content::Item(item)) => self.batch.items.push(Entry::new(delivery, item, self.read)),
-            Ok(Content::Run(run)) => self.batch.end = Some(BatchEnd::Run(Entry::new(delivery, run, self.read))),
+            Ok(Content::Item(item)) => self.batch.items.push(Entry::new(delivery, item)),
+            Ok(Content::Run(run)) => self.batch.end = Some(BatchEnd::Run(Entry::new(delivery, run))),
             Err(reason) => self.batch.end = Some(BatchEnd::Unreadable(delivery, reason)),
         }
     }

@@ -12,8 +12,6 @@ use tokio::time::Instant;
 pub(super) struct Entry<T = Item> {
     pub(super) delivery: Delivery,
     pub(super) content: T,
-    /// Place among the messages that the pump has read.
-    pub(super) number: u64,
     pub(super) arrived: Instant,
     /// Milliseconds since the Unix epoch.
     pub(super) delivered_at_ms: i64,
@@ -26,8 +24,8 @@ pub(super) enum Content {
 }
 
 impl<T> Entry<T> {
-    pub(super) fn new(delivery: Delivery, content: T, number: u64) -> Self {
-        Self { delivery, content, number, arrived: Instant::now(), delivered_at_ms: now_ms() }
+    pub(super) fn new(delivery: Delivery, content: T) -> Self {
+        Self { delivery, content, arrived: Instant::now(), delivered_at_ms: now_ms() }
     }
 
     pub(super) fn message_id(&self) -> &str {

@@ -12,25 +12,26 @@ use super::{
     Pump,
     batch::{Batch, Reader},
     entry::Entry,
+    held::Held,
     upload::Uploaded,
 };
 
 impl Pump {
     /// Uploads `batch`, and each full batch that arrives before the previous one is stored. At most two are in flight.
     ///
-    /// Items that the leader does not store are added to `left`, and then no further batch starts. Earlier items go to
-    /// the end of `left`, because a retry begins there.
+    /// Items that the leader does not store are added to `left`, and then no further batch starts.
     pub(super) async fn upload_overlapping(
         &mut self,
         batch: Vec<Entry>,
         reader: &mut Reader,
-        left: &mut Vec<Vec<Entry>>,
+        left: &mut Held,
         shutdown: &CancellationToken,
     ) -> Uploaded {
         let uploader = &self.uploader;
         let upload = |batch: Vec<Entry>| async move {
-            let (len, mut parts) = (batch.len(), vec![batch]);
-            (uploader.upload(&mut parts, shutdown).await, len, parts)
+            let (len, mut held) = (batch.len(), Held::default());
+            held.push_items(batch);
+            (uploader.upload(&mut held, shutdown).await, len, held)
         };
         let (mut latest, mut backlog) = (Ids::of(&batch), batch.len());
         let mut uploads = FuturesOrdered::from_iter([upload(batch)]);
@@ -40,14 +41,14 @@ impl Pump {
             tokio::select! {
                 biased;
                 ended = uploads.next() => {
-                    let Some((uploaded, len, parts)) = ended else { return outcome };
+                    let Some((uploaded, len, held)) = ended else { return outcome };
                     match uploaded {
                         Uploaded::Done => self.backoff.reset(),
                         Uploaded::Nothing | Uploaded::Stopped => outcome = uploaded,
                     }
-                    may_overlap &= parts.is_empty();
-                    backlog -= len - parts.iter().map(Vec::len).sum::<usize>();
-                    left.splice(..0, parts);
+                    may_overlap &= held.is_empty();
+                    backlog -= len - held.len();
+                    left.parts.extend(held.parts);
                 }
                 () = reader.fill(), if may_overlap && uploads.len() == 1 => {
                     let ids = Ids::of(&reader.batch.items);

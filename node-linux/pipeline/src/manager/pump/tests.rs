@@ -1,5 +1,6 @@
 //! The pump between a queue and a web node that fails in many ways.
 
+mod order;
 mod overlap;
 mod runs;
 
@@ -107,7 +108,7 @@ fn sorted(mut ids: Vec<String>) -> Vec<String> {
 }
 
 fn long() -> Timeouts {
-    Timeouts { upload: Duration::from_secs(20), drain: Duration::from_secs(5) }
+    Timeouts { upload: Duration::from_secs(20), drain: Duration::from_secs(5), blocking: Duration::from_secs(300) }
 }
 
 #[tokio::test]

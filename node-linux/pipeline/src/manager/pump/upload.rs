@@ -1,8 +1,11 @@
-//! Uploads a batch to the leader. If a request fails because of one item, the others are stored all the same.
+//! Sends one request to the leader, until there is a response about its content.
 
 use std::{
     collections::HashMap,
-    sync::{Mutex, PoisonError},
+    sync::{
+        Mutex, PoisonError,
+        atomic::{AtomicU64, Ordering},
+    },
     time::Duration,
 };
 
@@ -39,11 +42,13 @@ pub(in crate::manager) struct Timeouts {
     pub(in crate::manager) upload: Duration,
     /// Time for the requests in flight when the manager stops.
     pub(in crate::manager) drain: Duration,
+    /// Time for which a failing message holds later ones back while no item is stored.
+    pub(in crate::manager) blocking: Duration,
 }
 
 impl Default for Timeouts {
     fn default() -> Self {
-        Self { upload: Duration::from_secs(60), drain: Duration::from_secs(8) }
+        Self { upload: Duration::from_secs(60), drain: Duration::from_secs(8), blocking: Duration::from_secs(300) }
     }
 }
 
@@ -51,7 +56,7 @@ impl Default for Timeouts {
 pub(in crate::manager) struct Uploader {
     client: WebClient,
     route: Route,
-    check: WriteCheck,
+    pub(super) check: WriteCheck,
     pub(super) dead_letters: DeadLetters,
     leader_health: Dependency,
     deliveries_max: u64,
@@ -59,7 +64,7 @@ pub(in crate::manager) struct Uploader {
     suspects: Mutex<HashMap<String, u64>>,
     pub(super) timeouts: Timeouts,
     /// The latest term whose leader took no messages about runs.
-    pub(super) unsupported_in: Option<u64>,
+    unsupported_in: AtomicU64,
 }
 
 /// Outcome of a batch.
@@ -111,7 +116,7 @@ impl Uploader {
             deliveries_max,
             suspects,
             timeouts,
-            unsupported_in: None,
+            unsupported_in: AtomicU64::new(0),
         }
     }
 
@@ -146,50 +151,16 @@ impl Uploader {
         }
     }
 
-    /// Uploads each of `parts` in a request, the last first, and acknowledges the messages. What is not stored is left
-    /// in `parts`, with those that have failed at the beginning.
-    ///
-    /// A request that is refused or fails is split in halves until the bad item is alone. If the leader refuses an item,
-    /// its message is a dead letter. If the leader fails to store it, that may be the leader's fault. So a failure
-    /// counts only after others were stored, and the message is a dead letter after `deliveries_max` such failures.
-    pub(super) async fn upload(&self, parts: &mut Vec<Vec<Entry>>, shutdown: &CancellationToken) -> Uploaded {
-        let give_up = Instant::now() + self.timeouts.upload;
-        let (mut failed, mut stored) = (Vec::new(), false);
-        let mut outcome = Uploaded::Nothing;
-        while let Some(mut part) = parts.pop() {
-            match self.post(&Request::Items(request(&part)), give_up, shutdown).await {
-                Response::Results(results) => {
-                    // Items that have failed so far are tried once more, after all others.
-                    if !std::mem::replace(&mut stored, true) {
-                        parts.splice(..0, failed.drain(..));
-                    }
-                    outcome = Uploaded::Done;
-                    self.acknowledge(part, results).await;
-                }
-                Response::Refused(reason) | Response::Failed(reason) if part.len() > 1 => {
-                    tracing::info!(items = part.len(), reason, "a batch is not stored: trying its halves");
-                    let second = part.split_off(part.len() / 2);
-                    parts.extend([second, part]);
-                }
-                Response::Refused(reason) => {
-                    outcome = Uploaded::Done;
-                    self.reject(part, &reason).await;
-                }
-                Response::Failed(reason)
-                    if stored && part.iter().any(|entry| self.count_failure(entry.message_id())) =>
-                {
-                    self.reject(part, &self.given_up(&reason)).await;
-                }
-                Response::Failed(_) | Response::Unsupported { .. } => failed.push(part),
-                Response::None(why) => {
-                    failed.push(part);
-                    outcome = why;
-                    break;
-                }
-            }
+    /// Warns, once in a term, that its leader takes no messages about runs.
+    pub(super) fn warn_of_dropped_runs(&self, term: u64) {
+        if self.unsupported_in.swap(term, Ordering::Relaxed) != term {
+            tracing::warn!(term, "the leader takes no messages about runs, so they are dropped: upgrade it");
         }
-        parts.splice(..0, failed);
-        outcome
+    }
+
+    /// Returns whether a failure of a message was counted.
+    pub(super) fn is_suspect(&self, id: &str) -> bool {
+        self.suspects.lock().unwrap_or_else(PoisonError::into_inner).contains_key(id)
     }
 
     /// Returns the reason for the dead letter of a message that has failed too often.
@@ -291,7 +262,7 @@ impl Uploader {
     }
 
     /// Acknowledges all entries at the same time, so that RabbitMQ receives one acknowledgement for many messages.
-    async fn acknowledge(&self, entries: Vec<Entry>, results: Vec<ItemResult>) {
+    pub(super) async fn acknowledge(&self, entries: Vec<Entry>, results: Vec<ItemResult>) {
         stream::iter(entries.into_iter().zip(results))
             .for_each_concurrent(None, |(entry, result)| async move {
                 match result.outcome {
@@ -304,15 +275,18 @@ impl Uploader {
             })
             .await;
     }
-
-    async fn reject(&self, entries: Vec<Entry>, reason: &str) {
-        for entry in entries {
-            acknowledge::reject(entry.delivery, reason, &self.dead_letters).await;
-        }
-    }
 }
 
 impl Request<'_> {
+    pub(super) fn items_of(entries: &[Entry]) -> Self {
+        let incoming = |entry: &Entry| Incoming {
+            queued_at_ms: entry.delivery.published_at_ms,
+            delivered_at_ms: Some(entry.delivered_at_ms),
+            ..Incoming::new(entry.message_id(), entry.content.clone())
+        };
+        Self::Items(ItemsRequest { items: entries.iter().map(incoming).collect() })
+    }
+
     /// Returns what the log calls the content.
     fn name(&self) -> &'static str {
         match self {
@@ -327,15 +301,6 @@ impl Request<'_> {
             Self::Run(_) => 0,
         }
     }
-}
-
-fn request(entries: &[Entry]) -> ItemsRequest {
-    let incoming = |entry: &Entry| Incoming {
-        queued_at_ms: entry.delivery.published_at_ms,
-        delivered_at_ms: Some(entry.delivered_at_ms),
-        ..Incoming::new(entry.message_id(), entry.content.clone())
-    };
-    ItemsRequest { items: entries.iter().map(incoming).collect() }
 }
 
 /// Returns the results if there is one for each item, in order.

@@ -35,20 +35,8 @@ async fn runs_and_items_are_stored_in_the_order_of_the_queue() {
 }
 
 #[tokio::test]
-async fn a_run_waits_for_an_earlier_item_that_fails_for_a_while() {
-    let (running, web) = pump(&["a", "run1"], &[("a", Mood::Status(500))], long()).await;
-    // More than the attempts of one upload.
-    eventually(async || web.posts().len() > 4).await;
-    web.set(|script| script.poison.clear());
-    running.finished(2).await;
-    assert_eq!(web.set(|script| script.stored.clone()), ["a", "run1"]);
-    running.stop().await;
-}
-
-#[tokio::test]
-async fn a_run_overtakes_an_item_that_keeps_failing_and_does_not_make_it_a_dead_letter() {
-    let timeouts = Timeouts { upload: Duration::from_secs(1), ..long() };
-    let (running, web) = pump(&["a", "run1", "run2", "run3", "run4"], &[("a", Mood::Status(500))], timeouts).await;
+async fn a_run_of_another_site_overtakes_an_item_that_keeps_failing_and_does_not_make_it_a_dead_letter() {
+    let (running, web) = pump(&["a", "run1", "run2", "run3", "run4"], &[("a", Mood::Status(500))], long()).await;
     eventually(async || running.broker.acked().len() == 4).await;
     web.set(|script| script.poison.clear());
     running.finished(5).await;
