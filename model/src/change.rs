@@ -207,7 +207,7 @@ pub struct ChangeQuery {
     pub kind: Option<ChangeKind>,
     /// Id of the item.
     pub item: Option<String>,
-    /// `next` of the previous answer. `now` skips all changes so far, and `-100` all but the latest hundred.
+    /// `cursor` or `next` of the previous answer. `now` skips all changes so far, and `-100` all but the latest hundred.
     pub cursor: Option<String>,
     /// Rows in an answer, 1 to 200. The default is 50.
     pub limit: Option<u32>,

@@ -8,7 +8,7 @@ use symphony_model::{
 use symphony_protocols::sql::DatabaseError;
 
 use crate::changes::history::{self, Bounds, First};
-use crate::query::cursor;
+use crate::query::{cursor, session::Session};
 use crate::store::Store;
 
 /// Looks at as many of the oldest changes as one transaction may delete. Those from the time `$1` on are young.
@@ -28,17 +28,29 @@ impl Store {
     /// Returns the changes after a cursor, the oldest first. Returns none if retention has deleted some of them, or if
     /// the cursor is ahead of this database.
     pub async fn change_feed(&self, query: &ChangeQuery) -> Result<Option<ChangeFeed>, DatabaseError> {
+        Ok(self.marked_change_feed(query).await?.map(|(feed, _)| feed))
+    }
+
+    /// As [`Store::change_feed`], and returns `next` once more as `ID.MARK`. Such a cursor is also refused if its id
+    /// belongs to another change now, as after a restore. The mark is the time at which the change was stored.
+    pub async fn marked_change_feed(&self, query: &ChangeQuery) -> Result<Option<(ChangeFeed, String)>, DatabaseError> {
         let limit = cursor::limit(query.limit)?;
         let mut session = self.session().await?;
         let Bounds { deleted, last } = history::bounds(&mut session).await?;
-        let after = match query.cursor.as_deref() {
-            None => deleted,
-            Some("now") => last,
-            Some(cursor) => match parse_cursor(cursor)? {
-                back @ ..0 => last.saturating_add(back).max(deleted),
-                id => id,
+        let (after, mark) = match query.cursor.as_deref() {
+            None => (deleted, None),
+            Some("now") => (last, None),
+            Some(cursor) => match cursor.split_once('.') {
+                Some((id, mark)) if !id.starts_with('-') => (parse_cursor(id)?, Some(parse_cursor(mark)?)),
+                _ => match parse_cursor(cursor)? {
+                    back @ ..0 => (last.saturating_add(back).max(deleted), None),
+                    id => (id, None),
+                },
             },
         };
+        if mark.is_some() && mark_of(&mut session, after).await?.is_some_and(|found| Some(found) != mark) {
+            return Ok(None);
+        }
         let mut rows = history::between(&mut session, query, (after, last), First::Oldest, limit + 1).await?;
         // Retention may have run meanwhile.
         if after > last || after < history::bounds(&mut session).await?.deleted {
@@ -47,7 +59,13 @@ impl Store {
         let more = rows.len() > limit as usize;
         rows.truncate(limit as usize);
         let next = rows.last().filter(|_| more).map_or(last, |change| change.id);
-        Ok(Some(ChangeFeed { rows, next: next.to_string(), more }))
+        // A cursor that does not move keeps its mark, because retention may have deleted its change.
+        let mark = match mark.filter(|_| next == after) {
+            None => mark_of(&mut session, next).await?,
+            kept => kept,
+        };
+        let marked = mark.map_or_else(|| next.to_string(), |mark| format!("{next}.{mark}"));
+        Ok(Some((ChangeFeed { rows, next: next.to_string(), more }, marked)))
     }
 
     /// Returns a page of changes, the latest first.
@@ -73,6 +91,11 @@ impl Store {
         let deleted = write.session.run("DELETE FROM changes WHERE id <= $1", &[&end]).await?.changed();
         write.finish("UPDATE change_ids SET deleted = $1 WHERE deleted < $1", &[&end]).await.map(|_| deleted)
     }
+}
+
+/// Returns the mark of a change, unless it is deleted.
+async fn mark_of(session: &mut Session, id: i64) -> Result<Option<i64>, DatabaseError> {
+    session.run("SELECT stored_at_ms FROM changes WHERE id = $1", &[&id]).await?.value()
 }
 
 fn parse_cursor(cursor: &str) -> Result<i64, DatabaseError> {

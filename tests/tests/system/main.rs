@@ -26,6 +26,7 @@ mod pipeline;
 mod postgres;
 mod rabbitmq;
 mod readiness;
+mod restore;
 mod retention;
 mod secrets;
 mod sqlite;
@@ -78,6 +79,7 @@ fn main() -> ExitCode {
         postgres::trials(),
         rabbitmq::trials(),
         readiness::trials(),
+        restore::trials(),
         retention::trials(),
         secrets::trials(),
         sqlite::trials(),

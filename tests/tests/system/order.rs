@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use futures_util::future::try_join_all;
 use libtest_mimic::Trial;
 use serde_json::Value;
+use sqlx::{Connection as _, PgConnection};
 use symphony::shop;
 use symphony_adapters::{
     broker::{Broker, Message},
@@ -47,7 +48,7 @@ async fn faults(broker: &str, database: &str) {
     // All wait for the leader, and find the queue vacant at once.
     let mut managers: Vec<_> = (0..3).map(|number| Manager::start(&cluster, number)).collect();
     world.publish(&*queue).await;
-    let _web = cluster.start_node(1);
+    let web = cluster.start_node(1);
     world.compare().await;
 
     for fault in ["KILL", "TERM", "STOP", "connection", "KILL"] {
@@ -59,7 +60,7 @@ async fn faults(broker: &str, database: &str) {
             .await;
         }
         // The backlog grows while the database is locked, and the fault comes when it has begun to shrink.
-        let mut lock = <sqlx::PgConnection as sqlx::Connection>::connect(database).await.unwrap();
+        let mut lock = PgConnection::connect(database).await.unwrap();
         sqlx::raw_sql("BEGIN; SELECT * FROM change_ids FOR UPDATE").execute(&mut lock).await.unwrap();
         let before = world.stored().await;
         world.publish(&*queue).await;
@@ -96,7 +97,7 @@ async fn faults(broker: &str, database: &str) {
     world.compare().await;
 
     // A manager that is cut off from the leader leaves the queue to another one.
-    drop((managers, _web));
+    drop((managers, web));
     let way = Proxy::start(&world.web).await;
     let _web = cluster.start_node_by(PROGRAM, 1, &[("SYMPHONY_WEB__URL", way.url())]);
     let managers = [Manager::start(&cluster, 0)];

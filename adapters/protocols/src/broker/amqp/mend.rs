@@ -96,7 +96,7 @@ impl Properties {
         for flag in all.into_iter().filter(|flag| flags & flag != 0) {
             match flag {
                 CONTENT_TYPE | CORRELATION_ID | REPLY_TO | EXPIRATION => {
-                    put_short(&mut self.values, &text(reader.short()?))
+                    put_short(&mut self.values, &text(reader.short()?));
                 }
                 HEADERS => put_long(&mut self.values, &known_headers(reader.long()?)),
                 MESSAGE_ID => put_short(&mut self.values, &id(reader.short()?)),
