@@ -63,7 +63,7 @@ pub struct AmqpBroker {
     topology: Topology,
     tls: Tls,
     publisher: Arc<Publisher>,
-    asker: Asker,
+    asker: Arc<Asker>,
     /// The connection of all consumers, opened for the first.
     consuming: OnceLock<Arc<Link>>,
 }
@@ -79,7 +79,7 @@ impl AmqpBroker {
         let topology = Topology::new(queue)?;
         let link = Link::spawn(uris.clone(), topology.clone(), tls.clone(), "publish");
         let publisher = Arc::new(Publisher::new(link, topology.clone()));
-        Ok(Self { uris, topology, tls, publisher, asker: Asker::default(), consuming: OnceLock::new() })
+        Ok(Self { uris, topology, tls, publisher, asker: Arc::default(), consuming: OnceLock::new() })
     }
 
     fn consuming(&self) -> &Arc<Link> {

@@ -1,10 +1,10 @@
 //! Sends requests, and receives their answers by direct reply-to.
 //!
-//! A request has a channel to itself while it waits, so a confirm or a return can only be its own. The channel is used
-//! again only after an answer. A cancelled request closes it.
+//! A request has a channel to itself while it waits, so a confirm or a return can only be its own. A task finishes
+//! sending a cancelled request, and keeps the channel: lapin ends the connection if a channel is dropped halfway.
 
 use std::{
-    sync::{Mutex, MutexGuard, PoisonError},
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
     time::Duration,
 };
 
@@ -16,7 +16,7 @@ use lapin::{
     types::{FieldTable, ShortString},
 };
 use tokio::{
-    sync::Semaphore,
+    sync::{Semaphore, oneshot},
     time::{sleep, timeout},
 };
 
@@ -25,9 +25,12 @@ use super::{
     reply::{Parts, REPLY_TO},
     topology::{ACCESS_REFUSED, PRECONDITION_FAILED, Topology, code, explain},
 };
-use crate::broker::{
-    BrokerError,
-    request::{AskError, BODY_LEN_MAX},
+use crate::{
+    broker::{
+        BrokerError,
+        request::{AskError, BODY_LEN_MAX},
+    },
+    task,
 };
 
 /// Most requests in flight. Others wait. RabbitMQ by default allows 2047 channels on a connection.
@@ -39,19 +42,19 @@ const BLOCKED_INTERVAL: Duration = Duration::from_millis(100);
 /// The channels for requests.
 pub(super) struct Asker {
     idle: Mutex<Vec<AskChannel>>,
-    in_flight: Semaphore,
+    in_flight: Arc<Semaphore>,
 }
 
 impl Default for Asker {
     fn default() -> Self {
-        Self { idle: Mutex::default(), in_flight: Semaphore::new(CHANNELS_MAX) }
+        Self { idle: Mutex::default(), in_flight: Arc::new(Semaphore::new(CHANNELS_MAX)) }
     }
 }
 
 impl Asker {
     /// See [`crate::broker::server::QueueServer::ask`].
     pub(super) async fn ask(
-        &self,
+        self: &Arc<Self>,
         link: &Link,
         topology: &Topology,
         request: Bytes,
@@ -63,11 +66,26 @@ impl Asker {
         }
         let connection = link.connection().map_err(disconnected)?;
         let answered = async {
-            let _permit = self.in_flight.acquire().await;
-            let mut channel = self.channel(&connection).await.map_err(failed)?;
-            let answer = channel.ask(topology.requests(), &request, time).await.map_err(failed)?;
-            self.idle().push(channel);
-            answer
+            let permit = self.in_flight.clone().acquire_owned().await;
+            let (asker, connection, queue) = (self.clone(), connection.clone(), topology.requests().clone());
+            let (mut caller, answer) = oneshot::channel();
+            task::spawn(async move {
+                let asked = async {
+                    let mut channel = asker.channel(&connection).await.map_err(failed)?;
+                    let answer = match channel.send(&queue, &request, time).await {
+                        Ok(id) => tokio::select! {
+                            answer = channel.receive(&id) => answer,
+                            () = caller.closed() => Err(AskError::Unanswered("cancelled".into())),
+                        },
+                        Err(error) => Err(error),
+                    };
+                    asker.idle().push(channel);
+                    answer
+                };
+                let answer = asked.await;
+                drop((caller.send(answer), permit));
+            });
+            answer.await.unwrap_or_else(|_| Err(AskError::Disconnected("closed".into())))
         };
         let blocked = async {
             loop {
@@ -107,18 +125,13 @@ impl Asker {
 struct AskChannel {
     channel: Channel,
     replies: lapin::Consumer,
-    /// Number of requests so far. It tells a second answer to an earlier request from that to the present one.
+    /// Number of requests so far. It tells a late answer to an earlier request from that to the present one.
     asked: u64,
 }
 
 impl AskChannel {
-    /// Sends a request and waits for its answer. The outer error is a failure of the channel.
-    async fn ask(
-        &mut self,
-        queue: &ShortString,
-        request: &[u8],
-        time: Duration,
-    ) -> lapin::Result<Result<Bytes, AskError>> {
+    /// Sends a request, and returns its correlation id when the queue has it.
+    async fn send(&mut self, queue: &ShortString, request: &[u8], time: Duration) -> Result<ShortString, AskError> {
         self.asked += 1;
         let id = ShortString::from(self.asked.to_string());
         let properties = BasicProperties::default()
@@ -126,24 +139,26 @@ impl AskChannel {
             .with_correlation_id(id.clone())
             .with_expiration(time.as_millis().min(u32::MAX.into()).to_string().into());
         let options = BasicPublishOptions { mandatory: true, immediate: false };
-        match self.channel.basic_publish("".into(), queue.clone(), options, request, properties).await?.await? {
-            Confirmation::Ack(None) | Confirmation::NotRequested => {}
+        let confirm = self.channel.basic_publish("".into(), queue.clone(), options, request, properties).await;
+        match confirm.map_err(failed)?.await.map_err(failed)? {
+            Confirmation::Ack(None) | Confirmation::NotRequested => Ok(id),
             Confirmation::Ack(Some(_)) | Confirmation::Nack(Some(_)) => {
-                return Ok(Err(AskError::Nobody(format!("the queue {queue} does not exist"))));
+                Err(AskError::Nobody(format!("the queue {queue} does not exist")))
             }
-            Confirmation::Nack(None) => {
-                return Ok(Err(AskError::Unanswered(format!("the queue {queue} is full or unavailable"))));
-            }
+            Confirmation::Nack(None) => Err(AskError::Unanswered(format!("the queue {queue} is full or unavailable"))),
         }
+    }
+
+    async fn receive(&mut self, id: &ShortString) -> Result<Bytes, AskError> {
         let mut parts = Parts::default();
-        while let Some(reply) = self.replies.next().await.transpose()? {
-            if reply.properties.correlation_id().as_ref() == Some(&id)
+        while let Some(reply) = self.replies.next().await.transpose().map_err(failed)? {
+            if reply.properties.correlation_id().as_ref() == Some(id)
                 && let Some(answer) = parts.add(&reply.properties, &reply.data)
             {
-                return Ok(answer);
+                return answer;
             }
         }
-        Ok(Err(AskError::Disconnected("the connection was closed".into())))
+        Err(AskError::Disconnected("the connection was closed".into()))
     }
 }
 
