@@ -32,10 +32,33 @@ const ITEMS: usize = 30;
 const STATES: i64 = 60;
 
 pub(crate) fn trials() -> Vec<Trial> {
-    vec![trial("order::managers_that_stop_die_and_freeze_store_every_state_in_order", &programs(&[]), || {
-        let (rabbitmq, postgres) = (RabbitMq::started(), Postgres::start());
-        block_on(faults(&rabbitmq.url(), &postgres.create_database()));
-    })]
+    vec![
+        trial("order::managers_that_stop_die_and_freeze_store_every_state_in_order", &programs(&[]), || {
+            let (rabbitmq, postgres) = (RabbitMq::started(), Postgres::start());
+            block_on(faults(&rabbitmq.url(), &postgres.create_database()));
+        }),
+        trial("order::a_manager_that_stores_nothing_for_long_is_not_taken_for_dead", &programs(&[]), || {
+            let (rabbitmq, postgres) = (RabbitMq::started(), Postgres::start());
+            block_on(stalled(&rabbitmq.url(), &postgres.create_database()));
+        }),
+    ]
+}
+
+async fn stalled(broker: &str, database: &str) {
+    let cluster = Cluster::new(PROGRAM, 1, broker, database, "", shop::site("http://127.0.0.1:1"));
+    let (queue, mut world) = (ready(broker, QUEUE).await, World::new(&cluster));
+    let (_web, managers) = (cluster.start_node(1), [0, 1].map(|number| Manager::start(&cluster, number)));
+    let active = world.consumer(&managers).await;
+    // The leader stays ready, and answers 503.
+    let mut database = PgConnection::connect(database).await.unwrap();
+    let outage = "ALTER TABLE items ADD CONSTRAINT outage CHECK (false)";
+    sqlx::raw_sql(outage).execute(&mut database).await.unwrap();
+    world.publish(&*queue).await;
+    // Longer than the minute after which consumers without a claim count as dead.
+    tokio::time::sleep(std::time::Duration::from_secs(70)).await;
+    assert!(!managers[1 - active].process.log().contains("this manager consumes"));
+    sqlx::raw_sql("ALTER TABLE items DROP CONSTRAINT outage").execute(&mut database).await.unwrap();
+    world.compare().await;
 }
 
 async fn faults(broker: &str, database: &str) {
@@ -43,7 +66,7 @@ async fn faults(broker: &str, database: &str) {
     let url = format!("{}?heartbeat=2", proxy.url());
     let cluster = Cluster::new(PROGRAM, 1, &url, database, "", shop::site("http://127.0.0.1:1"));
     let queue = ready(broker, QUEUE).await;
-    let mut world = World { web: cluster.urls()[&1].clone(), visitor: Visitor::new(), states: 0, expected: Vec::new() };
+    let mut world = World::new(&cluster);
 
     // All wait for the leader, and find the queue vacant at once.
     let mut managers: Vec<_> = (0..3).map(|number| Manager::start(&cluster, number)).collect();
@@ -133,6 +156,10 @@ struct World {
 }
 
 impl World {
+    fn new(cluster: &Cluster) -> Self {
+        Self { web: cluster.urls()[&1].clone(), visitor: Visitor::new(), states: 0, expected: Vec::new() }
+    }
+
     /// Publishes a backlog. In every tenth state, an item is gone.
     async fn publish(&mut self, queue: &dyn Broker) {
         for at_ms in self.states + 1..=self.states + STATES {

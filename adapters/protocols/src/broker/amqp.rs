@@ -162,9 +162,9 @@ impl QueueServer for AmqpBroker {
         Box::pin(in_time(consumer::sole::occupancy(self.consuming(), &self.topology, &self.publisher)))
     }
 
-    fn consume_alone(&self, prefetch: u16) -> BrokerFuture<'_, SoleConsumer> {
+    fn consume_alone(&self, prefetch: u16, dead: u32) -> BrokerFuture<'_, SoleConsumer> {
         let (link, topology, publisher) = (self.consuming().clone(), self.topology.clone(), self.publisher.clone());
-        Box::pin(consumer::sole::consume(link, topology, publisher, prefetch.max(1)))
+        Box::pin(consumer::sole::consume(link, topology, publisher, prefetch.max(1), dead))
     }
 
     fn take_dead_letters(&self) -> BrokerFuture<'_, TakenLetters> {

@@ -16,11 +16,12 @@ pub trait QueueServer: Send + Sync {
     /// Returns whether the queue has a consumer.
     fn occupancy(&self) -> BrokerFuture<'_, Occupancy>;
 
-    /// Subscribes once, as the only consumer. The caller makes sure that the queue has no other.
+    /// Subscribes once, as the only consumer. The caller makes sure that the queue has no other, except for
+    /// `dead` ones.
     ///
     /// # Errors
     /// Any, also if another consumer turns out to be there.
-    fn consume_alone(&self, prefetch: u16) -> BrokerFuture<'_, SoleConsumer>;
+    fn consume_alone(&self, prefetch: u16, dead: u32) -> BrokerFuture<'_, SoleConsumer>;
 
     /// Takes some of the oldest dead letters, so that the caller can keep them elsewhere.
     fn take_dead_letters(&self) -> BrokerFuture<'_, TakenLetters>;
@@ -55,8 +56,13 @@ pub trait QueueServer: Send + Sync {
 /// Who consumes a queue.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Occupancy {
-    /// It has a consumer.
-    Taken,
+    /// It has consumers. RabbitMQ counts those of a crashed node until that node is back.
+    Taken {
+        /// At least one.
+        consumers: u32,
+        /// Messages that wait.
+        ready: u32,
+    },
     /// It has messages and no consumer.
     Vacant,
     /// It seems to have neither. RabbitMQ also says so of a queue that is busy, or elects its leader.

@@ -112,6 +112,7 @@ impl Pump {
             biased;
             () = ended.cancelled() => self.backoff.reset(),
             () = self.upload_from(&mut reader, &mut held, shutdown) => {}
+            never = turn::claim(&check), if is_shared => match never {},
             () = turn::cut_off(&check, &backlog), if is_shared => {
                 tracing::warn!("no leader is ready for this manager: leaving the queue to others");
             }

@@ -2,8 +2,11 @@
 //!
 //! A manager subscribes when the queue has no consumer, so it also stands by for a manager of an earlier release. A lock
 //! in the database keeps two from finding the queue vacant at once. This needs no permission in RabbitMQ beyond reading.
+//!
+//! RabbitMQ goes on counting the consumers of a crashed node. So consumers are taken for dead if they take no waiting
+//! message for a minute, and no manager claims to be one of them.
 
-use std::time::Duration;
+use std::{convert::Infallible, time::Duration};
 
 use symphony_protocols::{
     backoff::Backoff,
@@ -21,6 +24,14 @@ use crate::manager::{pipeline_api::Backlog, write_check::WriteCheck};
 const LOCK: &str = "queue consumer";
 /// Longest wait for the lock. Its holder may be frozen, or the database may be away for this manager only.
 const LOCK_TIMEOUT: Duration = Duration::from_secs(5);
+/// Name of the lock that the consuming manager holds.
+const CLAIM: &str = "queue claim";
+/// Time between its attempts at that lock, which ends with its connection.
+const CLAIM_INTERVAL: Duration = Duration::from_secs(15);
+/// Time between checks of the claim while no message is taken, and checks after which the consumers count as dead.
+/// Until then, RabbitMQ has noticed a lost connection or a silent node, and has taken their messages back.
+const STALL_INTERVAL: Duration = Duration::from_secs(30);
+const STALLS_MAX: u8 = 2;
 /// Time between looks at a queue that has a consumer.
 const STANDBY_INTERVAL: Duration = Duration::from_millis(500);
 /// Time between looks at a queue that seems idle, and between attempts at the lock.
@@ -35,10 +46,10 @@ const CUT_OFF_TIME: Duration = Duration::from_secs(10);
 /// Waits until a leader is ready and the queue has no consumer, and subscribes.
 pub(super) async fn wait(server: &dyn QueueServer, uploader: &Uploader, prefetch: u16) -> SoleConsumer {
     let mut backoff = Backoff::new(ERROR_BACKOFF.0, ERROR_BACKOFF.1);
-    let mut watch = Watch { server, latest: None };
+    let mut watch = Watch { server, check: &uploader.check, latest: None, stalls: 0 };
     loop {
         uploader.leader_ready().await;
-        match watch.take(&uploader.check, prefetch).await {
+        match watch.take(prefetch).await {
             Ok(Some(consumer)) => return consumer,
             Ok(None) => sleep(SHORT_INTERVAL).await,
             Err(error) => {
@@ -65,25 +76,43 @@ pub(super) async fn cut_off(check: &WriteCheck, backlog: &Backlog) {
     }
 }
 
+/// Claims the queue until dropped. A frozen predecessor may keep the lock for a while, which only delays the takeover
+/// from dead consumers.
+pub(super) async fn claim(check: &WriteCheck) -> Infallible {
+    let mut _held = None;
+    loop {
+        if let Some(database) = &check.database
+            && let Ok(Ok(Some(lock))) = timeout(LOCK_TIMEOUT, Box::pin(database.try_lock(CLAIM))).await
+        {
+            _held = Some(lock);
+        }
+        sleep(CLAIM_INTERVAL).await;
+    }
+}
+
 /// The looks of one manager at the queue.
 struct Watch<'a> {
     server: &'a dyn QueueServer,
+    check: &'a WriteCheck,
     /// What the latest look found, and since when that holds.
     latest: Option<(Occupancy, Instant)>,
+    /// Times in a row for which unclaimed consumers have taken no waiting message for [`STALL_INTERVAL`].
+    stalls: u8,
 }
 
 impl Watch<'_> {
     /// Waits until the queue is free, and subscribes. Returns none if another manager was faster, or the leader is gone.
-    async fn take(&mut self, check: &WriteCheck, prefetch: u16) -> Result<Option<SoleConsumer>, BrokerError> {
+    async fn take(&mut self, prefetch: u16) -> Result<Option<SoleConsumer>, BrokerError> {
         while !self.is_free().await? {
-            let is_taken = matches!(self.latest, Some((Occupancy::Taken, _)));
+            let is_taken = matches!(self.latest, Some((Occupancy::Taken { .. }, _)));
             sleep(if is_taken { STANDBY_INTERVAL } else { SHORT_INTERVAL }).await;
         }
-        if !check.has_ready_leader().await {
+        if !self.check.has_ready_leader().await {
+            self.latest = None;
             return Ok(None);
         }
         let lock = async {
-            let database = check.database.as_ref()?;
+            let database = self.check.database.as_ref()?;
             loop {
                 match database.try_lock(LOCK).await {
                     Ok(Some(lock)) => return Some(lock),
@@ -97,27 +126,63 @@ impl Watch<'_> {
         if !self.is_free().await? || asked.elapsed() > LOCK_TIMEOUT / 2 {
             return Ok(None);
         }
-        self.server.consume_alone(prefetch).await.map(Some)
+        let mut dead = 0;
+        if let Some((Occupancy::Taken { consumers, .. }, _)) = self.latest {
+            tracing::warn!(
+                consumers,
+                "the consumers of the queue take no message: a node of RabbitMQ may have crashed"
+            );
+            dead = consumers;
+        }
+        self.server.consume_alone(prefetch, dead).await.map(Some)
     }
 
     async fn is_free(&mut self) -> Result<bool, BrokerError> {
         let before = self.latest.take();
         let now = self.server.occupancy().await?;
-        let since = before.filter(|(before, _)| *before == now).map(|(_, since)| since);
-        match now {
-            Occupancy::Taken if since.is_none() => tracing::info!("the queue has a consumer: this manager stands by"),
-            Occupancy::Hidden if since.is_none() => tracing::warn!(
+        match (before.map(|(before, _)| before), now) {
+            (Some(Occupancy::Taken { .. }), Occupancy::Taken { .. }) | (Some(Occupancy::Hidden), Occupancy::Hidden) => {
+            }
+            (_, Occupancy::Taken { .. }) => tracing::info!("the queue has a consumer: this manager stands by"),
+            (_, Occupancy::Hidden) => tracing::warn!(
                 "cannot see whether another manager consumes: give the account the permission configure for the queue, \
                  or run only one manager"
             ),
-            _ => {}
+            (_, Occupancy::Idle | Occupancy::Vacant) => {}
         }
-        let since = since.unwrap_or_else(Instant::now);
-        self.latest = Some((now, since));
-        Ok(match now {
-            Occupancy::Taken => false,
+        let mut since =
+            before.filter(|(before, _)| goes_on(*before, now)).map(|(_, since)| since).unwrap_or_else(|| {
+                self.stalls = 0;
+                Instant::now()
+            });
+        let is_free = match now {
+            Occupancy::Taken { .. } => {
+                if since.elapsed() > STALL_INTERVAL {
+                    self.stalls = if self.is_claimed().await { 0 } else { self.stalls.saturating_add(1) };
+                    since = Instant::now();
+                }
+                self.stalls >= STALLS_MAX
+            }
             Occupancy::Idle => since.elapsed() > IDLE_TIME,
             Occupancy::Vacant | Occupancy::Hidden => true,
-        })
+        };
+        self.latest = Some((now, since));
+        Ok(is_free)
+    }
+
+    /// Returns false only if it is certain that no manager claims the queue.
+    async fn is_claimed(&self) -> bool {
+        let Some(database) = &self.check.database else { return false };
+        !matches!(timeout(LOCK_TIMEOUT, Box::pin(database.try_lock(CLAIM))).await, Ok(Ok(Some(_))))
+    }
+}
+
+/// Returns whether nothing has happened between two looks, except that messages were published.
+fn goes_on(before: Occupancy, now: Occupancy) -> bool {
+    match (before, now) {
+        (Occupancy::Taken { consumers, ready }, Occupancy::Taken { consumers: consumers_now, ready: ready_now }) => {
+            consumers == consumers_now && ready > 0 && ready_now >= ready
+        }
+        _ => before == now,
     }
 }

@@ -40,7 +40,7 @@ pub(in crate::broker::amqp) async fn occupancy(
     match async { inspect(&connection.open_channel().await?, topology.queue()).await }.await {
         Ok(queue) if queue.consumer_count() > 0 => {
             link.refusal.send_replace(None);
-            Ok(Occupancy::Taken)
+            Ok(Occupancy::Taken { consumers: queue.consumer_count(), ready: queue.message_count() })
         }
         Ok(queue) if queue.message_count() > 0 => Ok(Occupancy::Vacant),
         Ok(_) => Ok(Occupancy::Idle),
@@ -62,18 +62,20 @@ pub(in crate::broker::amqp) async fn consume(
     topology: Topology,
     publisher: Arc<Publisher>,
     prefetch: u16,
+    dead: u32,
 ) -> Result<SoleConsumer, BrokerError> {
     let connection = link.connection()?;
     let (consumer, subscriber) = AmqpConsumer::new(link, topology, publisher, prefetch);
     let (begun, result) = oneshot::channel();
-    task::spawn(async move { subscriber.run_alone(&connection, begun).await });
+    task::spawn(async move { subscriber.run_alone(&connection, dead.saturating_add(1), begun).await });
     result.await.unwrap_or_else(|_| Err(NOT_ALONE.into())).map_err(BrokerError::Disconnected)?;
     Ok(SoleConsumer { ended: consumer.dropped.clone(), consumer: Box::new(consumer) })
 }
 
 impl Subscriber {
-    /// Subscribes, tells `begun`, and passes deliveries on until the end. Drops `begun` if it is not alone.
-    async fn run_alone(&self, connection: &OpenConnection, begun: oneshot::Sender<Result<(), String>>) {
+    /// Subscribes, tells `begun`, and passes deliveries on until the end. Drops `begun` if the queue has more consumers
+    /// than `expected`.
+    async fn run_alone(&self, connection: &OpenConnection, expected: u32, begun: oneshot::Sender<Result<(), String>>) {
         let subscription = self.open(connection, Return::Together).await;
         self.link.refusal.send_replace(subscription.as_ref().err().cloned());
         let mut subscription = match subscription {
@@ -81,8 +83,8 @@ impl Subscriber {
             Err(reason) => return drop(begun.send(Err(reason))),
         };
         let consumers = self.consumers(connection).await;
-        if consumers.is_none_or(|consumers| consumers <= 1) && begun.send(Ok(())).is_ok() {
-            let forward = self.forward_alone(&mut subscription, connection, consumers.is_some());
+        if consumers.is_none_or(|consumers| consumers <= expected) && begun.send(Ok(())).is_ok() {
+            let forward = self.forward_alone(&mut subscription, connection, consumers.map(|_| expected));
             if let Some(Some(reason)) = self.dropped.run_until_cancelled(forward).await {
                 tracing::warn!(queue = %self.topology.queue(), reason, "not consuming");
             }
@@ -97,11 +99,17 @@ impl Subscriber {
         &self,
         subscription: &mut Subscription,
         connection: &OpenConnection,
-        may_count: bool,
+        expected: Option<u32>,
     ) -> Option<String> {
         let joined = async {
-            while self.consumers(connection).await.is_none_or(|consumers| consumers <= 1) {
+            let Some(mut expected) = expected else { return std::future::pending().await };
+            loop {
                 sleep(WATCH_INTERVAL).await;
+                match self.consumers(connection).await {
+                    None | Some(0) => {}
+                    Some(consumers) if consumers > expected => return,
+                    Some(consumers) => expected = consumers,
+                }
             }
         };
         tokio::select! {
@@ -110,7 +118,7 @@ impl Subscriber {
                 End::Cancelled => Some("the connection was closed, or the queue was deleted".into()),
                 End::Failed(error) => Some(explain(&error)),
             },
-            () = joined, if may_count => Some(NOT_ALONE.into()),
+            () = joined => Some(NOT_ALONE.into()),
         }
     }
 
