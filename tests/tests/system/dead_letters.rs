@@ -12,7 +12,7 @@ use symphony_adapters::{
 };
 use symphony_tests::{
     cluster::{Cluster, GRACE, TOKEN},
-    contract::{block_on, broker::ready},
+    contract::{block_on, broker::ready, message},
     database::item,
     servers::{
         rabbitmq::{self, RabbitMq},
@@ -44,7 +44,7 @@ async fn bad_messages_among_items(url: &str) {
     let queue = ready(url, &config::Broker::default().queue).await;
     let bad = bad_messages();
     for number in 0..ITEMS {
-        queue.publish(&good(number)).await.unwrap();
+        queue.publish(&message(number)).await.unwrap();
         match bad.get(number / 10).filter(|_| number % 10 == 5) {
             Some((message, _)) if message.body.len() > Message::BODY_LEN_MAX => by_a_stranger(url, message).await,
             Some((message, _)) => queue.publish(message).await.unwrap(),
@@ -67,9 +67,10 @@ async fn bad_messages_among_items(url: &str) {
         (status["counts"]["items"] == json!(ITEMS)).then_some(())
     })
     .await;
+    let list = format!("{}/v1/dead-letters", cluster.manager);
+    let dead_letters = || visitor.try_json::<DeadList<DeadLetterInfo>>(&list);
     let letters = until("the dead letters", || async {
-        let letters: DeadList<DeadLetterInfo> =
-            visitor.try_json(&format!("{}/v1/dead-letters", cluster.manager)).await?;
+        let letters = dead_letters().await?;
         // Another dead letter may arrive between counting and listing.
         (letters.entries.len() == bad.len() && letters.total == bad.len() as u64).then_some(letters)
     })
@@ -121,16 +122,14 @@ async fn bad_messages_among_items(url: &str) {
     let back = until("a letter replayed", async || dlq(&cluster, &["replay", "garbage"])).await;
     assert_eq!(back, "1 back in the queue\n");
     let again = until("the letter to be dead again", || async {
-        let letters: DeadList<DeadLetterInfo> =
-            visitor.try_json(&format!("{}/v1/dead-letters", cluster.manager)).await?;
+        let letters = dead_letters().await?;
         letters.entries.into_iter().find(|letter| letter.message_id == "garbage" && *letter != listed.entries[0])
     })
     .await;
     assert_eq!(again.reason, listed.entries[0].reason);
     assert!(again.rejected_at_ms > listed.entries[0].rejected_at_ms, "{again:?}");
     until("all letters to be replayed, and dead again", async || {
-        let letters: DeadList<DeadLetterInfo> =
-            visitor.try_json(&format!("{}/v1/dead-letters", cluster.manager)).await?;
+        let letters = dead_letters().await?;
         let is_new = |letter: &DeadLetterInfo| letter.rejected_at_ms > again.rejected_at_ms;
         if letters.entries.len() < bad.len() {
             return None;
@@ -182,12 +181,6 @@ async fn by_a_stranger(url: &str, message: &Message) {
     let options = lapin::options::BasicPublishOptions::default();
     let confirm = channel.basic_publish("".into(), queue.into(), options, &message.body, properties).await.unwrap();
     assert!(confirm.await.unwrap().is_ack());
-}
-
-fn good(number: usize) -> Message {
-    let item = item(number);
-    let body = item.to_message().unwrap().into();
-    Message { id: format!("message-{number}"), content_type: Item::CONTENT_TYPE.into(), body }
 }
 
 /// Returns messages that can never be stored, each with a part of the expected reason.

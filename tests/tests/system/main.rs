@@ -16,6 +16,7 @@ mod journal;
 mod lost_states;
 mod mail;
 mod manual;
+mod order;
 mod other_ftp;
 mod other_mail;
 mod other_postgres;
@@ -26,6 +27,7 @@ mod pipeline;
 mod postgres;
 mod rabbitmq;
 mod readiness;
+mod restore;
 mod retention;
 mod secrets;
 mod sqlite;
@@ -68,6 +70,7 @@ fn main() -> ExitCode {
         lost_states::trials(),
         mail::trials(),
         manual::trials(),
+        order::trials(),
         other_ftp::trials(),
         other_mail::trials(),
         other_postgres::trials(),
@@ -78,6 +81,7 @@ fn main() -> ExitCode {
         postgres::trials(),
         rabbitmq::trials(),
         readiness::trials(),
+        restore::trials(),
         retention::trials(),
         secrets::trials(),
         sqlite::trials(),

@@ -8,6 +8,8 @@
 //! the URL in turn. Without a connection, [`Broker::publish`] fails at once.
 
 mod address;
+mod answer;
+mod ask;
 pub(super) mod check;
 mod confirms;
 mod consumer;
@@ -20,22 +22,26 @@ mod mark;
 mod mend;
 mod publisher;
 mod reactor;
+mod reply;
 mod topology;
 mod unsettled;
 
 use std::{
+    convert::Infallible,
     sync::{Arc, OnceLock},
     time::Duration,
 };
 
+use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use lapin::uri::AMQPUri;
 use tokio::time::timeout;
 
-use self::{consumer::AmqpConsumer, link::Link, publisher::Publisher, topology::Topology};
+use self::{ask::Asker, consumer::AmqpConsumer, link::Link, publisher::Publisher, topology::Topology};
 use super::{
     Broker, BrokerError, BrokerFuture, Consumer, DeadLetter, Delivery, Depth, Message,
-    server::{QueueServer, TakenLetters},
+    request::{Ask, AskError},
+    server::{Occupancy, QueueServer, SoleConsumer, TakenLetters},
     telemetry,
 };
 use crate::tls::Tls;
@@ -57,6 +63,7 @@ pub struct AmqpBroker {
     topology: Topology,
     tls: Tls,
     publisher: Arc<Publisher>,
+    asker: Arc<Asker>,
     /// The connection of all consumers, opened for the first.
     consuming: OnceLock<Arc<Link>>,
 }
@@ -72,7 +79,7 @@ impl AmqpBroker {
         let topology = Topology::new(queue)?;
         let link = Link::spawn(uris.clone(), topology.clone(), tls.clone(), "publish");
         let publisher = Arc::new(Publisher::new(link, topology.clone()));
-        Ok(Self { uris, topology, tls, publisher, consuming: OnceLock::new() })
+        Ok(Self { uris, topology, tls, publisher, asker: Arc::default(), consuming: OnceLock::new() })
     }
 
     fn consuming(&self) -> &Arc<Link> {
@@ -151,6 +158,15 @@ impl Broker for AmqpBroker {
 }
 
 impl QueueServer for AmqpBroker {
+    fn occupancy(&self) -> BrokerFuture<'_, Occupancy> {
+        Box::pin(in_time(consumer::sole::occupancy(self.consuming(), &self.topology, &self.publisher)))
+    }
+
+    fn consume_alone(&self, prefetch: u16, dead: u32) -> BrokerFuture<'_, SoleConsumer> {
+        let (link, topology, publisher) = (self.consuming().clone(), self.topology.clone(), self.publisher.clone());
+        Box::pin(consumer::sole::consume(link, topology, publisher, prefetch.max(1), dead))
+    }
+
     fn take_dead_letters(&self) -> BrokerFuture<'_, TakenLetters> {
         Box::pin(dead::take(self.consuming(), &self.topology))
     }
@@ -179,6 +195,18 @@ impl QueueServer for AmqpBroker {
             connection.check_blocked()?;
             mark::exists(&connection, &self.topology, mark).await
         }))
+    }
+
+    fn ask(&self, request: Bytes, timeout: Duration) -> BoxFuture<'_, Result<Bytes, AskError>> {
+        Box::pin(self.asker.ask(&self.publisher.link, &self.topology, request, timeout))
+    }
+
+    fn answer<'a>(&'a self, answerer: &'a dyn Ask) -> BoxFuture<'a, Infallible> {
+        Box::pin(async move {
+            // A connection of its own: during an alarm, RabbitMQ stops reading from one that publishes an answer.
+            let link = Link::spawn(self.uris.clone(), self.topology.clone(), self.tls.clone(), "answer");
+            answer::serve(&link, &self.topology, answerer).await
+        })
     }
 }
 

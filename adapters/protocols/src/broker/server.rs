@@ -1,9 +1,28 @@
 //! What a queue on a server needs beyond [`Broker`](super::Broker): other people set its policies, and can delete it.
 
-use super::{BrokerFuture, DeadLetter, Delivery, Message};
+use std::{convert::Infallible, time::Duration};
+
+use bytes::Bytes;
+use futures_util::future::BoxFuture;
+use tokio_util::sync::CancellationToken;
+
+use super::{
+    BrokerFuture, Consumer, DeadLetter, Delivery, Message,
+    request::{Ask, AskError},
+};
 
 /// The server of a queue. See [`Broker::server`](super::Broker::server).
 pub trait QueueServer: Send + Sync {
+    /// Returns whether the queue has a consumer.
+    fn occupancy(&self) -> BrokerFuture<'_, Occupancy>;
+
+    /// Subscribes once, as the only consumer. The caller makes sure that the queue has no other, except for
+    /// `dead` ones.
+    ///
+    /// # Errors
+    /// Any, also if another consumer turns out to be there.
+    fn consume_alone(&self, prefetch: u16, dead: u32) -> BrokerFuture<'_, SoleConsumer>;
+
     /// Takes some of the oldest dead letters, so that the caller can keep them elsewhere.
     fn take_dead_letters(&self) -> BrokerFuture<'_, TakenLetters>;
 
@@ -24,6 +43,44 @@ pub trait QueueServer: Send + Sync {
     /// # Errors
     /// As [`QueueServer::set_mark`].
     fn has_mark<'a>(&'a self, mark: &'a str) -> BrokerFuture<'a, bool>;
+
+    /// Sends a request to one of those who [answer](QueueServer::answer), and waits up to `timeout`. Cancel safe.
+    fn ask(&self, request: Bytes, timeout: Duration) -> BoxFuture<'_, Result<Bytes, AskError>>;
+
+    /// Passes requests to `answerer`, several at once, until the future is dropped. Reconnects by itself.
+    ///
+    /// A call of `answerer` is cancelled when it has taken as long as the request's timeout.
+    fn answer<'a>(&'a self, answerer: &'a dyn Ask) -> BoxFuture<'a, Infallible>;
+}
+
+/// Who consumes a queue.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Occupancy {
+    /// It has consumers. RabbitMQ counts those of a crashed node until that node is back.
+    Taken {
+        /// At least one.
+        consumers: u32,
+        /// Messages that wait.
+        ready: u32,
+    },
+    /// It has messages and no consumer.
+    Vacant,
+    /// It seems to have neither. RabbitMQ also says so of a queue that is busy, or elects its leader.
+    Idle,
+    /// The account may not ask.
+    Hidden,
+}
+
+/// A consumer whose messages keep their order, also for the next one.
+///
+/// It ends when it is dropped, when a delivery is requeued or dropped, when the connection is lost, and when the queue
+/// gets another consumer. All unsettled messages then return to the head of the queue, in the moment in which the queue
+/// stops counting this consumer.
+pub struct SoleConsumer {
+    /// Delivers nothing after the end.
+    pub consumer: Box<dyn Consumer>,
+    /// Cancelled at the end.
+    pub ended: CancellationToken,
 }
 
 /// Dead letters that were delivered and are not acknowledged yet. Dropping this value returns them to their queue,
