@@ -84,6 +84,7 @@ impl World {
 
     /// Waits until the outbox has requests to exactly these webhooks.
     async fn expect_webhooks(&self, expected: &[&str]) {
+        sqlx::any::install_default_drivers();
         let mut session = AnyConnection::connect(&self.database_url).await.unwrap();
         let select = "SELECT webhook FROM mails WHERE webhook IS NOT NULL ORDER BY webhook";
         let mut found: Vec<String> = Vec::new();
@@ -129,7 +130,13 @@ fn rules_survive_a_failover() {
             status["disagreements"][0].as_str().filter(|text| text.contains("node 2, node 3")).map(drop)
         })
         .await;
-        world.command(&urls[&1], "switchover --to 1", &[]).unwrap();
+        until("node 1 as leader", async || {
+            let (id, url, _) = world.leader().await;
+            // The old leader may not know the URL at which to confirm the switchover.
+            let _ = world.command(&url, "switchover --to 1", &[]);
+            (id == 1).then_some(())
+        })
+        .await;
         let put = Visitor::bearing(TOKEN).client().put(format!("{}/v1/rules/a", urls[&2])).json(&json!({"new": true}));
         problem(put.send().await.unwrap(), 421).await;
         world.command(&urls[&2], &format!("rule add added --set price_fell=10 --set webhook={of_api}"), &[]).unwrap();
@@ -144,7 +151,7 @@ fn rules_survive_a_failover() {
         world.command(&urls[&2], "rule pause own", &[]).unwrap();
         world.store("shop", 1, 20).await;
         world.expect_webhooks(&[&of_api, &of_api, &of_file]).await;
-        world.command(&urls[&2], "member remove 1", &[]).unwrap();
+        world.command(&world.leader().await.1, "member remove 1", &[]).unwrap();
         until("the end of a former member's rule", async || world.command(&urls[&2], "rule show own", &[]).err()).await;
     });
 }
