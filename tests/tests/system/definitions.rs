@@ -130,13 +130,11 @@ fn rules_survive_a_failover() {
             status["disagreements"][0].as_str().filter(|text| text.contains("node 2, node 3")).map(drop)
         })
         .await;
-        until("node 1 as leader", async || {
-            let (id, url, _) = world.leader().await;
-            // The old leader may not know the URL at which to confirm the switchover.
-            let _ = world.command(&url, "switchover --to 1", &[]);
-            (id == 1).then_some(())
-        })
-        .await;
+        // The old leader does not know the URL at which to confirm the switchover, so the command may not end.
+        while let (2.., url, _) = world.leader().await {
+            let mut switchover = cluster.start("switchover", &["--to", "1", "--url", &url]);
+            while switchover.is_running() && world.leader().await.0 != 1 {}
+        }
         let put = Visitor::bearing(TOKEN).client().put(format!("{}/v1/rules/a", urls[&2])).json(&json!({"new": true}));
         problem(put.send().await.unwrap(), 421).await;
         world.command(&urls[&2], &format!("rule add added --set price_fell=10 --set webhook={of_api}"), &[]).unwrap();
