@@ -207,7 +207,8 @@ fn a_scraper_declares_only_sites_and_each_once() {
         |id: &str, entries: &[Entry]| Source { id: id.into(), label: "a".into(), entries: entries.into() }.check();
     assert!(check("scraper-1", &[shop(1)]).is_ok() && check("node-1", &[unnamed(0, 1)]).is_ok());
     let misnamed = Entry { name: "other".into(), ..shop(1) };
-    for entries in [vec![unnamed(0, 1)], vec![shop(1), shop(2)], vec![misnamed], vec![site(&"a".repeat(201), "a", 1)]] {
+    let rule = Entry { kind: Kind::Rule, ..shop(1) };
+    for entries in [vec![rule], vec![shop(1), shop(2)], vec![misnamed], vec![site(&"a".repeat(201), "a", 1)]] {
         assert!(check("scraper-1", &entries).is_err());
     }
     assert!(check("node-1", &[shop(1)]).is_err() && check("other", &[]).is_err());
