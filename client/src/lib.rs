@@ -5,6 +5,7 @@ mod dead;
 mod download;
 mod json;
 mod members;
+mod work;
 
 use std::time::Duration;
 

@@ -1,3 +1,5 @@
 //! How users steer the cluster: what is tracked, and who does the work.
 
 pub mod definition;
+pub mod schedule;
+pub mod work;

@@ -117,6 +117,12 @@ mod lists {
     mod versions;
 }
 
+/// What scrapers ask for: when each site is due, and what its run compares with.
+mod work {
+    mod baseline;
+    mod turns;
+}
+
 mod letters;
 
 mod retention;

@@ -3,6 +3,7 @@
 use serde::Deserialize;
 
 use super::RunResult;
+use crate::change::is_ahead;
 
 /// Longest wait for the end of a site's first run. Its scraper may never return.
 const FIRST_RUN_MS: i64 = 24 * 3600 * 1000;
@@ -79,6 +80,11 @@ impl SiteRuns {
         let before = before.unwrap_or_default();
         let summary_due_at_ms = before.summary_due_at_ms.or((!before.is_known).then_some(now_ms + FIRST_RUN_MS));
         Some(Self { started_at_ms, stored_at_ms: now_ms, summary_due_at_ms, ..before })
+    }
+
+    /// Returns the time after which a run must start to count as the latest.
+    pub fn refuses_up_to(&self, now_ms: i64) -> i64 {
+        if is_ahead(self.started_at_ms, now_ms) { self.stored_at_ms } else { self.started_at_ms }
     }
 
     /// Returns the state after the end of a run; none if that is known, or a later run has ended.

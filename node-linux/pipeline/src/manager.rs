@@ -12,6 +12,7 @@ mod parts;
 mod pipeline_api;
 mod probe;
 mod pump;
+mod relay;
 mod retention;
 mod route;
 #[cfg(test)]

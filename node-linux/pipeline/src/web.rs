@@ -23,6 +23,7 @@ mod shared_database;
 mod state;
 mod ticks;
 mod watchdog;
+mod work;
 
 use std::sync::Arc;
 

@@ -60,6 +60,7 @@ const FILES: &[Files] = &[
     files!("0022_lists"),
     files!("0023_feeds"),
     files!("0024_definitions"),
+    files!("0025_turns"),
 ];
 
 /// Returns the migrations of SQLite or of PostgreSQL.

@@ -195,6 +195,8 @@ async fn filled(url: &str) -> (Database, AnyConnection) {
     let list = FetchedFile { path: "/list".into(), sha256: "s".into(), modified_at_ms: 1, stored_at_ms: 1 };
     database.add_price_list(&leader.token, &FeedSettings::default(), &list).await.unwrap();
     database.declare(&leader.token, &scraper(1, &[site("other", "a")]), &[]).await.unwrap();
+    database.save_turns(&leader.token, &[&symphony_model::steering::schedule::Turn::default()]).await.unwrap();
+    database.keep_site_notes(&leader.token, "other", "hash", "{}").await.unwrap();
     database.store_file(&leader.token, &file("/a", b"content")).await.unwrap();
     database.give_up_file(&leader.token, &state("/b", 1), "too large").await.unwrap();
     database.keep_letters(&[letter("m", None)]).await.unwrap();

@@ -32,6 +32,7 @@ use super::{
     pipeline_api::PipelineSources,
     probe,
     pump::{Pump, Timeouts, Uploader},
+    relay::Relay,
     retention,
     route::Route,
     trace_api,
@@ -127,6 +128,8 @@ impl ManagerRole {
             health: health.dependency("leader"),
         };
         parts.spawn(finder.run(stop.clone()).map(Ok));
+        let relay = Relay { client: client.clone(), route: route.clone() };
+        parts.spawn(relay.run(Arc::clone(&broker), stop.clone()).map(Ok));
 
         let uploader = Uploader::new(
             check.clone(),

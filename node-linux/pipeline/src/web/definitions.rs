@@ -10,7 +10,7 @@ use symphony_model::{records::Token, steering::definition::Source};
 use symphony_store::{DatabaseError, Store};
 use tokio::{sync::Mutex, time::Instant};
 
-pub(super) use self::defined::{Defined, Feeds};
+pub(super) use self::defined::{Defined, DefinedSite, Feeds};
 use self::replica::Replica;
 use super::{WebState, duty::Duty, leadership::LeadershipHandle, retention::in_steps, ticks::every};
 
@@ -70,7 +70,7 @@ impl Definitions {
 impl WebState {
     /// Returns the ids of the scrapers that the leader has not heard lately.
     pub(super) fn silent_sources(&self) -> Vec<String> {
-        Vec::new()
+        self.leadership.current().promoted.map(|token| self.work.silent_sources(&token)).unwrap_or_default()
     }
 
     /// Returns the first of the sentences that say where files disagree.
@@ -112,6 +112,7 @@ pub(super) async fn settle(web: WebState) {
             for id in defined.nodes.keys().filter(is_former).collect::<Vec<_>>() {
                 web.database.forget_source(&token, id).await?;
             }
+            web.work.find_silent_sources(&web, &token).await?;
             let found = web.disagreements(&defined);
             drop(defined);
             if found != known {

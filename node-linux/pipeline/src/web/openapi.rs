@@ -5,7 +5,7 @@ use std::sync::LazyLock;
 use symphony_cluster::election;
 use symphony_service::openapi;
 
-use super::{cluster, files, items, runs};
+use super::{cluster, files, items, runs, work};
 
 /// The OpenAPI document of a web node.
 pub(super) static OPENAPI: LazyLock<serde_json::Value> = LazyLock::new(|| {
@@ -13,6 +13,7 @@ pub(super) static OPENAPI: LazyLock<serde_json::Value> = LazyLock::new(|| {
     let groups = vec![
         ("Items", super::reading::describe().into_iter().chain(items::describe()).collect()),
         ("Changes", [crate::change_feed::describe(), runs::describe()].into_iter().flatten().collect()),
+        ("Scrapers", work::describe()),
         ("Files", files::describe()),
         ("Cluster", symphony_cluster::operate::describe()),
         ("Members", election::members::describe()),

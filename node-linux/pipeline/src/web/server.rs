@@ -10,6 +10,7 @@ use axum::{
     extract::DefaultBodyLimit,
     routing::{get, post},
 };
+use symphony_model::steering::work::BODY_SIZE_MAX;
 use symphony_protocols::{
     broker::Broker,
     http::{self, Listener},
@@ -25,6 +26,7 @@ use super::{
     pages::{self, Frames},
     retention, runs,
     ticks::every,
+    work,
 };
 use crate::{change_feed, gauge::as_gauge};
 
@@ -66,6 +68,7 @@ pub fn router(web: WebState, own_queue: Option<Arc<dyn Broker>>) -> Router {
             get(files::list).merge(post(files::store).layer(DefaultBodyLimit::max(files::BODY_SIZE_MAX))),
         )
         .route("/v1/runs", post(runs::store))
+        .route("/v1/work", post(work::answer).layer(DefaultBodyLimit::max(BODY_SIZE_MAX)))
         .merge(change_feed::routes(web.database.clone()))
         .route("/v1/files/{sha256}", get(files::one))
         .route("/v1/files/{sha256}/content", get(files::content))

@@ -6,8 +6,7 @@ use symphony_config::Config;
 use symphony_protocols::http::{Bearer, Health};
 use symphony_store::Store;
 
-use super::definitions::Definitions;
-use super::leadership::LeadershipHandle;
+use super::{definitions::Definitions, leadership::LeadershipHandle, work::Work};
 use crate::alerts::Alerting;
 
 /// Shared by all requests. Cheap to clone.
@@ -24,6 +23,7 @@ pub struct WebState {
     pub(crate) config: Arc<Config>,
     pub(crate) alerting: Arc<Alerting>,
     pub(super) definitions: Definitions,
+    pub(super) work: Arc<Work>,
 }
 
 impl WebState {
@@ -38,6 +38,15 @@ impl WebState {
     ) -> Self {
         let alerting = Arc::new(Alerting::new(&config, url));
         let definitions = Definitions::new(&config, database.clone(), leadership.clone());
-        Self { database, leadership, bearer, health, config: Arc::new(config), alerting, definitions }
+        Self {
+            database,
+            leadership,
+            bearer,
+            health,
+            config: Arc::new(config),
+            alerting,
+            definitions,
+            work: Arc::default(),
+        }
     }
 }

@@ -38,7 +38,6 @@ pub(crate) struct Defined {
 
 /// A site.
 #[derive(Debug)]
-#[allow(dead_code, reason = "the scheduler reads these")]
 pub(crate) struct DefinedSite {
     pub(crate) id: String,
     pub(crate) name: String,

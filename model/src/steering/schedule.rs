@@ -1,0 +1,315 @@
+//! Decides which scraper gets which run.
+//!
+//! A run holds the hosts of its site for as long as its scraper keeps polling, so one run at a time visits a host. Leases
+//! are not stored: a site stays due until its run has ended, and the next leader keeps it for its last scraper until
+//! that one has polled or timed out.
+
+#[cfg(test)]
+mod tests;
+
+use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
+
+use serde::Deserialize;
+
+use super::work::{Ended, Grant, LEASE_MS, Orders, Poll, Running, SiteRef};
+
+/// Time after its last poll at which a scraper counts as dead. It has stopped fetching by then.
+pub const SILENT_AFTER_MS: i64 = LEASE_MS.cast_signed() + 5_000;
+
+/// A scraper leaves a run to one that has at least this many runs fewer.
+const IMBALANCE: usize = 4;
+
+/// It does so until the run is this late.
+const BALANCE_WAIT_MS: i64 = 2_000;
+
+/// Longest time for which a host rests.
+const REST_MAX_MS: u64 = 24 * 3600 * 1000;
+
+/// What users want of a site.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Wish {
+    /// The site.
+    pub site: SiteRef,
+    /// The hosts of its start pages.
+    pub hosts: Vec<String>,
+    /// Whether it may have runs.
+    pub is_active: bool,
+    /// Version of its settings.
+    pub version: u64,
+    /// When a run was last asked for.
+    pub wanted_at_ms: i64,
+    /// The scrapers whose files have it, and whether their settings count. Without any, every scraper may run it.
+    pub declared_by: Vec<(String, bool)>,
+}
+
+/// What is stored about the runs of a site. Times are by the database's clock.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
+pub struct Turn {
+    /// Id of the site.
+    pub site: String,
+    /// When the next run is due; none if it has no interval.
+    pub due_at_ms: Option<i64>,
+    /// The [`Wish::wanted_at_ms`] that the last run has served.
+    pub served_at_ms: Option<i64>,
+    /// The scraper of its latest run.
+    pub holder: Option<String>,
+    /// Whether the last run needed much memory.
+    pub is_large: bool,
+    /// Until when its hosts get no request.
+    pub rest_until_ms: i64,
+}
+
+/// The sites, the scrapers and their runs, as one leader knows them.
+#[derive(Default)]
+pub struct Schedule {
+    wishes: HashMap<String, Wish>,
+    turns: HashMap<String, Turn>,
+    /// The active sites, by the time at which they are due.
+    queue: BTreeSet<(i64, String)>,
+    scrapers: BTreeMap<String, Scraper>,
+    /// Until when each host gets no request.
+    rests: HashMap<String, i64>,
+    /// The sites whose turns have changed since they were stored.
+    unsaved: BTreeSet<String>,
+    began_at_ms: i64,
+}
+
+#[derive(Default)]
+struct Scraper {
+    /// None until it has declared its sites.
+    process: Option<u32>,
+    last_poll: u64,
+    polled_at_ms: Option<i64>,
+    alive_until_ms: i64,
+    running: Vec<Running>,
+    slots: usize,
+    /// What its next poll tells it to stop.
+    stop: Vec<SiteRef>,
+}
+
+impl Schedule {
+    /// Begins with the stored turns. Their scrapers count as alive, because they may have runs.
+    pub fn new(turns: Vec<Turn>, now_ms: i64) -> Self {
+        let alive =
+            |id: &String| (id.clone(), Scraper { alive_until_ms: now_ms + SILENT_AFTER_MS, ..Scraper::default() });
+        let scrapers = turns.iter().filter_map(|turn| turn.holder.as_ref()).map(alive).collect();
+        let turns = turns.into_iter().map(|turn| (turn.site.clone(), turn)).collect();
+        Self { turns, scrapers, began_at_ms: now_ms, ..Self::default() }
+    }
+
+    /// Replaces all wishes.
+    pub fn set_wishes(&mut self, wishes: impl Iterator<Item = Wish>) {
+        let before = std::mem::replace(&mut self.wishes, wishes.map(|wish| (wish.site.id.clone(), wish)).collect());
+        for (id, old) in before {
+            let has_ended = |new: &Wish| new.version != old.version || (old.is_active && !new.is_active);
+            if self.wishes.get(&id).is_none_or(has_ended) {
+                self.tell_holder(old.site);
+            }
+        }
+        self.queue = self.wishes.keys().filter_map(|id| Some((self.due_at_ms(id)?, id.clone()))).collect();
+        for (wish, turn) in self.wishes.values().filter_map(|wish| Some((wish, self.turns.get(&wish.site.id)?))) {
+            rest(&mut self.rests, &wish.hosts, turn.rest_until_ms);
+        }
+    }
+
+    /// Returns whether a scraper has not been heard for long, or has left.
+    pub fn is_silent(&self, scraper: &str, now_ms: i64) -> bool {
+        now_ms >= self.scrapers.get(scraper).map_or(self.began_at_ms + SILENT_AFTER_MS, |it| it.alive_until_ms)
+    }
+
+    /// Returns whether another process that is alive uses the id of a scraper.
+    pub fn is_taken(&self, scraper: &str, process: u32, now_ms: i64) -> bool {
+        self.alive(scraper, now_ms).and_then(|it| it.process).is_some_and(|other| other != process)
+    }
+
+    /// Notes that a scraper has declared its sites. At its start they are due, except those that another one has.
+    pub fn declared(&mut self, id: &str, process: u32, is_start: bool, now_ms: i64) {
+        let scraper = self.scrapers.entry(id.to_owned()).or_default();
+        if scraper.process != Some(process) {
+            *scraper = Scraper { process: Some(process), ..Scraper::default() };
+        }
+        scraper.alive_until_ms = now_ms + SILENT_AFTER_MS;
+        let is_own = |wish: &&Wish| is_start && wish.declared_by.iter().any(|(source, _)| source == id);
+        let is_free = |site: &String| self.holder(site).is_none_or(|it| it == id || self.is_silent(it, now_ms));
+        let own: Vec<_> = self.wishes.values().filter(is_own).map(|it| it.site.id.clone()).filter(is_free).collect();
+        for site in own {
+            self.change(&site, |turn| turn.due_at_ms = Some(turn.due_at_ms.map_or(now_ms, |at_ms| at_ms.min(now_ms))));
+        }
+    }
+
+    /// Returns the orders for a scraper; none if it has not declared its sites. The grants lack their settings.
+    pub fn poll(&mut self, poll: &Poll, now_ms: i64) -> Option<Orders> {
+        let scraper = self.scrapers.get_mut(&poll.scraper).filter(|it| it.process == Some(poll.process))?;
+        if poll.number <= scraper.last_poll {
+            return Some(Orders::default());
+        }
+        (scraper.last_poll, scraper.polled_at_ms) = (poll.number, Some(now_ms));
+        scraper.alive_until_ms = if poll.is_leaving { now_ms } else { now_ms + SILENT_AFTER_MS };
+        scraper.running.clone_from(&poll.running);
+        let mut orders = Orders { stop: std::mem::take(&mut scraper.stop), ..Orders::default() };
+        self.rests.retain(|_, until_ms| *until_ms > now_ms);
+        poll.ended.iter().for_each(|ended| self.end(&poll.scraper, ended, now_ms));
+        for run in &poll.running {
+            // A stop that was noted earlier may have been meant for an earlier run.
+            orders.stop.retain(|site| site.id != run.site);
+            orders.stop.extend(self.renew(&poll.scraper, run, now_ms));
+        }
+        self.hand_out(poll, &mut orders, now_ms);
+        Some(orders)
+    }
+
+    /// Returns the turns that must be stored.
+    pub fn unsaved(&self) -> Vec<&Turn> {
+        self.unsaved.iter().filter_map(|site| self.turns.get(site)).collect()
+    }
+
+    /// Notes that they are stored.
+    pub fn saved(&mut self) {
+        self.unsaved.clear();
+    }
+
+    fn end(&mut self, scraper: &str, ended: &Ended, now_ms: i64) {
+        let Ended { run, was_stopped, wanted_at_ms, due_in_ms, is_large } = ended;
+        let rest_until_ms = rest_end(run, now_ms);
+        rest(&mut self.rests, &run.hosts, rest_until_ms);
+        let Some(first_wish) = self.wishes.get(&run.site).map(|wish| wish.wanted_at_ms) else { return };
+        self.change(&run.site, |turn| turn.rest_until_ms = turn.rest_until_ms.max(rest_until_ms));
+        if *was_stopped || self.runs_elsewhere(&run.site, scraper, now_ms) {
+            return;
+        }
+        self.give(&run.site, scraper);
+        self.change(&run.site, |turn| {
+            turn.due_at_ms = due_in_ms.map(|ms| now_ms.saturating_add_unsigned(ms));
+            turn.served_at_ms = wanted_at_ms.or(turn.served_at_ms).or(Some(first_wish));
+            turn.is_large = *is_large;
+        });
+    }
+
+    /// Renews the lease of a run. Returns its site if the run must stop.
+    fn renew(&mut self, scraper: &str, run: &Running, now_ms: i64) -> Option<SiteRef> {
+        rest(&mut self.rests, &run.hosts, rest_end(run, now_ms));
+        let Some(wish) = self.wishes.get(&run.site) else {
+            return Some(SiteRef { id: run.site.clone(), name: run.site.clone() });
+        };
+        let is_outdated = !wish.is_active || run.version.is_some_and(|version| version != wish.version);
+        if is_outdated || self.runs_elsewhere(&run.site, scraper, now_ms) {
+            return Some(wish.site.clone());
+        }
+        self.give(&run.site, scraper);
+        None
+    }
+
+    /// Fills the slots of a scraper with the runs that have been due longest.
+    fn hand_out(&mut self, poll: &Poll, orders: &mut Orders, now_ms: i64) {
+        let runs = self.scrapers.values().filter(|it| it.alive_until_ms > now_ms).flat_map(|it| &it.running);
+        let in_progress: HashSet<_> = runs.clone().map(|run| &run.site).collect();
+        let mut taken: HashSet<_> = runs.flat_map(|run| &run.hosts).collect();
+        let (mut started, mut large_slots, mut next_at_ms) = (Vec::new(), poll.large_slots, i64::MAX);
+        for (due_at_ms, id) in &self.queue {
+            if *due_at_ms > now_ms || started.len() >= poll.slots {
+                next_at_ms = next_at_ms.min(*due_at_ms);
+                break;
+            }
+            let Some(wish) = self.wishes.get(id).filter(|_| !in_progress.contains(id)) else { continue };
+            let is_large = self.turns.get(id).is_some_and(|turn| turn.is_large);
+            let is_free = wish.hosts.iter().all(|host| !taken.contains(host));
+            if !is_free || (is_large && large_slots == 0) || self.able(wish, now_ms).next().is_none() {
+                continue;
+            }
+            // A host waits for its site that has been due longest, whichever scraper will take that.
+            taken.extend(&wish.hosts);
+            if let Some(until_ms) =
+                wish.hosts.iter().filter_map(|host| self.rests.get(host)).max().filter(|ms| **ms > now_ms)
+            {
+                next_at_ms = next_at_ms.min(*until_ms);
+            } else if self.goes_to(wish, *due_at_ms, &poll.scraper, poll.running.len() + started.len(), now_ms) {
+                large_slots -= usize::from(is_large);
+                let Wish { site, version, wanted_at_ms, hosts, .. } = wish.clone();
+                started.push(Running { site: id.clone(), hosts, version: Some(version), rest_ms: 0 });
+                orders.start.push(Grant { site, version, wanted_at_ms, is_large, settings: None });
+            }
+        }
+        orders.next_in_ms = (now_ms + 1..i64::MAX).contains(&next_at_ms).then(|| next_at_ms.abs_diff(now_ms));
+        started.iter().for_each(|run| self.give(&run.site, &poll.scraper));
+        if let Some(scraper) = self.scrapers.get_mut(&poll.scraper) {
+            scraper.slots = poll.slots - started.len();
+            scraper.running.extend(started);
+        }
+    }
+
+    /// Returns whether a due run goes to a scraper that has `runs` already.
+    fn goes_to(&self, wish: &Wish, due_at_ms: i64, scraper: &str, runs: usize, now_ms: i64) -> bool {
+        let holder = self.holder(&wish.site.id);
+        // The last scraper has the site's pages in its cache. It may also have begun the run without a leader.
+        let comes_first = |id: &str, other: &Scraper| {
+            let is_idler = other.slots > 0 && other.running.len() + IMBALANCE <= runs;
+            (holder == Some(id) && other.polled_at_ms < Some(due_at_ms))
+                || (is_idler && now_ms - due_at_ms < BALANCE_WAIT_MS)
+        };
+        self.able(wish, now_ms).any(|(id, _)| id == scraper)
+            && !self.able(wish, now_ms).any(|(id, other)| id != scraper && comes_first(id, other))
+    }
+
+    /// Returns the scrapers that may run a site. One with outdated settings may only if no other is alive.
+    fn able<'a>(&'a self, wish: &'a Wish, now_ms: i64) -> impl Iterator<Item = (&'a str, &'a Scraper)> {
+        let sources = &wish.declared_by;
+        let has_current = sources.iter().any(|(id, counts)| *counts && self.alive(id, now_ms).is_some());
+        let may = move |id: &str| sources.is_empty() || sources.iter().any(|it| it.0 == id && (it.1 || !has_current));
+        let all = self.scrapers.iter().map(|(id, scraper)| (id.as_str(), scraper));
+        all.filter(move |(id, scraper)| scraper.alive_until_ms > now_ms && may(id))
+    }
+
+    /// Returns whether the site's holder is another scraper, and has a run of it.
+    fn runs_elsewhere(&self, site: &str, scraper: &str, now_ms: i64) -> bool {
+        let other = self.holder(site).filter(|holder| *holder != scraper).and_then(|it| self.alive(it, now_ms));
+        other.is_some_and(|other| other.running.iter().any(|run| run.site == site))
+    }
+
+    fn give(&mut self, site: &str, scraper: &str) {
+        if let Some(wish) = self.wishes.get(site).filter(|_| self.holder(site) != Some(scraper)) {
+            self.tell_holder(wish.site.clone());
+            self.change(site, |turn| turn.holder = Some(scraper.to_owned()));
+        }
+    }
+
+    fn tell_holder(&mut self, site: SiteRef) {
+        let holder = self.turns.get(&site.id).and_then(|turn| turn.holder.as_ref());
+        if let Some(holder) = holder.and_then(|holder| self.scrapers.get_mut(holder)) {
+            holder.stop.push(site);
+        }
+    }
+
+    fn change(&mut self, site: &str, change: impl FnOnce(&mut Turn)) {
+        if let Some(at_ms) = self.due_at_ms(site) {
+            self.queue.remove(&(at_ms, site.to_owned()));
+        }
+        change(self.turns.entry(site.to_owned()).or_insert_with(|| Turn { site: site.to_owned(), ..Turn::default() }));
+        self.queue.extend(self.due_at_ms(site).map(|at_ms| (at_ms, site.to_owned())));
+        self.unsaved.insert(site.to_owned());
+    }
+
+    fn due_at_ms(&self, site: &str) -> Option<i64> {
+        let (wish, turn) = (self.wishes.get(site).filter(|wish| wish.is_active)?, self.turns.get(site));
+        let unserved = Some(wish.wanted_at_ms).filter(|at_ms| turn.and_then(|turn| turn.served_at_ms) != Some(*at_ms));
+        unserved.into_iter().chain(turn.and_then(|turn| turn.due_at_ms)).min()
+    }
+
+    fn holder(&self, site: &str) -> Option<&str> {
+        self.turns.get(site)?.holder.as_deref()
+    }
+
+    fn alive(&self, scraper: &str, now_ms: i64) -> Option<&Scraper> {
+        self.scrapers.get(scraper).filter(|scraper| scraper.alive_until_ms > now_ms)
+    }
+}
+
+fn rest_end(run: &Running, now_ms: i64) -> i64 {
+    now_ms.saturating_add_unsigned(run.rest_ms.min(REST_MAX_MS))
+}
+
+fn rest(rests: &mut HashMap<String, i64>, hosts: &[String], until_ms: i64) {
+    for host in hosts {
+        let rest = rests.entry(host.clone()).or_default();
+        *rest = until_ms.max(*rest);
+    }
+}

@@ -1,0 +1,176 @@
+use super::*;
+
+const HOUR: u64 = 3_600_000;
+
+/// A schedule with scrapers that report what they were given.
+struct World {
+    schedule: Schedule,
+    wishes: Vec<Wish>,
+    polls: BTreeMap<String, Poll>,
+    now_ms: i64,
+}
+
+fn wish(id: &str, host: &str) -> Wish {
+    let site = SiteRef { id: id.to_owned(), name: id.to_owned() };
+    Wish { site, hosts: vec![host.to_owned()], is_active: true, version: 1, wanted_at_ms: 1, declared_by: Vec::new() }
+}
+
+impl World {
+    fn new(wishes: Vec<Wish>, scrapers: &[&str]) -> Self {
+        let poll = |id: &&str| Poll { scraper: (*id).to_owned(), slots: 32, large_slots: 1, ..Poll::default() };
+        let polls = scrapers.iter().map(|id| ((*id).to_owned(), poll(id))).collect();
+        let mut world = Self { schedule: Schedule::default(), wishes, polls, now_ms: 1 };
+        world.fail_over();
+        world
+    }
+
+    fn fail_over(&mut self) {
+        self.schedule = Schedule::new(self.schedule.turns.values().cloned().collect(), self.now_ms);
+        self.edit(|_| ());
+    }
+
+    fn edit(&mut self, edit: impl FnOnce(&mut Vec<Wish>)) {
+        edit(&mut self.wishes);
+        self.schedule.set_wishes(self.wishes.iter().cloned());
+    }
+
+    /// Returns the sites to start, and with a `-` those to stop.
+    fn poll(&mut self, scraper: &str) -> String {
+        self.now_ms += 1;
+        let poll = self.polls.get_mut(scraper).unwrap();
+        poll.number += 1;
+        self.schedule.declared(scraper, poll.process, false, self.now_ms);
+        let orders = self.schedule.poll(poll, self.now_ms).unwrap();
+        poll.ended.clear();
+        poll.running.retain(|run| orders.stop.iter().all(|site| site.id != run.site));
+        for Grant { site, version, .. } in &orders.start {
+            let hosts = self.schedule.wishes[&site.id].hosts.clone();
+            poll.running.push(Running { site: site.id.clone(), hosts, version: Some(*version), rest_ms: 0 });
+        }
+        let stops = orders.stop.iter().map(|site| format!("-{}", site.id));
+        stops.chain(orders.start.iter().map(|grant| grant.site.id.clone())).collect::<Vec<_>>().join(" ")
+    }
+
+    fn finish(&mut self, scraper: &str, rest_ms: u64) {
+        let poll = self.polls.get_mut(scraper).unwrap();
+        for run in poll.running.drain(..) {
+            let (run, due_in_ms, is_large) =
+                (Running { rest_ms, ..run.clone() }, Some(HOUR), run.site.starts_with("large"));
+            poll.ended.push(Ended { run, was_stopped: false, wanted_at_ms: Some(1), due_in_ms, is_large });
+        }
+    }
+
+    /// Lets time pass, in which these scrapers poll and get nothing.
+    fn wait(&mut self, ms: u64, scrapers: &[&str]) {
+        self.now_ms += ms.cast_signed() - 1000;
+        scrapers.iter().for_each(|scraper| assert_eq!(self.poll(scraper), ""));
+        self.now_ms += 1000;
+    }
+}
+
+#[test]
+fn a_due_run_goes_to_one_scraper_and_the_next_to_the_same() {
+    let mut world = World::new(vec![wish("a", "h")], &["1", "2"]);
+    assert_eq!([world.poll("1"), world.poll("2")], ["a", ""]);
+    world.finish("1", 0);
+    assert_eq!(world.poll("1"), "");
+    world.wait(HOUR, &["1", "2"]);
+    assert_eq!([world.poll("2"), world.poll("1")], ["", "a"]);
+}
+
+#[test]
+fn a_host_has_one_run_at_a_time_and_rests_also_under_the_next_leader() {
+    let mut world = World::new(vec![wish("a", "h"), wish("b", "h"), wish("c", "other")], &["1", "2"]);
+    assert_eq!([world.poll("1"), world.poll("2")], ["a c", ""]);
+    world.finish("1", 600_000);
+    assert_eq!(world.poll("1"), "");
+    world.fail_over();
+    world.wait(600_000, &["2"]);
+    assert_eq!(world.poll("2"), "b");
+}
+
+#[test]
+fn the_run_of_a_silent_scraper_is_taken_over_and_it_is_told_on_its_return() {
+    let mut world = World::new(vec![wish("a", "h")], &["1", "2"]);
+    assert_eq!(world.poll("1"), "a");
+    world.wait(SILENT_AFTER_MS.cast_unsigned(), &["2"]);
+    assert_eq!([world.poll("2"), world.poll("1"), world.poll("2")], ["a", "-a", ""]);
+}
+
+#[test]
+fn a_new_leader_leaves_a_run_and_its_host_with_their_scraper() {
+    let mut world = World::new(vec![wish("a", "h"), wish("b", "h")], &["1", "2"]);
+    assert_eq!(world.poll("1"), "a");
+    world.fail_over();
+    assert_eq!([world.poll("2"), world.poll("1"), world.poll("2")], ["", "", ""]);
+}
+
+#[test]
+fn a_delayed_poll_ends_no_lease() {
+    let mut world = World::new(vec![wish("a", "h")], &["1", "2"]);
+    let delayed = Poll { number: 1, slots: 0, ..world.polls["1"].clone() };
+    assert_eq!([world.poll("1"), world.poll("1")], ["a", ""]);
+    world.schedule.poll(&delayed, world.now_ms);
+    assert_eq!(world.poll("2"), "");
+}
+
+#[test]
+fn an_edit_restarts_a_run_and_a_pause_stops_it() {
+    let mut world = World::new(vec![wish("a", "h")], &["1"]);
+    assert_eq!(world.poll("1"), "a");
+    world.edit(|wishes| wishes[0].version = 2);
+    assert_eq!([world.poll("1"), world.poll("1")], ["-a", "a"]);
+    world.edit(|wishes| wishes[0].is_active = false);
+    assert_eq!([world.poll("1"), world.poll("1")], ["-a", ""]);
+}
+
+#[test]
+fn a_check_during_a_run_causes_another() {
+    let mut world = World::new(vec![wish("a", "h")], &["1"]);
+    assert_eq!(world.poll("1"), "a");
+    world.edit(|wishes| wishes[0].wanted_at_ms = 2);
+    assert_eq!(world.poll("1"), "");
+    world.finish("1", 0);
+    assert_eq!(world.poll("1"), "a");
+}
+
+#[test]
+fn a_site_from_files_goes_to_a_scraper_with_the_settings_that_count_while_there_is_one() {
+    let declared_by = vec![("new".to_owned(), true), ("old".to_owned(), false)];
+    let mut world = World::new(vec![Wish { declared_by, ..wish("a", "h") }], &["new", "old", "other"]);
+    world.polls.get_mut("new").unwrap().slots = 0;
+    assert_eq!([world.poll("new"), world.poll("old"), world.poll("other")], ["", "", ""]);
+    world.wait(SILENT_AFTER_MS.cast_unsigned(), &["old"]);
+    assert_eq!([world.poll("other"), world.poll("old")], ["", "a"]);
+}
+
+#[test]
+fn a_restart_makes_a_site_due_and_a_further_scraper_does_not() {
+    let declared_by = vec![("1".to_owned(), true), ("2".to_owned(), true)];
+    let mut world = World::new(vec![Wish { declared_by, ..wish("a", "h") }], &["1", "2"]);
+    assert_eq!(world.poll("1"), "a");
+    world.finish("1", 0);
+    assert_eq!(world.poll("1"), "");
+    world.schedule.declared("2", 0, true, world.now_ms);
+    assert_eq!([world.poll("2"), world.poll("1")], ["", ""]);
+    world.schedule.declared("1", 0, true, world.now_ms);
+    assert_eq!(world.poll("1"), "a");
+}
+
+#[test]
+fn a_busy_scraper_leaves_runs_to_an_idle_one() {
+    let mut world = World::new(Vec::new(), &["1", "2"]);
+    assert_eq!(world.poll("2"), "");
+    world.edit(|wishes| wishes.extend(["a", "b", "c", "d", "e", "f"].map(|id| wish(id, id))));
+    assert_eq!([world.poll("1"), world.poll("2")], ["a b c d", "e f"]);
+}
+
+#[test]
+fn a_large_site_waits_for_a_large_slot_and_holds_up_no_other() {
+    let mut world = World::new(["large1", "large2", "small"].map(|id| wish(id, id)).into(), &["1"]);
+    assert_eq!(world.poll("1"), "large1 large2 small");
+    world.finish("1", 0);
+    assert_eq!(world.poll("1"), "");
+    world.wait(HOUR, &["1"]);
+    assert_eq!(world.poll("1"), "large1 small");
+}

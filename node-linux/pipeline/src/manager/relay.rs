@@ -1,0 +1,67 @@
+//! Passes the requests of scrapers from the queue on to the leader, so that a scraper needs no token and no address.
+
+use std::{sync::Arc, time::Duration};
+
+use bytes::Bytes;
+use futures_util::future::BoxFuture;
+use symphony_client::WebClient;
+use symphony_protocols::{
+    broker::{
+        Broker,
+        request::{Ask, AskError},
+    },
+    http::ClientError,
+};
+use tokio::time::timeout;
+use tokio_util::sync::CancellationToken;
+
+use super::route::Route;
+
+/// Longest wait for another leader. The scraper waits a little longer for its answer.
+const FAILOVER_WAIT: Duration = Duration::from_secs(2);
+
+pub(super) struct Relay {
+    pub(super) client: WebClient,
+    pub(super) route: Route,
+}
+
+impl Relay {
+    /// Runs until `shutdown`.
+    pub(super) async fn run(self, broker: Arc<dyn Broker>, shutdown: CancellationToken) {
+        if let Some(server) = broker.server() {
+            shutdown.run_until_cancelled(server.answer(&self)).await;
+        }
+        shutdown.cancelled().await;
+    }
+
+    async fn pass_on(&self, request: Bytes) -> Result<Bytes, AskError> {
+        let leader = self.route.current().ok_or_else(|| AskError::Unanswered("no web node leads".to_owned()))?;
+        let answer = self.route.ask(&leader, self.client.work(&leader.url, leader.token.term, request)).await;
+        answer.map_err(|error| match error {
+            ClientError::Refused { status: 404 | 405, .. } => {
+                AskError::Nobody("the leader is of an earlier release".to_owned())
+            }
+            error => {
+                if let ClientError::NotLeader { leader: other, .. } = &error {
+                    self.route.follow_node(other.clone());
+                }
+                self.route.doubt();
+                AskError::Unanswered(error.to_string())
+            }
+        })
+    }
+}
+
+impl Ask for Relay {
+    fn ask(&self, request: Bytes) -> BoxFuture<'_, Result<Bytes, AskError>> {
+        Box::pin(async move {
+            let mut routes = self.route.subscribe();
+            match self.pass_on(request.clone()).await {
+                Err(AskError::Unanswered(_)) if timeout(FAILOVER_WAIT, routes.changed()).await.is_ok() => {
+                    self.pass_on(request).await
+                }
+                answer => answer,
+            }
+        })
+    }
+}

@@ -1,0 +1,49 @@
+//! When each site is due.
+
+use symphony_model::{records::Token, steering::schedule::Turn};
+use symphony_protocols::sql::DatabaseError;
+
+use crate::query::value::{self, batch_row};
+use crate::store::Store;
+
+const SELECT: &str = "SELECT site, due_at_ms, served_at_ms, holder, is_large, rest_until_ms FROM turns";
+
+const SAVE: &str = "
+    INSERT INTO turns (site, due_at_ms, served_at_ms, holder, is_large, rest_until_ms)
+    SELECT value ->> 0 AS site, CAST(value ->> 1 AS BIGINT) AS due_at_ms, CAST(value ->> 2 AS BIGINT) AS served_at_ms,
+        value ->> 3 AS holder, CAST(value ->> 4 AS BIGINT) AS is_large, CAST(value ->> 5 AS BIGINT) AS rest_until_ms
+    FROM jsonb_array_elements($1::jsonb) WHERE true
+    ON CONFLICT (site) DO UPDATE SET (due_at_ms, served_at_ms, holder, is_large, rest_until_ms)
+    = (excluded.due_at_ms, excluded.served_at_ms, excluded.holder, excluded.is_large, excluded.rest_until_ms)";
+
+batch_row! {
+    struct NewTurn<'a> for SAVE {
+        site: &'a str,
+        due_at_ms: Option<i64>,
+        served_at_ms: Option<i64>,
+        holder: Option<&'a str>,
+        is_large: u8,
+        rest_until_ms: i64,
+    }
+}
+
+impl Store {
+    /// Returns the turns of all sites.
+    pub async fn turns(&self) -> Result<Vec<Turn>, DatabaseError> {
+        self.read(SELECT, &[]).await?.all()
+    }
+
+    /// Replaces the turns of some sites. Without any, it writes nothing.
+    pub async fn save_turns(&self, token: &Token, turns: &[&Turn]) -> Result<(), DatabaseError> {
+        if turns.is_empty() {
+            return Ok(());
+        }
+        let rows = value::rows(&turns.iter().map(|turn| new_turn(turn)).collect::<Vec<_>>())?;
+        self.write(token).await?.finish(SAVE, &[&rows]).await.map(drop)
+    }
+}
+
+fn new_turn(turn: &Turn) -> NewTurn<'_> {
+    let &Turn { ref site, due_at_ms, served_at_ms, ref holder, is_large, rest_until_ms } = turn;
+    NewTurn { site, due_at_ms, served_at_ms, holder: holder.as_deref(), is_large: is_large.into(), rest_until_ms }
+}
