@@ -207,6 +207,8 @@ services:
       rabbitmq: { condition: service_healthy }
       ftp: { condition: service_healthy }
       shop: { condition: service_healthy }
+      # Without a manager, each scraper would read every site.
+      manager: { condition: service_started }
 
   manager:
     <<: *role

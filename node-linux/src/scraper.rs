@@ -47,5 +47,6 @@ pub async fn run_sites(
 ) -> Result<(), ScrapeError> {
     let settings = symphony_config::Scraper { sites: sites.to_vec(), run_messages: false, ..settings.clone().into() };
     let (tls, findings) = (tls.clone(), watch::Sender::default());
-    symphony_scraper::run(&settings, Connections { tls, broker, upload, progress, findings, shutdown }).await
+    symphony_scraper::run(&settings, Connections { tls, broker, leader: None, upload, progress, findings, shutdown })
+        .await
 }

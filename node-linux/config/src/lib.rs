@@ -53,7 +53,7 @@ pub use ftp::{ftp_client, ftp_server};
 pub use load::{Loaded, Setting, Sources};
 pub use mail::mail_client;
 pub use pattern::PathPattern;
-pub use public::{is_local, is_public, is_public_host};
+pub use public::{is_local, is_public, is_public_host, is_public_without_fields};
 pub use role::Role;
 pub use secret::Secret;
 pub use section::*;

@@ -4,6 +4,8 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
 use url::{Host, Url};
 
+use crate::Site;
+
 /// Domains outside the public DNS, which are reserved for local networks or were never delegated. Nobody outside such a
 /// network controls their names.
 const LOCAL_DOMAINS: &[&str] =
@@ -17,6 +19,11 @@ pub fn is_public_host(url: &Url) -> bool {
         Some(Host::Ipv6(address)) => is_public(address.into()),
         None => false,
     }
+}
+
+/// Returns whether a site is on the internet and has no `fields`. Its crawl may take every page, so its defaults are slow.
+pub fn is_public_without_fields(site: &Site) -> bool {
+    site.fields.is_none() && site.start.iter().any(|start| Url::parse(start).is_ok_and(|url| is_public_host(&url)))
 }
 
 /// Returns whether a name belongs to a local network.
@@ -82,4 +89,72 @@ fn translated(address: Ipv6Addr) -> Option<Ipv4Addr> {
     const NAT64: u128 = Ipv6Addr::new(0x64, 0xff9b, 0, 0, 0, 0, 0, 0).to_bits() >> 32;
     let [.., a, b, c, d] = address.octets();
     address.to_ipv4_mapped().or_else(|| (address.to_bits() >> 32 == NAT64).then_some(Ipv4Addr::new(a, b, c, d)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn addresses_that_the_internet_does_not_reach_are_not_public() {
+        let private = [
+            "0.0.0.0",
+            "10.1.2.3",
+            "100.64.0.1",
+            "100.127.255.255",
+            "127.0.0.1",
+            "127.255.0.1",
+            "168.63.129.16",
+            "169.254.169.254",
+            "172.16.0.1",
+            "172.31.255.255",
+            "192.0.0.192",
+            "192.168.1.1",
+            "198.19.0.1",
+            "224.0.0.1",
+            "240.0.0.1",
+            "255.255.255.255",
+            "::",
+            "::1",
+            "::7f00:1",
+            "::ffff:127.0.0.1",
+            "::ffff:10.0.0.1",
+            "64:ff9b::a00:1",
+            "64:ff9b::a9fe:a9fe",
+            "64:ff9b:1::1",
+            "100::1",
+            "2001::1",
+            "2001:db8::1",
+            "2002:7f00:1::1",
+            "3fff::1",
+            "5f00::1",
+            "fc00::1",
+            "fd00:ec2::254",
+            "fe80::1",
+            "fec0::1",
+            "ff02::1",
+        ];
+        for address in private {
+            assert!(!is_public(address.parse().unwrap()), "{address}");
+        }
+        let public = [
+            "1.1.1.1",
+            "9.255.255.255",
+            "11.0.0.0",
+            "100.63.255.255",
+            "100.128.0.0",
+            "172.15.0.1",
+            "172.32.0.1",
+            "192.167.1.1",
+            "223.255.255.255",
+            "2001:200::1",
+            "2606:4700::1111",
+            "2a00:1450::1",
+            "::ffff:1.1.1.1",
+            "64:ff9b::101:101",
+        ];
+        for address in public {
+            assert!(is_public(address.parse().unwrap()), "{address}");
+        }
+    }
 }

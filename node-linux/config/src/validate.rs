@@ -22,6 +22,9 @@ use crate::{
 /// Longest name of a queue, in bytes. With `.dead` appended, it must fit a short string of AMQP.
 const QUEUE_NAME_SIZE_MAX: usize = 250;
 
+/// Most runs of a scraper at once. Each keeps one of tokio's 512 blocking threads, and needs others.
+const RUNS_MAX: usize = 256;
+
 /// Returns all problems of a configuration.
 pub(crate) fn problems(config: &Config, tree: &Table, role: Option<Role>) -> Vec<Problem> {
     let mut check = Check { tree, problems: Vec::new() };
@@ -185,7 +188,11 @@ fn scraper(check: &mut Check<'_>, config: &Config, role: Option<Role>) {
     let every = Path::new("scraper", "every");
     check.require(scraper.every.is_none_or(|every| !every.is_zero()), &every, "must be above 0");
     let list = Path::new("scraper", "sites");
-    check.require(!(role == Some(Role::Scraper) && scraper.sites.is_empty()), &list, "must name a site to scrape");
+    let has_work = role != Some(Role::Scraper) || !scraper.sites.is_empty() || scraper.every.is_some();
+    let message = "must name a site to scrape, unless scraper.every is set: then the sites may come from the database";
+    check.require(has_work, &list, message);
+    let runs_max = Path::new("scraper", "runs_max");
+    check.require((1..=RUNS_MAX).contains(&scraper.runs_max), &runs_max, format!("expected 1 to {RUNS_MAX}"));
     let mut names = BTreeSet::new();
     for (index, site) in scraper.sites.iter().enumerate() {
         let path = list.index(index);

@@ -5,6 +5,7 @@ mod control;
 mod data;
 mod error;
 mod feeds;
+mod leader;
 mod nodes;
 mod once;
 pub(crate) mod options;
@@ -17,18 +18,19 @@ mod stalls;
 use std::{future::Future, sync::Arc, time::Instant};
 
 use futures_util::TryFutureExt as _;
+use symphony_client::WebClient;
 use symphony_cluster::election;
 use symphony_config::Config;
 use symphony_pipeline::{
     PipelineError,
-    manager::{ManagerRole, mailer},
+    manager::{ManagerError, ManagerRole, mailer},
 };
 use symphony_protocols::{
     broker::{Broker as _, embedded::EmbeddedBroker},
     http::{self, Health, Listener},
     secret::create_private_files,
 };
-use symphony_scraper::{self as scraper, Connections, LatestFindings, Progress, ScrapeError, role::FtpUpload};
+use symphony_scraper::{self as scraper, Connections, LatestFindings, Leader, Progress, ScrapeError, role::FtpUpload};
 use symphony_service::{ServiceError, listen};
 use symphony_shop as shop;
 use symphony_store::Store;
@@ -36,6 +38,7 @@ use tokio::{net::TcpListener, sync::watch, task::JoinSet};
 use tokio_util::sync::CancellationToken;
 
 use error::DevError;
+use leader::OwnLeader;
 use nodes::Nodes;
 use options::DevOptions;
 use plan::Plan;
@@ -137,6 +140,9 @@ async fn start(
     let control = http::serve(called(control), routes, stop.clone());
     spawn(parts, control.map_err(ServiceError::system("serve the control")));
 
+    let client =
+        WebClient::with_tls(&tls, Some(bearer.clone())).map_err(ManagerError::from).map_err(PipelineError::from)?;
+    let leader = Some(Leader::InProcess(Arc::new(OwnLeader { nodes: nodes.clone(), client })));
     let health = Health::new();
     let role = ManagerRole {
         config: config.clone(),
@@ -152,7 +158,8 @@ async fn start(
 
     let (findings, told) = watch::channel(LatestFindings::new());
     let upload = Arc::new(FtpUpload::new(&config.ftp, &tls));
-    let connections = Connections { tls, broker: broker.clone(), upload, progress, findings, shutdown: stop.clone() };
+    let connections =
+        Connections { tls, broker: broker.clone(), leader, upload, progress, findings, shutdown: stop.clone() };
     let (stop, scraped) = (stop.clone(), CancellationToken::new());
     let ended = scraped.clone();
     spawn::<DevError>(parts, async move {

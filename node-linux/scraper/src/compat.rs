@@ -29,5 +29,5 @@ pub async fn run_wired(
 ) -> Result<(), ScrapeError> {
     let Wiring { tls, broker, reports_runs, upload, progress, findings, shutdown } = wiring;
     let settings = Scraper { sites: sites.to_vec(), run_messages: reports_runs, ..settings.clone().into() };
-    crate::run(&settings, Connections { tls, broker, upload, progress, findings, shutdown }).await
+    crate::run(&settings, Connections { tls, broker, leader: None, upload, progress, findings, shutdown }).await
 }

@@ -7,5 +7,6 @@ pub(crate) mod destinations;
 pub(crate) mod frontier;
 pub(crate) mod pace;
 pub(crate) mod robots;
+pub(crate) mod room;
 pub(crate) mod sitemap;
 pub(crate) mod visit;

@@ -73,7 +73,11 @@ pub(crate) struct Place(NonZeroU64);
 
 impl Place {
     pub(crate) fn of(address: &Url) -> Self {
-        Self(NonZeroU64::new(fnv(address.as_str().as_bytes())).unwrap_or(NonZeroU64::MIN))
+        Self::of_text(address.as_str())
+    }
+
+    pub(crate) fn of_text(address: &str) -> Self {
+        Self(NonZeroU64::new(fnv(address.as_bytes())).unwrap_or(NonZeroU64::MIN))
     }
 
     /// Returns a number below `limit` that is the same in every run.

@@ -3,11 +3,12 @@
 //! `schedule` starts a `run` for each site. An item then passes four modules: `fetch` gets its page, `extract` reads
 //! it, `remember` decides whether it is news, and `deliver` publishes it.
 //!
-//! - `role`, `schedule`, `run`: the role; when each site has a run; one run.
+//! - `role`, `schedule`, `leader`: the role; when each site has a run; the requests to the leader.
+//! - `run`: one run. `baseline.rs` reads what the database has, `look.rs` crawls, and `settle.rs` writes the state.
 //! - `fetch`: `crawl.rs` chooses the pages, `robots.rs` and `pace.rs` decide whether and when, `client.rs` sends
 //!   and retries requests.
 //! - `extract`: items and links from a page, by the site's selectors or through `symphony-extract`.
-//! - `remember`: the state of a site; `sort.rs`, `layout.rs` and `gone.rs` compare a run with the journal.
+//! - `remember`: the state of a site, which `folder.rs` lists; `sort.rs`, `layout.rs` and `gone.rs` compare a run with the journal.
 //! - `deliver`: `publish.rs` sends items to the queue, `again.rs` those that it has lost, and `runs.rs` the
 //!   start, gone items and result of a run; `report.rs` writes CSV and JSON, and `upload.rs` sends them by FTP.
 //! - `progress`: what users see of a run: figures, findings, terminal.
@@ -21,6 +22,7 @@ mod error;
 mod extract;
 mod fetch;
 mod hash;
+mod leader;
 pub mod metric_help;
 mod plan;
 pub mod preview;
@@ -33,7 +35,7 @@ mod schedule;
 pub use compat::{Wiring, run_wired};
 pub use deliver::upload::{Upload, UploadError};
 pub use error::ScrapeError;
-pub use fetch::destinations::is_public_host;
+pub use leader::Leader;
 pub use progress::{Progress, SiteProgress, Totals, findings::Severity};
 pub use remember::trace;
 pub use schedule::{Connections, LatestFindings, run};

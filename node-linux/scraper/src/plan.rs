@@ -12,6 +12,8 @@ const READING: u32 = 3;
 
 /// How to find pages, items and fields of a site.
 pub(crate) struct SitePlan {
+    /// The permanent id, from which the ids of items are derived.
+    pub(crate) id: String,
     pub(crate) name: String,
     /// The site's name as a file name.
     pub(crate) slug: String,
@@ -104,6 +106,7 @@ impl SitePlan {
         let currency = site.currency.as_deref().map(str::parse::<locale::Currency>).transpose();
         let decimal = site.decimal.as_deref().map(config::decimal_separator).transpose();
         let plan = Self {
+            id: site.id.as_ref().unwrap_or(&site.name).clone(),
             name: site.name.clone(),
             slug: slug(&site.name).ok_or("name: needs a letter or a digit, and at most 64 characters")?,
             start: start.collect::<Result<_, _>>()?,

@@ -8,7 +8,7 @@ use std::{
 use symphony_config::Site;
 use symphony_model::item::Item;
 use symphony_protocols::{tls::Tls, unix_time::now_ms};
-use tokio::sync::watch;
+use tokio::sync::{Semaphore, watch};
 use tokio_util::sync::CancellationToken;
 use url::Url;
 
@@ -16,8 +16,9 @@ use crate::{
     Progress, ScrapeError,
     extract::{Request, content::Standing, extract},
     fetch::{
-        client::{FetchedPage, Fetcher, PAGE_SIZE_MAX, Validators},
+        client::{FetchedPage, Fetcher, PAGE_SIZE_MAX},
         crawl::{Crawl, CrawlLimits, Harvest},
+        room::Room,
         visit::{Tools, Visit, VisitOutcome},
     },
     hash::Values,
@@ -52,10 +53,11 @@ pub struct Preview {
 /// Visits the first pages of a site. A `saved` page stands for the first start page, and nothing is requested then.
 pub async fn run(site: &Site, tls: &Tls, pages_max: usize, saved: Option<Vec<u8>>) -> Result<Preview, ScrapeError> {
     let plan = Arc::new(SitePlan::compile(site)?);
-    let fetcher = Arc::new(Fetcher::new(site, &plan, tls)?);
-    let tools = Tools { plan: Arc::clone(&plan), fetcher, pages: None, sitemap_is_stale: AtomicBool::new(false) };
+    let fetcher = Arc::new(Fetcher::new(site, &plan, tls, Arc::default())?);
+    let (sitemap_is_stale, room) = (AtomicBool::new(false), Arc::new(Room::new(Arc::new(Semaphore::new(1)))));
+    let tools = Tools { plan: Arc::clone(&plan), fetcher, pages: None, sitemap_is_stale, room };
     let (past, shutdown) = (Past::default(), CancellationToken::new());
-    let meter = Meter::new(&site.name, Arc::new(watch::Sender::new(Progress::default())));
+    let meter = Meter::new(&site.name, &site.name, Arc::new(watch::Sender::new(Progress::default())));
     let mut crawl = Crawl::new(Arc::new(tools), &past, CrawlLimits::of(site), &meter, &shutdown);
     crawl.stop_after(pages_max);
     let mut harvests = Vec::new();
@@ -84,7 +86,7 @@ fn read_saved(plan: &SitePlan, crawl: &mut Crawl<'_>, body: Vec<u8>) -> Option<H
     let address = crawl.frontier.address(plan, &stop.url);
     let request =
         Request { plan, url: &stop.url, address: &address, explore: plan.explores(), scraped_at_ms: now_ms() };
-    let page = FetchedPage { body, cut: false, content_type: None, validators: Validators::default() };
+    let page = FetchedPage::new(body, None);
     let outcome = match extract(&request, &page) {
         Ok(content) => match &content.refresh {
             Some(to) => VisitOutcome::Failed(format!("it only redirects to {to}")),

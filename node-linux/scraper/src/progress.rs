@@ -30,6 +30,14 @@ pub struct Progress {
     pub upload_error: Option<String>,
 }
 
+impl Progress {
+    /// Drops the errors of a site's last run.
+    pub(crate) fn forget(&mut self, site: &str) {
+        self.site_errors.remove(site);
+        self.state_errors.remove(site);
+    }
+}
+
 /// Progress of the run over one site.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct SiteProgress {
@@ -74,12 +82,14 @@ pub struct Totals {
 #[derive(Clone)]
 pub(crate) struct Meter {
     site: String,
+    /// The value of the label `site`.
+    label: String,
     progress: Arc<watch::Sender<Progress>>,
 }
 
 impl Meter {
-    pub(crate) fn new(site: &str, progress: Arc<watch::Sender<Progress>>) -> Self {
-        Self { site: site.to_owned(), progress }
+    pub(crate) fn new(site: &str, label: &str, progress: Arc<watch::Sender<Progress>>) -> Self {
+        Self { site: site.to_owned(), label: label.to_owned(), progress }
     }
 
     pub(crate) fn started(&self) {
@@ -92,8 +102,7 @@ impl Meter {
     pub(crate) fn finished(&self, error: Option<&ScrapeError>, broken: Option<&str>) {
         self.progress.send_modify(|progress| {
             progress.current.remove(&self.site);
-            progress.site_errors.remove(&self.site);
-            progress.state_errors.remove(&self.site);
+            progress.forget(&self.site);
             if let Some(broken) = broken {
                 progress.site_errors.insert(self.site.clone(), format!("site {:?}: {broken}", self.site));
             }
@@ -113,7 +122,7 @@ impl Meter {
             Visited::Failed => "failed",
             Visited::Other => "other",
         };
-        metrics::counter!("symphony_scraper_pages_total", "site" => self.site.clone(), "outcome" => outcome)
+        metrics::counter!("symphony_scraper_pages_total", "site" => self.label.clone(), "outcome" => outcome)
             .increment(1);
         self.modify(|totals, site| {
             site.pages_visited += 1;
@@ -129,7 +138,7 @@ impl Meter {
     }
 
     pub(crate) fn seen(&self) {
-        metrics::counter!("symphony_scraper_items_seen_total", "site" => self.site.clone()).increment(1);
+        metrics::counter!("symphony_scraper_items_seen_total", "site" => self.label.clone()).increment(1);
         self.modify(|totals, site| {
             totals.items_seen += 1;
             site.items_seen += 1;
@@ -148,7 +157,7 @@ impl Meter {
     }
 
     pub(crate) fn published(&self) {
-        metrics::counter!("symphony_scraper_items_published_total", "site" => self.site.clone()).increment(1);
+        metrics::counter!("symphony_scraper_items_published_total", "site" => self.label.clone()).increment(1);
         self.modify(|totals, site| {
             totals.items_published += 1;
             site.items_published += 1;
@@ -156,12 +165,12 @@ impl Meter {
     }
 
     pub(crate) fn refused(&self) {
-        metrics::counter!("symphony_scraper_items_refused_total", "site" => self.site.clone()).increment(1);
+        metrics::counter!("symphony_scraper_items_refused_total", "site" => self.label.clone()).increment(1);
         self.modify(|totals, _| totals.items_refused += 1);
     }
 
     pub(crate) fn publish_failed(&self, reason: &str) {
-        metrics::counter!("symphony_scraper_publish_failures_total", "site" => self.site.clone()).increment(1);
+        metrics::counter!("symphony_scraper_publish_failures_total", "site" => self.label.clone()).increment(1);
         self.modify(|totals, _| totals.publish_failures += 1);
         self.progress.send_modify(|progress| progress.publish_error = Some(reason.to_owned()));
     }

@@ -1,11 +1,13 @@
 //! Keeps the state of each site. `sort`, `layout` and `gone` compare a run with the `journal` of earlier ones.
 
 pub(crate) mod files;
+pub(crate) mod folder;
 pub(crate) mod foreign;
 pub(crate) mod gone;
 pub(crate) mod journal;
 pub(crate) mod layout;
 pub(crate) mod ledger;
+pub(crate) mod notes;
 pub(crate) mod pages;
 pub(crate) mod routes;
 pub(crate) mod run_start;
@@ -13,3 +15,4 @@ pub(crate) mod seen;
 pub(crate) mod sort;
 pub(crate) mod spool;
 pub mod trace;
+pub(crate) mod untold;

@@ -17,7 +17,7 @@ use tokio::{sync::watch, time};
 use tokio_util::sync::CancellationToken;
 
 use crate::{
-    Connections, Progress, ScrapeError, Upload, UploadError,
+    Connections, Leader, Progress, ScrapeError, Upload, UploadError,
     deliver::published_api,
     progress::{stages, terminal},
     remember::trace,
@@ -55,7 +55,8 @@ pub async fn run(config: Config, shutdown: CancellationToken) -> Result<(), Role
     let operations = task::spawn(serve(listener, router, stopped.clone()));
     let shown = task::spawn(terminal::show(seen));
     let (upload, findings) = (Arc::new(FtpUpload::new(&config.ftp, &tls)), watch::Sender::default());
-    let connections = Connections { tls, broker: broker.clone(), upload, progress, findings, shutdown };
+    let leader = Some(Leader::Queue(broker.clone()));
+    let connections = Connections { tls, broker: broker.clone(), leader, upload, progress, findings, shutdown };
     let result = crate::run(&config.scraper, connections).await;
     health.set_draining();
     probe.abort();

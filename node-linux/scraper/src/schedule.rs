@@ -1,48 +1,41 @@
 //! Scrapes sites: publishes new and changed items, and uploads the data of each run.
 //!
-//! `docs/scraping.md` describes which pages a run visits, and when an item counts as gone.
-//!
-//! Each site has a folder below [`config::Scraper::state`]:
-//! - `pages/`: validators and content of each page;
-//! - `journal.jsonl`: published items. An item is written here before it is published, and marked when the broker has
-//!   confirmed it. After a crash, it is published again with the same message id. Its first line names the format of
-//!   the folder;
-//! - `items.jsonl`: the last seen values of each item, and `routes.jsonl`: the pages that lead to it;
-//! - `outgoing/`: files that wait for their upload, and `delivered.json`: the last uploaded data. If a run finds the
-//!   same items, nothing is uploaded;
-//! - `run-start`: the time at which the latest run started;
-//! - `mark`: a part of the file names that distinguishes this scraper from others.
-//!
-//! Beside these folders, the file `queue-mark` identifies the queue in RabbitMQ that has confirmed the items.
+//! `docs/scraping.md` describes which pages a run visits, and when an item counts as gone. `dispatch` decides which
+//! runs start, by the orders that `contact` gets from the leader, or else by the file. `slots` runs them.
+
+mod contact;
+mod dispatch;
+mod slots;
 
 use std::{
     collections::{BTreeMap, HashSet},
-    fs::File,
-    io,
-    path::Path,
     sync::Arc,
     time::Duration,
 };
 
-use futures_util::future::join_all;
 use symphony_config::{self as config, Site};
 use symphony_protocols::{broker::Broker, tls::Tls};
-use tokio::sync::{Notify, Semaphore, watch};
+use tokio::sync::{Notify, watch};
 use tokio_util::sync::CancellationToken;
 
+use self::dispatch::Dispatcher;
 use crate::{
     deliver::{
+        again::SiteFolder,
         queue_watch::QueueWatch,
-        upload::{Delivery, Outgoing, Upload},
+        upload::{Delivery, Upload},
     },
     error::ScrapeError,
+    fetch::client::Fetcher,
+    leader::Leader,
+    plan::SitePlan,
     progress::{Progress, findings::Finding},
-    remember::journal,
-    run::{SiteRunner, Surroundings},
+    remember::folder::{self, Ids},
+    run::Surroundings,
 };
 
-/// Sites that are scraped at the same time.
-const SITES_AT_ONCE: usize = 4;
+/// Sites whose HTTP client is tried at the start. Each takes milliseconds, and a later one's error makes it broken.
+const CLIENTS_TRIED: usize = 100;
 
 /// Attempts to upload a file at the end of a single run.
 const UPLOAD_ATTEMPTS: u32 = 6;
@@ -50,7 +43,7 @@ const UPLOAD_ATTEMPTS: u32 = 6;
 /// Time for uploads in progress after a shutdown.
 const SHUTDOWN_GRACE: Duration = Duration::from_secs(3);
 
-/// The findings of each site's latest run.
+/// The findings of the latest run of each site of the file.
 pub type LatestFindings = BTreeMap<String, Vec<Finding>>;
 
 /// What a scraper works with.
@@ -59,6 +52,8 @@ pub struct Connections {
     pub tls: Tls,
     /// Receives the items, and the messages about runs.
     pub broker: Arc<dyn Broker>,
+    /// Hands out runs, and knows what they compare with. Without one, the scraper has only its file and its folder.
+    pub leader: Option<Leader>,
     /// Receives the report of each run.
     pub upload: Arc<dyn Upload>,
     /// Receives the progress.
@@ -77,37 +72,24 @@ pub struct Connections {
 /// [`ScrapeError::Configuration`], [`ScrapeError::StateInUse`] and [`ScrapeError::LaterFormat`] at the start. Other
 /// errors end only a single run. Otherwise they are logged, and the next run tries again.
 pub async fn run(settings: &config::Scraper, connections: Connections) -> Result<(), ScrapeError> {
-    let Connections { tls, broker, upload, progress, findings, shutdown } = connections;
-    let (progress, arrived) = (Arc::new(progress), Arc::new(Notify::new()));
-    let around = Arc::new(Surroundings {
-        settings: settings.clone(),
-        tls,
-        broker,
-        progress: Arc::clone(&progress),
-        findings,
-        arrived: Arc::clone(&arrived),
-        shutdown: shutdown.clone(),
-    });
-    let runners = prepare(&settings.sites, &around)?;
-    let _lock = lock(&settings.state)?;
-    check_formats(&settings.state)?;
-    let mut outgoing: Vec<_> = runners.iter().map(|site| Outgoing::new(site.folder())).collect();
-    let abandoned = abandoned(&settings.state, &runners);
-    outgoing.extend(abandoned.map_err(|error| ScrapeError::State { folder: settings.state.clone(), error })?);
-    let delivery = Delivery { outgoing, upload, progress, arrived };
+    let Connections { tls, broker, leader, upload, progress, findings, shutdown } = connections;
+    let (mut settings, progress) = (settings.clone(), Arc::new(progress));
+    let sites = std::mem::take(&mut settings.sites);
+    check(&sites, &tls)?;
+    let _lock = folder::lock(&settings.state)?;
+    let ids = Ids::read(&settings.state);
+    let folders = SiteFolder::all(&settings.state, &sites, &ids);
+    let with_reports = folder::tidy(&settings.state, &folders.iter().map(|site| site.path.clone()).collect())?;
+    let delivery = Delivery { waiting: Arc::default(), upload, progress: Arc::clone(&progress) };
+    with_reports.into_iter().for_each(|folder| delivery.waiting.add(folder));
+    // The leader knows that the database has caught up when a message about the run arrives.
+    let leader = leader.filter(|_| settings.run_messages);
+    let (waiting, resting, run_all) = (Arc::clone(&delivery.waiting), watch::Sender::default(), Notify::new());
+    let around = Arc::new(Surroundings { settings, tls, broker, progress, findings, waiting, resting, run_all });
 
-    // Sites without an interval of their own run in common rounds.
-    let (own, common): (Vec<_>, Vec<_>) =
-        settings.sites.iter().zip(&runners).partition(|(site, _)| site.every.is_some());
-    let common =
-        (!common.is_empty() || own.is_empty()).then(|| (settings.every, common.iter().map(|it| it.1).collect()));
-    let schedules = own.iter().map(|(site, runner)| (site.every, vec![*runner])).chain(common);
-    let turns = Semaphore::new(SITES_AT_ONCE);
-    let rounds = join_all(schedules.map(|(every, sites)| repeat(every, sites, &turns, &around)));
-    let rounds = async { rounds.await.into_iter().collect() };
-    let mut queue = QueueWatch { around: &around, sites: &runners, is_refused: false };
+    let mut queue = QueueWatch { around: &around, sites: &folders, is_refused: false };
     let result = tokio::select! {
-        result = rounds => result,
+        result = Dispatcher::new(sites, ids, leader, Arc::clone(&around), shutdown.clone()).run() => result,
         () = delivery.keep_on() => Ok(()),
         () = queue.keep_on() => Ok(()),
     };
@@ -123,82 +105,17 @@ pub async fn run(settings: &config::Scraper, connections: Connections) -> Result
     }
 }
 
-fn prepare(sites: &[Site], around: &Arc<Surroundings>) -> Result<Vec<SiteRunner>, ScrapeError> {
-    let mut folders = HashSet::new();
-    let prepare_site = |site: &Site| {
-        let runner = SiteRunner::new(site, around)?;
-        if !folders.insert(runner.folder().to_owned()) {
+fn check(sites: &[Site], tls: &Tls) -> Result<(), ScrapeError> {
+    let mut slugs = HashSet::new();
+    for (index, site) in sites.iter().enumerate() {
+        let plan = SitePlan::compile(site)?;
+        if index < CLIENTS_TRIED {
+            Fetcher::new(site, &plan, tls, Arc::default())?;
+        }
+        if !slugs.insert(plan.slug) {
             let reason = "name: another site has this name, or one as good as equal".to_owned();
             return Err(ScrapeError::Configuration { site: site.name.clone(), reason });
         }
-        Ok(runner)
-    };
-    sites.iter().map(prepare_site).collect()
-}
-
-/// Scrapes sites once, or with pauses of `every` until the shutdown. A failed site does not stop the others. Returns the
-/// first error of a single round.
-async fn repeat(
-    every: Option<Duration>,
-    sites: Vec<&SiteRunner>,
-    turns: &Semaphore,
-    around: &Surroundings,
-) -> Result<(), ScrapeError> {
-    loop {
-        let result = join_all(sites.iter().map(|site| run_in_turn(site, every, turns))).await.into_iter().collect();
-        around.progress.send_modify(|progress| progress.runs_finished += 1);
-        let Some(every) = every else { return result };
-        if let Err(error) = result {
-            tracing::error!(%error, "run failed");
-        }
-        tokio::select! {
-            biased;
-            () = around.shutdown.cancelled() => return Ok(()),
-            () = tokio::time::sleep(every) => {}
-        }
-    }
-}
-
-async fn run_in_turn(site: &SiteRunner, every: Option<Duration>, turns: &Semaphore) -> Result<(), ScrapeError> {
-    let _turn = turns.acquire().await;
-    Box::pin(site.run(every)).await.inspect_err(|error| tracing::warn!(%error, "site failed"))
-}
-
-/// Refuses a state folder in which any site, also a removed one, has a later format.
-fn check_formats(state: &Path) -> Result<(), ScrapeError> {
-    let failed = |error| ScrapeError::State { folder: state.to_owned(), error };
-    for entry in std::fs::read_dir(state).map_err(failed)? {
-        let folder = entry.map_err(failed)?.path();
-        journal::check_format(&folder).map_err(|later| ScrapeError::LaterFormat { folder, format: later.found })?;
     }
     Ok(())
-}
-
-/// Returns the files of removed sites that wait for their upload, and deletes the cached pages of those sites.
-fn abandoned(state: &Path, sites: &[SiteRunner]) -> io::Result<Vec<Outgoing>> {
-    let mut outgoing = Vec::new();
-    for entry in std::fs::read_dir(state)? {
-        let folder = entry?.path();
-        if !folder.is_dir() || sites.iter().any(|site| site.folder() == folder) {
-            continue;
-        }
-        outgoing.push(Outgoing::new(&folder));
-        match std::fs::remove_dir_all(folder.join("pages")) {
-            Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
-            _ => {}
-        }
-    }
-    Ok(outgoing)
-}
-
-/// Locks the state folder. Two scrapers in one folder would publish each other's items.
-fn lock(state: &Path) -> Result<File, ScrapeError> {
-    let failed = |error| ScrapeError::State { folder: state.to_owned(), error };
-    std::fs::create_dir_all(state).map_err(failed)?;
-    let file = File::create(state.join("lock")).map_err(failed)?;
-    match file.try_lock() {
-        Ok(()) => Ok(file),
-        Err(std::fs::TryLockError::WouldBlock) => Err(ScrapeError::StateInUse(state.to_owned())),
-        Err(std::fs::TryLockError::Error(error)) => Err(failed(error)),
-    }
 }

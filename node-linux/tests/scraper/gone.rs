@@ -1,9 +1,11 @@
 //! An item is gone only if the place where it was found has been read properly.
 
+use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
+
 use axum::{
     Json,
     http::StatusCode,
-    response::{IntoResponse as _, Redirect},
+    response::{Html, IntoResponse as _, Redirect},
 };
 
 use crate::{
@@ -101,4 +103,36 @@ async fn an_item_that_has_lost_its_key_or_a_required_field_is_not_gone() {
             assert_eq!(tracked.run().await.gone(), 0, "{broken}");
         }
     }
+}
+
+#[tokio::test]
+async fn an_item_that_slides_to_a_page_that_was_read_is_not_gone() {
+    let tracked = three_pages().await;
+    let is_read = AtomicBool::new(false);
+    // `a` leaves just after the first page was read, and `c` takes its place.
+    let first = move |_: &_| Html(list(if is_read.swap(true, SeqCst) { &["b", "c"] } else { &["a", "b"] }, Some("/2")));
+    tracked.site.handle("/", move |headers| first(headers).into_response()).page("/2", list(&["d"], Some("/3")));
+    let run = tracked.run().await;
+    assert_eq!((run.gone(), run.published.len()), (0, 0));
+    assert_eq!(tracked.run().await.gone(), 1);
+}
+
+#[tokio::test]
+async fn a_second_look_asks_again_for_lists_and_the_missing_page_only() {
+    let tracked = two_categories().await;
+    tracked.site.trouble("/p/a", &[404]);
+    assert_eq!(tracked.run().await.gone(), 0);
+    assert_eq!(["/c/1a", "/p/a", "/p/b"].map(|path| tracked.site.hits(path).len()), [3, 3, 2]);
+}
+
+#[tokio::test]
+async fn nothing_is_gone_if_the_second_look_fails() {
+    let tracked = three_pages().await;
+    let is_read = AtomicBool::new(false);
+    tracked.site.handle("/3", move |_| match is_read.swap(true, SeqCst) {
+        true => StatusCode::BAD_GATEWAY.into_response(),
+        false => Html(list(&["f"], None)).into_response(),
+    });
+    let run = tracked.run().await;
+    assert_eq!((run.gone(), &run.statistics["items_unconfirmed"]), (0, &1.into()));
 }

@@ -60,7 +60,9 @@ async fn run(tracked: &Tracked) -> Told {
             'g'
         });
     }
-    assert!(runs.iter().all(|run| run.site == "test" && run.started_at_ms == runs[0].started_at_ms));
+    let is_of_run = |run: &RunMessage| run.started_at_ms == runs[0].started_at_ms;
+    let is_untold = |run: &RunMessage| run.started_at_ms < runs[0].started_at_ms && !run.gone.is_empty();
+    assert!(runs.iter().all(|run| run.site == "test" && (is_of_run(run) || is_untold(run))));
     Told {
         order,
         started_at_ms: runs.first().map_or(0, |run| run.started_at_ms),
@@ -151,4 +153,19 @@ async fn a_run_without_news_ends_although_the_broker_is_away() {
     assert_eq!(run(&tracked).await.order, "");
     tracked.broker.refusals.store(0, Ordering::SeqCst);
     assert_eq!(run(&tracked).await.gone.len(), 1);
+}
+
+#[tokio::test]
+async fn an_item_that_leaves_and_returns_while_the_broker_is_away_is_gone_before_it_is_back() {
+    let tracked = showing(&["a", "b"]).await;
+    run(&tracked).await;
+    tracked.site.page("/", list(&["a"], None));
+    tracked.broker.refusals.store(u64::MAX, Ordering::SeqCst);
+    run(&tracked).await;
+    tracked.broker.refusals.store(0, Ordering::SeqCst);
+    tracked.site.page("/", list(&["a", "b"], None));
+    let back = run(&tracked).await;
+    assert_eq!((back.order.as_str(), back.gone), ("sgir", vec![back.items[0].1.id.clone()]));
+    tracked.site.page("/", list(&["a", "b", "c"], None));
+    assert_eq!(run(&tracked).await.order, "sir");
 }

@@ -23,6 +23,8 @@ pub struct Scraper {
     pub csv_byte_order_mark: bool,
     /// Whether the queue also gets messages about runs: their start, gone items and result.
     pub run_messages: bool,
+    /// Most runs at once. An eighth of them may be large.
+    pub runs_max: usize,
 }
 
 impl Default for Scraper {
@@ -34,6 +36,7 @@ impl Default for Scraper {
             sites: Vec::new(),
             csv_byte_order_mark: true,
             run_messages: true,
+            runs_max: 32,
         }
     }
 }

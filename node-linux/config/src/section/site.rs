@@ -71,6 +71,12 @@ pub struct Site {
     /// Whether this process serves the site itself, so that the proxy of the environment does not apply.
     #[serde(skip)]
     pub is_in_process: bool,
+    /// The permanent id that the leader knows the site by; by default its name.
+    #[serde(skip)]
+    pub id: Option<String>,
+    /// Whether private addresses are refused, even in `start`.
+    #[serde(skip)]
+    pub is_public_only: bool,
 }
 
 impl Site {
@@ -102,6 +108,8 @@ impl Site {
             proxy: None,
             private_network: false,
             is_in_process: false,
+            id: None,
+            is_public_only: false,
         }
     }
 

@@ -2,8 +2,7 @@
 
 use std::{net::SocketAddr, time::Duration};
 
-use symphony_config::{Config, Site};
-use symphony_scraper::is_public_host;
+use symphony_config::{Config, Site, is_public_without_fields};
 use symphony_shop as shop;
 use url::Url;
 
@@ -26,8 +25,7 @@ pub(super) fn choose(config: &mut Config, addresses: &[Url], shop: SocketAddr) {
     }
     if scraper.every.is_none() {
         scraper.every = Some(every);
-        let is_public = |start: &String| Url::parse(start).is_ok_and(|url| is_public_host(&url));
-        for site in scraper.sites.iter_mut().filter(|site| site.fields.is_none() && site.start.iter().any(is_public)) {
+        for site in scraper.sites.iter_mut().filter(|site| is_public_without_fields(site)) {
             site.every.get_or_insert(PUBLIC_EVERY);
         }
     }

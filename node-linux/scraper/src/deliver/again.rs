@@ -3,10 +3,15 @@
 //! This only reads the state of a site, so it works during a run. The journal names the last message of each item, and
 //! the file of seen items has its content.
 
-use std::{io, path::PathBuf, sync::Arc};
+use std::{
+    io,
+    path::{Path, PathBuf},
+    sync::Arc,
+};
 
 use bytes::Bytes;
 use futures_util::future::try_join_all;
+use symphony_config::Site;
 use symphony_model::item::Item;
 use symphony_protocols::{
     broker::{Broker, BrokerError, Message},
@@ -17,7 +22,11 @@ use thiserror::Error;
 use super::publish::QUEUE_MAX;
 use crate::{
     hash::Hash128,
-    remember::{ledger::Published, seen::Earlier},
+    remember::{
+        folder::{self, Ids},
+        ledger::Published,
+        seen::Earlier,
+    },
 };
 
 /// Why items were not published again.
@@ -34,6 +43,14 @@ pub(crate) enum AgainError {
 pub(crate) struct SiteFolder {
     pub(crate) name: String,
     pub(crate) path: PathBuf,
+}
+
+impl SiteFolder {
+    /// Returns those of the sites of the file.
+    pub(crate) fn all(state: &Path, sites: &[Site], ids: &Ids) -> Vec<Self> {
+        let new = |site: &Site| Self { name: site.name.clone(), path: folder::of_site(state, ids.of(site), true) };
+        sites.iter().map(new).collect()
+    }
 }
 
 /// Publishes the last state of items. Returns how many, which leaves out those whose content is not on the disk.

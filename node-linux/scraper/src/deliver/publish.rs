@@ -157,7 +157,7 @@ impl Publisher<'_> {
     /// Returns why no queue accepts the message, if that is so.
     async fn publish_or_bury(&self, message: &Message) -> Result<Option<String>, BrokerError> {
         if let Some(reporter) = self.reporter {
-            reporter.start().await?;
+            reporter.before_item().await?;
         }
         match self.broker.publish(message).await {
             Ok(()) => Ok(None),

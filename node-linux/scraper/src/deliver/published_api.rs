@@ -29,7 +29,10 @@ use super::again::{self, SiteFolder};
 use crate::{
     hash::Hash128,
     plan::slug,
-    remember::journal::{self, Confirmed},
+    remember::{
+        folder::Ids,
+        journal::{self, Confirmed},
+    },
 };
 
 /// Messages in the queue above which nothing is published again.
@@ -40,11 +43,9 @@ const RETRY_AFTER: Duration = Duration::from_secs(5);
 
 /// Returns the routes for the sites below `state`.
 pub(crate) fn routes(state: &std::path::Path, sites: &[Site], broker: Arc<dyn Broker>) -> Router {
-    let folder = |site: &Site| {
-        let slug = slug(&site.name)?;
-        Some((slug.clone(), SiteFolder { name: site.name.clone(), path: state.join(slug) }))
-    };
-    let sites = Sites { folders: sites.iter().filter_map(folder).collect(), broker, reading: Arc::default() };
+    let folders = SiteFolder::all(state, sites, &Ids::read(state)).into_iter();
+    let folders = folders.filter_map(|site| Some((slug(&site.name)?, site))).collect();
+    let sites = Sites { folders, broker, reading: Arc::default() };
     Router::new()
         .route(PATH, get(list))
         .route(&format!("{PATH}/{{site}}"), get(page).post(publish_again))

@@ -1,4 +1,5 @@
-//! Notices that the queue was deleted, and then publishes every known item again.
+//! Notices that the queue was deleted, and then publishes every known item again. With a leader, it asks for runs
+//! instead, which publish only what the database lacks.
 //!
 //! Another role may have declared the queue again long before. So the scraper attaches a mark to the queue, which
 //! vanishes with it. The file `queue-mark` names the mark. After a loss, the file names the next mark only when all
@@ -18,7 +19,7 @@ use super::again::{self, AgainError, SiteFolder};
 use crate::{
     hash::Hash128,
     remember::{files, journal},
-    run::{SiteRunner, Surroundings},
+    run::{Resting, Surroundings},
 };
 
 const FILE: &str = "queue-mark";
@@ -40,7 +41,7 @@ const LOSS: &str = "the queue was deleted or replaced, and the known items are n
 /// Watches the queue for all sites.
 pub(crate) struct QueueWatch<'a> {
     pub(crate) around: &'a Surroundings,
-    pub(crate) sites: &'a [SiteRunner],
+    pub(crate) sites: &'a [SiteFolder],
     /// Whether the account may not use marks.
     pub(crate) is_refused: bool,
 }
@@ -107,7 +108,7 @@ impl<'a> QueueWatch<'a> {
             Some(mark) if server.has_mark(&mark.to_string()).await? => return Ok(()),
             Some(mark) => Hash128::of(&mark),
             // A scraper that begins each time without a state uses the same mark each time.
-            None => Hash128::of(&self.sites.iter().map(|site| site.site_folder().name).collect::<Vec<_>>()),
+            None => Hash128::of(&self.sites.iter().map(|site| &site.name).collect::<Vec<_>>()),
         };
         server.set_mark(&next.to_string()).await?;
         if known.is_some() {
@@ -117,13 +118,17 @@ impl<'a> QueueWatch<'a> {
     }
 
     async fn publish_all(&self) -> Result<(), AgainError> {
-        tracing::error!("the queue was deleted or replaced: publishing all known items again");
+        tracing::error!("the queue was deleted or replaced: publishing the lost items again");
         let progress = &self.around.progress;
         progress.send_modify(|progress| progress.publish_error = Some(LOSS.to_owned()));
         for site in self.sites {
             // Only the end of a run writes the content of its items.
-            site.rested().await;
-            self.publish_site(&site.site_folder()).await?;
+            let is_ready = |resting: &Resting| resting.has_leader || resting.sites.contains(&site.name);
+            if self.around.resting.subscribe().wait_for(is_ready).await.is_ok_and(|resting| resting.has_leader) {
+                self.around.run_all.notify_one();
+                break;
+            }
+            self.publish_site(site).await?;
         }
         progress.send_modify(|progress| drop(progress.publish_error.take_if(|error| error == LOSS)));
         Ok(())

@@ -2,6 +2,7 @@
 //!
 //! These messages are in no journal, and the wait for the broker has a limit. Instead, every complete run lists all
 //! items that are known as gone, so the next one makes up for a crash, a lost queue or a leader of an earlier release.
+//! An item that is back by then is [`Untold`].
 
 use std::time::Duration;
 
@@ -23,6 +24,7 @@ use crate::{
     ScrapeError,
     hash::Hash128,
     progress::findings::{Finding, Severity},
+    remember::untold::Untold,
 };
 
 /// Longest wait for the broker before a crawl begins.
@@ -45,9 +47,13 @@ const REPORTS_MAX: usize = 200;
 pub(crate) struct RunReporter<'a> {
     broker: &'a dyn Broker,
     site: &'a str,
-    started_at_ms: i64,
+    pub(crate) started_at_ms: i64,
     /// Set when the broker has confirmed the start.
     start: OnceCell<()>,
+    /// What earlier runs have not reported.
+    pub(crate) untold: Untold,
+    /// Set when the broker has confirmed that.
+    told: OnceCell<()>,
 }
 
 /// What a run leaves behind.
@@ -61,19 +67,39 @@ pub(crate) struct RunEnd {
 
 impl<'a> RunReporter<'a> {
     pub(crate) fn new(broker: &'a dyn Broker, site: &'a str, started_at_ms: i64) -> Self {
-        Self { broker, site, started_at_ms, start: OnceCell::new() }
+        Self { broker, site, started_at_ms, start: OnceCell::new(), untold: Vec::new(), told: OnceCell::new() }
     }
 
-    /// Publishes the start, unless the broker has confirmed it. No item of the run may be published before that.
-    pub(crate) async fn start(&self) -> Result<(), BrokerError> {
-        let publish = || async {
-            match self.broker.publish(&self.message("start", &[], None)).await {
-                // A message that no queue takes must not hold items back.
-                Err(BrokerError::Unfit(_)) => Ok(()),
-                published => published,
+    /// Gives the run another start, which is not published yet.
+    pub(crate) fn restart(&mut self, started_at_ms: i64) {
+        (self.started_at_ms, self.start) = (started_at_ms, OnceCell::new());
+    }
+
+    /// Publishes what must precede the items of the run, unless the broker has confirmed it: the untold gone items, and
+    /// the start.
+    pub(crate) async fn before_item(&self) -> Result<(), BrokerError> {
+        let tell = || async {
+            for (started_at_ms, ids) in &self.untold {
+                let earlier = Self::new(self.broker, self.site, *started_at_ms);
+                for (index, ids) in ids.chunks(RunMessage::GONE_MAX).enumerate() {
+                    self.publish_once(&earlier.message(&format!("untold{index}"), ids, None)).await?;
+                }
             }
+            Ok(())
         };
-        self.start.get_or_try_init(publish).await.map(drop)
+        self.told.get_or_try_init::<BrokerError, _, _>(tell).await?;
+        self.start().await
+    }
+
+    /// Works like [`Self::before_item`], but repeats a start that was confirmed.
+    pub(crate) async fn start_again(&mut self) -> Result<(), BrokerError> {
+        self.restart(self.started_at_ms);
+        self.before_item().await
+    }
+
+    /// Returns the gone items of earlier runs that the broker has not confirmed.
+    pub(crate) fn still_untold(&self) -> Untold {
+        if self.told.initialized() { Vec::new() } else { self.untold.clone() }
     }
 
     /// Makes one attempt to publish the start. The first item makes the next.
@@ -81,13 +107,14 @@ impl<'a> RunReporter<'a> {
         let _ = shutdown.run_until_cancelled(timeout(START_TIMEOUT, self.start())).await;
     }
 
-    /// Publishes the gone items and then the result. The next run is due after `every`.
+    /// Publishes the gone items and then the result. The next run is due after `every`. Returns whether the broker has
+    /// confirmed all.
     pub(crate) async fn end(
         &self,
         RunEnd { mut result, gone }: RunEnd,
         every: Option<Duration>,
         stop: &CancellationToken,
-    ) {
+    ) -> bool {
         result.finished_at_ms = now_ms().max(self.started_at_ms);
         result.next_at_ms =
             every.and_then(|every| result.finished_at_ms.checked_add(every.as_millis().try_into().ok()?));
@@ -104,13 +131,27 @@ impl<'a> RunReporter<'a> {
             published = publish => published,
             () = async { stop.cancelled().await; sleep(GRACE).await } => Err("the scraper stops".to_owned()),
         };
-        if let Err(reason) = published {
+        if let Err(reason) = &published {
             let site = self.site;
             tracing::warn!(
                 site,
                 reason,
                 "the queue has not taken the end of this run; the next run reports gone items"
             );
+        }
+        published.is_ok()
+    }
+
+    async fn start(&self) -> Result<(), BrokerError> {
+        let publish = || async { self.publish_once(&self.message("start", &[], None)).await };
+        self.start.get_or_try_init(publish).await.map(drop)
+    }
+
+    async fn publish_once(&self, message: &Message) -> Result<(), BrokerError> {
+        match self.broker.publish(message).await {
+            // A message that no queue takes must not hold items back.
+            Err(BrokerError::Unfit(_)) => Ok(()),
+            published => published,
         }
     }
 

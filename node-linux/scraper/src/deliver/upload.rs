@@ -1,8 +1,9 @@
 //! Uploads the files of each run. They stay in the state folder until they are uploaded.
 
 use std::{
+    collections::BTreeMap,
     path::{Path, PathBuf},
-    sync::Arc,
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
     time::Duration,
 };
 
@@ -124,13 +125,30 @@ impl Outgoing {
     }
 }
 
+/// The folders of the sites that may have waiting files.
+#[derive(Default)]
+pub(crate) struct WaitingFolders {
+    /// How often each was added.
+    folders: Mutex<BTreeMap<PathBuf, u64>>,
+    arrived: Notify,
+}
+
+impl WaitingFolders {
+    pub(crate) fn add(&self, folder: PathBuf) {
+        *self.lock().entry(folder).or_default() += 1;
+        self.arrived.notify_one();
+    }
+
+    fn lock(&self) -> MutexGuard<'_, BTreeMap<PathBuf, u64>> {
+        self.folders.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
 /// Uploads the waiting files of all sites.
 pub(crate) struct Delivery {
-    pub(crate) outgoing: Vec<Outgoing>,
+    pub(crate) waiting: Arc<WaitingFolders>,
     pub(crate) upload: Arc<dyn Upload>,
     pub(crate) progress: Arc<watch::Sender<Progress>>,
-    /// Notified of new files.
-    pub(crate) arrived: Arc<Notify>,
 }
 
 impl Delivery {
@@ -143,7 +161,7 @@ impl Delivery {
             match result {
                 Ok(()) => {
                     backoff.reset();
-                    self.arrived.notified().await;
+                    self.waiting.arrived.notified().await;
                 }
                 Err(reason) => {
                     let delay = backoff.next_wait();
@@ -174,7 +192,9 @@ impl Delivery {
     /// Tries to upload each file once. A failed file does not stop the others.
     async fn upload_all(&self) -> Result<(), String> {
         let mut result = Ok(());
-        for outgoing in &self.outgoing {
+        let sites = self.waiting.lock().clone();
+        for (site, additions) in sites {
+            let (outgoing, mut is_empty) = (Outgoing::new(&site), true);
             let folder = outgoing.folder.clone();
             let waiting =
                 task::blocking(move || files::list(&folder)).await.flatten().map_err(|error| error.to_string())?;
@@ -183,8 +203,12 @@ impl Delivery {
                     tracing::debug!(name, reason, "not uploaded yet");
                     metrics::counter!("symphony_scraper_upload_failures_total").increment(1);
                     self.progress.send_modify(|progress| progress.totals.upload_failures += 1);
-                    result = Err(format!("{name}: {reason}"));
+                    (result, is_empty) = (Err(format!("{name}: {reason}")), false);
                 }
+            }
+            let mut sites = self.waiting.lock();
+            if is_empty && sites.get(&site) == Some(&additions) {
+                sites.remove(&site);
             }
         }
         result

@@ -124,7 +124,7 @@ impl PageItems<'_> {
             self.content.keyless += 1;
             return true;
         }
-        let id = Hash128::of_key(&plan.name, &key);
+        let id = Hash128::of_key(&plan.id, &key);
         if draft.lacks_required {
             self.content.incomplete.push(id);
             return true;
@@ -147,12 +147,8 @@ impl PageItems<'_> {
         let found = Found {
             id,
             standing,
-            aliases: former_keys
-                .iter()
-                .filter(|old| **old != key)
-                .map(|old| Hash128::of_key(&plan.name, old))
-                .collect(),
-            canonical: canonical.map(|url| Hash128::of_key(&plan.name, &format!("{url}{}", draft.suffix))),
+            aliases: former_keys.iter().filter(|old| **old != key).map(|old| Hash128::of_key(&plan.id, old)).collect(),
+            canonical: canonical.map(|url| Hash128::of_key(&plan.id, &format!("{url}{}", draft.suffix))),
             item: Item {
                 id: id.to_string(),
                 site: plan.name.clone(),

@@ -7,7 +7,6 @@ use symphony_model::item::Item;
 use super::*;
 use crate::{
     extract::content::{Found, Obstacle},
-    fetch::client::Validators,
     hash::Hash128,
 };
 
@@ -21,7 +20,7 @@ const PAGE: &str = r#"<!doctype html><title> The  page </title><base href="/shop
 fn content(toml: &str, url: &str, body: &str) -> PageContent {
     let site: Site = toml::from_str(&format!("name='s'\nstart=['{url}']\n{toml}")).unwrap();
     let (plan, url) = (SitePlan::compile(&site).unwrap(), Url::parse(url).unwrap());
-    let page = FetchedPage { body: body.into(), cut: false, content_type: None, validators: Validators::default() };
+    let page = FetchedPage::new(body.into(), None);
     extract(&Request { plan: &plan, url: &url, address: &url, explore: true, scraped_at_ms: 7 }, &page).unwrap()
 }
 

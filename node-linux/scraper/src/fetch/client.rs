@@ -19,13 +19,15 @@ use reqwest::{
 };
 use serde::{Deserialize, Serialize};
 use symphony_config::{self as config, Site};
-use symphony_protocols::{backoff::Backoff, task, tls::Tls};
+use symphony_protocols::{backoff::Backoff, task, tls::Tls, unix_time::now_ms};
+use tokio::sync::SemaphorePermit;
 use url::Url;
 
 use super::{
     address::{may_get_secrets, normalize},
-    destinations::{Destinations, NotPublic, is_public_host},
+    destinations::{Destinations, NotPublic},
     pace::{Pace, Paused},
+    room::{self, SMALL_BODY_SIZE_MAX},
 };
 use crate::{ScrapeError, plan::SitePlan};
 pub(crate) use compression::decompress;
@@ -98,9 +100,16 @@ pub(crate) struct FetchedPage {
     /// Media type with its parameters.
     pub(crate) content_type: Option<String>,
     pub(crate) validators: Validators,
+    /// Allows a large body to be in memory.
+    _permit: Option<SemaphorePermit<'static>>,
 }
 
 impl FetchedPage {
+    /// Returns a page that was not fetched.
+    pub(crate) fn new(body: Vec<u8>, content_type: Option<String>) -> Self {
+        Self { body, cut: false, content_type, validators: Validators::default(), _permit: None }
+    }
+
     /// Returns whether this is HTML, or has no media type.
     pub(crate) fn is_html(&self) -> bool {
         let Some(content_type) = &self.content_type else { return true };
@@ -115,6 +124,8 @@ pub(crate) struct Reply {
     /// Attempts after the first.
     pub(crate) retries: u32,
     pub(crate) bytes: u64,
+    /// When the last attempt began. The answer shows the site as it was then or later, however long this process pauses.
+    pub(crate) asked_at_ms: i64,
 }
 
 /// Fetches from one site.
@@ -125,7 +136,7 @@ pub(crate) struct Fetcher {
     proxied: Option<Client>,
     proxies: Proxies,
     destinations: Arc<Destinations>,
-    pub(crate) pace: Pace,
+    pub(crate) pace: Arc<Pace>,
     pub(crate) cookies: Cookies,
     retries: u32,
     accept: &'static str,
@@ -139,13 +150,21 @@ impl Fetcher {
     ///
     /// # Errors
     /// [`ScrapeError::Configuration`], also if no TLS provider is installed or the system has no usable certificates.
-    pub(crate) fn new(site: &Site, plan: &SitePlan, tls: &Tls) -> Result<Self, ScrapeError> {
+    pub(crate) fn new(site: &Site, plan: &SitePlan, tls: &Tls, pace: Arc<Pace>) -> Result<Self, ScrapeError> {
         let wrong = |reason: String| ScrapeError::Configuration { site: site.name.clone(), reason };
         let headers = site.headers.iter().map(|(name, value)| {
             config::header(name, value.expose()).map_err(|reason| wrong(format!("headers.{name}: {reason}")))
         });
-        let destinations = Arc::new(Destinations::new(&plan.start, site.private_network));
-        let is_polite = site.fields.is_none() && plan.start.iter().any(is_public_host);
+        let destinations = Arc::new(if site.is_public_only {
+            Destinations::public()
+        } else {
+            Destinations::new(&plan.start, site.private_network)
+        });
+        if site.is_public_only && site.proxy.is_some() {
+            return Err(wrong("proxy: a site from the API may have one only with api.private_network".to_owned()));
+        }
+        let is_polite = config::is_public_without_fields(site);
+        pace.widen(site.delay.unwrap_or(if is_polite { POLITE_DELAY } else { Duration::ZERO }));
         let no_client = |error: reqwest::Error| wrong(format!("no HTTP client: {}", error.without_url()));
         let direct = Client::builder().no_proxy().dns_resolver(Arc::clone(&destinations));
         let proxies = Proxies::of(site);
@@ -157,7 +176,7 @@ impl Fetcher {
             proxied: proxied.map(|builder| client(builder, site, tls)).transpose().map_err(no_client)?,
             proxies,
             destinations,
-            pace: Pace::new(site.delay.unwrap_or(if is_polite { POLITE_DELAY } else { Duration::ZERO })),
+            pace,
             cookies: Cookies::default(),
             retries: site.retries,
             accept: if plan.reads_json_answers() { ACCEPT_JSON } else { ACCEPT_HTML },
@@ -170,30 +189,32 @@ impl Fetcher {
     pub(crate) async fn get(&self, url: &Url, validators: &Validators, size_max: usize) -> Reply {
         let mut backoff = Backoff::new(BACKOFF_FIRST, BACKOFF_LONGEST);
         let mut bytes = 0;
-        let mut retries = 0;
-        loop {
+        let (mut retries, mut asked_at_ms) = (0, 0);
+        let answer = loop {
             if let Err(paused) = self.pace.turn().await {
-                return Reply { answer: FetchOutcome::Paused(paused), retries, bytes };
+                break FetchOutcome::Paused(paused);
             }
+            asked_at_ms = now_ms();
             let failure = match self.attempt(url, validators, size_max, &mut bytes).await {
-                Ok(answer) => return Reply { answer, retries, bytes },
+                Ok(answer) => break answer,
                 Err(failure) => failure,
             };
             if let Some(rest) = failure.retry_after {
                 self.pace.rest(rest);
             }
             if let Err(paused) = self.pace.check() {
-                return Reply { answer: FetchOutcome::Paused(paused), retries, bytes };
+                break FetchOutcome::Paused(paused);
             }
             if retries >= self.retries || failure.lasting {
-                return Reply { answer: FetchOutcome::Failed(failure.reason), retries, bytes };
+                break FetchOutcome::Failed(failure.reason);
             }
             retries += 1;
             tracing::debug!(%url, reason = failure.reason, retries, "trying again");
             if failure.retry_after.is_none() {
                 tokio::time::sleep(backoff.next_wait()).await;
             }
-        }
+        };
+        Reply { answer, retries, bytes, asked_at_ms }
     }
 
     async fn attempt(
@@ -224,9 +245,13 @@ impl Fetcher {
         if !status.is_success() {
             return Ok(FetchOutcome::Refused(status));
         }
-        let (body, cut) = read_body(&mut response, size_max).await?;
+        let mut permit = None;
+        let (body, cut) = read_body(&mut response, size_max, &mut permit).await?;
         let (body, cut) = match header(response.headers(), CONTENT_ENCODING) {
             Some(codings) => {
+                if permit.is_none() {
+                    permit = room::for_body().await;
+                }
                 let plain = task::blocking(move || decompress(&codings, body, size_max)).await;
                 let damaged = |error| Failure::lasting(format!("cannot decompress the answer: {error}"));
                 let (body, is_longer) = plain.flatten().map_err(damaged)?;
@@ -236,6 +261,7 @@ impl Fetcher {
         };
         *bytes += body.len() as u64;
         Ok(FetchOutcome::Page(FetchedPage {
+            _permit: permit.filter(|_| body.len() > SMALL_BODY_SIZE_MAX),
             body,
             cut,
             content_type: header(response.headers(), CONTENT_TYPE),
@@ -313,9 +339,16 @@ impl Failure {
     }
 }
 
-async fn read_body(response: &mut Response, size_max: usize) -> Result<(Vec<u8>, bool), Failure> {
+async fn read_body(
+    response: &mut Response,
+    size_max: usize,
+    permit: &mut Option<SemaphorePermit<'static>>,
+) -> Result<(Vec<u8>, bool), Failure> {
     let mut body = Vec::new();
     while let Some(chunk) = response.chunk().await.map_err(Failure::of)? {
+        if permit.is_none() && body.len() + chunk.len() > SMALL_BODY_SIZE_MAX {
+            *permit = room::for_body().await;
+        }
         let room = size_max.saturating_sub(body.len());
         match chunk.get(..room) {
             Some(part) if chunk.len() > room => {
@@ -353,7 +386,7 @@ mod tests {
 
     fn page(content_type: Option<&str>, body: &[u8]) -> FetchedPage {
         let content_type = content_type.map(str::to_owned);
-        FetchedPage { body: body.to_vec(), cut: false, content_type, validators: Validators::default() }
+        FetchedPage::new(body.to_vec(), content_type)
     }
 
     #[test]

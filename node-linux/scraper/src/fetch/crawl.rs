@@ -13,6 +13,7 @@ use url::Url;
 use super::{
     frontier::{Frontier, Stop, Way},
     robots::gate::Gate,
+    room::SMALL_ITEMS_MAX,
     visit::{Errand, Tools, Visit, visit},
 };
 use crate::{
@@ -24,7 +25,7 @@ use crate::{
         findings::{Findings, Severity},
         statistics::Statistics,
     },
-    remember::routes::Past,
+    remember::routes::{Past, Routes},
 };
 use explore::Exploration;
 
@@ -113,6 +114,14 @@ impl<'a> Crawl<'a> {
         }
     }
 
+    /// Returns a second crawl of the same run, which does not visit the `settled` pages.
+    pub(crate) fn again(&self, settled: Routes) -> Self {
+        let mut again = Self::new(Arc::clone(&self.tools), self.past, self.limits, self.meter, self.shutdown);
+        again.frontier.settled = settled;
+        again.exploration.has_products = self.exploration.has_products;
+        again
+    }
+
     /// Ends the crawl after this many pages, which is no finding.
     pub(crate) fn stop_after(&mut self, pages: usize) {
         self.pages_wanted = pages;
@@ -197,6 +206,7 @@ impl<'a> Crawl<'a> {
 
     /// Starts as many visits as allowed, and waits for one to end.
     async fn step(&mut self) -> Option<Result<Visit, JoinError>> {
+        self.make_room().await;
         while self.visiting.len() < self.limits.concurrency.clamp(1, CONCURRENCY_MAX) && !self.is_cut {
             let stop = self.frontier.waiting().next().cloned();
             if self.pages_started >= self.pages_wanted && stop.as_ref().is_none_or(|stop| stop.hops == 0) {
@@ -225,6 +235,13 @@ impl<'a> Crawl<'a> {
         let joined = self.visiting.join_next().await;
         self.statistics.pages_left_out = self.frontier.len() as u64;
         joined
+    }
+
+    /// Waits until the run may be large, if it is.
+    async fn make_room(&self) {
+        if self.items_taken.max(self.items_size / 1024).max(self.frontier.routes.len() / 2) > SMALL_ITEMS_MAX {
+            self.tools.room.enlarge().await;
+        }
     }
 
     fn plan(&self) -> Arc<SitePlan> {

@@ -56,6 +56,8 @@ pub(crate) struct Frontier {
     /// A URL on each origin of the start pages, and of the pages that they redirect to.
     home: Vec<Url>,
     pub(crate) routes: Routes,
+    /// Pages that an earlier crawl of this run has read, and that are not visited again.
+    pub(crate) settled: Routes,
     known_max: usize,
     /// Bytes of the known URLs.
     known_length: usize,
@@ -70,6 +72,7 @@ impl Frontier {
         let mut frontier = Self {
             home: Vec::new(),
             routes: Routes::new(),
+            settled: Routes::new(),
             known_max: pages_max.saturating_mul(KNOWN_PER_PAGE_MAX).max(plan.start.len()),
             known_length: 0,
             products: VecDeque::new(),
@@ -146,6 +149,12 @@ impl Frontier {
         }
     }
 
+    /// Returns the known pages, and the settled ones.
+    pub(crate) fn into_routes(mut self) -> Routes {
+        self.settled.extend(self.routes);
+        self.settled
+    }
+
     /// Returns the admission of a page that is known.
     fn recognize(&mut self, place: Place, way: Way) -> Option<Admission> {
         self.routes.get_mut(&place)?.is_next |= way == Way::Next;
@@ -161,8 +170,10 @@ impl Frontier {
             return Admission::Full;
         }
         self.known_length += length;
-        self.routes.insert(stop.place, Route { parent, is_next, reading: Reading::Unread });
+        let settled = self.settled.get(&stop.place).map(|route| route.reading);
+        self.routes.insert(stop.place, Route { parent, is_next, reading: settled.unwrap_or(Reading::Unread) });
         match (stop.hops, looks_like_a_product(&stop.url)) {
+            _ if settled.is_some() => {}
             (0, true) => self.products.push_back(stop),
             (0, false) => self.others.push_back(stop),
             _ => self.products.push_front(stop),

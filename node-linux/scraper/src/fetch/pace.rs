@@ -14,6 +14,9 @@ const WAIT_MAX: Duration = Duration::from_secs(120);
 /// Longest pause. A longer one is probably a mistake.
 const PAUSE_MAX: Duration = Duration::from_secs(24 * 3600);
 
+/// Time between checks whether a lease was renewed.
+const LEASE_CHECK_EVERY: Duration = Duration::from_millis(200);
+
 /// Keeps a minimum time between the starts of requests, and the pauses that the site asks for.
 pub(crate) struct Pace {
     state: Mutex<PaceState>,
@@ -24,6 +27,8 @@ struct PaceState {
     /// Start of the last request.
     last: Option<Instant>,
     paused_until: Instant,
+    /// From then on, another scraper may get the site.
+    lease_end: Option<Instant>,
 }
 
 /// The site has asked for a pause that outlasts the run, with the time that is left of it.
@@ -36,19 +41,29 @@ impl fmt::Display for Paused {
     }
 }
 
-impl Pace {
-    pub(crate) fn new(distance: Duration) -> Self {
-        Self { state: Mutex::new(PaceState { distance, last: None, paused_until: Instant::now() }) }
+impl Default for Pace {
+    fn default() -> Self {
+        let state = PaceState { distance: Duration::ZERO, last: None, paused_until: Instant::now(), lease_end: None };
+        Self { state: Mutex::new(state) }
     }
+}
 
+impl PaceState {
+    fn rest_left(&self, now: Instant) -> Duration {
+        let gap = self.last.map_or(Duration::ZERO, |last| self.distance.saturating_sub(now - last));
+        gap.max(self.paused_until.saturating_duration_since(now))
+    }
+}
+
+impl Pace {
     /// Waits until the next request may start. No turn is reserved, so a pause also holds requests that already wait.
     pub(crate) async fn turn(&self) -> Result<(), Paused> {
         loop {
             self.check()?;
             let wait = {
                 let (mut state, now) = (self.lock(), Instant::now());
-                let gap = state.last.map_or(Duration::ZERO, |last| state.distance.saturating_sub(now - last));
-                let wait = gap.max(state.paused_until.saturating_duration_since(now));
+                let has_lease = state.lease_end.is_none_or(|end| now < end);
+                let wait = if has_lease { state.rest_left(now) } else { LEASE_CHECK_EVERY };
                 if wait.is_zero() {
                     state.last = Some(now);
                     return Ok(());
@@ -77,6 +92,16 @@ impl Pace {
         state.paused_until = state.paused_until.max(Instant::now() + duration.min(PAUSE_MAX));
     }
 
+    /// Returns the time before the next request may start, also one of another run.
+    pub(crate) fn rest_left(&self) -> Duration {
+        self.lock().rest_left(Instant::now()).min(PAUSE_MAX)
+    }
+
+    /// Holds requests back from `end` on, until this is called again.
+    pub(crate) fn lease(&self, end: Option<Instant>) {
+        self.lock().lease_end = end;
+    }
+
     fn lock(&self) -> MutexGuard<'_, PaceState> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -88,9 +113,15 @@ mod tests {
 
     use super::*;
 
+    fn pace(distance: Duration) -> Pace {
+        let pace = Pace::default();
+        pace.widen(distance);
+        pace
+    }
+
     #[tokio::test]
     async fn requests_start_apart_and_rest_when_told() {
-        let pace = Pace::new(Duration::from_millis(20));
+        let pace = pace(Duration::from_millis(20));
         let start = Instant::now();
         pace.turn().await.unwrap();
         tokio::try_join!(pace.turn(), pace.turn()).unwrap();
@@ -102,7 +133,7 @@ mod tests {
 
     #[tokio::test]
     async fn a_pause_holds_a_request_that_already_waits() {
-        let pace = Pace::new(Duration::from_millis(20));
+        let pace = pace(Duration::from_millis(20));
         pace.turn().await.unwrap();
         let pause = async { pace.rest(Duration::from_secs(u64::MAX)) };
         let (turn, ()) = tokio::join!(biased; pace.turn(), pause);
@@ -111,7 +142,7 @@ mod tests {
 
     #[tokio::test]
     async fn the_first_request_waits_for_nobody() {
-        let pace = Pace::new(Duration::from_secs(3600));
+        let pace = pace(Duration::from_secs(3600));
         assert!(timeout(Duration::from_secs(60), pace.turn()).await.is_ok());
     }
 }

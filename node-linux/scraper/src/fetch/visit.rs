@@ -16,6 +16,7 @@ use super::{
     client::{FetchOutcome, FetchedPage, Fetcher, PAGE_SIZE_MAX, Redirect},
     frontier::{Stop, Way},
     pace::Paused,
+    room::Room,
 };
 use crate::{
     extract::{ExtractError, Request, content::PageContent, extract},
@@ -39,6 +40,7 @@ pub(crate) struct Tools {
     pub(crate) pages: Option<Pages>,
     /// Whether a page has changed although the sitemap said that it had not.
     pub(crate) sitemap_is_stale: AtomicBool,
+    pub(crate) room: Arc<Room>,
 }
 
 /// A page to visit, and how to read it.
@@ -80,18 +82,20 @@ pub(crate) async fn visit(tools: Arc<Tools>, errand: Errand) -> Visit {
     let remembered = recall(&tools, &errand).await;
     let remembered = match remembered {
         Some(page) if is_vouched_for(&stop, &page) && is_trusted(&tools, &stop, &page) => {
-            return Visit { stop, outcome: unchanged(page.content), retries: 0, bytes: 0 };
+            return Visit { stop, outcome: unchanged(page.content, now_ms()), retries: 0, bytes: 0 };
         }
         other => other,
     };
     let validators = remembered.as_ref().map(|page| page.validators.clone()).unwrap_or_default();
-    let asked_at_ms = now_ms();
     let reply = tools.fetcher.get(&stop.url, &validators, PAGE_SIZE_MAX).await;
+    let asked_at_ms = reply.asked_at_ms;
     let outcome = match (reply.answer, remembered) {
-        (FetchOutcome::NotModified, Some(page)) if modified_at_ms(&stop).is_none() => unchanged(page.content),
+        (FetchOutcome::NotModified, Some(page)) if modified_at_ms(&stop).is_none() => {
+            unchanged(page.content, asked_at_ms)
+        }
         (FetchOutcome::NotModified, Some(page)) => {
             let page = Remembered { modified_at_ms: modified_at_ms(&stop), fetched_at_ms: asked_at_ms, ..page };
-            in_background(move || unchanged(remember(&tools, &errand.stop, page))).await
+            in_background(move || unchanged(remember(&tools, &errand.stop, page), asked_at_ms)).await
         }
         (FetchOutcome::NotModified, None) => VisitOutcome::Failed("304 without having been asked".to_owned()),
         (FetchOutcome::Page(page), _) if page.cut && !page.is_html() && !tools.plan.reads_json_answers() => {
@@ -124,7 +128,7 @@ async fn recall(tools: &Arc<Tools>, errand: &Errand) -> Option<Remembered> {
 /// Extracts the content of a page, and caches it. Blocks.
 fn read(tools: &Tools, errand: &Errand, page: FetchedPage, before: Option<Remembered>, at_ms: i64) -> VisitOutcome {
     let Errand { stop, address, explore } = errand;
-    let request = Request { plan: &tools.plan, url: &stop.url, address, explore: *explore, scraped_at_ms: now_ms() };
+    let request = Request { plan: &tools.plan, url: &stop.url, address, explore: *explore, scraped_at_ms: at_ms };
     let content = match extract(&request, &page) {
         Ok(content) => content,
         Err(ExtractError::NoPage(content_type)) => return VisitOutcome::NoPage(content_type),
@@ -152,10 +156,9 @@ async fn in_background(work: impl FnOnce() -> VisitOutcome + Send + 'static) -> 
     task::blocking(work).await.unwrap_or_else(broke_off)
 }
 
-fn unchanged(mut content: PageContent) -> VisitOutcome {
-    let now_ms = now_ms();
+fn unchanged(mut content: PageContent, at_ms: i64) -> VisitOutcome {
     for found in &mut content.items {
-        found.item.scraped_at_ms = now_ms;
+        found.item.scraped_at_ms = at_ms;
     }
     VisitOutcome::Unchanged(content)
 }

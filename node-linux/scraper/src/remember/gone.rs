@@ -1,8 +1,9 @@
 //! Decides which of the items that a run has not seen are gone.
 
+use std::collections::{BTreeSet, HashSet};
+
 use super::{
-    ledger::Published,
-    routes::{Past, Routes, has_blank_page},
+    routes::{Absence, Past, Reading, Route, Routes, has_blank_page},
     sort::Sorted,
 };
 use crate::{
@@ -15,49 +16,84 @@ use crate::{
 /// the list has probably become shorter.
 const LIST_DOUBT_MS: i64 = 24 * 3600 * 1000;
 
+/// The known items that a complete crawl has not seen, although it should have.
+#[derive(Default)]
+pub(crate) struct Absent {
+    /// Those that the site no longer has.
+    pub(crate) gone: HashSet<Hash128>,
+    /// Those that the start pages no longer lead to. They may well be on sale.
+    pub(crate) dropped: BTreeSet<Hash128>,
+}
+
 /// The known items that a run has not seen.
 pub(crate) struct Unseen {
-    /// Number of those that this run is the first to find gone.
-    pub(crate) newly_gone: u64,
     /// Number of those that may still exist.
     pub(crate) unconfirmed: u64,
     /// All that are gone, also since earlier runs. It is empty after a crawl that was not complete.
     pub(crate) gone: Vec<Hash128>,
 }
 
-/// Records what a run at `now_ms` has seen, and what is gone. After a crawl that is not `complete`, no further item is
-/// gone.
-pub(crate) fn mark(
-    sorted: &mut Sorted,
-    plan: &SitePlan,
-    (past, routes): (&Past, &Routes),
-    complete: bool,
-    now_ms: i64,
-) -> Unseen {
-    let Sorted { ledger, seen, unreadable, findings, .. } = sorted;
-    let is_confirmed =
-        |published: &Published| published.trail.as_ref().map(|trail| past.confirms_absence(routes, trail));
-    let is_listed = |published: &Published| published.trail.as_ref().is_some_and(|trail| trail.listed);
-    let list_is_in_doubt = ledger.present().filter(|(id, _)| seen.values(**id).is_none()).any(|(_, published)| {
-        let is_recent = past.last_run_ms.saturating_sub(published.seen_at_ms) < LIST_DOUBT_MS;
-        is_listed(published) && is_recent && is_confirmed(published) == Some(false)
+/// Returns what a complete crawl has missed. Dropped items count as gone unless the run `may_retire` them.
+pub(crate) fn absent(sorted: &Sorted, past: &Past, routes: &Routes, may_retire: bool) -> Absent {
+    let Sorted { ledger, seen, unreadable, .. } = sorted;
+    let unseen = ledger.present().filter(|(id, _)| seen.values(**id).is_none()).map(|(id, published)| {
+        let trail = published.trail.as_ref();
+        let absence = trail.map_or(Absence::Unknown, |trail| past.absence(routes, trail));
+        (*id, published, trail.is_some_and(|trail| trail.listed), absence)
     });
-    // Release 0.1 has not recorded the places of its items.
-    let all_pages_are_read = !has_blank_page(routes);
-    let (mut gone, mut unconfirmed) = (0, 0);
+    let unseen: Vec<_> = unseen.collect();
+    let list_is_in_doubt = unseen.iter().any(|(_, published, is_listed, absence)| {
+        let is_recent = past.last_run_ms.saturating_sub(published.seen_at_ms) < LIST_DOUBT_MS;
+        *is_listed && is_recent && *absence == Absence::Doubtful
+    });
+    let (all_pages_are_read, mut absent) = (!has_blank_page(routes), Absent::default());
+    for (id, _, is_listed, absence) in unseen {
+        match absence {
+            _ if unreadable.contains(&id) || (list_is_in_doubt && is_listed) => false,
+            Absence::Dropped if may_retire => absent.dropped.insert(id),
+            Absence::Confirmed | Absence::Dropped => absent.gone.insert(id),
+            Absence::Unknown => all_pages_are_read && absent.gone.insert(id),
+            Absence::Doubtful => false,
+        };
+    }
+    absent
+}
+
+/// Returns the pages that a second look for the `missing` items need not visit: all but the lists, the places of those
+/// items, and the ways there.
+pub(crate) fn settled_pages(sorted: &Sorted, past: &Past, routes: &Routes, missing: &HashSet<Hash128>) -> Routes {
+    let trail = |id: Hash128| sorted.ledger.published.get(&id)?.trail.as_ref();
+    let item_pages: HashSet<_> =
+        sorted.seen.ids().filter_map(trail).filter(|it| !it.listed).map(|it| it.place).collect();
+    let is_list = |place, route: &Route| matches!(route.reading, Reading::Read { .. }) && !item_pages.contains(place);
+    let lists = routes.iter().filter(|(place, route)| route.parent.is_none() || is_list(*place, route));
+    let ways = missing.iter().copied().filter_map(trail).flat_map(|trail| past.way(trail.place));
+    let mut again: Vec<_> = lists.map(|(place, _)| *place).chain(ways).collect();
+    let mut settled = routes.clone();
+    while let Some(place) = again.pop() {
+        let Some(route) = settled.remove(&place) else { continue };
+        again.extend(route.parent);
+        if let Reading::Moved { to, .. } = route.reading {
+            again.push(to);
+        }
+    }
+    settled
+}
+
+/// Records what a run at `now_ms` has seen, and what is gone. Dropped items stay until the database has retired them.
+pub(crate) fn mark(sorted: &mut Sorted, plan: &SitePlan, absent: &Absent, complete: bool, now_ms: i64) -> Unseen {
+    let Sorted { ledger, seen, findings, .. } = sorted;
+    let mut unconfirmed = 0;
     for (id, published) in &mut ledger.published {
         if seen.values(*id).is_some() {
             (published.seen_at_ms, published.gone) = (now_ms, false);
         } else if !published.gone {
-            published.gone = complete
-                && !unreadable.contains(id)
-                && !(list_is_in_doubt && is_listed(published))
-                && is_confirmed(published).unwrap_or(all_pages_are_read);
-            *(if published.gone { &mut gone } else { &mut unconfirmed }) += 1;
+            published.gone = absent.gone.contains(id);
+            unconfirmed += u64::from(!published.gone && !absent.dropped.contains(id));
         }
     }
     let all_gone = ledger.published.iter().filter(|(_, published)| complete && published.gone).map(|(id, _)| *id);
-    let unseen = Unseen { newly_gone: gone, unconfirmed, gone: all_gone.collect() };
+    let unseen = Unseen { unconfirmed, gone: all_gone.collect() };
     ledger.forget(complete, now_ms);
     if unconfirmed > 0 && complete {
         let is_most = unconfirmed > seen.ids().count() as u64;

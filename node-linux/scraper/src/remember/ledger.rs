@@ -65,6 +65,9 @@ pub(crate) struct Published {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Trail {
     pub(crate) place: Place,
+    /// Whether the address of the item is that of another page.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) is_elsewhere: bool,
     /// Whether the page is a list.
     pub(crate) listed: bool,
     pub(crate) values: Values,
@@ -125,7 +128,7 @@ impl Ledger {
     pub(crate) fn record(&mut self, id: Hash128, mut item: Item, trail: Trail, may_move: bool) -> News {
         let content = Hash128::of_content(&item);
         let before = self.published.get(&id);
-        if before.map_or(self.forgot_at_ms.is_some(), |before| before.gone) {
+        if before.is_none_or(|before| before.gone) {
             item.scraped_at_ms = item.scraped_at_ms.max(self.run_start_ms.saturating_add(1));
         }
         if let Some(before) = before {
@@ -220,7 +223,8 @@ impl Published {
 impl Trail {
     pub(crate) fn new(item: &Item, place: Place, listed: bool, alias: Option<Hash128>) -> Self {
         let fields = Arc::new(item.fields.keys().cloned().collect());
-        Self { place, listed, values: Values::of(item), fields, alias: alias.map(Box::new) }
+        let is_elsewhere = place != Place::of_text(&item.url);
+        Self { place, is_elsewhere, listed, values: Values::of(item), fields, alias: alias.map(Box::new) }
     }
 }
 

@@ -1,19 +1,20 @@
 //! How each page was reached and read. This decides whether a missing item is gone.
 
 use std::{
-    collections::{HashMap, HashSet},
+    collections::{BTreeMap, HashMap, HashSet},
     io,
     path::Path,
 };
 
 use serde::{Deserialize, Serialize};
+use url::Url;
 
 use super::{
     files,
     foreign::ForeignLines,
     ledger::{Ledger, Trail},
 };
-use crate::hash::Place;
+use crate::{extract::tracking::without_tracking, hash::Place};
 
 const FILE: &str = "routes.jsonl";
 
@@ -66,24 +67,41 @@ pub(crate) struct Past {
     foreign: ForeignLines,
 }
 
+/// The part of the [`Past`] that the items do not show.
+#[derive(Default, Serialize, Deserialize)]
+pub(crate) struct Ways {
+    pub(crate) pages: BTreeMap<Place, PastPage>,
+    pub(crate) sitemap_is_stale: bool,
+}
+
+/// The parent of a page, and its items without a key.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
-struct PastPage(Option<Place>, u32);
+pub(crate) struct PastPage(Option<Place>, u32);
+
+/// What a run shows about the place of an item that it has not seen.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Absence {
+    /// The place was read properly.
+    Confirmed,
+    /// It was not.
+    Doubtful,
+    /// The start page that led there is no longer one.
+    Dropped,
+    /// The way there is not known.
+    Unknown,
+}
 
 #[derive(Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 enum Line {
-    /// A page, its parent, and its items without a key.
     Page(Place, PastPage),
     SitemapIsStale,
 }
 
 impl Past {
     /// Reads the file in a site's folder. Blocks.
-    pub(crate) fn read(folder: &Path, ledger: &Ledger) -> io::Result<Self> {
-        let trails = ledger.published.values().filter_map(|published| published.trail.as_ref());
-        let item_pages = trails.filter(|trail| !trail.listed).map(|trail| trail.place).collect();
-        let last_run_ms = ledger.published.values().map(|published| published.seen_at_ms).max().unwrap_or_default();
-        let mut past = Self { item_pages, last_run_ms, ..Self::default() };
+    pub(crate) fn read(folder: &Path) -> io::Result<Self> {
+        let mut past = Self::default();
         past.foreign = ForeignLines::scan(&folder.join(FILE), |line| {
             match serde_json::from_slice(line) {
                 Ok(Line::Page(place, page)) => drop(past.pages.insert(place, page)),
@@ -95,6 +113,19 @@ impl Past {
         Ok(past)
     }
 
+    /// Adds what another scraper has found.
+    pub(crate) fn adopt(&mut self, ways: Ways) {
+        self.pages.extend(ways.pages);
+        self.sitemap_is_stale |= ways.sitemap_is_stale;
+    }
+
+    /// Adds what the known items tell.
+    pub(crate) fn learn(&mut self, ledger: &Ledger) {
+        let trails = ledger.published.values().filter_map(|published| published.trail.as_ref());
+        self.item_pages = trails.filter(|trail| !trail.listed).map(|trail| trail.place).collect();
+        self.last_run_ms = ledger.published.values().map(|published| published.seen_at_ms).max().unwrap_or_default();
+    }
+
     /// Writes the way to each item that is not gone, as this run or else an earlier one has found it. Blocks.
     pub(crate) fn write(
         &self,
@@ -102,45 +133,56 @@ impl Past {
         routes: &Routes,
         ledger: &Ledger,
         sitemap_is_stale: bool,
-    ) -> io::Result<()> {
-        let mut written = HashSet::new();
+    ) -> io::Result<Ways> {
+        let mut pages = BTreeMap::new();
+        for trail in ledger.present().filter_map(|(_, published)| published.trail.as_ref()) {
+            let mut next = Some(trail.place);
+            while let Some(place) = next.filter(|place| !pages.contains_key(place)) {
+                let Some(page) = self.updated(place, routes) else { break };
+                pages.insert(place, page);
+                next = page.0;
+            }
+        }
         files::replace(&folder.join(FILE), |file| {
             self.foreign.write(file)?;
-            let mut push = |line: Line| writeln!(file, "{}", serde_json::to_string(&line)?);
-            if sitemap_is_stale {
-                push(Line::SitemapIsStale)?;
-            }
-            for trail in ledger.present().filter_map(|(_, published)| published.trail.as_ref()) {
-                let mut next = Some(trail.place);
-                while let Some(place) = next.filter(|place| written.insert(*place)) {
-                    let Some(page) = self.updated(place, routes) else { break };
-                    push(Line::Page(place, page))?;
-                    next = page.0;
-                }
-            }
-            Ok(())
-        })
+            let lines = pages.iter().map(|(place, page)| Line::Page(*place, *page));
+            let mut lines = sitemap_is_stale.then_some(Line::SitemapIsStale).into_iter().chain(lines);
+            lines.try_for_each(|line| writeln!(file, "{}", serde_json::to_string(&line)?))
+        })?;
+        Ok(Ways { pages, sitemap_is_stale })
     }
 
-    /// Returns whether this run has properly read the place of an item that it has not seen.
+    /// Returns a page and those that have led to it, up to a start page if the whole way is known.
+    pub(crate) fn way(&self, place: Place) -> impl Iterator<Item = Place> {
+        std::iter::successors(Some(place), |place| self.pages.get(place)?.0).take(self.pages.len() + 1)
+    }
+
+    /// Returns whether one of these start pages has led to a page.
+    pub(crate) fn leads_to(&self, place: Place, start: &[Url]) -> bool {
+        let root = self.way(place).last();
+        start.iter().any(|url| Some(Place::of(&without_tracking(url))) == root)
+    }
+
+    /// Returns what this run shows about the place of an item that it has not seen.
     ///
     /// If nothing links to the place any more, the last page on the way to it must have done the work of a list.
-    pub(crate) fn confirms_absence(&self, routes: &Routes, trail: &Trail) -> bool {
-        if routes.contains_key(&trail.place) {
-            return match destination(routes, trail.place) {
+    pub(crate) fn absence(&self, routes: &Routes, trail: &Trail) -> Absence {
+        let is_confirmed = if routes.contains_key(&trail.place) {
+            match destination(routes, trail.place) {
                 Some((Reading::Read { has_items: true, keyless, .. }, _)) => {
                     self.pages.get(&trail.place).is_none_or(|page| keyless <= page.1)
                 }
                 // Shops redirect from a product that they have dropped to its category.
                 Some((Reading::Read { leads_on, .. }, is_for_good)) => leads_on && is_for_good,
                 other => other.is_some(),
-            };
-        }
-        let way = std::iter::successors(Some(trail.place), |place| self.pages.get(place)?.0);
-        let last = way.take(self.pages.len() + 1).find(|place| routes.contains_key(place));
-        last.is_none_or(|place| {
-            matches!(destination(routes, place), Some((Reading::Read { leads_on: true, .. } | Reading::Missing, _)))
-        })
+            }
+        } else if let Some(last) = self.way(trail.place).find(|place| routes.contains_key(place)) {
+            matches!(destination(routes, last), Some((Reading::Read { leads_on: true, .. } | Reading::Missing, _)))
+        } else {
+            let has_root = self.way(trail.place).last().is_some_and(|root| self.pages.contains_key(&root));
+            return if has_root { Absence::Dropped } else { Absence::Unknown };
+        };
+        if is_confirmed { Absence::Confirmed } else { Absence::Doubtful }
     }
 
     fn updated(&self, place: Place, routes: &Routes) -> Option<PastPage> {

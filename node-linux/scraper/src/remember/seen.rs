@@ -3,7 +3,7 @@
 use std::{
     collections::{BTreeMap, HashMap, HashSet},
     fs::{self, File},
-    io,
+    io::{self, Write as _},
     path::{Path, PathBuf},
 };
 
@@ -111,6 +111,17 @@ impl Earlier {
         let line = self.lines.get(&id)?.read(self.file.as_ref()?).ok()?;
         serde_json::from_slice(&line).ok().filter(|item| Hash128::of_content(item) == content)
     }
+}
+
+/// Adds items to those that earlier runs have seen. Blocks.
+pub(crate) fn add_earlier(folder: &Path, items: &[Item]) -> io::Result<()> {
+    let mut lines = Vec::new();
+    for item in items {
+        // The newline comes first, so that a torn line spoils no other.
+        lines.push(b'\n');
+        serde_json::to_writer(&mut lines, item)?;
+    }
+    File::options().append(true).create(true).open(folder.join(FILE))?.write_all(&lines)
 }
 
 /// Returns the id with which a JSON object starts.

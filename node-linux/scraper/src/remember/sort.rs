@@ -41,6 +41,8 @@ pub(crate) struct Sorter {
     twins: HashMap<Hash128, Twins>,
     /// Pages that have shown an item of their own.
     item_pages: HashSet<Place>,
+    /// The items that a second look is for. It ignores all others.
+    pub(crate) only: Option<HashSet<Hash128>>,
     pub(crate) sorted: Sorted,
 }
 
@@ -103,6 +105,7 @@ impl Sorter {
             damaged: HashSet::new(),
             twins: HashMap::new(),
             item_pages: HashSet::new(),
+            only: None,
             sorted: Sorted {
                 ledger,
                 seen: Seen::create(folder)?,
@@ -119,6 +122,11 @@ impl Sorter {
         let ledger = &self.sorted.ledger;
         self.sorted.unreadable.extend(incomplete.into_iter().filter(|id| ledger.published.contains_key(id)));
         for found in items {
+            let is_wanted =
+                |only: &HashSet<_>| self.sorted.ledger.find(&found).is_some_and(|(id, _)| only.contains(&id));
+            if !self.only.as_ref().is_none_or(is_wanted) {
+                continue;
+            }
             let sighting = Sighting { found, place, is_paged };
             match self.hold(&sighting) {
                 Some(hold) => self.held.push((hold, self.spool.push(&serde_json::to_vec(&sighting)?)?)),

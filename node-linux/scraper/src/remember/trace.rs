@@ -14,9 +14,9 @@ use axum::{
 use serde::Deserialize;
 use symphony_model::api::{TraceResponse, TraceStep, TraceStepKind};
 use symphony_protocols::{http::Problem, task};
-use tokio::fs;
 
 use super::{
+    folder::{self, API_SITES},
     journal,
     ledger::{Publication, Published},
 };
@@ -53,15 +53,16 @@ async fn trace(
 async fn steps(state: &Path, item: &str) -> io::Result<Vec<TraceStep>> {
     let mut steps = Vec::new();
     let Ok(id) = item.parse() else { return Ok(steps) };
-    let mut sites = fs::read_dir(state).await?;
-    while let Some(site) = sites.next_entry().await? {
-        if site.file_type().await?.is_dir() {
-            let ledger = task::blocking(move || journal::read_item(&site.path(), id)).await??;
+    let state = state.to_owned();
+    task::blocking(move || {
+        for site in [folder::below(&state)?, folder::below(&state.join(API_SITES))?].concat() {
+            let ledger = journal::read_item(&site, id)?;
             steps.extend(ledger.published.get(&id).into_iter().flat_map(of_published));
             steps.extend(ledger.pending.get(&id).into_iter().flat_map(of_pending));
         }
-    }
-    Ok(steps)
+        Ok(steps)
+    })
+    .await?
 }
 
 fn of_published(published: &Published) -> [TraceStep; 2] {

@@ -32,7 +32,7 @@ pub(super) struct Exploration {
     sitemaps: VecDeque<(Url, bool)>,
     sitemaps_known: usize,
     /// Whether a sitemap has led to a product.
-    has_products: bool,
+    pub(super) has_products: bool,
     /// Whether links are followed, because the sitemaps have led to none.
     follows_links: bool,
     /// The links so far, each with its page.
@@ -108,7 +108,9 @@ impl Crawl<'_> {
             return false;
         }
         if let Some((url, is_named)) = self.exploration.sitemaps.pop_front() {
+            let _permit = self.tools.room.for_sitemap().await;
             self.read_sitemap(&url, is_named).await;
+            self.make_room().await;
             return true;
         }
         let Exploration { has_products, follows_links, reserve, .. } = &mut self.exploration;

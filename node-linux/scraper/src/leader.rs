@@ -1,0 +1,37 @@
+//! Asks the leader: through the queue, where managers pass requests on, or within one process.
+
+use std::{sync::Arc, time::Duration};
+
+use symphony_model::steering::work::{WorkAnswer, WorkRequest};
+use symphony_protocols::broker::{
+    Broker,
+    request::{Ask, AskError},
+};
+use tokio::time::timeout;
+
+/// A scraper's way to the leader. Cheap to clone.
+#[derive(Clone)]
+pub enum Leader {
+    /// Requests travel through the server of this queue.
+    Queue(Arc<dyn Broker>),
+    /// The leader is in this process, and has no other scraper.
+    InProcess(Arc<dyn Ask>),
+}
+
+impl Leader {
+    /// Sends a request once.
+    pub(crate) async fn ask(&self, request: &WorkRequest, limit: Duration) -> Result<WorkAnswer, AskError> {
+        let request = serde_json::to_vec(request).unwrap_or_default().into();
+        let answer = match self {
+            Self::Queue(broker) => match broker.server() {
+                Some(server) => server.ask(request, limit).await,
+                None => Err(AskError::Nobody("the queue is a file, which carries no requests".to_owned())),
+            },
+            Self::InProcess(leader) => {
+                let late = |_| Err(AskError::Unanswered("no answer in time".to_owned()));
+                timeout(limit, leader.ask(request)).await.unwrap_or_else(late)
+            }
+        };
+        serde_json::from_slice(&answer?).map_err(|error| AskError::Unanswered(format!("an unknown answer: {error}")))
+    }
+}

@@ -1,0 +1,112 @@
+//! The folder `scraper.state`. All functions block.
+//!
+//! Each site of the file has a folder that is named after its id, and those from the API have theirs below `.api`:
+//! - `pages/`: validators and content of each page;
+//! - `journal.jsonl`: published items. An item is written here before it is published, and marked when the broker has
+//!   confirmed it. After a crash, it is published again with the same message id. Its first line names the format of
+//!   the folder;
+//! - `items.jsonl`: the last seen values of each item, and `routes.jsonl`: the pages that lead to it;
+//! - `untold.json`: gone items that the queue has not confirmed;
+//! - `outgoing/`: files that wait for their upload, and `delivered.json`: the last uploaded data. If a run finds the
+//!   same items, nothing is uploaded;
+//! - `run-start`: the time at which the latest run started;
+//! - `mark`: a part of the file names that distinguishes this scraper from others.
+//!
+//! Beside these folders, `scraper.json` has the id of this scraper and those of renamed sites, and `queue-mark`
+//! identifies the queue in RabbitMQ that has confirmed the items.
+
+use std::{
+    collections::{BTreeMap, HashSet},
+    fs::{self, File},
+    io,
+    path::{Path, PathBuf},
+    time::Duration,
+};
+
+use serde::{Deserialize, Serialize};
+use symphony_config::Site;
+
+use super::{files, journal};
+use crate::{ScrapeError, hash::Hash128, plan::slug};
+
+/// The folder of the sites from the API. No site's own folder has a dot in its name.
+pub(crate) const API_SITES: &str = ".api";
+
+const IDS_FILE: &str = "scraper.json";
+
+/// Time after which the folder of a site from the API is deleted, if it has had no run here.
+const UNUSED_AGE_MAX: Duration = Duration::from_secs(30 * 24 * 3600);
+
+/// The ids by which the leader knows this scraper and its sites.
+#[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub(crate) struct Ids {
+    pub(crate) scraper: Option<String>,
+    /// The ids that differ from the names of their sites.
+    pub(crate) sites: BTreeMap<String, String>,
+}
+
+impl Ids {
+    /// Reads the ids. The leader tells those of the sites again, so an unreadable file counts as none.
+    pub(crate) fn read(state: &Path) -> Self {
+        let content = files::read(&state.join(IDS_FILE)).ok().flatten();
+        content.and_then(|content| serde_json::from_slice(&content).ok()).unwrap_or_default()
+    }
+
+    pub(crate) fn write(&self, state: &Path) -> io::Result<()> {
+        files::replace(&state.join(IDS_FILE), |file| Ok(serde_json::to_writer(file, self)?))
+    }
+
+    /// Returns the id of a site of the file.
+    pub(crate) fn of<'a>(&'a self, site: &'a Site) -> &'a str {
+        self.sites.get(&site.name).unwrap_or(&site.name)
+    }
+}
+
+/// Returns the folder of the site with this id.
+pub(crate) fn of_site(state: &Path, id: &str, is_from_file: bool) -> PathBuf {
+    let name = slug(id).unwrap_or_else(|| Hash128::of(&id).to_string());
+    if is_from_file { state.join(name) } else { state.join(API_SITES).join(name) }
+}
+
+/// Locks the state folder. Two scrapers in one folder would publish each other's items.
+pub(crate) fn lock(state: &Path) -> Result<File, ScrapeError> {
+    let failed = |error| ScrapeError::State { folder: state.to_owned(), error };
+    fs::create_dir_all(state).map_err(failed)?;
+    let file = File::create(state.join("lock")).map_err(failed)?;
+    match file.try_lock() {
+        Ok(()) => Ok(file),
+        Err(fs::TryLockError::WouldBlock) => Err(ScrapeError::StateInUse(state.to_owned())),
+        Err(fs::TryLockError::Error(error)) => Err(failed(error)),
+    }
+}
+
+/// Refuses a state folder in which any site, also a removed one, has a later format. Then it deletes the cached pages of
+/// sites that are not `in_use`, and the unused folders of sites from the API. Returns the folders that may have reports.
+pub(crate) fn tidy(state: &Path, in_use: &HashSet<PathBuf>) -> Result<Vec<PathBuf>, ScrapeError> {
+    let failed = |error| ScrapeError::State { folder: state.to_owned(), error };
+    let (of_file, of_api) = (below(state).map_err(failed)?, below(&state.join(API_SITES)).map_err(failed)?);
+    for folder in of_file.iter().chain(&of_api) {
+        let later = |format| ScrapeError::LaterFormat { folder: folder.clone(), format };
+        journal::check_format(folder).map_err(|error| later(error.found))?;
+    }
+    let age = |folder: &PathBuf| folder.metadata().ok()?.modified().ok()?.elapsed().ok();
+    let pages = of_file.iter().filter(|folder| !in_use.contains(*folder)).map(|folder| folder.join("pages"));
+    for folder in pages.chain(of_api.into_iter().filter(|folder| age(folder) > Some(UNUSED_AGE_MAX))) {
+        match fs::remove_dir_all(folder) {
+            Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(failed(error)),
+            _ => {}
+        }
+    }
+    Ok(of_file)
+}
+
+/// Returns the folders of sites in a folder.
+pub(crate) fn below(folder: &Path) -> io::Result<Vec<PathBuf>> {
+    let entries = match fs::read_dir(folder) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
+        entries => entries?,
+    };
+    let paths: Vec<_> = entries.map(|entry| Ok(entry?.path())).collect::<io::Result<_>>()?;
+    Ok(paths.into_iter().filter(|path| path.is_dir() && !path.ends_with(API_SITES)).collect())
+}

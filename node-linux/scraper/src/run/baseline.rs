@@ -1,0 +1,221 @@
+//! Makes the ledger agree with the database before a run. So a run publishes what the database lacks, whichever scraper
+//! had the site before, and whatever was lost or restored since.
+//!
+//! The queue keeps the order of messages. Once the start of the run is stored, every earlier message is stored or lost,
+//! and the database is what the run must compare with.
+
+use std::{collections::HashSet, io, time::Duration};
+
+use symphony_model::{
+    change::is_ahead,
+    item::Item,
+    steering::work::{BODY_SIZE_MAX, BaselinePage, IDS_MAX, SiteRef, WorkAnswer, WorkRequest},
+};
+use symphony_protocols::{backoff::Backoff, task};
+use tokio::time::{Instant, sleep, timeout};
+
+use super::{Opened, SiteRunner};
+use crate::{
+    deliver::runs::RunReporter,
+    fetch::room::SMALL_ITEMS_MAX,
+    hash::Hash128,
+    leader::Leader,
+    remember::{
+        ledger::Published,
+        notes::{Hint, Notes},
+        seen,
+    },
+};
+
+/// Longest wait for one answer.
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(3);
+/// Backoff between requests.
+const BACKOFF: (Duration, Duration) = (Duration::from_millis(10), Duration::from_millis(500));
+/// Time after which the start is published again. The queue may have been lost with it.
+const START_AGAIN_AFTER: Duration = Duration::from_secs(5);
+
+/// How a run reaches the database.
+pub(crate) struct Comparison {
+    pub(crate) leader: Leader,
+    /// Longest wait for each step, after which the run compares with its folder; none if the folder may be outdated.
+    pub(crate) patience: Option<Duration>,
+    /// Whether the run answers for all items of the site. A single run answers only for those behind its start pages,
+    /// because another may read other pages under the same name.
+    pub(crate) owns_site: bool,
+}
+
+/// The requests of one run.
+pub(super) struct Baseline<'a> {
+    pub(super) runner: &'a SiteRunner,
+    pub(super) comparison: &'a Comparison,
+}
+
+/// A run whose ledger agrees with the database.
+pub(super) struct Compared {
+    /// The hash of the notes that the database has.
+    notes: Option<String>,
+}
+
+impl Baseline<'_> {
+    /// Takes over what the database has. Returns none if the leader has not answered in time.
+    pub(super) async fn adopt(
+        &self,
+        opened: &mut Opened,
+        reporter: &mut RunReporter<'_>,
+    ) -> io::Result<Option<Compared>> {
+        let Some(page) = self.in_time(self.first_page(opened, reporter)).await else { return Ok(None) };
+        let BaselinePage { mut items, mut next, notes, now_ms } = page?;
+        let (mut offered, mut differing) = (HashSet::new(), Vec::new());
+        loop {
+            if items.len() > SMALL_ITEMS_MAX {
+                self.runner.job.room.enlarge().await;
+            }
+            // Other programs may store items of this site, with ids of their own.
+            for (id, at_ms) in items.iter().filter_map(|(id, at_ms)| Some((id.parse().ok()?, *at_ms))) {
+                let agrees =
+                    |known: &Published| !known.gone && (known.scraped_at_ms == at_ms || known.refused.is_some());
+                if offered.insert(id) && !opened.ledger.published.get(&id).is_some_and(agrees) {
+                    differing.push(id.to_string());
+                }
+            }
+            let Some(after) = next else { break };
+            let request = WorkRequest::Baseline { site: self.site(), started_at_ms: 0, after: Some(after) };
+            let Some(WorkAnswer::Baseline(page)) = self.ask(&request).await else { return Ok(None) };
+            (items, next) = (page.items, page.next);
+        }
+        let lacking = opened.ledger.published.iter_mut().filter(|(id, it)| !it.gone && !offered.contains(*id));
+        for (_, published) in lacking.filter(|(_, published)| published.refused.is_none()) {
+            (published.gone, published.message_id) = (true, self.predecessor(None));
+        }
+        let is_adopted = differing.is_empty() || self.adopt_items(opened, differing, now_ms).await?;
+        Ok(is_adopted.then_some(Compared { notes }))
+    }
+
+    /// Retires the items that the start pages no longer lead to, and leaves the notes for the next scraper. If either
+    /// fails, the next run repeats it.
+    pub(super) async fn leave(&self, compared: Compared, notes: Notes, dropped: &[Hash128], at_ms: i64) {
+        let retire = |ids: &[Hash128]| WorkRequest::Retire {
+            site: self.site(),
+            ids: ids.iter().map(Hash128::to_string).collect(),
+            at_ms,
+        };
+        let hash = Some(notes.hash()).filter(|hash| compared.notes.as_ref() != Some(hash));
+        let notes = hash.and_then(|hash| Some((hash, serde_json::to_string(&notes).ok()?)));
+        let notes = notes.filter(|(_, notes)| notes.len() < BODY_SIZE_MAX / 2);
+        let keep = notes.map(|(hash, notes)| WorkRequest::KeepNotes { site: self.site(), hash, notes });
+        let requests: Vec<_> = keep.into_iter().chain(dropped.chunks(IDS_MAX).map(retire)).collect();
+        for request in requests {
+            if let Err(error) = self.comparison.leader.ask(&request, ANSWER_TIMEOUT).await {
+                return tracing::debug!(site = self.runner.plan.name, %error, "the leader has not taken the notes");
+            }
+        }
+    }
+
+    /// Publishes the start of the run, and waits until it is stored.
+    async fn first_page(&self, opened: &mut Opened, reporter: &mut RunReporter<'_>) -> io::Result<BaselinePage> {
+        let (mut backoff, mut published_at) = (Backoff::new(BACKOFF.0, BACKOFF.1), None::<Instant>);
+        loop {
+            if published_at.is_none_or(|at| at.elapsed() > START_AGAIN_AFTER) {
+                let published = timeout(START_AGAIN_AFTER, reporter.start_again()).await;
+                published_at = matches!(published, Ok(Ok(()))).then(Instant::now);
+            }
+            sleep(backoff.next_wait()).await;
+            let request =
+                WorkRequest::Baseline { site: self.site(), started_at_ms: reporter.started_at_ms, after: None };
+            match self.comparison.leader.ask(&request, ANSWER_TIMEOUT).await {
+                Ok(WorkAnswer::Baseline(page)) => return Ok(page),
+                Ok(WorkAnswer::StartAfter(at_ms)) => {
+                    self.runner.start_after(at_ms, opened, reporter).await?;
+                    published_at = None;
+                }
+                _ => {}
+            }
+        }
+    }
+
+    /// Reads the items with these ids into the ledger. Returns false if the leader has not answered in time.
+    async fn adopt_items(&self, opened: &mut Opened, mut ids: Vec<String>, now_ms: i64) -> io::Result<bool> {
+        let Some(WorkAnswer::Notes(notes)) = self.ask(&WorkRequest::Notes { site: self.site() }).await else {
+            return Ok(false);
+        };
+        let (Opened { ledger, past, .. }, plan) = (opened, &self.runner.plan);
+        let Notes { items: mut hints, ways, .. } = notes.as_deref().and_then(Notes::parse).unwrap_or_default();
+        past.adopt(ways);
+        ids.sort_unstable();
+        let mut rest = ids.as_slice();
+        while !rest.is_empty() {
+            let asked = rest.iter().take(IDS_MAX).cloned().collect();
+            let request = WorkRequest::Items { site: self.site(), ids: asked };
+            let Some(WorkAnswer::Items(items)) = self.ask(&request).await else { return Ok(false) };
+            let done = items.last().map_or(IDS_MAX, |last| rest.partition_point(|id| *id <= last.id).max(1));
+            rest = rest.get(done..).unwrap_or_default();
+            let mut adopted = Vec::new();
+            for (id, item) in items.into_iter().filter_map(|item| Some((item.id.parse().ok()?, item))) {
+                let own = ledger.published.get(&id);
+                let hint = hints.remove(&id).or_else(|| own?.trail.as_ref().map(Hint::of));
+                let trail = hint.unwrap_or_else(|| Hint::usual(plan)).trail(&item);
+                if self.comparison.owns_site || own.is_some() || past.leads_to(trail.place, &plan.start) {
+                    ledger.insert(id, Published { trail: Some(trail), ..self.published(&item, now_ms) });
+                    adopted.push(item);
+                }
+            }
+            let folder = self.runner.folder.clone();
+            task::blocking(move || seen::add_earlier(&folder, &adopted)).await??;
+        }
+        // An item that is gone keeps its id if it comes back.
+        for (id, hint) in hints {
+            if hint.alias.is_some() && !ledger.published.contains_key(&id) {
+                let (site, url, title, fields) = Default::default();
+                let item = Item { id: id.to_string(), site, url, title, fields, scraped_at_ms: now_ms };
+                let published =
+                    Published { trail: Some(hint.trail(&item)), gone: true, ..self.published(&item, now_ms) };
+                ledger.insert(id, Published { scraped_at_ms: 0, ..published });
+            }
+        }
+        Ok(true)
+    }
+
+    /// Returns the state of a stored item. A time from a clock that was ahead is not passed on to later messages.
+    fn published(&self, item: &Item, now_ms: i64) -> Published {
+        Published {
+            content: Hash128::of_content(item),
+            message_id: self.predecessor(Some(item.scraped_at_ms)),
+            scraped_at_ms: if is_ahead(item.scraped_at_ms, now_ms) { now_ms } else { item.scraped_at_ms },
+            queued_at_ms: None,
+            refused: None,
+            seen_at_ms: now_ms.min(symphony_protocols::unix_time::now_ms() - 1),
+            gone: false,
+            trail: None,
+        }
+    }
+
+    /// Returns what stands for the id of the stored message. An item that cannot be stored then keeps one message id.
+    fn predecessor(&self, scraped_at_ms: Option<i64>) -> Hash128 {
+        Hash128::of(&(&self.runner.plan.name, scraped_at_ms))
+    }
+
+    async fn ask(&self, request: &WorkRequest) -> Option<WorkAnswer> {
+        let mut backoff = Backoff::new(BACKOFF.0, BACKOFF.1);
+        let attempts = async {
+            loop {
+                match self.comparison.leader.ask(request, ANSWER_TIMEOUT).await {
+                    Ok(answer) => return answer,
+                    Err(_) => sleep(backoff.next_wait()).await,
+                }
+            }
+        };
+        self.in_time(attempts).await
+    }
+
+    async fn in_time<T>(&self, step: impl Future<Output = T>) -> Option<T> {
+        let result = timeout(self.comparison.patience.unwrap_or(Duration::MAX), step).await.ok();
+        if result.is_none() {
+            tracing::info!(site = self.runner.plan.name, "the database is behind or away: comparing with the folder");
+        }
+        result
+    }
+
+    fn site(&self) -> SiteRef {
+        SiteRef { id: self.runner.plan.id.clone(), name: self.runner.plan.name.clone() }
+    }
+}

@@ -1,0 +1,230 @@
+//! The scraper's side of the talk with the leader: declares the sites of the file, and then polls.
+
+use std::{collections::HashMap, fs, sync::Arc, time::Duration};
+
+use futures_util::future::BoxFuture;
+use symphony_config::{Scraper, Site};
+use symphony_model::steering::{
+    definition::Source,
+    work::{Ended, KnownSite, LEASE_MS, Orders, Poll, WorkAnswer, WorkRequest},
+};
+use symphony_protocols::broker::request::AskError;
+use tokio::time::{Instant, sleep_until};
+
+use super::slots::{Slot, Slots, millis};
+use crate::{hash::Hash128, leader::Leader};
+
+/// Longest wait for an answer. A declaration gets a millisecond more for each site.
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(3);
+/// The same for the last poll of a scraper that stops.
+const FAREWELL_TIMEOUT: Duration = Duration::from_secs(1);
+/// Shortest and longest time between polls, unless a run ends.
+const POLL_EVERY: (Duration, Duration) = (Duration::from_millis(250), Duration::from_secs(1));
+/// Time between requests while a scraper that has just started waits for its first answer.
+const FIRST_RETRY: Duration = Duration::from_millis(50);
+/// Longest such wait if there is no connection to the broker, and if there is one.
+const FIRST_WAIT_MAX: (Duration, Duration) = (Duration::from_secs(3), Duration::from_secs(10));
+/// Most ended runs in one poll.
+const ENDED_MAX: usize = 1000;
+
+/// What a request has brought.
+pub(super) enum News {
+    /// The ids of the file's sites.
+    Sites(Vec<KnownSite>),
+    /// With the end of all leases.
+    Orders(Orders, Instant),
+    /// Nobody answers any scraper, so each goes on with the sites of its file. With the end of their leases.
+    Alone(Instant),
+    /// The scraper must wait: for its first answer, or for its connection.
+    Nothing,
+}
+
+pub(super) struct Contact {
+    pub(super) leader: Leader,
+    /// The id of this scraper.
+    pub(super) id: String,
+    label: String,
+    process: u32,
+    /// A single run asks only for the ids of its sites. Its file is no wish for the future.
+    is_single: bool,
+    is_declared: bool,
+    is_start: bool,
+    polls: u64,
+    began: Instant,
+    has_answered: bool,
+    has_complained: bool,
+    next_at: Instant,
+    /// The runs that the leader does not know to have ended, with the time of their end.
+    ended: HashMap<String, (Ended, Instant)>,
+    asking: Option<Asking>,
+}
+
+struct Asking {
+    answer: BoxFuture<'static, Result<WorkAnswer, AskError>>,
+    sent_at: Instant,
+    /// The ends that it tells.
+    told: Vec<(String, Instant)>,
+}
+
+impl Contact {
+    /// Without an `id`, it derives one that stays the same if the folder is lost.
+    pub(super) fn new(leader: Leader, id: Option<String>, settings: &Scraper, is_single: bool) -> Self {
+        let read = |path| fs::read_to_string(path).unwrap_or_default().trim().to_owned();
+        let state = std::path::absolute(&settings.state).unwrap_or_default();
+        let label = format!("scraper {}:{}", read("/proc/sys/kernel/hostname"), state.display());
+        let (id, label) = match leader {
+            Leader::InProcess(_) => (id_of(&()), "the scraper of this process".to_owned()),
+            Leader::Queue(_) => (id.unwrap_or_else(|| id_of(&(read("/etc/machine-id"), &label))), label),
+        };
+        Self {
+            leader,
+            id,
+            label,
+            process: rand::random(),
+            is_single,
+            is_declared: false,
+            is_start: true,
+            polls: 0,
+            began: Instant::now(),
+            has_answered: false,
+            has_complained: false,
+            next_at: Instant::now(),
+            ended: HashMap::new(),
+            asking: None,
+        }
+    }
+
+    /// Notes the end of a run, and tells the leader soon.
+    pub(super) fn ended(&mut self, slot: &Slot) {
+        self.ended.insert(slot.site.id.clone(), (slot.ended(), Instant::now()));
+        if !self.has_complained {
+            self.next_at = Instant::now();
+        }
+    }
+
+    /// Asks the leader to make the sites of the file due, as at the start.
+    pub(super) fn start_again(&mut self) {
+        (self.is_declared, self.is_start) = (false, true);
+    }
+
+    /// Sends the next request if it is time for that.
+    pub(super) fn send_if_due<'a>(&mut self, sites: impl Iterator<Item = &'a Site>, slots: &Slots) {
+        let sent_at = Instant::now();
+        if self.asking.is_some() || sent_at < self.next_at {
+            return;
+        }
+        let (mut told, mut limit) = (Vec::new(), ANSWER_TIMEOUT);
+        let request = if self.is_single {
+            WorkRequest::Identify { names: sites.map(|site| site.name.clone()).collect() }
+        } else if self.is_declared {
+            WorkRequest::Poll(self.poll(slots, &mut told))
+        } else {
+            let source =
+                Source { id: self.id.clone(), label: self.label.clone(), entries: sites.map(Site::entry).collect() };
+            limit += Duration::from_millis(source.entries.len() as u64);
+            WorkRequest::Declare { source, process: self.process, is_start: self.is_start }
+        };
+        let (leader, request) = (self.leader.clone(), Arc::new(request));
+        let answer = Box::pin(async move { leader.ask(&request, limit).await });
+        self.next_at = sent_at + POLL_EVERY.1;
+        self.asking = Some(Asking { answer, sent_at, told });
+    }
+
+    /// Waits for an answer, or for the time of the next request. Cancel safe.
+    pub(super) async fn next(&mut self) -> Option<News> {
+        let Some(asking) = &mut self.asking else {
+            sleep_until(self.next_at).await;
+            return None;
+        };
+        let answer = asking.answer.as_mut().await;
+        let Asking { sent_at, told, .. } = self.asking.take()?;
+        let (now, lease) = (Instant::now(), Duration::from_millis(LEASE_MS));
+        let answer = match answer {
+            Ok(answer) => answer,
+            Err(error) => {
+                return Some(if self.goes_on_alone(&error) { News::Alone(now + lease) } else { News::Nothing });
+            }
+        };
+        self.has_answered = true;
+        if std::mem::take(&mut self.has_complained) {
+            tracing::info!("a leader hands out the runs");
+        }
+        match answer {
+            WorkAnswer::Sites(sites) => {
+                (self.is_declared, self.is_start, self.next_at) = (true, false, now);
+                return Some(News::Sites(sites));
+            }
+            WorkAnswer::Orders(orders) => {
+                for (site, at) in told {
+                    if self.ended.get(&site).is_some_and(|(_, ended_at)| *ended_at == at) {
+                        self.ended.remove(&site);
+                    }
+                }
+                let pause = orders.next_in_ms.map_or(POLL_EVERY.1, Duration::from_millis).max(POLL_EVERY.0);
+                self.next_at = if self.ended.is_empty() { self.next_at.min(now + pause) } else { now };
+                return Some(News::Orders(orders, sent_at + lease));
+            }
+            WorkAnswer::Duplicate => {
+                tracing::warn!("another scraper has a copy of this state folder: taking a new id");
+                self.id = id_of(&rand::random::<u64>());
+            }
+            _ => {}
+        }
+        (self.is_declared, self.next_at) = (false, now + FIRST_RETRY);
+        Some(News::Nothing)
+    }
+
+    /// Tells the leader that other scrapers can have this one's sites at once.
+    pub(super) async fn leave(mut self, slots: &Slots) {
+        if self.is_declared && !self.is_single && !self.has_complained {
+            let poll = Poll { slots: 0, is_leaving: true, ..self.poll(slots, &mut Vec::new()) };
+            // Otherwise the leases run out.
+            let _ = self.leader.ask(&WorkRequest::Poll(poll), FAREWELL_TIMEOUT).await;
+        }
+    }
+
+    fn poll(&mut self, slots: &Slots, told: &mut Vec<(String, Instant)>) -> Poll {
+        self.polls += 1;
+        let ended = self.ended.iter().take(ENDED_MAX).map(|(site, (ended, at))| {
+            told.push((site.clone(), *at));
+            let (mut ended, age_ms) = (ended.clone(), millis(at.elapsed()));
+            ended.run.rest_ms = ended.run.rest_ms.saturating_sub(age_ms);
+            Ended { due_in_ms: ended.due_in_ms.map(|ms| ms.saturating_sub(age_ms)), ..ended }
+        });
+        // The leader would hand out sites whose end it has not been told.
+        let free = if self.ended.len() > ENDED_MAX { 0 } else { slots.free() };
+        Poll {
+            scraper: self.id.clone(),
+            process: self.process,
+            number: self.polls,
+            running: slots.all().map(Slot::running).collect(),
+            ended: ended.collect(),
+            slots: free,
+            large_slots: slots.free_for_large(),
+            is_leaving: false,
+        }
+    }
+
+    /// Decides what a failed request means. Without a connection, another scraper may be getting this one's sites.
+    fn goes_on_alone(&mut self, error: &AskError) -> bool {
+        let first_wait = match error {
+            AskError::Nobody(_) => Duration::ZERO,
+            AskError::Disconnected(_) => FIRST_WAIT_MAX.0,
+            AskError::Unanswered(_) => FIRST_WAIT_MAX.1,
+        };
+        if !self.has_answered && self.began.elapsed() < first_wait {
+            self.next_at = Instant::now() + FIRST_RETRY;
+            return false;
+        }
+        let is_cut_off = self.has_answered && matches!(error, AskError::Disconnected(_));
+        if !std::mem::replace(&mut self.has_complained, true) {
+            let effect = if is_cut_off { "runs wait" } else { "only the sites of the file are read" };
+            tracing::warn!(%error, "no leader hands out runs, so {effect}");
+        }
+        !is_cut_off
+    }
+}
+
+fn id_of(origin: &impl serde::Serialize) -> String {
+    format!("scraper-{:.16}", Hash128::of(origin).to_string())
+}

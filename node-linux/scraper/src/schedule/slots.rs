@@ -1,0 +1,156 @@
+//! The runs in progress.
+
+use std::{
+    collections::{HashMap, HashSet},
+    sync::Arc,
+    time::Duration,
+};
+
+use symphony_config::Site;
+use symphony_model::steering::work::{Ended, Grant, Running, SiteRef};
+use tokio::{
+    sync::Semaphore,
+    task::{Id, JoinSet},
+    time::Instant,
+};
+use tokio_util::sync::CancellationToken;
+
+use crate::{
+    ScrapeError,
+    fetch::{pace::Pace, room::Room},
+    remember::folder,
+    run::{self, Comparison, Job, Surroundings},
+};
+
+/// One of this many runs may be large.
+const RUNS_PER_LARGE_RUN: usize = 8;
+
+/// Sites from the API that get a label of their own in metrics. The others share `.other`, which is no site's name.
+const LABELS_MAX: usize = 100;
+
+/// A run to start.
+pub(super) struct Start {
+    pub(super) site: SiteRef,
+    /// The settings, or why they cannot be read.
+    pub(super) settings: Result<Site, String>,
+    pub(super) every: Option<Duration>,
+    pub(super) is_from_file: bool,
+    pub(super) comparison: Option<Comparison>,
+    /// None if no leader has given it.
+    pub(super) grant: Option<Grant>,
+}
+
+/// A run in progress, or one that has ended.
+pub(super) struct Slot {
+    pub(super) site: SiteRef,
+    pub(super) job: Arc<Job>,
+    hosts: Vec<String>,
+    grant: Option<Grant>,
+}
+
+/// Runs sites, one at a time on each host.
+pub(super) struct Slots {
+    around: Arc<Surroundings>,
+    shutdown: CancellationToken,
+    tasks: JoinSet<Result<(), ScrapeError>>,
+    slots: HashMap<Id, Slot>,
+    large_runs: Arc<Semaphore>,
+    /// Until when each host gets no request.
+    rests: HashMap<String, Instant>,
+    labels: HashSet<String>,
+}
+
+impl Slots {
+    pub(super) fn new(around: Arc<Surroundings>, shutdown: CancellationToken) -> Self {
+        let large_runs = Arc::new(Semaphore::new(large_runs_max(&around)));
+        let (tasks, slots, rests, labels) = Default::default();
+        Self { around, shutdown, tasks, slots, large_runs, rests, labels }
+    }
+
+    pub(super) fn all(&self) -> impl Iterator<Item = &Slot> {
+        self.slots.values()
+    }
+
+    /// Returns how many more runs may start.
+    pub(super) fn free(&self) -> usize {
+        self.around.settings.runs_max.saturating_sub(self.slots.len())
+    }
+
+    /// Returns how many of them may be large.
+    pub(super) fn free_for_large(&self) -> usize {
+        let is_large = |slot: &&Slot| slot.job.room.is_large() || slot.grant.as_ref().is_some_and(|it| it.is_large);
+        large_runs_max(&self.around).saturating_sub(self.all().filter(is_large).count())
+    }
+
+    /// Returns whether a run on these hosts may start.
+    pub(super) fn has_room(&self, hosts: &[String]) -> bool {
+        self.free() > 0 && !self.all().any(|slot| slot.hosts.iter().any(|host| hosts.contains(host)))
+    }
+
+    /// Starts a run that may fetch until `lease_end`. Does nothing if its folder or one of its hosts is in use.
+    pub(super) fn start(&mut self, start: Start, lease_end: Option<Instant>) {
+        let Start { site, settings, every, is_from_file, comparison, grant } = start;
+        let hosts = settings.as_ref().map(Site::hosts).unwrap_or_default();
+        let folder = folder::of_site(&self.around.settings.state, &site.id, is_from_file);
+        if !self.has_room(&hosts) || self.all().any(|slot| slot.job.folder == folder || slot.site.name == site.name) {
+            return;
+        }
+        let pace = Arc::new(Pace::default());
+        pace.lease(lease_end);
+        for until in hosts.iter().filter_map(|host| self.rests.get(host)) {
+            pace.rest(until.saturating_duration_since(Instant::now()));
+        }
+        if !is_from_file && self.labels.len() < LABELS_MAX {
+            self.labels.insert(site.name.clone());
+        }
+        let label = if is_from_file || self.labels.contains(&site.name) { &site.name } else { ".other" }.to_owned();
+        let (room, stop) = (Arc::new(Room::new(Arc::clone(&self.large_runs))), self.shutdown.child_token());
+        let name = site.name.clone();
+        let job = Arc::new(Job { name, folder, every, is_from_file, label, comparison, pace, room, stop });
+        let settings = settings.map(|mut settings| {
+            settings.id = Some(site.id.clone());
+            settings
+        });
+        let task = self.tasks.spawn(Box::pin(run::run(settings, Arc::clone(&job), Arc::clone(&self.around))));
+        self.slots.insert(task.id(), Slot { site, job, hosts, grant });
+    }
+
+    /// Waits for the end of a run; none if there is no run. Cancel safe.
+    pub(super) async fn next_end(&mut self) -> Option<(Slot, Result<(), ScrapeError>)> {
+        let (id, result) = match self.tasks.join_next_with_id().await? {
+            Ok(ended) => ended,
+            Err(error) => std::panic::resume_unwind(error.try_into_panic().ok()?),
+        };
+        let (slot, now) = (self.slots.remove(&id)?, Instant::now());
+        self.rests.retain(|_, until| *until > now);
+        self.rests.extend(slot.hosts.iter().map(|host| (host.clone(), now + slot.job.pace.rest_left())));
+        Some((slot, result))
+    }
+}
+
+impl Slot {
+    /// Describes the run to the leader.
+    pub(super) fn running(&self) -> Running {
+        let (version, rest_ms) = (self.grant.as_ref().map(|grant| grant.version), millis(self.job.pace.rest_left()));
+        Running { site: self.site.id.clone(), hosts: self.hosts.clone(), version, rest_ms }
+    }
+
+    /// Describes the run to the leader, at its end.
+    pub(super) fn ended(&self) -> Ended {
+        Ended {
+            run: self.running(),
+            was_stopped: self.job.stop.is_cancelled(),
+            wanted_at_ms: self.grant.as_ref().map(|grant| grant.wanted_at_ms),
+            due_in_ms: self.job.every.map(millis),
+            is_large: self.job.room.is_large(),
+        }
+    }
+}
+
+pub(super) fn millis(duration: Duration) -> u64 {
+    duration.as_millis().try_into().unwrap_or(u64::MAX)
+}
+
+fn large_runs_max(around: &Surroundings) -> usize {
+    around.settings.runs_max.div_ceil(RUNS_PER_LARGE_RUN)
+}
