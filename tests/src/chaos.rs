@@ -5,6 +5,8 @@
 //! on primary records, not on metrics: the scraper's files, the tables, and PostgreSQL's commit timestamps.
 //!
 //! Meanwhile, two rules send alerts by mail and to a webhook, and a reader follows the feed of changes.
+//!
+//! Then come the faults of [`fleet::chaos`], with several managers and scrapers.
 
 mod account;
 mod alerts;
@@ -33,7 +35,7 @@ pub use report::{ChaosReport, FaultFigures};
 
 use symphony_sim::rng::Rng;
 
-use crate::servers;
+use crate::{fleet, servers};
 use world::World;
 
 /// The settings of a run.
@@ -92,29 +94,48 @@ impl Share {
     }
 }
 
-/// Injects every fault, and checks the data after each.
+/// Injects every fault, and checks the data after each. `progress` gets a line about each.
 ///
 /// # Errors
 /// There is no such fault.
 ///
 /// # Panics
 /// If the servers or the roles do not start, or never come back.
-pub async fn run(settings: &ChaosSettings, mut progress: impl FnMut(&FaultFigures)) -> Result<ChaosReport, String> {
-    let chosen: Vec<_> =
-        FAULTS.iter().filter(|(name, _)| settings.only.as_deref().is_none_or(|only| name.contains(only))).collect();
-    if chosen.is_empty() {
-        let names: Vec<_> = FAULTS.iter().map(|(name, _)| *name).collect();
+pub async fn run(settings: &ChaosSettings, mut progress: impl FnMut(String)) -> Result<ChaosReport, String> {
+    let is_chosen = |name: &&str| settings.only.as_deref().is_none_or(|only| name.contains(only));
+    let chosen: Vec<_> = FAULTS.into_iter().filter(|(name, _)| is_chosen(name)).collect();
+    let of_fleet: Vec<_> = fleet::chaos::FAULTS.into_iter().filter(is_chosen).collect();
+    if chosen.is_empty() && of_fleet.is_empty() {
+        let names: Vec<_> = FAULTS.iter().map(|(name, _)| *name).chain(fleet::chaos::FAULTS).collect();
         return Err(format!("no such fault; there are: {}", names.join(", ")));
     }
+    let (mut report, begun) = (ChaosReport::new(settings.seed), Instant::now());
+    if !chosen.is_empty() {
+        Box::pin(rounds(settings, &chosen, &mut report, &mut progress)).await;
+    }
+    if !of_fleet.is_empty() {
+        let line = |figures: &fleet::chaos::FleetFigures| progress(figures.text());
+        report.fleet = Box::pin(fleet::chaos::run(&settings.program, settings.seed, &of_fleet, line)).await;
+        report.right &= report.fleet.iter().all(fleet::chaos::FleetFigures::is_right);
+    }
+    report.seconds = begun.elapsed().as_secs_f64();
+    Ok(report)
+}
+
+async fn rounds(
+    settings: &ChaosSettings,
+    chosen: &[Fault],
+    report: &mut ChaosReport,
+    progress: &mut impl FnMut(String),
+) {
     let share = Share((settings.time.as_secs_f64() / ChaosSettings::WHOLE.as_secs_f64()).min(1.0));
     let mut world = World::start(&settings.program).await;
-    let mut report = ChaosReport::new(settings.seed);
     let begun = Instant::now();
     let mut rng = Rng::new(settings.seed, 0);
     loop {
-        for (name, strike) in &chosen {
+        for (name, strike) in chosen {
             let figures = strike_and_count(&mut world, &mut rng, share, name, *strike).await;
-            progress(&figures);
+            progress(figures.text());
             report.add(figures);
         }
         // Run another round only if at least half of it fits into the time.
@@ -123,9 +144,7 @@ pub async fn run(settings: &ChaosSettings, mut progress: impl FnMut(&FaultFigure
             break;
         }
     }
-    report.seconds = begun.elapsed().as_secs_f64();
     world.stop();
-    Ok(report)
 }
 
 async fn strike_and_count(

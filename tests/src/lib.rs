@@ -9,6 +9,7 @@ pub mod contract;
 pub mod database;
 pub mod failover;
 pub mod feeds;
+pub mod fleet;
 pub mod footprint;
 pub mod nodes;
 pub mod proxy;

@@ -13,7 +13,7 @@ use symphony_tests::{
 #[derive(Parser)]
 struct Arguments {
     /// Time for all faults. A full round takes five minutes. With less time, faults strike less often. With more time,
-    /// the round repeats.
+    /// the round repeats. The faults of the fleet follow once, and take about four minutes.
     #[arg(long, default_value_t = 5.0)]
     minutes: f64,
     /// Seed for the timing and the kinds of faults. It does not control how real processes are scheduled.
@@ -53,9 +53,9 @@ fn main() -> ExitCode {
         eprintln!("no runtime");
         return ExitCode::FAILURE;
     };
-    let report = runtime.block_on(run(&settings, |figures| {
+    let report = runtime.block_on(run(&settings, |line| {
         if !arguments.json {
-            println!("{}", figures.text());
+            println!("{line}");
         }
     }));
     match report {
@@ -66,6 +66,7 @@ fn main() -> ExitCode {
             for wrong in report.faults.iter().filter(|figures| !figures.right) {
                 eprintln!("{}: {:?}", wrong.fault, wrong.account);
             }
+            report.fleet.iter().filter(|figures| !figures.is_right()).for_each(|wrong| eprintln!("{wrong:#?}"));
             if report.right { ExitCode::SUCCESS } else { ExitCode::FAILURE }
         }
         Err(error) => {

@@ -5,6 +5,7 @@ use std::time::Duration;
 use serde::Serialize;
 
 use super::{account::Account, world::Before};
+use crate::fleet::chaos::FleetFigures;
 
 /// The result of one fault.
 #[derive(Clone, Debug, Serialize)]
@@ -89,13 +90,15 @@ pub struct ChaosReport {
     pub seconds: f64,
     /// The results, in the order of injection.
     pub faults: Vec<FaultFigures>,
+    /// The same with several managers and scrapers.
+    pub fleet: Vec<FleetFigures>,
     /// Every account is right.
     pub right: bool,
 }
 
 impl ChaosReport {
     pub(super) fn new(seed: u64) -> Self {
-        Self { seed, seconds: 0.0, faults: Vec::new(), right: true }
+        Self { seed, seconds: 0.0, faults: Vec::new(), fleet: Vec::new(), right: true }
     }
 
     pub(super) fn add(&mut self, figures: FaultFigures) {

@@ -9,6 +9,7 @@ mod embedded_queue;
 mod exec;
 mod feeds;
 mod files;
+mod fleet;
 mod frozen;
 mod ftp_clients;
 mod journal;
@@ -62,6 +63,7 @@ fn main() -> ExitCode {
         exec::trials(),
         feeds::trials(),
         files::trials(),
+        fleet::trials(),
         frozen::trials(),
         ftp_clients::trials(),
         journal::trials(),

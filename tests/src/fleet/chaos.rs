@@ -1,0 +1,295 @@
+//! Injects faults into three web nodes, two managers and three scrapers. After each, it compares history, feed and alerts
+//! with what the shops have served.
+//!
+//! A shop moves on when one process has read it for several crawls in a row, so that a whole run has seen each state. It
+//! does not wait for the database, and so states pile up in the queue.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::{Arc, Mutex},
+    time::Instant,
+};
+
+use serde::Serialize;
+use symphony_model::change::Change;
+use symphony_sim::rng::Rng;
+use tokio::task::block_in_place;
+
+use super::{
+    Fleet,
+    shop::{Hook, Prices, Shop, words},
+};
+use crate::symphony::{PATIENCE, until};
+
+/// The names of the faults.
+pub const FAULTS: [&str; 8] = [
+    "fleet: scrapers lose their folders",
+    "fleet: both managers away",
+    "fleet: a manager killed",
+    "fleet: leader killed",
+    "fleet: a manager frozen",
+    "fleet: a scraper frozen",
+    "fleet: broker killed",
+    "fleet: database killed",
+];
+
+const SCRAPERS: [&str; 3] = ["scraper-1", "scraper-2", "scraper-3"];
+const MANAGERS: [&str; 2] = ["manager-1", "manager-2"];
+const SHOPS: u64 = 6;
+
+/// Items of a shop, with those that it does not offer at the moment. They fill three pages.
+const ITEMS: usize = 28;
+
+/// Crawls for which a state stays.
+const CRAWLS: u32 = 3;
+
+/// The changes of each item in [`words`], by site and title.
+type Histories = BTreeMap<(String, String), Vec<String>>;
+
+/// The result of one fault. The numbers are totals since the start.
+#[derive(Clone, Debug, Serialize)]
+pub struct FleetFigures {
+    /// The name of the fault.
+    pub fault: String,
+    /// Time for the fault and the comparison, in seconds.
+    pub seconds: f64,
+    /// Changes that the shops have served.
+    pub served: usize,
+    /// The items whose stored history differs from the truth, with both.
+    pub history: Vec<String>,
+    /// The same for a reader that has followed the feed.
+    pub feed: Vec<String>,
+    /// The same for the alerts.
+    pub alerts: Vec<String>,
+}
+
+/// What the shops have served.
+#[derive(Default)]
+struct Truth {
+    histories: Histories,
+    /// States of each shop so far.
+    states: BTreeMap<String, u32>,
+    is_moving: bool,
+}
+
+struct Stage {
+    fleet: Fleet,
+    shops: Vec<(String, Shop)>,
+    truth: Arc<Mutex<Truth>>,
+    /// What the reader of the feed has got, and its cursor.
+    followed: (Vec<Change>, Option<String>),
+}
+
+impl FleetFigures {
+    /// Returns whether all three equal the truth.
+    #[must_use]
+    pub fn is_right(&self) -> bool {
+        self.history.is_empty() && self.feed.is_empty() && self.alerts.is_empty()
+    }
+
+    /// Formats the result as one line.
+    #[must_use]
+    pub fn text(&self) -> String {
+        let Self { fault, seconds, served, history, feed, alerts } = self;
+        let ([history, feed, alerts], verdict) =
+            ([history, feed, alerts].map(Vec::len), if self.is_right() { "right" } else { "WRONG" });
+        format!(
+            "{fault:<36} {seconds:>6.1} s; so far {served} changes served; items that differ: {history} in the history, \
+             {feed} in the feed, {alerts} in the alerts: {verdict}"
+        )
+    }
+}
+
+/// Injects each of these [`FAULTS`].
+pub async fn run(
+    program: &str,
+    seed: u64,
+    faults: &[&str],
+    mut progress: impl FnMut(&FleetFigures),
+) -> Vec<FleetFigures> {
+    let (mut fleet, truth) = (Fleet::start(program, 3, 2).await, Arc::<Mutex<Truth>>::default());
+    let mut shops = Vec::new();
+    for number in 0..SHOPS {
+        let (name, shop) = (format!("shop{number}"), Shop::start(ITEMS).await);
+        truth.lock().unwrap().note(&name, &Prices::new(), &shop.lock().prices);
+        shop.lock().hook = Some(mover(name.clone(), Rng::new(seed, number), Arc::clone(&truth)));
+        fleet.sites.push(shop.site(&name));
+        shops.push((name, shop));
+    }
+    SCRAPERS.iter().for_each(|name| fleet.launch(name));
+    let (mut stage, mut all) = (Stage { fleet, shops, truth, followed: Default::default() }, Vec::new());
+    for fault in faults {
+        let begun = Instant::now();
+        stage.truth.lock().unwrap().is_moving = true;
+        stage.moves_on(1).await;
+        Box::pin(stage.strike(fault)).await;
+        stage.fleet.ready().await;
+        stage.moves_on(2).await;
+        all.push(stage.compare(fault, begun).await);
+        all.last().into_iter().for_each(&mut progress);
+    }
+    all
+}
+
+impl Stage {
+    async fn strike(&mut self, fault: &str) {
+        match fault.trim_start_matches("fleet: ") {
+            "scrapers lose their folders" => {
+                for _ in 0..3 {
+                    let name = self.busy_scraper();
+                    self.fleet.kill(&name);
+                    self.fleet.lose_folder(&name);
+                    self.fleet.launch(&name);
+                    self.moves_on(1).await;
+                }
+                // Its sites go to others, whose folders are empty or outdated.
+                let name = self.busy_scraper();
+                self.fleet.stop(&name);
+                self.moves_on(2).await;
+                self.fleet.launch(&name);
+            }
+            "both managers away" => {
+                MANAGERS.iter().for_each(|name| self.fleet.stop(name));
+                // A run that has not read its baseline waits, and its shop with it.
+                self.until_moved(6, 1).await;
+                MANAGERS.iter().for_each(|name| self.fleet.launch(name));
+            }
+            "a manager killed" => {
+                for name in MANAGERS {
+                    self.fleet.kill(name);
+                    self.moves_on(1).await;
+                    self.fleet.launch(name);
+                    self.fleet.ready().await;
+                }
+            }
+            "leader killed" => {
+                for _ in 0..3 {
+                    let name = format!("web-{}", self.fleet.leader().await.0);
+                    self.fleet.kill(&name);
+                    self.fleet.launch(&name);
+                    self.moves_on(1).await;
+                }
+            }
+            "a manager frozen" => {
+                for name in MANAGERS {
+                    self.frozen(name).await;
+                }
+            }
+            "a scraper frozen" => self.frozen(&self.busy_scraper()).await,
+            "broker killed" => block_in_place(|| {
+                self.fleet.rabbitmq.crash();
+                self.fleet.rabbitmq.start();
+            }),
+            "database killed" => block_in_place(|| {
+                self.fleet.postgres.crash();
+                self.fleet.postgres.resume();
+            }),
+            other => panic!("no fault is called {other:?}"),
+        }
+    }
+
+    async fn frozen(&mut self, name: &str) {
+        self.fleet.process(name).signal("STOP");
+        self.moves_on(2).await;
+        self.fleet.process(name).signal("CONT");
+    }
+
+    /// Returns the scraper that has read the first shop last.
+    fn busy_scraper(&self) -> String {
+        let agent = self.shops[0].1.crawls().pop().expect("a crawl").agent;
+        agent.split('/').next().expect("a name").to_owned()
+    }
+
+    /// Waits until every shop has had this many more states, and follows the feed.
+    async fn moves_on(&mut self, states: u32) {
+        self.until_moved(states, self.shops.len()).await;
+        self.followed.0.extend(self.fleet.changes_after(&mut self.followed.1).await);
+    }
+
+    async fn until_moved(&self, states: u32, shops: usize) {
+        let before = self.truth.lock().unwrap().states.clone();
+        let has_moved = |(name, now): &(&String, &u32)| **now >= before[*name] + states;
+        let moved =
+            async || (self.truth.lock().unwrap().states.iter().filter(has_moved).count() >= shops).then_some(());
+        until("the shops to move on", moved).await;
+    }
+
+    async fn compare(&mut self, fault: &str, begun: Instant) -> FleetFigures {
+        let truth = {
+            let mut truth = self.truth.lock().unwrap();
+            truth.is_moving = false;
+            truth.histories.clone()
+        };
+        for (name, shop) in &self.shops {
+            shop.whole_run().await;
+            self.fleet.caught_up(name, shop).await;
+        }
+        let (served, waiting) = (truth.values().map(Vec::len).sum(), Instant::now());
+        until("the alerts", async || {
+            (self.fleet.alerts().len() >= served || waiting.elapsed() > PATIENCE / 2).then_some(())
+        })
+        .await;
+        self.followed.0.extend(self.fleet.changes_after(&mut self.followed.1).await);
+        FleetFigures {
+            fault: fault.to_owned(),
+            served,
+            history: differences(&truth, &self.fleet.changes_after(&mut None).await),
+            feed: differences(&truth, &self.followed.0),
+            alerts: differences(&truth, &self.fleet.alerts()),
+            seconds: begun.elapsed().as_secs_f64(),
+        }
+    }
+}
+
+impl Truth {
+    fn note(&mut self, site: &str, before: &Prices, after: &Prices) {
+        *self.states.entry(site.to_owned()).or_default() += 1;
+        for title in before.keys().chain(after.keys()).collect::<BTreeSet<_>>() {
+            let history = self.histories.entry((site.to_owned(), title.clone())).or_default();
+            history.extend(match (before.get(title), after.get(title)) {
+                (None, Some(price)) => {
+                    Some(format!("{title} {} {price}", if history.is_empty() { "new" } else { "back" }))
+                }
+                (Some(old), Some(price)) => (old != price).then(|| format!("{title} changed {price}")),
+                (_, None) => Some(format!("{title} gone")),
+            });
+        }
+    }
+}
+
+/// Returns the hook that changes a shop at the start of a crawl. There are few prices, so that earlier states return.
+fn mover(site: String, mut rng: Rng, truth: Arc<Mutex<Truth>>) -> Hook {
+    let (mut agent, mut crawls) = (String::new(), 0);
+    Box::new(move |shelves, request| {
+        if request.path != "/robots.txt" {
+            return None;
+        }
+        crawls = if agent == request.agent { crawls + 1 } else { 0 };
+        agent.clone_from(&request.agent);
+        let mut truth = truth.lock().unwrap();
+        if crawls >= CRAWLS && truth.is_moving {
+            let before = shelves.prices.clone();
+            for _ in 0..6 {
+                let title = format!("A{:02}", rng.below(ITEMS as u64 + 2));
+                match rng.below(4) {
+                    0 => shelves.prices.remove(&title),
+                    step => shelves.prices.insert(title, 110 - 10 * i32::try_from(step).expect("a small number")),
+                };
+            }
+            truth.note(&site, &before, &shelves.prices);
+            crawls = 0;
+        }
+        None
+    })
+}
+
+/// Describes each item whose changes are not the true ones.
+fn differences(truth: &Histories, changes: &[Change]) -> Vec<String> {
+    let mut found = Histories::new();
+    for change in changes {
+        found.entry((change.site.clone(), change.values.title.clone())).or_default().push(words(change));
+    }
+    let differing = truth.keys().chain(found.keys()).filter(|item| truth.get(item) != found.get(item));
+    let describe = |item| format!("{item:?}: {:?} instead of {:?}", found.get(item), truth.get(item));
+    differing.collect::<BTreeSet<_>>().into_iter().map(describe).collect()
+}
