@@ -1,4 +1,4 @@
-# The volume holds the journal of published items. If it is lost, all items are published again, but not stored twice.
+# The volume is a cache, and may be lost. Further replicas share the work.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
