@@ -5,7 +5,7 @@ use std::sync::LazyLock;
 use symphony_cluster::election;
 use symphony_service::openapi;
 
-use super::{cluster, files, items, runs};
+use super::{cluster, files, items, runs, work};
 
 /// The OpenAPI document of a web node.
 pub(super) static OPENAPI: LazyLock<serde_json::Value> = LazyLock::new(|| {
@@ -14,6 +14,7 @@ pub(super) static OPENAPI: LazyLock<serde_json::Value> = LazyLock::new(|| {
         ("Items", super::reading::describe().into_iter().chain(items::describe()).collect()),
         ("Changes", [crate::change_feed::describe(), runs::describe()].into_iter().flatten().collect()),
         ("Sites, feeds and rules", super::definitions::routes::describe()),
+        ("Scrapers", work::describe()),
         ("Files", files::describe()),
         ("Cluster", symphony_cluster::operate::describe()),
         ("Members", election::members::describe()),
