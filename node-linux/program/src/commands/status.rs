@@ -53,6 +53,8 @@ struct StatusReport {
 #[derive(Default, Deserialize)]
 #[serde(default)]
 struct WebStatus {
+    promoted: bool,
+    leader_url: Option<String>,
     disagreements: Vec<String>,
 }
 
@@ -73,12 +75,21 @@ pub(super) fn run(node: &NodeTarget, is_watching: bool, sources: &Sources) -> Ex
 }
 
 async fn fetch(client: &WebClient, url: &str) -> Result<StatusReport, ClientError> {
-    let (cluster, web) =
-        (client.get_json(url, "/v1/cluster", TIMEOUT), client.get_json(url, "/v1/status", WEB_TIMEOUT));
-    let (cluster, pipeline, web) = tokio::join!(cluster, client.pipeline(url), web);
-    let WebStatus { disagreements } = web.unwrap_or_default();
+    let cluster = client.get_json(url, "/v1/cluster", TIMEOUT);
+    let (cluster, pipeline, disagreements) = tokio::join!(cluster, client.pipeline(url), disagreements(client, url));
     let error = pipeline.as_ref().err().filter(|error| !matches!(error, ClientError::Refused { status: 404, .. }));
     Ok(StatusReport { cluster: cluster?, pipeline_error: error.map(explain), pipeline: pipeline.ok(), disagreements })
+}
+
+/// Returns where files disagree. Only the leader knows which scrapers are away, so its answer is preferred.
+async fn disagreements(client: &WebClient, url: &str) -> Vec<String> {
+    let client = client.without_token();
+    let ask = async |url: &str| client.get_json::<WebStatus>(url, "/v1/status", WEB_TIMEOUT).await;
+    let own = ask(url).await.unwrap_or_default();
+    match own.leader_url.filter(|_| !own.promoted && !own.disagreements.is_empty()) {
+        Some(leader) => ask(&leader).await.map_or(own.disagreements, |status| status.disagreements),
+        None => own.disagreements,
+    }
 }
 
 /// Prints reports until the output is closed. When the node fails, another member takes its place.
