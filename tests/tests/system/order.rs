@@ -51,13 +51,14 @@ async fn stalled(broker: &str, database: &str) {
     let active = world.consumer(&managers).await;
     // The leader stays ready, and answers 503.
     let mut database = PgConnection::connect(database).await.unwrap();
-    let outage = "ALTER TABLE items ADD CONSTRAINT outage CHECK (false)";
+    let outage = "CREATE FUNCTION outage() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RAISE disk_full; END';
+                  CREATE TRIGGER outage BEFORE INSERT ON items EXECUTE FUNCTION outage()";
     sqlx::raw_sql(outage).execute(&mut database).await.unwrap();
     world.publish(&*queue).await;
     // Longer than the minute after which consumers without a claim count as dead.
     tokio::time::sleep(std::time::Duration::from_secs(70)).await;
     assert!(!managers[1 - active].process.log().contains("this manager consumes"));
-    sqlx::raw_sql("ALTER TABLE items DROP CONSTRAINT outage").execute(&mut database).await.unwrap();
+    sqlx::raw_sql("DROP TRIGGER outage ON items").execute(&mut database).await.unwrap();
     world.compare().await;
 }
 
