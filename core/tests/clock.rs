@@ -2,7 +2,7 @@
 
 use crate::common::{
     Cluster, HEARTBEAT, TICK, TIMEOUT_MAX, TIMEOUT_MIN, ms,
-    peer::{MESSAGE, Peer, acquainted_host},
+    peer::{MESSAGE, Peer, acquainted_host, host_with_peers},
     solo::{REQUEST, Solo},
 };
 use symphony_raft::{Alarm, Body, Boot, DATAGRAM_SIZE_MAX, Duration, Event, Instant, Output, Role, Verdict};
@@ -62,16 +62,14 @@ fn a_node_at_the_end_of_its_clock_does_not_panic() {
 /// A program may read the clock in one place and use the time in another.
 #[test]
 fn a_small_step_back_changes_nothing() {
-    let mut solo = Solo::voters(3);
-    solo.lead();
+    let mut solo = Solo::leading(3);
     solo.answer(2, 0);
     solo.wait(100);
     let earlier = solo.now - ms(HEARTBEAT);
     assert_eq!(solo.election.lease(earlier), solo.lease());
     assert!(solo.election.peers(earlier).eq(solo.election.peers(solo.now)));
 
-    let mut cluster = Cluster::voters(3);
-    let leader = cluster.elect();
+    let (mut cluster, leader) = Cluster::elected(3);
     cluster.run(Duration::from_secs(1));
     let host = cluster.hosts.get_mut(&leader).unwrap();
     let (lease, now) = (host.node.lease(host.now), host.now);
@@ -87,8 +85,7 @@ fn a_small_step_back_changes_nothing() {
 /// A 32-bit counter of milliseconds wraps after 49.7 days.
 #[test]
 fn a_leader_whose_clock_wraps_while_it_is_cut_off_loses_its_lease() {
-    let mut cluster = Cluster::voters(3);
-    let first = cluster.elect();
+    let (mut cluster, first) = Cluster::elected(3);
     cluster.run(Duration::from_secs(1));
     assert_eq!(cluster.lease_holders(), [first]);
     cluster.cut_off(first);
@@ -112,10 +109,7 @@ fn a_leader_whose_clock_wraps_while_it_is_cut_off_loses_its_lease() {
 /// clock lie far in the future.
 #[test]
 fn a_voter_whose_clock_wraps_keeps_its_promise_and_then_votes_and_campaigns_again() {
-    let mut host = acquainted_host();
-    let (mut two, mut three) = (Peer::new(2), Peer::new(3));
-    two.meet(&mut host);
-    three.meet(&mut host);
+    let (mut host, mut two, mut three) = host_with_peers();
     host.pass(TIMEOUT_MIN);
     let heartbeat = two.message(&host, 3, Body::Heartbeat { sent: host.now, echo: Some(host.now) });
     host.receive(&heartbeat).unwrap();

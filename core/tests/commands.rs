@@ -34,8 +34,7 @@ fn a_paused_node_neither_campaigns_nor_leads_until_it_resumes() {
 
 #[test]
 fn a_paused_leader_hands_over_within_milliseconds_and_does_not_come_back() {
-    let mut cluster = Cluster::voters(3);
-    let leader = cluster.elect();
+    let (mut cluster, leader) = Cluster::elected(3);
     cluster.run(Duration::from_secs(1));
     let start = cluster.now;
     cluster.node(leader).handle_command(start, Command::Pause).unwrap();
@@ -91,8 +90,7 @@ fn a_raised_term_ends_every_role_and_is_saved_before_it_is_used() {
 #[test]
 fn an_earlier_term_changes_nothing() {
     for term in [0, 4, 5] {
-        let mut solo = Solo::voters(3);
-        solo.lead();
+        let mut solo = Solo::leading(3);
         command(&mut solo, Command::RaiseTerm(Term(term)));
         assert_eq!((solo.role(), solo.term(), solo.poll(), solo.unsaved.take()), (Role::Leader, 5, vec![], None));
     }
@@ -101,8 +99,7 @@ fn an_earlier_term_changes_nothing() {
 /// A deposed leader may learn of its successor's term from a database before it hears the successor.
 #[test]
 fn a_node_that_is_told_its_leaders_term_does_not_disturb_the_leader() {
-    let mut solo = Solo::voters(3);
-    solo.lead();
+    let mut solo = Solo::leading(3);
     command(&mut solo, Command::RaiseTerm(Term(6)));
     for _ in 0..20 {
         solo.hear(2, 6);
@@ -113,8 +110,7 @@ fn a_node_that_is_told_its_leaders_term_does_not_disturb_the_leader() {
 
 #[test]
 fn one_leader_takes_the_whole_cluster_to_a_raised_term() {
-    let mut cluster = Cluster::voters(3);
-    let leader = cluster.elect();
+    let (mut cluster, leader) = Cluster::elected(3);
     cluster.run(Duration::from_secs(1));
     let start = cluster.now;
     cluster.node(leader).handle_command(start, Command::RaiseTerm(Term(1000))).unwrap();

@@ -8,15 +8,15 @@
     reason = "a failed step fails the test"
 )]
 
-use std::{collections::BTreeMap, fs, path::Path, time::Duration};
+use std::{collections::BTreeMap, fmt::Display, fs, path::Path, time::Duration};
 
 use serde::Serialize;
-use symphony::{config, keys};
+use symphony::{config, keys, shop};
 use tempfile::TempDir;
 
 use crate::{
     servers::{free_port, postgres, rabbitmq},
-    symphony::Symphony,
+    symphony::{Symphony, Visitor, until},
 };
 
 /// The API token for requests that change data.
@@ -32,6 +32,14 @@ pub const GRACE: Duration = Duration::from_secs(60);
 #[must_use]
 pub fn programs(others: &[&'static str]) -> Vec<&'static str> {
     [rabbitmq::PROGRAMS, postgres::PROGRAMS, others].concat()
+}
+
+/// Waits until the roles with these base URLs are ready.
+pub async fn until_ready(visitor: &Visitor, urls: impl IntoIterator<Item = impl Display>) {
+    for url in urls {
+        let url = format!("{url}/readyz");
+        until(&url, async || visitor.try_get(&url).await.filter(|answer| answer.status() == 200)).await;
+    }
 }
 
 /// The configuration and addresses of a cluster. Its processes are started separately.
@@ -58,6 +66,12 @@ impl Cluster {
     #[must_use]
     pub fn new(program: &str, nodes: u16, broker: &str, database: &str, more: &str, site: config::Site) -> Self {
         Self::over("http", program, nodes, broker, database, more, site)
+    }
+
+    /// Works like [`Self::new`], for web nodes alone: nothing listens at the addresses of broker and site.
+    #[must_use]
+    pub fn of_web_nodes(program: &str, nodes: u16, database: &str, more: &str) -> Self {
+        Self::new(program, nodes, "amqp://127.0.0.1:1", database, more, shop::site("http://127.0.0.1:1"))
     }
 
     /// Works like [`Self::new`], but the processes call each other by URLs with this scheme.

@@ -20,8 +20,7 @@ use symphony_adapters::{
 };
 use symphony_tests::{
     cluster::{Cluster, GRACE, TOKEN},
-    contract::broker::ready,
-    database::item,
+    contract::{broker::ready, message},
     servers::{trial, vsftpd::Vsftpd},
     symphony::{Visitor, until},
 };
@@ -49,25 +48,19 @@ enum Case {
 }
 
 pub(crate) fn trials() -> Vec<Trial> {
-    vec![
-        trial("retention::data_from_before_an_upgrade_stay_until_a_limit_is_set", &[Vsftpd::PROGRAM], || {
-            everything_gets_old(Vsftpd::start(), Case::Upgraded);
-        }),
-        trial("retention::what_is_done_with_disappears_when_it_is_old", &[Vsftpd::PROGRAM], || {
-            everything_gets_old(Vsftpd::start(), Case::Deleted);
-        }),
-        trial(
-            "retention::files_stay_on_a_server_that_deletes_none_and_are_not_fetched_again",
-            &[Vsftpd::PROGRAM],
-            || {
-                everything_gets_old(Vsftpd::start_without_deletion(), Case::FtpServerRefuses);
-            },
-        ),
-    ]
+    let cases = [
+        ("data_from_before_an_upgrade_stay_until_a_limit_is_set", Case::Upgraded),
+        ("what_is_done_with_disappears_when_it_is_old", Case::Deleted),
+        ("files_stay_on_a_server_that_deletes_none_and_are_not_fetched_again", Case::FtpServerRefuses),
+    ];
+    cases
+        .map(|(name, case)| trial(&format!("retention::{name}"), &[Vsftpd::PROGRAM], move || everything_gets_old(case)))
+        .into()
 }
 
 #[tokio::main(flavor = "multi_thread", worker_threads = 2)]
-async fn everything_gets_old(ftp: Vsftpd, case: Case) {
+async fn everything_gets_old(case: Case) {
+    let ftp = if case == Case::FtpServerRefuses { Vsftpd::start_without_deletion() } else { Vsftpd::start() };
     let folder = tempfile::tempdir().unwrap();
     let url = |name: &str| format!("sqlite:{}", folder.path().join(name).display());
     let (queue, database) = (url("queue.db"), url("symphony.db"));
@@ -197,9 +190,7 @@ async fn old_data_stay(cluster: &Cluster, database: &str, ftp: &Vsftpd) {
 async fn publish(url: &str) {
     let queue = ready(url, &config::Broker::default().queue).await;
     for number in 0..ITEMS {
-        let body = item(number).to_message().unwrap().into();
-        let message = Message { id: number.to_string(), content_type: Item::CONTENT_TYPE.into(), body };
-        queue.publish(&message).await.unwrap();
+        queue.publish(&message(number)).await.unwrap();
     }
     let bad = Message { id: "bad".into(), content_type: Item::CONTENT_TYPE.into(), body: "{".into() };
     queue.publish(&bad).await.unwrap();

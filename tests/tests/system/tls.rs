@@ -9,13 +9,13 @@ use symphony_adapters::{
     broker::{self, BrokerError},
     database::Database,
     ftp::{FtpClient, FtpSettings, Security},
-    ftp_server::{FtpServer, FtpServerSettings},
+    ftp_server::FtpServer,
     http::{Health, Listener, WebClient, operations, serve},
     smtp::{MailSettings, Mailer, OutgoingMail},
     tls::Tls,
 };
 use symphony_tests::{
-    cluster::{Cluster, GRACE, programs},
+    cluster::{Cluster, GRACE, programs, until_ready},
     contract::block_on,
     servers::{
         certificates::{Certificate, Certificates},
@@ -32,7 +32,7 @@ use symphony_tests::{
 use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
 
-use crate::PROGRAM;
+use crate::{PROGRAM, ftp_clients::server_settings};
 
 const PRODUCTS: usize = 30;
 
@@ -208,14 +208,7 @@ async fn own_file_server() {
     let certificates = Certificates::new();
     let folder = tempfile::tempdir().unwrap();
     let stop = CancellationToken::new();
-    let server = FtpServer::bind(FtpServerSettings {
-        listen: "127.0.0.1:0".parse().unwrap(),
-        root: folder.path().to_owned(),
-        user: "symphony".to_owned(),
-        password: "secret".to_owned(),
-        passive_ports: 0..=0,
-        idle_timeout: FtpServerSettings::IDLE_TIMEOUT,
-    });
+    let server = FtpServer::bind(server_settings(folder.path()));
     let server = server.await.unwrap().with_identity(Some(certificates.good().identity()));
     let settings = |security| FtpSettings {
         address: server.local_address().to_string(),
@@ -266,12 +259,7 @@ async fn pipeline() {
 
     let visitor = Visitor::trusting(&certificates.ca());
     let web = &cluster.urls()[&1];
-    for url in [web, &cluster.manager, &format!("https://{shop_address}")] {
-        until(&format!("{url} to be ready"), || async {
-            visitor.try_get(&format!("{url}/readyz")).await.filter(|answer| answer.status() == 200)
-        })
-        .await;
-    }
+    until_ready(&visitor, [web, &cluster.manager, &format!("https://{shop_address}")]).await;
     // The manager is briefly not ready after it has found the leader, while it reconnects to consume.
     until("the manager to be ready by the command", || async {
         (cluster.start_as("health", "health", &["manager"], &[]).wait() == Some(0)).then_some(())
