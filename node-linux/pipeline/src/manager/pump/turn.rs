@@ -6,7 +6,7 @@
 //! RabbitMQ goes on counting the consumers of a crashed node. So consumers are taken for dead if they take no waiting
 //! message for a minute, and no manager claims to be one of them.
 
-use std::{convert::Infallible, time::Duration};
+use std::{convert::Infallible, mem::discriminant, time::Duration};
 
 use symphony_protocols::{
     backoff::Backoff,
@@ -141,8 +141,7 @@ impl Watch<'_> {
         let before = self.latest.take();
         let now = self.server.occupancy().await?;
         match (before.map(|(before, _)| before), now) {
-            (Some(Occupancy::Taken { .. }), Occupancy::Taken { .. }) | (Some(Occupancy::Hidden), Occupancy::Hidden) => {
-            }
+            (Some(before), _) if discriminant(&before) == discriminant(&now) => {}
             (_, Occupancy::Taken { .. }) => tracing::info!("the queue has a consumer: this manager stands by"),
             (_, Occupancy::Hidden) => tracing::warn!(
                 "cannot see whether another manager consumes: give the account the permission configure for the queue, \
