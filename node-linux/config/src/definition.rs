@@ -11,7 +11,7 @@ use symphony_model::{
 use url::Url;
 
 pub use self::request::checked;
-use crate::{AlertSettings, Config, Field, Secret, Site};
+use crate::{AlertSettings, Config, Field, Secret, Site, known};
 
 /// Most characters of a rule's name that identify it. The name is part of an index.
 const RULE_NAME_LEN_MAX: usize = 400;
@@ -77,6 +77,11 @@ impl Config {
     }
 }
 
+/// Returns whether a key such as `api.token` belongs to a section of the configuration. No key of a definition does.
+pub fn is_of_section(key: &str) -> bool {
+    key.split_once('.').is_some_and(|(section, _)| known::sections().contains(&section))
+}
+
 /// Replaces the secrets in the settings of a site or a rule by the placeholder.
 pub fn hide_secrets(settings: &mut Value) {
     for (key, value) in settings.as_object_mut().into_iter().flatten() {
@@ -95,14 +100,17 @@ pub fn hide_secrets(settings: &mut Value) {
     }
 }
 
-/// Returns a warning for each header that has the placeholder in place of its secret.
+/// Returns a warning for each placeholder that cannot keep a secret: that of a header, or of a rule without a name.
 pub(crate) fn placeholders(config: &Config) -> impl Iterator<Item = String> {
-    config.scraper.sites.iter().flat_map(|site| {
-        let hidden = site.headers.iter().filter(|(_, value)| value.expose() == PLACEHOLDER);
-        hidden.map(|(name, _)| {
-            format!("the header {name} of the site {:?} is {PLACEHOLDER:?}: put its value in", site.name)
-        })
-    })
+    let is_hidden = |secret: &Secret| secret.expose() == PLACEHOLDER;
+    let headers = config.scraper.sites.iter().flat_map(move |site| {
+        let hidden = site.headers.iter().filter(move |(_, value)| is_hidden(value));
+        hidden.map(|(name, _)| format!("the header {name} of the site {:?}", site.name))
+    });
+    let unnamed = config.alerts.iter().enumerate().filter(|(_, rule)| rule.name.is_none());
+    let webhooks = unnamed.filter(move |(_, rule)| rule.webhook.as_ref().is_some_and(is_hidden));
+    let all = headers.chain(webhooks.map(|(index, _)| format!("alerts[{index}].webhook")));
+    all.map(|what| format!("{what} is {PLACEHOLDER:?}, which cannot work: put its value in"))
 }
 
 /// Returns an address with the placeholder for its user and password, if it has any.

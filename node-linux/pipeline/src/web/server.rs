@@ -68,6 +68,7 @@ pub fn router(web: WebState, own_queue: Option<Arc<dyn Broker>>) -> Router {
             get(files::list).merge(post(files::store).layer(DefaultBodyLimit::max(files::BODY_SIZE_MAX))),
         )
         .route("/v1/runs", post(runs::store))
+        .merge(definitions::routes::routes())
         .route("/v1/work", post(work::answer).layer(DefaultBodyLimit::max(BODY_SIZE_MAX)))
         .merge(change_feed::routes(web.database.clone()))
         .route("/v1/files/{sha256}", get(files::one))
