@@ -124,6 +124,7 @@ static SQLITE: Dialect = Dialect {
         ("FOR UPDATE SKIP LOCKED", ""),
         ("FOR UPDATE", ""),
         ("position(convert_to($1, 'UTF8') in content)", "instr(content, CAST($1 AS BLOB))"),
+        ("'changes'::regclass::oid::bigint", "0"),
         ("AS BYTEA", "AS BLOB"),
         ("gen_random_uuid()", "hex(randomblob(16))"),
     ],

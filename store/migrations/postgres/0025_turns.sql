@@ -21,3 +21,8 @@ CREATE TRIGGER guard BEFORE INSERT OR UPDATE OR DELETE OR TRUNCATE ON turns
 
 CREATE TRIGGER guard BEFORE INSERT OR UPDATE OR DELETE OR TRUNCATE ON site_notes
     EXECUTE FUNCTION refuse_writes_without_current_token();
+
+-- The number by which the server knew the table `changes` when the latest one was stored. A restore from a dump gives the
+-- table another.
+ALTER TABLE change_ids ADD COLUMN home BIGINT NOT NULL DEFAULT 'changes'::regclass::oid::bigint;
+ALTER TABLE change_ids ALTER COLUMN home DROP DEFAULT;

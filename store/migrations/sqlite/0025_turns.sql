@@ -41,3 +41,6 @@ CREATE TRIGGER guard_site_notes_delete BEFORE DELETE ON site_notes WHEN NOT EXIS
 BEGIN
     SELECT RAISE(ABORT, 'DELETE on site_notes without the current token');
 END;
+
+-- Shows a restore on PostgreSQL. A copy of this file cannot be told from it.
+ALTER TABLE change_ids ADD COLUMN home INTEGER NOT NULL DEFAULT 0;

@@ -17,6 +17,9 @@ const OLDEST: &str = "
         (SELECT MIN(change_id) FROM alerts) AS awaited
     FROM (SELECT id, stored_at_ms FROM changes ORDER BY id LIMIT 2000) AS oldest";
 
+/// Returns the id before the latest `$2` changes up to `$1`. It counts rows, because a restore leaves a gap.
+const BEFORE_LATEST: &str = "SELECT id FROM changes WHERE id <= $1 ORDER BY id DESC LIMIT 1 OFFSET $2";
+
 #[derive(Deserialize)]
 struct OldestRow {
     last: Option<i64>,
@@ -26,7 +29,7 @@ struct OldestRow {
 
 impl Store {
     /// Returns the changes after a cursor, the oldest first. Returns none if retention has deleted some of them, or if
-    /// the cursor is ahead of this database.
+    /// the cursor is of a history that this database does not have.
     pub async fn change_feed(&self, query: &ChangeQuery) -> Result<Option<ChangeFeed>, DatabaseError> {
         Ok(self.marked_change_feed(query).await?.map(|(feed, _)| feed))
     }
@@ -43,12 +46,17 @@ impl Store {
             Some(cursor) => match cursor.split_once('.') {
                 Some((id, mark)) if !id.starts_with('-') => (parse_cursor(id)?, Some(parse_cursor(mark)?)),
                 _ => match parse_cursor(cursor)? {
-                    back @ ..0 => (last.saturating_add(back).max(deleted), None),
+                    back @ ..0 if last.saturating_add(back) <= deleted => (deleted, None),
+                    back @ ..0 => {
+                        (session.run(BEFORE_LATEST, &[&last, &-back]).await?.value()?.unwrap_or(deleted), None)
+                    }
                     id => (id, None),
                 },
             },
         };
-        if mark.is_some() && mark_of(&mut session, after).await?.is_some_and(|found| Some(found) != mark) {
+        // An id without a change is in the gap that a restore has left.
+        let found = history::stored_at_ms(&mut session, after).await?;
+        if found.map_or(after > deleted, |found| mark.is_some_and(|mark| mark != found)) {
             return Ok(None);
         }
         let mut rows = history::between(&mut session, query, (after, last), First::Oldest, limit + 1).await?;
@@ -61,7 +69,7 @@ impl Store {
         let next = rows.last().filter(|_| more).map_or(last, |change| change.id);
         // A cursor that does not move keeps its mark, because retention may have deleted its change.
         let mark = match mark.filter(|_| next == after) {
-            None => mark_of(&mut session, next).await?,
+            None => history::stored_at_ms(&mut session, next).await?,
             kept => kept,
         };
         let marked = mark.map_or_else(|| next.to_string(), |mark| format!("{next}.{mark}"));
@@ -91,11 +99,6 @@ impl Store {
         let deleted = write.session.run("DELETE FROM changes WHERE id <= $1", &[&end]).await?.changed();
         write.finish("UPDATE change_ids SET deleted = $1 WHERE deleted < $1", &[&end]).await.map(|_| deleted)
     }
-}
-
-/// Returns the mark of a change, unless it is deleted.
-async fn mark_of(session: &mut Session, id: i64) -> Result<Option<i64>, DatabaseError> {
-    session.run("SELECT stored_at_ms FROM changes WHERE id = $1", &[&id]).await?.value()
 }
 
 fn parse_cursor(cursor: &str) -> Result<i64, DatabaseError> {

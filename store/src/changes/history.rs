@@ -1,7 +1,7 @@
 //! Writes and reads changes.
 //!
 //! Ids rise in the order of the commits. So a reader that has seen an id has seen all lower ones, whichever leader wrote
-//! them, and an id is all that a cursor needs.
+//! them, and an id is all that a cursor needs. They have gaps only where the database was restored.
 
 use serde::Deserialize;
 use symphony_model::change::{Change, ChangeKind, ChangeQuery, ChangedValues};
@@ -13,6 +13,14 @@ use crate::write::Write;
 
 /// Most changes of each kind that are read for a mail.
 pub(crate) const EXAMPLES_MAX: u32 = 500;
+
+/// Ids that are skipped after a restore, beside one for each millisecond since the latest change. The lost history has had
+/// fewer, so its ids are not used again.
+const RESTORE_GAP: i64 = 1_000_000;
+
+const LOCK: &str = "SELECT last, home <> 'changes'::regclass::oid::bigint AS is_restored FROM change_ids FOR UPDATE";
+
+const ADVANCE: &str = "UPDATE change_ids SET last = $1, home = 'changes'::regclass::oid::bigint";
 
 const INSERT: &str = "
     INSERT INTO changes (id, kind, item_id, site, at_ms, detail, stored_at_ms)
@@ -90,10 +98,27 @@ pub(crate) enum First {
     Latest,
 }
 
-/// Keeps other transactions from changing items and sites until this one ends. Returns the id of the latest change.
+/// Keeps other transactions from changing items and sites until this one ends. Returns the id after which the next
+/// change follows.
 pub(crate) async fn lock(write: &mut Write) -> Result<i64, DatabaseError> {
-    let last = write.session.run("SELECT last FROM change_ids FOR UPDATE", &[]).await?.value()?;
-    last.ok_or_else(|| DatabaseError::Unavailable("the table change_ids has lost its row".into()))
+    #[derive(Deserialize)]
+    struct LockRow {
+        last: i64,
+        is_restored: bool,
+    }
+    let row = write.session.run(LOCK, &[]).await?.first()?;
+    let LockRow { last, is_restored } =
+        row.ok_or_else(|| DatabaseError::Unavailable("the table change_ids has lost its row".into()))?;
+    if !is_restored {
+        return Ok(last);
+    }
+    let age_ms = stored_at_ms(&mut write.session, last).await?.map_or(0, |at_ms| write.now_ms - at_ms);
+    Ok(last + RESTORE_GAP + age_ms.max(0))
+}
+
+/// Returns when a change was stored; none if there is no such change.
+pub(crate) async fn stored_at_ms(session: &mut Session, id: i64) -> Result<Option<i64>, DatabaseError> {
+    session.run("SELECT stored_at_ms FROM changes WHERE id = $1", &[&id]).await?.value()
 }
 
 /// Stores changes whose ids follow the one that [`lock`] has returned.
@@ -104,7 +129,7 @@ pub(crate) async fn insert(write: &mut Write, changes: &[Change]) -> Result<(), 
         rows.push(NewChange { id, kind, item_id, site, at_ms, detail: value::json(values)? });
     }
     write.session.run(INSERT, &[&value::rows(&rows)?, &write.now_ms]).await?;
-    write.session.run("UPDATE change_ids SET last = $1", &[&last.id]).await.map(drop)
+    write.session.run(ADVANCE, &[&last.id]).await.map(drop)
 }
 
 /// Returns the changes with these ids, the oldest first.

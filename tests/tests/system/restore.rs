@@ -61,7 +61,10 @@ async fn restored(first: &str, second: &str, copy: impl AsyncFnOnce()) {
     store(second, 10..20).await;
     assert_eq!(ask(second, &lost).await.map(|(status, _)| status), [410; 4]);
     let [marked, plain, bad, negative] = ask(second, &[&kept, "cursor=3", "cursor=3.x", "cursor=-1.5"]).await;
-    assert_eq!((marked.1["rows"].as_array().unwrap().len(), &marked.1["next"]), (10, &"13".into()));
+    assert_eq!(marked.1["rows"].as_array().unwrap().len(), 10);
+    // PostgreSQL shows that it was restored, so its ids skip those of the lost history.
+    let [(next, _), (_, latest)] = ask(second, &["cursor=6", "cursor=-11"]).await;
+    assert_eq!((next, &latest["rows"][0]["id"]), (if first.starts_with("sqlite") { 200 } else { 410 }, &3.into()));
     assert_eq!((&marked, bad.0, negative.0), (&plain, 400, 400));
 
     // A cursor outlives its own change.
