@@ -32,10 +32,15 @@ impl Site {
         Self::deserialize(settings).map_err(|error| error.to_string())
     }
 
-    /// Returns the hosts in `start`, sorted and each once. A port follows unless it is the default of the scheme.
+    /// Returns the hosts in `start` without `www.`, sorted and each once. A port follows unless it is the default of the
+    /// scheme.
     pub fn hosts(&self) -> Vec<String> {
-        let host =
-            |url: Url| Some(url.host_str()?.to_owned() + &url.port().map_or(String::new(), |it| format!(":{it}")));
+        let host = |url: Url| {
+            Some(
+                url.host_str()?.trim_start_matches("www.").to_owned()
+                    + &url.port().map_or(String::new(), |it| format!(":{it}")),
+            )
+        };
         let mut hosts: Vec<_> = self.start.iter().filter_map(|start| host(Url::parse(start).ok()?)).collect();
         hosts.sort_unstable();
         hosts.dedup();

@@ -1,6 +1,6 @@
 //! Several managers store every state of every item, in the order of publication.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, fs, path::PathBuf};
 
 use futures_util::future::try_join_all;
 use libtest_mimic::Trial;
@@ -149,6 +149,7 @@ impl Manager {
 
 struct World {
     web: String,
+    folder: PathBuf,
     visitor: Visitor,
     /// Number of states that each item has had.
     states: i64,
@@ -158,7 +159,8 @@ struct World {
 
 impl World {
     fn new(cluster: &Cluster) -> Self {
-        Self { web: cluster.urls()[&1].clone(), visitor: Visitor::new(), states: 0, expected: Vec::new() }
+        let (web, folder) = (cluster.urls()[&1].clone(), cluster.folder().to_owned());
+        Self { web, folder, visitor: Visitor::new(), states: 0, expected: Vec::new() }
     }
 
     /// Publishes a backlog. In every tenth state, an item is gone.
@@ -203,8 +205,9 @@ impl World {
             changes.iter().for_each(|(item, at_ms)| histories.entry(item.clone()).or_default().push(*at_ms));
             histories
         };
-        assert_eq!(changes.len(), self.expected.len(), "changes are lost or invented");
-        assert!(histories(&changes) == histories(&self.expected), "changes are out of order");
+        let (found, expected) = (histories(&changes), histories(&self.expected));
+        let log = |number| fs::read_to_string(self.folder.join(format!("manager-{number}.log"))).unwrap_or_default();
+        assert!(found == expected, "changes are lost or out of order: {found:?}\n{}", [0, 1, 2].map(log).join("\n"));
     }
 
     /// Waits until exactly one manager consumes, and returns its index.

@@ -80,7 +80,7 @@ pub async fn settings(connection: &mut Connection, findings: &mut Vec<Finding>) 
         return Err(Obstacle::lasting("this version is too old").with_remedy("upgrade to PostgreSQL 14 or later"));
     }
     for (name,) in connection.script(NOT_DURABLE).await?.all::<(String,)>()? {
-        let reason = format!("{name} is off, so a crash of the server loses items that the queue has deleted");
+        let reason = format!("{name} is off, so a crash of the server loses commits that it has confirmed");
         findings.push(Finding::warning(reason, format!("Set {name} = on.")));
     }
     for query in [state::COMMIT_WAITS, NO_STANDBY] {
