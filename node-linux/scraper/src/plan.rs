@@ -3,6 +3,7 @@
 use regex::Regex;
 use symphony_config::{self as config, Field, FieldKind, Matcher, Site};
 use symphony_extract::{locale, product};
+use symphony_model::steering::definition::file_name;
 use url::Url;
 
 use crate::{ScrapeError, fetch::address::normalize, hash::Hash128};
@@ -108,7 +109,7 @@ impl SitePlan {
         let plan = Self {
             id: site.id.as_ref().unwrap_or(&site.name).clone(),
             name: site.name.clone(),
-            slug: slug(&site.name).ok_or("name: needs a letter or a digit, and at most 64 characters")?,
+            slug: file_name(&site.name).ok_or("name: needs a letter or a digit, and at most 64 characters")?,
             start: start.collect::<Result<_, _>>()?,
             follow: regex("follow", site.follow.as_deref())?.map(UrlPattern),
             next: query("next", site.next.as_deref())?,
@@ -198,12 +199,6 @@ fn fingerprint(site: &Site) -> Hash128 {
     let headers: Vec<_> = site.headers.iter().map(|(name, value)| (name, value.expose())).collect();
     let requests = (headers, &site.user_agent, site.proxy.as_ref().map(config::Secret::expose));
     Hash128::of(&(READING, links, items, fields, requests))
-}
-
-pub(crate) fn slug(name: &str) -> Option<String> {
-    let slug: String = name.chars().map(|c| if c.is_ascii_alphanumeric() || c == '_' { c } else { '-' }).collect();
-    let slug = slug.trim_matches('-').to_lowercase();
-    (!slug.is_empty() && slug.len() <= 64).then_some(slug)
 }
 
 #[cfg(test)]

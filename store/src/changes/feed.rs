@@ -8,7 +8,7 @@ use symphony_model::{
 use symphony_protocols::sql::DatabaseError;
 
 use crate::changes::history::{self, Bounds, First};
-use crate::query::{cursor, session::Session};
+use crate::query::cursor;
 use crate::store::Store;
 
 /// Looks at as many of the oldest changes as one transaction may delete. Those from the time `$1` on are young.

@@ -21,6 +21,7 @@ use symphony_model::api::{
     Changed,
     published::{PAGE_LEN_MAX, PATH, PublishAgain, PublishedMessage, PublishedPage, PublishedSite, PublishedSites},
 };
+use symphony_model::steering::definition::file_name;
 use symphony_protocols::{broker::Broker, http::Problem, task};
 use symphony_service::format::request::JsonBody;
 use tokio::sync::Mutex;
@@ -28,7 +29,6 @@ use tokio::sync::Mutex;
 use super::again::{self, SiteFolder};
 use crate::{
     hash::Hash128,
-    plan::slug,
     remember::{
         folder::Ids,
         journal::{self, Confirmed},
@@ -44,7 +44,7 @@ const RETRY_AFTER: Duration = Duration::from_secs(5);
 /// Returns the routes for the sites below `state`.
 pub(crate) fn routes(state: &std::path::Path, sites: &[Site], broker: Arc<dyn Broker>) -> Router {
     let folders = SiteFolder::all(state, sites, &Ids::read(state)).into_iter();
-    let folders = folders.filter_map(|site| Some((slug(&site.name)?, site))).collect();
+    let folders = folders.filter_map(|site| Some((file_name(&site.name)?, site))).collect();
     let sites = Sites { folders, broker, reading: Arc::default() };
     Router::new()
         .route(PATH, get(list))

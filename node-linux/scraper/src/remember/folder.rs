@@ -25,9 +25,10 @@ use std::{
 
 use serde::{Deserialize, Serialize};
 use symphony_config::Site;
+use symphony_model::steering::definition::file_name;
 
 use super::{files, journal};
-use crate::{ScrapeError, hash::Hash128, plan::slug};
+use crate::{ScrapeError, hash::Hash128};
 
 /// The folder of the sites from the API. No site's own folder has a dot in its name.
 pub(crate) const API_SITES: &str = ".api";
@@ -65,7 +66,7 @@ impl Ids {
 
 /// Returns the folder of the site with this id.
 pub(crate) fn of_site(state: &Path, id: &str, is_from_file: bool) -> PathBuf {
-    let name = slug(id).unwrap_or_else(|| Hash128::of(&id).to_string());
+    let name = file_name(id).unwrap_or_else(|| Hash128::of(&id).to_string());
     if is_from_file { state.join(name) } else { state.join(API_SITES).join(name) }
 }
 
