@@ -22,8 +22,9 @@ use crate::manager::{pipeline_api::Backlog, write_check::WriteCheck};
 
 /// Name of the lock that is held from the last look at the queue until the subscription.
 const LOCK: &str = "queue consumer";
-/// Longest wait for the lock. Its holder may be frozen, or the database may be away for this manager only.
-const LOCK_TIMEOUT: Duration = Duration::from_secs(5);
+/// Longest wait for the lock. Its holder may be frozen, or the database may be away for this manager only. It outlasts a
+/// database that is merely slow, because two managers that go on without the lock can disturb the order.
+const LOCK_TIMEOUT: Duration = Duration::from_secs(30);
 /// Name of the lock that the consuming manager holds.
 const CLAIM: &str = "queue claim";
 /// Time between its attempts at that lock, which ends with its connection.
@@ -123,7 +124,7 @@ impl Watch<'_> {
         let _lock = timeout(LOCK_TIMEOUT, Box::pin(lock)).await;
         let asked = Instant::now();
         // After a pause of this process, others have stopped waiting for the lock.
-        if !self.is_free().await? || asked.elapsed() > LOCK_TIMEOUT / 2 {
+        if !self.is_free().await? || asked.elapsed() > LOCK_TIMEOUT / 10 {
             return Ok(None);
         }
         let mut dead = 0;
