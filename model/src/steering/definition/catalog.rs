@@ -94,10 +94,10 @@ impl Definition {
         )))
     }
 
-    /// Notes that a removed site, of which only items were known, gets items again.
+    /// Notes that a removed site gets items again, although nobody has defined it.
     pub fn lift_removal(&mut self) {
-        if self.state == State::Removed && self.settings.is_null() {
-            (self.state, self.is_retiring) = (State::Undefined, false);
+        if self.state == State::Removed {
+            (self.state, self.is_retiring, self.settings) = (State::Undefined, false, Value::Null);
         }
     }
 

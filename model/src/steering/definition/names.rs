@@ -3,6 +3,7 @@
 use std::collections::HashMap;
 
 use super::{Definition, State};
+use crate::steering::schedule::SILENT_AFTER_MS;
 
 /// The names that no longer mean what they meant.
 #[derive(Debug, Default)]
@@ -29,9 +30,10 @@ impl Names {
             names.renamed.extend(former_names.iter().map(|former| (former.clone(), name.clone())));
             names.moving.extend(moving_from.iter().map(|former| (former.clone(), name.clone())));
             if definition.state == State::Removed {
-                // Nothing has told another publisher to stop, so what it reads later is news.
-                let until_ms = if definition.settings.is_null() { definition.wanted_at_ms } else { i64::MAX };
-                names.removed.insert(name.clone(), until_ms);
+                // A run that the leader has handed out ends with its lease. What is read after that comes from somebody
+                // who wants it, such as a single run. Nothing tells another publisher to stop.
+                let lease_ms = if definition.settings.is_null() { 0 } else { SILENT_AFTER_MS };
+                names.removed.insert(name.clone(), definition.wanted_at_ms.saturating_add(lease_ms));
             }
         }
         for definition in definitions.iter().filter(|definition| definition.exists()) {

@@ -198,6 +198,7 @@ fn only_later_messages_of_another_publisher_revive_a_removed_site() {
     }
     let names = Names::new(&world.rows);
     assert!(names.is_late("shop", 5_000) && names.is_late("old", 900) && names.revives("old", 5_000));
+    assert!(names.revives("shop", 60_000), "a single run reads it after every lease has ended");
     assert!(matches!(world.remove("old"), Err(Refusal::Missing(_))));
 }
 
