@@ -292,8 +292,7 @@ pub(crate) mod tests {
 
     #[test]
     fn items_unseen_for_long_are_forgotten_after_a_complete_run() {
-        let mut ledger = Ledger::default();
-        ledger.run_start_ms = -1;
+        let mut ledger = Ledger { run_start_ms: -1, ..Ledger::default() };
         publication(&mut ledger, item("leaves", "1", 0));
         publication(&mut ledger, item("stays", "1", UNSEEN_AGE_MAX_MS));
         ledger.forget(true, UNSEEN_AGE_MAX_MS);
