@@ -39,6 +39,8 @@ pub struct Fleet {
     pub sites: Vec<Value>,
     /// Its `scraper.every`.
     pub every: &'static str,
+    /// The `api.private_network` of each web node that starts from now on.
+    pub private_network: bool,
     /// Sends the API token.
     pub visitor: Visitor,
     ports: BTreeMap<String, u16>,
@@ -76,6 +78,7 @@ impl Fleet {
             database,
             sites: Vec::new(),
             every: "200ms",
+            private_network: true,
             visitor: Visitor::bearing(TOKEN),
             ports: BTreeMap::new(),
             starts: 0,
@@ -95,7 +98,7 @@ impl Fleet {
         self.starts += 1;
         let process = match role {
             "web" => {
-                let private = [("SYMPHONY_API__PRIVATE_NETWORK", "true".to_owned())];
+                let private = [("SYMPHONY_API__PRIVATE_NETWORK", self.private_network.to_string())];
                 self.cluster.start_node_by(self.cluster.program(), id.parse().expect("an id"), &private)
             }
             "manager" => self.cluster.start_as(name, role, &[], &[("SYMPHONY_MANAGER__LISTEN", listen)]),

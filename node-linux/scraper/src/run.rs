@@ -57,6 +57,8 @@ pub(crate) struct Surroundings {
     pub(crate) resting: watch::Sender<Resting>,
     /// Asks for a run of every site of the file.
     pub(crate) run_all: Notify,
+    /// How long the start of the latest run took to be stored.
+    pub(crate) queue_time: watch::Sender<Duration>,
 }
 
 /// Tells when the items in a folder may be published again.

@@ -34,7 +34,7 @@ use crate::{
     run::Surroundings,
 };
 
-/// Sites whose HTTP client is tried at the start. Each takes milliseconds, and a later one's error makes it broken.
+/// Sites whose HTTP client is tried at the start, which takes time. An error of a later one makes it broken.
 const CLIENTS_TRIED: usize = 100;
 
 /// Attempts to upload a file at the end of a single run.
@@ -85,7 +85,9 @@ pub async fn run(settings: &config::Scraper, connections: Connections) -> Result
     // The leader knows that the database has caught up when a message about the run arrives.
     let leader = leader.filter(|_| settings.run_messages);
     let (waiting, resting, run_all) = (Arc::clone(&delivery.waiting), watch::Sender::default(), Notify::new());
-    let around = Arc::new(Surroundings { settings, tls, broker, progress, findings, waiting, resting, run_all });
+    let queue_time = watch::Sender::default();
+    let around =
+        Arc::new(Surroundings { settings, tls, broker, progress, findings, waiting, resting, run_all, queue_time });
 
     let mut queue = QueueWatch { around: &around, sites: &folders, is_refused: false };
     let result = tokio::select! {

@@ -136,6 +136,13 @@ async fn steering() {
     let crawls = shop.crawls().len();
     other.whole_run().await;
     assert_eq!(shop.crawls().len(), crawls);
+
+    // The scraper checks addresses itself, whatever the API has accepted.
+    fleet.private_network = false;
+    fleet.stop("web-1");
+    fleet.launch("web-1");
+    let refused = "SELECT COUNT(*) FROM sites WHERE name = 'other' AND result LIKE '%set api.private_network%'";
+    until("a refused address", async || (fleet.sql(refused).await == [1]).then_some(())).await;
 }
 
 fn succeeds(command: &mut Command) {

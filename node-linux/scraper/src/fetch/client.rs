@@ -5,7 +5,7 @@ mod cookies;
 mod proxy;
 
 use std::{
-    sync::Arc,
+    sync::{Arc, LazyLock},
     time::{Duration, SystemTime},
 };
 
@@ -17,6 +17,7 @@ use reqwest::{
     },
     redirect,
 };
+use rustls::{RootCertStore, pki_types::CertificateDer};
 use serde::{Deserialize, Serialize};
 use symphony_config::{self as config, Site};
 use symphony_protocols::{backoff::Backoff, task, tls::Tls, unix_time::now_ms};
@@ -51,6 +52,18 @@ const POLITE_DELAY: Duration = Duration::from_secs(1);
 
 const ACCEPT_HTML: &str = "text/html,application/xhtml+xml;q=0.9,*/*;q=0.1";
 const ACCEPT_JSON: &str = "application/json,text/html;q=0.9,*/*;q=0.1";
+
+/// The usable authorities of the system. Each run has a client of its own, and reading them took most of a small run's time.
+static SYSTEM_AUTHORITIES: LazyLock<Vec<CertificateDer<'static>>> = LazyLock::new(|| {
+    let mut authorities = rustls_native_certs::load_native_certs().certs;
+    authorities.retain(|authority| RootCertStore::empty().add(authority.clone()).is_ok());
+    if authorities.is_empty() {
+        tracing::warn!(
+            "the system has no certificate authorities, so public https sites fail: install ca-certificates"
+        );
+    }
+    authorities
+});
 
 /// Validators of a page (RFC 9110, 8.8).
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -149,7 +162,7 @@ impl Fetcher {
     /// Returns a fetcher that trusts the system's certificate authorities and those of `tls`.
     ///
     /// # Errors
-    /// [`ScrapeError::Configuration`], also if no TLS provider is installed or the system has no usable certificates.
+    /// [`ScrapeError::Configuration`].
     pub(crate) fn new(site: &Site, plan: &SitePlan, tls: &Tls, pace: Arc<Pace>) -> Result<Self, ScrapeError> {
         let wrong = |reason: String| ScrapeError::Configuration { site: site.name.clone(), reason };
         let headers = site.headers.iter().map(|(name, value)| {
@@ -300,9 +313,10 @@ impl Fetcher {
 }
 
 fn client(builder: ClientBuilder, site: &Site, tls: &Tls) -> Result<Client, reqwest::Error> {
-    let authorities = tls.authorities().iter().map(|authority| Certificate::from_der(authority));
+    let authorities =
+        SYSTEM_AUTHORITIES.iter().chain(tls.authorities()).map(|authority| Certificate::from_der(authority));
     builder
-        .tls_certs_merge(authorities.collect::<Result<Vec<_>, _>>()?)
+        .tls_certs_only(authorities.collect::<Result<Vec<_>, _>>()?)
         .user_agent(site.user_agent.clone().unwrap_or_else(|| format!("{AGENT}/{}", env!("CARGO_PKG_VERSION"))))
         .no_gzip()
         // The crawl follows redirects, because each target has its own robots.txt and is visited once.

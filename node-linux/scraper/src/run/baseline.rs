@@ -113,17 +113,24 @@ impl Baseline<'_> {
 
     /// Publishes the start of the run, and waits until it is stored.
     async fn first_page(&self, opened: &mut Opened, reporter: &mut RunReporter<'_>) -> io::Result<BaselinePage> {
-        let (mut backoff, mut published_at) = (Backoff::new(BACKOFF.0, BACKOFF.1), None::<Instant>);
+        // Requests that come too early only add to the load that has made the queue slow.
+        let queue_time = &self.runner.around.queue_time;
+        let first_wait = queue_time.borrow().mul_f32(0.7).clamp(BACKOFF.0, BACKOFF.1);
+        let (mut backoff, mut published_at) = (Backoff::new(first_wait, BACKOFF.1), None::<Instant>);
         loop {
             if published_at.is_none_or(|at| at.elapsed() > START_AGAIN_AFTER) {
                 let published = timeout(START_AGAIN_AFTER, reporter.start_again()).await;
                 published_at = matches!(published, Ok(Ok(()))).then(Instant::now);
             }
-            sleep(backoff.next_wait()).await;
+            sleep(backoff.next_wait_without_jitter()).await;
+            let waited = published_at.map(|at| at.elapsed()).unwrap_or_default();
             let request =
                 WorkRequest::Baseline { site: self.site(), started_at_ms: reporter.started_at_ms, after: None };
             match self.comparison.leader.ask(&request, ANSWER_TIMEOUT).await {
-                Ok(WorkAnswer::Baseline(page)) => return Ok(page),
+                Ok(WorkAnswer::Baseline(page)) => {
+                    queue_time.send_replace(waited);
+                    return Ok(page);
+                }
                 Ok(WorkAnswer::StartAfter(at_ms)) => {
                     self.runner.start_after(at_ms, opened, reporter).await?;
                     published_at = None;

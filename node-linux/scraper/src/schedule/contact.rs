@@ -20,9 +20,10 @@ const ANSWER_TIMEOUT: Duration = Duration::from_secs(3);
 const FAREWELL_TIMEOUT: Duration = Duration::from_secs(1);
 /// Shortest and longest time between polls, unless a run ends.
 const POLL_EVERY: (Duration, Duration) = (Duration::from_millis(250), Duration::from_secs(1));
-/// Time between requests while a scraper that has just started waits for its first answer.
-const FIRST_RETRY: Duration = Duration::from_millis(50);
-/// Longest such wait if there is no connection to the broker, and if there is one.
+/// Time before a request that is urgent: after the end of a run, or while a scraper waits for its first answer. Runs that
+/// end meanwhile share a poll.
+const SOON: Duration = Duration::from_millis(50);
+/// Longest wait for the first answer if there is no connection to the broker, and if there is one.
 const FIRST_WAIT_MAX: (Duration, Duration) = (Duration::from_secs(3), Duration::from_secs(10));
 /// Most ended runs in one poll.
 const ENDED_MAX: usize = 1000;
@@ -99,7 +100,7 @@ impl Contact {
     pub(super) fn ended(&mut self, slot: &Slot) {
         self.ended.insert(slot.site.id.clone(), (slot.ended(), Instant::now()));
         if !self.has_complained {
-            self.next_at = Instant::now();
+            self.next_at = self.next_at.min(Instant::now() + SOON);
         }
     }
 
@@ -163,7 +164,7 @@ impl Contact {
                     }
                 }
                 let pause = orders.next_in_ms.map_or(POLL_EVERY.1, Duration::from_millis).max(POLL_EVERY.0);
-                self.next_at = if self.ended.is_empty() { self.next_at.min(now + pause) } else { now };
+                self.next_at = self.next_at.min(now + if self.ended.is_empty() { pause } else { SOON });
                 return Some(News::Orders(orders, sent_at + lease));
             }
             WorkAnswer::Duplicate => {
@@ -172,7 +173,7 @@ impl Contact {
             }
             _ => {}
         }
-        (self.is_declared, self.next_at) = (false, now + FIRST_RETRY);
+        (self.is_declared, self.next_at) = (false, now + SOON);
         Some(News::Nothing)
     }
 
@@ -215,7 +216,7 @@ impl Contact {
             AskError::Unanswered(_) => FIRST_WAIT_MAX.1,
         };
         if !self.has_answered && self.began.elapsed() < first_wait {
-            self.next_at = Instant::now() + FIRST_RETRY;
+            self.next_at = Instant::now() + SOON;
             return false;
         }
         let is_cut_off = self.has_answered && matches!(error, AskError::Disconnected(_));
