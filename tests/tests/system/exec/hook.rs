@@ -32,7 +32,7 @@ fn lost_lease_ends_the_hook() {
     let mut cluster = start(
         "if [ $SYMPHONY_ROLE = leader ]; then exec 9> lock; flock 9; (setsid sleep 300 &)\n\
          echo $SYMPHONY_ID >> changes; sleep 300\n\
-         elif [ -e lock ] && flock -n lock true; then echo demoted >> changes; fi",
+         elif [ -s changes ] && flock -n lock true; then echo demoted >> changes; fi",
     );
     let old = first_leader(&cluster);
     IDS.into_iter().filter(|id| *id != old).for_each(|id| cluster.process(id).kill());

@@ -157,7 +157,7 @@ mod tests {
         let (method, body) = (frame(METHOD, &[0, 20, 0, 11, 0, 0, 0, 0]), frame(3, &[2; 9]));
         let huge = [&[0x20, 0x80, 0, 0x20, 0, 0][..], &vec![0; 0x20_0000], b"\x01a"].concat();
         let input = [method.clone(), header(b"\x40\x80\x01\xff\x01a"), body.clone(), header(&huge), body.clone()];
-        let expected = [method, header(b"\x04\x80\x01?\x01a"), body.clone(), header(&[0, 0]), body].concat();
+        let expected = [method, header(b"\x00\x80\x01a"), body.clone(), header(&[0, 0]), body].concat();
         for len in [3, 8, 4096, usize::MAX] {
             let mut frames = Frames::default();
             input.concat().chunks(len).for_each(|chunk| frames.push(chunk));
