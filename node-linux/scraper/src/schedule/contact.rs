@@ -34,9 +34,8 @@ pub(super) enum News {
     Sites(Vec<KnownSite>),
     /// With the end of all leases.
     Orders(Orders, Instant),
-    /// Nobody answers any scraper, so each goes on with the sites of its file. If no leader of this release is there,
-    /// that holds also for those that another scraper has had.
-    Alone { lease_end: Instant, takes_all: bool },
+    /// Nobody answers any scraper, so each goes on with the sites of its file. With the end of their leases.
+    Alone(Instant),
     /// The scraper must wait: for its first answer, or for its connection.
     Nothing,
 }
@@ -144,8 +143,7 @@ impl Contact {
         let answer = match answer {
             Ok(answer) => answer,
             Err(error) => {
-                let alone = News::Alone { lease_end: now + lease, takes_all: matches!(error, AskError::Nobody(_)) };
-                return Some(if self.goes_on_alone(&error) { alone } else { News::Nothing });
+                return Some(if self.goes_on_alone(&error) { News::Alone(now + lease) } else { News::Nothing });
             }
         };
         self.has_answered = true;

@@ -143,12 +143,8 @@ impl Dispatcher {
             None => return,
             Some(News::Sites(sites)) => self.learn(sites).await,
             Some(News::Orders(orders, lease_end)) => self.obey(orders, lease_end),
-            Some(News::Alone { lease_end, takes_all }) => {
+            Some(News::Alone(lease_end)) => {
                 self.is_alone = true;
-                let repeats = |own: &&mut OwnSite| own.site.every.or(self.around.settings.every).is_some();
-                for own in self.own.values_mut().filter(|_| takes_all).filter(repeats) {
-                    own.due.get_or_insert_with(Instant::now);
-                }
                 let own = self.slots.all().filter(|slot| slot.job.is_from_file);
                 own.for_each(|slot| slot.job.pace.lease(Some(lease_end)));
             }
