@@ -16,7 +16,7 @@ use super::{ClientError, ITEMS_TIMEOUT, WebClient, check, join, query, read_up_t
 /// Largest response, in bytes: a page with the findings of its runs.
 const RESPONSE_SIZE_MAX: usize = 16 << 20;
 
-/// What is done with a definition.
+/// An action on a definition.
 #[derive(Clone, Copy, Debug)]
 pub enum DefinitionAction<'a> {
     /// Reads it.

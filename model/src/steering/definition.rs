@@ -18,7 +18,7 @@ pub use self::{
     view::{DeclaredBy, DefinitionQuery, DefinitionView, SettingsRequest},
 };
 
-/// What is shown in place of a secret.
+/// The text that is shown in place of a secret.
 pub const PLACEHOLDER: &str = "[secret]";
 
 /// What a definition describes.

@@ -65,7 +65,7 @@ pub enum Occupancy {
     },
     /// It has messages and no consumer.
     Vacant,
-    /// It seems to have neither. RabbitMQ also says so of a queue that is busy, or elects its leader.
+    /// The queue shows no consumer and no message. So does one that is busy, or elects its leader.
     Idle,
     /// The account may not ask.
     Hidden,

@@ -60,7 +60,7 @@ impl fmt::Display for Refusal {
 }
 
 impl Expected {
-    /// Compares with what is there.
+    /// Checks the condition against the stored definition.
     pub fn check(self, kind: Kind, name: &str, found: Option<&Definition>) -> Result<(), Refusal> {
         let kind = kind.name();
         Err(Refusal::Changed(match (self, found) {

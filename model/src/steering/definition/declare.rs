@@ -26,7 +26,7 @@ struct Declared<'a> {
 }
 
 impl Catalog {
-    /// Replaces the entries of a source. What it drops is dropped for the `silent` sources too.
+    /// Replaces the entries of a source. An entry that it drops is dropped for the `silent` sources too.
     ///
     /// The rows must be those with [`Source::keys`]. After an error, they must not be stored.
     pub fn declare(&mut self, source: &Source, silent: &[String]) -> Result<(), Refusal> {

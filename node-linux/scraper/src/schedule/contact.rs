@@ -1,6 +1,6 @@
 //! The scraper's side of the talk with the leader: declares the sites of the file, and then polls.
 
-use std::{collections::HashMap, fs, sync::Arc, time::Duration};
+use std::{collections::HashMap, fs, time::Duration};
 
 use futures_util::future::BoxFuture;
 use symphony_config::{Scraper, Site};
@@ -125,7 +125,7 @@ impl Contact {
             limit += Duration::from_millis(source.entries.len() as u64);
             WorkRequest::Declare { source, process: self.process, is_start: self.is_start }
         };
-        let (leader, request) = (self.leader.clone(), Arc::new(request));
+        let leader = self.leader.clone();
         let answer = Box::pin(async move { leader.ask(&request, limit).await });
         self.next_at = sent_at + POLL_EVERY.1;
         self.asking = Some(Asking { answer, sent_at, told });

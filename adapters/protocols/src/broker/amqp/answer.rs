@@ -25,7 +25,7 @@ use crate::{
 /// Requests that are handled at once. It is also the prefetch, so a frozen process holds no more.
 const CONCURRENCY: u16 = 8;
 
-/// Longest time for one answer, whatever the request allows.
+/// Longest time for one answer, even if its request allows more.
 const ANSWER_TIME_MAX: Duration = Duration::from_secs(300);
 
 /// Wait before the next attempt of an account that lacks a right. RabbitMQ logs each refusal.
