@@ -5,6 +5,7 @@ use std::{sync::Arc, time::Duration};
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use symphony_client::WebClient;
+use symphony_model::records::Leader;
 use symphony_protocols::{
     broker::{
         Broker,
@@ -37,18 +38,24 @@ impl Relay {
     async fn pass_on(&self, request: Bytes) -> Result<Bytes, AskError> {
         let leader = self.route.current().ok_or_else(|| AskError::Unanswered("no web node leads".to_owned()))?;
         let answer = self.route.ask(&leader, self.client.work(&leader.url, leader.token.term, request)).await;
-        answer.map_err(|error| match error {
-            ClientError::Refused { status: 404 | 405, .. } => {
-                AskError::Nobody("the leader is of an earlier release".to_owned())
+        let error = match answer {
+            Ok(answer) => return Ok(answer),
+            Err(error) => error,
+        };
+        match &error {
+            // A web node that is starting lacks the route, too.
+            ClientError::Refused { status: 404 | 405, .. } if self.still_leads(&leader).await => {
+                return Err(AskError::Nobody("the leader is of an earlier release".to_owned()));
             }
-            error => {
-                if let ClientError::NotLeader { leader: other, .. } = &error {
-                    self.route.follow_node(other.clone());
-                }
-                self.route.doubt();
-                AskError::Unanswered(error.to_string())
-            }
-        })
+            ClientError::NotLeader { leader: other, .. } => self.route.follow_node(other.clone()),
+            _ => {}
+        }
+        self.route.doubt();
+        Err(AskError::Unanswered(error.to_string()))
+    }
+
+    async fn still_leads(&self, leader: &Leader) -> bool {
+        matches!(self.client.leader(&leader.url).await, Ok(Some(it)) if it.term == leader.token.term)
     }
 }
 
@@ -63,5 +70,20 @@ impl Ask for Relay {
                 answer => answer,
             }
         })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::manager::testing::{client, web::StandIn};
+
+    #[tokio::test]
+    async fn a_missing_route_means_an_earlier_release_only_while_the_node_leads() {
+        let (web, relay) = (StandIn::start(1, []).await, Relay { client: client(), route: Route::new() });
+        relay.route.offer(web.leader(1)).unwrap();
+        assert!(matches!(relay.pass_on(Bytes::new()).await, Err(AskError::Nobody(_))));
+        web.set(|script| script.term = 2);
+        assert!(matches!(relay.pass_on(Bytes::new()).await, Err(AskError::Unanswered(_))));
     }
 }
