@@ -8,6 +8,11 @@ use unicode_normalization::UnicodeNormalization as _;
 pub use self::phrases::{Phrases, is_unspaced};
 use crate::item::Item;
 
+/// Returns FNV-1a with 64 bits. Unlike the hash of the standard library, it is the same in every release.
+pub fn fnv(bytes: &[u8]) -> u64 {
+    bytes.iter().fold(0xcbf2_9ce4_8422_2325, |hash, &byte| (hash ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3))
+}
+
 /// Returns a text in lower case and without accents, so that `Café` and `cafe` are equal.
 pub fn fold(text: &str) -> String {
     if text.is_ascii() {

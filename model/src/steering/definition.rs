@@ -201,10 +201,9 @@ pub fn file_name(name: &str) -> Option<String> {
     (!plain.is_empty() && plain.len() <= 64).then_some(plain)
 }
 
-/// Returns the FNV-1a hash of a value. The order of keys does not matter.
+/// Returns the hash of a value. The order of keys does not matter.
 fn fingerprint(value: &Value) -> u64 {
     let mut sorted = value.clone();
     sorted.sort_all_objects();
-    let step = |hash: u64, byte: u8| (hash ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3);
-    sorted.to_string().bytes().fold(0xcbf2_9ce4_8422_2325, step)
+    crate::text::fnv(sorted.to_string().as_bytes())
 }

@@ -4,7 +4,7 @@ use std::{fmt, num::NonZeroU64, str::FromStr};
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de::Error as _};
 use sha2::{Digest as _, Sha256};
-use symphony_model::item::Item;
+use symphony_model::{item::Item, text::fnv};
 use url::Url;
 
 /// The first half of the SHA-256 of a value's JSON. It is written as 32 hexadecimal digits.
@@ -95,11 +95,6 @@ impl Values {
         let fields: Vec<_> = item.values().collect();
         Self(fnv(&serde_json::to_vec(&fields).unwrap_or_default()))
     }
-}
-
-/// Returns FNV-1a with 64 bits. Unlike the hash of the standard library, it is the same in every release.
-fn fnv(bytes: &[u8]) -> u64 {
-    bytes.iter().fold(0xcbf2_9ce4_8422_2325, |hash, &byte| (hash ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3))
 }
 
 #[cfg(test)]

@@ -112,7 +112,7 @@ async fn list(
 
 async fn of_host(web: &WebState, host: &str) -> Result<Page<DefinitionView>, DatabaseError> {
     let defined = web.definitions.current().await?;
-    let is_same = |own: &String| own.trim_start_matches("www.").eq_ignore_ascii_case(host.trim_start_matches("www."));
+    let is_same = |own: &String| own.eq_ignore_ascii_case(host.trim_start_matches("www."));
     let sites = defined.sites().filter(|site| site.hosts.iter().any(is_same));
     let names: Vec<_> = sites.map(|site| site.name.as_str()).take(OF_HOST_MAX).collect();
     let catalog = web.database.catalog(Kind::Site, &names).await?;

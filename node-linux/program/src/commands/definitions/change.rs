@@ -73,11 +73,10 @@ pub(super) async fn add_sites(changes: &Changes, addresses: &[String], given: Gi
     for address in addresses {
         let url = page_url(address).map_err(refuse)?;
         let host = Site::new(String::new(), vec![url.to_string()]).hosts().concat();
-        let host = host.trim_start_matches("www.");
-        match shops.iter_mut().find(|(other, _)| other == host || keys.contains_key("name")) {
+        match shops.iter_mut().find(|(other, _)| *other == host || keys.contains_key("name")) {
             Some((_, urls)) if urls.contains(&url) => {}
             Some((_, urls)) => urls.push(url),
-            None => shops.push((host.to_owned(), vec![url])),
+            None => shops.push((host, vec![url])),
         }
     }
     for (host, urls) in shops {
