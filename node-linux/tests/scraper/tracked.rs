@@ -78,6 +78,7 @@ impl Tracked {
         let (broker, folder) = (Arc::clone(&self.broker), Arc::clone(&self.folder));
         let running = run_sites(&scraper, sites, &tls, broker, folder, sender, CancellationToken::new());
         let result = tokio::time::timeout(PATIENCE, running).await.expect("ends in time");
+        assert!(!matches!(result, Err(ScrapeError::StateInUse(_))), "the run before has left its lock");
         let error = progress.borrow().site_errors.get("test").cloned();
         let statistics =
             self.folder.documents().get(reports).map_or(Value::Null, |report| report["statistics"].clone());

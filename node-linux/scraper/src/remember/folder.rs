@@ -70,13 +70,23 @@ pub(crate) fn of_site(state: &Path, id: &str, is_from_file: bool) -> PathBuf {
     if is_from_file { state.join(name) } else { state.join(API_SITES).join(name) }
 }
 
+/// The lock of the state folder.
+pub(crate) struct Lock(File);
+
+impl Drop for Lock {
+    /// Closing the file is not enough: a child that another thread is just starting has a copy of it.
+    fn drop(&mut self) {
+        let _ = self.0.unlock();
+    }
+}
+
 /// Locks the state folder. Two scrapers in one folder would publish each other's items.
-pub(crate) fn lock(state: &Path) -> Result<File, ScrapeError> {
+pub(crate) fn lock(state: &Path) -> Result<Lock, ScrapeError> {
     let failed = |error| ScrapeError::State { folder: state.to_owned(), error };
     fs::create_dir_all(state).map_err(failed)?;
     let file = File::create(state.join("lock")).map_err(failed)?;
     match file.try_lock() {
-        Ok(()) => Ok(file),
+        Ok(()) => Ok(Lock(file)),
         Err(fs::TryLockError::WouldBlock) => Err(ScrapeError::StateInUse(state.to_owned())),
         Err(fs::TryLockError::Error(error)) => Err(failed(error)),
     }
@@ -110,4 +120,19 @@ pub(crate) fn below(folder: &Path) -> io::Result<Vec<PathBuf>> {
     };
     let paths: Vec<_> = entries.map(|entry| Ok(entry?.path())).collect::<io::Result<_>>()?;
     Ok(paths.into_iter().filter(|path| path.is_dir() && !path.ends_with(API_SITES)).collect())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_folder_is_free_after_a_scraper_even_if_a_child_has_its_file() {
+        let state = tempfile::tempdir().unwrap();
+        let first = lock(state.path()).unwrap();
+        assert!(matches!(lock(state.path()), Err(ScrapeError::StateInUse(_))));
+        let _of_child = first.0.try_clone().unwrap();
+        drop(first);
+        assert!(lock(state.path()).is_ok());
+    }
 }
