@@ -5,6 +5,7 @@
 //! | modules | contents |
 //! |---|---|
 //! | `driver`, `udp`, `dual_stack`, `state_file`, `lease` | run a node of the election: thread, socket, state file, lease |
+//! | `interface` | addresses with a lifetime, through netlink; their announcement by ARP and neighbour discovery |
 //! | `sql` | connections to PostgreSQL and SQLite: libpq's URLs, the search for the primary, TLS, poolers |
 //! | `broker` | the queue: RabbitMQ, or a table in SQLite |
 //! | `http` | server, requests, token, health, metrics, proxy |
@@ -29,6 +30,8 @@ pub mod ftp;
 pub mod ftp_server;
 #[cfg(feature = "http")]
 pub mod http;
+#[cfg(feature = "netlink")]
+pub mod interface;
 pub mod lease;
 #[cfg(feature = "http")]
 mod metric_help;
