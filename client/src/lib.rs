@@ -70,6 +70,11 @@ impl WebClient {
         Ok(Self { client: build(builder(), tls)?, bearer })
     }
 
+    /// Returns a client without a token that opens a new connection for each request.
+    pub fn without_pool(tls: &Tls) -> Result<Self, ClientError> {
+        Ok(Self { client: build(builder().pool_max_idle_per_host(0), tls)?, bearer: None })
+    }
+
     /// Returns a client without a token, which trusts Mozilla's certificate authorities.
     pub fn anonymous() -> Result<Self, ClientError> {
         Self::with_tls(&default_tls()?, None)

@@ -38,7 +38,7 @@ use crate::{
 use clock::Clock;
 pub use end_code::EndCode;
 use event_loop::EventLoop;
-pub use hold::LeaseHold;
+pub use hold::{Holders, LeaseHold};
 pub use operator::{Inspection, PeerContact, Recording};
 use routes::Addresses;
 pub use tenure::{Takeover, Tenure, TenureEnd, TenureReport};
@@ -191,6 +191,7 @@ enum Request {
     Recording { answer: oneshot::Sender<Recording> },
     Tenures { answer: oneshot::Sender<Vec<TenureReport>> },
     Explain { code: EndCode, motive: &'static str, answer: oneshot::Sender<()> },
+    SetReluctant { why: Option<(EndCode, &'static str)>, answer: oneshot::Sender<()> },
     SetPaused { is_paused: bool, answer: oneshot::Sender<Result<(), CommandError>> },
     Command { command: Command, answer: oneshot::Sender<Result<(), CommandError>> },
     Keys { keys: KeyRing, answer: oneshot::Sender<()> },

@@ -18,6 +18,8 @@ use crate::{job::Condition, process_tree::ProcessTree};
 const EXPLANATION_SIZE_MAX: usize = 200;
 
 /// Runs the check again and again. Returns at once if there is none.
+///
+/// `client` must open a new connection each time. A server may answer on an old one, and accept no more.
 pub(crate) async fn repeat(condition: Condition, client: WebClient, status: watch::Receiver<Status>) {
     let settings = condition.settings();
     let Some(check) = &settings.check else { return };

@@ -1,12 +1,23 @@
 //! A claim on the exclusive lease, for the program and the hook.
 
-use std::time::Duration;
+use std::{sync::Weak, time::Duration};
 
 use symphony_protocols::{
-    driver::{Commander, LeaseHold, Status},
+    driver::{Commander, Holders, LeaseHold, Status},
     lease::BootTime,
 };
 use tokio::sync::watch;
+
+use crate::floating::RENEW_EVERY;
+
+/// Where claims come from.
+#[derive(Clone)]
+pub(crate) enum Leases {
+    /// The election, with its heartbeat.
+    OfElection(watch::Receiver<Status>, Commander, Duration),
+    /// The lifetime of the floating addresses, which lies within the election's lease.
+    OfAddresses(watch::Receiver<Weak<Holders>>),
+}
 
 /// Keeps other nodes from getting a lease until it is dropped, or until the lease runs out.
 pub(crate) struct Claim {
@@ -27,14 +38,41 @@ pub(crate) struct LeaseTimes {
 
 /// Takes one claim after the other.
 pub(crate) struct Claimant {
-    status: watch::Receiver<Status>,
-    commander: Commander,
+    leases: Leases,
     /// A shorter lease could run out before the next renewal.
     length_min: Duration,
     /// The end of the last claim's lease. The next claim needs a renewal, or it would use a lease that is running out.
     used_until: Duration,
     /// The latest term in which the log has said that the lease is too short.
     warned_term: Option<u64>,
+}
+
+impl Leases {
+    /// Returns the usual time between two renewals of a short lease.
+    pub(crate) fn renewal(&self) -> Duration {
+        match self {
+            Self::OfElection(.., heartbeat) => *heartbeat,
+            Self::OfAddresses(_) => RENEW_EVERY,
+        }
+    }
+
+    async fn hold(&mut self) -> Option<LeaseHold> {
+        match self {
+            Self::OfElection(status, commander, _) => {
+                status.borrow_and_update().lease?;
+                commander.hold_lease().await.ok()?
+            }
+            Self::OfAddresses(holders) => holders.borrow_and_update().upgrade()?.add(),
+        }
+    }
+
+    /// Waits until there may be a new lease. Returns none if the election has ended.
+    async fn changed(&mut self) -> Option<()> {
+        match self {
+            Self::OfElection(status, ..) => status.changed().await.ok(),
+            Self::OfAddresses(holders) => holders.changed().await.ok(),
+        }
+    }
 }
 
 impl Claim {
@@ -47,21 +85,19 @@ impl Claim {
 }
 
 impl Claimant {
-    pub(crate) fn new(status: watch::Receiver<Status>, commander: Commander, length_min: Duration) -> Self {
-        Self { status, commander, length_min, used_until: Duration::ZERO, warned_term: None }
+    pub(crate) fn new(leases: Leases, length_min: Duration) -> Self {
+        Self { leases, length_min, used_until: Duration::ZERO, warned_term: None }
     }
 
     /// Waits for a lease in another term than `except`; none if the election has ended. Cancel safe.
     pub(crate) async fn claim(&mut self, except: Option<u64>) -> Option<Claim> {
         loop {
-            let has_lease = self.status.borrow_and_update().lease.is_some();
-            if has_lease
-                && let Some(hold) = self.commander.hold_lease().await.ok()?.filter(|hold| Some(hold.term()) != except)
+            if let Some(hold) = self.leases.hold().await.filter(|hold| Some(hold.term()) != except)
                 && let Some(claim) = self.when_long_enough(hold).await
             {
                 return Some(claim);
             }
-            self.status.changed().await.ok()?;
+            self.leases.changed().await?;
         }
     }
 

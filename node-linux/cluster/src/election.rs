@@ -41,9 +41,6 @@ pub use self::{
 };
 use crate::keys::{KeyFileError, LiveKeys};
 
-/// Largest drift between the clocks of two machines, in percent. Crystals are a thousand times more accurate.
-const CLOCK_DRIFT_MAX_PERCENT: u8 = 1;
-
 type NodeConfig = Config<PEERS_MAX>;
 
 /// Why an election did not start.
@@ -265,7 +262,7 @@ fn timing(node: &config::Node) -> Timing {
         heartbeat_interval: node.heartbeat.into(),
         election_timeout_min: node.election_timeout_min.into(),
         election_timeout_max: node.election_timeout_max.into(),
-        clock_drift_max_percent: CLOCK_DRIFT_MAX_PERCENT,
+        clock_drift_max_percent: config::Node::CLOCK_DRIFT_MAX_PERCENT,
     }
 }
 

@@ -17,10 +17,7 @@ mod wake_timer;
 use std::{ffi::OsString, time::Duration};
 
 use symphony_config as config;
-use symphony_protocols::{
-    backoff::Backoff,
-    driver::{Commander, EndCode, Status},
-};
+use symphony_protocols::{backoff::Backoff, driver::Status};
 use tokio::{
     sync::watch,
     time::{Instant, timeout},
@@ -29,9 +26,9 @@ use tokio_util::sync::CancellationToken;
 
 use crate::{
     NodeError,
-    claim::Claimant,
+    claim::{Claimant, Leases},
     executable,
-    job::{Condition, RunEnd},
+    job::{CHECK_FAILED, Condition, PROGRAM_FAILED, RunEnd},
     operate::Cluster,
 };
 use run::Run;
@@ -55,7 +52,6 @@ pub struct Job {
 /// A program for the leader.
 pub(crate) struct Program {
     job: Job,
-    heartbeat: Duration,
 }
 
 impl Program {
@@ -72,28 +68,36 @@ impl Program {
                 node.election_timeout_min / 2
             );
         }
-        Ok(Self { job, heartbeat: node.heartbeat })
+        Ok(Self { job })
     }
 
     /// Runs the program in every leadership. Returns after `shutdown`, when all its processes have ended.
     pub(crate) async fn supervise(
         &self,
         status: watch::Receiver<Status>,
-        commander: Commander,
+        leases: Leases,
         cluster: &Cluster,
         condition: &Condition,
         shutdown: &CancellationToken,
     ) {
         let running = metrics::gauge!("symphony_program_running");
         let failures = metrics::counter!("symphony_program_failures_total");
-        // The program is stopped when half of the lease is left, and a heartbeat must fit into the other half.
-        let mut claimant = Claimant::new(status.clone(), commander, 2 * self.heartbeat);
+        // The program is stopped when half of the lease is left, and a renewal must fit into the other half.
+        let length_min = 2 * leases.renewal();
+        let mut claimant = Claimant::new(leases, length_min);
         let mut backoff = Backoff::new(RESTART_MIN, RESTART_MAX);
-        let mut finished_term = None;
-        while let Some(Some(mut claim)) = shutdown.run_until_cancelled(claimant.claim(finished_term)).await {
+        loop {
+            let finished_term = condition.finished_term();
+            let claim = tokio::select! {
+                biased;
+                () = shutdown.cancelled() => return,
+                () = condition.restart_requested(), if finished_term.is_some() => continue,
+                claim = claimant.claim(finished_term) => claim,
+            };
+            let Some(mut claim) = claim else { return };
             let (term, started) = (claim.hold.term(), Instant::now());
             tracing::info!(term, "starting the program");
-            condition.record_launch();
+            condition.record_launch(term);
             running.set(1);
             let end = Run { job: &self.job, status: &status, condition, shutdown }.complete(&mut claim).await;
             running.set(0);
@@ -107,20 +111,17 @@ impl Program {
                 }
                 RunEnd::Finished => {
                     tracing::info!(term, "the program has finished; it starts again with the next leadership");
-                    finished_term = Some(term);
                     None
                 }
-                RunEnd::Failed(error) => {
-                    Some((error, EndCode::ProgramFailed, "handed over, because its program failed"))
-                }
-                RunEnd::Unhealthy(error) => Some((error, EndCode::Unhealthy, "handed over, because its check failed")),
+                RunEnd::Failed(error) => Some((error, PROGRAM_FAILED)),
+                RunEnd::Unhealthy(error) => Some((error, CHECK_FAILED)),
             };
             let has_failed = failure.is_some();
-            if let Some((error, code, motive)) = failure {
+            if let Some((error, motive)) = failure {
                 tracing::error!(term, error, "the program has failed, so this node hands the leadership over");
                 failures.increment(1);
                 // This comes before the node is reluctant, which would let the core choose the successor.
-                if !claim.hold.is_release_requested() && !cluster.hand_over_after_failure(code, motive).await {
+                if !claim.hold.is_release_requested() && !cluster.hand_over_after_failure(motive).await {
                     tracing::warn!("no other node can take over; the program starts again if this node still leads");
                 }
             }

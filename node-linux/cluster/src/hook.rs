@@ -6,16 +6,13 @@
 use std::{os::fd::RawFd, path::PathBuf, process::Stdio, time::Duration};
 
 use symphony_config as config;
-use symphony_protocols::{
-    driver::{Commander, Status},
-    lease::BootTime,
-};
+use symphony_protocols::{driver::Status, lease::BootTime};
 use symphony_raft::NodeId;
 use tokio::{process::Command, sync::watch, time::timeout};
 
 use crate::{
     NodeError,
-    claim::{Claim, Claimant},
+    claim::{Claim, Claimant, Leases},
     election, executable,
     process_tree::ProcessTree,
 };
@@ -26,7 +23,8 @@ pub(crate) const HOOK_TIME_MAX: Duration = Duration::from_secs(30);
 /// The hook of a node.
 pub(crate) struct Hook {
     path: PathBuf,
-    heartbeat: Duration,
+    /// The time between two renewals of the lease.
+    renewal: Duration,
 }
 
 /// What the hook is told. It is the leader if `leader` is its own node.
@@ -48,12 +46,13 @@ impl Hook {
     pub(crate) fn new(node: &config::Node) -> Result<Option<Self>, NodeError> {
         let Some(path) = node.hook.clone() else { return Ok(None) };
         executable::check(path.as_os_str()).map_err(NodeError::Hook)?;
-        Ok(Some(Self { path, heartbeat: node.heartbeat }))
+        Ok(Some(Self { path, renewal: node.heartbeat }))
     }
 
     /// Reports changes one at a time, until the election has ended.
-    pub(crate) async fn follow(self, mut status: watch::Receiver<Status>, commander: Commander) {
-        let mut claimant = Claimant::new(status.clone(), commander, self.heartbeat);
+    pub(crate) async fn follow(mut self, mut status: watch::Receiver<Status>, leases: Leases) {
+        self.renewal = leases.renewal();
+        let mut claimant = Claimant::new(leases, self.renewal);
         let mut told = None;
         loop {
             let now = status.borrow_and_update().clone();
@@ -92,7 +91,7 @@ impl Hook {
         while !claim.hold.is_release_requested() {
             let lease = claim.lease();
             // A third of the time by which a renewal can be late.
-            let notice = lease.length.saturating_sub(self.heartbeat) / 3;
+            let notice = lease.length.saturating_sub(self.renewal) / 3;
             let Some(wait) = lease.end.checked_sub(BootTime::now().since_boot() + notice) else { return };
             let _ = timeout(wait, claim.hold.changed()).await;
         }

@@ -1,7 +1,8 @@
 //! The job of a node: the state of its program and its check, and whether the node should lead.
 //!
-//! A node is *reluctant* while its check fails, and for a while after its program has failed: see
-//! [`Command::SetReluctant`]. The core never hands over to a reluctant node. So a leader that has no better successor
+//! A node is *reluctant* while its check fails, while it cannot have the floating addresses, and for a while after its
+//! program has failed: see [`Command::SetReluctant`].
+//! The core never hands over to a reluctant node. So a leader that has no better successor
 //! first *calls* one, which suspends that node's reluctance.
 
 mod report;
@@ -21,6 +22,16 @@ pub use report::{CheckReport, CheckState, JobEvent, JobEventKind, ProgramReport,
 pub(crate) use state::RunEnd;
 use state::State;
 
+use crate::floating::FloatingReport;
+
+/// Why a node hands over, as a code and in the words of the history.
+pub(crate) type Motive = (EndCode, &'static str);
+pub(crate) const PROGRAM_FAILED: Motive = (EndCode::ProgramFailed, "handed over, because its program failed");
+pub(crate) const CHECK_FAILED: Motive = (EndCode::Unhealthy, "handed over, because its check failed");
+const CHECK_PENDING: Motive = (EndCode::Unhealthy, "handed over, because its check had no result yet");
+pub(crate) const ADDRESS_FAILED: Motive =
+    (EndCode::AddressFailed, "handed over, because it could not have the floating address");
+
 /// The state of a node's job. Cheap to clone.
 #[derive(Clone)]
 pub(crate) struct Condition {
@@ -29,9 +40,14 @@ pub(crate) struct Condition {
 }
 
 impl Condition {
-    pub(crate) fn new(settings: config::Node, has_program: bool) -> Self {
+    pub(crate) fn new(settings: config::Node) -> Self {
         let settings = Arc::new(settings);
-        Self { state: watch::Sender::new(State::new(Arc::clone(&settings), has_program)), settings }
+        Self { state: watch::Sender::new(State::new(Arc::clone(&settings))), settings }
+    }
+
+    /// Notes that this node has a program.
+    pub(crate) fn add_program(&self) {
+        self.state.send_modify(|state| state.add_program(Instant::now()));
     }
 
     pub(crate) fn settings(&self) -> &config::Node {
@@ -46,16 +62,40 @@ impl Condition {
         self.state.borrow().check_report()
     }
 
+    pub(crate) fn floating(&self) -> Option<FloatingReport> {
+        self.state.borrow().floating.clone()
+    }
+
+    pub(crate) fn set_floating(&self, report: Option<FloatingReport>) {
+        self.state.send_if_modified(|state| std::mem::replace(&mut state.floating, report) != state.floating);
+    }
+
+    /// Waits until this node cannot have the floating addresses.
+    pub(crate) async fn address_failed(&self) {
+        self.wait_for(|state| state.lacks_address().then_some(())).await;
+    }
+
+    /// Returns the term in which the program has exited with 0, unless it is to start again.
+    pub(crate) fn finished_term(&self) -> Option<u64> {
+        self.state.borrow().finished_term()
+    }
+
+    /// Waits until an operator wants a finished program to start again.
+    pub(crate) async fn restart_requested(&self) {
+        self.wait_for(|state| state.finished_term().is_none().then_some(())).await;
+    }
+
     /// Returns the latest events, the oldest first.
     pub(crate) fn events(&self, node: u16) -> Vec<JobEvent> {
         self.state.borrow().events(node)
     }
 
     pub(crate) fn is_reluctant(&self) -> bool {
-        self.state.borrow().is_reluctant(Instant::now())
+        self.state.borrow().reluctance(Instant::now()).is_some()
     }
 
-    /// Returns the number of the program's run, unless it is stopping or has stopped.
+    /// Returns the number of the program's run, unless it is stopping or has stopped. Without a program, a leadership
+    /// is a run.
     pub(crate) fn current_run(&self) -> Option<u64> {
         self.state.borrow().current_run()
     }
@@ -66,8 +106,8 @@ impl Condition {
     }
 
     /// Notes that this node is about to start its program.
-    pub(crate) fn record_launch(&self) {
-        self.state.send_modify(|state| state.launch(Instant::now()));
+    pub(crate) fn record_launch(&self, term: u64) {
+        self.state.send_modify(|state| state.launch(Instant::now(), term));
     }
 
     pub(crate) fn record_start(&self) {
@@ -87,7 +127,7 @@ impl Condition {
         self.state.send_modify(|state| state.count_check(Instant::now(), run, result));
     }
 
-    /// Suspends the reluctance for `time`. If `is_repaired`, also forgets the program's failures.
+    /// Suspends the reluctance for `time`. If `is_repaired`, also forgets how the program has ended.
     pub(crate) fn call(&self, time: Duration, is_repaired: bool) {
         self.state.send_modify(|state| state.call(Instant::now() + time, is_repaired));
     }
@@ -108,22 +148,22 @@ impl Condition {
 
     /// Tells the election whether this node is reluctant, until the election ends.
     pub(crate) async fn steer(self, mut status: watch::Receiver<Status>, commander: Commander) {
-        let (mut state, mut told) = (self.state.subscribe(), false);
+        let (mut state, mut told) = (self.state.subscribe(), None);
         loop {
             let now = Instant::now();
-            let (is_reluctant, is_unhealthy, next_change) = {
+            let led_term = Some(status.borrow_and_update()).and_then(|status| status.lease.and(Some(status.term)));
+            self.state.send_if_modified(|state| state.lead(now, led_term));
+            let (reluctance, is_unhealthy, next_change) = {
                 let state = state.borrow_and_update();
-                (state.is_reluctant(now), state.is_unhealthy(), state.next_change(now))
+                (state.reluctance(now), state.is_unhealthy(), state.next_change(now))
             };
-            let leads = status.borrow_and_update().lease.is_some();
             // The core's own attempts become rare when successors have not lasted. The check has thresholds instead.
-            if is_reluctant && is_unhealthy && leads {
-                commander.explain_as(EndCode::Unhealthy, "handed over, because its check failed").await;
+            if reluctance.is_some() && is_unhealthy && led_term.is_some() {
+                commander.explain_as(CHECK_FAILED.0, CHECK_FAILED.1).await;
                 let _ = commander.command(Command::Transfer(None)).await;
             }
-            if std::mem::replace(&mut told, is_reluctant) != is_reluctant {
-                // Only a node that has retired or ended refuses.
-                let _ = commander.command(Command::SetReluctant(is_reluctant)).await;
+            if std::mem::replace(&mut told, reluctance) != reluctance {
+                commander.set_reluctant(reluctance).await;
             }
             tokio::select! {
                 _ = state.changed() => {}

@@ -9,10 +9,11 @@
 //! - `keys`: the key file: format, rotation, reload on SIGHUP.
 //! - `role`, `hook`, `check`: roles `node` and `exec`; the hook; `node.check`.
 //! - `exec`: `symphony exec`: when the program may run, and the guard process that ends it.
-//! - `claim`: the claim on the exclusive lease that program and hook hold.
+//! - `floating`: keeps `node.floating` on the leader, with a lifetime within the lease.
+//! - `claim`: the claim that program and hook hold on the exclusive lease, or on that lifetime.
 //! - `job`, `operate::successor`: the state of program and check; when a node is reluctant; where a failed program
 //!   goes.
-//! - `executable`, `processes`, `process_tree`: finds programs; finds and ends processes.
+//! - `executable`, `processes`, `process_tree`, `orphans`: finds programs; finds, ends and reaps processes.
 //!
 //! This crate is a part of the program `symphony`. Only that is an interface: names here may change in any release.
 
@@ -22,11 +23,13 @@ pub mod election;
 mod error;
 pub mod exec;
 pub mod executable;
+pub mod floating;
 mod hook;
 pub mod job;
 pub mod keys;
 pub mod metric_help;
 pub mod operate;
+mod orphans;
 mod process_tree;
 mod processes;
 pub mod role;

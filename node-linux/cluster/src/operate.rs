@@ -8,6 +8,7 @@ mod api;
 mod history;
 mod history_file;
 mod job_summary;
+mod outlast;
 mod reason_code;
 mod records;
 mod report;
@@ -109,6 +110,7 @@ impl Cluster {
             histories: Arc::new(SharedRound(Mutex::default())),
         };
         task::spawn(cluster.clone().keep_history());
+        task::spawn(cluster.clone().hand_over_without_address());
         cluster
     }
 

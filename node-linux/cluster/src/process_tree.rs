@@ -9,18 +9,18 @@ use std::{
 use rustix::process::{Signal, getpid, kill_process_group, set_child_subreaper};
 use symphony_service::systemd;
 use tokio::{
-    process::{Child, ChildStderr, Command},
+    process::{ChildStderr, Command},
     time::sleep,
 };
 
-use crate::processes;
+use crate::{orphans::OwnChild, processes};
 
 /// Time between two rounds of SIGKILL, and the rounds after which the remaining processes are given up.
 const KILL_INTERVAL: Duration = Duration::from_millis(1);
 const KILL_ROUNDS: u32 = 20;
 
 /// A process with its descendants. Its process group is killed if it is dropped while it runs.
-pub(crate) struct ProcessTree(Child);
+pub(crate) struct ProcessTree(OwnChild);
 
 impl ProcessTree {
     /// Starts a command without input.
@@ -32,21 +32,21 @@ impl ProcessTree {
         // The child adopts its orphans, so no descendant leaves the tree while it runs.
         // SAFETY: the closure makes two system calls. It neither allocates nor takes a lock.
         unsafe { command.pre_exec(|| Ok(set_child_subreaper(Some(getpid()))?)) };
-        command.stdin(Stdio::null()).process_group(0).spawn().map(Self)
+        OwnChild::spawn(command.stdin(Stdio::null()).process_group(0)).map(Self)
     }
 
     pub(crate) fn take_stderr(&mut self) -> Option<ChildStderr> {
-        self.0.stderr.take()
+        self.0.child.stderr.take()
     }
 
     /// Waits for the first process only. Cancel safe.
     pub(crate) async fn wait(&mut self) -> io::Result<ExitStatus> {
-        self.0.wait().await
+        self.0.child.wait().await
     }
 
     /// Kills the process and its descendants, unless it has ended by itself.
     pub(crate) async fn kill(self) {
-        let Some(root) = processes::id_of(&self.0) else { return };
+        let Some(root) = processes::id_of(&self.0.child) else { return };
         // The root is killed last, by `drop`, because the descendants are found through it.
         processes::signal(&[root], Signal::STOP);
         for _ in 0..KILL_ROUNDS {
@@ -63,7 +63,7 @@ impl ProcessTree {
 
 impl Drop for ProcessTree {
     fn drop(&mut self) {
-        if let Some(root) = processes::id_of(&self.0) {
+        if let Some(root) = processes::id_of(&self.0.child) {
             let _ = kill_process_group(root, Signal::KILL);
             processes::signal(&[root], Signal::KILL);
         }

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use symphony_client::WebClient;
 use symphony_config::{CheckScope, Config};
 use symphony_protocols::{
     driver::Status,
@@ -16,7 +17,6 @@ use crate::{
     NodeError, RunningNode, check, election,
     exec::{Job, Program},
     hook::{HOOK_TIME_MAX, Hook},
-    job::Condition,
     keys::Hangups,
 };
 
@@ -27,29 +27,32 @@ pub async fn run(config: &Config, job: Option<Job>, shutdown: CancellationToken)
     if program.is_none() && config.node.check.is_some() && config.node.check_scope == CheckScope::Program {
         tracing::warn!("node.check never runs: node.check_scope is \"program\", and only `symphony exec` has one");
     }
-    let condition = Condition::new(config.node.clone(), program.is_some());
     let may_found = election::may_found(config, config.node.operations).await;
     let (listener, tls) = listen::open(config.node.operations, config).await?;
+    let check_client = WebClient::without_pool(&tls)?;
     let hangups = Hangups::listen().map_err(ServiceError::system("wait for SIGHUP"))?;
     let health = Health::new();
     let mut prepared = election::prepare(&config.node).await?.founding_if(may_found);
     prepared.has_exclusive_leases = true;
     let started = RunningNode::start(prepared, config, None, &tls, &health, listener, &shutdown).await?;
     let Some((node, listener)) = started else { return Ok(()) };
-    let mut node = node.with_job(condition.clone(), if hook.is_some() { HOOK_TIME_MAX } else { Duration::ZERO });
+    let mut node = node.with_release_time(if hook.is_some() { HOOK_TIME_MAX } else { Duration::ZERO });
+    let (condition, leases) = (node.condition.clone(), node.leases.clone());
+    if program.is_some() {
+        condition.add_program();
+    }
     // Without this dependency, the node would be ready before it knows a leader.
     health.dependency("leader").down("no leader yet");
-    let (status, commander) = (node.driver().status(), node.driver().commander());
+    let status = node.driver().status();
     // There is no fence to raise, so a leader accepts writes as soon as it has its lease.
     let (cluster, routes) = node.operate(|| true);
     let routes = routes.merge(operations(&health)).merge(election::probes::routes(status.clone()));
     let stopped = CancellationToken::new();
     let server = task::spawn(serve(listener, routes, stopped.clone()));
-    let checks = task::spawn(check::repeat(condition.clone(), node.client().clone(), status.clone()));
+    let checks = task::spawn(check::repeat(condition.clone(), check_client, status.clone()));
     let watchers = [
         Some(task::spawn(report_leadership(status.clone(), health))),
-        Some(task::spawn(condition.clone().steer(status.clone(), commander.clone()))),
-        hook.map(|hook| task::spawn(hook.follow(status.clone(), commander.clone()))),
+        hook.map(|hook| task::spawn(hook.follow(status.clone(), leases.clone()))),
     ];
     let supervise = async {
         let Some(program) = program else { return };
@@ -57,7 +60,7 @@ pub async fn run(config: &Config, job: Option<Job>, shutdown: CancellationToken)
             shutdown.cancelled().await;
             cluster.prepare_successor().await;
         };
-        tokio::join!(program.supervise(status, commander, &cluster, &condition, &shutdown), prepare_successor);
+        tokio::join!(program.supervise(status, leases, &cluster, &condition, &shutdown), prepare_successor);
     };
     node.run(&cluster, hangups, Box::pin(supervise), &shutdown).await;
     checks.abort();

@@ -1,13 +1,14 @@
 //! Starts and stops a node. The roles `web`, `node` and `exec` share this.
 
-use std::time::Duration;
+use std::{thread, time::Duration};
 
 use axum::Router;
 use symphony_client::WebClient;
-use symphony_config::{self as config, Config};
+use symphony_config::Config;
 use symphony_protocols::{
     driver::Driver,
     http::{Bearer, Health, Listener, operations},
+    task,
     tls::{Expiry, Tls},
 };
 use symphony_service::{ServiceError, listen};
@@ -16,10 +17,13 @@ use tokio_util::sync::CancellationToken;
 
 use crate::{
     NodeError,
+    claim::Leases,
     election::{self, Prepared, Started, directory::AddressBook},
+    floating,
     job::Condition,
     keys::{Hangups, LiveKeys, reload_until},
     operate::Cluster,
+    orphans,
 };
 
 /// Longest wait for another node to take over the leadership before this one stops.
@@ -39,7 +43,11 @@ pub struct RunningNode {
     health: Health,
     expiries: Vec<Expiry>,
     membership: JoinHandle<()>,
-    condition: Condition,
+    pub(crate) condition: Condition,
+    /// For the program and the hook.
+    pub(crate) leases: Leases,
+    /// The thread that keeps the floating addresses.
+    floating: Option<thread::JoinHandle<()>>,
     /// How long a part of the role may keep the lease after the role's work has ended.
     release_time: Duration,
 }
@@ -50,7 +58,7 @@ impl RunningNode {
     ///
     /// `url` is the base URL of `listener`, if it differs from the address of the node.
     pub async fn start(
-        prepared: Prepared,
+        mut prepared: Prepared,
         config: &Config,
         url: Option<&str>,
         tls: &Tls,
@@ -58,6 +66,9 @@ impl RunningNode {
         listener: Listener,
         shutdown: &CancellationToken,
     ) -> Result<Option<(Self, Listener)>, NodeError> {
+        task::spawn(orphans::reap());
+        let has_addresses = !config.node.floating.is_empty();
+        prepared.has_exclusive_leases |= has_addresses;
         let bearer = config.api.bearer().ok();
         let client = WebClient::with_tls(tls, bearer.clone())?;
         let book = AddressBook::new(&config.node, (listener.scheme(), listen::address(&listener)?.port()), url);
@@ -75,15 +86,33 @@ impl RunningNode {
         let membership = election::report_membership(driver.status(), health);
         election::rivals::watch(&driver, &book, &client, health);
         let (health, expiries) = (health.clone(), tls.expiries());
-        let (condition, release_time) = (Condition::new(config::Node::default(), false), Duration::ZERO);
-        let node =
-            Self { driver, keys, origin, book, bearer, client, health, expiries, membership, condition, release_time };
+        let (condition, release_time) = (Condition::new(config.node.clone()), Duration::ZERO);
+        task::spawn(condition.clone().steer(driver.status(), driver.commander()));
+        let floating = has_addresses.then(|| floating::start(&driver, condition.clone(), &health));
+        let (leases, floating) = floating.transpose().map_err(ServiceError::system("start a thread"))?.unzip();
+        let leases =
+            leases.unwrap_or_else(|| Leases::OfElection(driver.status(), driver.commander(), config.node.heartbeat));
+        let node = Self {
+            driver,
+            keys,
+            origin,
+            book,
+            bearer,
+            client,
+            health,
+            expiries,
+            membership,
+            condition,
+            leases,
+            floating,
+            release_time,
+        };
         Ok(Some((node, listener)))
     }
 
-    /// Makes the node report on a job, and wait `release_time` longer for its hand-over at the end.
-    pub(crate) fn with_job(self, condition: Condition, release_time: Duration) -> Self {
-        Self { condition, release_time, ..self }
+    /// Makes the node wait `release_time` longer for its hand-over at the end.
+    pub(crate) fn with_release_time(self, release_time: Duration) -> Self {
+        Self { release_time, ..self }
     }
 
     /// Returns the driver of the election.
@@ -121,6 +150,7 @@ impl RunningNode {
     }
 
     /// Reads the keys again at each SIGHUP, until `shutdown`. When `work` has ended too, hands the leadership over.
+    /// A follower stays while its leader's program stops.
     pub async fn run(
         &mut self,
         cluster: &Cluster,
@@ -132,11 +162,16 @@ impl RunningNode {
         self.health.set_draining();
         self.driver.resign(self.release_time + HANDOVER_MAX).await;
         cluster.finish().await;
+        cluster.outlast_program().await;
     }
 
     /// Leaves the election.
     pub async fn stop(self) -> Result<(), NodeError> {
         self.driver.stop().await?;
+        if let Some(floating) = self.floating {
+            // After a panic, the kernel removes the addresses.
+            let _ = task::blocking(move || floating.join()).await;
+        }
         Ok(self.membership.await.map_err(ServiceError::Part)?)
     }
 }

@@ -1,5 +1,6 @@
 //! The sections of the configuration, with their defaults.
 
+mod floating;
 mod node;
 mod retention;
 mod scraper;
@@ -23,6 +24,7 @@ use tracing_subscriber::{EnvFilter, filter::LevelFilter};
 use url::Url;
 
 use crate::{AlertSettings, PathPattern, Secret, compat::log_filter};
+pub use floating::FloatingAddress;
 pub use node::{CheckScope, Member, MemberKind, Node};
 pub use retention::RetentionSettings;
 pub use scraper::Scraper;

@@ -65,6 +65,35 @@ fn levels_and_modules_are_filters() {
 }
 
 #[test]
+fn a_floating_address_is_a_free_address_of_a_machine_with_its_prefix() {
+    let load = |list: &str| {
+        let times = "election_timeout_min = '3s'\nelection_timeout_max = '6s'";
+        load_text(&format!("[node]\n{times}\nmembers = [{{ id = 1, address = '10.0.0.1:7400' }}]\nfloating = [{list}]"))
+    };
+    let floating = load("'10.0.0.9/24', ' 2001:DB8::9/64  dev eth0', '10.0.1.0/32'").unwrap().node.floating;
+    let shown: Vec<_> = floating.iter().map(ToString::to_string).collect();
+    assert_eq!(shown, ["10.0.0.9/24", "2001:db8::9/64 dev eth0", "10.0.1.0/32"]);
+    let malformed = ["10.0.0.9", "10.0.0.9/33", "10.0.0.9/0", "10.0.0.010/24", "10.0.0.9/24 eth0", "host/24", ""];
+    for entry in
+        malformed.into_iter().chain(["10.0.0.0/24", "10.0.0.255/24", "127.0.0.2/8", "ff02::1/64", "10.0.0.1/24"])
+    {
+        assert!(load(&format!("'{entry}'")).unwrap_err().contains("node.floating"), "{entry}");
+    }
+    assert!(load("'10.0.0.9/24', '10.0.0.9/32'").unwrap_err().contains("twice"));
+}
+
+#[test]
+fn a_lease_that_is_too_short_for_an_address_is_refused_with_values_that_work() {
+    let load = |min: &str, max: &str| {
+        let times = format!("heartbeat = '100ms'\nelection_timeout_min = {min}\nelection_timeout_max = {max}");
+        load_text(&format!("[node]\nfloating = ['10.0.0.9/24']\n{times}"))
+    };
+    let error = load("'2499ms'", "'5s'").unwrap_err();
+    assert!(error.contains("_min to \"2.5s\"") && error.contains("_max to \"5.0s\""), "{error}");
+    load("'2.5s'", "'5.0s'").unwrap();
+}
+
+#[test]
 fn the_example_is_the_default() {
     let mut example = load_text(EXAMPLE).unwrap();
     example.retention.set_keys.clear();

@@ -33,6 +33,8 @@ pub enum EndCode {
     LaterTerm,
     /// The node was unhealthy: for example, its check failed.
     Unhealthy = 13,
+    /// The node could not have the floating addresses.
+    AddressFailed = 14,
     /// Another reason, or a code of a later version.
     // Serde needs it last, and it keeps the number that it had when it was released.
     #[cfg_attr(feature = "http", serde(other))]

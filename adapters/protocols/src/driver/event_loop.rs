@@ -19,7 +19,7 @@ use super::{
     recording::Parts,
     routes::{Addresses, Routes},
     tally::Tally,
-    tenure::Tenures,
+    tenure::{Tenures, UNHEALTHY},
     timer::Timer,
 };
 use crate::{
@@ -162,8 +162,12 @@ impl EventLoop {
             Event::LeaseAcquired => {
                 self.holders = self.held_lease().map(|lease| Holders::new(self.node.term().0, lease));
                 self.has_new_lease = true;
+                self.tenures.lease_acquired();
             }
-            Event::ReleaseRequested => self.holders.iter().for_each(Holders::request_release),
+            Event::ReleaseRequested => {
+                self.holders.iter().for_each(Holders::request_release);
+                self.tenures.release_requested(&self.node);
+            }
             Event::LeaseLost => self.holders = None,
             _ => {}
         }
@@ -278,10 +282,20 @@ impl EventLoop {
                     (Command::Transfer(_), Ok(())) => {
                         self.tenures.explain(EndCode::Switchover, "was asked by an operator to hand over");
                     }
-                    (Command::Transfer(_), Err(_)) => self.tenures.forget_motive(),
+                    (Command::Transfer(_), Err(CommandError::HandingOver { .. })) => {}
+                    (Command::Transfer(_), Err(_)) => self.tenures.transfer_refused(),
+                    (Command::SetReluctant(is_reluctant), _) => {
+                        self.tenures.reluctance = is_reluctant.then_some(UNHEALTHY)
+                    }
                     _ => {}
                 }
                 let _ = answer.send(result);
+            }
+            Request::SetReluctant { why, answer } => {
+                self.tenures.reluctance = why;
+                // Only a retired node refuses.
+                let _ = self.node.handle_command(self.clock.now(), Command::SetReluctant(why.is_some()));
+                let _ = answer.send(());
             }
             Request::SetPaused { is_paused, answer } => {
                 let _ = answer.send(self.set_paused(is_paused));

@@ -64,36 +64,42 @@ impl Commander {
     }
 }
 
-/// The driver's side of the claims on one lease.
+/// The granting side of the claims on one lease. The lease ends when this is dropped.
 #[derive(Debug)]
-pub(super) struct Holders {
+pub struct Holders {
     term: u64,
     state: watch::Sender<HoldState>,
 }
 
 impl Holders {
-    pub(super) fn new(term: u64, lease: Lease) -> Self {
+    /// Begins a lease without claims.
+    #[must_use]
+    pub fn new(term: u64, lease: Lease) -> Self {
         Self { term, state: watch::Sender::new(HoldState { lease: Some(lease), is_release_requested: false }) }
     }
 
-    pub(super) fn add(&self) -> Option<LeaseHold> {
+    /// Returns a further claim, unless the release was requested.
+    #[must_use]
+    pub fn add(&self) -> Option<LeaseHold> {
         (!self.is_release_requested()).then(|| LeaseHold { term: self.term, state: self.state.subscribe() })
     }
 
-    pub(super) fn renew(&self, lease: Lease) {
+    /// Replaces the end of the lease.
+    pub fn renew(&self, lease: Lease) {
         self.state.send_if_modified(|state| state.lease.replace(lease) != Some(lease));
     }
 
-    pub(super) fn request_release(&self) {
-        self.state.send_modify(|state| state.is_release_requested = true);
+    /// Asks the holders to stop.
+    pub fn request_release(&self) {
+        self.state.send_if_modified(|state| !std::mem::replace(&mut state.is_release_requested, true));
     }
 
-    pub(super) fn is_release_requested(&self) -> bool {
+    fn is_release_requested(&self) -> bool {
         self.state.borrow().is_release_requested
     }
 
     /// Waits until the release was requested and all claims are dropped.
-    pub(super) async fn released(holders: Option<&Self>) {
+    pub async fn released(holders: Option<&Self>) {
         match holders.filter(|holders| holders.is_release_requested()) {
             Some(holders) => holders.state.closed().await,
             None => std::future::pending().await,

@@ -76,6 +76,13 @@ impl Commander {
         let _ = self.ask(|answer| Request::Explain { code, motive, answer }).await;
     }
 
+    /// Gives [`symphony_raft::Command::SetReluctant`], with the reason for a hand-over that it causes. None ends the
+    /// reluctance.
+    pub async fn set_reluctant(&self, why: Option<(EndCode, &'static str)>) {
+        // A node that has ended does not lead at all.
+        let _ = self.ask(|answer| Request::SetReluctant { why, answer }).await;
+    }
+
     /// Keeps the node from leading, also after a restart, or ends that. A paused node still votes.
     ///
     /// This is independent of [`symphony_raft::Command::Pause`]: the node campaigns only if neither forbids it.

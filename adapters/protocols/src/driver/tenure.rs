@@ -10,6 +10,12 @@ use crate::unix_time::now_ms;
 /// How many tenures the driver remembers. The program fetches them after every change.
 const TENURES_MAX: usize = 32;
 
+/// Why a leadership ends, as a code and in words.
+type Motive = (EndCode, &'static str);
+
+/// The motive of a reluctant node that has named none.
+pub(super) const UNHEALTHY: Motive = (EndCode::Unhealthy, "handed over, because it was unhealthy");
+
 /// The leadership of one node in one term.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[cfg_attr(feature = "http", derive(serde::Serialize, serde::Deserialize, schemars::JsonSchema))]
@@ -81,7 +87,11 @@ pub struct TenureEnd {
 pub(super) struct Tenures {
     latest: VecDeque<TenureReport>,
     /// Why the program ends the present leadership.
-    motive: Option<(EndCode, &'static str)>,
+    motive: Option<Motive>,
+    /// Why the node is reluctant.
+    pub(super) reluctance: Option<Motive>,
+    /// A hand-over waits for the release of the lease.
+    awaits_release: bool,
     /// The last sign of the previous leader.
     led_at: Option<Instant>,
     /// See [`Takeover::silent_ms`].
@@ -102,8 +112,21 @@ impl Tenures {
         self.motive.get_or_insert((code, motive));
     }
 
-    pub(super) fn forget_motive(&mut self) {
-        self.motive = None;
+    /// Notes the cause of a hand-over now, because others may arise while the program stops.
+    pub(super) fn release_requested(&mut self, node: &Node<PEERS_MAX, VALUE_MAX>) {
+        (self.motive, self.awaits_release) = (Some(self.motive_of_handover(node)), true);
+    }
+
+    /// Forgets the motive of a hand-over that was given up.
+    pub(super) fn lease_acquired(&mut self) {
+        if std::mem::take(&mut self.awaits_release) {
+            self.motive = None;
+        }
+    }
+
+    /// Forgets the motive of a hand-over that has not begun.
+    pub(super) fn transfer_refused(&mut self) {
+        self.motive.take_if(|_| !self.awaits_release);
     }
 
     pub(super) fn observe(&mut self, now: Instant, node: &Node<PEERS_MAX, VALUE_MAX>) {
@@ -115,6 +138,15 @@ impl Tenures {
             (self.led_at, self.standstill) = (Some(now), Duration::ZERO);
             self.longest_lease = self.longest_lease.max(lease);
         }
+    }
+
+    /// Returns the program's motive, or else the reason for which the election hands over by itself.
+    fn motive_of_handover(&self, node: &Node<PEERS_MAX, VALUE_MAX>) -> Motive {
+        let is_voter =
+            node.document().members().any(|member| (member.id, member.kind) == (node.id(), MemberKind::Voter));
+        let not_voter = (!is_voter).then_some((EndCode::NotVoter, "handed over, because it is no longer a voter"));
+        let priority = (EndCode::Priority, "handed over, because another node has a higher priority");
+        self.motive.or(not_voter).or(self.reluctance).unwrap_or(priority)
     }
 
     fn note_campaign(&mut self, node: &Node<PEERS_MAX, VALUE_MAX>) {
@@ -133,27 +165,18 @@ impl Tenures {
     }
 
     fn note_end(&mut self, node: &Node<PEERS_MAX, VALUE_MAX>) {
+        let motive = self.motive_of_handover(node);
         let own = self.latest.back_mut().filter(|last| last.leader == node.id().0 && last.end.is_none());
         let Some(own) = own else { return };
         let (_, change) = node.stats().change;
         if node.role() == Role::Leader && node.term().0 == own.term && !matches!(change, Reason::HandingOver { .. }) {
             return;
         }
-        let priority = |id| node.document().members().find(|member| member.id == id).map(|member| member.priority);
-        let is_voter =
-            node.document().members().any(|member| (member.id, member.kind) == (node.id(), MemberKind::Voter));
-        let (code, reason) = match (self.motive, change) {
-            (Some((code, motive)), Reason::HandingOver { .. } | Reason::Paused) => (code, motive.to_owned()),
-            (_, Reason::HandingOver { to }) if priority(node.id()).is_some_and(|own| Some(own) < priority(to)) => {
+        let (code, reason) = match (motive, change) {
+            ((EndCode::Priority, _), Reason::HandingOver { to }) => {
                 (EndCode::Priority, format!("handed over, because node {} has a higher priority", to.0))
             }
-            // Only a reluctant voter hands over by itself to a peer without a higher priority.
-            (_, Reason::HandingOver { .. }) if is_voter => {
-                (EndCode::Unhealthy, "handed over, because it was unhealthy".to_owned())
-            }
-            (_, Reason::HandingOver { .. }) => {
-                (EndCode::NotVoter, "handed over, because it is no longer a voter".to_owned())
-            }
+            ((code, motive), Reason::HandingOver { .. } | Reason::Paused) => (code, motive.to_owned()),
             _ if self.longest_lease > Duration::ZERO && self.standstill > self.longest_lease => {
                 (EndCode::Frozen, format!("was frozen or overloaded for {} ms", self.standstill.as_millis()))
             }
@@ -174,7 +197,7 @@ impl Tenures {
             silent_ms: self.silence.take().map(Duration::as_millis),
             gap_ms: self.led_at.take().map(|led_at| (now - led_at).as_millis()),
         };
-        (self.motive, self.standstill) = (None, Duration::ZERO);
+        (self.motive, self.awaits_release, self.standstill) = (None, false, Duration::ZERO);
         if self.latest.len() == TENURES_MAX {
             self.latest.pop_front();
         }

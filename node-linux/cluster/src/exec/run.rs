@@ -11,7 +11,7 @@ use tokio::{
         UnixStream,
         unix::{OwnedReadHalf, OwnedWriteHalf},
     },
-    process::{Child, Command},
+    process::Command,
     sync::watch,
     time::sleep,
 };
@@ -26,6 +26,7 @@ use super::{
 use crate::{
     claim::Claim,
     job::{Condition, RunEnd},
+    orphans::OwnChild,
     processes,
 };
 
@@ -58,7 +59,7 @@ impl Run<'_> {
             Ok(started) => started,
             Err(error) => return RunEnd::Failed(format!("cannot start its guard: {error}")),
         };
-        let session = processes::id_of(&guard);
+        let session = processes::id_of(&guard.child);
         let (from_guard, to_guard) = socket.into_split();
         let mut failed_check = None;
         let reports = tokio::select! {
@@ -70,7 +71,7 @@ impl Run<'_> {
             self.condition.record_stopping("its guard has died");
             kill_leftovers(session, reports.cgroup.map(Cgroup::at)).await;
         }
-        match (guard.wait().await, failed_check, reports.error) {
+        match (guard.child.wait().await, failed_check, reports.error) {
             (_, Some(result), _) => RunEnd::Unhealthy(format!("the check failed: {result}")),
             (_, _, Some(error)) => RunEnd::Failed(error),
             _ if reports.was_stopped || self.shutdown.is_cancelled() => RunEnd::Stopped,
@@ -81,7 +82,7 @@ impl Run<'_> {
         }
     }
 
-    fn start_guard(&self, term: u64) -> io::Result<(Child, UnixStream)> {
+    fn start_guard(&self, term: u64) -> io::Result<(OwnChild, UnixStream)> {
         let (socket, guards_socket) = UnixStream::pair()?;
         let mut command = guard::command(self.condition.settings().stop_timeout, self.job);
         command.env("SYMPHONY_TERM", term.to_string()).env("SYMPHONY_ID", self.status.borrow().id.0.to_string());
@@ -89,7 +90,7 @@ impl Run<'_> {
         for variable in systemd::VARIABLES {
             command.env_remove(variable);
         }
-        Ok((Command::from(command).stdin(OwnedFd::from(guards_socket.into_std()?)).spawn()?, socket))
+        Ok((OwnChild::spawn(Command::from(command).stdin(OwnedFd::from(guards_socket.into_std()?)))?, socket))
     }
 
     /// Sends new deadlines after every renewal, also while the program stops. Never returns.

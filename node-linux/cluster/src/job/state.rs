@@ -6,8 +6,11 @@ use symphony_config::{self as config, CheckScope};
 use symphony_protocols::unix_time::now_ms;
 use tokio::time::Instant;
 
-use super::{CheckReport, CheckState, JobEvent, JobEventKind, ProgramReport, ProgramState};
-use crate::operate::millis;
+use super::{
+    ADDRESS_FAILED, CHECK_FAILED, CHECK_PENDING, CheckReport, CheckState, JobEvent, JobEventKind, Motive,
+    PROGRAM_FAILED, ProgramReport, ProgramState,
+};
+use crate::{floating::FloatingReport, operate::millis};
 
 /// How long a node is reluctant after a failure of its program. The time doubles when it fails again afterwards.
 const RELUCTANCE_MIN: Duration = Duration::from_secs(60);
@@ -34,6 +37,9 @@ pub(super) struct State {
     settings: Arc<config::Node>,
     program: Option<ProgramRecord>,
     check: Option<CheckRecord>,
+    pub(super) floating: Option<FloatingReport>,
+    /// The term and the beginning of the leadership, on a node without a program.
+    leadership: Option<(u64, Instant)>,
     failure: Option<Failure>,
     called_until: Option<Instant>,
     pub(super) latest_stop: Option<(Instant, Instant)>,
@@ -46,6 +52,8 @@ struct ProgramRecord {
     since: Instant,
     launched_at: Instant,
     detail: Option<String>,
+    /// The term of the latest run, unless an operator wants another run in it.
+    term: Option<u64>,
     runs: u64,
     failures: u64,
 }
@@ -72,16 +80,7 @@ struct Failure {
 }
 
 impl State {
-    pub(super) fn new(settings: Arc<config::Node>, has_program: bool) -> Self {
-        let now = Instant::now();
-        let program = has_program.then_some(ProgramRecord {
-            state: ProgramState::Standby,
-            since: now,
-            launched_at: now,
-            detail: None,
-            runs: 0,
-            failures: 0,
-        });
+    pub(super) fn new(settings: Arc<config::Node>) -> Self {
         let check = settings.check.as_ref().map(|_| CheckRecord {
             state: if settings.check_scope == CheckScope::Node { CheckState::Pending } else { CheckState::Idle },
             detail: None,
@@ -92,20 +91,76 @@ impl State {
             is_excused: false,
             needs_program: false,
         });
-        Self { settings, program, check, failure: None, called_until: None, latest_stop: None, events: VecDeque::new() }
+        Self {
+            settings,
+            program: None,
+            check,
+            floating: None,
+            leadership: None,
+            failure: None,
+            called_until: None,
+            latest_stop: None,
+            events: VecDeque::new(),
+        }
     }
 
-    pub(super) fn is_reluctant(&self, now: Instant) -> bool {
+    pub(super) fn add_program(&mut self, now: Instant) {
+        self.leadership = None;
+        self.program = Some(ProgramRecord {
+            state: ProgramState::Standby,
+            since: now,
+            launched_at: now,
+            detail: None,
+            term: None,
+            runs: 0,
+            failures: 0,
+        });
+    }
+
+    /// Returns why the node is reluctant.
+    pub(super) fn reluctance(&self, now: Instant) -> Option<Motive> {
+        if self.lacks_address() {
+            return Some(ADDRESS_FAILED);
+        }
         let is_active = self.program.as_ref().is_some_and(|program| {
             matches!(program.state, ProgramState::Starting | ProgramState::Running | ProgramState::Stopping)
         });
         if is_active {
             // If the check fails later, the supervisor stops the program and chooses the successor.
-            return self.check.as_ref().is_some_and(|check| check.began_unhealthy && !check.is_excused);
+            return self
+                .check
+                .as_ref()
+                .filter(|check| check.began_unhealthy && !check.is_excused)
+                .map(|_| CHECK_FAILED);
         }
-        let is_pending = self.check.as_ref().is_some_and(|check| check.state == CheckState::Pending);
-        let has_just_failed = self.reluctant_until().is_some_and(|until| now < until);
-        !self.is_called(now) && (is_pending || self.is_unhealthy() || has_just_failed)
+        let failure = self.failure.as_ref().filter(|_| self.reluctant_until().is_some_and(|until| now < until));
+        match (failure, self.check.as_ref().map(|check| check.state)) {
+            _ if self.is_called(now) => None,
+            (Some(Failure { is_of_check: false, .. }), _) => Some(PROGRAM_FAILED),
+            (Some(_), _) | (_, Some(CheckState::Failing)) => Some(CHECK_FAILED),
+            (_, Some(CheckState::Pending)) if self.leadership.is_none() => Some(CHECK_PENDING),
+            _ => None,
+        }
+    }
+
+    pub(super) fn lacks_address(&self) -> bool {
+        self.floating.as_ref().is_some_and(|floating| floating.problem.is_some())
+    }
+
+    pub(super) fn finished_term(&self) -> Option<u64> {
+        self.program.as_ref().filter(|program| program.state == ProgramState::Finished)?.term
+    }
+
+    /// Notes the term in which this node leads, and returns whether that is news. Without a program, the check's grace
+    /// begins here, because a hook or another program may start something.
+    pub(super) fn lead(&mut self, now: Instant, term: Option<u64>) -> bool {
+        let has_no_run = self.program.is_some() || self.settings.check_scope == CheckScope::Program;
+        if has_no_run || self.leadership.map(|(term, _)| term) == term {
+            return false;
+        }
+        self.leadership = term.map(|term| (term, now));
+        self.check.iter_mut().for_each(|check| check.has_passed_in_run = false);
+        true
     }
 
     pub(super) fn is_unhealthy(&self) -> bool {
@@ -122,7 +177,7 @@ impl State {
     }
 
     pub(super) fn current_run(&self) -> Option<u64> {
-        self.program.as_ref().filter(|program| program.state == ProgramState::Running).map(|program| program.runs)
+        self.run().map(|(number, _)| number)
     }
 
     /// Returns the check's last result if the running program has failed it too often.
@@ -131,12 +186,12 @@ impl State {
         self.check.as_ref().filter(|check| check.failures >= self.settings.check_failures)?.detail.clone()
     }
 
-    pub(super) fn launch(&mut self, now: Instant) {
+    pub(super) fn launch(&mut self, now: Instant, term: u64) {
         let is_called = self.is_called(now);
         self.called_until = None;
         self.enter(ProgramState::Starting, now);
         if let Some(program) = &mut self.program {
-            (program.runs, program.launched_at) = (program.runs + 1, now);
+            (program.runs, program.launched_at, program.term) = (program.runs + 1, now, Some(term));
         }
         if let Some(check) = &mut self.check {
             (check.began_unhealthy, check.is_excused) = (check.state == CheckState::Failing, is_called);
@@ -188,6 +243,9 @@ impl State {
         self.called_until = Some(until);
         if is_repaired {
             self.failure = None;
+            let ends =
+                |program: &&mut ProgramRecord| matches!(program.state, ProgramState::Stopping | ProgramState::Finished);
+            self.program.iter_mut().filter(ends).for_each(|program| program.term = None);
         }
     }
 
@@ -195,7 +253,7 @@ impl State {
         if run != self.current_run() {
             return;
         }
-        let in_run_for = self.program.as_ref().filter(|_| run.is_some()).map(|program| now - program.since);
+        let in_run_for = self.run().map(|(_, since)| now - since);
         let Some(check) = &mut self.check else { return };
         let before = check.state;
         match result {
@@ -229,6 +287,7 @@ impl State {
         Some(ProgramReport {
             state: match program.state {
                 ProgramState::Running if is_unproven => ProgramState::Starting,
+                ProgramState::Finished if program.term.is_none() => ProgramState::Standby,
                 ProgramState::Failed if self.failure.is_none() => ProgramState::Standby,
                 state => state,
             },
@@ -247,6 +306,12 @@ impl State {
 
     pub(super) fn events(&self, node: u16) -> Vec<JobEvent> {
         self.events.iter().cloned().map(|(at_ms, kind, detail)| JobEvent { at_ms, node, kind, detail }).collect()
+    }
+
+    /// Returns the number and the start of the present run.
+    fn run(&self) -> Option<(u64, Instant)> {
+        let running = self.program.as_ref().filter(|program| program.state == ProgramState::Running);
+        running.map(|program| (program.runs, program.since)).or(self.leadership)
     }
 
     fn fail(&mut self, now: Instant, run_time: Duration, detail: String, is_of_check: bool) {
@@ -303,7 +368,19 @@ mod tests {
 
     fn with_check(scope: CheckScope) -> State {
         let settings = config::Node { check: Some("true".to_owned()), check_scope: scope, ..config::Node::default() };
-        State::new(Arc::new(settings), true)
+        with_program(settings)
+    }
+
+    fn with_program(settings: config::Node) -> State {
+        let mut state = State::new(Arc::new(settings));
+        state.add_program(Instant::now());
+        state
+    }
+
+    impl State {
+        fn is_reluctant(&self, now: Instant) -> bool {
+            self.reluctance(now).is_some()
+        }
     }
 
     fn count(state: &mut State, now: Instant, results: &[bool]) {
@@ -313,7 +390,7 @@ mod tests {
     }
 
     fn start(state: &mut State, now: Instant) {
-        state.launch(now);
+        state.launch(now, 1);
         state.start(now);
     }
 
@@ -347,8 +424,38 @@ mod tests {
     }
 
     #[test]
+    fn without_a_program_the_grace_begins_with_each_leadership() {
+        let settings = config::Node { check: Some("true".to_owned()), ..config::Node::default() };
+        let (mut state, mut now) = (State::new(Arc::new(settings)), Instant::now());
+        for term in [1, 2] {
+            count(&mut state, now, &[true, true]);
+            state.lead(now, Some(term));
+            count(&mut state, now + SECOND, &[false; 10]);
+            assert_eq!(state.reluctance(now), None);
+            now += 31 * SECOND;
+            count(&mut state, now, &[false; 3]);
+            assert_eq!(state.reluctance(now), Some(CHECK_FAILED));
+            state.lead(now, None);
+        }
+    }
+
+    #[test]
+    fn a_repair_starts_a_program_that_has_finished_or_is_about_to() {
+        for is_early in [false, true] {
+            let (mut state, now) = (with_program(config::Node::default()), Instant::now());
+            start(&mut state, now);
+            state.begin_stop(now, "its first process has ended");
+            state.call(now, is_early);
+            state.end(now, RunEnd::Finished);
+            assert_eq!(state.finished_term(), (!is_early).then_some(1));
+            state.call(now, true);
+            assert_eq!(state.finished_term(), None);
+        }
+    }
+
+    #[test]
     fn a_slow_or_repeated_failure_makes_a_node_reluctant_for_longer() {
-        let (mut state, mut now) = (State::new(Arc::default(), true), Instant::now());
+        let (mut state, mut now) = (with_program(config::Node::default()), Instant::now());
         for (runs_for, reluctant_for) in [(1, 60), (1, 120), (300, 3000), (1, 3600)] {
             start(&mut state, now);
             now += runs_for * SECOND;
@@ -361,7 +468,7 @@ mod tests {
     #[test]
     fn a_call_suspends_the_reluctance_and_a_repair_ends_it() {
         for is_repaired in [false, true] {
-            let (mut state, now) = (State::new(Arc::default(), true), Instant::now());
+            let (mut state, now) = (with_program(config::Node::default()), Instant::now());
             start(&mut state, now);
             state.end(now, RunEnd::Failed("exit status: 1".to_owned()));
             state.call(now + SECOND, is_repaired);

@@ -67,10 +67,10 @@ impl Cluster {
         self.commander.set_paused(paused).await.map_err(conflict)?;
         let mut status = self.status.clone();
         if paused && timeout(HANDOVER_TIMEOUT, status.wait_for(|status| !status.is_leader())).await.is_err() {
-            let stopping = self.still_stopping(&format!("/v1/cluster/nodes/{id}/pause?force=true"));
-            return Err(stopping.unwrap_or_else(|| {
-                conflict(format!("node {id} is paused, but still hands over; see `symphony status`"))
-            }));
+            // A paused leader steps down at the latest when its successor has failed to take over.
+            let resume = format!("/v1/cluster/nodes/{id}/pause?force=true");
+            let hands_over = || unfinished(format!("node {id} is paused, but still hands over"), &resume);
+            return Err(self.still_stopping(&resume).unwrap_or_else(hands_over));
         }
         Ok(Pause { node: id, paused })
     }

@@ -13,6 +13,15 @@ pub struct ProgramSummary {
 }
 
 impl ClusterReport {
+    /// Returns where the floating addresses are, and whether a member has them; none if no member reports any.
+    pub fn floating(&self) -> Option<(String, bool)> {
+        let reports = || self.members.iter().filter_map(|member| Some((member.id, member.floating.as_ref()?)));
+        Some(match reports().find(|(_, floating)| floating.active) {
+            Some((id, floating)) => (format!("{floating} on node {id}"), true),
+            None => (format!("{} on no node that answers", reports().next()?.1), false),
+        })
+    }
+
     /// Returns where the program runs; none if no member reports one.
     pub fn program(&self) -> Option<ProgramSummary> {
         let programs = || self.members.iter().filter_map(|member| Some((member.id, member.program.as_ref()?)));
@@ -48,10 +57,14 @@ impl ClusterReport {
         Some(ProgramSummary { is_running: Some(false), text: format!("runs nowhere: {why}") })
     }
 
-    /// Returns whether the program does not run, or the leader fails its check.
+    /// Returns whether the program does not run, or the leader fails its check or lacks the floating addresses.
     pub fn has_job_problem(&self) -> bool {
         let check = self.leading_member().and_then(|leader| leader.check.as_ref());
         self.program().is_some_and(|program| program.is_running == Some(false))
+            || self
+                .leading_member()
+                .and_then(|leader| leader.floating.as_ref())
+                .is_some_and(|floating| !floating.active)
             || check.is_some_and(|check| check.state == CheckState::Failing)
     }
 

@@ -18,7 +18,10 @@ use symphony_raft::Role;
 use tokio::time::{Instant, sleep};
 
 use super::{Cluster, ReasonCode, VERSION, format_span, micros, millis, unavailable};
-use crate::job::{CheckReport, ProgramReport};
+use crate::{
+    floating::FloatingReport,
+    job::{CheckReport, ProgramReport, ProgramState},
+};
 
 /// Longest wait for a member. It is short, because a dead host must not hold up the news of the next leader.
 const REPORT_TIMEOUT: Duration = Duration::from_millis(500);
@@ -98,7 +101,10 @@ pub struct MemberReport {
     pub program: Option<ProgramReport>,
     /// Its check, if it has one.
     pub check: Option<CheckReport>,
-    /// Whether it leads only if no other can, because its check or its program has failed.
+    /// Its floating addresses, if it has some and can lead.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub floating: Option<FloatingReport>,
+    /// Whether it leads only if no other can, because its check, its program or its floating address has failed.
     #[serde(default)]
     pub reluctant: bool,
     /// Its `node.election_timeout_min`, in milliseconds. Nodes of release 0.1 give none.
@@ -133,7 +139,7 @@ pub(super) struct NodeReport {
     pub(super) term: u64,
     leader: Option<u16>,
     pub(super) accepts_writes: bool,
-    lease_ms: Option<u64>,
+    pub(super) lease_ms: Option<u64>,
     pub(super) paused: bool,
     pub(super) alarms: Vec<String>,
     contacts: Vec<Contact>,
@@ -141,6 +147,7 @@ pub(super) struct NodeReport {
     tenures: Vec<TenureReport>,
     pub(super) program: Option<ProgramReport>,
     pub(super) check: Option<CheckReport>,
+    pub(super) floating: Option<FloatingReport>,
     #[serde(default)]
     pub(super) reluctant: bool,
     election_timeout_ms: Option<u64>,
@@ -179,6 +186,11 @@ impl Cluster {
             ago_ms: millis(peer.ago),
             round_trip_us: peer.round_trip.map(micros),
         };
+        let mut program = self.condition.program();
+        if status.is_leader() && self.condition.finished_term().is_some_and(|term| term != status.term) {
+            // It has finished in an earlier leadership, and is about to start again.
+            program.iter_mut().for_each(|program| program.state = ProgramState::Standby);
+        }
         Ok(NodeReport {
             id: self.id,
             version: VERSION.to_owned(),
@@ -197,7 +209,8 @@ impl Cluster {
             alarms,
             contacts: inspection.contacts.iter().map(contact).collect(),
             tenures: self.records.borrow().latest(2),
-            program: self.condition.program(),
+            program,
+            floating: self.condition.floating(),
             check: self.condition.check(),
             reluctant: self.condition.is_reluctant(),
             election_timeout_ms: Some(millis(self.book.node.election_timeout_min)),
@@ -276,7 +289,7 @@ impl Cluster {
     }
 
     /// Allows for a leader with a slower heartbeat than this node's: up to half of an election timeout.
-    fn silence_max(&self) -> Duration {
+    pub(super) fn silence_max(&self) -> Duration {
         let node = &self.book.node;
         let slowest = (node.election_timeout_min / 2 + node.heartbeat).min(SILENCE_WAIT_MAX / 4);
         slowest.max(node.heartbeat * SILENT_HEARTBEATS)
@@ -315,6 +328,7 @@ impl Cluster {
             error: answer.as_ref().err().and_then(|problem| problem.detail.clone()),
             program: node.and_then(|node| node.program.clone()),
             check: node.and_then(|node| node.check.clone()),
+            floating: node.and_then(|node| node.floating.clone()),
             reluctant: node.is_some_and(|node| node.reluctant),
             election_timeout_ms: node.and_then(|node| node.election_timeout_ms),
         }

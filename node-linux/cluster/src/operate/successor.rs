@@ -4,17 +4,19 @@ use std::{cmp::Reverse, time::Duration};
 
 use futures_util::future::join_all;
 use symphony_model::api::MemberInfo;
-use symphony_protocols::driver::{DriverError, EndCode};
+use symphony_protocols::driver::DriverError;
 use symphony_raft::{Command, CommandError, NodeId};
 use tokio::time::{Instant, sleep};
 
 use super::{Cluster, MemberState, report::NodeReport};
-use crate::job::{CheckReport, CheckState};
+use crate::job::{ADDRESS_FAILED, CheckReport, CheckState, Motive};
 
 /// Longest wait for a member. The job runs nowhere meanwhile, and the choice can do without the answer.
 const ANSWER_TIMEOUT: Duration = Duration::from_millis(250);
 /// Heartbeats after which a leader knows that a called member is available.
 const CALL_HEARTBEATS: u32 = 3;
+/// Time between two searches of a leader that cannot have the floating addresses.
+const SEARCH_EVERY: Duration = Duration::from_secs(1);
 
 /// A possible successor.
 struct Candidate {
@@ -24,7 +26,7 @@ struct Candidate {
 
 impl Cluster {
     /// Begins a transfer to the best successor. Returns false if there is none.
-    pub(crate) async fn hand_over_after_failure(&self, code: EndCode, motive: &'static str) -> bool {
+    pub(crate) async fn hand_over_after_failure(&self, (code, motive): Motive) -> bool {
         for Candidate { member, is_reluctant } in self.candidates().await {
             let is_called = is_reluctant && self.call(&member, false).await;
             let deadline = Instant::now() + self.book.node.heartbeat * if is_called { CALL_HEARTBEATS } else { 0 };
@@ -38,6 +40,24 @@ impl Cluster {
             }
         }
         false
+    }
+
+    /// Hands over whenever this node leads and cannot have the floating addresses, even to a reluctant node. Ends with
+    /// the election.
+    pub(super) async fn hand_over_without_address(self) {
+        let mut status = self.status.clone();
+        while status.wait_for(|status| status.lease.is_some()).await.is_ok() {
+            tokio::select! {
+                biased;
+                changed = status.changed() => if changed.is_err() {
+                    return;
+                },
+                () = self.condition.address_failed() => {
+                    self.hand_over_after_failure(ADDRESS_FAILED).await;
+                    sleep(SEARCH_EVERY).await;
+                }
+            }
+        }
     }
 
     /// Calls the best successor if it is reluctant, so that a planned hand-over needs no election timeout.
@@ -92,7 +112,12 @@ fn rank(report: Option<&NodeReport>, own_check: Option<&CheckReport>) -> Option<
     // A check that tests the program fails on every follower.
     let is_unhealthy =
         report.check.as_ref().is_some_and(is_failing) && !own_check.is_some_and(|check| check.needs_program);
-    if report.paused || report.state == MemberState::Retired || is_unhealthy && !own_check.is_some_and(is_failing) {
+    let lacks_address = report.floating.as_ref().is_some_and(|floating| floating.problem.is_some());
+    if report.paused
+        || lacks_address
+        || report.state == MemberState::Retired
+        || is_unhealthy && !own_check.is_some_and(is_failing)
+    {
         return None;
     }
     let failed_ms_ago = report.program.as_ref().and_then(|program| program.failed_ms_ago);

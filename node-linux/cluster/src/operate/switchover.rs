@@ -11,7 +11,7 @@ use symphony_raft::{Command, CommandError, NodeId};
 use tokio::time::{Instant, sleep, timeout};
 
 use super::{
-    Cluster, ClusterReport, MemberReport,
+    Cluster, ClusterReport, MemberReport, MemberState,
     actions::{HANDOVER_TIMEOUT, unfinished},
     conflict, millis,
     report::{NodeReport, obstacles},
@@ -43,6 +43,9 @@ pub struct Switchover {
     pub program: Option<ProgramState>,
     /// Milliseconds that the old leader's program took to stop, if it ran.
     pub stop_ms: Option<u64>,
+    /// Whether the node that led already has started its program again.
+    #[serde(default)]
+    pub restarted: bool,
 }
 
 /// The successor, once it works.
@@ -62,7 +65,9 @@ impl Cluster {
             return Err(conflict(format!("there is no leader: {}", report.no_leader.unwrap_or_default())));
         };
         let successors = report.members.iter().filter(|member| to.map_or(member.id != leader, |to| member.id == to));
-        let obstacle = |member: &MemberReport| member.obstacle().or_else(|| failing_check(&report, leader, member));
+        let obstacle = |member: &MemberReport| {
+            member.obstacle().or_else(|| lacks_address(member)).or_else(|| failing_check(&report, leader, member))
+        };
         if let Some(why) = obstacles(successors, obstacle) {
             return Err(conflict(format!("node {leader} stays leader: {why}")));
         }
@@ -93,7 +98,9 @@ impl Cluster {
         let old_term = begun_in.unwrap_or_else(|| self.status.borrow().term);
         let resume = format!("/v1/cluster/switchover?from={from}{}", query(to, Some(old_term)));
         if to == Some(from) {
-            if self.condition.program().is_some_and(|program| program.state == ProgramState::Failed) {
+            let ended = [ProgramState::Failed, ProgramState::Finished, ProgramState::Stopping];
+            let restarted = begun_in.is_none() && self.condition.program().is_some_and(|it| ended.contains(&it.state));
+            if restarted {
                 self.accept_call(true);
             }
             let Arrival { program, .. } = self.until_working(from, old_term, deadline, &resume).await?;
@@ -105,6 +112,7 @@ impl Cluster {
                 preferred: None,
                 program,
                 stop_ms: None,
+                restarted,
             });
         }
         let began_at = if begun_in.is_some() { None } else { Some(self.begin_transfer(to, deadline).await?) };
@@ -117,7 +125,16 @@ impl Cluster {
         let Arrival { at, program } = self.until_working(leader, term, deadline, &resume).await?;
         let gap_from = stop.map(|(_, ended)| ended).or(began_at).unwrap_or(deadline - HANDOVER_TIMEOUT);
         let stop_ms = stop.map(|(asked, ended)| millis(ended - asked));
-        Ok(Switchover { from, to: leader, term, gap_ms: millis(at - gap_from) + 1, preferred: None, program, stop_ms })
+        Ok(Switchover {
+            from,
+            to: leader,
+            term,
+            gap_ms: millis(at - gap_from) + 1,
+            preferred: None,
+            program,
+            stop_ms,
+            restarted: false,
+        })
     }
 
     /// Returns a time just before this node began to hand over. A successor that has just started, or is reluctant,
@@ -146,7 +163,7 @@ impl Cluster {
 
     /// Returns the next term and its leader.
     async fn until_elected(&self, old_term: u64, deadline: Instant, resume: &str) -> Result<(u64, u16), Problem> {
-        let (from, mut status) = (self.id, self.status.clone());
+        let (from, mut status, mut led_at) = (self.id, self.status.clone(), Instant::now());
         loop {
             let elected = status.wait_for(|status| status.term > old_term && status.leader.is_some());
             let elected = timeout(RETRY_INTERVAL, elected).await.map(|new| new.ok().map(|new| (new.term, new.leader)));
@@ -159,8 +176,14 @@ impl Cluster {
             if self.commander.hold_lease().await.is_ok_and(|hold| hold.is_some_and(|hold| hold.term() == old_term)) {
                 return Err(conflict(format!("node {from} stays leader: its successor is no longer available")));
             }
+            if self.status.borrow().is_leader() {
+                led_at = Instant::now();
+            }
             if Instant::now() >= deadline {
                 return Err(self.still_stopping(resume).unwrap_or_else(|| {
+                    if led_at.elapsed() < SUCCESSOR_TIMEOUT {
+                        return unfinished(format!("the successor of node {from} is not elected yet"), resume);
+                    }
                     conflict(format!("node {from} has stepped down, but knows no successor; see `symphony status`"))
                 }));
             }
@@ -170,6 +193,9 @@ impl Cluster {
     /// Waits until the new leader accepts writes and, if it has a program, until that runs.
     async fn until_working(&self, leader: u16, term: u64, deadline: Instant, resume: &str) -> Result<Arrival, Problem> {
         let (member, start) = (self.member(leader).await?, Instant::now());
+        let works = |node: &NodeReport| {
+            node.accepts_writes && node.term >= term && node.floating.as_ref().is_none_or(|floating| floating.active)
+        };
         loop {
             let report = self.report_of(&member).await;
             let now = Instant::now();
@@ -181,10 +207,10 @@ impl Cluster {
                         "node {leader} took over, but its program failed: {why}; see `symphony status`"
                     )));
                 }
-                (Ok(node), None) if node.accepts_writes && node.term >= term => {
+                (Ok(node), None) if works(node) => {
                     return Ok(Arrival { at: now, program: None });
                 }
-                (Ok(node), Some(program)) if node.accepts_writes && node.term >= term && has_started(program) => {
+                (Ok(node), Some(program)) if works(node) && has_started(program) => {
                     let at = now.checked_sub(Duration::from_millis(program.for_ms)).unwrap_or(now);
                     return Ok(Arrival { at, program: Some(program.state) });
                 }
@@ -195,8 +221,18 @@ impl Cluster {
                         resume,
                     ));
                 }
-                (_, Some(_)) if now < start + SUCCESSOR_TIMEOUT => {
+                // A leader without a lease waits for an earlier one to end, or soon steps down.
+                (Ok(node), _) if node.state == MemberState::Leader && node.lease_ms.is_none() => {
+                    return Err(unfinished(format!("node {leader} has no lease yet"), resume));
+                }
+                (_, Some(program))
+                    if now < start + SUCCESSOR_TIMEOUT
+                        || program.state == ProgramState::Running && program.for_ms < PROGRAM_PROOF_MS =>
+                {
                     return Err(unfinished(format!("node {leader} has not started its program yet"), resume));
+                }
+                _ if now < start + SUCCESSOR_TIMEOUT => {
+                    return Err(unfinished(format!("node {leader} has not confirmed yet that it works"), resume));
                 }
                 _ => return Err(conflict(format!("node {leader} was elected, but {}", why_not_working(report)))),
             }
@@ -218,6 +254,7 @@ fn has_failed_since(program: &ProgramReport, start: Instant) -> bool {
 
 fn why_not_working(report: Result<NodeReport, Problem>) -> String {
     let what = match &report {
+        Ok(node) if node.floating.as_ref().is_some_and(|floating| !floating.active) => "lacks the floating address",
         Ok(node) if node.accepts_writes => "its program does not run",
         _ => "does not confirm that it accepts writes",
     };
@@ -227,6 +264,11 @@ fn why_not_working(report: Result<NodeReport, Problem>) -> String {
         Err(problem) => problem.detail.unwrap_or_default(),
     };
     format!("{what}: {why}")
+}
+
+fn lacks_address(member: &MemberReport) -> Option<String> {
+    let problem = member.floating.as_ref()?.problem.as_ref()?;
+    Some(format!("node {} cannot have the floating address ({problem})", member.id))
 }
 
 /// Returns why the check of a member speaks against it. One that tests the program fails on every follower.

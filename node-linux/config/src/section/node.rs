@@ -4,7 +4,7 @@ use std::{net::SocketAddr, path::PathBuf, time::Duration};
 
 use serde::{Deserialize, Serialize};
 
-use super::any;
+use super::{FloatingAddress, any};
 
 /// Election, and the program that runs on the leader.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -57,12 +57,17 @@ pub struct Node {
     pub check_failures: u16,
     /// Passes in a row that make it healthy again.
     pub check_passes: u16,
-    /// Time that the program has after its start to pass the check.
+    /// Time to pass the check after the start of the program, or else of the leadership.
     #[serde(with = "crate::duration")]
     pub check_grace: Duration,
+    /// Addresses that only the leader has.
+    pub floating: Vec<FloatingAddress>,
 }
 
 impl Node {
+    /// Largest drift between the clocks of two machines, in percent. Crystals are a thousand times more accurate.
+    pub const CLOCK_DRIFT_MAX_PERCENT: u8 = 1;
+
     /// Returns whether this node asks other members before its first start.
     pub fn may_join(&self) -> bool {
         self.join.is_some() || self.address.is_some()
@@ -108,6 +113,7 @@ impl Default for Node {
             check_failures: 3,
             check_passes: 2,
             check_grace: Duration::from_secs(30),
+            floating: Vec::new(),
         }
     }
 }

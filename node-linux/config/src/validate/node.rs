@@ -1,6 +1,8 @@
 //! Checks the section `[node]`.
 
-use std::{collections::BTreeSet, time::Duration};
+use std::{collections::BTreeSet, net::SocketAddr, time::Duration};
+
+use symphony_protocols::interface::REMOVAL_DELAY_MAX;
 
 use super::{Check, Path, Role, text};
 use crate::{MemberKind, section::Node};
@@ -21,6 +23,38 @@ pub(super) fn check(check: &mut Check<'_>, node: &Node, role: Option<Role>) {
     timers(check, node);
     members(check, node, role);
     job(check, node, role);
+    floating(check, node, role);
+}
+
+fn floating(check: &mut Check<'_>, node: &Node, role: Option<Role>) {
+    let path = Path::new("node", "floating");
+    if node.floating.is_empty() {
+        return;
+    }
+    check.require(role != Some(Role::Dev), &path, "the nodes of `symphony dev` share one machine; remove the key");
+    let members = node.members.iter().map(|member| &member.address).chain(&node.address);
+    let fixed: Vec<_> = members.filter_map(|address| address.parse().ok()).chain([node.listen]).collect();
+    let mut seen = BTreeSet::new();
+    for (index, address) in node.floating.iter().map(|floating| floating.net.addr()).enumerate() {
+        check.require(seen.insert(address), &path.index(index), format!("{address} is listed twice"));
+        let is_free = fixed.iter().map(SocketAddr::ip).all(|fixed| fixed != address);
+        check.require(is_free, &path.index(index), format!("{address} is the address of a member; choose a free one"));
+    }
+    // The shortest lifetime must fit into the lease, even if a heartbeat is lost.
+    let lease = (Duration::from_secs(1) + REMOVAL_DELAY_MAX).saturating_add(node.heartbeat.saturating_mul(2));
+    let drift = u128::from(Node::CLOCK_DRIFT_MAX_PERCENT);
+    let tenths = (lease.as_millis() * (100 + drift)).div_ceil(100 * (100 - drift));
+    if node.election_timeout_min.as_millis() < tenths * 100 {
+        let seconds = |tenths| format!("\"{}.{}s\"", tenths / 10, tenths % 10);
+        let message = format!(
+            "the kernel cannot remove an address within so short a lease; on all members, set \
+             node.election_timeout_min to {} or more, and node.election_timeout_max to {}",
+            seconds(tenths),
+            seconds(2 * tenths)
+        );
+        let blamed = check.set_among([Path::new("node", "election_timeout_min"), path]);
+        check.problem(&blamed, message);
+    }
 }
 
 fn job(check: &mut Check<'_>, node: &Node, role: Option<Role>) {

@@ -5,8 +5,8 @@ mod connect;
 use std::{fmt::Write as _, process::ExitCode};
 
 use clap::{Args, Subcommand};
-use symphony_cluster::executable;
-use symphony_config::{Loaded, Role, Sources};
+use symphony_cluster::{executable, floating};
+use symphony_config::{Loaded, MemberKind, Role, Sources};
 
 use crate::{options::Options, output};
 
@@ -56,6 +56,16 @@ pub(crate) fn run(command: &ConfigCommand, sources: &Sources) -> ExitCode {
             return ExitCode::from(output::EXIT_CONFIG);
         }
         output::warn(format_args!("a node would not start here: node.hook: {error}"));
+    }
+    let node = &loaded.config.node;
+    if let ConfigCommand::Check { inspect, .. } = command
+        && !node.floating.is_empty()
+        && inspect.role.is_none_or(Role::elects)
+        && node.listed_self().is_none_or(|member| member.kind == MemberKind::Voter)
+        && let Err(error) = floating::check(&node.floating)
+    {
+        output::complain(format_args!("error: node.floating: {error}"));
+        return ExitCode::from(output::EXIT_CONFIG);
     }
     match command {
         ConfigCommand::Show(_) => match toml::Table::try_from(&loaded.config).and_then(|shown| toml::to_string(&shown))

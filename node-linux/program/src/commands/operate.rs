@@ -32,11 +32,11 @@ Examples:
 
 CONTACT is the time since another member heard the node. LEASE is how long the leader is certain to be the only one. \
 PROGRAM and CHECK appear with `symphony exec` and node.check. A reluctant node leads only if no other can, because one \
-of the two has failed. Only web nodes report on the pipeline. \
+of the two or its floating address has failed. Only web nodes report on the pipeline. \
 `symphony history` shows earlier leaders.
 
 Exit codes: 0 there is a leader, even if members are down; 3 there is none, or it accepts no writes; \
-4 the program does not run, or the leader fails its check; 1 no answer.";
+4 the program does not run, or the leader fails its check or lacks the floating address; 1 no answer.";
 
 const HISTORY: &str = "\
 Examples:
@@ -52,7 +52,7 @@ Exit codes: 0 success, even if members are down; 1 no answer.";
 const SWITCHOVER: &str = "\
 Examples:
   symphony switchover           the leader chooses its successor
-  symphony switchover --to 2    changes nothing if node 2 leads already
+  symphony switchover --to 2    if node 2 leads already, this only starts a program that has ended
   symphony switchover --url http://web2:8080 --set api.token_file=secrets/api.token
 
 To keep the leadership away from a node, use `symphony pause`.
@@ -233,9 +233,16 @@ fn history_text(history: &History) -> String {
     text
 }
 
-fn switchover_text(&Switchover { from, to, term, gap_ms, preferred, program, stop_ms }: &Switchover) -> String {
+fn switchover_text(
+    &Switchover { from, to, term, gap_ms, preferred, program, stop_ms, restarted }: &Switchover,
+) -> String {
     let mut text = if from == to {
-        format!("Node {to} leads already, in term {term}.\n")
+        let program = match (restarted, program) {
+            (true, Some(ProgramState::Finished)) => " Its program has started again, and has exited with 0.",
+            (true, _) => " Its program has started again.",
+            (false, _) => "",
+        };
+        format!("Node {to} leads already, in term {term}.{program}\n")
     } else {
         let gap = format_span(gap_ms);
         let outage = match (program, stop_ms.map(format_span)) {

@@ -32,7 +32,7 @@ const WEB_TIMEOUT: Duration = Duration::from_secs(2);
 const WATCH_INTERVAL: Duration = Duration::from_secs(1);
 /// Exit code if no leader accepts writes.
 const EXIT_NO_LEADER: u8 = 3;
-/// Exit code if there is a leader, but the program does not run or the leader fails its check.
+/// Exit code if there is a leader, but no program or floating address, or the leader fails its check.
 const EXIT_NO_JOB: u8 = 4;
 /// Moves the cursor to the top, and erases everything below.
 const CLEAR_SCREEN: &str = "\x1b[H\x1b[J";
@@ -137,6 +137,9 @@ fn text(report: &StatusReport) -> String {
     if let Some(program) = report.cluster.program() {
         let style = program.is_running.map_or(WARNING, |is_running| if is_running { GOOD } else { BAD });
         let _ = writeln!(text, "Program  {}", Cell::styled(program.text, style));
+    }
+    if let Some((place, is_active)) = report.cluster.floating() {
+        let _ = writeln!(text, "Address  {}", Cell::styled(place, if is_active { GOOD } else { BAD }));
     }
     let _ = write!(text, "\n{}", table::format(head, members.iter().map(row)));
     let notes = members.iter().flat_map(|member| {

@@ -1,0 +1,234 @@
+//! `node.floating`: keeps addresses on the leader, and never on two nodes at once.
+//!
+//! 1. An address gets a lifetime that ends within the lease, and is renewed. So the kernel removes it in time, even if
+//!    this process is frozen or killed.
+//! 2. The node keeps a claim on its exclusive lease until the addresses are gone. So a successor can add them at once.
+//! 3. Program and hook get the lifetime as their lease. So they start after the addresses, and end before them.
+
+mod addresses;
+
+use std::{
+    fmt, io,
+    sync::{Arc, Weak},
+    thread,
+    time::Duration,
+};
+
+use serde::{Deserialize, Serialize};
+use symphony_config as config;
+use symphony_protocols::{
+    backoff::Backoff,
+    driver::{Commander, Driver, Holders, Lease, LeaseHold, Status},
+    http::{Dependency, Health},
+    interface::{REMOVAL_LEAD_MAX, lifetime_within},
+    lease::BootTime,
+};
+use symphony_raft::MemberKind;
+use tokio::{
+    sync::watch,
+    time::{Instant, sleep, timeout},
+};
+
+use self::addresses::Addresses;
+pub use self::addresses::{AddressError, check};
+use crate::{claim::Leases, job::Condition};
+
+/// Time between two renewals, for each second of the lifetime.
+pub(crate) const RENEW_EVERY: Duration = Duration::from_millis(100);
+/// Time between two looks of a node without the addresses. A leader that has failed tries again after it.
+const LOOK_EVERY: Duration = Duration::from_millis(500);
+/// How long a node that has failed stays reluctant. A look does not show whether it would fail again.
+const FAILURE_COUNTS_FOR: Duration = Duration::from_secs(60);
+/// Time for which renewals of the lease may all be too short, before that is a failure.
+const SHORT_LEASE_MAX: Duration = Duration::from_secs(2);
+/// Backoff between announcements.
+const ANNOUNCE_BACKOFF: (Duration, Duration) = (Duration::from_millis(100), Duration::from_secs(60));
+
+/// `node.floating` on one node.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct FloatingReport {
+    /// The addresses.
+    pub addresses: Vec<String>,
+    /// Whether the node has them now.
+    pub active: bool,
+    /// Why it cannot have them.
+    pub problem: Option<String>,
+}
+
+/// Starts to keep the addresses, until the election ends. Returns the leases for program and hook.
+///
+/// It has a thread of its own, because calls to the kernel block, and nothing must delay a renewal.
+pub(crate) fn start(
+    driver: &Driver,
+    condition: Condition,
+    health: &Health,
+) -> io::Result<(Leases, thread::JoinHandle<()>)> {
+    let (offered, leases) = watch::channel(Weak::new());
+    let keeper = Keeper {
+        addresses: Addresses::new(&condition.settings().floating),
+        status: driver.status(),
+        commander: driver.commander(),
+        dependency: health.side_task("floating"),
+        failure: None,
+        condition,
+        offered,
+    };
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_time().build()?;
+    let thread = thread::Builder::new().name("floating".into()).spawn(move || runtime.block_on(keeper.run()))?;
+    Ok((Leases::OfAddresses(leases), thread))
+}
+
+struct Keeper {
+    addresses: Addresses,
+    status: watch::Receiver<Status>,
+    commander: Commander,
+    condition: Condition,
+    dependency: Dependency,
+    /// The lifetime of the addresses, while this node has them.
+    offered: watch::Sender<Weak<Holders>>,
+    /// The latest failure as a leader, unless an attempt has succeeded since.
+    failure: Option<(Instant, String)>,
+}
+
+impl Keeper {
+    async fn run(mut self) {
+        loop {
+            let (has_lease, is_voter) = {
+                let status = self.status.borrow_and_update();
+                let own = status.members.iter().find(|member| member.id == status.id);
+                (status.lease.is_some(), own.is_some_and(|own| own.kind == MemberKind::Voter))
+            };
+            // A witness may share the settings, and lack the rights.
+            if is_voter || has_lease {
+                let problem = self.addresses.place().err();
+                self.report(problem.as_ref());
+                let may_try =
+                    problem.is_none() && self.failure.as_ref().is_none_or(|(at, _)| at.elapsed() > LOOK_EVERY);
+                if has_lease
+                    && may_try
+                    && let Ok(Some(hold)) = self.commander.hold_lease().await
+                {
+                    self.keep(hold).await;
+                    continue;
+                }
+            } else {
+                self.dependency.up();
+                self.condition.set_floating(None);
+            }
+            if let Ok(Err(_)) = timeout(LOOK_EVERY, self.status.changed()).await {
+                return;
+            }
+        }
+    }
+
+    /// Keeps the addresses for the time of one claim, and drops it when they are gone.
+    async fn keep(&mut self, mut hold: LeaseHold) {
+        let mut tenancy = Tenancy::new(self.condition.settings());
+        let (mut holders, mut is_ending) = (None::<Arc<Holders>>, false);
+        while hold.lease().is_some() {
+            is_ending |= hold.is_release_requested();
+            if is_ending && holders.is_none() {
+                break;
+            }
+            let result = tenancy.renew(&mut self.addresses, &hold);
+            match (&holders, self.addresses.lease()) {
+                (Some(holders), lease) => holders.renew(lease.unwrap_or(Lease::new(BootTime::now(), Duration::ZERO))),
+                (None, Some(lease)) if result.is_ok() => {
+                    self.failure = None;
+                    self.offered
+                        .send_replace(Arc::downgrade(holders.insert(Arc::new(Holders::new(hold.term(), lease)))));
+                }
+                (None, _) => {}
+            }
+            if let Err(error) = &result {
+                self.failure = (!error.shows_in_a_look()).then(|| (Instant::now(), error.to_string()));
+                is_ending = true;
+            }
+            self.report(result.as_ref().err());
+            holders.iter().filter(|_| is_ending).for_each(|holders| holders.request_release());
+            tokio::select! {
+                biased;
+                () = Holders::released(holders.as_deref()) => break,
+                () = hold.changed() => {}
+                () = sleep(RENEW_EVERY * tenancy.seconds) => {}
+            }
+        }
+        drop(holders);
+        if let Err(error) = self.addresses.remove() {
+            tracing::warn!(%error, "waiting until the kernel has removed the floating addresses");
+            sleep(self.addresses.expiry_in()).await;
+        }
+    }
+
+    fn report(&mut self, problem: Option<&AddressError>) {
+        self.failure.take_if(|(at, _)| at.elapsed() > FAILURE_COUNTS_FOR);
+        let problem = problem.map(ToString::to_string).or_else(|| Some(self.failure.as_ref()?.1.clone()));
+        match &problem {
+            Some(problem) => self.dependency.down(problem),
+            None => self.dependency.up(),
+        }
+        let addresses = self.condition.settings().floating.iter().map(|it| it.net.to_string()).collect();
+        let active = self.addresses.lease().is_some();
+        metrics::gauge!("symphony_floating_active").set(u8::from(active));
+        self.condition.set_floating(Some(FloatingReport { addresses, active, problem }));
+    }
+}
+
+/// The timing of renewals and announcements during one claim.
+struct Tenancy {
+    /// The usual lifetime. It fits into the lease even if a heartbeat is lost, so that it does not vary.
+    seconds: u32,
+    heartbeat: Duration,
+    /// The latest lease, and since when all were too short.
+    short: Option<(Lease, Instant)>,
+    announcements: (Instant, Backoff),
+}
+
+impl Tenancy {
+    fn new(settings: &config::Node) -> Self {
+        Self { seconds: 1, heartbeat: settings.heartbeat, short: None, announcements: first_announcement() }
+    }
+
+    fn renew(&mut self, addresses: &mut Addresses, hold: &LeaseHold) -> Result<(), AddressError> {
+        let left = || hold.lease().and_then(Lease::remaining).unwrap_or_default();
+        self.seconds = self.seconds.max(lifetime_within(left().saturating_sub(2 * self.heartbeat)));
+        let seconds = self.seconds.min(lifetime_within(left()));
+        // The addresses are still there for this long.
+        let lasts = addresses.lease().and_then(Lease::remaining).unwrap_or_default();
+        if Duration::from_secs(seconds.into()) > lasts + REMOVAL_LEAD_MAX + RENEW_EVERY * seconds / 2 {
+            self.short = None;
+            if addresses.set(seconds, left)? {
+                self.announcements = first_announcement();
+            }
+        } else if lasts.is_zero() {
+            addresses.remove()?;
+            self.check_length(hold)?;
+        }
+        let (at, backoff) = &mut self.announcements;
+        if addresses.lease().is_some() && *at <= Instant::now() {
+            addresses.announce();
+            *at = Instant::now() + backoff.next_wait_without_jitter();
+        }
+        addresses.check_links()
+    }
+
+    /// Fails if the lease keeps being renewed, but never for long enough. One that only runs out is no failure.
+    fn check_length(&mut self, hold: &LeaseHold) -> Result<(), AddressError> {
+        let Some(lease) = hold.lease() else { return Ok(()) };
+        let (latest, since) = self.short.get_or_insert((lease, Instant::now()));
+        if std::mem::replace(latest, lease) != lease && since.elapsed() > SHORT_LEASE_MAX {
+            return Err(AddressError::ShortLease(lease.remaining().unwrap_or_default()));
+        }
+        Ok(())
+    }
+}
+
+fn first_announcement() -> (Instant, Backoff) {
+    (Instant::now(), Backoff::new(ANNOUNCE_BACKOFF.0, ANNOUNCE_BACKOFF.1))
+}
+
+impl fmt::Display for FloatingReport {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.addresses.join(", "))
+    }
+}

@@ -1,0 +1,53 @@
+//! A follower that stops keeps answering heartbeats while the leader's program stops, which needs the lease.
+
+use std::time::Duration;
+
+use tokio::time::{Instant, sleep};
+
+use super::{Cluster, MemberState};
+use crate::job::ProgramState;
+
+/// How long a running program is watched. When all nodes are stopped, the leader's signal may come last.
+const SIGNAL_SPREAD_MAX: Duration = Duration::from_secs(1);
+/// Time between two looks at the leader.
+const LOOK_EVERY: Duration = Duration::from_millis(100);
+
+impl Cluster {
+    /// Returns when no program on another node needs this one's vote to stop in peace.
+    pub(crate) async fn outlast_program(&self) {
+        let (began, mut has_seen_stop) = (Instant::now(), false);
+        let leader = self.status.borrow().leader.map(|leader| leader.0).filter(|leader| *leader != self.id);
+        let members = self.members().await.unwrap_or_default();
+        let has_vote = members.iter().any(|member| member.id == self.id && member.kind != "observer");
+        let Some(leader) = members.iter().find(|member| has_vote && Some(member.id) == leader) else { return };
+        loop {
+            let is_early = began.elapsed() < SIGNAL_SPREAD_MAX;
+            let stays = match self.report_of(leader).await {
+                Ok(report) if report.state != MemberState::Leader => false,
+                Ok(report) => match report.program.map(|program| program.state) {
+                    Some(ProgramState::Stopping) => {
+                        if !std::mem::replace(&mut has_seen_stop, true) {
+                            tracing::info!(leader = leader.id, "voting on until the leader's program has stopped");
+                        }
+                        true
+                    }
+                    Some(ProgramState::Starting | ProgramState::Running) => is_early,
+                    _ => false,
+                },
+                // A program that stops may keep its machine busy.
+                Err(_) => {
+                    (has_seen_stop || is_early && self.condition.program().is_some()) && self.hears(leader.id).await
+                }
+            };
+            if !stays {
+                return;
+            }
+            sleep(LOOK_EVERY).await;
+        }
+    }
+
+    async fn hears(&self, id: u16) -> bool {
+        let contacts = self.commander.inspect().await.map(|inspection| inspection.contacts).unwrap_or_default();
+        contacts.iter().any(|contact| contact.id.0 == id && contact.ago < self.silence_max())
+    }
+}
