@@ -3,6 +3,7 @@
 pub mod certificates;
 pub mod disk;
 pub mod files;
+pub mod namespaces;
 pub mod pgbouncer;
 pub mod postfix;
 pub mod postgres;

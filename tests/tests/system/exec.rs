@@ -3,6 +3,7 @@
 //! Every copy takes a file lock, which its children inherit. So the kernel detects overlaps: a copy gets the lock only
 //! if every process of the previous copy has ended.
 
+mod edges;
 mod hook;
 mod watch;
 
@@ -12,7 +13,7 @@ use libtest_mimic::Trial;
 use symphony_tests::{
     contract::block_on,
     nodes::{IDS, NodeCluster, TOKEN},
-    servers::{trial, wait_until},
+    servers::{namespaces, trial, wait_until},
     symphony::{PATIENCE, Symphony, Visitor},
 };
 
@@ -57,6 +58,12 @@ pub(crate) fn trials() -> Vec<Trial> {
     let programs = ["bash", "flock", "setsid"];
     let mut trials = Vec::from(others.map(|(name, test)| trial(&format!("exec: {name}"), &programs, test)));
     trials.extend(watch::TESTS.map(|(name, test)| trial(&format!("exec: {name}"), &programs, test)));
+    trials.extend(edges::TESTS.map(|(name, test)| trial(&format!("exec: {name}"), &programs, test)));
+    trials.push(namespaces::trial(
+        "exec: a container's first process leaves no zombies",
+        &[],
+        edges::first_process_reaps,
+    ));
     trials.extend(hook::TESTS.map(|(name, test)| trial(&format!("hook: {name}"), &programs, test)));
     for (fault_name, prelude, fault) in faults {
         for flags in [&[][..], &["--no-cgroup"]] {

@@ -11,6 +11,7 @@ mod exec;
 mod feeds;
 mod files;
 mod fleet;
+mod floating;
 mod frozen;
 mod ftp_clients;
 mod journal;
@@ -66,6 +67,7 @@ fn main() -> ExitCode {
         feeds::trials(),
         files::trials(),
         fleet::trials(),
+        floating::trials(),
         frozen::trials(),
         ftp_clients::trials(),
         journal::trials(),

@@ -33,7 +33,7 @@ pub(super) const TESTS: [(&str, fn()); 8] = [
     ("the status knows that the leader is dead", status_knows_of_a_dead_leader),
 ];
 
-const QUICK_CHECK: [&str; 4] = ["--set", "node.check_interval=100ms", "--set", "node.check_timeout=60s"];
+pub(super) const QUICK_CHECK: [&str; 4] = ["--set", "node.check_interval=100ms", "--set", "node.check_timeout=60s"];
 
 fn switchover_waits() {
     let prelude = "trap 'until [ -e may-stop ]; do sleep 0.1; done; touch finished; exit' TERM";
@@ -157,7 +157,7 @@ fn leader(status: &Value) -> Option<u16> {
     status["leader"]["id"].as_u64()?.try_into().ok()
 }
 
-fn status_with(copies: &Copies, id: u16, is_wanted: impl Fn(&Value) -> bool) -> Value {
+pub(super) fn status_with(copies: &Copies, id: u16, is_wanted: impl Fn(&Value) -> bool) -> Value {
     let mut status = Value::Null;
     let is_found = wait_until(PATIENCE, || {
         status = serde_json::from_str(&copies.run(id, &["status", "--json"]).1).unwrap_or_default();

@@ -1,0 +1,31 @@
+//! `node.floating` in network namespaces. The tests are in `tests/floating/check.py`.
+
+use std::process::Command;
+
+use libtest_mimic::Trial;
+use symphony_tests::servers::namespaces;
+
+use crate::PROGRAM;
+
+const PROGRAMS: [&str; 3] = ["python3", "ip", "setpriv"];
+
+const TESTS: [(&str, &str); 7] = [
+    ("faults", "an address is never on two hosts, through kills, freezes, cuts and switchovers"),
+    ("announcements", "the leader announces its addresses several times"),
+    ("program", "the addresses come before the program, and go after it"),
+    ("web_nodes", "the addresses follow the leader of the web nodes"),
+    ("link_down", "a node whose link is down hands over, and says why"),
+    ("foreign_address", "an address that somebody else has configured stays"),
+    ("missing_rights", "a node without rights hands over, and the check of its configuration fails"),
+];
+
+pub(crate) fn trials() -> Vec<Trial> {
+    let script = concat!(env!("CARGO_MANIFEST_DIR"), "/floating/check.py");
+    let trial = |(test, name)| {
+        namespaces::trial(&format!("floating: {name}"), &PROGRAMS, move || {
+            let output = Command::new("python3").args(["-B", script, PROGRAM, test]).output().unwrap();
+            assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+        })
+    };
+    TESTS.map(trial).into()
+}
