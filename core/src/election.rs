@@ -128,10 +128,10 @@ pub struct Election<const PEERS_MAX: usize, const VALUE_MAX: usize = 0> {
     reported: Reported,
     rng: Rng,
     stats: Stats,
-    /// See [`Self::has_rules_of_release_0_1`].
+    /// The format of the recording that this election replays: see [`Self::has_rules_of_release_0_1`].
     #[cfg(feature = "record")]
     #[serde(skip)]
-    is_of_release_0_1: bool,
+    replayed_format: Option<u8>,
 }
 
 /// The role of a node, with the state that only this role has.
@@ -221,7 +221,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
             rng,
             stats,
             #[cfg(feature = "record")]
-            is_of_release_0_1: false,
+            replayed_format: None,
         };
         election.update_peers();
         election
@@ -421,10 +421,14 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
     }
 
     /// Returns whether this election replays a recording of release 0.1, and must decide as that release did.
-    #[cfg_attr(not(feature = "record"), expect(clippy::unused_self, reason = "only a replay can say yes"))]
     const fn has_rules_of_release_0_1(&self) -> bool {
+        self.replays_format_up_to(1)
+    }
+
+    #[cfg_attr(not(feature = "record"), expect(clippy::unused_self, unused_variables, reason = "nothing is replayed"))]
+    const fn replays_format_up_to(&self, last: u8) -> bool {
         #[cfg(feature = "record")]
-        return self.is_of_release_0_1;
+        return matches!(self.replayed_format, Some(format) if format <= last);
         #[cfg(not(feature = "record"))]
         false
     }

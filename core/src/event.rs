@@ -73,7 +73,8 @@ pub enum Command {
     /// Lead only if no other node can, or end that. For a node that is unhealthy, but better than no leader.
     ///
     /// A reluctant leader hands over as soon as a peer can take over that is not reluctant. Without a leader, a
-    /// reluctant node campaigns only after the others have had their turn.
+    /// reluctant node campaigns only after the others have had their turn. A leader that is no longer a voter hands
+    /// over to a reluctant peer if there is no other.
     SetReluctant(bool),
 }
 

@@ -17,6 +17,7 @@ mod incarnations;
 mod joining;
 mod late_messages;
 mod leases;
+mod leaving;
 mod members;
 mod priorities;
 mod recordings;

@@ -78,8 +78,8 @@ fn a_later_recording_is_told_from_a_damaged_one() {
     let mut cluster = Cluster::voters(3);
     cluster.node(1).begin_recording();
     let recording = cluster.node(1).recording();
-    let later = [b"symphony recording \x03", recording].concat();
-    assert_eq!([recording, &recording[1..], &later].map(format_of), [FORMAT, 1, 3]);
+    let later = [b"symphony recording \x04", recording].concat();
+    assert_eq!([recording, &recording[1..], &later].map(format_of), [FORMAT, 1, 4]);
     assert_eq!(replay(&later), Err(ReplayError::Unreadable));
 }
 

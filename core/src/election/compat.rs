@@ -1,6 +1,6 @@
-//! The election of release 0.1, as its recordings have it.
+//! The elections of earlier releases, as their recordings have them.
 //!
-//! A replay must decide as the recorded node did, so such an election also keeps the rules of that release: see
+//! A replay must decide as the recorded node did, so such an election also keeps the rules of its release: see
 //! [`Election::has_rules_of_release_0_1`].
 
 use heapless::Vec;
@@ -96,8 +96,15 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> From<ElectionOfFormat1<PEER
             reported: old.reported,
             rng: old.rng,
             stats: old.stats,
-            is_of_release_0_1: true,
+            replayed_format: Some(1),
         }
+    }
+}
+
+impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_MAX> {
+    /// Returns the election with the rules of release 0.2, whose recordings have format 2.
+    pub(crate) fn of_format_2(self) -> Self {
+        Self { replayed_format: Some(2), ..self }
     }
 }
 

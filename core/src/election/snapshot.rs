@@ -194,7 +194,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
             rng: _,
             stats: _,
             #[cfg(feature = "record")]
-                is_of_release_0_1: _,
+                replayed_format: _,
         } = self;
         let basic = Snapshot {
             term: persistence.term(),

@@ -111,16 +111,20 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
     /// Returns the best peer to take over: the one of highest priority, and of several the one that answered last. It
     /// must be a voter that answers and keeps up with the documents, and has answered without a gap for `healthy`.
     /// If `only` is given, no other peer will do.
+    ///
+    /// A leader that is no longer a voter must go, so it takes an unavailable peer if there is no other. A reluctant one
+    /// then campaigns. A paused one does not, and the leader steps down when the transfer times out.
     fn best_successor(&self, only: Option<NodeId>, healthy: Duration) -> Option<&Peer> {
+        let must_go = self.document().own.kind != MemberKind::Voter && !self.replays_format_up_to(2);
         let can_lead = |peer: &&Peer| {
             peer.member.kind == MemberKind::Voter
-                && peer.available
+                && (peer.available || must_go)
                 && (peer.has_document || self.has_kept_up(peer, self.settings.timing.election_timeout_min))
                 && self.now - peer.answered_heartbeat_at < self.settings.timing.election_timeout_min
                 && self.now - peer.healthy_since >= healthy
                 && only.is_none_or(|only| peer.member.id == only)
         };
-        let rank = |peer: &Peer| (peer.member.priority, peer.answered_heartbeat_at);
+        let rank = |peer: &Peer| (peer.available, peer.member.priority, peer.answered_heartbeat_at);
         let mut best = None;
         for peer in self.peers.iter().filter(can_lead) {
             if best.is_none_or(|best| rank(peer) >= rank(best)) {

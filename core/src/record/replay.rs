@@ -64,10 +64,12 @@ impl<'a, const PEERS_MAX: usize, const VALUE_MAX: usize> Replay<'a, PEERS_MAX, V
     /// # Errors
     /// [`ReplayError::Unreadable`].
     pub fn new(recording: &'a [u8]) -> Result<Self, ReplayError> {
+        let body = recording.get(MARK.len() + 1..).unwrap_or_default();
         let decoded = match format_of(recording) {
             1 => postcard::take_from_bytes::<ElectionOfFormat1<PEERS_MAX, VALUE_MAX>>(recording)
                 .map(|(election, rest)| (election.into(), rest)),
-            FORMAT => postcard::take_from_bytes(recording.get(MARK.len() + 1..).unwrap_or_default()),
+            2 => postcard::take_from_bytes(body).map(|(election, rest)| (Election::of_format_2(election), rest)),
+            FORMAT => postcard::take_from_bytes(body),
             _ => return Err(ReplayError::Unreadable),
         };
         let (election, rest) = decoded.map_err(|_| ReplayError::Unreadable)?;
