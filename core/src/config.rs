@@ -203,9 +203,9 @@ impl<const PEERS_MAX: usize> Config<PEERS_MAX> {
 
     /// Returns the configuration of a node that joins only the cluster with this [`crate::Document::origin`].
     ///
-    /// Otherwise a joining node takes the origin of the first member that answers. After a
-    /// [recovery](crate::PersistentState::recover) that may be a member of the old cluster, which the node would help
-    /// to revive. The origin counts only for [`Self::join`], and only until the node has a document.
+    /// Otherwise a joining node takes the origin of the first known member that answers, or else that of a leader that
+    /// lists its id. After a [recovery](crate::PersistentState::recover), a majority of former members can have such a
+    /// leader. The origin counts only for [`Self::join`], and only until the node has a document.
     #[must_use]
     pub const fn expecting_origin(mut self, origin: u32) -> Self {
         self.expected_origin = origin;

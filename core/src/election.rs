@@ -364,7 +364,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
         }
         let protected_term = if matches!(self.role, RoleState::Leader { .. }) {
             self.term()
-        } else if self.now < self.restart_wait_until {
+        } else if self.has_just_started() {
             return true;
         } else {
             match self.last_heartbeat {
@@ -411,7 +411,12 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
         self.document().own.kind == MemberKind::Voter
             && !self.paused
             && !self.persistence.state().retired
-            && self.now >= self.restart_wait_until
+            && !self.has_just_started()
+    }
+
+    /// Returns whether the restart wait lasts: see [`Self::handle_saved`].
+    pub(crate) fn has_just_started(&self) -> bool {
+        self.now < self.restart_wait_until
     }
 
     /// Moves to `now`, unless that is earlier than the latest time seen, and returns the present time.

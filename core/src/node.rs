@@ -128,7 +128,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Node<PEERS_MAX, VALUE_MAX> 
         if let Some(datagram) = self.channels.poll_visitor(local(&self.election), buffer) {
             return Some(datagram);
         }
-        let mut next = self.channels.poll_handshake(now, local(&self.election), buffer);
+        let mut next = self.channels.poll_handshake(now, local(&self.election), self.role() == Role::Leader, buffer);
         while next.is_none() {
             let (peer, outgoing) = self.election.poll_message()?;
             let length = self.channels.encrypt(local(&self.election), peer, &outgoing, buffer);

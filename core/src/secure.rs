@@ -91,6 +91,15 @@
 //! If members occupy all its `PEERS_MAX` places, it only answers the request, and accepts nothing but a newer document
 //! from that id. A request of an unknown id with another origin raises an alarm.
 //!
+//! For a joining node without an origin, an unknown id may be a member of the cluster before a recovery. Three rules
+//! keep the two apart:
+//!
+//! - A recovered cluster answers the request of an unknown id without an origin, so the node learns the new origin
+//!   before it is added.
+//! - The node refuses unknown ids for the shortest election timeout after its first save. Afterwards it accepts only
+//!   one that leads, as its request says: see [`Handshake::voted_term`]. Releases 0.1 and 0.2 do not say that.
+//! - Only a member that the node has named can make it retire.
+//!
 //! # Copies and lost states
 //!
 //! The latest incarnation of each peer is part of the persistent state. A different salt means that another device uses

@@ -206,6 +206,10 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> PersistentState<PEERS_MAX, 
                 0 => (DocumentVersion::NONE, config.expected_origin),
                 origin => (DocumentVersion::FIRST, origin),
             };
+            if origin == 0 {
+                // A stranger of an earlier run would get requests, and its reply would decide the origin.
+                self.peers.retain(|peer| config.peers.iter().any(|named| named.id == peer.id));
+            }
             let (own, others) = (config.own, config.peers.clone());
             self.set_document(Document { version, origin, own, others, value: Vec::new() });
         }

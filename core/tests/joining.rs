@@ -88,3 +88,67 @@ fn a_removed_node_raises_an_alarm_until_it_is_added_again() {
     cluster.change(leader, set(Member::voter(removed)));
     cluster.run_until(|cluster| cluster.hosts[&removed].node.alarms().count() == 0);
 }
+
+/// Returns five voters after the recovery of node 5. The `former` members run with their old states. Unless they
+/// `have_met` node 1, they would accept a joiner under that id.
+fn recovered_beside(former: &[u16], have_met: bool) -> Cluster {
+    let mut cluster = Cluster::voters(5);
+    if !have_met {
+        cluster.stop(1);
+    }
+    cluster.elect();
+    (1..=5).for_each(|id| cluster.stop(id));
+    cluster.states.get_mut(&5).unwrap().recover(b"").unwrap();
+    former.iter().chain(&[5]).for_each(|id| cluster.start(*id));
+    cluster.run(SECOND * 3);
+    cluster.states.insert(1, State::with_value([11; 8]));
+    cluster.members_of.insert(1, vec![Member::voter(5)]);
+    cluster
+}
+
+#[track_caller]
+fn assert_that_the_recovered_node_can_add_the_joiner(cluster: &mut Cluster) {
+    cluster.run(SECOND * 5);
+    assert!(!cluster.node(1).state().is_retired());
+    assert_eq!(cluster.node(1).document().version(), DocumentVersion::default());
+    cluster.heal();
+    cluster.change(5, set(Member::voter(1)));
+    cluster.run_until(|cluster| cluster.voters_of(1) == [1, 5]);
+}
+
+#[test]
+fn former_members_neither_retire_a_joiner_nor_draw_it_in() {
+    for former in [&[2][..], &[2, 3], &[2, 3, 4]] {
+        for have_met in [true, false] {
+            let mut cluster = recovered_beside(former, have_met);
+            cluster.start(1);
+            assert_that_the_recovered_node_can_add_the_joiner(&mut cluster);
+        }
+    }
+}
+
+#[test]
+fn a_joiner_that_cannot_reach_the_recovered_node_does_not_complete_a_majority_of_former_members() {
+    let mut cluster = recovered_beside(&[2, 3], false);
+    cluster.cut(1, 5);
+    cluster.start(1);
+    assert_that_the_recovered_node_can_add_the_joiner(&mut cluster);
+}
+
+#[test]
+fn a_joiner_that_cannot_reach_the_recovered_node_is_not_retired_by_a_leader_of_former_members() {
+    let mut cluster = recovered_beside(&[2, 3, 4], true);
+    cluster.cut(1, 5);
+    cluster.start(1);
+    assert_that_the_recovered_node_can_add_the_joiner(&mut cluster);
+}
+
+#[test]
+fn a_restarted_joiner_does_not_ask_a_former_member_that_it_has_admitted() {
+    let mut cluster = recovered_beside(&[2], false);
+    let admitted = [5, 2].map(|id| KnownPeer { id: NodeId(id), incarnation: Incarnation::default() });
+    cluster.states.insert(1, cluster.states[&1].clone().with_peers(admitted));
+    cluster.cut(1, 5);
+    cluster.start(1);
+    assert_that_the_recovered_node_can_add_the_joiner(&mut cluster);
+}

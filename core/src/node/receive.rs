@@ -50,15 +50,27 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Node<PEERS_MAX, VALUE_MAX> 
 
     /// Listens to an unknown node of this cluster while there is no leader: this node may have missed the change that
     /// has added it.
+    ///
+    /// A joining node without an origin cannot tell that cluster from the one before a recovery. So the members that it
+    /// has named get time to answer, and a recovered one does that even before it has added the node. Afterwards the
+    /// node listens only to a leader, because its own vote could revive a cluster that has none.
     fn receive_from_stranger(&mut self, now: Instant, datagram: &mut [u8]) -> Result<(), DatagramError> {
         let received = self.channels.decrypt_from_stranger(now, local(&self.election), datagram);
-        let (id, content) = received.filter(|_| self.leader().is_none()).ok_or(DatagramError::Sender)?;
+        let ((id, content), own_origin) = (received.ok_or(DatagramError::Sender)?, self.document().origin);
         match content {
-            FromStranger::Request(..) if self.state().has_spare_place() => {
+            FromStranger::Joiner(request) if self.term().recoveries() > 0 => {
+                self.channels.begin_visit(id, request, own_origin);
+            }
+            FromStranger::Joiner(_) => return Err(DatagramError::Sender),
+            _ if self.leader().is_some() => return Err(DatagramError::Sender),
+            FromStranger::Request { leads, .. } if own_origin == 0 && (!leads || self.election.has_just_started()) => {
+                return Err(DatagramError::Sender);
+            }
+            FromStranger::Request { .. } if self.state().has_spare_place() => {
                 self.election.admit(id);
                 self.channels.update(now, local(&self.election));
             }
-            FromStranger::Request(request, origin) => self.channels.begin_visit(id, request, origin),
+            FromStranger::Request { source, origin, .. } => self.channels.begin_visit(id, source, origin),
             FromStranger::Message => {}
             FromStranger::Document(bytes) => self.receive_document(now, id, bytes)?,
         }

@@ -128,7 +128,8 @@ pub struct Handshake {
     pub known: Incarnation,
     /// The latest term in which the receiver voted for the sender, as far as the sender knows in this run.
     ///
-    /// In a request, the lowest bit says that the sender has exclusive leases. Receivers ignore the other bits.
+    /// In a request, the lowest bit says that the sender has exclusive leases, and the next one that it leads.
+    /// Receivers ignore the other bits.
     #[serde(with = "postcard::fixint::le")]
     pub voted_term: u64,
 }

@@ -12,7 +12,7 @@ use crate::{
     config::Settings,
     state::PersistentState,
     time::Instant,
-    types::{Incarnation, NodeId, Term},
+    types::{Incarnation, MemberKind, NodeId, Term},
 };
 
 /// The longest interval between two requests to a peer that does not answer, as a multiple of the longest election
@@ -21,6 +21,9 @@ const REQUEST_INTERVAL_MAX: u32 = 4;
 
 /// The bit of a request that says that its sender has exclusive leases: see [`Handshake::voted_term`].
 const EXCLUSIVE_LEASES: u64 = 1;
+
+/// The bit of a request that says that its sender leads.
+pub(super) const LEADS: u64 = 2;
 
 /// What follows from a handshake reply.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -98,6 +101,10 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Channels<PEERS_MAX, VALUE_M
         channel.impostor.set(false);
         channel.rolled_back.set(false);
         if let Some(retirement) = check_own_state(local.state, &own, peer.id, reply) {
+            if own_digest == 0 && local.state.document.member(peer.id).kind == MemberKind::NonMember {
+                // This joining node has not named the peer, which may be of the cluster before a recovery.
+                return HandshakeResult::Refused;
+            }
             self.retire(retirement);
             return HandshakeResult::Retired;
         }
@@ -114,6 +121,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Channels<PEERS_MAX, VALUE_M
         &mut self,
         now: Instant,
         local: Local<'_, PEERS_MAX, VALUE_MAX>,
+        leads: bool,
         buffer: &mut [u8],
     ) -> Option<(usize, usize)> {
         if self.retirement.is_some() {
@@ -128,7 +136,8 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Channels<PEERS_MAX, VALUE_M
             let (kind, receiver, answers, handshake) = match next {
                 NextHandshake::Request => {
                     channel.record_request(counter);
-                    let voted_term = if self.has_exclusive_leases { EXCLUSIVE_LEASES } else { 0 };
+                    let lease_kind = if self.has_exclusive_leases { EXCLUSIVE_LEASES } else { 0 };
+                    let voted_term = if leads { lease_kind | LEADS } else { lease_kind };
                     let handshake = Handshake { members_digest, voted_term, ..Handshake::default() };
                     (Kind::HandshakeRequest, peer.incarnation, 0, handshake)
                 }

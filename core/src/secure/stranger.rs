@@ -1,6 +1,9 @@
 //! Datagrams of nodes that are not peers.
 
-use super::{Channels, Content, Endpoints, Envelope, Handshake, HandshakeHeader, Kind, Local, channel::Source, header};
+use super::{
+    Channels, Content, Endpoints, Envelope, Handshake, HandshakeHeader, Kind, Local, channel::Source, handshake::LEADS,
+    header,
+};
 use crate::{
     config::Settings,
     message::{Body, Message},
@@ -11,8 +14,10 @@ use crate::{
 /// An authentic datagram of a node that is not a peer, but may be a member that this node does not know yet.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum FromStranger<'a> {
-    /// A handshake request, and the origin of its sender.
-    Request(Source, u32),
+    /// A handshake request, with the origin of its sender, and whether that leads.
+    Request { source: Source, origin: u32, leads: bool },
+    /// The handshake request of a joining node that has no origin yet.
+    Joiner(Source),
     /// A message of the visitor. It needs no further care.
     Message,
     /// The encoded document of the visitor.
@@ -27,7 +32,7 @@ pub(crate) enum FromStranger<'a> {
 pub(super) struct Visitor {
     id: NodeId,
     incarnation: Incarnation,
-    /// Its origin. It is this node's too, unless this node joins and has none yet.
+    /// The origin of the two. One of them may be joining, and have none yet.
     origin: u32,
     /// The counter of its request.
     request: u32,
@@ -64,15 +69,17 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Channels<PEERS_MAX, VALUE_M
         }
         let (ends, own) = (Endpoints { sender, receiver: self.incarnation(local) }, &local.state.document);
         let received = match envelope.decrypt(datagram, keys, *cluster, &ends).ok()? {
-            Content::Handshake(request) if request.members_digest == 0 => return None,
-            Content::Handshake(request) if own.origin != 0 && own.origin != request.members_digest => {
-                self.other_cluster_alarm.raise(from, now, timing);
-                return None;
-            }
-            Content::Handshake(request) => {
+            Content::Handshake(Handshake { members_digest: origin, voted_term, .. }) => {
                 let counter = envelope.header.counter;
                 let source = Source { sender, counter, is_request: true, knows_receiver: false };
-                FromStranger::Request(source, request.members_digest)
+                if origin == 0 {
+                    FromStranger::Joiner(source)
+                } else if own.origin != 0 && own.origin != origin {
+                    self.other_cluster_alarm.raise(from, now, timing);
+                    return None;
+                } else {
+                    FromStranger::Request { source, origin, leads: voted_term & LEADS != 0 }
+                }
             }
             Content::Message(message) => {
                 if let Some(visitor) = self.visitor.as_mut().filter(|_| message.document > own.version) {
