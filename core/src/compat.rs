@@ -9,6 +9,7 @@ use crate::{
     document::Document,
     encoding::fnv1a,
     error::StateError,
+    promise::Promise,
     state::{KnownPeer, PersistentState, checked_body},
     types::{Boot, Incarnation, NodeId, Session, Term},
 };
@@ -53,7 +54,8 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> PersistentState<PEERS_MAX, 
             incarnation: Incarnation { salt, boot: Boot(boot), session: Session(session) },
         });
         let (boot, term, vote) = (Boot(boot), Term(term), vote.map(NodeId));
-        Ok(Self { salt, boot, term, vote, retired, peers: peers.collect(), document: Document::new() })
+        let (peers, document) = (peers.collect(), Document::new());
+        Ok(Self { salt, boot, term, vote, retired, peers, document, promise: Promise::UNKNOWN })
     }
 }
 

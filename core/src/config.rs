@@ -68,8 +68,7 @@ pub struct Timing {
     pub heartbeat_interval: Duration,
     /// The shortest wait for a heartbeat before an election, and how long a voter refuses other candidates after one.
     ///
-    /// To shorten it in a running cluster, keep each node stopped for the old timeout when you restart it. Otherwise
-    /// the node could break a promise that it has given to a leader.
+    /// A node that restarts with a shorter one first waits for the old one: see [`crate::PersistentState::promise`].
     pub election_timeout_min: Duration,
     /// The longest wait for a heartbeat before an election, and how long a leader leads without hearing from a quorum.
     ///

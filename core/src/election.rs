@@ -21,12 +21,14 @@
 //! compare logs, these voters compare the versions of their documents. The submodule `document` has those rules.
 //!
 //! This file has what all roles share. The submodules have the transitions of each role, the order in which followers
-//! campaign (`succession`), and leases that a hand-over waits for (`exclusive`).
+//! campaign (`succession`), leases that a hand-over waits for (`exclusive`), and promises from before a restart
+//! (`earlier_promise`).
 
 mod candidate;
 #[cfg(feature = "record")]
 mod compat;
 mod document;
+mod earlier_promise;
 mod events;
 mod exclusive;
 mod follower;
@@ -231,6 +233,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
     pub(crate) fn receive(&mut self, from: usize, Message { term, document, body }: Message) {
         let Some(member) = self.peers.get(from).map(|peer| peer.member) else { return };
         self.end_isolation();
+        self.forget_earlier_promise();
         self.compare_documents(from, document);
         if term > self.term() && self.accepts_term_of(&body) {
             self.adopt_term(term, member.id, &body);
@@ -246,14 +249,20 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
                 self.handle_heartbeat_reply(sender, echo, sent, promise, available);
                 self.handle_confirmation(sender);
             }
-            Body::RequestPreVote { round } => self.handle_request_pre_vote(sender, term, round),
+            Body::RequestPreVote { round } => {
+                self.note_timeout(sender);
+                self.handle_request_pre_vote(sender, term, round);
+            }
             Body::RequestPreVoteReply { round, verdict, sent } => {
                 self.handle_pre_vote_reply(sender, round, verdict, sent);
             }
             Body::RequestVote { released_term } => self.handle_request_vote(sender, term, released_term),
             Body::RequestVoteReply { verdict, sent } => self.handle_vote_reply(sender, verdict, sent),
             Body::TimeoutNow { echo } => self.handle_timeout_now(sender, echo),
-            Body::CompareDocuments => self.answer_announcement(sender),
+            Body::CompareDocuments => {
+                self.note_timeout(sender);
+                self.answer_announcement(sender);
+            }
         }
     }
 
@@ -272,6 +281,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
     #[cold] // Few polls find a timer due. See the measurement at `news`.
     fn expire_timers(&mut self) {
         let now = self.now;
+        self.forget_earlier_promise();
         if self.quorum_timer.expire(now) {
             self.handle_quorum_timeout();
         }
@@ -367,11 +377,11 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
         } else if self.has_just_started() {
             return true;
         } else {
+            let (is_bound, promise) = (self.keeps_earlier_promise(), self.settings.timing.election_timeout_min);
             match self.last_heartbeat {
-                Some(heartbeat) if self.now - heartbeat.at < self.settings.timing.election_timeout_min => {
-                    heartbeat.term
-                }
-                _ => return false,
+                // An earlier run has followed no later leader than this one.
+                Some(heartbeat) if is_bound || self.now - heartbeat.at < promise => heartbeat.term,
+                _ => return is_bound,
             }
         };
         released_term < Some(protected_term)

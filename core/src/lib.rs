@@ -125,6 +125,7 @@ mod limits;
 mod message;
 mod node;
 mod persistence;
+mod promise;
 mod quorum;
 #[cfg(feature = "record")]
 pub mod record;
@@ -149,6 +150,7 @@ pub use message::{Body, Message, Verdict};
 #[cfg(feature = "messages")]
 pub use message::{decode, encode};
 pub use node::{Node, Output};
+pub use promise::PROMISE_ASSUMED;
 pub use state::{KnownPeer, PersistentState};
 pub use stats::{Reason, Stats};
 pub use time::{Duration, Instant};

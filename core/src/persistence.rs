@@ -13,6 +13,7 @@
 
 use crate::{
     document::{Document, DocumentVersion},
+    promise::Promise,
     state::PersistentState,
     time::{Duration, Instant},
     types::{Incarnation, NodeId, Term},
@@ -35,7 +36,7 @@ pub(crate) struct Persistence<const PEERS_MAX: usize, const VALUE_MAX: usize> {
 #[cfg_attr(feature = "record", derive(serde::Serialize, serde::Deserialize))]
 enum Unsaved {
     Nothing,
-    /// Incarnations of peers, or the document.
+    /// Incarnations of peers, the document, or a shorter promise.
     Background,
     /// Anything else, too.
     All,
@@ -91,10 +92,11 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Persistence<PEERS_MAX, VALU
         self.state.vote == Some(candidate)
     }
 
-    /// Enters the next term. Returns `false` if there is none.
-    pub(crate) fn enter_next_term(&mut self) -> bool {
+    /// Enters the next term, in which this node may get a lease of this length. Returns `false` if there is none.
+    pub(crate) fn enter_next_term(&mut self, lease: Duration) -> bool {
         let next = self.state.term.0.checked_add(1);
         if let Some(next) = next {
+            self.state.promise.extend_to(lease);
             self.enter_term(Term(next));
         }
         next.is_some()
@@ -118,6 +120,20 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Persistence<PEERS_MAX, VALU
     pub(crate) fn set_document(&mut self, document: Document<PEERS_MAX, VALUE_MAX>) {
         self.state.set_document(document);
         self.changed(Unsaved::Background);
+    }
+
+    /// Shortens the promise. If that is not saved, the next start only waits longer than it must.
+    ///
+    /// The promise gets longer only together with the boot or the term, so [`Self::handle_saved`] need not compare it.
+    pub(crate) fn shorten_promise(&mut self, promise: Promise) {
+        self.state.promise = promise;
+        self.changed(Unsaved::Background);
+    }
+
+    /// Restores the promise of a recording.
+    #[cfg(feature = "record")]
+    pub(crate) const fn restore_promise(&mut self, promise: Promise) {
+        self.state.promise = promise;
     }
 
     /// Adds a peer that is not a member. That needs no save: after a restart, the peer is admitted again.
@@ -162,7 +178,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Persistence<PEERS_MAX, VALU
     /// Records that `state` is on stable storage. Returns whether that is news; it is not if the state has changed
     /// since.
     pub(crate) fn handle_saved(&mut self, state: &PersistentState<PEERS_MAX, VALUE_MAX>) -> bool {
-        let PersistentState { salt, boot, term, vote, retired, ref peers, ref document } = self.state;
+        let PersistentState { salt, boot, term, vote, retired, ref peers, ref document, promise: _ } = self.state;
         self.saved_document = self.saved_document.max(state.document.version);
         let unsaved =
             if (salt, boot, term, vote, retired) != (state.salt, state.boot, state.term, state.vote, state.retired) {

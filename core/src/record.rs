@@ -112,7 +112,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Recorder<PEERS_MAX, VALUE_M
     /// Begins a recording, and returns the previous one.
     pub(crate) fn begin_recording(&mut self) -> Vec<u8> {
         let mut bytes = [MARK, &[FORMAT]].concat();
-        append(&mut bytes, &self.election);
+        append(&mut bytes, &(&self.election, self.election.supplement()));
         let checksum = fnv1a(bytes.iter());
         append(&mut bytes, &checksum);
         let tape = self.tape.get_or_insert_default();

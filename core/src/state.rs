@@ -8,10 +8,13 @@ use crate::{
     document::{Document, DocumentVersion},
     encoding::fnv1a,
     error::{RecoverError, StateError},
+    promise::Promise,
+    time::Duration,
     types::{Boot, Incarnation, MemberKind, NodeId, Term},
 };
 
-/// The state that must survive a crash: the term, the vote, the document, and which run of each peer was met last.
+/// The state that must survive a crash: the term, the vote, the document, which run of each peer was met last,
+/// and the length of the node's [promises](Self::promise).
 ///
 /// Store it so that a crash at any moment leaves either the old or the new state. A node whose state is lost must not
 /// start again under the same id, because it may vote twice in one term.
@@ -32,6 +35,9 @@ pub struct PersistentState<const PEERS_MAX: usize, const VALUE_MAX: usize = 0> {
     pub(crate) peers: Vec<KnownPeer, PEERS_MAX>,
     /// The members and the shared value.
     pub(crate) document: Document<PEERS_MAX, VALUE_MAX>,
+    /// See [`Self::promise`]. What serde encodes is format 2, which programs have stored.
+    #[serde(skip)]
+    pub(crate) promise: Promise,
 }
 
 /// The latest run of a peer that has proved its identity.
@@ -45,7 +51,10 @@ pub struct KnownPeer {
 }
 
 /// The first byte of the encoding. Every later format begins with its number and the same kind of checksum.
-const FORMAT: u8 = 2;
+const FORMAT: u8 = 3;
+
+/// The format of releases 0.1 and 0.2. It lacks the last four bytes, which are the promise.
+const FORMAT_WITHOUT_PROMISE: u8 = 2;
 
 impl<const PEERS_MAX: usize> PersistentState<PEERS_MAX> {
     /// Returns the state of a node that has never run, in a cluster that shares no value. `random` is drawn once, when
@@ -57,27 +66,35 @@ impl<const PEERS_MAX: usize> PersistentState<PEERS_MAX> {
 }
 
 impl<const PEERS_MAX: usize, const VALUE_MAX: usize> PersistentState<PEERS_MAX, VALUE_MAX> {
-    /// The largest encoding in bytes: format, checksum, salt, boot, term, vote, `retired`, peers, document.
+    /// The largest encoding in bytes: format, checksum, salt, boot, term, vote, `retired`, peers, document, promise.
     pub const SIZE_MAX: usize =
-        1 + 4 + 8 + 4 + 10 + 3 + 1 + (1 + PEERS_MAX * (2 + 8 + 4 + 4)) + Document::<PEERS_MAX, VALUE_MAX>::SIZE_MAX;
+        1 + 4 + 8 + 4 + 10 + 3 + 1 + (1 + PEERS_MAX * (2 + 8 + 4 + 4)) + Document::<PEERS_MAX, VALUE_MAX>::SIZE_MAX + 4;
 
     /// Returns the state of a node that has never run, with room for a shared value of `VALUE_MAX` bytes. All members
     /// need the same room.
     #[must_use]
     pub const fn with_value(random: [u8; 8]) -> Self {
+        let peers = Vec::new();
         let document = Document::new();
-        Self { salt: random, boot: Boot(0), term: Term(0), vote: None, retired: false, peers: Vec::new(), document }
+        let promise = Promise::NONE;
+        Self { salt: random, boot: Boot(0), term: Term(0), vote: None, retired: false, peers, document, promise }
     }
 
-    /// Encodes the state into `buffer`, with a checksum, and returns the part used.
+    /// Encodes the state into `buffer`, with a checksum, and returns the part used. Releases 0.1 and 0.2 can decode it
+    /// only if its [promise](Self::promise) is unknown.
     ///
     /// # Errors
     /// [`StateError::BufferTooSmall`]: [`Self::SIZE_MAX`] bytes are always enough.
     pub fn encode<'a>(&self, buffer: &'a mut [u8]) -> Result<&'a [u8], StateError> {
         let (head, body) = buffer.split_at_mut_checked(HEAD_SIZE).ok_or(StateError::BufferTooSmall)?;
-        let size = postcard::to_slice(self, body).map_err(|_| StateError::BufferTooSmall)?.len();
+        let mut size = postcard::to_slice(self, body).map_err(|_| StateError::BufferTooSmall)?.len();
+        let mut format = FORMAT_WITHOUT_PROMISE;
+        if self.promise.is_known() {
+            let place = body.get_mut(size..).and_then(<[u8]>::first_chunk_mut).ok_or(StateError::BufferTooSmall)?;
+            (*place, size, format) = (self.promise.0.to_le_bytes(), size + 4, FORMAT);
+        }
         let checksum = fnv1a(body.iter().take(size)).to_le_bytes();
-        for (byte, value) in head.iter_mut().zip([FORMAT].iter().chain(&checksum)) {
+        for (byte, value) in head.iter_mut().zip([format].iter().chain(&checksum)) {
             *byte = *value;
         }
         buffer.get(..HEAD_SIZE + size).ok_or(StateError::BufferTooSmall)
@@ -88,13 +105,18 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> PersistentState<PEERS_MAX, 
     /// # Errors
     /// [`StateError::UnknownFormat`], [`StateError::Corrupt`].
     pub fn decode(bytes: &[u8]) -> Result<Self, StateError> {
-        if *bytes.first().ok_or(StateError::Corrupt)? != FORMAT {
+        let format = *bytes.first().ok_or(StateError::Corrupt)?;
+        if !matches!(format, FORMAT | FORMAT_WITHOUT_PROMISE) {
             return Err(StateError::UnknownFormat);
         }
-        match postcard::take_from_bytes(checked_body(bytes).ok_or(StateError::Corrupt)?) {
-            Ok((state, [])) => Ok(state),
-            _ => Err(StateError::Corrupt),
-        }
+        let body = checked_body(bytes).ok_or(StateError::Corrupt)?;
+        let (mut state, rest) = postcard::take_from_bytes::<Self>(body).map_err(|_| StateError::Corrupt)?;
+        state.promise = match (format, rest) {
+            (FORMAT, &[a, b, c, d]) => Promise(u32::from_le_bytes([a, b, c, d])),
+            (FORMAT_WITHOUT_PROMISE, []) => Promise::UNKNOWN,
+            _ => return Err(StateError::Corrupt),
+        };
+        Ok(state)
     }
 
     /// Returns whether a later version has written these bytes. Damaged bytes give `false`, although [`Self::decode`]
@@ -152,6 +174,28 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> PersistentState<PEERS_MAX, 
         &self.document
     }
 
+    /// Returns for how long a node that starts with this state keeps the promises of its earlier runs, even if its
+    /// timeouts are shorter now. That is the longest [`crate::Timing::election_timeout_min`] that may still count.
+    ///
+    /// It is unknown in a state of release 0.2 or earlier. The node then waits for [`crate::PROMISE_ASSUMED`], or until
+    /// it has heard from every other voter that it has no leader.
+    ///
+    /// [`Self::encode`] stores the promise, but serde does not, and `==` ignores it. A program that uses serde stores
+    /// it beside the state, and restores it with [`Self::with_promise`].
+    #[must_use]
+    pub fn promise(&self) -> Option<Duration> {
+        self.promise.is_known().then(|| self.promise.length())
+    }
+
+    /// Returns the state with another [promise](Self::promise).
+    ///
+    /// Use it for a state of an earlier release if you know the timeout of its last run, or if work under that run's
+    /// lease may still go on.
+    #[must_use]
+    pub fn with_promise(self, promise: Option<Duration>) -> Self {
+        Self { promise: promise.map_or(Promise::UNKNOWN, Promise::new), ..self }
+    }
+
     /// Makes this node the only member of a new cluster, after the old one has lost its majority permanently.
     ///
     /// Stop all survivors, and choose the one with the newest [`Document::version`]. Call this function on its state,
@@ -200,6 +244,9 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> PersistentState<PEERS_MAX, 
 
     /// Counts a start. The members of the configuration are used only if the state has no document yet.
     pub(crate) fn start(&mut self, config: &Config<PEERS_MAX>) {
+        if self.boot == Boot(0) {
+            self.promise = Promise::NONE;
+        }
         self.count_boot();
         if self.document.version == DocumentVersion::NONE {
             let (version, origin) = match config.origin {
@@ -214,6 +261,10 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> PersistentState<PEERS_MAX, 
             self.set_document(Document { version, origin, own, others, value: Vec::new() });
         }
         self.retired |= self.document.own.id != config.settings.id;
+        // A node that is alone follows nobody, so it records its timeout only when it campaigns.
+        if !self.document.others.is_empty() || self.document.own.kind != MemberKind::Voter {
+            self.promise.extend_to(config.settings.timing.election_timeout_min);
+        }
     }
 
     /// Replaces the document, and makes its members peers.

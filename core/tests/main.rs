@@ -22,6 +22,7 @@ mod members;
 mod priorities;
 mod recordings;
 mod reports;
+mod restarts;
 mod saving;
 mod small_members;
 mod succession;

@@ -212,8 +212,9 @@ fn lock(file: &File, path: &Path) -> Result<(), StoreError> {
 }
 
 fn check_kept(file: &mut File, path: &Path, slot: u64, state: &State, sequence: u64) -> Result<(), StoreError> {
+    let is_same = |kept: &State| kept == state && kept.promise() == state.promise();
     match read_slot(file, slot) {
-        Slot::Valid { sequence: number, state: kept, .. } if number == sequence && *kept == *state => Ok(()),
+        Slot::Valid { sequence: number, state: kept, .. } if number == sequence && is_same(&kept) => Ok(()),
         _ => Err(StoreError::NotKept(path.to_owned())),
     }
 }

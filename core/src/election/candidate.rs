@@ -30,7 +30,9 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
             self.finish_round(answered);
         }
         self.become_follower(reason);
-        if !self.may_campaign() {
+        if self.keeps_earlier_promise() {
+            self.sit_out_timeout();
+        } else if !self.may_campaign() {
             self.announce_version();
         } else if !self.stand_back() {
             self.start_pre_vote();
@@ -112,7 +114,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
 
     /// Enters the next term, votes for itself, and asks all voters for their votes (thesis, section 3.4).
     pub(super) fn campaign(&mut self, released_term: Option<Term>) {
-        if !self.persistence.enter_next_term() {
+        if !self.persistence.enter_next_term(self.settings.timing.election_timeout_min) {
             return;
         }
         self.persistence.vote_for(self.settings.id);

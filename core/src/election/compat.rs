@@ -4,18 +4,26 @@
 //! [`Election::has_rules_of_release_0_1`].
 
 use heapless::Vec;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 
 use super::{Election, Exclusive, LastHeartbeat, Peer, Reported, RoleState};
 use crate::{
     config::{Member, Settings},
     document::DocumentVersion,
     persistence::Persistence,
+    promise::Promise,
     rng::Rng,
     stats::Stats,
     time::{Instant, Timer},
     types::{NodeId, Term},
 };
+
+/// What follows an [`Election`] in a recording of format 3. Its own encoding is that of format 2.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct Supplement<const PEERS_MAX: usize> {
+    promise: u32,
+    has_timed_out: Vec<bool, PEERS_MAX>,
+}
 
 /// An [`Election`] in a recording of format 1.
 #[derive(Deserialize)]
@@ -105,6 +113,19 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
     /// Returns the election with the rules of release 0.2, whose recordings have format 2.
     pub(crate) fn of_format_2(self) -> Self {
         Self { replayed_format: Some(2), ..self }
+    }
+
+    pub(crate) fn supplement(&self) -> Supplement<PEERS_MAX> {
+        let has_timed_out = self.peers.iter().map(|peer| peer.has_timed_out).collect();
+        Supplement { promise: self.state().promise.0, has_timed_out }
+    }
+
+    pub(crate) fn with_supplement(mut self, Supplement { promise, has_timed_out }: Supplement<PEERS_MAX>) -> Self {
+        self.persistence.restore_promise(Promise(promise));
+        for (peer, has_timed_out) in self.peers.iter_mut().zip(has_timed_out) {
+            peer.has_timed_out = has_timed_out;
+        }
+        self
     }
 }
 

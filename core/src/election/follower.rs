@@ -154,7 +154,13 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
         if candidate.document < self.document().version {
             Some(Verdict::OldDocument)
         } else if self.protects_leader(None) {
-            Some(self.leader_heard_ago().map_or(Verdict::JustStarted, |ago| Verdict::LeaderHeard { ago }))
+            let is_reason =
+                |ago: &Duration| *ago < self.settings.timing.election_timeout_min || !self.keeps_earlier_promise();
+            Some(
+                self.leader_heard_ago()
+                    .filter(is_reason)
+                    .map_or(Verdict::JustStarted, |ago| Verdict::LeaderHeard { ago }),
+            )
         } else {
             None
         }

@@ -73,6 +73,9 @@ pub(super) struct Peer {
     /// The peer has got an extra heartbeat in this leadership: see `Election::handle_heartbeat_reply`.
     pub(super) got_extra_heartbeat: bool,
     pub(super) lease_kind: LeaseKind,
+    /// The peer's election timer has ended during this run, so it relies on no promise of an earlier one.
+    #[cfg_attr(feature = "record", serde(skip))]
+    pub(super) has_timed_out: bool,
 }
 
 impl Peer {
@@ -94,6 +97,7 @@ impl Peer {
             available: false,
             got_extra_heartbeat: false,
             lease_kind: LeaseKind::Unknown,
+            has_timed_out: false,
         }
     }
 

@@ -12,7 +12,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
     /// The first save after a start also begins the restart wait: for the length of the shortest election timeout, the
     /// node neither votes nor campaigns. There are two reasons. It may have promised a leader not to vote for anybody
     /// else (see `Self::lease_end`), and has forgotten that promise. And its state may be an old copy; then peers need
-    /// time to tell it so.
+    /// time to tell it so. A longer promise is kept too: see [`PersistentState::promise`].
     pub fn handle_saved(&mut self, now: Instant, state: &PersistentState<PEERS_MAX, VALUE_MAX>) {
         let now = self.advance(now);
         let had_saved = self.persistence.saved_document();

@@ -41,6 +41,10 @@ pub struct FullSnapshot<const PEERS_MAX: usize> {
     pub lag: [u16; PEERS_MAX],
     /// Whether each peer has exclusive leases; none if it was not met.
     pub is_exclusive: [Option<bool>; PEERS_MAX],
+    /// See [`crate::PersistentState::promise`].
+    pub promise: Option<Duration>,
+    /// Whether the election timer of each peer has ended during this run. It counts only if the promise is unknown.
+    pub has_timed_out: [bool; PEERS_MAX],
 }
 
 /// The larger part of a [`FullSnapshot`].
@@ -239,6 +243,8 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
                 let kind = peers.get(index)?.lease_kind;
                 (kind != LeaseKind::Unknown).then_some(kind == LeaseKind::Exclusive)
             }),
+            promise: persistence.state().promise(),
+            has_timed_out: core::array::from_fn(|index| peers.get(index).is_some_and(|peer| peer.has_timed_out)),
         }
     }
 }
@@ -277,6 +283,7 @@ impl Peer {
             got_extra_heartbeat,
             lag: _,
             lease_kind: _,
+            has_timed_out: _,
         } = *self;
         PeerSnapshot {
             member,

@@ -40,6 +40,15 @@ pub(crate) fn in_session(session: Pid) -> Vec<Pid> {
         .collect()
 }
 
+/// Returns whether a process of this name runs whose parent is another program.
+pub(crate) fn has_orphan(name: &str) -> bool {
+    let path = |process: Pid, file| format!("/proc/{}/{file}", process.as_raw_nonzero());
+    let program = |process| fs::read_link(path(process, "exe")).ok();
+    all()
+        .filter(|process| fs::read_to_string(path(*process, "comm")).is_ok_and(|comm| comm.trim_end() == name))
+        .any(|process| stat(process).is_some_and(|it| !it.has_ended && it.parent.and_then(program) != program(process)))
+}
+
 pub(crate) fn has_ended(process: Pid) -> bool {
     stat(process).is_none_or(|stat| stat.has_ended)
 }

@@ -1,8 +1,8 @@
 //! Clusters whose members and shared value change while nodes crash, links fail and disks are slow.
 //!
 //! A seed also decides the capacities of the nodes, how often the value is written, which nodes have exclusive leases,
-//! and how long their programs need to stop. Each run ends in a healthy time, in which the cluster must recover, accept
-//! changes and hand over quickly.
+//! whether they restart with other timeouts, and how long their programs need to stop. Each run ends in a healthy time,
+//! in which the cluster must recover, accept changes and hand over quickly.
 
 mod cluster;
 mod device;
@@ -58,11 +58,14 @@ fn draw_cluster(mut rng: Rng) -> Cluster {
     let drift_ppm = u64::from(timing.clock_drift_max_percent) * RATE_TRUE_PPM / 100;
     let timeouts_differ = leases == Leases::Exclusive && rng.percent(60);
     let mut cluster = Cluster::new(rng, &first, leases);
-    let Cluster { rng, hosts, stop_us, .. } = &mut cluster;
+    let Cluster { rng, hosts, stop_us, timings, .. } = &mut cluster;
+    if timeouts_differ {
+        *timings = [100, 100, 150, 300].map(|percent| stretch(timing, percent)).to_vec();
+    }
     *stop_us = (0, rng.pick(&[1_000, 100_000, 600_000]));
     for (node, (host, capacity)) in hosts.iter_mut().zip(capacities).enumerate() {
         host.capacity = capacity;
-        host.timing = stretch(timing, if timeouts_differ { rng.pick(&[100, 100, 150, 300]) } else { 100 });
+        host.timing = if timeouts_differ { rng.pick(timings) } else { timing };
         host.clock = Clock::new(draw_rate(rng, drift_ppm), 0, rng.below(10_000_000_000));
         if node >= first.len() && (first.len() >= capacity.members_max() || rng.percent(30)) {
             host.configured = vec![rng.pick(&first)];

@@ -137,7 +137,7 @@ impl World {
             }
             Fault::OtherSettings => {
                 let other = self.plan.timings[rng.index(size)];
-                if other.election_timeout_min > self.plan.timings[node].election_timeout_min {
+                if other != self.plan.timings[node] && self.node(node).is_some() {
                     self.plan.timings[node] = other;
                     self.crash_and_restart(node, rng);
                 }

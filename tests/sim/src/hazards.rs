@@ -31,8 +31,7 @@ pub enum Fault {
     DiskLoss,
     /// Every save on a disk fails until it is repaired. The node keeps running.
     DiskDeath,
-    /// A program restarts with the timing of a slower node. With a shorter election timeout, it would stop refusing
-    /// votes too early.
+    /// A program restarts with the timing of a slower or a faster node.
     OtherSettings,
     /// A clock jumps, falls back or stops for up to 10 election timeouts.
     ClockJump,

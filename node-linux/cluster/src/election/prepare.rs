@@ -8,11 +8,11 @@ use symphony_protocols::{
     state_file::{State, Store, StoreError},
     udp,
 };
-use symphony_raft::{DocumentVersion, Member, NodeId};
+use symphony_raft::{DocumentVersion, Member, NodeId, PROMISE_ASSUMED};
 use tokio::net::UdpSocket;
 
 use super::{ElectionError, NodeConfig, cluster_id, compat, directory::Directory, first_members, origin_of, timing};
-use crate::keys::LiveKeys;
+use crate::{keys::LiveKeys, processes};
 
 /// What a node needs for its start. It holds the socket and the lock of the state file.
 pub struct Prepared {
@@ -50,7 +50,7 @@ pub async fn prepare(node: &config::Node) -> Result<Prepared, ElectionError> {
     let seed = getrandom::u64().map_err(ElectionError::Random)?;
     let socket =
         udp::bind(node.listen).await.map_err(|source| ElectionError::Socket { address: node.listen, source })?;
-    let stored = open_existing(&node.state)?;
+    let stored = open_existing(&node.state)?.map(|(store, state)| (store, covering_orphaned_program(state)));
     let (cluster, timing) = (cluster_id(&node.cluster), timing(node));
     let config = match &stored {
         Some((_, state)) if state.document().version() >= DocumentVersion::FIRST => {
@@ -96,6 +96,13 @@ fn has_joined_under_new_id(node: &config::Node, state: &State, id: u16) -> bool 
     let Some(listed) = node.members.iter().find(|member| member.id == node.id) else { return false };
     let addresses = Directory::decode_addresses(state.document().value()).names();
     addresses.get(&NodeId(id)) == Some(&listed.address) || node.members.iter().all(|member| member.id != id)
+}
+
+/// Makes a node wait for the program of an earlier release, whose guard outlives a node that was killed. The state of
+/// such a release does not say how long its lease was, and no other member need know of it.
+fn covering_orphaned_program(state: State) -> State {
+    let may_run = state.promise().is_none() && processes::has_orphan("lease-guard");
+    if may_run { state.with_promise(Some(PROMISE_ASSUMED)) } else { state }
 }
 
 /// Opens the state file. If there is none, checks that it can be created.

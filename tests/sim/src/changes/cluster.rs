@@ -62,6 +62,8 @@ pub(super) struct Cluster {
     pub(super) now_us: u64,
     pub(super) hosts: Vec<Host>,
     pub(super) leases: Leases,
+    /// The timings of which a node gets one when a fault restarts it; empty if it keeps its own.
+    pub(super) timings: Vec<Timing>,
     /// The shortest and the longest time that a program needs to stop.
     pub(super) stop_us: (u64, u64),
     /// The pause between two writes of the shared value; zero for the next write as soon as one is committed.
@@ -112,6 +114,7 @@ impl Cluster {
             now_us: 0,
             hosts: (0..NODES).map(|index| Host::new(index, first)).collect(),
             leases,
+            timings: Vec::new(),
             stop_us: (0, 0),
             write_gap_us: None,
             cut: [[false; NODES]; NODES],

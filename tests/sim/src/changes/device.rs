@@ -74,6 +74,14 @@ pub(super) struct Stored {
     pub(super) version: DocumentVersion,
 }
 
+impl Stored {
+    /// Rewrites the state as release 0.2 would have stored it.
+    pub(super) fn drop_promise(&mut self) {
+        let state = PersistentState::<5, 4>::decode(&self.bytes).expect("the node has written it").with_promise(None);
+        self.bytes = state.encode(&mut [0; DATAGRAM_SIZE_MAX]).expect("it fits").to_vec();
+    }
+}
+
 /// An [`Output`] that does not depend on the capacity.
 pub(super) enum Task {
     Save(Stored),

@@ -78,8 +78,8 @@ impl Cluster {
             0..=14 | 30..=44 if !self.rng.percent(storm.fault_percent) => {}
             0..=9 => self.crash(node),
             10..=29 if storm.absent == Some(node) => {}
-            10..=29 if self.node(node).is_none() => self.start(node)?,
-            10..=14 => self.start(node)?,
+            10..=29 if self.node(node).is_none() => self.start_with_any_timing(node)?,
+            10..=14 => self.start_with_any_timing(node)?,
             30..=39 => (self.cut[node][other], self.cut[other][node]) = (true, true),
             40..=44 => self.cut[node] = [true; NODES],
             45..=54 if self.now_us < storm.split_until_us => {}
@@ -122,10 +122,20 @@ impl Cluster {
                 self.run_for(self.timeout_us())?;
                 self.cut[node][other] = false;
             }
-            12 => self.start(node)?,
-            _ => self.start(other)?,
+            12 => self.start_with_any_timing(node)?,
+            _ if !self.timings.is_empty() && self.rng.percent(50) => {
+                (0..NODES).try_for_each(|node| self.start_with_any_timing(node))?;
+            }
+            _ => self.start_with_any_timing(other)?,
         }
         Ok(())
+    }
+
+    fn start_with_any_timing(&mut self, node: usize) -> Checked {
+        if !self.timings.is_empty() {
+            self.hosts[node].timing = self.rng.pick(&self.timings);
+        }
+        self.start(node)
     }
 
     fn draw_change(&mut self, node: usize) -> MemberChange {

@@ -1,6 +1,6 @@
 //! Sequences of changes, commands and faults that random runs produce too rarely, and the times of a failover.
 
-use symphony_raft::{Command, Member, MemberChange, Term, Timing};
+use symphony_raft::{Command, Member, MemberChange, PROMISE_ASSUMED, Term, Timing};
 
 use super::{
     cluster::{Checked, Cluster, id},
@@ -27,6 +27,10 @@ pub const SCENARIOS: &[Attack] = &[
     ("plain-leader-becomes-witness", plain_leader_becomes_witness),
     ("one-voter-has-plain-leases", one_voter_has_plain_leases),
     ("deposed-leader-is-asked-for-its-vote", deposed_leader_is_asked_for_its_vote),
+    ("followers-restart-with-shorter-timeouts", || followers_restart_with_shorter_timeouts(false)),
+    ("followers-are-upgraded-with-shorter-timeouts", || followers_restart_with_shorter_timeouts(true)),
+    ("lone-leader-restarts-with-shorter-timeouts", lone_leader_restarts_with_shorter_timeouts),
+    ("removed-leader-has-reluctant-followers", removed_leader_has_reluctant_followers),
     ("visitor-hands-over", visitor_hands_over),
     ("stuck-document-shrinks", stuck_document_shrinks),
     ("promotion-reaches-only-the-witness", promotion_reaches_only_the_witness),
@@ -123,6 +127,46 @@ fn one_voter_has_plain_leases() -> Checked {
     cluster.isolate(2);
     let wait_us = hand_over(&mut cluster, 0, 1)?;
     if wait_us < TIMING.election_timeout_min.as_micros() { cluster.fail("a plain voter is waited for") } else { Ok(()) }
+}
+
+/// The leader is cut off, and its followers restart twice during its lease.
+fn followers_restart_with_shorter_timeouts(are_upgraded: bool) -> Checked {
+    let mut cluster = prepare(&[1, 2, 3].map(Member::voter));
+    cluster.hosts.iter_mut().for_each(|host| host.timing = stretch(TIMING, 2_000));
+    start(&mut cluster, &[true; 3])?;
+    cluster.isolate(0);
+    if are_upgraded {
+        cluster.hosts[1..3].iter_mut().for_each(|host| host.disk.drop_promise());
+    }
+    for node in [1, 2, 1, 2] {
+        cluster.hosts[node].timing = TIMING;
+        cluster.start_with(node, true)?;
+        cluster.run_for(100_000)?;
+    }
+    cluster.run_for(PROMISE_ASSUMED.as_micros())?;
+    expect_successor(&mut cluster)
+}
+
+/// Node 1 restarts while its program works on, gives node 2 a vote, and hands over to it.
+fn lone_leader_restarts_with_shorter_timeouts() -> Checked {
+    let mut cluster = prepare(&[Member::voter(1)]);
+    cluster.hosts[0].timing = stretch(TIMING, 2_000);
+    start(&mut cluster, &[true; 2])?;
+    cluster.hosts[0].timing = TIMING;
+    cluster.start_with(0, true)?;
+    cluster.command(0, Command::SetReluctant(true))?;
+    cluster.change_soon(MemberChange::Set(Member::voter(2)))?;
+    expect_successor(&mut cluster)
+}
+
+/// The leader must go, although no follower wants to lead.
+fn removed_leader_has_reluctant_followers() -> Checked {
+    let mut cluster = prepare(&[1, 2, 3].map(Member::voter));
+    start(&mut cluster, &[true; 3])?;
+    (1..3).try_for_each(|node| cluster.command(node, Command::SetReluctant(true)).map(drop))?;
+    cluster.run_for(cluster.timeout_us())?;
+    cluster.change_soon(REMOVE_FIRST)?;
+    expect_successor(&mut cluster)
 }
 
 /// Node 3 has no place for node 4 when it meets it, and later takes over from it.

@@ -3,6 +3,7 @@
 use super::{CHANGES, Finder, Plant, body, part, plant};
 
 const EXCLUSIVE: &str = "election/exclusive.rs";
+const EARLIER_PROMISE: &str = "election/earlier_promise.rs";
 
 /// All of them.
 pub(super) const PLANTS: &[Plant] = &[
@@ -34,6 +35,36 @@ pub(super) const PLANTS: &[Plant] = &[
         )],
     )
     .found_by(CHANGES),
+    plant(
+        "earlier-promise-ignored",
+        "A node that restarts with shorter timeouts waits only for those.",
+        &[body(EARLIER_PROMISE, "keeps_earlier_promise", "false")],
+    )
+    .found_by(CHANGES),
+    plant(
+        "earlier-promise-overwritten",
+        "A node forgets a longer promise when the restart wait ends.",
+        &[part(EARLIER_PROMISE, "forget_earlier_promise", "&& !self.keeps_earlier_promise()", "")],
+    )
+    .found_by(CHANGES),
+    plant(
+        "unrecorded-promise-ignored",
+        "A node with the state of an earlier release assumes that nobody relies on it.",
+        &[part(EARLIER_PROMISE, "keeps_earlier_promise", "!peer.has_timed_out", "false")],
+    )
+    .found_by(Finder::Scenario("followers-are-upgraded-with-shorter-timeouts")),
+    plant(
+        "lone-lease-not-recorded",
+        "A node that leads alone does not record the length of its lease.",
+        &[part("persistence.rs", "enter_next_term", "self.state.promise.extend_to(lease);", "")],
+    )
+    .found_by(Finder::Scenario("lone-leader-restarts-with-shorter-timeouts")),
+    plant(
+        "removed-leader-stays",
+        "A removed leader waits for a successor that is not reluctant.",
+        &[part("election/transfer.rs", "best_successor", "|| must_go", "")],
+    )
+    .found_by(Finder::Scenario("removed-leader-has-reluctant-followers")),
     plant(
         "hold-shrinks",
         "A held lease follows the plain one when that gets shorter.",
