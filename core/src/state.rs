@@ -66,9 +66,11 @@ impl<const PEERS_MAX: usize> PersistentState<PEERS_MAX> {
 }
 
 impl<const PEERS_MAX: usize, const VALUE_MAX: usize> PersistentState<PEERS_MAX, VALUE_MAX> {
-    /// The largest encoding in bytes: format, checksum, salt, boot, term, vote, `retired`, peers, document, promise.
+    /// The largest encoding in bytes: format, checksum, salt, boot, term, vote, `retired`, peers, document.
+    ///
+    /// The promise takes four bytes that the number of the document leaves free until its 2^42nd change.
     pub const SIZE_MAX: usize =
-        1 + 4 + 8 + 4 + 10 + 3 + 1 + (1 + PEERS_MAX * (2 + 8 + 4 + 4)) + Document::<PEERS_MAX, VALUE_MAX>::SIZE_MAX + 4;
+        1 + 4 + 8 + 4 + 10 + 3 + 1 + (1 + PEERS_MAX * (2 + 8 + 4 + 4)) + Document::<PEERS_MAX, VALUE_MAX>::SIZE_MAX;
 
     /// Returns the state of a node that has never run, with room for a shared value of `VALUE_MAX` bytes. All members
     /// need the same room.
@@ -81,7 +83,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> PersistentState<PEERS_MAX, 
     }
 
     /// Encodes the state into `buffer`, with a checksum, and returns the part used. Releases 0.1 and 0.2 can decode it
-    /// only if its [promise](Self::promise) is unknown.
+    /// only without a [promise](Self::promise). A promise of zero is left out like an unknown one.
     ///
     /// # Errors
     /// [`StateError::BufferTooSmall`]: [`Self::SIZE_MAX`] bytes are always enough.
@@ -89,7 +91,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> PersistentState<PEERS_MAX, 
         let (head, body) = buffer.split_at_mut_checked(HEAD_SIZE).ok_or(StateError::BufferTooSmall)?;
         let mut size = postcard::to_slice(self, body).map_err(|_| StateError::BufferTooSmall)?.len();
         let mut format = FORMAT_WITHOUT_PROMISE;
-        if self.promise.is_known() {
+        if self.promise.is_known() && self.promise.0 > 0 && HEAD_SIZE + size + 4 <= Self::SIZE_MAX {
             let place = body.get_mut(size..).and_then(<[u8]>::first_chunk_mut).ok_or(StateError::BufferTooSmall)?;
             (*place, size, format) = (self.promise.0.to_le_bytes(), size + 4, FORMAT);
         }
@@ -114,7 +116,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> PersistentState<PEERS_MAX, 
         state.promise = match (format, rest) {
             (FORMAT, &[a, b, c, d]) => Promise(u32::from_le_bytes([a, b, c, d])),
             (FORMAT_WITHOUT_PROMISE, []) => Promise::UNKNOWN,
-            _ => return Err(StateError::Corrupt),
+            _ => return Err(StateError::UnknownFormat),
         };
         Ok(state)
     }
@@ -123,7 +125,9 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> PersistentState<PEERS_MAX, 
     /// may find their format unknown too.
     #[must_use]
     pub fn is_of_later_format(bytes: &[u8]) -> bool {
-        bytes.first().is_some_and(|format| *format > FORMAT) && checked_body(bytes).is_some()
+        bytes.first().is_some_and(|format| *format >= FORMAT)
+            && checked_body(bytes).is_some()
+            && matches!(Self::decode(bytes), Err(StateError::UnknownFormat))
     }
 
     /// Returns the node that this state belongs to; none before its first start, and in a state of format 1.

@@ -165,6 +165,7 @@ fn the_largest_state_fills_its_buffer_and_needs_as_much_room_when_it_is_decoded(
     let (version, member) = (DocumentVersion { term: Term(u64::MAX), number: u64::MAX }, Member::voter(u16::MAX));
     let document = Document::with(version, u32::MAX, member, &[member; 63], &[]).unwrap();
     let state = state.with_vote(Term(u64::MAX), Some(NodeId(u16::MAX))).with_document(document);
+    let state = state.with_promise(Some(ms(150)));
     let mut buffer = [0; PersistentState::<63>::SIZE_MAX];
     let bytes = state.encode(&mut buffer).unwrap();
     // The length of an empty value takes one byte of two.
@@ -188,4 +189,9 @@ fn the_encoding_of_a_state_is_fixed() {
     let document = "ac02 03 07 0100 00 00 02 0200 00 00 0300 01 00 00";
     let expected = [format_and_checksum, salt_boot_term_vote_retired, peers, document].concat().replace(' ', "");
     assert_eq!(hex::encode(state.encode(&mut buffer).unwrap()), expected);
+    assert_eq!(State::decode(&hex::decode(&expected).unwrap()).unwrap().promise(), None);
+
+    let with_promise = state.with_promise(Some(ms(150))).encode(&mut buffer).unwrap();
+    assert_eq!(hex::encode(with_promise), ["0312d4b02f", &expected[10..], "f0490200"].concat());
+    assert!(!State::is_of_later_format(with_promise));
 }

@@ -43,8 +43,7 @@ use crate::{
 };
 
 /// The number of states in a page of 1 KiB with words of 4 bytes, in a cluster of five that shares no value.
-// The number of the document never needs the last 4 of its 10 bytes: no flash survives 2^42 changes.
-pub const SAVES_PER_PAGE: usize = 1024 / (HEADER_SIZE + PersistentState::<4>::SIZE_MAX - 4).next_multiple_of(4);
+pub const SAVES_PER_PAGE: usize = 1024 / (HEADER_SIZE + PersistentState::<4>::SIZE_MAX).next_multiple_of(4);
 
 const _: () = assert!(SAVES_PER_PAGE == 6, "the table above is computed with 6");
 
