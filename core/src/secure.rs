@@ -98,7 +98,8 @@
 //!   before it is added.
 //! - The node refuses unknown ids for the shortest election timeout after its first save. Afterwards it accepts only
 //!   one that leads, as its request says: see [`Handshake::voted_term`]. Releases 0.1 and 0.2 do not say that.
-//! - Only a member that the node has named can make it retire.
+//! - Only a member that the node has named can make it retire. If it has named several, the others get that same time
+//!   to answer first.
 //!
 //! # Copies and lost states
 //!

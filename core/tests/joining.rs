@@ -152,3 +152,23 @@ fn a_restarted_joiner_does_not_ask_a_former_member_that_it_has_admitted() {
     cluster.start(1);
     assert_that_the_recovered_node_can_add_the_joiner(&mut cluster);
 }
+
+#[test]
+fn a_former_member_that_a_joiner_has_named_too_does_not_retire_it_before_the_recovered_node_answers() {
+    let mut cluster = recovered_beside(&[2], true);
+    cluster.members_of.insert(1, [2, 5].map(Member::voter).to_vec());
+    cluster.start(1);
+    assert_that_the_recovered_node_can_add_the_joiner(&mut cluster);
+}
+
+#[test]
+fn a_joiner_whose_id_is_taken_retires() {
+    for named in [&[2][..], &[2, 3]] {
+        let (mut cluster, _) = Cluster::elected(3);
+        cluster.stop(1);
+        cluster.states.insert(1, State::with_value([11; 8]));
+        cluster.members_of.insert(1, named.iter().copied().map(Member::voter).collect());
+        cluster.start(1);
+        cluster.run_until(|cluster| cluster.hosts[&1].saved.is_retired());
+    }
+}

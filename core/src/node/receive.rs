@@ -101,7 +101,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Node<PEERS_MAX, VALUE_MAX> 
 
     fn receive_reply(&mut self, from: usize, source: Source, reply: &Handshake) {
         self.election.end_isolation();
-        match self.channels.handle_reply(local(&self.election), from, source, reply) {
+        match self.channels.handle_reply(local(&self.election), from, source, reply, self.election.has_just_started()) {
             HandshakeResult::Refused => {}
             HandshakeResult::Accepted { is_new } => {
                 if self.document().origin == 0 {

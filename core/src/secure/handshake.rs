@@ -69,6 +69,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Channels<PEERS_MAX, VALUE_M
         from: usize,
         source: Source,
         reply: &Handshake,
+        has_just_started: bool,
     ) -> HandshakeResult {
         let own = self.incarnation(local);
         let (Some(peer), Some(channel)) = (local.state.peers.get(from), self.channels.get_mut(from)) else {
@@ -101,8 +102,10 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Channels<PEERS_MAX, VALUE_M
         channel.impostor.set(false);
         channel.rolled_back.set(false);
         if let Some(retirement) = check_own_state(local.state, &own, peer.id, reply) {
-            if own_digest == 0 && local.state.document.member(peer.id).kind == MemberKind::NonMember {
-                // This joining node has not named the peer, which may be of the cluster before a recovery.
+            let named = &local.state.document;
+            let awaits_others = has_just_started && named.others.len() > 1;
+            if own_digest == 0 && (awaits_others || named.member(peer.id).kind == MemberKind::NonMember) {
+                // This node is joining, and the peer may be of the cluster before a recovery.
                 return HandshakeResult::Refused;
             }
             self.retire(retirement);

@@ -22,7 +22,7 @@ The program gets SYMPHONY_ID, and SYMPHONY_TERM as a fencing token: every later
 leader has a higher one. The old copy ends before the next one starts, even if
 Symphony is killed or frozen. Let your storage refuse old tokens, because two
 copies can still run if a frozen machine thaws, children escape without a
-cgroup, no signal reaches the work, or an upgrade also lowers a lease of over 10 s.
+cgroup, no signal reaches the work, or an upgrade lowers a lease of over 10 s.
 
 The program starts as soon as its node has the lease. It is ended with:
   SIGTERM   at a hand-over or a stop, or after half a lease without a majority
