@@ -96,7 +96,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Persistence<PEERS_MAX, VALU
     pub(crate) fn enter_next_term(&mut self, lease: Duration) -> bool {
         let next = self.state.term.0.checked_add(1);
         if let Some(next) = next {
-            self.state.promise.extend_to(lease);
+            self.state.promise = self.state.promise.covering(lease);
             self.enter_term(Term(next));
         }
         next.is_some()

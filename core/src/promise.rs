@@ -32,11 +32,9 @@ impl Promise {
         if self.is_known() { Duration::from_micros(self.0.into()) } else { PROMISE_ASSUMED }
     }
 
-    /// Makes the promise cover a run with this shortest election timeout.
-    pub(crate) fn extend_to(&mut self, timeout: Duration) {
-        if timeout > self.length() {
-            *self = Self::new(timeout);
-        }
+    /// Returns a promise that also covers a run with this shortest election timeout.
+    pub(crate) fn covering(self, timeout: Duration) -> Self {
+        if timeout > self.length() { Self::new(timeout) } else { self }
     }
 }
 

@@ -259,7 +259,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> PersistentState<PEERS_MAX, 
             };
             if origin == 0 {
                 // A stranger of an earlier run would get requests, and its reply would decide the origin.
-                self.peers.retain(|peer| config.peers.iter().any(|named| named.id == peer.id));
+                self.peers.clear();
             }
             let (own, others) = (config.own, config.peers.clone());
             self.set_document(Document { version, origin, own, others, value: Vec::new() });
@@ -267,7 +267,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> PersistentState<PEERS_MAX, 
         self.retired |= self.document.own.id != config.settings.id;
         // A node that is alone follows nobody, so it records its timeout only when it campaigns.
         if !self.document.others.is_empty() || self.document.own.kind != MemberKind::Voter {
-            self.promise.extend_to(config.settings.timing.election_timeout_min);
+            self.promise = self.promise.covering(config.settings.timing.election_timeout_min);
         }
     }
 

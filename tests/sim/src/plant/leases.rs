@@ -56,7 +56,7 @@ pub(super) const PLANTS: &[Plant] = &[
     plant(
         "lone-lease-not-recorded",
         "A node that leads alone does not record the length of its lease.",
-        &[part("persistence.rs", "enter_next_term", "self.state.promise.extend_to(lease);", "")],
+        &[part("persistence.rs", "enter_next_term", ".covering(lease)", "")],
     )
     .found_by(Finder::Scenario("lone-leader-restarts-with-shorter-timeouts")),
     plant(
