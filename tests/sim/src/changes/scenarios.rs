@@ -90,9 +90,11 @@ fn plain_leader_with_slow_clock() -> Checked {
 /// Node 3 has never heard the leader, which becomes a witness, steps down, and votes for it.
 fn plain_leader_becomes_witness() -> Checked {
     let mut cluster = leader_without_third(false)?;
-    cluster.change_soon(MemberChange::Set(Member::witness(1)))?;
     cluster.run_for(cluster.timeout_us())?;
-    cluster.command(0, Command::Pause)?;
+    cluster.change_soon(MemberChange::Set(Member::witness(1)))?;
+    cluster.run_for(10_000)?;
+    // That ends its transfer to the paused node.
+    cluster.command(0, Command::RaiseTerm(Term(9)))?;
     cluster.repair_links();
     expect_successor(&mut cluster)
 }
@@ -135,8 +137,11 @@ fn followers_restart_with_shorter_timeouts(are_upgraded: bool) -> Checked {
     cluster.hosts.iter_mut().for_each(|host| host.timing = stretch(TIMING, 2_000));
     start(&mut cluster, &[true; 3])?;
     cluster.isolate(0);
-    if are_upgraded {
-        cluster.hosts[1..3].iter_mut().for_each(|host| host.disk.drop_promise());
+    for node in [1, 2] {
+        cluster.crash(node);
+        if are_upgraded {
+            cluster.hosts[node].disk.drop_promise();
+        }
     }
     for node in [1, 2, 1, 2] {
         cluster.hosts[node].timing = TIMING;
@@ -153,7 +158,8 @@ fn lone_leader_restarts_with_shorter_timeouts() -> Checked {
     cluster.hosts[0].timing = stretch(TIMING, 2_000);
     start(&mut cluster, &[true; 2])?;
     cluster.hosts[0].timing = TIMING;
-    cluster.start_with(0, true)?;
+    // With an exclusive lease, the program would end its earlier work when it releases the new lease.
+    cluster.start_with(0, false)?;
     cluster.command(0, Command::SetReluctant(true))?;
     cluster.change_soon(MemberChange::Set(Member::voter(2)))?;
     expect_successor(&mut cluster)

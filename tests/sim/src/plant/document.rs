@@ -162,7 +162,7 @@ pub(super) const PLANTS: &[Plant] = &[
             "if theirs > peer.document && theirs.term == own.term",
         )],
     )
-    .found_by(CHANGES),
+    .found_by(Finder::Changes { skip: 12_310 }),
     plant(
         "silent-joiner-promoted",
         "A joiner gets its vote although it has stopped answering.",
