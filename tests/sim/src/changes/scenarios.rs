@@ -90,11 +90,10 @@ fn plain_leader_with_slow_clock() -> Checked {
 /// Node 3 has never heard the leader, which becomes a witness, steps down, and votes for it.
 fn plain_leader_becomes_witness() -> Checked {
     let mut cluster = leader_without_third(false)?;
+    // Node 2 has no room for the value, so the leader cannot hand over to it.
+    cluster.change(Some(MemberChange::Set(Member::witness(1))), Some(b"long"))?;
     cluster.run_for(cluster.timeout_us())?;
-    cluster.change_soon(MemberChange::Set(Member::witness(1)))?;
-    cluster.run_for(10_000)?;
-    // That ends its transfer to the paused node.
-    cluster.command(0, Command::RaiseTerm(Term(9)))?;
+    cluster.command(0, Command::Pause)?;
     cluster.repair_links();
     expect_successor(&mut cluster)
 }
@@ -114,6 +113,7 @@ fn deposed_leader_is_asked_for_its_vote() -> Checked {
 fn leader_without_third(is_exclusive: bool) -> Checked<Cluster> {
     let mut cluster = prepare(&[1, 2, 3].map(Member::voter));
     cluster.hosts.iter_mut().for_each(|host| host.timing = stretch(TIMING, 300));
+    cluster.hosts[1].capacity = Capacity::ShortValue;
     start_paused(&mut cluster, &[is_exclusive, true, true])?;
     (cluster.cut[0][2], cluster.cut[2][0]) = (true, true);
     wait_for_first(&mut cluster, 3)?;
