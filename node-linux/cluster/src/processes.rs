@@ -88,3 +88,26 @@ fn stat(process: Pid) -> Option<Stat> {
 fn parse(text: &str) -> Option<Pid> {
     Pid::from_raw(text.parse().ok().filter(|id| *id > 0)?)
 }
+
+#[cfg(test)]
+mod tests {
+    use std::{
+        io::Read as _,
+        process::{Command, Stdio},
+    };
+
+    use super::*;
+
+    #[test]
+    fn only_a_process_whose_parent_is_another_program_is_an_orphan() {
+        let [outer, inner] = ["outer", "inner"].map(|name| format!("{name}{}", std::process::id()));
+        let script =
+            format!("printf {outer} > /proc/self/comm; (printf {inner} > /proc/self/comm; echo; read -r _); exit");
+        let mut shell =
+            Command::new("sh").args(["-c", &script]).stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
+        shell.stdout.take().unwrap().read_exact(&mut [0]).unwrap();
+        assert_eq!([has_orphan(&outer), has_orphan(&inner)], [true, false]);
+        shell.wait().unwrap();
+        assert!(!has_orphan(&outer));
+    }
+}
