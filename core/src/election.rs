@@ -21,12 +21,14 @@
 //! compare logs, these voters compare the versions of their documents. The submodule `document` has those rules.
 //!
 //! This file has what all roles share. The submodules have the transitions of each role, the order in which followers
-//! campaign (`succession`), and leases that a hand-over waits for (`exclusive`).
+//! campaign (`succession`), leases that a hand-over waits for (`exclusive`), and promises from before a restart
+//! (`earlier_promise`).
 
 mod candidate;
 #[cfg(feature = "record")]
 mod compat;
 mod document;
+mod earlier_promise;
 mod events;
 mod exclusive;
 mod follower;
@@ -128,10 +130,10 @@ pub struct Election<const PEERS_MAX: usize, const VALUE_MAX: usize = 0> {
     reported: Reported,
     rng: Rng,
     stats: Stats,
-    /// See [`Self::has_rules_of_release_0_1`].
+    /// The format of the recording that this election replays: see [`Self::has_rules_of_release_0_1`].
     #[cfg(feature = "record")]
     #[serde(skip)]
-    is_of_release_0_1: bool,
+    replayed_format: Option<u8>,
 }
 
 /// The role of a node, with the state that only this role has.
@@ -221,7 +223,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
             rng,
             stats,
             #[cfg(feature = "record")]
-            is_of_release_0_1: false,
+            replayed_format: None,
         };
         election.update_peers();
         election
@@ -231,6 +233,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
     pub(crate) fn receive(&mut self, from: usize, Message { term, document, body }: Message) {
         let Some(member) = self.peers.get(from).map(|peer| peer.member) else { return };
         self.end_isolation();
+        self.forget_earlier_promise();
         self.compare_documents(from, document);
         if term > self.term() && self.accepts_term_of(&body) {
             self.adopt_term(term, member.id, &body);
@@ -246,14 +249,20 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
                 self.handle_heartbeat_reply(sender, echo, sent, promise, available);
                 self.handle_confirmation(sender);
             }
-            Body::RequestPreVote { round } => self.handle_request_pre_vote(sender, term, round),
+            Body::RequestPreVote { round } => {
+                self.note_timeout(sender);
+                self.handle_request_pre_vote(sender, term, round);
+            }
             Body::RequestPreVoteReply { round, verdict, sent } => {
                 self.handle_pre_vote_reply(sender, round, verdict, sent);
             }
             Body::RequestVote { released_term } => self.handle_request_vote(sender, term, released_term),
             Body::RequestVoteReply { verdict, sent } => self.handle_vote_reply(sender, verdict, sent),
             Body::TimeoutNow { echo } => self.handle_timeout_now(sender, echo),
-            Body::CompareDocuments => self.answer_announcement(sender),
+            Body::CompareDocuments => {
+                self.note_timeout(sender);
+                self.answer_announcement(sender);
+            }
         }
     }
 
@@ -272,6 +281,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
     #[cold] // Few polls find a timer due. See the measurement at `news`.
     fn expire_timers(&mut self) {
         let now = self.now;
+        self.forget_earlier_promise();
         if self.quorum_timer.expire(now) {
             self.handle_quorum_timeout();
         }
@@ -364,14 +374,14 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
         }
         let protected_term = if matches!(self.role, RoleState::Leader { .. }) {
             self.term()
-        } else if self.now < self.restart_wait_until {
+        } else if self.has_just_started() {
             return true;
         } else {
+            let (is_bound, promise) = (self.keeps_earlier_promise(), self.settings.timing.election_timeout_min);
             match self.last_heartbeat {
-                Some(heartbeat) if self.now - heartbeat.at < self.settings.timing.election_timeout_min => {
-                    heartbeat.term
-                }
-                _ => return false,
+                // An earlier run has followed no later leader than this one.
+                Some(heartbeat) if is_bound || self.now - heartbeat.at < promise => heartbeat.term,
+                _ => return is_bound,
             }
         };
         released_term < Some(protected_term)
@@ -411,7 +421,12 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
         self.document().own.kind == MemberKind::Voter
             && !self.paused
             && !self.persistence.state().retired
-            && self.now >= self.restart_wait_until
+            && !self.has_just_started()
+    }
+
+    /// Returns whether the restart wait lasts: see [`Self::handle_saved`].
+    pub(crate) fn has_just_started(&self) -> bool {
+        self.now < self.restart_wait_until
     }
 
     /// Moves to `now`, unless that is earlier than the latest time seen, and returns the present time.
@@ -421,10 +436,14 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
     }
 
     /// Returns whether this election replays a recording of release 0.1, and must decide as that release did.
-    #[cfg_attr(not(feature = "record"), expect(clippy::unused_self, reason = "only a replay can say yes"))]
     const fn has_rules_of_release_0_1(&self) -> bool {
+        self.replays_format_up_to(1)
+    }
+
+    #[cfg_attr(not(feature = "record"), expect(clippy::unused_self, unused_variables, reason = "nothing is replayed"))]
+    const fn replays_format_up_to(&self, last: u8) -> bool {
         #[cfg(feature = "record")]
-        return self.is_of_release_0_1;
+        return matches!(self.replayed_format, Some(format) if format <= last);
         #[cfg(not(feature = "record"))]
         false
     }

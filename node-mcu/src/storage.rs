@@ -11,7 +11,7 @@
 //!
 //! A node saves its state:
 //! - at most twice in a term: when the term rises, and when it votes;
-//! - at every start of its own;
+//! - at every start of its own, and once more after its timeouts were shortened;
 //! - when it meets a peer that was restarted;
 //! - when the members or the shared value change.
 //!
