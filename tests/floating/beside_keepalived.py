@@ -62,7 +62,9 @@ def main() -> None:
     lan, holders, client = Lan(), Holders(), Client(IPV4, timeout_s=0.01, pause_s=0.002)
 
     def keepalived(host: int) -> list[str]:
-        files = ["--use-file=keepalived.conf", f"--pid=/run/{host}.pid", f"--vrrp_pid=/run/{host}-vrrp.pid"]
+        # The files of a killed keepalived would keep the next one from starting.
+        folder = tempfile.mkdtemp(dir="/run")
+        files = ["--use-file=keepalived.conf", f"--pid={folder}/pid", f"--vrrp_pid={folder}/vrrp-pid"]
         return ["keepalived", "--dont-fork", "--log-console", "--vrrp", *files]
 
     def measure(name: str, hosts: tuple[int, ...], command: Callable[[int], list[str]]) -> None:
