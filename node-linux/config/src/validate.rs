@@ -193,6 +193,9 @@ fn scraper(check: &mut Check<'_>, config: &Config, role: Option<Role>) {
     check.require(has_work, &list, message);
     let runs_max = Path::new("scraper", "runs_max");
     check.require((1..=RUNS_MAX).contains(&scraper.runs_max), &runs_max, format!("expected 1 to {RUNS_MAX}"));
+    if let Some(address) = scraper.browser.as_ref().filter(|browser| browser.contains("://")) {
+        check.accept(text::url(address, &["http", "ws"], &[]), &Path::new("scraper", "browser"));
+    }
     let mut names = BTreeSet::new();
     for (index, site) in scraper.sites.iter().enumerate() {
         let path = list.index(index);

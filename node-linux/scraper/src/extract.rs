@@ -6,6 +6,7 @@ pub(crate) mod content;
 mod document;
 mod fields;
 mod items;
+pub(crate) mod json_path;
 mod links;
 mod obstacle;
 #[cfg(test)]
@@ -46,6 +47,11 @@ pub(crate) enum ExtractError {
     Limit(#[from] Unreadable),
     #[error("the answer is not valid JSON: {0}")]
     Json(#[from] serde_json::Error),
+    #[error("the JSON has more than {} values, of which an object counts as eight", document::JSON_VALUES_MAX)]
+    JsonSize,
+    /// The path.
+    #[error("the JSONPath {0:?} has more than {max} matches on its way: make it more exact", max = json_path::JSON_MATCHES_MAX)]
+    JsonMatches(String),
     /// The media type.
     #[error("{0} is not HTML")]
     NoPage(String),
@@ -65,6 +71,9 @@ pub(crate) fn extract(request: &Request<'_>, page: &FetchedPage) -> Result<PageC
         return Ok(PageContent { refresh: Some(to), explored: true, ..PageContent::default() });
     }
     links::take(request, &document, &mut content);
+    if let Some(path) = document.excessive_path.get() {
+        return Err(ExtractError::JsonMatches(path.clone()));
+    }
     if !has_values && content.next.is_empty() {
         content.obstacle = document.html.as_ref().and_then(obstacle::find);
     }

@@ -6,7 +6,7 @@ use symphony_extract::{locale, product};
 use symphony_model::steering::definition::file_name;
 use url::Url;
 
-use crate::{ScrapeError, fetch::address::normalize, hash::Hash128};
+use crate::{ScrapeError, extract::json_path::Outline, fetch::address::normalize, hash::Hash128};
 
 /// Version of the extraction. Raise it when pages are read differently, so that cached pages are read again.
 const READING: u32 = 3;
@@ -58,6 +58,8 @@ pub(crate) struct FieldPlan {
 pub(crate) struct Query {
     pub(crate) text: String,
     pub(crate) matcher: Matcher,
+    /// The steps of a JSONPath whose matches must be counted first.
+    pub(crate) outline: Option<Outline>,
 }
 
 /// A regular expression for URLs.
@@ -186,7 +188,8 @@ fn regex(key: &str, pattern: Option<&str>) -> Result<Option<Regex>, String> {
 fn query(key: &str, text: Option<&str>) -> Result<Option<Query>, String> {
     let compile = |text: &str| {
         let matcher = Matcher::parse(text).map_err(|reason| format!("{key}: {text:?}: {reason}"))?;
-        Ok(Query { text: text.to_owned(), matcher })
+        let outline = matches!(matcher, Matcher::Json(_)).then(|| Outline::of(text)).flatten();
+        Ok(Query { text: text.to_owned(), matcher, outline })
     };
     text.map(compile).transpose()
 }

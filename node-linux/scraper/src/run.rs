@@ -132,13 +132,19 @@ pub(crate) async fn run(
         meter.finished(None, None);
         return Ok(());
     };
-    let findings = findings.into_list();
+    let mut findings = findings.into_list();
     end.result.findings = runs::findings(&findings, failure.as_ref());
     for finding in &findings {
         tracing::warn!(site = name, "{finding}");
     }
     let broken = findings.first().filter(|finding| finding.severity == Severity::Broken).map(Finding::to_string);
     if job.is_from_file {
+        if !end.result.complete && findings.iter().all(|finding| finding.severity == Severity::Warning) {
+            let mut summary = Findings::default();
+            let reason = failure.as_ref().map_or("not every page could be read".to_owned(), ToString::to_string);
+            summary.add(Severity::Cut, format!("the run is incomplete: {reason}"));
+            findings.splice(..0, summary.into_list());
+        }
         around.findings.send_modify(|latest| drop(latest.insert(name.clone(), findings)));
         around.resting.send_modify(|resting| _ = resting.sites.insert(name.clone()));
     }

@@ -69,6 +69,23 @@ async fn products_are_found_through_the_index_that_robots_txt_names_and_then_not
 }
 
 #[tokio::test]
+async fn the_products_of_a_sitemap_are_not_gone_while_robots_txt_fails_to_name_it() {
+    let tracked = Tracked::new("").await;
+    let (site, robots) = (&tracked.site, "Sitemap: /all.xml");
+    site.page("/robots.txt", robots).page("/", links(&["/a"])).page("/all.xml", sitemap(&[("/a", ""), ("/b", "")]));
+    site.page("/a", product("a", "1")).page("/b", product("b", "2"));
+    tracked.run().await;
+    for status in [401, 403, 404, 204] {
+        site.trouble("/robots.txt", &[status; 2]);
+        assert_eq!(tracked.run().await.gone(), 0, "{status}");
+    }
+    site.trouble("/robots.txt", &[]).page("/robots.txt", "<h1>Back soon</h1>");
+    assert_eq!(tracked.run().await.gone(), 0);
+    site.page("/robots.txt", "Sitemap: /new.xml").page("/new.xml", sitemap(&[("/a", "")]));
+    assert_eq!(tracked.run().await.gone(), 1);
+}
+
+#[tokio::test]
 async fn links_are_followed_if_no_sitemap_leads_to_a_product() {
     for listed in [None, Some(sitemap(&[("/garden", "")]))] {
         let tracked = Tracked::new("").await;

@@ -69,6 +69,14 @@ async fn a_product_or_a_category_that_fails_hides_its_products() {
 }
 
 #[tokio::test]
+async fn a_link_that_is_too_long_to_follow_hides_its_items() {
+    let tracked = three_pages().await;
+    tracked.site.page("/2", list(&["c", "d", "new"], Some(&format!("/3?{}", "x".repeat(3000)))));
+    let run = tracked.run().await;
+    assert_eq!((run.gone(), &run.statistics["limits_reached"][0]), (0, &"page_size".into()));
+}
+
+#[tokio::test]
 async fn items_are_gone_when_a_list_becomes_shorter() {
     let tracked = three_pages().await;
     tracked.site.page("/2", list(&["d"], None));

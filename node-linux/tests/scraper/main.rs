@@ -9,6 +9,7 @@ mod gone;
 mod hostile;
 mod identity;
 mod layout;
+mod memory;
 #[path = "../support/poll.rs"]
 mod poll;
 mod preview;

@@ -14,7 +14,7 @@ use crate::{
 };
 
 /// Returns the exit code, standard output and standard error.
-async fn symphony(folder: &Path, arguments: &[&str]) -> (i32, String, String) {
+pub(crate) async fn symphony(folder: &Path, arguments: &[&str]) -> (i32, String, String) {
     let mut command = Command::new(env!("CARGO_BIN_EXE_symphony"));
     command.args(arguments).current_dir(folder).env_clear().kill_on_drop(true);
     let output = tokio::time::timeout(PATIENCE, command.output()).await.unwrap().unwrap();
@@ -121,6 +121,20 @@ async fn dev_fails_at_once_with_the_limit_or_the_selector_that_spoilt_its_pass()
         fs::write(folder.path().join("symphony.toml"), settings).unwrap();
         let (code, text, errors) = symphony(folder.path(), &["dev", "--once"]).await;
         assert!(code == 1 && errors.contains(reason) && !text.contains("full pass"), "{text}{errors}");
+    }
+}
+
+#[tokio::test]
+async fn dev_fails_if_a_page_or_a_sitemap_has_failed() {
+    for path in ["/p/b", "/sitemap.xml"] {
+        let (site, folder) = (Site::start().await, tempfile::tempdir().unwrap());
+        site.page("/", links(&["/p/a", "/p/b"])).page("/p/a", product("a", "1")).trouble(path, &[500]);
+        let settings = format!("[[scraper.sites]]\nname='a'\nstart=['{}']\nretries=0", site.url());
+        fs::write(folder.path().join("symphony.toml"), settings).unwrap();
+        let (code, figures, errors) = symphony(folder.path(), &["dev", "--once", "--json"]).await;
+        assert!(code == 1 && errors.contains(path), "{errors}");
+        let figures: Value = serde_json::from_str(&figures).unwrap();
+        assert_eq!((&figures["items_stored"], &figures["complete"]), (&1.into(), &false.into()));
     }
 }
 

@@ -25,6 +25,8 @@ pub struct Scraper {
     pub run_messages: bool,
     /// Most runs at once. An eighth of them may be large.
     pub runs_max: usize,
+    /// The browser for sites that need one: a program, or the address of its DevTools; by default the installed Chromium.
+    pub browser: Option<String>,
 }
 
 impl Default for Scraper {
@@ -37,6 +39,7 @@ impl Default for Scraper {
             csv_byte_order_mark: true,
             run_messages: true,
             runs_max: 32,
+            browser: None,
         }
     }
 }

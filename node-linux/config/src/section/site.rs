@@ -68,6 +68,9 @@ pub struct Site {
     /// if they are IP addresses or names of a local network.
     #[serde(default)]
     pub private_network: bool,
+    /// Whether pages are rendered in the browser of `scraper.browser` before they are read.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub browser: bool,
     /// Whether this process serves the site itself, so that the proxy of the environment does not apply.
     #[serde(skip)]
     pub is_in_process: bool,
@@ -107,6 +110,7 @@ impl Site {
             user_agent: None,
             proxy: None,
             private_network: false,
+            browser: false,
             is_in_process: false,
             id: None,
             is_public_only: false,

@@ -82,7 +82,7 @@ pub(super) async fn pass(pipeline: &Pipeline, started: Instant, options: &DevOpt
     fault.map_or(Ok(()), |fault| Err(DevError::Partial(fault)))
 }
 
-/// Returns why a site is broken or was cut by a limit, if one is.
+/// Returns why a site is broken or was not read in full, if one is.
 fn fault(pipeline: &Pipeline) -> Option<String> {
     let faults = report::findings(pipeline, |severity| severity != Severity::Warning);
     (!faults.is_empty()).then(|| faults.join("; "))

@@ -27,6 +27,9 @@ pub(crate) struct PageContent {
     pub(crate) keyless: u32,
     /// Whether items or links were left out because of a limit.
     pub(crate) cut: bool,
+    /// Whether a link is not followed because of its length.
+    #[serde(default)]
+    pub(crate) has_long_link: bool,
     /// The settings that have found something on this page.
     pub(crate) matched: BTreeSet<String>,
     /// Sentences about values that may be wrong or are missing.

@@ -1,12 +1,14 @@
 //! A parsed page: its HTML, its JSON, or both.
 
+use std::cell::OnceCell;
+
 use encoding_rs::{Encoding, UTF_8};
 use scraper::{ElementRef, Html};
 use serde_json::Value;
 use symphony_config::Matcher;
 use symphony_extract::{
     encoding,
-    html::{self, Deadline, Unreadable},
+    html::{self, Deadline},
     locale::Locale,
     text::text_of,
 };
@@ -20,7 +22,7 @@ use crate::{
 };
 
 /// Most values of a JSON text, estimated by its commas and brackets. They take about 50 MB.
-const JSON_VALUES_MAX: usize = 500_000;
+pub(super) const JSON_VALUES_MAX: usize = 500_000;
 
 /// Most places in a script at which JSON is looked for.
 const JSON_STARTS_MAX: usize = 16;
@@ -38,6 +40,8 @@ pub(super) struct Document {
     /// Content of the `meta` element that reloads or redirects.
     pub(super) refresh: Option<String>,
     pub(super) deadline: Deadline,
+    /// The first JSONPath that was not evaluated, because it has too many matches.
+    pub(super) excessive_path: OnceCell<String>,
     pub(super) encoding: &'static Encoding,
     /// The encoding in which release 0.1 reads the page.
     pub(super) released_encoding: &'static Encoding,
@@ -72,6 +76,7 @@ impl Document {
             canonical: None,
             refresh: None,
             deadline,
+            excessive_path: OnceCell::new(),
             encoding: if is_json { UTF_8 } else { decoded.encoding },
             released_encoding: compat::released_encoding(page),
         };
@@ -116,8 +121,15 @@ impl Document {
                 Box::new(self.html.iter().flat_map(|html| html.select(selector)).map(Part::Element))
             }
             (Matcher::Css(_), Some(Part::Json(_))) => Box::new(std::iter::empty()),
-            (Matcher::Json(path), Some(Part::Json(value))) => Box::new(path.query(value).into_iter().map(Part::Json)),
-            (Matcher::Json(path), _) => Box::new(self.json.iter().flat_map(|json| path.query(json)).map(Part::Json)),
+            (Matcher::Json(path), part) => {
+                let root = if let Some(Part::Json(value)) = part { Some(value) } else { self.json.as_ref() };
+                let root = root.filter(|_| self.excessive_path.get().is_none());
+                if root.zip(query.outline.as_ref()).is_some_and(|(root, outline)| !outline.fits(root)) {
+                    self.excessive_path.get_or_init(|| query.text.clone());
+                    return Box::new(std::iter::empty());
+                }
+                Box::new(root.into_iter().flat_map(|root| path.query(root)).map(Part::Json))
+            }
         }
     }
 
@@ -160,7 +172,7 @@ impl Document {
 }
 
 /// Returns the first JSON object or list in a script that is not empty, such as that of `window.data = {…};`.
-fn json_in(script: &str) -> Result<Option<Value>, Unreadable> {
+fn json_in(script: &str) -> Result<Option<Value>, ExtractError> {
     check_size(script)?;
     let starts = script.match_indices(['{', '[']).map(|(at, _)| script.split_at(at));
     let starts =
@@ -172,12 +184,12 @@ fn json_in(script: &str) -> Result<Option<Value>, Unreadable> {
     }))
 }
 
-fn check_size(json: &str) -> Result<(), Unreadable> {
+fn check_size(json: &str) -> Result<(), ExtractError> {
     // An object takes as much memory as eight plain values.
     let weight = |byte| match byte {
         b'{' => 8,
         b',' | b'[' => 1,
         _ => 0,
     };
-    if json.bytes().map(weight).sum::<usize>() > JSON_VALUES_MAX { Err(Unreadable::Size) } else { Ok(()) }
+    if json.bytes().map(weight).sum::<usize>() > JSON_VALUES_MAX { Err(ExtractError::JsonSize) } else { Ok(()) }
 }

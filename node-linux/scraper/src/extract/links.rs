@@ -12,7 +12,7 @@ use super::{
 };
 use crate::{
     extract::content::{PageContent, Standing},
-    fetch::address::{is_same_site, moved_to},
+    fetch::address::{is_same_site, moved_to, too_long},
     hash::Place,
 };
 
@@ -63,6 +63,8 @@ const PRODUCT_SEGMENTS: &[&str] =
 pub(super) fn take(request: &Request<'_>, document: &Document, content: &mut PageContent) {
     let plan = request.plan;
     let mut room = LINKS_SIZE_MAX;
+    content.has_long_link =
+        (plan.follow.is_some() || plan.next.is_some() || request.explore) && has_long_link(request, document);
     if let Some(next) = &plan.next {
         let targets = document.select(next, None).filter_map(target).filter_map(|link| document.link(link));
         content.next = distinct(targets, &mut room);
@@ -121,6 +123,19 @@ pub(crate) fn looks_like_a_product(url: &Url) -> bool {
         .filter(|segment| !segment.is_empty())
         .skip(1)
         .any(|folder| PRODUCT_SEGMENTS.contains(&folder))
+}
+
+/// Returns whether a link would be followed if it were shorter.
+fn has_long_link(request: &Request<'_>, document: &Document) -> bool {
+    let (plan, long) = (request.plan, |link| too_long(&document.base, link));
+    let is_wanted = |url: Url| match &plan.follow {
+        Some(follow) => (is_same_site(&url, request.url) && follow.matches(&url)) || follow.leads_abroad(&url),
+        None => plan.explores() && is_same_site(&url, request.url) && looks_like_a_product(&url),
+    };
+    let mut next = plan.next.iter().flat_map(|next| document.select(next, None)).filter_map(target).filter_map(long);
+    let anchors = document.html.iter().flat_map(|html| html.root_element().descendent_elements()).filter(is_anchor);
+    let links = anchors.filter_map(|anchor| anchor.attr("href")).chain(document.json.iter().flat_map(urls_in));
+    next.next().is_some() || links.filter_map(long).any(is_wanted)
 }
 
 /// Returns the link of a match: its own, the first in it, or the one around it.

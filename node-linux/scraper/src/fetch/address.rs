@@ -6,7 +6,7 @@ use encoding_rs::{Encoding, UTF_8};
 use url::Url;
 
 /// Longest URL that is followed.
-const LENGTH_MAX: usize = 2048;
+pub(crate) const LENGTH_MAX: usize = 2048;
 
 /// Returns the URL of a link in normal form (RFC 3986, 6.2.2): absolute, without fragment, credentials and needless
 /// percent-encoding. Returns none for other schemes than HTTP, and for URLs longer than 2048 bytes.
@@ -41,6 +41,14 @@ pub(crate) fn normalize_in(encoding: &'static Encoding, base: &Url, link: &str) 
         url.set_query(query.as_deref());
     }
     (url.as_str().len() <= LENGTH_MAX).then_some(url)
+}
+
+/// Returns the URL of a link that is not followed because of its length.
+pub(crate) fn too_long(base: &Url, link: &str) -> Option<Url> {
+    // Percent-encoding at most triples the length.
+    let may_be = base.as_str().len() + 3 * link.len() > LENGTH_MAX && normalize(base, link).is_none();
+    let url = base.join(link.get(..link.floor_char_boundary(2 * LENGTH_MAX)).filter(|_| may_be)?).ok()?;
+    matches!(url.scheme(), "http" | "https").then_some(url)
 }
 
 /// Returns scheme, host and port as text.

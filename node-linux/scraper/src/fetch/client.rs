@@ -1,6 +1,7 @@
 //! Fetches a URL, with validators, a limited body, backoff, and respect for Retry-After.
 
-mod compression;
+mod body;
+pub(crate) mod compression;
 mod cookies;
 mod proxy;
 
@@ -10,28 +11,26 @@ use std::{
 };
 
 use reqwest::{
-    Certificate, Client, ClientBuilder, RequestBuilder, Response, StatusCode,
+    Certificate, Client, ClientBuilder, RequestBuilder, StatusCode,
     header::{
-        ACCEPT, ACCEPT_ENCODING, CONTENT_ENCODING, CONTENT_TYPE, COOKIE, ETAG, HeaderMap, HeaderName,
-        IF_MODIFIED_SINCE, IF_NONE_MATCH, LAST_MODIFIED, LOCATION, RETRY_AFTER,
+        ACCEPT, ACCEPT_ENCODING, COOKIE, HeaderMap, HeaderName, IF_MODIFIED_SINCE, IF_NONE_MATCH, LOCATION, RETRY_AFTER,
     },
     redirect,
 };
 use rustls::{RootCertStore, pki_types::CertificateDer};
 use serde::{Deserialize, Serialize};
 use symphony_config::{self as config, Site};
-use symphony_protocols::{backoff::Backoff, task, tls::Tls, unix_time::now_ms};
-use tokio::sync::SemaphorePermit;
+use symphony_protocols::{backoff::Backoff, tls::Tls, unix_time::now_ms};
 use url::Url;
 
 use super::{
     address::{may_get_secrets, normalize},
     destinations::{Destinations, NotPublic},
     pace::{Pace, Paused},
-    room::{self, SMALL_BODY_SIZE_MAX},
+    robots, sitemap,
 };
 use crate::{ScrapeError, plan::SitePlan};
-pub(crate) use compression::decompress;
+pub(crate) use body::FetchedPage;
 use cookies::Cookies;
 use proxy::Proxies;
 
@@ -78,6 +77,25 @@ impl Validators {
     }
 }
 
+/// What a request is for.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Wanted {
+    Page,
+    Robots,
+    /// It stays compressed, because it is read as a stream.
+    Sitemap,
+}
+
+impl Wanted {
+    fn size_max(self) -> usize {
+        match self {
+            Self::Page => PAGE_SIZE_MAX,
+            Self::Robots => robots::SIZE_MAX,
+            Self::Sitemap => sitemap::SIZE_MAX,
+        }
+    }
+}
+
 /// Outcome of a request, after all attempts.
 #[derive(Debug)]
 pub(crate) enum FetchOutcome {
@@ -102,33 +120,6 @@ pub(crate) struct Redirect {
     pub(crate) permanent: bool,
     /// Whether it has changed a cookie, so that a page may answer differently now.
     pub(crate) sets_cookie: bool,
-}
-
-/// A response with a body.
-#[derive(Debug)]
-pub(crate) struct FetchedPage {
-    pub(crate) body: Vec<u8>,
-    /// Whether the body was cut at the limit.
-    pub(crate) cut: bool,
-    /// Media type with its parameters.
-    pub(crate) content_type: Option<String>,
-    pub(crate) validators: Validators,
-    /// Allows a large body to be in memory.
-    _permit: Option<SemaphorePermit<'static>>,
-}
-
-impl FetchedPage {
-    /// Returns a page that was not fetched.
-    pub(crate) fn new(body: Vec<u8>, content_type: Option<String>) -> Self {
-        Self { body, cut: false, content_type, validators: Validators::default(), _permit: None }
-    }
-
-    /// Returns whether this is HTML, or has no media type.
-    pub(crate) fn is_html(&self) -> bool {
-        let Some(content_type) = &self.content_type else { return true };
-        let essence = content_type.split(';').next().unwrap_or_default().trim();
-        ["text/html", "application/xhtml+xml"].iter().any(|html| essence.eq_ignore_ascii_case(html))
-    }
 }
 
 /// An outcome and its cost.
@@ -198,8 +189,8 @@ impl Fetcher {
         })
     }
 
-    /// Sends the request until it succeeds or the attempts are used up. Reads at most `size_max` bytes of the body.
-    pub(crate) async fn get(&self, url: &Url, validators: &Validators, size_max: usize) -> Reply {
+    /// Sends the request until it succeeds or the attempts are used up.
+    pub(crate) async fn get(&self, url: &Url, validators: &Validators, wanted: Wanted) -> Reply {
         let mut backoff = Backoff::new(BACKOFF_FIRST, BACKOFF_LONGEST);
         let mut bytes = 0;
         let (mut retries, mut asked_at_ms) = (0, 0);
@@ -208,7 +199,7 @@ impl Fetcher {
                 break FetchOutcome::Paused(paused);
             }
             asked_at_ms = now_ms();
-            let failure = match self.attempt(url, validators, size_max, &mut bytes).await {
+            let failure = match self.attempt(url, validators, wanted, &mut bytes).await {
                 Ok(answer) => break answer,
                 Err(failure) => failure,
             };
@@ -234,11 +225,11 @@ impl Fetcher {
         &self,
         url: &Url,
         validators: &Validators,
-        size_max: usize,
+        wanted: Wanted,
         bytes: &mut u64,
     ) -> Result<FetchOutcome, Failure> {
         let client = self.client_for(url).await?;
-        let mut response = self.request(client, url, validators).send().await.map_err(Failure::of)?;
+        let response = self.request(client, url, validators).send().await.map_err(Failure::of)?;
         let sets_cookie = self.cookies.store(url, response.headers());
         let status = response.status();
         if status == StatusCode::NOT_MODIFIED && !validators.is_empty() {
@@ -258,31 +249,12 @@ impl Fetcher {
         if !status.is_success() {
             return Ok(FetchOutcome::Refused(status));
         }
-        let mut permit = None;
-        let (body, cut) = read_body(&mut response, size_max, &mut permit).await?;
-        let (body, cut) = match header(response.headers(), CONTENT_ENCODING) {
-            Some(codings) => {
-                if permit.is_none() {
-                    permit = room::for_body().await;
-                }
-                let plain = task::blocking(move || decompress(&codings, body, size_max)).await;
-                let damaged = |error| Failure::lasting(format!("cannot decompress the answer: {error}"));
-                let (body, is_longer) = plain.flatten().map_err(damaged)?;
-                (body, cut || is_longer)
-            }
-            None => (body, cut),
-        };
-        *bytes += body.len() as u64;
-        Ok(FetchOutcome::Page(FetchedPage {
-            _permit: permit.filter(|_| body.len() > SMALL_BODY_SIZE_MAX),
-            body,
-            cut,
-            content_type: header(response.headers(), CONTENT_TYPE),
-            validators: Validators {
-                etag: header(response.headers(), ETAG),
-                last_modified: header(response.headers(), LAST_MODIFIED),
-            },
-        }))
+        let mut page = FetchedPage::receive(response, wanted.size_max()).await?;
+        if wanted != Wanted::Sitemap {
+            page = page.unpack(wanted.size_max()).await?;
+        }
+        *bytes += page.body.len() as u64;
+        Ok(FetchOutcome::Page(page))
     }
 
     /// Returns the client that may request `url`. Refuses a private address, and a proxy that cannot be used.
@@ -351,28 +323,6 @@ impl Failure {
             lasting: matches!(cause, Some(cause) if cause.is::<NotPublic>()),
         }
     }
-}
-
-async fn read_body(
-    response: &mut Response,
-    size_max: usize,
-    permit: &mut Option<SemaphorePermit<'static>>,
-) -> Result<(Vec<u8>, bool), Failure> {
-    let mut body = Vec::new();
-    while let Some(chunk) = response.chunk().await.map_err(Failure::of)? {
-        if permit.is_none() && body.len() + chunk.len() > SMALL_BODY_SIZE_MAX {
-            *permit = room::for_body().await;
-        }
-        let room = size_max.saturating_sub(body.len());
-        match chunk.get(..room) {
-            Some(part) if chunk.len() > room => {
-                body.extend_from_slice(part);
-                return Ok((body, true));
-            }
-            _ => body.extend_from_slice(&chunk),
-        }
-    }
-    Ok((body, false))
 }
 
 fn header(headers: &HeaderMap, name: HeaderName) -> Option<String> {

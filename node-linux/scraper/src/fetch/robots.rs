@@ -7,13 +7,13 @@ use url::Url;
 
 use super::{
     address::normalize,
-    client::{AGENT, FetchOutcome, FetchedPage, Fetcher, Validators},
+    client::{AGENT, FetchOutcome, FetchedPage, Fetcher, Validators, Wanted},
     robots::rules::Rules,
 };
 use crate::progress::statistics::Statistics;
 
 /// At least 500 KiB must be read (RFC 9309, 2.5).
-const SIZE_MAX: usize = 512 * 1024;
+pub(super) const SIZE_MAX: usize = 512 * 1024;
 
 /// Redirects that are followed. The RFC asks for at least five (2.3.1.2).
 const REDIRECTS_MAX: usize = 5;
@@ -23,7 +23,7 @@ const REDIRECTS_MAX: usize = 5;
 pub(crate) async fn fetch(fetcher: &Fetcher, url: &Url, statistics: &mut Statistics) -> Result<Rules, String> {
     let mut at = normalize(url, "/robots.txt").ok_or("the host's name is too long")?;
     for _ in 0..=REDIRECTS_MAX {
-        let reply = fetcher.get(&at, &Validators::default(), SIZE_MAX).await;
+        let reply = fetcher.get(&at, &Validators::default(), Wanted::Robots).await;
         statistics.retries += u64::from(reply.retries);
         statistics.bytes += reply.bytes;
         match reply.answer {

@@ -7,17 +7,25 @@ use std::sync::{
 
 use tokio::sync::{OnceCell, OwnedSemaphorePermit, Semaphore, SemaphorePermit};
 
+use super::client::PAGE_SIZE_MAX;
+
 /// Most items of a small run, and half of its most known pages.
 pub(crate) const SMALL_ITEMS_MAX: usize = 1000;
 
-/// Largest body that is read without a permit, in bytes.
-pub(crate) const SMALL_BODY_SIZE_MAX: usize = 128 * 1024;
+/// Largest body of an ordinary page, in bytes.
+pub(crate) const MEDIUM_BODY_SIZE_MAX: usize = 1024 * 1024;
 
-/// Larger bodies in memory, over all sites.
-static BODIES: Semaphore = Semaphore::const_new(16);
+/// Sizes in bytes, each with the number of larger bodies that may be in memory, over all sites.
+static BODIES: [(usize, Semaphore); 3] = [
+    (128 * 1024, Semaphore::const_new(16)),
+    (MEDIUM_BODY_SIZE_MAX, Semaphore::const_new(3)),
+    (PAGE_SIZE_MAX, Semaphore::const_new(1)),
+];
 
-/// Small runs that read a sitemap, which may turn out to be large.
-static SITEMAPS: Semaphore = Semaphore::const_new(4);
+/// Ordinary pages that are decompressed or read at once, over all sites. Each may take 50 MB.
+const READERS_MAX: u32 = 2;
+
+static READERS: Semaphore = Semaphore::const_new(READERS_MAX as usize);
 
 /// The memory that one run may use.
 pub(crate) struct Room {
@@ -43,13 +51,37 @@ impl Room {
         self.is_large.load(Ordering::Relaxed)
     }
 
-    /// Waits until the run may read a sitemap.
-    pub(crate) async fn for_sitemap(&self) -> Option<SemaphorePermit<'static>> {
-        if self.permit.initialized() { None } else { SITEMAPS.acquire().await.ok() }
+    /// Makes the run large if that needs no wait. Returns whether it is.
+    pub(crate) fn try_enlarge(&self) -> bool {
+        if !self.permit.initialized()
+            && let Ok(permit) = Arc::clone(&self.large_runs).try_acquire_owned()
+        {
+            self.is_large.store(true, Ordering::Relaxed);
+            let _ = self.permit.set(Some(permit));
+        }
+        self.permit.initialized()
     }
 }
 
-/// Waits until a large body may be in memory.
-pub(crate) async fn for_body() -> Option<SemaphorePermit<'static>> {
-    BODIES.acquire().await.ok()
+/// Allows a body to be in memory. It must not grow during a turn of [`for_reading`], or two could wait for each other.
+#[derive(Debug, Default)]
+pub(crate) struct BodyRoom(Vec<Option<SemaphorePermit<'static>>>);
+
+impl BodyRoom {
+    /// Waits until the body may have `size` bytes.
+    pub(crate) async fn grow(&mut self, size: usize) {
+        for (_, permits) in BODIES.iter().skip(self.0.len()).take_while(|(above, _)| size > *above) {
+            self.0.push(permits.acquire().await.ok());
+        }
+    }
+
+    /// Gives back what a body of `size` bytes does not need.
+    pub(crate) fn shrink(&mut self, size: usize) {
+        self.0.truncate(BODIES.iter().filter(|(above, _)| size > *above).count());
+    }
+}
+
+/// Waits for the turn to decompress or read `size` bytes. More than an ordinary page is read alone.
+pub(crate) async fn for_reading(size: usize) -> Option<SemaphorePermit<'static>> {
+    READERS.acquire_many(if size > MEDIUM_BODY_SIZE_MAX { READERS_MAX } else { 1 }).await.ok()
 }

@@ -1,5 +1,9 @@
 //! Reads sitemaps and their indexes (sitemaps.org): XML or plain text, also compressed.
 
+use std::io::{self, BufRead, BufReader, Read};
+
+use encoding_rs_io::DecodeReaderBytesBuilder;
+use flate2::bufread::MultiGzDecoder;
 use quick_xml::{Reader, escape::resolve_predefined_entity, events::Event};
 use time::{
     Date, Duration, OffsetDateTime,
@@ -7,7 +11,10 @@ use time::{
 };
 use url::Url;
 
-use super::{address::normalize, client::decompress};
+use super::{
+    address::{LENGTH_MAX, normalize, too_long},
+    client::{FetchedPage, compression},
+};
 
 /// Largest sitemap that the protocol allows, in bytes.
 pub(crate) const SIZE_MAX: usize = 50 * 1024 * 1024;
@@ -15,34 +22,38 @@ pub(crate) const SIZE_MAX: usize = 50 * 1024 * 1024;
 /// Most entries of a sitemap. The protocol allows 50,000, but some shops write more.
 const ENTRIES_MAX: usize = 200_000;
 
-/// The entries of a sitemap.
+/// Most bytes of the addresses in a sitemap. Relative ones are longer in memory than in the file.
+const ADDRESSES_SIZE_MAX: usize = 24 * 1024 * 1024;
+
+/// Deepest nesting of elements. The parser keeps the name of each that is open.
+const LEVELS_MAX: usize = 32;
+
+/// Most bytes that are kept of a text or a line. That is more than any address with white space around it.
+const TEXT_SIZE_MAX: usize = 64 * 1024;
+
+/// The entries of a sitemap. Addresses are in normal form, as texts, which take half the memory of a `Url`.
 #[derive(Debug, Default, PartialEq)]
 pub(crate) struct Sitemap {
     /// Pages, each with the latest moment that its `lastmod` can mean, in milliseconds since the Unix epoch.
-    pub(crate) pages: Vec<(Url, Option<i64>)>,
-    pub(crate) sitemaps: Vec<Url>,
+    pub(crate) pages: Vec<(Box<str>, Option<i64>)>,
+    pub(crate) sitemaps: Vec<Box<str>>,
     /// Why entries may be missing.
     pub(crate) damage: Option<String>,
+    /// Bytes of the addresses.
+    pub(crate) addresses_size: usize,
+    /// Bytes of the file, after decompression.
+    pub(crate) file_size: u64,
 }
 
 impl Sitemap {
-    /// Reads the sitemap at `url`. Any other document gives no entries.
-    pub(crate) fn parse(url: &Url, body: Vec<u8>, cut: bool) -> Self {
+    /// Reads the sitemap at `url`, as a stream. Any other document gives no entries.
+    pub(crate) fn parse(url: &Url, page: &FetchedPage) -> Self {
         let mut sitemap = Self::default();
-        let plain = if body.starts_with(b"\x1f\x8b") { decompress("gzip", body, SIZE_MAX) } else { Ok((body, false)) };
-        let (body, is_longer) = match plain {
-            Ok(plain) => plain,
-            Err(error) => return Self { damage: Some(error.to_string()), ..sitemap },
-        };
-        let (text, ..) = encoding_rs::UTF_8.decode(&body);
-        if text.trim_start().starts_with('<') {
-            sitemap.damage = sitemap.read_xml(url, &text).err();
-        } else {
-            let lines = text.lines().filter(|line| line.trim_start().starts_with("http"));
-            sitemap.pages = lines.filter_map(|line| Some((normalize(url, line)?, None))).take(ENTRIES_MAX).collect();
+        if let Err(error) = sitemap.read(url, page) {
+            sitemap.damage = Some(error.to_string());
         }
-        if cut || is_longer || sitemap.len() >= ENTRIES_MAX {
-            sitemap.damage = Some(format!("it exceeds {SIZE_MAX} bytes or {ENTRIES_MAX} entries"));
+        if page.cut || sitemap.file_size > SIZE_MAX as u64 {
+            sitemap.damage = Some(format!("it exceeds {SIZE_MAX} bytes"));
         }
         sitemap
     }
@@ -51,37 +62,78 @@ impl Sitemap {
         self.pages.len() + self.sitemaps.len()
     }
 
-    fn read_xml(&mut self, base: &Url, xml: &str) -> Result<(), String> {
-        let mut reader = Reader::from_str(xml);
+    fn read(&mut self, url: &Url, page: &FetchedPage) -> io::Result<()> {
+        let limit = SIZE_MAX as u64 + 1;
+        let sent = compression::open(page.codings.as_deref().unwrap_or_default(), &page.body)?;
+        let mut file = BufReader::new(sent.take(limit));
+        let is_gzip = file.fill_buf()?.starts_with(b"\x1f\x8b");
+        let plain: Box<dyn Read> = if is_gzip { Box::new(MultiGzDecoder::new(file)) } else { Box::new(file) };
+        let mut decoder = DecodeReaderBytesBuilder::new();
+        let text = decoder.encoding(Some(encoding_rs::UTF_8)).bom_override(true).strip_bom(true).build(plain);
+        let mut text = BufReader::new(text.take(limit));
+        let result = match first_byte(&mut text) {
+            Ok(Some(b'<')) => self.read_xml(url, &mut text),
+            Ok(_) => self.read_lines(url, &mut text),
+            Err(error) => Err(error),
+        };
+        self.file_size = limit - text.get_ref().limit();
+        result
+    }
+
+    fn read_lines(&mut self, base: &Url, mut text: impl BufRead) -> io::Result<()> {
+        let mut line = Vec::new();
+        while first_byte(&mut text)?.is_some() {
+            line.clear();
+            text.by_ref().take(TEXT_SIZE_MAX as u64).read_until(b'\n', &mut line)?;
+            if !line.ends_with(b"\n") {
+                text.skip_until(b'\n')?;
+            }
+            if line.starts_with(b"http")
+                && let Some(address) = self.admit(base, &String::from_utf8_lossy(&line))?
+            {
+                self.pages.push((address, None));
+            }
+        }
+        Ok(())
+    }
+
+    fn read_xml(&mut self, base: &Url, xml: impl BufRead) -> io::Result<()> {
+        let mut reader = Reader::from_reader(xml);
         reader.config_mut().allow_dangling_amp = true;
-        let (mut depth, mut is_sitemap, mut size) = (0_usize, false, 0);
+        let (mut depth, mut is_sitemap, mut buffer) = (0_usize, false, Vec::new());
         let (mut text, mut location, mut modified) = (String::new(), None, None);
-        while self.len() < ENTRIES_MAX {
-            let event = match reader.read_event() {
+        loop {
+            buffer.clear();
+            let event = match reader.read_event_into(&mut buffer) {
                 Ok(event) => event,
-                Err(_) if !is_sitemap => break,
-                Err(error) => return Err(format!("it is not valid XML: {error}")),
+                Err(quick_xml::Error::Io(error)) => return Err(io::Error::other(error)),
+                Err(_) if !is_sitemap => return Ok(()),
+                // The error may quote a name of any length.
+                Err(error) => return Err(io::Error::other(format!("it is not valid XML: {:.200}", error.to_string()))),
             };
             match event {
                 Event::Start(tag) => {
                     is_sitemap |= matches!(tag.local_name().as_ref(), "urlset" | "sitemapindex");
                     if !is_sitemap {
-                        break;
+                        return Ok(());
                     }
                     depth += 1;
+                    if depth > LEVELS_MAX || tag.name().as_ref().len() > TEXT_SIZE_MAX {
+                        return Err(io::Error::other(format!("it has a huge name, or more than {LEVELS_MAX} levels")));
+                    }
                     text.clear();
                 }
-                Event::Text(part) => text.push_str(&part),
-                Event::CData(part) => text.push_str(&part),
+                Event::Text(part) => append(&mut text, &part),
+                Event::CData(part) => append(&mut text, &part),
                 Event::GeneralRef(name) => match (name.resolve_char_ref(), resolve_predefined_entity(&name)) {
-                    (Ok(Some(c)), _) => text.push(c),
-                    (_, Some(entity)) => text.push_str(entity),
-                    _ => text.extend(["&", &name, ";"]),
+                    (Ok(Some(c)), _) => append(&mut text, c.encode_utf8(&mut [0; 4])),
+                    (_, Some(entity)) => append(&mut text, entity),
+                    _ => ["&", &name, ";"].into_iter().for_each(|part| append(&mut text, part)),
                 },
                 Event::End(tag) => {
                     // Images and videos have a `loc` of their own, one level deeper.
                     match (depth, tag.local_name().as_ref()) {
-                        (3, "loc") => location = normalize(base, &text),
+                        (3, "loc") => location = self.admit(base, &text)?,
                         (3, "lastmod") => modified = latest_moment(text.trim()),
                         (2, "url") => self.pages.extend(location.take().map(|url| (url, modified))),
                         (2, "sitemap") => self.sitemaps.extend(location.take()),
@@ -89,22 +141,47 @@ impl Sitemap {
                     }
                     modified = modified.filter(|_| depth > 2);
                     depth = depth.saturating_sub(1);
-                    // Relative locations are longer in memory than in the file.
-                    size += location
-                        .as_ref()
-                        .filter(|_| tag.local_name().as_ref() == "loc")
-                        .map_or(0, |url| url.as_str().len());
-                    if size > SIZE_MAX {
-                        return Err(format!("its addresses exceed {SIZE_MAX} bytes"));
-                    }
                 }
-                Event::Eof if depth > 0 => return Err("it ends too early".to_owned()),
-                Event::Eof => break,
+                Event::Eof if depth > 0 => return Err(io::Error::other("it ends too early")),
+                Event::Eof => return Ok(()),
                 _ => {}
             }
         }
-        Ok(())
     }
+
+    /// Returns an address in normal form. Fails if there is no room for it.
+    fn admit(&mut self, base: &Url, link: &str) -> io::Result<Option<Box<str>>> {
+        let Some(url) = normalize(base, link) else {
+            if too_long(base, link).is_some() {
+                self.damage = Some(format!("an address has more than {LENGTH_MAX} bytes"));
+            }
+            return Ok(None);
+        };
+        self.addresses_size += url.as_str().len();
+        if self.len() >= ENTRIES_MAX || self.addresses_size > ADDRESSES_SIZE_MAX {
+            let limits = format!("it exceeds {ENTRIES_MAX} entries or {ADDRESSES_SIZE_MAX} bytes of addresses");
+            return Err(io::Error::other(limits));
+        }
+        Ok(Some(url.as_str().into()))
+    }
+}
+
+/// Skips white space, and returns the next byte without consuming it.
+fn first_byte(text: &mut impl BufRead) -> io::Result<Option<u8>> {
+    loop {
+        let buffer = text.fill_buf()?;
+        let rest = buffer.trim_ascii_start();
+        let (blanks, first) = (buffer.len() - rest.len(), rest.first().copied());
+        text.consume(blanks);
+        if first.is_some() || blanks == 0 {
+            return Ok(first);
+        }
+    }
+}
+
+fn append(text: &mut String, part: &str) {
+    let part = if text.is_empty() { part.trim_ascii_start() } else { part };
+    text.push_str(part.get(..part.floor_char_boundary(TEXT_SIZE_MAX - text.len())).unwrap_or_default());
 }
 
 /// Returns the end of the second or of the day that a `lastmod` names. A day ends last twelve hours west of Greenwich.
@@ -121,16 +198,14 @@ fn latest_moment(text: &str) -> Option<i64> {
 
 #[cfg(test)]
 mod tests {
-    use std::io::Read as _;
-
     use super::*;
 
     fn parse(body: &[u8]) -> Sitemap {
-        Sitemap::parse(&"http://h.example/sitemap.xml".parse().unwrap(), body.to_vec(), false)
+        Sitemap::parse(&"http://h.example/sitemap.xml".parse().unwrap(), &FetchedPage::new(body.to_vec(), None))
     }
 
     fn pages(sitemap: &Sitemap) -> Vec<(&str, Option<i64>)> {
-        sitemap.pages.iter().map(|(url, at)| (&url[url::Position::BeforePath..], *at)).collect()
+        sitemap.pages.iter().map(|(url, at)| (url.trim_start_matches("http://h.example"), *at)).collect()
     }
 
     const URLS: &str = "\u{feff}\n<?xml version='1.0'?><urlset xmlns='x'>\
@@ -151,10 +226,11 @@ mod tests {
     #[test]
     fn an_index_and_a_text_file_are_sitemaps_and_a_page_is_none() {
         let index = parse(b"<sitemapindex><sitemap><loc>/s1.xml.gz</loc></sitemap></sitemapindex>");
-        assert_eq!(index.sitemaps, ["http://h.example/s1.xml.gz".parse().unwrap()]);
+        assert_eq!(index.sitemaps, ["http://h.example/s1.xml.gz".into()]);
         assert_eq!(pages(&parse(b"http://h.example/a\r\n\r\nhttp://h.example/b")), [("/a", None), ("/b", None)]);
         for other in ["<!doctype html><html><p>Not found<br></html>", "Not found", ""] {
-            assert_eq!(parse(other.as_bytes()), Sitemap::default(), "{other}");
+            let sitemap = parse(other.as_bytes());
+            assert_eq!((sitemap.len(), sitemap.damage), (0, None), "{other}");
         }
     }
 
@@ -162,5 +238,19 @@ mod tests {
     fn a_sitemap_that_breaks_off_gives_its_first_pages_and_the_damage() {
         let sitemap = parse(URLS.split_once("<url><loc>/c").unwrap().0.as_bytes());
         assert_eq!((sitemap.pages.len(), sitemap.damage.is_some()), (2, true));
+    }
+
+    #[test]
+    fn what_exceeds_a_limit_is_named() {
+        let long = format!("http://h.example/{}", "a".repeat(LENGTH_MAX));
+        for (body, limit) in [
+            (format!("<urlset><url><loc>{long}</loc></url><url><loc>/a</loc></url></urlset>"), LENGTH_MAX),
+            (format!("{}\nhttp://h.example/a", long.repeat(40)), LENGTH_MAX),
+            (format!("<urlset><url><loc>/a</loc></url>{}", "<a>".repeat(100)), LEVELS_MAX),
+        ] {
+            let sitemap = parse(body.as_bytes());
+            assert_eq!(pages(&sitemap), [("/a", None)]);
+            assert!(sitemap.damage.unwrap().contains(&limit.to_string()));
+        }
     }
 }

@@ -1,22 +1,18 @@
 //! A visit to a page.
 
-use std::{
-    sync::{
-        Arc, LazyLock,
-        atomic::{AtomicBool, Ordering},
-    },
-    thread,
+use std::sync::{
+    Arc,
+    atomic::{AtomicBool, Ordering},
 };
 
 use symphony_protocols::{task, unix_time::now_ms};
-use tokio::sync::Semaphore;
 use url::Url;
 
 use super::{
-    client::{FetchOutcome, FetchedPage, Fetcher, PAGE_SIZE_MAX, Redirect},
+    client::{FetchOutcome, FetchedPage, Fetcher, PAGE_SIZE_MAX, Redirect, Wanted},
     frontier::{Stop, Way},
     pace::Paused,
-    room::Room,
+    room::{self, Room},
 };
 use crate::{
     extract::{ExtractError, Request, content::PageContent, extract},
@@ -24,10 +20,6 @@ use crate::{
     plan::SitePlan,
     remember::pages::{Pages, Remembered},
 };
-
-/// Pages that are read at once, over all sites: one for each processor, but at most four, because each may take 50 MB.
-static READERS: LazyLock<Semaphore> =
-    LazyLock::new(|| Semaphore::new(thread::available_parallelism().map_or(1, usize::from).min(4)));
 
 /// Shortest and longest time for which an unchanged `lastmod` replaces a request, in minutes. Each page has a time of
 /// its own in between, so that some pages soon show whether the sitemap can be trusted.
@@ -87,7 +79,7 @@ pub(crate) async fn visit(tools: Arc<Tools>, errand: Errand) -> Visit {
         other => other,
     };
     let validators = remembered.as_ref().map(|page| page.validators.clone()).unwrap_or_default();
-    let reply = tools.fetcher.get(&stop.url, &validators, PAGE_SIZE_MAX).await;
+    let reply = tools.fetcher.get(&stop.url, &validators, Wanted::Page).await;
     let asked_at_ms = reply.asked_at_ms;
     let outcome = match (reply.answer, remembered) {
         (FetchOutcome::NotModified, Some(page)) if modified_at_ms(&stop).is_none() => {
@@ -103,8 +95,8 @@ pub(crate) async fn visit(tools: Arc<Tools>, errand: Errand) -> Visit {
         }
         (FetchOutcome::Page(page), _) if page.cut => VisitOutcome::Failed(format!("longer than {PAGE_SIZE_MAX} bytes")),
         (FetchOutcome::Page(page), before) => {
-            let _turn = READERS.acquire().await;
-            in_background(move || read(&tools, &errand, page, before, asked_at_ms)).await
+            let turn = room::for_reading(page.body.len()).await;
+            in_background(move || (read(&tools, &errand, page, before, asked_at_ms), turn).0).await
         }
         (FetchOutcome::Redirect(redirect), _) => VisitOutcome::Redirect(redirect),
         (FetchOutcome::Refused(status), _) => match status.as_u16() {

@@ -12,7 +12,7 @@ const SENTENCES_MAX: usize = 50;
 pub enum Severity {
     /// The site cannot be read as it is configured.
     Broken,
-    /// A limit has ended the run early.
+    /// The run is incomplete, as when a limit has ended it early.
     Cut,
     /// A value may be wrong, or something was left out.
     Warning,

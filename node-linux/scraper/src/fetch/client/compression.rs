@@ -1,9 +1,11 @@
 //! Decompresses bodies, up to a limit.
 
-use std::io::{self, Read};
+use std::io::{self, BufRead, BufReader, Read};
 
 use flate2::read::{DeflateDecoder, MultiGzDecoder, ZlibDecoder};
-use ruzstd::decoding::StreamingDecoder;
+use ruzstd::decoding::{FrameDecoder, StreamingDecoder};
+
+use super::PAGE_SIZE_MAX;
 
 /// The header Accept-Encoding.
 pub(super) const CODINGS: &str = "gzip, deflate, br, zstd";
@@ -14,42 +16,76 @@ const LAYERS_MAX: usize = 3;
 /// Largest window of zstd in HTTP, in bytes (RFC 9659).
 const ZSTD_WINDOW_MAX: u64 = 8 * 1024 * 1024;
 
+/// The first seven bits of an extension of Brotli with windows of up to 1 GiB, which the decoder would accept.
+const BROTLI_LARGE_WINDOW: u8 = 0x11;
+
 /// Undoes the codings of a header Content-Encoding. Returns at most `size_max` bytes, and whether there are more.
+pub(crate) fn decompress(codings: &str, body: &[u8], size_max: usize) -> io::Result<(Vec<u8>, bool)> {
+    let mut plain = Vec::new();
+    open(codings, body)?.take(size_max as u64 + 1).read_to_end(&mut plain)?;
+    let is_longer = plain.len() > size_max;
+    plain.truncate(size_max);
+    Ok((plain, is_longer))
+}
+
+/// Returns a reader that undoes the codings of a header Content-Encoding.
 ///
 /// Unknown codings are ignored, as in browsers, because servers put `none` or `utf-8` there.
-pub(crate) fn decompress(codings: &str, mut body: Vec<u8>, size_max: usize) -> io::Result<(Vec<u8>, bool)> {
+pub(crate) fn open<'a>(codings: &str, body: &'a [u8]) -> io::Result<Box<dyn Read + 'a>> {
     if codings.split(',').count() > LAYERS_MAX {
         return Err(io::Error::other(format!("more than {LAYERS_MAX} codings")));
     }
-    for coding in codings.rsplit(',') {
-        let mut plain = Vec::new();
-        let mut input = body.as_slice();
-        let mut append = |decoder: &mut dyn Read| {
-            decoder.take((size_max + 1 - plain.len()) as u64).read_to_end(&mut plain)?;
-            io::Result::Ok(plain.len() <= size_max)
-        };
-        let fits = match coding.trim().to_ascii_lowercase().as_str() {
-            _ if input.is_empty() => break,
-            "gzip" | "x-gzip" => append(&mut MultiGzDecoder::new(input))?,
-            "deflate" if has_zlib_header(input) => append(&mut ZlibDecoder::new(input))?,
-            "deflate" => append(&mut DeflateDecoder::new(input))?,
-            "br" => append(&mut brotli_decompressor::Decompressor::new(input, 4096))?,
-            "zstd" => loop {
-                let frame = StreamingDecoder::new_with_max_window_size(&mut input, ZSTD_WINDOW_MAX);
-                let fits = append(&mut frame.map_err(io::Error::other)?)?;
-                if !fits || input.is_empty() {
-                    break fits;
-                }
-            },
-            _ => continue,
-        };
-        body = plain;
-        if !fits {
-            body.truncate(size_max);
-            return Ok((body, true));
+    let (mut reader, mut is_decoded): (Box<dyn Read>, _) = (Box::new(body), false);
+    for coding in codings.rsplit(',').map(|coding| coding.trim().to_ascii_lowercase()) {
+        if !matches!(coding.as_str(), "gzip" | "x-gzip" | "deflate" | "br" | "zstd") {
+            continue;
         }
+        // One decoder after the other, so that their windows do not add up.
+        if std::mem::replace(&mut is_decoded, true) {
+            let mut packed = Vec::new();
+            if reader.take(PAGE_SIZE_MAX as u64 + 1).read_to_end(&mut packed)? > PAGE_SIZE_MAX {
+                return Err(io::Error::other(format!("an inner coding has more than {PAGE_SIZE_MAX} bytes")));
+            }
+            reader = Box::new(io::Cursor::new(packed));
+        }
+        reader = decoder(&coding, BufReader::new(reader))?;
     }
-    Ok((body, false))
+    Ok(reader)
+}
+
+fn decoder<'a>(coding: &str, mut input: impl BufRead + 'a) -> io::Result<Box<dyn Read + 'a>> {
+    let start = input.fill_buf()?;
+    Ok(match coding {
+        _ if start.is_empty() => Box::new(input),
+        "deflate" if has_zlib_header(start) => Box::new(ZlibDecoder::new(input)),
+        "deflate" => Box::new(DeflateDecoder::new(input)),
+        "br" if start.first().is_some_and(|byte| byte & 0x7f == BROTLI_LARGE_WINDOW) => {
+            return Err(io::Error::other("its window is larger than the 16 MiB of Brotli (RFC 7932)"));
+        }
+        "br" => Box::new(brotli_decompressor::Decompressor::new(input, 4096)),
+        "zstd" => Box::new(ZstdFrames(Some(zstd_frame(input)?))),
+        _ => Box::new(MultiGzDecoder::new(input)),
+    })
+}
+
+/// Reads one frame of zstd after the other.
+struct ZstdFrames<R: BufRead>(Option<StreamingDecoder<R, FrameDecoder>>);
+
+impl<R: BufRead> Read for ZstdFrames<R> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        while let Some(frame) = &mut self.0 {
+            let length = frame.read(buffer)?;
+            if length > 0 || buffer.is_empty() || frame.get_mut().fill_buf()?.is_empty() {
+                return Ok(length);
+            }
+            self.0 = self.0.take().map(StreamingDecoder::into_inner).map(zstd_frame).transpose()?;
+        }
+        Ok(0)
+    }
+}
+
+fn zstd_frame<R: Read>(input: R) -> io::Result<StreamingDecoder<R, FrameDecoder>> {
+    StreamingDecoder::new_with_max_window_size(input, ZSTD_WINDOW_MAX).map_err(io::Error::other)
 }
 
 /// Returns whether the data begin as RFC 1950 demands. Some servers send the bare stream instead.
@@ -84,10 +120,19 @@ mod tests {
             ("zstd", half.repeat(2)),
             ("gzip, zstd", compress_to_vec(gzip.as_slice(), CompressionLevel::Fastest)),
         ] {
-            assert_eq!(decompress(codings, body.clone(), 1000).unwrap(), (text.clone(), false), "{codings}");
-            assert_eq!(decompress(codings, body.clone(), 999).unwrap(), (text[..999].to_vec(), true), "{codings}");
-            assert!(decompress(codings, body[..body.len() / 3].to_vec(), 1000).is_err(), "{codings}, cut off");
+            assert_eq!(decompress(codings, &body, 1000).unwrap(), (text.clone(), false), "{codings}");
+            assert_eq!(decompress(codings, &body, 999).unwrap(), (text[..999].to_vec(), true), "{codings}");
+            assert!(decompress(codings, &body[..body.len() / 3], 1000).is_err(), "{codings}, cut off");
         }
-        assert_eq!(decompress("utf-8", text.clone(), 1000).unwrap(), (text, false));
+        assert_eq!(decompress("utf-8", &text, 1000).unwrap(), (text, false));
+    }
+
+    #[test]
+    fn a_window_that_http_does_not_allow_is_refused() {
+        // Empty streams: Brotli with windows of 16 MiB and 1 GiB, and zstd with 8 and 16 MiB.
+        for (coding, allowed, larger) in [("br", "3f", "11de"), ("zstd", "28b52ffd0068010000", "28b52ffd0070010000")] {
+            let is_read = |body| decompress(coding, &hex::decode(body).unwrap(), 1000).is_ok();
+            assert_eq!((is_read(allowed), is_read(larger)), (true, false), "{coding}");
+        }
     }
 }

@@ -3,6 +3,7 @@
 use std::collections::{HashSet, VecDeque};
 
 use symphony_protocols::task;
+use tokio::sync::SemaphorePermit;
 use url::Url;
 
 use super::Crawl;
@@ -10,8 +11,9 @@ use crate::{
     extract::content::{Obstacle, PageContent},
     fetch::{
         address::normalize,
-        client::{FetchOutcome, Validators},
+        client::{FetchOutcome, Validators, Wanted},
         frontier::{Stop, Way},
+        room::{self, SMALL_ITEMS_MAX},
         sitemap::{self, Sitemap},
     },
     hash::Place,
@@ -68,11 +70,7 @@ impl Crawl<'_> {
                 content.links.clear();
                 return false;
             }
-            let named = self.gate.sitemaps(&stop.url).iter().filter_map(|link| normalize(&stop.url, link));
-            let named: Vec<_> = named.collect();
-            let is_named = !named.is_empty();
-            let sitemaps = if is_named { named } else { normalize(&stop.url, "/sitemap.xml").into_iter().collect() };
-            self.add_sitemaps(sitemaps, is_named, stop.place);
+            self.add_first_sitemaps(stop);
         } else if matches!(stop.way, Way::Sitemap(_)) {
             self.exploration.has_products |= content.has_items();
         }
@@ -108,7 +106,6 @@ impl Crawl<'_> {
             return false;
         }
         if let Some((url, is_named)) = self.exploration.sitemaps.pop_front() {
-            let _permit = self.tools.room.for_sitemap().await;
             self.read_sitemap(&url, is_named).await;
             self.make_room().await;
             return true;
@@ -124,9 +121,28 @@ impl Crawl<'_> {
         true
     }
 
-    fn add_sitemaps(&mut self, mut urls: Vec<Url>, is_named: bool, parent: Place) {
-        urls.sort_by_key(|url| !url.path().contains("produ"));
-        for url in urls {
+    /// Adds the sitemaps that robots.txt names, or else the usual one.
+    ///
+    /// robots.txt is a step on the way to their products. While it names no sitemap, that step is unread, so that they
+    /// are not gone.
+    fn add_first_sitemaps(&mut self, start: &Stop) {
+        let Some(robots) = normalize(&start.url, "/robots.txt") else { return };
+        let place = Place::of(&robots);
+        let named: Vec<_> = self.gate.sitemaps(&start.url).iter().map(|link| link.as_str().into()).collect();
+        let is_first = self.frontier.note(place, start.place);
+        if named.is_empty() {
+            if is_first && self.past.way(place).nth(1).is_some() {
+                self.findings.warn("robots.txt cannot be read, or no longer names the sitemap of known items", &robots);
+            }
+            return self.add_sitemaps(&robots, vec!["/sitemap.xml".into()], false, start.place);
+        }
+        self.frontier.record(place, Reading::Read { has_items: false, leads_on: true, keyless: 0 });
+        self.add_sitemaps(&robots, named, true, place);
+    }
+
+    fn add_sitemaps(&mut self, base: &Url, mut links: Vec<Box<str>>, is_named: bool, parent: Place) {
+        links.sort_by_key(|link| !link.splitn(4, '/').last().is_some_and(|path| path.contains("produ")));
+        for url in links.iter().filter_map(|link| normalize(base, link)) {
             if self.exploration.sitemaps_known >= SITEMAPS_MAX {
                 let sentence = format!("the run is incomplete: the site has more than {SITEMAPS_MAX} sitemaps");
                 return self.reach_limit("sitemaps", sentence, None);
@@ -139,11 +155,19 @@ impl Crawl<'_> {
     }
 
     async fn read_sitemap(&mut self, url: &Url, is_named: bool) {
-        let Sitemap { mut pages, sitemaps, damage } = match self.fetch_sitemap(url).await {
-            Ok(Some(sitemap)) => sitemap,
+        let mut fetched = self.fetch_sitemap(url).await;
+        let is_large = |sitemap: &Sitemap| sitemap.len().max(sitemap.addresses_size / 256) / 2 > SMALL_ITEMS_MAX;
+        if matches!(&fetched, Ok(Some((sitemap, _))) if is_large(sitemap)) && !self.tools.room.try_enlarge() {
+            // The entries of many waiting runs would fill the memory.
+            drop(fetched);
+            self.tools.room.enlarge().await;
+            fetched = self.fetch_sitemap(url).await;
+        }
+        let (Sitemap { mut pages, sitemaps, damage, .. }, _turn) = match fetched {
+            Ok(Some(read)) => read,
             Ok(None) if !is_named => return,
             Ok(None) => return self.findings.warn("a sitemap is missing, or robots.txt excludes it", url),
-            Err(reason) => Sitemap { damage: Some(reason), ..Sitemap::default() },
+            Err(reason) => (Sitemap { damage: Some(reason), ..Sitemap::default() }, None),
         };
         let place = Place::of(url);
         if let Some(damage) = damage {
@@ -156,28 +180,33 @@ impl Crawl<'_> {
             self.findings.warn("a sitemap lists no page", url);
         }
         self.frontier.record(place, Reading::Read { has_items: false, leads_on, keyless: 0 });
-        self.add_sitemaps(sitemaps, true, place);
+        self.add_sitemaps(url, sitemaps, true, place);
         // A run that a limit cuts has then read the pages that changed last.
         pages.sort_by_key(|(_, modified_at_ms)| std::cmp::Reverse(*modified_at_ms));
         let plan = self.plan();
-        pages.retain(|(url, _)| plan.items_on.as_ref().is_none_or(|pattern| pattern.matches(url)));
-        self.follow(pages.into_iter().map(|(url, modified_at_ms)| (url, Way::Sitemap(modified_at_ms))), place);
+        let pages = pages.into_iter().filter_map(|(url, at_ms)| Some((Url::parse(&url).ok()?, Way::Sitemap(at_ms))));
+        self.follow(pages.filter(|(url, _)| plan.items_on.as_ref().is_none_or(|pattern| pattern.matches(url))), place);
     }
 
-    /// Returns none if there is no such sitemap, or if it may not be fetched.
-    async fn fetch_sitemap(&mut self, url: &Url) -> Result<Option<Sitemap>, String> {
+    /// Returns a sitemap with the turn in which it may be in memory; none if there is none, or if it may not be fetched.
+    async fn fetch_sitemap(
+        &mut self,
+        url: &Url,
+    ) -> Result<Option<(Sitemap, Option<SemaphorePermit<'static>>)>, String> {
         let (fetcher, mut url) = (&self.tools.fetcher, url.clone());
         for _ in 0..=HOPS_MAX {
             if self.gate.check(fetcher, &url, &mut self.statistics).await.is_err() {
                 return Ok(None);
             }
-            let reply = fetcher.get(&url, &Validators::default(), sitemap::SIZE_MAX).await;
+            let reply = fetcher.get(&url, &Validators::default(), Wanted::Sitemap).await;
             self.statistics.retries += u64::from(reply.retries);
-            self.statistics.bytes += reply.bytes;
             match reply.answer {
                 FetchOutcome::Page(page) => {
-                    let sitemap = task::blocking(move || Sitemap::parse(&url, page.body, page.cut)).await;
-                    return sitemap.map(Some).map_err(|error| error.to_string());
+                    let turn = room::for_reading(sitemap::SIZE_MAX).await;
+                    let read = task::blocking(move || (Sitemap::parse(&url, &page), turn)).await;
+                    let (sitemap, turn) = read.map_err(|error| error.to_string())?;
+                    self.statistics.bytes += sitemap.file_size;
+                    return Ok(Some((sitemap, turn)));
                 }
                 FetchOutcome::Redirect(redirect) => url = redirect.to,
                 FetchOutcome::Refused(_) | FetchOutcome::NotModified => return Ok(None),

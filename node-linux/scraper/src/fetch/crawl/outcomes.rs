@@ -6,6 +6,7 @@ use super::{Crawl, Harvest};
 use crate::{
     extract::content::{Found, PageContent, Standing},
     fetch::{
+        address::LENGTH_MAX,
         client::Redirect,
         frontier::{Admission, Stop, Way},
         visit::{Visit, VisitOutcome},
@@ -93,6 +94,11 @@ impl Crawl<'_> {
         if content.cut {
             let sentence = "the run is incomplete: a page has more than 4 MiB of items or 2 MiB of links";
             self.reach_limit("page_size", sentence.to_owned(), Some(&stop.url));
+        }
+        if content.has_long_link {
+            let sentence =
+                format!("the run is incomplete: a link has more than {LENGTH_MAX} bytes, and is not followed");
+            self.reach_limit("page_size", sentence, Some(&stop.url));
         }
         for doubt in std::mem::take(&mut content.doubts) {
             self.findings.warn(doubt, &stop.url);

@@ -1,0 +1,82 @@
+//! Reads the body of a response, within the room that all sites share.
+
+use bytes::Bytes;
+use reqwest::{
+    Response,
+    header::{CONTENT_ENCODING, CONTENT_TYPE, ETAG, LAST_MODIFIED},
+};
+use symphony_protocols::task;
+
+use super::{Failure, Validators, compression::decompress, header};
+use crate::fetch::room::{self, BodyRoom, MEDIUM_BODY_SIZE_MAX};
+
+/// A response with a body.
+#[derive(Debug, Default)]
+pub(crate) struct FetchedPage {
+    pub(crate) body: Vec<u8>,
+    /// The codings of the body that are not undone yet.
+    pub(crate) codings: Option<String>,
+    /// Whether the body was cut at the limit.
+    pub(crate) cut: bool,
+    /// Media type with its parameters.
+    pub(crate) content_type: Option<String>,
+    pub(crate) validators: Validators,
+    pub(crate) room: BodyRoom,
+}
+
+impl FetchedPage {
+    /// Returns a page that was not fetched.
+    pub(crate) fn new(body: Vec<u8>, content_type: Option<String>) -> Self {
+        Self { body, content_type, ..Self::default() }
+    }
+
+    /// Returns whether this is HTML, or has no media type.
+    pub(crate) fn is_html(&self) -> bool {
+        let Some(content_type) = &self.content_type else { return true };
+        let essence = content_type.split(';').next().unwrap_or_default().trim();
+        ["text/html", "application/xhtml+xml"].iter().any(|html| essence.eq_ignore_ascii_case(html))
+    }
+
+    /// Reads at most `size_max` bytes, as they are sent.
+    pub(super) async fn receive(mut response: Response, size_max: usize) -> Result<Self, Failure> {
+        let text = |name| header(response.headers(), name);
+        let mut page = Self {
+            codings: text(CONTENT_ENCODING),
+            content_type: text(CONTENT_TYPE),
+            validators: Validators { etag: text(ETAG), last_modified: text(LAST_MODIFIED) },
+            ..Self::default()
+        };
+        while !page.cut
+            && let Some(mut chunk) = response.chunk().await.map_err(Failure::of)?
+        {
+            page.cut = page.body.len() + chunk.len() > size_max;
+            chunk.truncate(size_max - page.body.len());
+            page.room.grow(page.body.len() + chunk.len()).await;
+            page.body.extend_from_slice(&chunk);
+        }
+        Ok(page)
+    }
+
+    /// Undoes the codings, up to `size_max` bytes.
+    pub(super) async fn unpack(mut self, size_max: usize) -> Result<Self, Failure> {
+        let Some(codings) = self.codings.take() else { return Ok(self) };
+        let packed = Bytes::from(std::mem::take(&mut self.body));
+        // Most pages fit into the smaller room, of which there is more.
+        for size in [size_max.min(MEDIUM_BODY_SIZE_MAX), size_max] {
+            self.room.grow(size).await;
+            let (turn, codings, packed) = (room::for_reading(packed.len()).await, codings.clone(), packed.clone());
+            let plain = task::blocking(move || (decompress(&codings, &packed, size), turn).0).await.flatten();
+            let (body, is_longer) = match plain {
+                Ok(plain) => plain,
+                Err(_) if self.cut => return Err(Failure::lasting(format!("longer than {size_max} bytes"))),
+                Err(error) => return Err(Failure::lasting(format!("cannot decompress the answer: {error}"))),
+            };
+            if !is_longer || size == size_max {
+                (self.body, self.cut) = (body, self.cut || is_longer);
+                break;
+            }
+        }
+        self.room.shrink(self.body.len());
+        Ok(self)
+    }
+}
