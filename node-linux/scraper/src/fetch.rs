@@ -4,6 +4,7 @@ pub(crate) mod address;
 pub(crate) mod client;
 pub(crate) mod crawl;
 pub(crate) mod destinations;
+pub(crate) mod falls;
 pub(crate) mod frontier;
 pub(crate) mod pace;
 pub(crate) mod robots;

@@ -55,7 +55,7 @@ pub async fn run(site: &Site, tls: &Tls, pages_max: usize, saved: Option<Vec<u8>
     let plan = Arc::new(SitePlan::compile(site)?);
     let fetcher = Arc::new(Fetcher::new(site, &plan, tls, Arc::default())?);
     let (sitemap_is_stale, room) = (AtomicBool::new(false), Arc::new(Room::new(Arc::new(Semaphore::new(1)))));
-    let tools = Tools { plan: Arc::clone(&plan), fetcher, pages: None, sitemap_is_stale, room };
+    let tools = Tools { plan: Arc::clone(&plan), fetcher, pages: None, falls: None, sitemap_is_stale, room };
     let (past, shutdown) = (Past::default(), CancellationToken::new());
     let meter = Meter::new(&site.name, &site.name, Arc::new(watch::Sender::new(Progress::default())));
     let mut crawl = Crawl::new(Arc::new(tools), &past, CrawlLimits::of(site), &meter, &shutdown);

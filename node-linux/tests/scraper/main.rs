@@ -4,6 +4,7 @@
 
 mod automatic;
 mod crash;
+mod falls;
 mod formats;
 mod gone;
 mod hostile;

@@ -23,6 +23,9 @@ pub(crate) struct PageContent {
     pub(crate) refresh: Option<Url>,
     /// Ids of the items that lack a required field.
     pub(crate) incomplete: Vec<Hash128>,
+    /// Ids of the known items that are left out, and stay as they are stored.
+    #[serde(skip)]
+    pub(crate) withheld: Vec<Hash128>,
     /// Number of items without their key.
     pub(crate) keyless: u32,
     /// Whether items or links were left out because of a limit.

@@ -52,7 +52,7 @@ pub(crate) struct Harvest {
     /// Whether the page is a part of a longer list.
     pub(crate) is_paged: bool,
     pub(crate) items: Vec<Found>,
-    /// Ids of the items that lack a required field.
+    /// Ids of the items that lack a required field, or are withheld.
     pub(crate) incomplete: Vec<Hash128>,
 }
 

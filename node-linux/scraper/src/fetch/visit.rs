@@ -1,15 +1,19 @@
 //! A visit to a page.
 
-use std::sync::{
-    Arc,
-    atomic::{AtomicBool, Ordering},
+use std::{
+    ops::ControlFlow::{self, Break, Continue},
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering},
+    },
 };
 
 use symphony_protocols::{task, unix_time::now_ms};
 use url::Url;
 
 use super::{
-    client::{FetchOutcome, FetchedPage, Fetcher, PAGE_SIZE_MAX, Redirect, Wanted},
+    client::{FetchOutcome, FetchedPage, Fetcher, PAGE_SIZE_MAX, Redirect, Validators, Wanted},
+    falls::Falls,
     frontier::{Stop, Way},
     pace::Paused,
     room::{self, Room},
@@ -30,6 +34,7 @@ pub(crate) struct Tools {
     pub(crate) plan: Arc<SitePlan>,
     pub(crate) fetcher: Arc<Fetcher>,
     pub(crate) pages: Option<Pages>,
+    pub(crate) falls: Option<Falls>,
     /// Whether a page has changed although the sitemap said that it had not.
     pub(crate) sitemap_is_stale: AtomicBool,
     pub(crate) room: Arc<Room>,
@@ -68,35 +73,67 @@ pub(crate) enum VisitOutcome {
     Paused(Paused),
 }
 
-/// Fetches a page unless it is unchanged, and extracts its content.
+type Look = ControlFlow<VisitOutcome, PageContent>;
+
+/// What is known of a page before it is requested.
+enum Known {
+    Cached(Option<Remembered>),
+    /// An answer of this visit, in which a price has fallen by more than half.
+    Fallen(PageContent),
+}
+
+/// The requests of a visit.
+#[derive(Default)]
+struct Cost {
+    retries: u32,
+    bytes: u64,
+}
+
+/// Fetches a page unless it is unchanged, and extracts its content. After a steep fall of a price, the page is fetched
+/// once more, and the second answer counts.
 pub(crate) async fn visit(tools: Arc<Tools>, errand: Errand) -> Visit {
     let stop = errand.stop.clone();
-    let remembered = recall(&tools, &errand).await;
-    let remembered = match remembered {
+    let mut known = match recall(&tools, &errand).await {
         Some(page) if is_vouched_for(&stop, &page) && is_trusted(&tools, &stop, &page) => {
             return Visit { stop, outcome: unchanged(page.content, now_ms()), retries: 0, bytes: 0 };
         }
-        other => other,
+        other => Known::Cached(other),
     };
-    let validators = remembered.as_ref().map(|page| page.validators.clone()).unwrap_or_default();
+    let mut cost = Cost::default();
+    loop {
+        match look(Arc::clone(&tools), errand.clone(), known, &mut cost).await {
+            Break(outcome) => return Visit { stop, outcome, retries: cost.retries, bytes: cost.bytes },
+            Continue(content) => known = Known::Fallen(content),
+        }
+    }
+}
+
+/// Requests a page and reads it. Continues with a first answer that needs a second.
+async fn look(tools: Arc<Tools>, errand: Errand, known: Known, cost: &mut Cost) -> Look {
+    let stop = errand.stop.clone();
+    let validators = match &known {
+        Known::Cached(Some(page)) => page.validators.clone(),
+        _ => Validators::default(),
+    };
     let reply = tools.fetcher.get(&stop.url, &validators, Wanted::Page).await;
+    (cost.retries, cost.bytes) = (cost.retries + reply.retries, cost.bytes + reply.bytes);
     let asked_at_ms = reply.asked_at_ms;
-    let outcome = match (reply.answer, remembered) {
-        (FetchOutcome::NotModified, Some(page)) if modified_at_ms(&stop).is_none() => {
+    Break(match (reply.answer, known) {
+        (FetchOutcome::NotModified, Known::Cached(Some(page))) if modified_at_ms(&stop).is_none() => {
             unchanged(page.content, asked_at_ms)
         }
-        (FetchOutcome::NotModified, Some(page)) => {
+        (FetchOutcome::NotModified, Known::Cached(Some(page))) => {
             let page = Remembered { modified_at_ms: modified_at_ms(&stop), fetched_at_ms: asked_at_ms, ..page };
-            in_background(move || unchanged(remember(&tools, &errand.stop, page), asked_at_ms)).await
+            return in_background(move || Break(unchanged(remember(&tools, &errand.stop, page), asked_at_ms))).await;
         }
-        (FetchOutcome::NotModified, None) => VisitOutcome::Failed("304 without having been asked".to_owned()),
+        (FetchOutcome::NotModified, _) => VisitOutcome::Failed("304 without having been asked".to_owned()),
         (FetchOutcome::Page(page), _) if page.cut && !page.is_html() && !tools.plan.reads_json_answers() => {
             VisitOutcome::NoPage(page.content_type.unwrap_or_default())
         }
         (FetchOutcome::Page(page), _) if page.cut => VisitOutcome::Failed(format!("longer than {PAGE_SIZE_MAX} bytes")),
-        (FetchOutcome::Page(page), before) => {
+        (FetchOutcome::Page(page), known) => {
             let turn = room::for_reading(page.body.len()).await;
-            in_background(move || (read(&tools, &errand, page, before, asked_at_ms), turn).0).await
+            return in_background(move || (read(&tools, &errand, page, known, asked_at_ms), turn).0).await;
         }
         (FetchOutcome::Redirect(redirect), _) => VisitOutcome::Redirect(redirect),
         (FetchOutcome::Refused(status), _) => match status.as_u16() {
@@ -106,8 +143,7 @@ pub(crate) async fn visit(tools: Arc<Tools>, errand: Errand) -> Visit {
         },
         (FetchOutcome::Failed(reason), _) => VisitOutcome::Failed(reason),
         (FetchOutcome::Paused(paused), _) => VisitOutcome::Paused(paused),
-    };
-    Visit { stop, outcome, retries: reply.retries, bytes: reply.bytes }
+    })
 }
 
 async fn recall(tools: &Arc<Tools>, errand: &Errand) -> Option<Remembered> {
@@ -118,22 +154,34 @@ async fn recall(tools: &Arc<Tools>, errand: &Errand) -> Option<Remembered> {
 }
 
 /// Extracts the content of a page, and caches it. Blocks.
-fn read(tools: &Tools, errand: &Errand, page: FetchedPage, before: Option<Remembered>, at_ms: i64) -> VisitOutcome {
+fn read(tools: &Tools, errand: &Errand, page: FetchedPage, known: Known, at_ms: i64) -> Look {
     let Errand { stop, address, explore } = errand;
     let request = Request { plan: &tools.plan, url: &stop.url, address, explore: *explore, scraped_at_ms: at_ms };
-    let content = match extract(&request, &page) {
+    let mut content = match extract(&request, &page) {
         Ok(content) => content,
-        Err(ExtractError::NoPage(content_type)) => return VisitOutcome::NoPage(content_type),
-        Err(error) => return VisitOutcome::Failed(error.to_string()),
+        Err(ExtractError::NoPage(content_type)) => return Break(VisitOutcome::NoPage(content_type)),
+        Err(error) => return Break(VisitOutcome::Failed(error.to_string())),
     };
     let values = |content: &PageContent| content.items.iter().map(|found| Values::of(&found.item)).collect::<Vec<_>>();
-    if before.is_some_and(|before| is_vouched_for(stop, &before) && values(&before.content) != values(&content)) {
+    if let Known::Cached(Some(before)) = &known
+        && is_vouched_for(stop, before)
+        && values(&before.content) != values(&content)
+    {
         tools.sitemap_is_stale.store(true, Ordering::Relaxed);
+    }
+    match (&tools.falls, known) {
+        (Some(falls), Known::Cached(_)) if falls.any(&content) => return Continue(content),
+        (Some(falls), Known::Fallen(first)) => {
+            if falls.withhold(&first, &mut content) {
+                return Break(VisitOutcome::Fetched(content));
+            }
+        }
+        _ => {}
     }
     // A page without items may be a notice of maintenance, for which the sitemap's time says nothing.
     let modified_at_ms = modified_at_ms(stop).filter(|_| content.has_items());
     let page = Remembered { validators: page.validators, modified_at_ms, fetched_at_ms: at_ms, content };
-    VisitOutcome::Fetched(remember(tools, stop, page))
+    Break(VisitOutcome::Fetched(remember(tools, stop, page)))
 }
 
 fn remember(tools: &Tools, stop: &Stop, page: Remembered) -> PageContent {
@@ -143,8 +191,8 @@ fn remember(tools: &Tools, stop: &Stop, page: Remembered) -> PageContent {
     page.content
 }
 
-async fn in_background(work: impl FnOnce() -> VisitOutcome + Send + 'static) -> VisitOutcome {
-    let broke_off = |error| VisitOutcome::Failed(format!("reading the page broke off: {error}"));
+async fn in_background(work: impl FnOnce() -> Look + Send + 'static) -> Look {
+    let broke_off = |error| Break(VisitOutcome::Failed(format!("reading the page broke off: {error}")));
     task::blocking(work).await.unwrap_or_else(broke_off)
 }
 

@@ -13,7 +13,7 @@ use super::{Opened, SiteRunner};
 use crate::{
     ScrapeError,
     deliver::publish::{Publisher, QUEUE_MAX},
-    fetch::{crawl::Crawl, visit::Tools},
+    fetch::{crawl::Crawl, falls::Falls, visit::Tools},
     progress::{
         findings::{Findings, Severity},
         statistics::Statistics,
@@ -51,12 +51,14 @@ impl SiteRunner {
         may_retire: bool,
     ) -> io::Result<Option<Crawled>> {
         past.learn(&ledger);
+        let falls = Some(Falls::new(self.folder.clone(), &ledger));
         let (folder, plan, meter) = (self.folder.clone(), Arc::clone(&self.plan), self.meter.clone());
         let sorter = task::blocking(move || Sorter::new(&folder, plan, ledger, meter)).await??;
         let tools = Arc::new(Tools {
             plan: Arc::clone(&self.plan),
             fetcher: Arc::clone(&self.fetcher),
             pages: Some(pages),
+            falls,
             sitemap_is_stale: AtomicBool::new(past.sitemap_is_stale),
             room: Arc::clone(&self.job.room),
         });

@@ -115,6 +115,7 @@ impl Crawl<'_> {
         self.frontier.record(stop.place, Reading::Read { has_items, leads_on, keyless: content.keyless });
 
         let items = self.take(content.items);
+        content.incomplete.append(&mut content.withheld);
         let is_empty = items.is_empty() && content.incomplete.is_empty();
         (!is_empty).then_some(Harvest { place: stop.place, is_paged, items, incomplete: content.incomplete })
     }
