@@ -200,8 +200,9 @@ services:
       SYMPHONY_BROKER__URL_FILE: /run/symphony/broker.url
       SYMPHONY_FTP__PASSWORD_FILE: /run/symphony/ftp.password
       SYMPHONY_SCRAPER__EVERY: ${SCRAPE_EVERY:-1min}
+      SYMPHONY_SCRAPER__BROWSER: http://browser:9222
     volumes: [scraper:/var/lib/symphony, secrets-scraper:/run/symphony:ro]
-    networks: [sites, queue, files]
+    networks: [sites, queue, files, browser]
     depends_on:
       init: { condition: service_completed_successfully }
       rabbitmq: { condition: service_healthy }
@@ -209,6 +210,19 @@ services:
       shop: { condition: service_healthy }
       # Without a manager, each scraper would read every site.
       manager: { condition: service_started }
+
+  # Runs the scripts of sites with `browser = true`. It has no secret, and reaches only scrapers, which fetch for it.
+  browser:
+    <<: *container
+    profiles: [browser]
+    image: ${BROWSER_IMAGE:-symphony-browser:local}
+    build: { context: deploy/compose, dockerfile: browser.Dockerfile }
+    pull_policy: ${SYMPHONY_PULL:-never}
+    init: true
+    networks: [browser]
+    mem_limit: ${BROWSER_MEMORY:-2g}
+    # Each page has a process with many threads.
+    pids_limit: 1024
 
   manager:
     <<: *role
@@ -404,6 +418,7 @@ networks:
   files: { internal: true }
   mail: { internal: true }
   metrics: { internal: true }
+  browser: { internal: true }
 
 volumes:
   authority:

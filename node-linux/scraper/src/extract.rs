@@ -8,7 +8,7 @@ mod fields;
 mod items;
 pub(crate) mod json_path;
 mod links;
-mod obstacle;
+pub(crate) mod obstacle;
 #[cfg(test)]
 mod tests;
 pub(crate) mod tracking;

@@ -1,6 +1,8 @@
 //! Gets pages: `crawl` chooses them, `robots` and `pace` decide whether and when, and `client` sends the requests.
+//! `browser` runs the scripts of a page.
 
 pub(crate) mod address;
+pub(crate) mod browser;
 pub(crate) mod client;
 pub(crate) mod crawl;
 pub(crate) mod destinations;

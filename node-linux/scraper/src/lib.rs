@@ -6,7 +6,7 @@
 //! - `role`, `schedule`, `leader`: the role; when each site has a run; the requests to the leader.
 //! - `run`: one run. `baseline.rs` reads what the database has, `look.rs` crawls, and `settle.rs` writes the state.
 //! - `fetch`: `crawl.rs` chooses the pages, `robots.rs` and `pace.rs` decide whether and when, `client.rs` sends
-//!   and retries requests.
+//!   and retries requests, and `browser.rs` runs the scripts of a page.
 //! - `extract`: items and links from a page, by the site's selectors or through `symphony-extract`.
 //! - `remember`: the state of a site, which `folder.rs` lists; `sort.rs`, `layout.rs` and `gone.rs` compare a run with the journal.
 //! - `deliver`: `publish.rs` sends items to the queue, `again.rs` those that it has lost, and `runs.rs` the

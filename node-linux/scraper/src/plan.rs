@@ -28,6 +28,8 @@ pub(crate) struct SitePlan {
     pub(crate) title: Option<String>,
     pub(crate) fields: Vec<FieldPlan>,
     pub(crate) mode: Mode,
+    /// Whether the scripts of its pages run.
+    pub(crate) has_browser: bool,
     pub(crate) locale: locale::Settings,
     /// A hash that changes when the same page would be read differently.
     pub(crate) fingerprint: Hash128,
@@ -122,6 +124,7 @@ impl SitePlan {
             title: site.title.clone(),
             fields: fields.collect::<Result<_, _>>()?,
             mode,
+            has_browser: site.browser,
             locale: locale::Settings {
                 currency: currency.map_err(|error| format!("currency: {error}"))?,
                 decimal: decimal.map_err(|reason| format!("decimal: {reason}"))?,
@@ -200,7 +203,7 @@ fn fingerprint(site: &Site) -> Hash128 {
     let fields = (&site.fields, site.is_automatic(), &site.currency, &site.decimal);
     // Headers and the proxy can select another language or currency.
     let headers: Vec<_> = site.headers.iter().map(|(name, value)| (name, value.expose())).collect();
-    let requests = (headers, &site.user_agent, site.proxy.as_ref().map(config::Secret::expose));
+    let requests = (headers, &site.user_agent, site.proxy.as_ref().map(config::Secret::expose), site.browser);
     Hash128::of(&(READING, links, items, fields, requests))
 }
 

@@ -16,6 +16,7 @@ use crate::{
     Progress, ScrapeError,
     extract::{Request, content::Standing, extract},
     fetch::{
+        browser::Browser,
         client::{FetchedPage, Fetcher, PAGE_SIZE_MAX},
         crawl::{Crawl, CrawlLimits, Harvest},
         room::Room,
@@ -51,11 +52,20 @@ pub struct Preview {
 }
 
 /// Visits the first pages of a site. A `saved` page stands for the first start page, and nothing is requested then.
-pub async fn run(site: &Site, tls: &Tls, pages_max: usize, saved: Option<Vec<u8>>) -> Result<Preview, ScrapeError> {
+///
+/// `browser` is the setting `scraper.browser`.
+pub async fn run(
+    site: &Site,
+    tls: &Tls,
+    browser: Option<&str>,
+    pages_max: usize,
+    saved: Option<Vec<u8>>,
+) -> Result<Preview, ScrapeError> {
     let plan = Arc::new(SitePlan::compile(site)?);
     let fetcher = Arc::new(Fetcher::new(site, &plan, tls, Arc::default())?);
+    let browser = site.browser.then(|| Browser::new(browser, &fetcher, site.concurrency));
     let (sitemap_is_stale, room) = (AtomicBool::new(false), Arc::new(Room::new(Arc::new(Semaphore::new(1)))));
-    let tools = Tools { plan: Arc::clone(&plan), fetcher, pages: None, falls: None, sitemap_is_stale, room };
+    let tools = Tools { plan: Arc::clone(&plan), fetcher, pages: None, falls: None, browser, sitemap_is_stale, room };
     let (past, shutdown) = (Past::default(), CancellationToken::new());
     let meter = Meter::new(&site.name, &site.name, Arc::new(watch::Sender::new(Progress::default())));
     let mut crawl = Crawl::new(Arc::new(tools), &past, CrawlLimits::of(site), &meter, &shutdown);

@@ -3,6 +3,7 @@
 #![allow(clippy::expect_used, clippy::indexing_slicing, clippy::unwrap_used, reason = "a failed step fails the test")]
 
 mod automatic;
+mod browser;
 mod crash;
 mod falls;
 mod formats;

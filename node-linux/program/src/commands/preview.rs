@@ -52,6 +52,9 @@ pub(crate) struct PreviewOptions {
     /// Most pages to visit
     #[arg(long, value_name = "N", default_value = "1")]
     pages: NonZeroUsize,
+    /// Run the scripts of the pages in a browser, as `browser = true` does
+    #[arg(long)]
+    browser: bool,
     /// Print one item on each line, in the format of the queue
     #[arg(long)]
     json: bool,
@@ -126,10 +129,15 @@ fn look(options: &PreviewOptions, config: &Config) -> Result<(Site, Preview), St
         }
         site.start = vec![start.into()];
     }
+    if options.browser && saved.is_some() {
+        return Err("--browser needs an address: the scripts of a saved page do not run".to_owned());
+    }
+    site.browser |= options.browser;
     let tls = config.tls.client().map_err(|error| format!("[tls]: {error}"))?;
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
     let runtime = runtime.map_err(|error| error.to_string())?;
-    let preview = runtime.block_on(preview::run(&site, &tls, options.pages.get(), saved));
+    let preview =
+        runtime.block_on(preview::run(&site, &tls, config.scraper.browser.as_deref(), options.pages.get(), saved));
     Ok((site, preview.map_err(|error| error.to_string())?))
 }
 
@@ -176,9 +184,10 @@ fn describe(site: &Site, preview: &Preview, is_configured: bool) -> String {
     if !is_configured && (!preview.items.is_empty() || count > 0) {
         let (name, start) = (toml::Value::from(site.name.as_str()), toml::Value::from(site.start.clone()));
         let note = if site.start == [NOWHERE] { "  # the address of the page" } else { "" };
+        let browser = if site.browser { "\nbrowser = true" } else { "" };
         let _ = writeln!(
             text,
-            "\nTo track it, add this to symphony.toml:\n\n[[scraper.sites]]\nname = {name}\nstart = {start}{note}"
+            "\nTo track it, add this to symphony.toml:\n\n[[scraper.sites]]\nname = {name}\nstart = {start}{note}{browser}"
         );
     }
     text

@@ -109,8 +109,8 @@ impl Obstacle {
         match self {
             Self::Block => "the site blocks robots with a challenge: ask its owner for access, or for a price list",
             Self::Script => {
-                "the page needs JavaScript, which Symphony does not run: if its data are JSON in a script element or \
-                 at another address, read them by JSONPath"
+                "the page needs JavaScript: set `browser = true` for the site, and try it with `preview --browser`; or \
+                 read its JSON by JSONPath"
             }
         }
     }

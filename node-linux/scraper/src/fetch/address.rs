@@ -61,6 +61,11 @@ pub(crate) fn is_same_site(one: &Url, other: &Url) -> bool {
     bare_host(one) == bare_host(other) && one.port() == other.port()
 }
 
+/// Returns whether a URL is on the site of `page`, or on a host below it, such as `api.shop.example`.
+pub(crate) fn is_within(page: &Url, url: &Url) -> bool {
+    is_same_site(page, url) || bare_host(url).strip_suffix(bare_host(page)).is_some_and(|rest| rest.ends_with('.'))
+}
+
 /// Returns whether the secrets for the site of `start` may be sent to `url`. Those for an encrypted site never travel
 /// unencrypted.
 pub fn may_get_secrets(start: &Url, url: &Url) -> bool {

@@ -3,15 +3,17 @@
 mod body;
 pub(crate) mod compression;
 mod cookies;
+pub(crate) mod exchange;
 mod proxy;
 
 use std::{
+    error::Error,
     sync::{Arc, LazyLock},
     time::{Duration, SystemTime},
 };
 
 use reqwest::{
-    Certificate, Client, ClientBuilder, RequestBuilder, StatusCode,
+    Certificate, Client, ClientBuilder, RequestBuilder, Response, StatusCode,
     header::{
         ACCEPT, ACCEPT_ENCODING, COOKIE, HeaderMap, HeaderName, IF_MODIFIED_SINCE, IF_NONE_MATCH, LOCATION, RETRY_AFTER,
     },
@@ -27,9 +29,11 @@ use super::{
     address::{may_get_secrets, normalize},
     destinations::{Destinations, NotPublic},
     pace::{Pace, Paused},
-    robots, sitemap,
+    robots,
+    room::MEDIUM_BODY_SIZE_MAX,
+    sitemap,
 };
-use crate::{ScrapeError, plan::SitePlan};
+use crate::{ScrapeError, extract::content::Obstacle, plan::SitePlan};
 pub(crate) use body::FetchedPage;
 use cookies::Cookies;
 use proxy::Proxies;
@@ -133,15 +137,18 @@ pub(crate) struct Reply {
 }
 
 /// Fetches from one site.
+#[derive(Clone)]
 pub(crate) struct Fetcher {
     /// Connects to the site itself.
     direct: Client,
     /// Connects to the proxies; none if there is no usable one.
     proxied: Option<Client>,
-    proxies: Proxies,
+    proxies: Arc<Proxies>,
     destinations: Arc<Destinations>,
     pub(crate) pace: Arc<Pace>,
-    pub(crate) cookies: Cookies,
+    /// The configured time between requests.
+    delay: Duration,
+    pub(crate) cookies: Arc<Cookies>,
     retries: u32,
     accept: &'static str,
     /// The configured headers, for the sites of `start`.
@@ -168,7 +175,8 @@ impl Fetcher {
             return Err(wrong("proxy: a site from the API may have one only with api.private_network".to_owned()));
         }
         let is_polite = config::is_public_without_fields(site);
-        pace.widen(site.delay.unwrap_or(if is_polite { POLITE_DELAY } else { Duration::ZERO }));
+        let delay = site.delay.unwrap_or(if is_polite { POLITE_DELAY } else { Duration::ZERO });
+        pace.widen(delay);
         let no_client = |error: reqwest::Error| wrong(format!("no HTTP client: {}", error.without_url()));
         let direct = Client::builder().no_proxy().dns_resolver(Arc::clone(&destinations));
         let proxies = Proxies::of(site);
@@ -178,10 +186,11 @@ impl Fetcher {
         Ok(Self {
             direct: client(direct, site, tls).map_err(no_client)?,
             proxied: proxied.map(|builder| client(builder, site, tls)).transpose().map_err(no_client)?,
-            proxies,
+            proxies: Arc::new(proxies),
             destinations,
             pace,
-            cookies: Cookies::default(),
+            delay,
+            cookies: Arc::default(),
             retries: site.retries,
             accept: if plan.reads_json_answers() { ACCEPT_JSON } else { ACCEPT_HTML },
             headers: headers.collect::<Result<_, _>>()?,
@@ -191,26 +200,40 @@ impl Fetcher {
 
     /// Sends the request until it succeeds or the attempts are used up.
     pub(crate) async fn get(&self, url: &Url, validators: &Validators, wanted: Wanted) -> Reply {
+        let Attempts { result, retries, asked_at_ms } =
+            self.persist(url, self.retries, || self.attempt(url, validators, wanted)).await;
+        let answer = result.unwrap_or_else(|gave_up| match gave_up {
+            GaveUp::Failed(reason) => FetchOutcome::Failed(reason),
+            GaveUp::Paused(paused) => FetchOutcome::Paused(paused),
+        });
+        let bytes = if let FetchOutcome::Page(page) = &answer { page.body.len() as u64 } else { 0 };
+        Reply { answer, retries, bytes, asked_at_ms }
+    }
+
+    /// Makes attempts at the site's pace, with a backoff between them.
+    async fn persist<T, F>(&self, url: &Url, retries_max: u32, attempt: impl Fn() -> F) -> Attempts<T>
+    where
+        F: Future<Output = Result<T, Failure>>,
+    {
         let mut backoff = Backoff::new(BACKOFF_FIRST, BACKOFF_LONGEST);
-        let mut bytes = 0;
         let (mut retries, mut asked_at_ms) = (0, 0);
-        let answer = loop {
+        let result = loop {
             if let Err(paused) = self.pace.turn().await {
-                break FetchOutcome::Paused(paused);
+                break Err(GaveUp::Paused(paused));
             }
             asked_at_ms = now_ms();
-            let failure = match self.attempt(url, validators, wanted, &mut bytes).await {
-                Ok(answer) => break answer,
+            let failure = match attempt().await {
+                Ok(answer) => break Ok(answer),
                 Err(failure) => failure,
             };
             if let Some(rest) = failure.retry_after {
                 self.pace.rest(rest);
             }
             if let Err(paused) = self.pace.check() {
-                break FetchOutcome::Paused(paused);
+                break Err(GaveUp::Paused(paused));
             }
-            if retries >= self.retries || failure.lasting {
-                break FetchOutcome::Failed(failure.reason);
+            if retries >= retries_max || failure.lasting {
+                break Err(GaveUp::Failed(failure.reason));
             }
             retries += 1;
             tracing::debug!(%url, reason = failure.reason, retries, "trying again");
@@ -218,16 +241,10 @@ impl Fetcher {
                 tokio::time::sleep(backoff.next_wait()).await;
             }
         };
-        Reply { answer, retries, bytes, asked_at_ms }
+        Attempts { result, retries, asked_at_ms }
     }
 
-    async fn attempt(
-        &self,
-        url: &Url,
-        validators: &Validators,
-        wanted: Wanted,
-        bytes: &mut u64,
-    ) -> Result<FetchOutcome, Failure> {
+    async fn attempt(&self, url: &Url, validators: &Validators, wanted: Wanted) -> Result<FetchOutcome, Failure> {
         let client = self.client_for(url).await?;
         let response = self.request(client, url, validators).send().await.map_err(Failure::of)?;
         let sets_cookie = self.cookies.store(url, response.headers());
@@ -241,19 +258,18 @@ impl Fetcher {
             let permanent = matches!(status, StatusCode::MOVED_PERMANENTLY | StatusCode::PERMANENT_REDIRECT);
             return Ok(FetchOutcome::Redirect(Redirect { to, permanent, sets_cookie }));
         }
-        let passing = matches!(status, StatusCode::REQUEST_TIMEOUT | StatusCode::TOO_MANY_REQUESTS);
-        if status.is_server_error() || passing {
-            let retry_after = retry_after(response.headers());
-            return Err(Failure { reason: status.to_string(), retry_after, lasting: false });
-        }
         if !status.is_success() {
-            return Ok(FetchOutcome::Refused(status));
+            let mut failure = Failure::unless_final(&response).err();
+            if wanted == Wanted::Page && is_challenge(url, response).await {
+                let reason = format!("{status}: {}", Obstacle::Block.explain());
+                failure = Some(Failure { reason, ..failure.unwrap_or_else(|| Failure::lasting("")) });
+            }
+            return failure.map_or(Ok(FetchOutcome::Refused(status)), Err);
         }
         let mut page = FetchedPage::receive(response, wanted.size_max()).await?;
         if wanted != Wanted::Sitemap {
             page = page.unpack(wanted.size_max()).await?;
         }
-        *bytes += page.body.len() as u64;
         Ok(FetchOutcome::Page(page))
     }
 
@@ -268,19 +284,23 @@ impl Fetcher {
 
     fn request(&self, client: &Client, url: &Url, validators: &Validators) -> RequestBuilder {
         let mut request = client.get(url.clone()).header(ACCEPT, self.accept);
-        request = request.header(ACCEPT_ENCODING, compression::CODINGS);
         if let Some(etag) = &validators.etag {
             request = request.header(IF_NONE_MATCH, etag);
         }
         if let Some(date) = &validators.last_modified {
             request = request.header(IF_MODIFIED_SINCE, date);
         }
+        self.with_own_headers(request, url)
+    }
+
+    /// Adds the configured headers and the cookies.
+    fn with_own_headers(&self, request: RequestBuilder, url: &Url) -> RequestBuilder {
         let is_own = |start: &Url| may_get_secrets(start, url);
         let mut headers = if self.start.iter().any(is_own) { self.headers.clone() } else { HeaderMap::new() };
         if let Some(cookies) = self.cookies.header(url, headers.get(COOKIE)) {
             headers.insert(COOKIE, cookies);
         }
-        request.headers(headers)
+        request.header(ACCEPT_ENCODING, compression::CODINGS).headers(headers)
     }
 }
 
@@ -299,6 +319,18 @@ fn client(builder: ClientBuilder, site: &Site, tls: &Tls) -> Result<Client, reqw
         .build()
 }
 
+/// The end of all attempts, and when the last began.
+struct Attempts<T> {
+    result: Result<T, GaveUp>,
+    retries: u32,
+    asked_at_ms: i64,
+}
+
+enum GaveUp {
+    Failed(String),
+    Paused(Paused),
+}
+
 /// A failed attempt.
 struct Failure {
     reason: String,
@@ -312,16 +344,43 @@ impl Failure {
         Self { reason: reason.to_string(), retry_after: None, lasting: true }
     }
 
-    fn of(error: reqwest::Error) -> Self {
-        // The last error of the chain has the reason.
-        let error = error.without_url();
-        let causes = std::iter::successors(Some(&error as &dyn std::error::Error), |error| error.source());
-        let cause = causes.last();
-        Self {
-            reason: cause.map(ToString::to_string).unwrap_or_default(),
-            retry_after: None,
-            lasting: matches!(cause, Some(cause) if cause.is::<NotPublic>()),
+    /// Fails if the status says that the site may answer another time.
+    fn unless_final(response: &Response) -> Result<(), Self> {
+        let status = response.status();
+        if status.is_server_error() || matches!(status, StatusCode::REQUEST_TIMEOUT | StatusCode::TOO_MANY_REQUESTS) {
+            return Err(Self {
+                reason: status.to_string(),
+                retry_after: retry_after(response.headers()),
+                lasting: false,
+            });
         }
+        Ok(())
+    }
+
+    fn of(error: reqwest::Error) -> Self {
+        let lasting = last_cause(&error).is::<NotPublic>();
+        Self { reason: cause(error), retry_after: None, lasting }
+    }
+}
+
+/// Returns why a request has failed, without its URL.
+pub(crate) fn cause(error: reqwest::Error) -> String {
+    last_cause(&error.without_url()).to_string()
+}
+
+fn last_cause<'a>(error: &'a (dyn Error + 'static)) -> &'a (dyn Error + 'static) {
+    error.source().map_or(error, last_cause)
+}
+
+/// Returns whether a refusal is a page that asks whether the visitor is a person.
+async fn is_challenge(url: &Url, response: Response) -> bool {
+    if !matches!(response.status().as_u16(), 401 | 403 | 405 | 429 | 503) {
+        return false;
+    }
+    let page = async { FetchedPage::receive(response, MEDIUM_BODY_SIZE_MAX).await?.unpack(MEDIUM_BODY_SIZE_MAX).await };
+    match page.await {
+        Ok(page) => page.unless_challenge(url).await.is_none(),
+        Err(_) => false,
     }
 }
 

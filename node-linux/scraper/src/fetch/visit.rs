@@ -1,6 +1,7 @@
 //! A visit to a page.
 
 use std::{
+    collections::BTreeSet,
     ops::ControlFlow::{self, Break, Continue},
     sync::{
         Arc,
@@ -12,6 +13,7 @@ use symphony_protocols::{task, unix_time::now_ms};
 use url::Url;
 
 use super::{
+    browser::{Browser, RenderError, Rendered, Turn},
     client::{FetchOutcome, FetchedPage, Fetcher, PAGE_SIZE_MAX, Redirect, Validators, Wanted},
     falls::Falls,
     frontier::{Stop, Way},
@@ -19,7 +21,11 @@ use super::{
     room::{self, Room},
 };
 use crate::{
-    extract::{ExtractError, Request, content::PageContent, extract},
+    extract::{
+        ExtractError, Request,
+        content::{Obstacle, PageContent},
+        extract,
+    },
     hash::Values,
     plan::SitePlan,
     remember::pages::{Pages, Remembered},
@@ -35,6 +41,8 @@ pub(crate) struct Tools {
     pub(crate) fetcher: Arc<Fetcher>,
     pub(crate) pages: Option<Pages>,
     pub(crate) falls: Option<Falls>,
+    /// None unless the site needs it.
+    pub(crate) browser: Option<Browser>,
     /// Whether a page has changed although the sitemap said that it had not.
     pub(crate) sitemap_is_stale: AtomicBool,
     pub(crate) room: Arc<Room>,
@@ -101,7 +109,7 @@ pub(crate) async fn visit(tools: Arc<Tools>, errand: Errand) -> Visit {
     };
     let mut cost = Cost::default();
     loop {
-        match look(Arc::clone(&tools), errand.clone(), known, &mut cost).await {
+        match look(&tools, errand.clone(), known, &mut cost).await {
             Break(outcome) => return Visit { stop, outcome, retries: cost.retries, bytes: cost.bytes },
             Continue(content) => known = Known::Fallen(content),
         }
@@ -109,11 +117,15 @@ pub(crate) async fn visit(tools: Arc<Tools>, errand: Errand) -> Visit {
 }
 
 /// Requests a page and reads it. Continues with a first answer that needs a second.
-async fn look(tools: Arc<Tools>, errand: Errand, known: Known, cost: &mut Cost) -> Look {
+async fn look(tools: &Arc<Tools>, errand: Errand, known: Known, cost: &mut Cost) -> Look {
     let stop = errand.stop.clone();
     let validators = match &known {
         Known::Cached(Some(page)) => page.validators.clone(),
         _ => Validators::default(),
+    };
+    let tab = match &tools.browser {
+        Some(browser) => Some(browser.turn().await),
+        None => None,
     };
     let reply = tools.fetcher.get(&stop.url, &validators, Wanted::Page).await;
     (cost.retries, cost.bytes) = (cost.retries + reply.retries, cost.bytes + reply.bytes);
@@ -124,6 +136,7 @@ async fn look(tools: Arc<Tools>, errand: Errand, known: Known, cost: &mut Cost) 
         }
         (FetchOutcome::NotModified, Known::Cached(Some(page))) => {
             let page = Remembered { modified_at_ms: modified_at_ms(&stop), fetched_at_ms: asked_at_ms, ..page };
+            let tools = Arc::clone(tools);
             return in_background(move || Break(unchanged(remember(&tools, &errand.stop, page), asked_at_ms))).await;
         }
         (FetchOutcome::NotModified, _) => VisitOutcome::Failed("304 without having been asked".to_owned()),
@@ -132,8 +145,13 @@ async fn look(tools: Arc<Tools>, errand: Errand, known: Known, cost: &mut Cost) 
         }
         (FetchOutcome::Page(page), _) if page.cut => VisitOutcome::Failed(format!("longer than {PAGE_SIZE_MAX} bytes")),
         (FetchOutcome::Page(page), known) => {
-            let turn = room::for_reading(page.body.len()).await;
-            return in_background(move || (read(&tools, &errand, page, known, asked_at_ms), turn).0).await;
+            let rendered = match tab.filter(|_| page.is_html()) {
+                Some(tab) => Box::pin(render(tab, &stop.url, page)).await?,
+                None => Rendered { page, warnings: BTreeSet::new(), bytes: 0 },
+            };
+            cost.bytes += rendered.bytes;
+            let (tools, turn) = (Arc::clone(tools), room::for_reading(rendered.page.body.len()).await);
+            return in_background(move || (read(&tools, &errand, rendered, known, asked_at_ms), turn).0).await;
         }
         (FetchOutcome::Redirect(redirect), _) => VisitOutcome::Redirect(redirect),
         (FetchOutcome::Refused(status), _) => match status.as_u16() {
@@ -146,6 +164,20 @@ async fn look(tools: Arc<Tools>, errand: Errand, known: Known, cost: &mut Cost) 
     })
 }
 
+/// Runs the scripts of a page. Those of a challenge never run, because they would answer it.
+async fn render(tab: Turn<'_>, url: &Url, page: FetchedPage) -> ControlFlow<VisitOutcome, Rendered> {
+    let Some(page) = page.unless_challenge(url).await else {
+        return Break(VisitOutcome::Failed(Obstacle::Block.explain().to_owned()));
+    };
+    match tab.render(url, page).await {
+        Ok(rendered) => Continue(rendered),
+        Err(RenderError::Leaves(to)) => {
+            Break(VisitOutcome::Redirect(Redirect { to, permanent: false, sets_cookie: false }))
+        }
+        Err(error) => Break(VisitOutcome::Failed(error.to_string())),
+    }
+}
+
 async fn recall(tools: &Arc<Tools>, errand: &Errand) -> Option<Remembered> {
     let (place, shared) = (errand.stop.place, Arc::clone(tools));
     let line = tools.pages.as_ref()?.find(place)?;
@@ -154,14 +186,16 @@ async fn recall(tools: &Arc<Tools>, errand: &Errand) -> Option<Remembered> {
 }
 
 /// Extracts the content of a page, and caches it. Blocks.
-fn read(tools: &Tools, errand: &Errand, page: FetchedPage, known: Known, at_ms: i64) -> Look {
-    let Errand { stop, address, explore } = errand;
+fn read(tools: &Tools, errand: &Errand, rendered: Rendered, known: Known, at_ms: i64) -> Look {
+    let (Errand { stop, address, explore }, Rendered { page, mut warnings, .. }) = (errand, rendered);
     let request = Request { plan: &tools.plan, url: &stop.url, address, explore: *explore, scraped_at_ms: at_ms };
     let mut content = match extract(&request, &page) {
         Ok(content) => content,
         Err(ExtractError::NoPage(content_type)) => return Break(VisitOutcome::NoPage(content_type)),
         Err(error) => return Break(VisitOutcome::Failed(error.to_string())),
     };
+    content.doubts.append(&mut warnings);
+    content.obstacle = content.obstacle.filter(|obstacle| *obstacle != Obstacle::Script || tools.browser.is_none());
     let values = |content: &PageContent| content.items.iter().map(|found| Values::of(&found.item)).collect::<Vec<_>>();
     if let Known::Cached(Some(before)) = &known
         && is_vouched_for(stop, before)

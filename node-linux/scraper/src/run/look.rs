@@ -13,7 +13,7 @@ use super::{Opened, SiteRunner};
 use crate::{
     ScrapeError,
     deliver::publish::{Publisher, QUEUE_MAX},
-    fetch::{crawl::Crawl, falls::Falls, visit::Tools},
+    fetch::{browser::Browser, crawl::Crawl, falls::Falls, visit::Tools},
     progress::{
         findings::{Findings, Severity},
         statistics::Statistics,
@@ -59,6 +59,10 @@ impl SiteRunner {
             fetcher: Arc::clone(&self.fetcher),
             pages: Some(pages),
             falls,
+            browser: self
+                .plan
+                .has_browser
+                .then(|| Browser::new(self.around.settings.browser.as_deref(), &self.fetcher, self.limits.concurrency)),
             sitemap_is_stale: AtomicBool::new(past.sitemap_is_stale),
             room: Arc::clone(&self.job.room),
         });

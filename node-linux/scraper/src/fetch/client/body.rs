@@ -6,9 +6,13 @@ use reqwest::{
     header::{CONTENT_ENCODING, CONTENT_TYPE, ETAG, LAST_MODIFIED},
 };
 use symphony_protocols::task;
+use url::Url;
 
 use super::{Failure, Validators, compression::decompress, header};
-use crate::fetch::room::{self, BodyRoom, MEDIUM_BODY_SIZE_MAX};
+use crate::{
+    extract::obstacle,
+    fetch::room::{self, BodyRoom, MEDIUM_BODY_SIZE_MAX},
+};
 
 /// A response with a body.
 #[derive(Debug, Default)]
@@ -35,6 +39,12 @@ impl FetchedPage {
         let Some(content_type) = &self.content_type else { return true };
         let essence = content_type.split(';').next().unwrap_or_default().trim();
         ["text/html", "application/xhtml+xml"].iter().any(|html| essence.eq_ignore_ascii_case(html))
+    }
+
+    /// Returns the page, unless it asks whether the visitor is a person.
+    pub(crate) async fn unless_challenge(self, url: &Url) -> Option<Self> {
+        let (turn, url) = (room::for_reading(self.body.len()).await, url.clone());
+        task::blocking(move || ((!obstacle::is_challenge(&self, &url)).then_some(self), turn).0).await.ok()?
     }
 
     /// Reads at most `size_max` bytes, as they are sent.

@@ -59,6 +59,13 @@ impl Cookies {
         Some(header)
     }
 
+    /// Returns the names and values of the cookies that the scripts of a page may read.
+    pub(crate) fn for_scripts(&self, url: &Url) -> Vec<(String, String)> {
+        let store = self.lock();
+        let readable = store.matches(url).into_iter().filter(|cookie| cookie.http_only() != Some(true));
+        readable.map(|cookie| (cookie.name().to_owned(), cookie.value().to_owned())).collect()
+    }
+
     fn lock(&self) -> MutexGuard<'_, CookieStore> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }

@@ -4,7 +4,10 @@ use url::Url;
 
 use super::{Crawl, Harvest};
 use crate::{
-    extract::content::{Found, PageContent, Standing},
+    extract::{
+        content::{Found, Obstacle, PageContent, Standing},
+        looks_like_a_product,
+    },
     fetch::{
         address::LENGTH_MAX,
         client::Redirect,
@@ -99,6 +102,11 @@ impl Crawl<'_> {
             let sentence =
                 format!("the run is incomplete: a link has more than {LENGTH_MAX} bytes, and is not followed");
             self.reach_limit("page_size", sentence, Some(&stop.url));
+        }
+        // A login or a contact form may have a challenge, too.
+        let is_wanted = || self.past.item_pages.contains(&stop.place) || looks_like_a_product(&stop.url);
+        if content.obstacle == Some(Obstacle::Block) && (stop.way == Way::Next || is_wanted()) {
+            self.findings.warn(Obstacle::Block.explain(), &stop.url);
         }
         for doubt in std::mem::take(&mut content.doubts) {
             self.findings.warn(doubt, &stop.url);

@@ -52,6 +52,11 @@ impl Gate {
         }
     }
 
+    /// Returns whether the rules for a URL that was checked could not be fetched.
+    pub(crate) fn has_failed(&self, url: &Url) -> bool {
+        self.0.get(&origin(url)).is_some_and(Result::is_err)
+    }
+
     /// Returns the sitemaps that robots.txt names for the origin of a URL that was checked.
     pub(crate) fn sitemaps(&self, url: &Url) -> &[String] {
         self.0.get(&origin(url)).and_then(|rules| rules.as_ref().ok()).map_or(&[], |rules| &rules.sitemaps)

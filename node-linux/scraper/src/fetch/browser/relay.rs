@@ -1,0 +1,95 @@
+//! Sends the requests of a page's scripts, as far as robots.txt and the site's client allow them.
+
+use std::{
+    collections::HashMap,
+    sync::{Arc, Mutex, PoisonError},
+};
+
+use reqwest::{Method, StatusCode};
+use tokio::sync::{Semaphore, SemaphorePermit};
+use url::Url;
+
+use crate::{
+    fetch::{
+        address::{is_same_site, is_within, origin},
+        client::{
+            Fetcher,
+            exchange::{Answer, Question},
+        },
+        robots::gate::Gate,
+    },
+    progress::statistics::Statistics,
+};
+
+/// Most other origins that the pages of a run may ask.
+const ORIGINS_MAX: usize = 200;
+
+/// Most requests of a page at once.
+const CONCURRENCY_MAX: usize = 4;
+
+/// Bytes of the scripts that runs keep for their next pages, over all sites.
+static SCRIPTS: Semaphore = Semaphore::const_new(16 * 1024 * 1024);
+
+/// Sends the requests of one run.
+pub(super) struct Relay {
+    pub(super) fetcher: Arc<Fetcher>,
+    /// Other origins have a pace of their own, so that their pauses do not end the run.
+    others: Mutex<HashMap<String, Arc<Fetcher>>>,
+    gate: tokio::sync::Mutex<Gate>,
+    turns: Semaphore,
+    scripts: Mutex<HashMap<Url, (Arc<Answer>, SemaphorePermit<'static>)>>,
+}
+
+/// Why a request has no answer.
+pub(super) struct Unanswered {
+    /// The origin and the reason.
+    pub(super) reason: String,
+    /// Whether the site itself has failed, so that the page may lack items that it has.
+    pub(super) spoils_page: bool,
+}
+
+impl Relay {
+    pub(super) fn new(fetcher: Arc<Fetcher>, concurrency: usize) -> Self {
+        let (others, gate, scripts) = Default::default();
+        Self { fetcher, others, gate, turns: Semaphore::new(concurrency.clamp(1, CONCURRENCY_MAX)), scripts }
+    }
+
+    /// Answers a request of the page at `page`.
+    pub(super) async fn ask(&self, page: &Url, question: Question, is_script: bool) -> Result<Arc<Answer>, Unanswered> {
+        let (url, is_kept) = (&question.url, is_script && question.method == Method::GET);
+        let scripts = || self.scripts.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some((answer, _)) = scripts().get(url).filter(|_| is_kept) {
+            return Ok(Arc::clone(answer));
+        }
+        let unanswered = |reason: &str, has_failed: bool| Unanswered {
+            reason: format!("{}: {reason}", origin(url)),
+            spoils_page: has_failed && is_within(page, url),
+        };
+        let fetcher = self.fetcher_for(page, url).ok_or_else(|| unanswered("the site asks too many hosts", false))?;
+        let _turn = self.turns.acquire().await;
+        let mut gate = self.gate.lock().await;
+        if let Err(reason) = gate.check(&fetcher, url, &mut Statistics::default()).await {
+            return Err(unanswered(&reason, gate.has_failed(url)));
+        }
+        drop(gate);
+        let answer = Arc::new(fetcher.exchange(&question).await.map_err(|reason| unanswered(&reason, true))?);
+        if is_kept
+            && answer.status == StatusCode::OK
+            && let Ok(room) =
+                SCRIPTS.try_acquire_many(u32::try_from(url.as_str().len() + answer.size()).unwrap_or(u32::MAX))
+        {
+            scripts().insert(url.clone(), (Arc::clone(&answer), room));
+        }
+        Ok(answer)
+    }
+
+    fn fetcher_for(&self, page: &Url, url: &Url) -> Option<Arc<Fetcher>> {
+        if is_same_site(page, url) || self.fetcher.starts_at(url) {
+            return Some(Arc::clone(&self.fetcher));
+        }
+        let mut others = self.others.lock().unwrap_or_else(PoisonError::into_inner);
+        let has_room = others.len() < ORIGINS_MAX || others.contains_key(&origin(url));
+        has_room
+            .then(|| Arc::clone(others.entry(origin(url)).or_insert_with(|| Arc::new(self.fetcher.with_own_pace()))))
+    }
+}
