@@ -15,6 +15,10 @@ use crate::{
 /// Known URLs for each page that may be visited. This limits memory on endless sites.
 const KNOWN_PER_PAGE_MAX: usize = 8;
 
+/// Waiting pages of one kind for each page that may be visited, beyond which sitemaps add none. The surplus is for the
+/// pages that robots.txt excludes.
+const LISTED_PER_PAGE_MAX: usize = 2;
+
 /// Longest mean length of the known URLs.
 const KNOWN_LENGTH_MEAN_MAX: usize = 256;
 
@@ -166,13 +170,17 @@ impl Frontier {
         let length = stop.url.as_str().len();
         let length_max = self.known_max.saturating_mul(KNOWN_LENGTH_MEAN_MAX);
         let is_full = self.routes.len() >= self.known_max || self.known_length + length > length_max;
-        if is_full && stop.way != Way::Start {
+        let is_product = looks_like_a_product(&stop.url);
+        let waiting = if is_product { self.products.len() } else { self.others.len() };
+        let is_listed = matches!(stop.way, Way::Sitemap(_)) && stop.hops == 0;
+        let is_surplus = is_listed && waiting >= self.known_max / KNOWN_PER_PAGE_MAX * LISTED_PER_PAGE_MAX;
+        if (is_full || is_surplus) && stop.way != Way::Start {
             return Admission::Full;
         }
         self.known_length += length;
         let settled = self.settled.get(&stop.place).map(|route| route.reading);
         self.routes.insert(stop.place, Route { parent, is_next, reading: settled.unwrap_or(Reading::Unread) });
-        match (stop.hops, looks_like_a_product(&stop.url)) {
+        match (stop.hops, is_product) {
             _ if settled.is_some() => {}
             (0, true) => self.products.push_back(stop),
             (0, false) => self.others.push_back(stop),
