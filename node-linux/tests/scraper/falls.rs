@@ -49,6 +49,7 @@ async fn a_fall_that_only_the_second_answer_shows_waits_for_the_next_run() {
     tracked.run().await;
     assert_eq!(tracked.run().await.gone(), 0);
     assert_eq!(tracked.stored(), ["a 1.00", "b 10.00"]);
+    assert_eq!(tracked.site.pages_hit(), 3);
     tracked.run().await;
     assert_eq!(tracked.stored(), ["a 1.00", "b 2.00"]);
 }
