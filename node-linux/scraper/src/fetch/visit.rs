@@ -205,10 +205,8 @@ fn read(tools: &Tools, errand: &Errand, rendered: Rendered, known: Known, at_ms:
     }
     match (&tools.falls, known) {
         (Some(falls), Known::Cached(_)) if falls.any(&content) => return Continue(content),
-        (Some(falls), Known::Fallen(first)) => {
-            if falls.withhold(&first, &mut content) {
-                return Break(VisitOutcome::Fetched(content));
-            }
+        (Some(falls), Known::Fallen(first)) if falls.withhold(&first, &mut content) => {
+            return Break(VisitOutcome::Fetched(content));
         }
         _ => {}
     }
