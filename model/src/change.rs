@@ -17,7 +17,7 @@ pub use self::{
     update::{Raised, Update},
 };
 use crate::{
-    item::{Item, Money},
+    item::{Doubt, Item, Money},
     stock::Stock,
 };
 
@@ -112,6 +112,9 @@ pub struct ChangedValues {
     /// Those that have become cheaper than the item by this change.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub undercut_by: Vec<Offer>,
+    /// Why values after the change may be wrong, by the names of their fields.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub doubts: BTreeMap<String, Doubt>,
     /// With `gone`: the item is no longer tracked, and may still be on sale. With `back`: it is tracked again.
     // The database finds this at the end of the JSON.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -167,6 +170,7 @@ impl ChangedValues {
             old_at_ms: old.map(|old| old.scraped_at_ms),
             undercuts: Vec::new(),
             undercut_by: Vec::new(),
+            doubts: new.doubts(),
             retired: false,
         }
     }

@@ -1,9 +1,13 @@
 //! Items: the data that the scraper finds and the database stores.
 
+mod doubt;
+
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
+
+pub use self::doubt::{Doubt, Reason};
 
 /// An item of a site, with its configured fields.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, schemars::JsonSchema)]
@@ -18,7 +22,7 @@ pub struct Item {
     pub title: String,
     /// Configured fields. Text and absolute URLs are JSON strings, numbers are JSON numbers, and money is
     /// `{"amount":"12.30","currency":"EUR"}`. A list of such values is a JSON array. The reserved field `_sources`
-    /// tells where the values come from, such as `{"price":"json-ld"}`.
+    /// tells where the values come from, such as `{"price":"json-ld"}`, and `_doubts` which of them may be wrong.
     pub fields: BTreeMap<String, Value>,
     /// When the item was found, in milliseconds since the Unix epoch.
     pub scraped_at_ms: i64,
@@ -36,6 +40,12 @@ impl Item {
     /// It is an object with a [`Source`] for each name, such as `{"price":"json-ld","sku":"url"}`. Items that were read
     /// automatically have it. It is neither shown as a field nor searched.
     pub const SOURCES: &str = "_sources";
+
+    /// Name of the reserved field that tells which values may be wrong.
+    ///
+    /// It is an object with a [`Doubt`] for the name of each such field, and absent if there is none. Like
+    /// [`Item::SOURCES`], it is neither shown as a field nor searched, and it makes no change.
+    pub const DOUBTS: &str = "_doubts";
 
     /// Reads an item from the body of a message.
     ///
@@ -79,11 +89,22 @@ impl Item {
         Ok(body.strip_prefix("\u{feff}".as_bytes()).unwrap_or(body))
     }
 
-    /// Returns names and values of the fields, without [`Item::SOURCES`].
+    /// Returns names and values of the fields, without [`Item::SOURCES`] and [`Item::DOUBTS`].
     pub fn values(&self) -> impl Iterator<Item = (&str, &Value)> {
         let fields = self.fields.iter().map(|(name, value)| (name.as_str(), value));
         // A site may have a text of that name among its configured fields.
-        fields.filter(|(name, value)| *name != Self::SOURCES || !value.is_object())
+        fields.filter(|(name, value)| match *name {
+            Self::SOURCES => !value.is_object(),
+            Self::DOUBTS => !value.is_object() || Money::of(value).is_some(),
+            _ => true,
+        })
+    }
+
+    /// Returns the doubts about the values, by the names of their fields.
+    #[must_use]
+    pub fn doubts(&self) -> BTreeMap<String, Doubt> {
+        let doubts = self.fields.get(Self::DOUBTS).and_then(Value::as_object).into_iter().flatten();
+        doubts.filter_map(|(name, doubt)| Some((name.clone(), Doubt::deserialize(doubt).ok()?))).collect()
     }
 
     /// Returns where the value of a field comes from; none if the item does not say, or names an unknown source.
@@ -126,13 +147,15 @@ pub enum Source {
     Page,
     /// `url`: guessed from the address of the page.
     Url,
+    /// `script`: guessed from the data that the page embeds for its scripts.
+    Script,
 }
 
 impl Source {
     /// Returns whether general rules picked the value, which neither the site nor the configuration states.
     #[must_use]
     pub fn is_guess(self) -> bool {
-        matches!(self, Self::Page | Self::Url)
+        matches!(self, Self::Page | Self::Url | Self::Script)
     }
 }
 

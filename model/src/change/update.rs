@@ -218,6 +218,16 @@ mod tests {
     }
 
     #[test]
+    fn a_doubt_is_stored_but_is_no_change() {
+        let rules = Rules::default();
+        let mut update = stored(&rules, &[]);
+        let mut doubted = lamp(Some("10"), 200);
+        doubted.fields.insert(Item::DOUBTS.into(), json!({"price": {"reason": "of a later release", "value": 10}}));
+        update.apply(doubted, MessageKind::New);
+        assert_eq!((update.changes.len(), update.states["a"].item.doubts().len()), (0, 1));
+    }
+
+    #[test]
     fn an_item_is_gone_unless_it_was_seen_since_and_comes_back() {
         let rules = Rules::default();
         let mut update = stored(&rules, &[]);

@@ -33,7 +33,7 @@ pub static PHRASES: [(Stock, Place, Phrases); 7] = [
 
 const SOLD_OUT: &str = "\
     out of stock|sold out|currently unavailable|temporarily unavailable|no longer available|not in stock|discontinued|\
-    ausverkauft|nicht verfugbar|nicht mehr verfugbar|nicht lieferbar|nicht auf lager|nicht vorratig|vergriffen|epuise|\
+    listing has ended|listing was ended|no longer sold|    ausverkauft|nicht verfugbar|nicht mehr verfugbar|nicht lieferbar|nicht auf lager|nicht vorratig|vergriffen|epuise|\
     epuisee|epuises|epuisees|rupture de stock|indisponible|agotado|sin stock|no disponible|esgotado|indisponivel|\
     esaurito|non disponibile|uitverkocht|niet op voorraad|niet leverbaar|niedostepny|wyprzedan*|brak w magazynie|\
     vyprodano|neni skladem|vypredane|nedostupn*|elfogyott|nincs raktaron|stoc epuizat|nu este in stoc|nu e in stoc|\
@@ -41,7 +41,7 @@ const SOLD_OUT: &str = "\
     אזל|غير متوفر|在庫切れ|売り切れ|在庫ありません|缺货|缺貨|售罄|售完|没有货|沒有現貨|無現貨|품절|het hang|stok habis";
 
 const UNAVAILABLE: &str = "\
-    unavailable|no stock|rupture|hors stock|indisponib*|agotad*|esaurit*|ausverkauft*|outofstock|soldout|notavailable|\
+    unavailable|end of life|no stock|rupture|hors stock|indisponib*|agotad*|esaurit*|ausverkauft*|outofstock|soldout|notavailable|\
     nolongeravailable|notinstock|nostock|horsstock|sinstock|nodisponible|nondisponibile";
 
 const PREORDER: &str =
@@ -63,7 +63,7 @@ pub(super) static LABELS: Phrases =
 /// Words that deny that an item is in stock. Romanian "nu" is missing, because it is "now" in Dutch and Swedish.
 pub(super) static DENIALS: Phrases = Phrases::new(
     "no|not|none|false|nicht|kein*|nein|non|pas|aucun*|niet|geen|nee|sin|nao|sem|nie|brak|ne|neni|nejsou|nem|nincs*|\
-     inte|ej|ikke|ei|yok|degil|kalmadi|не|нет|немає|לא|אין|khong",
+     inte|ej|ikke|ei|yok|degil|kalmadi|не|нет|немає|לא|אין|אינו|אינה|khong",
 );
 
 /// Words that make a condition of any phrase.

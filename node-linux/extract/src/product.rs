@@ -1,22 +1,31 @@
 //! Reads the product of a page without any settings.
 //!
 //! Structured data comes first: JSON-LD, microdata, OpenGraph. The visible page decides which described product is the
-//! page's own, corrects a price that it contradicts, and supplies what is missing. No rule names a shop.
+//! page's own, corrects a price that it contradicts, and supplies what is missing. Where neither has a price, the
+//! state of the page's scripts may. No rule names a shop.
 
 mod address;
 mod amounts;
 mod details;
 mod entry;
+mod forms;
 mod json_ld;
 mod layout;
+mod literal;
 mod merge;
 mod metadata;
 mod microdata;
 mod outline;
 mod page;
+mod record;
+mod reveal;
 mod schema;
+mod settle;
 mod shown;
+mod state;
+mod stock;
 mod subject;
+mod terms;
 #[cfg(test)]
 mod tests;
 mod variants;
@@ -27,8 +36,8 @@ use std::{cell::OnceCell, collections::BTreeMap};
 
 use scraper::Html;
 use serde_json::Value;
+use symphony_model::item::Doubt;
 pub use symphony_model::item::Source;
-use symphony_model::stock::Stock;
 use url::Url;
 
 pub use self::entry::gtin;
@@ -39,7 +48,6 @@ use self::{
 use crate::{
     html::{Deadline, Unreadable},
     locale::Locale,
-    money::Doubt,
 };
 
 /// The fields that a product may have.
@@ -48,7 +56,7 @@ pub const FIELDS: [&str; 8] = ["name", "price", "old_price", "availability", "sk
 /// Most variants of one product.
 pub const VARIANTS_MAX: usize = 200;
 
-/// The products of a page. At most one of the lists has entries.
+/// The products of a page. At most one of `own` and `listed` has entries.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Products {
     /// The product that the page is about, with one entry for each variant. The variant that the address selects or
@@ -56,6 +64,12 @@ pub struct Products {
     pub own: Vec<Product>,
     /// The products that the structured data of a list describes, each with a name, a price and an address.
     pub listed: Vec<Product>,
+    /// The pages of further variants of the page's product, if it has a place for such links. They may be on any host.
+    pub variant_pages: Option<Vec<Url>>,
+    /// The addresses of the page in all of its languages, if it has a product. They may be on any host.
+    pub translations: Vec<Url>,
+    /// What a limit has left out, as sentences.
+    pub omissions: Vec<String>,
 }
 
 /// A product, or one of its variants.
@@ -67,8 +81,15 @@ pub struct Product {
     pub url: Option<Url>,
     /// What distinguishes a variant from the others, in every run.
     pub variant: Option<String>,
-    /// Why the price may be wrong.
-    pub doubt: Option<Doubt>,
+    /// The `variant` of the whole product, if the variants were once read as one and this one had its price. It is
+    /// empty for a product without one.
+    pub former: Option<String>,
+    /// The `variant` that it has while other variants share its identifier.
+    pub refined: Option<String>,
+    /// Whether the address of the page selects this variant.
+    pub is_named: bool,
+    /// Why values may be wrong, by the names of their fields.
+    pub doubts: BTreeMap<&'static str, Doubt>,
 }
 
 /// Reads the products of the page at `url`.
@@ -77,7 +98,10 @@ pub fn read(html: &Html, url: &Url, locale: &Locale<'_>, deadline: Deadline) -> 
     let addresses = Addresses::of(url, &metadata);
     let base = &addresses.base;
     let mut structured = Structured::default();
-    structured.add(&json_ld::read(&metadata.scripts, deadline)?, Source::JsonLd, base, locale, deadline)?;
+    let (values, is_whole) = json_ld::read(&metadata.scripts, deadline)?;
+    structured.add(&values, Source::JsonLd, base, locale, deadline)?;
+    drop(values);
+    let mut omissions = Vec::from_iter((!is_whole).then(|| too_large("the JSON-LD")));
     if metadata.has_items {
         structured.add(&microdata::read(html, locale, deadline)?, Source::Microdata, base, locale, deadline)?;
     }
@@ -100,23 +124,50 @@ pub fn read(html: &Html, url: &Url, locale: &Locale<'_>, deadline: Deadline) -> 
     if own.is_empty() && evidence.shows_product(&open_graph, identifier.as_ref().is_some_and(|it| it.1)) {
         own.push(Entry::default());
     }
+    let has_price = own.iter().chain([&open_graph]).any(|it| it.price.is_some()) && !own.is_empty();
+    let needs_state = !has_price && evidence.may_hide_product(&own);
+    if needs_state {
+        let state = state::read(&evidence, &["ric"], locale, deadline)?;
+        omissions.extend(state.is_cut.then(|| too_large("the JSON in a script")));
+        merge::adopt(&mut own, state.entries, &guessed, &evidence);
+    }
     guessed.add("sku", identifier.map(|it| it.0), Source::Url);
     guessed.add("sku", page.stated_sku(), Source::Page);
     merge::complete(&mut own, &open_graph, &guessed, &evidence);
+    if let [product] = own.as_slice() {
+        let mut lists = forms::lists(product, &evidence, locale, deadline)?;
+        if !needs_state && product.price.is_some() {
+            let variants = state::read(&evidence, &["\"variants\"", "\"available"], locale, deadline)?.entries;
+            lists.insert(0, variants.into_iter().filter(|it| it.get("availability").is_some()).collect());
+        }
+        lists.into_iter().for_each(|list| forms::expand(&mut own, variants::distinct(list)));
+    }
+    variants::finish(&mut own, &addresses.requested);
+    if own.len() > VARIANTS_MAX {
+        own.truncate(VARIANTS_MAX);
+        omissions.push(format!("a product has more than {VARIANTS_MAX} variants, and the others are left out"));
+    }
     let listed = if own.is_empty() { merge::listed(&evidence) } else { Vec::new() };
+    let variant_pages = if own.len() == 1 { forms::links(&evidence) } else { None };
+    let translations = metadata.translations.iter().filter(|_| !own.is_empty());
+    let translations = translations.filter_map(|link| entry::web_address(link, base)).collect();
     deadline.check()?;
     let finish = |entries: Vec<Entry>| entries.into_iter().map(Entry::into_product).collect();
-    Ok(Products { own: finish(own), listed: finish(listed) })
+    Ok(Products { own: finish(own), listed: finish(listed), variant_pages, translations, omissions })
+}
+
+fn too_large(data: &str) -> String {
+    format!("{data} is not read completely, because it has more than about {} values", json_ld::WEIGHT_MAX)
 }
 
 /// Returns what the visible page says about its subject.
 fn guess(page: &Page<'_>, shown: &Shown<'_>, addresses: &Addresses) -> Entry {
     let mut entry = Entry::default();
     // A sold-out product often has no price, so the best amount may be that of something else.
-    let best = shown.best().filter(|best| best.is_clear() || best.distance <= 5 || !page.is_sold_out());
+    let best = shown.best().filter(|best| !page.is_sold_out() || best.may_be_sold_out(page));
     entry.set_price(best.map(|best| shown.price(best)), Source::Page);
     entry.add("name", page.name(), Source::Page);
-    entry.add("availability", page.availability.map(Stock::name), Source::Page);
+    entry.add("availability", page.statement.map(|it| it.stock.name()), Source::Page);
     entry.add("sku", page.sku.as_ref(), Source::Page);
     entry.add("gtin", page.gtin(), Source::Page);
     entry.add("brand", page.brand(), Source::Page);

@@ -9,7 +9,7 @@ use url::Url;
 use crate::{ScrapeError, fetch::address::normalize, hash::Hash128};
 
 /// Version of the extraction. Raise it when pages are read differently, so that cached pages are read again.
-const READING: u32 = 3;
+const READING: u32 = 4;
 
 /// How to find pages, items and fields of a site.
 pub(crate) struct SitePlan {
@@ -28,6 +28,8 @@ pub(crate) struct SitePlan {
     pub(crate) title: Option<String>,
     pub(crate) fields: Vec<FieldPlan>,
     pub(crate) mode: Mode,
+    /// Whether an address that names a variant stands for that one alone.
+    pub(crate) only_named_variants: bool,
     pub(crate) locale: locale::Settings,
     /// A hash that changes when the same page would be read differently.
     pub(crate) fingerprint: Hash128,
@@ -120,6 +122,7 @@ impl SitePlan {
             title: site.title.clone(),
             fields: fields.collect::<Result<_, _>>()?,
             mode,
+            only_named_variants: site.variants.as_deref() == Some("named"),
             locale: locale::Settings {
                 currency: currency.map_err(|error| format!("currency: {error}"))?,
                 decimal: decimal.map_err(|reason| format!("decimal: {reason}"))?,
@@ -194,7 +197,7 @@ fn query(key: &str, text: Option<&str>) -> Result<Option<Query>, String> {
 fn fingerprint(site: &Site) -> Hash128 {
     let links = (&site.follow, &site.next);
     let items = (&site.name, &site.item, &site.items_on, &site.script, &site.key, &site.title);
-    let fields = (&site.fields, site.is_automatic(), &site.currency, &site.decimal);
+    let fields = (&site.fields, site.is_automatic(), &site.variants, &site.currency, &site.decimal);
     // Headers and the proxy can select another language or currency.
     let headers: Vec<_> = site.headers.iter().map(|(name, value)| (name, value.expose())).collect();
     let requests = (headers, &site.user_agent, site.proxy.as_ref().map(config::Secret::expose));

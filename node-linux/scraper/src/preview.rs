@@ -21,13 +21,16 @@ use crate::{
         room::Room,
         visit::{Tools, Visit, VisitOutcome},
     },
-    hash::Values,
+    hash::{Place, Values},
     plan::SitePlan,
     progress::{
         Meter,
         findings::{Finding, Severity},
     },
-    remember::routes::Past,
+    remember::{
+        identity::{Identities, Whereabouts},
+        routes::Past,
+    },
 };
 pub use crate::{extract::as_text, fetch::address::may_get_secrets};
 
@@ -103,6 +106,13 @@ fn distinct(harvests: Vec<Harvest>, crawl: &mut Crawl<'_>) -> Vec<Item> {
     let (mut mentioned, mut own): (Vec<_>, Vec<_>) = all.partition(|found| found.standing == Standing::Mentioned);
     let pages: HashSet<_> = own.iter().map(|found| found.item.url.clone()).collect();
     mentioned.retain(|found| !pages.contains(&found.item.url));
+    let (mut identities, pages) = (Identities::default(), Whereabouts::default());
+    own.sort_by_key(|found| found.is_translation);
+    own.retain(|found| {
+        let is_translated = identities.is_translated(found, &pages, &HashSet::new());
+        identities.note(found, Place::of_text(&found.item.url));
+        !is_translated
+    });
     own.append(&mut mentioned);
     let (mut ids, mut contents) = (HashSet::new(), HashSet::new());
     own.retain(|found| {

@@ -4,6 +4,7 @@ pub(crate) mod files;
 pub(crate) mod folder;
 pub(crate) mod foreign;
 pub(crate) mod gone;
+pub(crate) mod identity;
 pub(crate) mod journal;
 pub(crate) mod layout;
 pub(crate) mod ledger;

@@ -12,6 +12,7 @@ mod layout;
 #[path = "../support/poll.rs"]
 mod poll;
 mod preview;
+mod products;
 mod proxy;
 mod recorder;
 mod requests;

@@ -41,6 +41,15 @@ async fn the_block_of_a_preview_is_a_configuration_that_gives_the_same_item() {
 }
 
 #[tokio::test]
+async fn a_doubt_is_shown_with_both_values() {
+    let folder = tempfile::tempdir().unwrap();
+    fs::write(folder.path().join("saved.html"), product("Mug", "10") + "<p class=price>€12</p>").unwrap();
+    let (_, text, errors) = symphony(folder.path(), &["preview", "saved.html"]).await;
+    assert!(text.lines().any(|line| line.contains("12.00 EUR") && line.contains("10.00 EUR")), "{text}");
+    assert!(errors.contains("warning: price") && !text.contains("_doubts"), "{errors}");
+}
+
+#[tokio::test]
 async fn a_saved_page_is_read_without_a_request() {
     let (site, folder) = (Site::start().await, tempfile::tempdir().unwrap());
     let url = format!("{}/all", site.url());

@@ -40,6 +40,14 @@ async fn the_sources_are_shown_beside_the_values_and_not_as_a_field() {
 }
 
 #[tokio::test]
+async fn a_doubt_is_shown_with_both_values_and_not_as_a_field() {
+    let doubts = json!({"price": {"reason": "shown", "value": euros("2.50"), "other": euros("2.98")}});
+    let Pages { list, item } = pages(json!({"price": euros("2.50"), "_doubts": doubts})).await;
+    assert!(texts(&item, ".item .banner").iter().any(|text| text.contains("2.50") && text.contains("2.98")));
+    assert_eq!((texts(&item, ".fields dt"), list.contains("2.98")), (vec!["Price".to_owned()], false));
+}
+
+#[tokio::test]
 async fn a_guessed_price_is_marked_wherever_it_is_shown() {
     let Pages { list, item } = pages(json!({"price": euros("2.50"), "_sources": {"price": "page"}})).await;
     assert_eq!(texts(&list, "td.number .guessed").len(), 1);

@@ -1,4 +1,5 @@
-//! Any page yields products that keep the promises of `product::read`. The input is read as HTML and as JSON-LD.
+//! Any page yields products that keep the promises of `product::read`. The input is read as HTML, as JSON-LD and as a
+//! script.
 
 #![no_main]
 
@@ -15,6 +16,8 @@ libfuzzer_sys::fuzz_target!(|bytes: &[u8]| {
     let text = String::from_utf8_lossy(bytes);
     check_page(&text);
     check_page(&format!("<script type=application/ld+json>{text}</script>"));
+    check_page(&format!("<title>Kettle</title><script>{text}</script>"));
+    check_page(&format!("<title>Kettle</title><script id=__NUXT_DATA__>{text}</script>"));
 });
 
 fn check_page(page: &str) {
@@ -39,7 +42,7 @@ fn check_page(page: &str) {
 
 fn check_product(product: &Product) {
     let amount = |name| product.fields.get(name).map(|it| it.0["amount"].as_str().unwrap().parse::<f64>().unwrap());
-    assert!(product.doubt.is_none() || amount("price").is_some());
+    assert!(product.doubts.iter().all(|(name, doubt)| doubt.value == product.fields[name].0));
     for (name, (value, _)) in &product.fields {
         assert!(FIELDS.contains(name));
         let text = value.as_str().unwrap_or_default();

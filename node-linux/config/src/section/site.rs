@@ -34,6 +34,9 @@ pub struct Site {
     pub fields: Option<BTreeMap<String, Field>>,
     /// Whether the automatic fields are added to `fields`.
     pub auto: Option<bool>,
+    /// Which variants of a product are items: `all`, or only those that the address has `named`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub variants: Option<String>,
     /// Currency (ISO 4217) of prices whose text does not name one.
     pub currency: Option<String>,
     /// Decimal separator: `.` or `,`.
@@ -95,6 +98,7 @@ impl Site {
             title: None,
             fields: None,
             auto: None,
+            variants: None,
             currency: None,
             decimal: None,
             pages_max: Self::default_pages_max(),

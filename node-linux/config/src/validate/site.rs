@@ -116,6 +116,8 @@ fn reading(check: &mut Check<'_>, site: &Site, path: &Path) {
     if let Some(Err(error)) = site.currency.as_deref().map(str::parse::<Currency>) {
         check.problem(&path.key("currency"), error.to_string());
     }
+    let is_known = matches!(site.variants.as_deref(), None | Some("all" | "named"));
+    check.require(is_known, &path.key("variants"), "must be \"all\" or \"named\"");
     if let Some(decimal) = &site.decimal {
         check.accept(decimal_separator(decimal).map(|_| ()), &path.key("decimal"));
     }

@@ -76,6 +76,12 @@ impl Addresses {
         found
     }
 
+    /// Returns the last segment of each address, without the ending of a file.
+    pub(super) fn slugs(&self) -> impl Iterator<Item = &str> {
+        let last = self.all().filter_map(|url| url.path().trim_end_matches('/').rsplit('/').next());
+        last.map(|it| it.trim_end_matches(".html")).filter(|it| it.len() > 3)
+    }
+
     fn all(&self) -> impl Iterator<Item = &Url> {
         self.declared.iter().chain([&self.requested])
     }

@@ -1,13 +1,13 @@
 //! What the visible page states about its subject besides name and price: stock, identifiers, brand and image.
 
 use scraper::Html;
-use symphony_model::{stock::Stock, text::Phrases};
+use symphony_model::text::Phrases;
 
 use super::{
     address::Addresses,
     entry::{clean, gtin, web_address},
     outline::{only, prefix},
-    page::{NEAR, Page},
+    page::Page,
     vocabulary::{BRAND, GTIN, SKU},
 };
 
@@ -32,16 +32,6 @@ impl Page<'_> {
                 !before.ends_with(char::is_alphanumeric) && !after.starts_with(char::is_alphanumeric)
             })
         })
-    }
-
-    /// Returns the nearest statement about the stock.
-    pub(super) fn find_availability(&self) -> Option<Stock> {
-        let is_near =
-            |piece: &&usize| self.distance(**piece) <= NEAR || self.buttons.iter().any(|it| it.abs_diff(**piece) <= 10);
-        let texts = self.own.iter().filter(is_near).map(|piece| self.outline.text(&only(*piece)));
-        let mut stocks = texts.filter(|text| text.chars().count() <= 50).filter_map(Stock::of_statement);
-        // Beside a button that works, "sold out" is about another size or another store.
-        stocks.find(|stock| *stock != Stock::OutOfStock || !self.can_buy)
     }
 
     /// Returns the identifiers that are labelled as the shop's, or in an element named `sku`, the nearest first.

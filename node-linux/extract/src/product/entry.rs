@@ -4,10 +4,13 @@ use std::collections::BTreeMap;
 
 use scraper::Html;
 use serde_json::Value;
-use symphony_model::stock::Stock;
+use symphony_model::{
+    item::{self, Reason},
+    stock::Stock,
+};
 use url::Url;
 
-use super::{Product, Source, outline::prefix};
+use super::{Product, Source, outline::prefix, terms::Terms};
 use crate::{
     locale::Currency,
     money::{Doubt, Reading, StatedPrice},
@@ -24,7 +27,27 @@ const ADDRESS_MAX: usize = 2048;
 #[derive(Clone, Debug)]
 pub(super) struct Price {
     pub(super) money: StatedPrice,
+    /// Why it may be misread.
     pub(super) doubt: Option<Doubt>,
+    /// Why it may not be the price, and the amount that may be.
+    pub(super) dispute: Option<(Reason, Option<StatedPrice>)>,
+}
+
+impl Price {
+    pub(super) fn is_sure(&self) -> bool {
+        self.doubt.is_none() && self.dispute.is_none()
+    }
+
+    fn into_doubt(self) -> Option<item::Doubt> {
+        let misread = self.doubt.map(|doubt| match doubt {
+            Doubt::Currency => Reason::Currency,
+            Doubt::Separator => Reason::Separator,
+            Doubt::SeveralPrices => Reason::Rival,
+            Doubt::Digits | Doubt::NotShown | Doubt::NoPrice => Reason::Unclear,
+        });
+        let (reason, other) = self.dispute.or(misread.map(|reason| (reason, None)))?;
+        Some(item::Doubt::new(reason, self.money.to_json(), other.map(|it| it.to_json())))
+    }
 }
 
 /// A product under construction.
@@ -35,6 +58,15 @@ pub(super) struct Entry {
     pub(super) old_price: Option<(StatedPrice, Source)>,
     pub(super) url: Option<Url>,
     pub(super) variant: Option<String>,
+    /// What tells it from other variants with the same identifier: a GTIN, the shop's number, or colour and size.
+    pub(super) detail: Option<String>,
+    /// See [`Product::former`].
+    pub(super) former: Option<String>,
+    /// See [`Product::is_named`].
+    pub(super) is_named: bool,
+    pub(super) terms: Terms,
+    /// Why the stock may be wrong, and the one that may be right.
+    pub(super) stock_dispute: Option<(Reason, Option<Stock>)>,
 }
 
 impl Entry {
@@ -66,6 +98,30 @@ impl Entry {
         self.price = price.map(|price| (price, source));
     }
 
+    pub(super) fn dispute_price(&mut self, reason: Reason, other: Option<StatedPrice>) {
+        if let Some((price, _)) = &mut self.price {
+            price.dispute = Some((reason, other));
+        }
+    }
+
+    /// Names a variant after its product and its own label, such as "Large".
+    pub(super) fn name_variant(&mut self, product: Option<&str>, label: Option<String>, source: Source) {
+        let name = match (product, label) {
+            (Some(base), Some(label)) if label.contains(base) => Some(label),
+            (Some(base), Some(label)) if !has_words(base, &label) && label != "Default Title" => {
+                clean(&format!("{base} – {label}"))
+            }
+            _ => None,
+        };
+        self.add("name", name, source);
+    }
+
+    /// Returns the variant with its detail, which tells it from others with the same identifier.
+    pub(super) fn refined(&self) -> Option<String> {
+        let (variant, detail) = (self.variant.as_deref().unwrap_or_default(), self.detail.as_ref()?);
+        (!variant.ends_with(detail)).then(|| format!("{variant}/{detail}"))
+    }
+
     /// Takes the missing ones of some text fields from another entry.
     pub(super) fn inherit(&mut self, other: &Self, fields: &[&'static str]) {
         for field in fields {
@@ -89,9 +145,15 @@ impl Entry {
     pub(super) fn into_product(self) -> Product {
         let old_price = self.valid_old_price().map(|(money, source)| ("old_price", (money.to_json(), source)));
         let price = self.price.as_ref().map(|(price, source)| ("price", (price.money.to_json(), *source)));
+        let refined = self.refined();
+        let stock = self.stock_dispute.zip(self.get("availability")).map(|((reason, other), stock)| {
+            ("availability", item::Doubt::new(reason, stock.into(), other.map(|it| it.name().into())))
+        });
         let texts = self.texts.into_iter().map(|(field, (text, source))| (field, (Value::String(text), source)));
         let fields = texts.chain(price).chain(old_price).collect();
-        Product { fields, url: self.url, variant: self.variant, doubt: self.price.and_then(|(price, _)| price.doubt) }
+        let doubts = self.price.and_then(|(price, _)| Some(("price", price.into_doubt()?))).into_iter().chain(stock);
+        let Self { url, variant, former, is_named, .. } = self;
+        Product { fields, url, variant, former, refined, is_named, doubts: doubts.collect() }
     }
 
     /// Returns the old price if it is above the price, and in its currency.
@@ -99,6 +161,15 @@ impl Entry {
         let ((old, source), price) = self.old_price.as_ref().zip(self.money())?;
         let is_valid = old.value() > price.value() && may_share_currency(old, price);
         is_valid.then(|| (StatedPrice { currency: price.currency, ..old.clone() }, *source))
+    }
+}
+
+/// Returns whether a name has a label. A size such as "S" is a part of many words, so it must stand alone.
+fn has_words(name: &str, label: &str) -> bool {
+    if label.len() > 3 {
+        name.contains(label)
+    } else {
+        name.split(|it: char| !it.is_alphanumeric() && it != '\'').any(|it| it == label)
     }
 }
 
@@ -117,7 +188,7 @@ pub(super) fn positive(reading: Reading) -> Option<Price> {
         money.amount.split('.').next().is_some_and(|it| it.len() > 6 && it.bytes().all(|it| it == b'9'))
     };
     let money = reading.price.filter(|money| money.value() > 0.0 && !is_nines(money))?;
-    Some(Price { money, doubt: reading.doubt })
+    Some(Price { money, doubt: reading.doubt, dispute: None })
 }
 
 /// Returns a text with entities decoded, white space folded and a bounded length, unless it is blank or a placeholder.

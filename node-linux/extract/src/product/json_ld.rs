@@ -7,15 +7,28 @@ use serde_json::{Deserializer, Map, Value};
 
 use crate::html::{Deadline, Unreadable};
 
-/// Most bytes of JSON-LD that are read from a page. Their values take up to 100 MB.
-const BYTES_MAX: usize = 1024 * 1024;
+/// Most values that are read from the JSON-LD of a page, or from one script. They take about 40 MB.
+pub(super) const WEIGHT_MAX: usize = 400_000;
 
-/// Returns the values of all scripts, with keys as [`term`] returns them.
-pub(super) fn read(scripts: &[ElementRef<'_>], deadline: Deadline) -> Result<Vec<Value>, Unreadable> {
-    let (mut values, mut room) = (Vec::new(), BYTES_MAX);
+/// The number of plain values that take as much memory as an object.
+pub(super) const WEIGHT_OF_OBJECT: usize = 8;
+
+/// Returns the values of the scripts, with keys as [`term`] returns them, and whether there was room for all.
+pub(super) fn read(scripts: &[ElementRef<'_>], deadline: Deadline) -> Result<(Vec<Value>, bool), Unreadable> {
+    let (mut values, mut room, mut is_whole) = (Vec::new(), WEIGHT_MAX, true);
     for text in scripts.iter().filter_map(|script| script.text().next()) {
         deadline.check()?;
-        let Some(left) = room.checked_sub(text.len()) else { continue };
+        // The repair may add a comma before any string.
+        let weight = |byte| match byte {
+            b'{' => 2 * WEIGHT_OF_OBJECT,
+            b',' | b'[' => 2,
+            b'"' | b'&' => 1,
+            _ => 0,
+        };
+        let Some(left) = room.checked_sub(text.bytes().map(weight).sum::<usize>() / 2) else {
+            is_whole = false;
+            continue;
+        };
         room = left;
         let parsed = serde_json::from_str(text).map(|value| vec![value]).unwrap_or_else(|_| {
             let is_escaped = !text.contains('"');
@@ -25,7 +38,7 @@ pub(super) fn read(scripts: &[ElementRef<'_>], deadline: Deadline) -> Result<Vec
         });
         values.extend(parsed.into_iter().map(normalize));
     }
-    Ok(values)
+    Ok((values, is_whole))
 }
 
 /// Returns a type or property in lower case and without its vocabulary: `product` for `https://schema.org/Product`.

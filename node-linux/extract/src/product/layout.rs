@@ -8,8 +8,8 @@ use super::{
     address::Addresses,
     amounts::Amount,
     metadata::Metadata,
-    outline::{Outline, Part, Piece},
-    vocabulary::{BUY, CARD_NAME, FOREIGN_NAME},
+    outline::{Outline, Part, Piece, only},
+    vocabulary::{BUY, CARD_NAME, FOREIGN_NAME, OTHER_OFFERS, UPSELL_NAME},
     words::{likeness, word_set},
 };
 use crate::html::{Deadline, Unreadable};
@@ -75,7 +75,9 @@ impl Layout {
             layout.has_stray_heading = likeness < 0.15 && metadata.title.is_some();
         }
         deadline.check()?;
-        let is_teaser = layout.find_teasers(outline, amounts);
+        let contents = layout.contents(outline, amounts);
+        let is_teaser = layout.find_teasers(outline, &contents);
+        layout.mark_other_offers(outline, amounts, &contents, &mut marked);
         for ((part, marked), is_teaser) in outline.parts.iter().zip(marked).zip(is_teaser) {
             // The names of the outermost elements describe the state of the page, as in `modal-open`.
             let is_frame = matches!(part.tag(), "html" | "body") || layout.holds_heading(part);
@@ -157,10 +159,38 @@ impl Layout {
         best.1.or(priced.first().copied().filter(|_| priced.len() == 1))
     }
 
+    /// Marks the boxes whose name or title announces other offers.
+    fn mark_other_offers(&self, outline: &Outline<'_>, amounts: &[Amount], contents: &[Content], marked: &mut [bool]) {
+        let heading = self.heading.and_then(|it| outline.parts.get(it)).map_or(0..0, |it| it.pieces.clone());
+        // The product's own price may stand in a box that also advertises a membership.
+        let first = amounts.iter().map(|it| it.piece).find(|it| (heading.end..heading.end + 20).contains(it));
+        for ((part, content), mark) in outline.parts.iter().zip(contents).zip(marked.iter_mut()) {
+            let may_be_own =
+                || first.is_some_and(|it| part.pieces.contains(&it)) && !content.linked_image && !content.linked_title;
+            *mark |= part.names.contains("sell") && UPSELL_NAME.occur_in(&part.names) && !may_be_own();
+        }
+        if OTHER_OFFERS.occur_in(outline.lower(&heading)) {
+            return;
+        }
+        let has_amount = |part: &Part<'_>| contents.get(part.index).is_some_and(|it| it.amount);
+        for piece in 0..outline.pieces.len() {
+            let text = outline.lower(&only(piece));
+            let is_control = || outline.around(piece).take(2).any(|it| matches!(it.tag(), "a" | "button"));
+            if text.len() > 90 || !OTHER_OFFERS.occur_in(text) || is_control() {
+                continue;
+            }
+            let titled = outline.around(piece).take_while(|it| it.pieces.start == piece).find(|it| has_amount(it));
+            // A badge may precede the product's own price.
+            let is_title = || first != Some(piece + 1) || outline.around(piece).take(2).any(Part::is_heading);
+            if let Some(mark) = titled.filter(|_| is_title()).and_then(|it| marked.get_mut(it.index)) {
+                *mark = true;
+            }
+        }
+    }
+
     /// Returns for each part whether it is a teaser: a box with an amount that is titled by a link or has twins.
-    fn find_teasers(&self, outline: &Outline<'_>, amounts: &[Amount]) -> Vec<bool> {
-        let contents = self.contents(outline, amounts);
-        let boxes = outline.parts.iter().zip(&contents);
+    fn find_teasers(&self, outline: &Outline<'_>, contents: &[Content]) -> Vec<bool> {
+        let boxes = outline.parts.iter().zip(contents);
         let boxes: Vec<_> = boxes
             .filter(|(part, it)| it.amount && part.pieces.len() <= TEASER_PIECES_MAX && !self.holds_heading(part))
             .collect();
@@ -210,7 +240,7 @@ impl Layout {
         for part in outline.parts.iter().filter(|part| is_entry(part)) {
             rows.entry(part.parent).or_insert((part.index, 0)).1 += 1;
         }
-        for ((part, content), flag) in outline.parts.iter().zip(&contents).zip(&mut is_teaser) {
+        for ((part, content), flag) in outline.parts.iter().zip(contents).zip(&mut is_teaser) {
             let is_in_row = || rows.get(&part.parent).is_some_and(|(first, count)| *count >= 3 && part.index >= *first);
             *flag |= (content.amount || content.button) && is_in_row() && !self.holds_heading(part);
         }

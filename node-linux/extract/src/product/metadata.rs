@@ -3,14 +3,19 @@
 use std::collections::HashMap;
 
 use scraper::{ElementRef, Html};
+use symphony_model::stock::Stock;
 use url::Url;
 
 use super::{
     Source,
     entry::{Entry, availability, clean, gtin, positive, web_address},
     outline::prefix,
+    reveal,
 };
 use crate::{locale::Locale, money::of_data};
+
+/// Most addresses of a page in other languages.
+const TRANSLATIONS_MAX: usize = 100;
 
 /// The declarations of a page.
 #[derive(Default)]
@@ -20,6 +25,15 @@ pub(super) struct Metadata<'a> {
     pub(super) base: Option<&'a str>,
     /// The script elements with JSON-LD.
     pub(super) scripts: Vec<ElementRef<'a>>,
+    /// The other script elements.
+    pub(super) states: Vec<ElementRef<'a>>,
+    /// The attributes in which templates pass a product or a whole page to scripts.
+    pub(super) state_attributes: Vec<&'a str>,
+    /// The `h1` elements and the segments that React streams, whether hidden or not.
+    pub(super) headings: Vec<ElementRef<'a>>,
+    pub(super) segments: Vec<ElementRef<'a>>,
+    /// The links with `hreflang`.
+    pub(super) translations: Vec<&'a str>,
     /// Whether any element starts an item of microdata or RDFa.
     pub(super) has_items: bool,
     /// The first content of each meta element.
@@ -36,6 +50,10 @@ impl<'a> Metadata<'a> {
                 "base" => it.base = it.base.or(element.attr("href")),
                 "link" if has("rel", "canonical") => it.canonical = it.canonical.or(element.attr("href")),
                 "script" if has("type", "ld+json") => it.scripts.push(element),
+                "script" => it.states.push(element),
+                "link" if element.attr("hreflang").is_some() && it.translations.len() < TRANSLATIONS_MAX => {
+                    it.translations.extend(element.attr("href"));
+                }
                 "meta" => {
                     let name = element.attr("property").or(element.attr("name"));
                     if let Some((name, content)) = name.zip(element.attr("content").filter(|it| !it.trim().is_empty()))
@@ -43,7 +61,21 @@ impl<'a> Metadata<'a> {
                         it.contents.entry(name.to_ascii_lowercase()).or_insert(content.trim());
                     }
                 }
-                _ => it.has_items |= element.value().attrs().any(|(name, _)| matches!(name, "itemtype" | "typeof")),
+                tag => {
+                    it.headings.extend((tag == "h1").then_some(element));
+                    for (name, value) in element.value().attrs() {
+                        match name {
+                            "itemtype" | "typeof" => it.has_items = true,
+                            "hidden" if reveal::number(element, "S:").is_some() => it.segments.push(element),
+                            "data-product" | "data-product-json" | "data-page" | "data-props"
+                                if value.starts_with('{') =>
+                            {
+                                it.state_attributes.push(value);
+                            }
+                            _ => {}
+                        }
+                    }
+                }
             }
         }
         it
@@ -52,6 +84,12 @@ impl<'a> Metadata<'a> {
     /// Returns the content of a meta element.
     pub(super) fn get(&self, name: &str) -> Option<&'a str> {
         self.contents.get(name).copied()
+    }
+
+    /// Returns the stock that a meta element of the shop's own states.
+    pub(super) fn stock(&self) -> Option<Stock> {
+        let names = ["availability", "productstatus", "product-status", "product_status", "stock", "stockstatus"];
+        names.into_iter().find_map(|name| Stock::of_value(&self.get(name)?.into()))
     }
 
     /// Returns the title and `og:title` in lower case.
@@ -75,7 +113,8 @@ impl<'a> Metadata<'a> {
         let source = Source::OpenGraph;
         let mut entry = Entry::default();
         entry.set_price(money("sale_price").or_else(|| money("price")), source);
-        entry.old_price = money("original_price").or_else(|| money("price")).map(|it| (it.money, source));
+        entry.old_price =
+            money("original_price").or_else(|| money("sale_price").and(money("price"))).map(|it| (it.money, source));
         entry.add("name", get("title").and_then(clean), source);
         entry.add("availability", get("availability").and_then(availability), source);
         entry.add("sku", get("retailer_item_id").and_then(clean), source);

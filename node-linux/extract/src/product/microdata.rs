@@ -22,7 +22,8 @@ const DEPTH_MAX: usize = 16;
 
 /// The properties whose values are read, besides prices.
 const TEXTS: &str = "name sku productid mpn gtin gtin8 gtin12 gtin13 gtin14 isbn brand manufacturer image url \
-                     contenturl availability pricecurrency pricetype color size";
+                     contenturl availability pricecurrency pricetype color size itemcondition pricevaliduntil \
+                     validfrom validthrough valueaddedtaxincluded minvalue value unitcode";
 
 /// Returns the outermost items of a page.
 pub(super) fn read(html: &Html, locale: &Locale<'_>, deadline: Deadline) -> Result<Vec<Value>, Unreadable> {
@@ -79,7 +80,7 @@ impl Reader<'_, '_> {
         if (is_price && is_crossed_out(element)) || (!is_price && !TEXTS.split(' ').any(|it| it == name)) {
             return None;
         }
-        let is_link = matches!(name, "url" | "image" | "contenturl" | "availability" | "pricetype");
+        let is_link = matches!(name, "url" | "image" | "contenturl" | "availability" | "pricetype" | "itemcondition");
         let links = ["href", "data-src", "src", "resource"].into_iter().filter(|_| is_link);
         if let Some(text) = ["content", "value"].into_iter().chain(links).find_map(|it| element.attr(it)) {
             return Some(prefix(text, 4096).into());

@@ -4,10 +4,8 @@ use std::ops::Range;
 
 use scraper::{ElementRef, Html, Node};
 
-use crate::{
-    html::{Deadline, Unreadable},
-    text::is_hidden,
-};
+use super::reveal::{self, Revealed};
+use crate::html::{Deadline, Unreadable};
 
 /// Most bytes kept of a text node and of a naming attribute. Longer texts are prose.
 const PIECE_MAX: usize = 400;
@@ -38,6 +36,8 @@ pub(super) struct Piece {
 pub(super) struct Outline<'a> {
     pub(super) parts: Vec<Part<'a>>,
     pub(super) pieces: Vec<Piece>,
+    /// The `select` elements, each with the part that is its parent. Their texts are no pieces.
+    pub(super) selects: Vec<(ElementRef<'a>, usize)>,
     /// All pieces, with a space after each.
     text: String,
     /// The text in lower case, with the same offsets.
@@ -59,7 +59,7 @@ impl Part<'_> {
 }
 
 impl<'a> Outline<'a> {
-    pub(super) fn of(html: &'a Html, deadline: Deadline) -> Result<Self, Unreadable> {
+    pub(super) fn of(html: &'a Html, mut revealed: Revealed<'a>, deadline: Deadline) -> Result<Self, Unreadable> {
         let mut outline = Self::default();
         let mut open = vec![(outline.open(html.root_element(), None), html.root_element().children())];
         while let Some((index, children)) = open.last_mut() {
@@ -71,7 +71,12 @@ impl<'a> Outline<'a> {
             };
             if let Node::Text(text) = node.value() {
                 outline.add_piece(text, index);
-            } else if let Some(element) = ElementRef::wrap(node).filter(|it| is_shown(*it)) {
+            } else if let Some(written) = ElementRef::wrap(node) {
+                outline.selects.extend((written.value().name() == "select").then_some((written, index)));
+                let Some(element) = revealed.shown(written) else { continue };
+                if element != written && reveal::number(written, "B:").is_some() {
+                    reveal::skip_fallback(children);
+                }
                 if outline.parts.len().is_multiple_of(1024) {
                     deadline.check()?;
                 }
@@ -155,33 +160,28 @@ fn lower(char: char) -> char {
     char.to_lowercase().next().filter(|lower| lower.len_utf8() == char.len_utf8()).unwrap_or(char)
 }
 
-fn is_shown(element: ElementRef<'_>) -> bool {
-    match element.value().name() {
-        "head" | "title" | "script" | "style" | "template" | "noscript" | "svg" | "select" | "textarea" | "iframe" => {
-            false
-        }
-        // Some pages hide their body until a script has run.
-        "body" => true,
-        _ => !is_hidden(element),
-    }
-}
-
 fn names(element: ElementRef<'_>) -> String {
     let mut names = String::new();
     for (attribute, value) in element.value().attrs() {
         if matches!(attribute, "class" | "id" | "itemprop" | "data-testid" | "data-test" | "data-qa") {
-            let mut previous = ' ';
-            for char in prefix(value, PIECE_MAX).chars().chain([' ']) {
-                let char = if char.is_ascii_alphabetic() { char } else { ' ' };
-                if previous.is_ascii_lowercase() && char.is_ascii_uppercase() {
-                    names.push(' ');
-                }
-                if char != ' ' || previous != ' ' {
-                    names.push(char.to_ascii_lowercase());
-                }
-                previous = char;
-            }
+            push_words(&mut names, value);
         }
     }
     names
+}
+
+/// Appends the words of a name in lower case, with a space after each: `sale price ` for `salePrice`.
+pub(super) fn push_words(words: &mut String, name: &str) {
+    words.reserve(name.len().min(PIECE_MAX) + 4);
+    let mut previous = b' ';
+    for byte in name.bytes().take(PIECE_MAX).chain(*b" ") {
+        let byte = if byte.is_ascii_alphabetic() { byte } else { b' ' };
+        if previous.is_ascii_lowercase() && byte.is_ascii_uppercase() {
+            words.push(' ');
+        }
+        if byte != b' ' || previous != b' ' {
+            words.push(byte.to_ascii_lowercase().into());
+        }
+        previous = byte;
+    }
 }

@@ -10,6 +10,8 @@ use super::{
     layout::Layout,
     metadata::Metadata,
     outline::{Outline, Part, only, prefix},
+    reveal::Revealed,
+    stock::Statement,
     vocabulary::{BUY, BUY_NAME, CART, NOTICE},
 };
 use crate::{
@@ -37,7 +39,7 @@ pub(super) struct Page<'a> {
     /// Whether the heading announces the cart, or an error, a login or the like where nothing can be bought.
     pub(super) is_notice: bool,
     /// The nearest statement about the stock.
-    pub(super) availability: Option<Stock>,
+    pub(super) statement: Option<Statement>,
     /// The pieces that are not foreign, the nearest to the heading first.
     pub(super) own: Vec<usize>,
 }
@@ -45,12 +47,12 @@ pub(super) struct Page<'a> {
 impl<'a> Page<'a> {
     pub(super) fn of(
         html: &'a Html,
-        metadata: &Metadata<'_>,
+        metadata: &Metadata<'a>,
         addresses: &Addresses,
         locale: &Locale<'_>,
         deadline: Deadline,
     ) -> Result<Self, Unreadable> {
-        let outline = Outline::of(html, deadline)?;
+        let outline = Outline::of(html, Revealed::of(metadata), deadline)?;
         let amounts = amounts::find(&outline, locale, deadline)?;
         let layout = Layout::of(&outline, &amounts, metadata, addresses, deadline)?;
         let buttons = outline.parts.iter().filter(|part| !layout.is_foreign(part.index) && buys(&outline, part));
@@ -69,7 +71,7 @@ impl<'a> Page<'a> {
             can_buy,
             is_notice: false,
             sku: None,
-            availability: None,
+            statement: None,
             own: Vec::new(),
         };
         own.sort_by_key(|piece| page.distance(*piece));
@@ -77,7 +79,7 @@ impl<'a> Page<'a> {
         page.own = own;
         let (identifiers, skus) = (addresses.identifiers(), page.find_skus().take(10).collect::<Vec<_>>());
         page.sku = skus.iter().find(|sku| identifiers.contains(sku)).or(skus.first()).cloned();
-        page.availability = page.find_availability();
+        page.statement = page.find_statement();
         page.is_notice = page.has_notice_heading();
         Ok(page)
     }
@@ -113,7 +115,7 @@ impl<'a> Page<'a> {
     }
 
     pub(super) fn is_sold_out(&self) -> bool {
-        self.availability == Some(Stock::OutOfStock)
+        self.statement.is_some_and(|it| it.stock == Stock::OutOfStock)
     }
 
     /// Returns whether the text about the subject is too short for an article.

@@ -3,6 +3,7 @@
 use std::collections::{HashMap, HashSet};
 
 use serde_json::Value;
+use symphony_model::item::Reason;
 use url::Url;
 
 use super::{
@@ -10,6 +11,7 @@ use super::{
     entry::{Entry, Price, availability, clean, gtin, positive, web_address},
     json_ld::term,
     outline::prefix,
+    terms::{Terms, includes_tax, least_quantity},
 };
 use crate::{
     html::{Deadline, Unreadable},
@@ -168,6 +170,8 @@ impl<'a> Graph<'a, '_> {
             let traits = ["name", "color", "size"].into_iter().filter_map(|key| self.text(variant, key));
             let id = entry.id().or_else(|| self.text(variant, "mpn"));
             entry.variant = id.or_else(|| clean(&traits.collect::<Vec<_>>().join(" ")));
+            let looks = ["color", "size", "material", "pattern"].into_iter().filter_map(|key| self.text(variant, key));
+            entry.detail = entry.detail.or_else(|| clean(&looks.collect::<Vec<_>>().join(" ")));
             entry.inherit(&common, &["name", "brand", "image"]);
             entries.extend(self.offers(self.all(variant, "offers"), &entry, room, deadline)?);
         }
@@ -198,17 +202,29 @@ impl<'a> Graph<'a, '_> {
         deadline: Deadline,
     ) -> Result<Vec<Entry>, Unreadable> {
         let mut entries = Vec::new();
-        for outer in offers.take(PRODUCTS_MAX) {
+        'offers: for outer in offers.take(PRODUCTS_MAX) {
             let is_priced = |offer: &&Value| offer.get("price").or(offer.get("pricespecification")).is_some();
             let inner: Vec<_> = self.all(outer, "offers").take(PRODUCTS_MAX).filter(is_priced).collect();
             for offer in if inner.is_empty() { vec![outer] } else { inner } {
                 deadline.check()?;
-                let Some(left) = room.checked_sub(1) else { return Ok(entries) };
+                let Some(left) = room.checked_sub(1) else { break 'offers };
                 *room = left;
-                entries.push(self.offer(offer, outer, product));
+                entries.push((least_quantity(offer), self.offer(offer, outer, product)));
             }
         }
-        Ok(entries)
+        // Of the offers for one thing, only those with the most ordinary terms count.
+        let mut best = HashMap::new();
+        for (quantity, entry) in entries.iter().filter(|(_, it)| it.price.is_some() || it.is_sold_out()) {
+            let rank = (entry.terms, *quantity as u64);
+            let known = best.entry(entry.variant.clone()).or_insert(rank);
+            *known = rank.min(*known);
+        }
+        entries.retain(|(quantity, entry)| {
+            let rank = (entry.terms, *quantity as u64);
+            let is_outranked = best.get(&entry.variant).is_some_and(|it| *it < rank);
+            !is_outranked && !(entry.terms >= Terms::Used && best.get(&None).is_some_and(|it| it.0 < Terms::Used))
+        });
+        Ok(entries.into_iter().map(|(_, entry)| entry).collect())
     }
 
     fn offer(&self, offer: &'a Value, outer: &'a Value, product: &Entry) -> Entry {
@@ -220,17 +236,12 @@ impl<'a> Graph<'a, '_> {
         // Variants without an identifier still have a parameter of their own in the address.
         let parameter =
             || entry.url.as_ref()?.query_pairs().find(|(key, _)| key == "variant").and_then(|(_, it)| clean(&it));
-        entry.variant = product.variant.clone().or(own_id).or_else(parameter);
+        let parameter = parameter();
+        entry.variant = product.variant.clone().or(own_id).or(parameter.clone());
+        entry.detail = product.detail.clone().filter(|_| product.variant.is_some()).or(entry.detail).or(parameter);
         // The name of an offer is that of a variant, such as "Large", or that of a seller.
         let name = entry.texts.remove("name").map(|(name, _)| name).filter(|_| entry.variant != product.variant);
-        let name = match (product.get("name"), name) {
-            (Some(base), Some(name)) if name.contains(base) => Some(name),
-            (Some(base), Some(name)) if !base.contains(&name) && name != "Default Title" => {
-                clean(&format!("{base} – {name}"))
-            }
-            _ => None,
-        };
-        entry.add("name", name, self.source);
+        entry.name_variant(product.get("name"), name, self.source);
         if entry.get("sku").is_some_and(|sku| Some(sku) != product.get("sku") && product.get("sku").is_some()) {
             entry.inherit(product, &["name", "brand", "image"]);
         } else {
@@ -241,35 +252,63 @@ impl<'a> Graph<'a, '_> {
         entry.add("availability", stock, self.source);
 
         let currency = self.raw(offer, "pricecurrency").or_else(|| self.raw(outer, "pricecurrency"));
-        let mut price = self
-            .price(offer, "price", currency.as_deref())
-            .or_else(|| self.price(offer, "lowprice", currency.as_deref()));
-        for specification in self.all(offer, "pricespecification").take(10) {
-            let currency = self.raw(specification, "pricecurrency").or_else(|| currency.clone());
+        entry.terms = Terms::of(offer);
+        if entry.terms != Terms::Other {
+            self.set_prices(&mut entry, offer, currency.as_deref());
+        }
+        entry
+    }
+
+    /// Reads the price and the old price from an offer and its specifications.
+    fn set_prices(&self, entry: &mut Entry, offer: &'a Value, currency: Option<&str>) {
+        let mut own = ["price", "lowprice"].into_iter().find_map(|key| self.price(offer, key, currency));
+        let mut specified = Vec::new();
+        let mut is_own_overruled = false;
+        for node in self.all(offer, "pricespecification").take(10) {
+            let stated = self.raw(node, "pricecurrency");
             let amount =
-                ["price", "minprice"].into_iter().find_map(|key| self.price(specification, key, currency.as_deref()));
-            let is_special = ["validformembertier", "referencequantity", "billingduration"]
-                .iter()
-                .any(|it| specification.get(it).is_some())
-                || types(specification).iter().any(|it| it.contains("charge"));
-            match self.raw(specification, "pricetype").map(|it| term(&it)).as_deref() {
+                ["price", "minprice"].into_iter().find_map(|key| self.price(node, key, stated.as_deref().or(currency)));
+            let Some(amount) = amount else { continue };
+            let (kind, terms) = (self.raw(node, "pricetype").map(|it| term(&it)), Terms::of(node));
+            let rank = match kind.as_deref() {
                 Some("listprice" | "strikethroughprice" | "msrp" | "srp") => {
-                    entry.old_price = amount.map(|it| (it.money, self.source));
+                    entry.old_price = Some((amount.money, self.source));
+                    continue;
                 }
-                None | Some("saleprice" | "regularprice") if !is_special => {
-                    // The specification may add the currency to the offer's price.
-                    price = price
-                        .filter(|it| {
-                            it.doubt.is_none()
-                                || amount.as_ref().is_none_or(|other| other.money.cmp_amount(&it.money).is_ne())
-                        })
-                        .or(amount);
+                Some("saleprice") => 0,
+                None => 1,
+                Some("regularprice") => 2,
+                Some(_) => continue,
+            };
+            if let Some(own) = own.as_mut().filter(|it| it.money.cmp_amount(&amount.money).is_eq()) {
+                // The specification may add the currency to the offer's price, or say that it is not the one to pay.
+                if own.doubt.is_some() {
+                    *own = amount.clone();
                 }
-                _ => {}
+                is_own_overruled |= rank == 2 || terms != Terms::Ordinary || includes_tax(node) == Some(false);
+            }
+            if terms != Terms::Other {
+                let is_net = includes_tax(node) == Some(false);
+                specified.push(((terms, least_quantity(node) as u64, is_net, rank), amount));
             }
         }
+        specified.sort_by_key(|(rank, _)| *rank);
+        let regular = specified.iter().find(|((terms, .., rank), _)| *rank > 0 && *terms <= Terms::OtherTime);
+        if specified.first().is_some_and(|((.., rank), _)| *rank < 2) && entry.old_price.is_none() {
+            let is_sale = specified.first().is_some_and(|((.., rank), _)| *rank == 0);
+            let regular = specified.iter().find(|((.., rank), _)| *rank == 2).or(regular.filter(|_| is_sale));
+            entry.old_price = regular.map(|(_, it)| (it.money.clone(), self.source));
+        }
+        let best = specified.into_iter().next().map(|((terms, ..), price)| (terms, price));
+        let (terms, price) = match (own, best) {
+            (Some(_), Some((Terms::Ordinary, best))) if is_own_overruled => (Terms::Ordinary, Some(best)),
+            (None, Some((terms, best))) => (terms, Some(best)),
+            (own, _) => (Terms::Ordinary, own),
+        };
         entry.set_price(price, self.source);
-        entry
+        if terms == Terms::OtherTime || entry.terms == Terms::OtherTime {
+            entry.dispute_price(Reason::Unconfirmed, None);
+        }
     }
 
     fn entry(&self, node: &'a Value) -> Entry {
@@ -285,6 +324,7 @@ impl<'a> Graph<'a, '_> {
         let sku = self.text(node, "sku").or_else(|| clean(self.text(node, "productid")?.trim_start_matches("sku:")));
         entry.add("name", self.text(node, "name"), self.source);
         entry.add("sku", sku, self.source);
+        entry.detail.clone_from(&code);
         entry.add("gtin", code, self.source);
         entry.add("brand", brand.filter(|it| !it.starts_with("http")), self.source);
         entry.add("image", image.or_else(|| self.address(node, "image")), self.source);
@@ -330,7 +370,7 @@ impl<'a> Graph<'a, '_> {
     }
 }
 
-fn list(value: Option<&Value>) -> &[Value] {
+pub(super) fn list(value: Option<&Value>) -> &[Value] {
     match value {
         Some(Value::Array(values)) => values,
         Some(Value::Null) | None => &[],
@@ -338,7 +378,7 @@ fn list(value: Option<&Value>) -> &[Value] {
     }
 }
 
-fn types(node: &Value) -> Vec<String> {
+pub(super) fn types(node: &Value) -> Vec<String> {
     list(node.get("@type").or(node.get("type")))
         .iter()
         .take(10)

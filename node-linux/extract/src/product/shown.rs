@@ -1,6 +1,6 @@
 //! Judges which of the visible amounts is the price of the page's subject.
 
-use symphony_model::text::Phrases;
+use symphony_model::{item::Reason, text::Phrases};
 
 use super::{
     amounts::Amount,
@@ -8,11 +8,11 @@ use super::{
     outline::{Part, only},
     page::{NEAR, Page},
     vocabulary::{
-        AFTER_OTHER_AMOUNT, BADGE, BEFORE_OTHER_AMOUNT, CART, CART_NAME, CURRENT_NAME, FORMER, FORMER_NAME,
-        OTHER_AMOUNT_NAME, PRICE, PRICE_NAME, REGULAR,
+        AFTER_OTHER_AMOUNT, BADGE, BEFORE_OTHER_AMOUNT, CART, CART_NAME, CONDITIONAL, CONDITIONAL_NAME, CURRENT_NAME,
+        FORMER, FORMER_NAME, OTHER_AMOUNT_NAME, PRICE, PRICE_NAME, REGULAR, UNCONDITIONAL, UPSELL_NAME,
     },
 };
-use crate::money::{Doubt, StatedPrice, is_crossed_out};
+use crate::money::{StatedPrice, is_crossed_out};
 
 /// The least score of a price.
 const SCORE_MIN: f64 = -1.5;
@@ -26,6 +26,12 @@ pub(super) struct Candidate<'a> {
     /// Whether an element's name or a label calls it a price.
     pub(super) is_named: bool,
     pub(super) distance: usize,
+    /// Whether words or names call it something else than the price for everybody.
+    pub(super) is_denied: bool,
+    /// Whether they set a condition, such as a membership.
+    is_conditional: bool,
+    /// Whether a button that buys is next to it.
+    is_beside_button: bool,
     is_former: bool,
     /// Whether it is called the regular price, which is a former one only if a lower price follows.
     is_regular: bool,
@@ -47,6 +53,30 @@ impl Candidate<'_> {
     /// Returns whether it is called a price, stands close to the heading, and nothing speaks against it.
     pub(super) fn is_clear(&self) -> bool {
         self.is_named && self.distance <= NEAR / 3 && self.score >= 0.5
+    }
+
+    /// Returns whether it is called a price, and stands in or next to the nearest button that buys.
+    pub(super) fn is_at_button(&self) -> bool {
+        self.is_named && self.is_beside_button && self.score >= 0.0
+    }
+
+    /// Returns whether it has a currency, stands close to the heading or the button, and nothing speaks against it.
+    pub(super) fn is_likely(&self) -> bool {
+        self.amount.has_currency
+            && self.is_bare
+            && (self.distance <= NEAR / 3 || self.is_beside_button)
+            && self.score >= -1.0
+    }
+
+    /// Returns whether it is far likelier the price than another amount.
+    pub(super) fn outweighs(&self, other: &Self) -> bool {
+        self.score > other.score + 1.0
+    }
+
+    /// Returns whether it may be the price of a subject that is sold out, and not that of a substitute further down.
+    pub(super) fn may_be_sold_out(&self, page: &Page<'_>) -> bool {
+        let follows_notice = page.statement.is_some_and(|it| self.amount.piece > it.piece + 3);
+        !follows_notice && (self.is_clear() || self.distance <= 5)
     }
 }
 
@@ -83,15 +113,30 @@ impl<'a> Shown<'a> {
 
     /// Returns the price of a candidate, in doubt if another amount is about as likely.
     pub(super) fn price(&self, chosen: &Candidate<'_>) -> Price {
-        let has_rival = self.current().any(|it| it.score > chosen.score - 0.25 && !is_same(it.money(), chosen.money()));
-        let price = chosen.amount.price.clone();
-        Price { doubt: price.doubt.or(has_rival.then_some(Doubt::SeveralPrices)), ..price }
+        let rivals = self.current().filter(|it| it.score > chosen.score - 0.25 && !is_same(it.money(), chosen.money()));
+        let rival = rivals.max_by(|a, b| a.score.total_cmp(&b.score));
+        let dispute = rival.map(|it| (Reason::Rival, Some(it.money().clone())));
+        Price {
+            dispute: dispute.or(chosen.is_conditional.then_some((Reason::Unclear, None))),
+            ..chosen.amount.price.clone()
+        }
     }
 
     /// Returns the likeliest place where an amount is shown and not crossed out.
     pub(super) fn find(&self, money: &StatedPrice) -> Option<&Candidate<'a>> {
-        let same = self.candidates.iter().filter(|it| !it.is_former && it.money().cmp_amount(money).is_eq());
-        same.rev().max_by(|a, b| a.score.total_cmp(&b.score))
+        let is_equal = |it: &Candidate<'_>| {
+            is_same(it.money(), money) || (it.amount.price.doubt.is_some() && it.money().cmp_amount(money).is_eq())
+        };
+        self.candidates
+            .iter()
+            .filter(|it| !it.is_former && is_equal(it))
+            .rev()
+            .max_by(|a, b| a.score.total_cmp(&b.score))
+    }
+
+    /// Returns whether the page shows this amount with another currency.
+    pub(super) fn has_in_other_currency(&self, money: &StatedPrice) -> bool {
+        self.candidates.iter().any(|it| it.money().cmp_amount(money).is_eq() && !is_same(it.money(), money))
     }
 
     /// Returns the former price beside a price.
@@ -137,7 +182,8 @@ impl<'a> Context<'a> {
         let is_badge = label.ends_with('%') || BADGE.find(label).is_some_and(|(_, rest)| rest.len() <= 1);
         let text = outline.lower(pieces);
         let (before, rest) = text.split_at(text.find(char::is_numeric).unwrap_or(0));
-        let has_next = holder(1).is_some_and(|it| it.end > pieces.end);
+        let has_next =
+            holder(1).is_some_and(|it| it.end > pieces.end) || outline.lower(&only(pieces.end)).starts_with('/');
         let next = if has_next { outline.lower(&only(pieces.end)) } else { "" };
         Self { label: if is_badge || label.len() > 80 { "" } else { label }, before, rest, next }
     }
@@ -149,6 +195,14 @@ impl<'a> Context<'a> {
     /// Returns the text after the first number.
     fn after(&self) -> &str {
         self.rest.trim_start_matches(|char: char| char.is_numeric() || " .,".contains(char))
+    }
+
+    /// Returns whether the words set a condition, as in "Member price" and "€24 for members".
+    fn sets_condition(&self) -> bool {
+        let is_trailer = ["for ", "with ", "für ", "mit ", "pour ", "avec "].iter().any(|it| self.next.starts_with(it));
+        [self.label, self.before, self.rest, if is_trailer { self.next } else { "" }]
+            .iter()
+            .any(|text| text.len() <= 40 && CONDITIONAL.occur_in(text) && !UNCONDITIONAL.occur_in(text))
     }
 
     /// Returns whether the words call the amount something else than a price.
@@ -197,6 +251,11 @@ fn judge<'a>(page: &Page<'_>, amount: &'a Amount) -> Option<Candidate<'a>> {
     let has_button = page.buttons.iter().any(|button| button.abs_diff(amount.piece) <= 15);
     let letters = outline.text(&amount.pieces).chars().filter(|char| char.is_alphabetic()).count();
     let distance = page.distance(amount.piece);
+    let is_denied = context.denies_price() || is_called(&OTHER_AMOUNT_NAME) || (is_above && is_called(&CART_NAME));
+    // The product itself may be used, or a bundle.
+    let is_conditional = (context.sets_condition()
+        || close.iter().any(|it| CONDITIONAL_NAME.occur_in(&it.names) && !UNCONDITIONAL.occur_in(&it.names)))
+        && !page.heading().is_some_and(|it| CONDITIONAL.occur_in(outline.lower(&it.pieces)));
     let weights = [
         (is_named, 2.0),
         (is_called(&CURRENT_NAME), 0.5),
@@ -207,10 +266,25 @@ fn judge<'a>(page: &Page<'_>, amount: &'a Amount) -> Option<Candidate<'a>> {
         (!is_named && context.after().contains(char::is_numeric), -1.0),
         (!amount.has_currency, -1.0),
         (layout.is_linked(owner.index), -1.5),
-        (context.denies_price() || is_called(&OTHER_AMOUNT_NAME) || (is_above && is_called(&CART_NAME)), -5.0),
+        (is_denied, -5.0),
+        (is_conditional, -2.5),
+        (close.iter().any(|it| UPSELL_NAME.occur_in(&it.names)), -1.0),
     ];
     let sum: f64 = weights.iter().filter(|(holds, _)| *holds).map(|(_, weight)| weight).sum();
     let score = sum - (1.0 + distance as f64 / 5.0).ln();
     let is_regular = is_called(&REGULAR) || context.is_labelled(&REGULAR);
-    Some(Candidate { amount, is_named, distance, is_former, is_regular, is_bare: letters <= 3, score })
+    let button = page.buttons.iter().min_by_key(|it| page.distance(**it));
+    let is_beside_button = button.is_some_and(|it| it.abs_diff(amount.piece) <= 4);
+    Some(Candidate {
+        amount,
+        is_named,
+        distance,
+        is_denied: is_denied || is_conditional,
+        is_conditional,
+        is_beside_button,
+        is_former,
+        is_regular,
+        is_bare: letters <= 3,
+        score,
+    })
 }

@@ -2,19 +2,20 @@
 
 use std::{cell::OnceCell, collections::HashSet};
 
+use symphony_model::item::Reason;
+
 use super::{
     address::Addresses,
     entry::{Entry, is_same},
     metadata::Metadata,
+    outline::Part,
     page::{NEAR, Page},
     schema::{Described, Structured},
     shown::Shown,
+    vocabulary::{FEATURED_NAME, RESULTS},
     words::{likeness, shared, word_set},
 };
-use crate::{
-    html::{Deadline, Unreadable},
-    money::Doubt,
-};
+use crate::html::{Deadline, Unreadable};
 
 /// Everything that is known about a page.
 pub(super) struct Evidence<'a> {
@@ -74,19 +75,35 @@ impl<'a> Evidence<'a> {
                 let is_single = best.is_clear()
                     && is_apart
                     && page.is_brief()
-                    && self.shown.price(best).doubt != Some(Doubt::SeveralPrices);
-                let signs = [is_declared, page.availability.is_some(), has_identifier, best.is_clear(), is_single];
+                    && self.shown.price(best).dispute.is_none_or(|it| it.0 != Reason::Rival);
+                let signs = [is_declared, page.statement.is_some(), has_identifier, best.is_clear(), is_single];
+                let is_stocked =
+                    page.statement.is_some_and(|it| it.is_field && it.piece.abs_diff(best.amount.piece) <= 2);
                 // Without a button or a number, the amount may be that of a filter or a banner above a list.
-                let is_placed = best.distance <= NEAR / 3 && (is_apart || (has_identifier && best.is_clear()));
+                let is_placed =
+                    best.distance <= NEAR / 3 && (is_apart || ((has_identifier || is_stocked) && best.is_clear()));
                 has_button || has_sku || (is_placed && count(&signs) >= 2)
             }
             None if page.layout.has_stray_heading => has_sku && has_button && page.is_sold_out(),
             None if page.is_sold_out() => {
                 let is_named = page.outline.lineage(heading.index).take(3).any(|it| it.names.starts_with("product "));
-                has_sku || has_button || has_identifier || is_declared || (is_named && is_apart)
+                let is_placed = page.statement.is_some_and(|it| {
+                    let distance = page.distance(it.piece);
+                    (is_named || (it.is_field && distance <= NEAR / 3)) && (is_apart || distance == 0)
+                });
+                has_sku || has_button || has_identifier || is_declared || is_placed
             }
             None => has_sku && (has_button || has_identifier || is_declared),
         }
+    }
+
+    /// Returns whether the page may be that of a product whose price only its scripts have.
+    pub(super) fn may_hide_product(&self, own: &[Entry]) -> bool {
+        let is_shown = self.shown.best().is_some_and(|best| best.is_clear() || best.is_at_button());
+        if own.is_empty() {
+            return !(self.page.is_notice || self.is_list() || self.is_article() || self.addresses.is_front_page());
+        }
+        !is_shown && !self.page.is_sold_out() && !own.iter().all(Entry::is_sold_out)
     }
 
     /// Returns how well a description fits the page, unless it is that of another product.
@@ -119,8 +136,9 @@ impl<'a> Evidence<'a> {
         };
         // Categories describe themselves as a product, to get stars and a range of prices in search results.
         let is_vague = product.common.get("sku").is_none() && (product.is_aggregate || !has_price(product));
-        let is_category =
-            !is_priced && self.is_list() && (is_vague || !is_titled || (is_away && self.is_linked(product)));
+        let is_category = (!is_priced || self.has_featured_offer())
+            && self.is_list()
+            && (is_vague || !is_titled || (is_away && self.is_linked(product)));
         let is_featured = is_away && self.addresses.is_front_page() && !self.addresses.declared.is_empty();
         let is_reviewed = self.structured.has_article && !page.has_own_button && !is_titled && !title.is_empty();
         let is_offered = best.is_some()
@@ -141,14 +159,40 @@ impl<'a> Evidence<'a> {
         let Some(first) = teasers.iter().find(|it| **it >= start) else { return false };
         let is_bought = |piece: usize| page.buttons.iter().any(|it| it.abs_diff(piece) <= NEAR / 2);
         match self.shown.best() {
-            Some(best) => best.amount.piece > *first && !is_bought(best.amount.piece),
+            Some(best) => (best.amount.piece > *first && !is_bought(best.amount.piece)) || self.has_featured_offer(),
             None => {
                 page.distance(*first) <= NEAR
-                    && page.availability.is_none()
+                    && page.statement.is_none()
                     && page.sku.is_none()
                     && !page.buttons.iter().any(|it| (start..*first).contains(it))
             }
         }
+    }
+
+    /// Returns whether the best amount belongs to one offer that a list presents above the others.
+    fn has_featured_offer(&self) -> bool {
+        let (page, outline) = (self.page, &self.page.outline);
+        let (Some(best), Some(heading)) = (self.shown.best(), page.heading()) else { return false };
+        let (piece, name) = (best.amount.piece, outline.lower(&heading.pieces));
+        let mut following = page.layout.teasers.iter().filter(|it| **it > piece);
+        if following.next().is_none_or(|first| first - piece > NEAR / 3) || following.count() < 2 {
+            return false;
+        }
+        let words = word_set(name);
+        let is_titled = |part: &Part<'_>| {
+            let mut inside = outline.parts.iter().take(part.end).skip(part.index).take(100);
+            let title =
+                inside.find(|it| it.pieces.start < piece && (it.is_heading() || page.layout.is_linked(it.index)));
+            let is_named = FEATURED_NAME.occur_in(&part.names) && part.pieces.start < best.amount.pieces.start;
+            let is_other = |it: &Part<'_>| {
+                let has_link =
+                    outline.parts.iter().take(it.end).skip(it.index).any(|it| page.layout.is_linked(it.index));
+                it.is_heading() && has_link && likeness(&word_set(outline.lower(&it.pieces)), &words) < 0.7
+            };
+            is_named || title.is_some_and(is_other)
+        };
+        let mut boxes = outline.around(piece).take_while(|it| it.pieces.len() <= 30 && !page.layout.holds_heading(it));
+        page.sku.is_none() && (RESULTS.occur_in(name) || boxes.any(is_titled))
     }
 
     fn is_article(&self) -> bool {

@@ -1,5 +1,7 @@
 //! Small pages and what [`read`] makes of them.
 
+mod choices;
+mod embedded;
 mod limits;
 mod other_pages;
 mod structured;
@@ -34,6 +36,14 @@ fn field(product: &Product, name: &str) -> String {
 /// Returns a field of each own entry, separated by commas.
 fn values(page: &str, name: &str) -> String {
     own(page).iter().map(|product| field(product, name)).collect::<Vec<_>>().join(", ")
+}
+
+/// Returns the doubt about a field of the first entry, or `-` if it has none.
+fn doubt(page: &str, name: &str) -> String {
+    let text = |value: &Value| value.get("amount").unwrap_or(value).as_str().unwrap_or("-").to_owned();
+    let describe =
+        |it: &Doubt| format!("{:?}: {} or {}", it.reason, text(&it.value), text(&it.other.clone().unwrap_or_default()));
+    own(page)[0].doubts.get(name).map_or("-".to_owned(), describe)
 }
 
 /// Checks a field on several pages, and reports all that differ.

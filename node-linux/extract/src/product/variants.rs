@@ -2,13 +2,15 @@
 
 use std::collections::{HashMap, HashSet};
 
+use symphony_model::item::Reason;
 use url::Url;
 
 use super::{
-    Source, VARIANTS_MAX,
+    Source,
     entry::{Entry, is_same},
     schema::Described,
     subject::Evidence,
+    terms::Terms,
 };
 use crate::money::StatedPrice;
 
@@ -21,30 +23,95 @@ pub(super) fn of(own: &[&Described], evidence: &Evidence<'_>) -> Vec<Entry> {
     let foreign: HashSet<_> = evidence.page.foreign_amounts().map(|it| &it.price.money.amount).collect();
     let is_foreign =
         |entry: &Entry| matches!(&entry.price, Some((it, Source::Microdata)) if foreign.contains(&it.money.amount));
-    let pick = |sellers: Vec<&Entry>| {
+    let pick = |sellers: &[&Entry]| {
         let among = |filter: &dyn Fn(&Entry) -> bool| cheapest(sellers.iter().copied().filter(|it| filter(it)));
-        among(&is_shown).or_else(|| among(&|it| !is_foreign(it))).or_else(|| among(&|_| true)).cloned()
+        let mut entry = among(&is_shown).or_else(|| among(&|it| !is_foreign(it))).or_else(|| among(&|_| true))?.clone();
+        // The visible page ends this doubt if it shows the price.
+        let is_rival =
+            |it: &&StatedPrice| entry.money().is_some_and(|money| it.currency == money.currency && !is_same(it, money));
+        if let Some(rival) =
+            sellers.iter().filter(|it| !it.is_sold_out() && !is_foreign(it)).filter_map(|it| it.money()).find(is_rival)
+        {
+            entry.dispute_price(Reason::Rival, Some(rival.clone()));
+        }
+        Some(entry)
     };
-    let mut entries: Vec<Entry> = group(&offers).into_iter().filter_map(pick).collect();
+    let mut entries = Vec::new();
+    for sellers in group(&offers, |it| it.variant.clone()) {
+        let Some(whole) = pick(&sellers) else { continue };
+        let details: HashSet<_> = sellers.iter().map(|it| it.detail.as_ref()).collect();
+        if details.len() == 1 || details.contains(&None) {
+            entries.push(whole);
+            continue;
+        }
+        let sellers: Vec<_> = sellers.into_iter().cloned().collect();
+        for mut entry in group(&sellers, |it| it.detail.clone()).iter().filter_map(|it| pick(it)) {
+            entry.former = (entry.detail == whole.detail).then(|| whole.variant.clone().unwrap_or_default());
+            entry.variant = entry.refined().or(entry.variant);
+            entries.push(entry);
+        }
+    }
 
     let (url, sku) = (&evidence.addresses.requested, evidence.page.sku.as_deref());
-    let parameters: Vec<_> = url.query_pairs().take(50).collect();
     let selection = |entry: &Entry| {
-        let is_value = |id: &str| parameters.iter().any(|(_, value)| value == id);
-        let has_query = |it: &Url| it.query().is_some() && it.query_pairs().all(|pair| parameters.contains(&pair));
-        let is_selected = entry.variant.as_deref().is_some_and(is_value) || entry.url.as_ref().is_some_and(has_query);
         let is_here = entry.url.as_ref().is_some_and(|it| it.path() == url.path());
-        (is_selected, is_here, is_shown(entry), sku.is_some() && entry.get("sku") == sku)
+        let is_new = entry.terms < Terms::Used;
+        (is_selected(entry, url), is_new, is_here, is_shown(entry), sku.is_some() && entry.get("sku") == sku)
     };
     if let Some((at, _)) = entries.iter().enumerate().rev().max_by_key(|(_, entry)| selection(entry)) {
         let selected = entries.remove(at);
         entries.insert(0, selected);
     }
-    entries.truncate(VARIANTS_MAX);
     if let [entry] = entries.as_mut_slice() {
         own.iter().skip(1).filter_map(|it| it.offers.first()).for_each(|other| entry.complete(other));
     }
     entries
+}
+
+/// Returns the variants of a form or a script, each with a `variant` of its own. Those without a SKU often have that
+/// of their product.
+pub(super) fn distinct(mut entries: Vec<Entry>) -> Vec<Entry> {
+    let shared = shared(&entries, |it| it.variant.as_deref());
+    let mut seen = HashSet::new();
+    entries.retain_mut(|entry| {
+        if entry.variant.as_ref().is_some_and(|it| shared.contains(it)) {
+            entry.variant = entry.refined().or(entry.variant.take());
+        }
+        seen.insert(entry.variant.clone())
+    });
+    entries
+}
+
+/// Puts the variants first that the address selects, and removes the barcodes that are not a variant's own.
+pub(super) fn finish(entries: &mut Vec<Entry>, url: &Url) {
+    let mut seen = HashSet::new();
+    entries.retain(|entry| seen.insert(entry.variant.clone()));
+    let shared = shared(entries, |it| it.get("gtin"));
+    let is_elsewhere = |it: &Entry| it.url.as_ref().is_some_and(|it| it.path() != url.path());
+    let has_own_pages = entries.iter().any(is_elsewhere);
+    for entry in entries.iter_mut() {
+        entry.is_named = is_selected(entry, url) || (has_own_pages && entry.url.is_some() && !is_elsewhere(entry));
+        if entry.get("gtin").is_some_and(|it| shared.contains(it)) {
+            entry.texts.remove("gtin");
+        }
+    }
+    entries.sort_by_key(|entry| !is_selected(entry, url));
+}
+
+/// Returns whether the parameters of an address select a variant.
+fn is_selected(entry: &Entry, url: &Url) -> bool {
+    let parameters: Vec<_> = url.query_pairs().take(50).collect();
+    let is_value = |id: &str| parameters.iter().any(|(_, value)| value == id);
+    let has_query = |it: &Url| {
+        it.query().is_some_and(|it| !it.is_empty()) && it.query_pairs().all(|pair| parameters.contains(&pair))
+    };
+    entry.variant.as_deref().is_some_and(is_value) || entry.url.as_ref().is_some_and(has_query)
+}
+
+/// Returns the values that several entries have.
+fn shared(entries: &[Entry], value: impl Fn(&Entry) -> Option<&str>) -> HashSet<String> {
+    let mut seen = HashSet::new();
+    entries.iter().filter_map(value).filter(|it| !seen.insert(*it)).map(str::to_owned).collect()
 }
 
 /// Returns the offer that counts among those of several sellers: the cheapest in the first currency that can be bought.
@@ -68,13 +135,13 @@ fn offers(own: &[&Described]) -> Vec<Entry> {
     offers.map(|(id, offer)| Entry { variant: offer.variant.clone().or(Some(id)), ..offer.clone() }).collect()
 }
 
-/// Groups offers by variant, in the order of the page. Beside variants, an offer without one only sums them up.
-fn group(offers: &[Entry]) -> Vec<Vec<&Entry>> {
-    let has_variants = offers.iter().any(|it| it.variant.is_some() && it.price.is_some());
+/// Groups offers by a key, in the order of the page. Beside offers with a key, one without only sums them up.
+fn group(offers: &[Entry], key: impl Fn(&Entry) -> Option<String>) -> Vec<Vec<&Entry>> {
+    let has_keys = offers.iter().any(|it| key(it).is_some() && it.price.is_some());
     let mut places = HashMap::new();
     let mut groups: Vec<Vec<&Entry>> = Vec::new();
-    for offer in offers.iter().filter(|it| it.variant.is_some() || !has_variants) {
-        let place = *places.entry(&offer.variant).or_insert(groups.len());
+    for offer in offers.iter().filter(|it| key(it).is_some() || !has_keys) {
+        let place = *places.entry(key(offer)).or_insert(groups.len());
         match groups.get_mut(place) {
             Some(group) => group.push(offer),
             None => groups.push(vec![offer]),

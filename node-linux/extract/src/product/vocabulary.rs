@@ -61,6 +61,75 @@ pub(super) static BEFORE_OTHER_AMOUNT: Phrases = Phrases::new(
      рассрочк*|משלוח|送料|运费|運費|每期|배송*|할인쿠폰",
 );
 
+/// Words beside a price that only some customers pay, or that is for something else than one new product.
+pub(super) static CONDITIONAL: Phrases = Phrases::new(
+    "member|members|membership|club|clubcard|clubpreis|loyalty|cardholder*|with card|with code|with coupon|with prime|\
+     prime price|vip|subscribe|subscription|subscriber*|autoship|auto-ship|trade-in|trade in|used|pre-owned|preowned|\
+     open box|open-box|refurbished|renewed|bundle|mitglied*|kundenkarte|spar-abo|gebraucht*|b-ware|generalüberholt|\
+     adhérent*|membre*|abonnement|occasion|reconditionné*|socio*|usado*|reacondicionado*|usato|ricondizionat*|leden*|\
+     tweedehands|medlem*|klub*|по карте|会員|会员|會員|中古",
+);
+
+/// Words that lift a word of [`CONDITIONAL`], as in "non-member price".
+pub(super) static UNCONDITIONAL: Phrases =
+    Phrases::new("non|without|no|new|neu|neuf|nuevo|novo|nuovo|nieuw|ohne|nicht|sans|sin|sem|senza|niet|без|非");
+
+/// The name of an element with such a price.
+pub(super) static CONDITIONAL_NAME: Phrases = Phrases::new(
+    "member price|members price|club price|clubcard|loyalty|price member|price club|subscription price|used|open box|\
+     openbox|refurbished|trade in|bundle|protection|insurance|plan selector|addon*|add on|add ons",
+);
+
+/// The title of a box with other products or with services.
+pub(super) static OTHER_OFFERS: Phrases = Phrases::new(
+    "consider this|consider these|similar item*|similar product*|related product*|related item*|alternative*|\
+     you may also|you might also|customers also|customers who|also bought|also viewed|bought together|\
+     recommended for you|recommended item*|recommended product*|recently viewed|pairs well|pair it with|goes well with|\
+     complete the look|complete your|protection plan*|add protection|protect your|extended warranty|service plan*|\
+     bundle|buy used|save with used|other sellers|more buying choices|ähnliche|kunden kauften|zusammen gekauft|\
+     könnte ihnen|könnte dir|passendes zubehör|garantieverlängerung|geräteschutz|produits similaires|vous aimerez|\
+     extension de garantie|productos similares|productos relacionados|también te|produtos relacionados|\
+     prodotti simili|prodotti correlati|vergelijkbare|gerelateerde|podobne produkty|похожие товары",
+);
+
+/// The label of the stock.
+pub(super) static STOCK_LABEL: Phrases = Phrases::new(
+    "availability|stock|stock status|verfügbarkeit|lieferbarkeit|lagerbestand|disponibilité|disponibilidad|\
+     disponibilidade|disponibilità|beschikbaarheid|voorraad|dostępność|dostupnost|lagerstatus|наличие|在庫状況",
+);
+
+/// Words with which a stock is that of a store, of some variants, or of a filter.
+pub(super) static ELSEWHERE: Phrases = Phrases::new(
+    "in store|in-store|in stores|store stock|pickup|pick up|pick-up|collect|nearby|your store|filiale*|markt|abholung|\
+     magasin*|tienda*|negozio|winkel|other sizes|other colo*|some sizes|similar|alternative*|items|products|artikel",
+);
+
+/// The text of a button that asks for a notice when the product is back.
+pub(super) static NOTIFY: Phrases = Phrases::new(
+    "notify me|email me|alert me|waitlist|benachrichtig*|prévenez|prévenir|m'alerter|avísame|avise-me|avvisami|powiadom*",
+);
+
+/// The heading of the results of a search.
+pub(super) static RESULTS: Phrases =
+    Phrases::new("results|search|suchergebnis*|ergebnisse|treffer|résultats|resultados|risultati|resultaten|wyniki");
+
+/// The name of an element that presents one offer above a list.
+pub(super) static FEATURED_NAME: Phrases =
+    Phrases::new("featured|spotlight|promoted|top offer|top pick|top deal|teaser");
+
+/// The whole label of a row of links to variants.
+pub(super) static VARIANT_LABEL: Phrases = Phrases::new(
+    "variants|variant|variations|versions|sizes|size|colours|colour|colors|color|other colours|other colors|varianten|\
+     variante|variantes|varianti|warianty|варианты|ausführungen|größe|farbe|taille|couleur|talla",
+);
+
+/// The name of an element or a field with variants.
+pub(super) static VARIANT_NAME: Phrases =
+    Phrases::new("variant|variants|variation|variations|swatch|swatches|siblings");
+
+/// The name of an element that may offer something else, or the product on other terms.
+pub(super) static UPSELL_NAME: Phrases = Phrases::new("upsell*|up sell*");
+
 /// Phrases that may stand before the price, although they have a word of [`BEFORE_OTHER_AMOUNT`].
 pub(super) static BADGE: Phrases = Phrases::new(
     "free delivery|free shipping|discount price|kostenloser versand|versandkostenfrei|livraison gratuite|envío gratis|\
@@ -97,7 +166,7 @@ pub(super) static CART: Phrases = Phrases::new(
 
 /// The name of an element with navigation or with other products.
 pub(super) static FOREIGN_NAME: Phrases = Phrases::new(
-    "related|upsell*|up sell*|crosssell*|cross sell*|xsell|recommend*|similar*|recently|also bought|also like|\
+    "related|crosssell*|cross sell*|xsell|recommend*|similar*|recently|also bought|also like|\
      also viewed|sponsored|bestsellers|minicart|mini cart|minibasket|mini basket|cart drawer|filter|filters|facet*|\
      breadcrumb*|crumbs|navbar|megamenu|cookie*|newsletter|modal|popover|tooltip",
 );
@@ -121,7 +190,7 @@ pub(super) static FORMER_NAME: Phrases = Phrases::new(
 
 /// The name of an element with an amount that is not the price.
 pub(super) static OTHER_AMOUNT_NAME: Phrases = Phrases::new(
-    "shipping*|delivery|saving*|save|installment*|instalment*|monthly|financ*|klarna|afterpay|coupon|warranty|\
+    "shipping*|delivery|saving*|save|installment*|instalment*|monthly|financ*|klarna|afterpay|affirm|coupon|warranty|\
      per unit|price unit|subtotal",
 );
 

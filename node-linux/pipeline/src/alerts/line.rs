@@ -47,8 +47,20 @@ impl<'a> Line<'a> {
         shorten(if title.trim().is_empty() { url } else { title }, TITLE_LEN_MAX)
     }
 
-    /// Returns the news, the most important first.
+    /// Returns the news, and then the doubts about them.
     pub(super) fn news(&self) -> String {
+        let Change { kind, values, .. } = self.change;
+        let words = |value: &Value| match value.as_str().and_then(Stock::from_name) {
+            Some(stock) => stock.words().to_owned(),
+            None => shorten(&text(Some(value)), VALUE_LEN_MAX),
+        };
+        let doubts = values.doubts.values().filter(|_| *kind != ChangeKind::Gone).take(PARTS_MAX);
+        let doubts: Vec<_> = doubts.map(|doubt| doubt.explain(words)).collect();
+        if doubts.is_empty() { self.facts() } else { format!("{} (in doubt: {})", self.facts(), doubts.join("; ")) }
+    }
+
+    /// Returns what has happened, the most important first.
+    fn facts(&self) -> String {
         let Change { kind, values, .. } = self.change;
         let price = values.price.as_ref().map(plain);
         let mut parts = match kind {
@@ -192,6 +204,17 @@ pub(super) mod tests {
         ] {
             assert_eq!(Line::new(&change(kind, "Oak table", old, new)).to_string(), format!("Oak table: {news}"));
         }
+    }
+
+    #[test]
+    fn a_line_tells_both_values_of_a_doubt() {
+        let mut new = offer("€199", 1);
+        new["_doubts"] =
+            json!({"price": {"reason": "declared", "value": new["price"], "other": offer("€249", 1)["price"]}});
+        assert_eq!(
+            Line::new(&change(ChangeKind::Changed, "Oak table", offer("€249", 1), new)).news(),
+            "€249 → €199, −20 % (in doubt: the page shows €199, but its data say €249)"
+        );
     }
 
     #[test]

@@ -195,6 +195,7 @@ fn values(site: &Site, item: &Item) -> String {
             (Some(field), _) => Cell::plain(field.selector.as_deref().unwrap_or("the item itself")),
             (None, Some(Source::Page)) => Cell::styled("guessed from the page", WARNING),
             (None, Some(Source::Url)) => Cell::styled("guessed from the address", WARNING),
+            (None, Some(Source::Script)) => Cell::styled("guessed from a script", WARNING),
             (None, _) => Cell::optional(item.fields.get(Item::SOURCES).and_then(|sources| sources.get(name)?.as_str())),
         };
         let mut value = preview::as_text(value);
@@ -203,5 +204,8 @@ fn values(site: &Site, item: &Item) -> String {
         }
         [Cell::plain(name), Cell::plain(value), source]
     });
-    table::format(["FIELD", "VALUE", "SOURCE"], rows)
+    let doubts = item.doubts().into_iter().map(|(name, doubt)| {
+        format!("{}\n", Cell::styled(format!("{name} in doubt: {}", doubt.explain(preview::as_text)), WARNING))
+    });
+    table::format(["FIELD", "VALUE", "SOURCE"], rows) + &doubts.collect::<String>()
 }

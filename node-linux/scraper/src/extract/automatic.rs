@@ -1,33 +1,76 @@
 //! Turns the products of a page into the fields of items.
 
+use std::cmp::Reverse;
+
 use serde_json::{Map, Value, json};
 use symphony_extract::{
     money::Doubt,
     product::{Product, Products},
 };
-use symphony_model::item::{Item, Source};
+use symphony_model::item::{Item, Reason, Source};
 use url::Url;
 
 use super::{Request, fields::url_value, items::Draft};
 use crate::{
     extract::tracking::without_tracking,
     fetch::address::{is_same_site, moved_to, normalize},
-    plan::SitePlan,
+    hash::Place,
+    plan::{Mode, SitePlan},
 };
 
-const SEVERAL_PRICES: &str = "price: several amounts could be the price; if it is wrong, set `fields.price` and \
-                              `auto = true`";
+/// The other languages of a page.
+#[derive(Default)]
+pub(super) struct Languages {
+    pub(super) others: Vec<Place>,
+    /// Whether one of them is preferred.
+    pub(super) is_translation: bool,
+}
+
+impl Languages {
+    /// Prefers the page whose path is most like that of a start page, and then the shortest. A start page stands for
+    /// itself.
+    pub(super) fn of(request: &Request<'_>, products: &Products) -> Self {
+        let plan = request.plan;
+        if plan.mode != Mode::Automatic || plan.start.contains(request.url) {
+            return Self::default();
+        }
+        let pages = products.translations.iter().filter_map(|url| on_site(request, url));
+        let pages: Vec<_> = pages.filter(|url| url != request.address).collect();
+        let rank = |url: &Url| {
+            let shared =
+                |start: &Url| start.path().split('/').zip(url.path().split('/')).take_while(|(a, b)| a == b).count();
+            (Reverse(plan.start.iter().map(shared).max()), url.as_str().len(), url.to_string())
+        };
+        let own = rank(request.address);
+        Self { others: pages.iter().map(Place::of).collect(), is_translation: pages.iter().any(|url| rank(url) < own) }
+    }
+}
+
+/// Returns the pages of the product's variants, if the crawl follows them.
+pub(super) fn variant_pages(request: &Request<'_>, products: &Products) -> Option<Vec<Url>> {
+    let plan = request.plan;
+    let pages = products.variant_pages.as_ref().filter(|_| plan.explores() && !plan.only_named_variants)?;
+    Some(pages.iter().filter_map(|url| on_site(request, url)).collect())
+}
 
 /// Returns an item for each variant of the page's product, or else for each product of this site that it lists.
 pub(super) fn drafts(request: &Request<'_>, products: Products) -> Vec<Draft> {
-    let is_only_variant = products.own.len() == 1;
-    let own = products.own.iter().map(|product| {
-        let suffix = product.variant.as_ref().map(|variant| format!("#{variant}")).unwrap_or_default();
-        Draft { suffix, is_only_variant, ..draft_of(request.plan, product) }
+    let is_variant = products.own.len() > 1;
+    let skips_others = request.plan.only_named_variants && products.own.iter().any(|product| product.is_named);
+    let own = products.own.iter().filter(|product| product.is_named || !skips_others).map(|product| {
+        let suffix = |variant: &str| if variant.is_empty() { String::new() } else { format!("#{variant}") };
+        let former =
+            product.former.as_deref().into_iter().chain((!is_variant || product.former.is_some()).then_some(""));
+        Draft {
+            suffix: suffix(product.variant.as_deref().unwrap_or_default()),
+            former_suffixes: former.map(suffix).collect(),
+            refined_suffix: product.refined.as_deref().map(suffix),
+            is_variant,
+            ..draft_of(request.plan, product)
+        }
     });
     let listed = products.listed.iter().filter_map(|product| {
-        let url = normalize(request.url, product.url.as_ref()?.as_str())?;
-        let page = is_same_site(&url, request.address).then(|| moved_to(request.address, &without_tracking(&url)))?;
+        let page = on_site(request, product.url.as_ref()?)?;
         Some(Draft { page: Some(page), ..draft_of(request.plan, product) })
     });
     own.chain(listed).collect()
@@ -47,13 +90,19 @@ pub(super) fn complete(plan: &SitePlan, draft: &mut Draft, products: &Products, 
     }
 }
 
+/// Returns the address under which the site has a page; none for a page of another site.
+fn on_site(request: &Request<'_>, url: &Url) -> Option<Url> {
+    let url = normalize(request.url, url.as_str())?;
+    is_same_site(&url, request.address).then(|| moved_to(request.address, &without_tracking(&url)))
+}
+
 fn draft_of(plan: &SitePlan, product: &Product) -> Draft {
     let mut draft = Draft::default();
     add(plan, &mut draft, product);
     draft
 }
 
-/// Adds the fields of a product that no selector reads, and the source of every value.
+/// Adds the fields of a product that no selector reads, the source of every value, and the doubts.
 fn add(plan: &SitePlan, draft: &mut Draft, product: &Product) {
     let mut sources: Map<String, Value> =
         draft.fields.keys().map(|name| (name.clone(), json!(Source::Selector))).collect();
@@ -63,10 +112,26 @@ fn add(plan: &SitePlan, draft: &mut Draft, product: &Product) {
         sources.insert(name.to_owned(), json!(source));
     }
     draft.fields.insert(Item::SOURCES.to_owned(), Value::Object(sources));
-    if let Some(doubt) = product.doubt.filter(|_| plan.field("price").is_none()) {
-        draft.doubts.push(match doubt {
-            Doubt::SeveralPrices => SEVERAL_PRICES.to_owned(),
-            doubt => format!("price: {doubt}"),
-        });
+    let mut doubts = Map::new();
+    for (&name, doubt) in product.doubts.iter().filter(|(name, _)| plan.field(name).is_none()) {
+        doubts.insert(name.to_owned(), json!(doubt));
+        draft.doubts.push(warning(name, doubt.reason));
     }
+    if !doubts.is_empty() && plan.field(Item::DOUBTS).is_none() {
+        draft.fields.insert(Item::DOUBTS.to_owned(), Value::Object(doubts));
+    }
+}
+
+/// Returns a sentence without the values, so that a run can count the pages that it is about.
+fn warning(name: &str, reason: Reason) -> String {
+    let what = match reason {
+        Reason::Currency => return format!("{name}: {}", Doubt::Currency),
+        Reason::Separator => return format!("{name}: {}", Doubt::Separator),
+        Reason::Declared | Reason::Shown => "the page and its data disagree",
+        Reason::Rival if name == "price" => "several amounts could be the price",
+        Reason::Rival => "the page contradicts itself",
+        Reason::Unconfirmed => "the data of the page may be out of date",
+        _ => "the value may be misread",
+    };
+    format!("{name}: {what}; if it is wrong, set `fields.{name}` and `auto = true`")
 }

@@ -7,7 +7,7 @@ use serde_json::Value;
 use symphony_model::item::Item;
 use url::Url;
 
-use crate::hash::Hash128;
+use crate::hash::{Hash128, Place};
 
 /// Content of a page.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -15,6 +15,8 @@ pub(crate) struct PageContent {
     pub(crate) items: Vec<Found>,
     /// Links to follow, without duplicates, in the order of the page.
     pub(crate) links: Vec<Url>,
+    /// The pages of the variants of its product, if it has a place for such links.
+    pub(crate) variants: Option<Vec<Url>>,
     /// Links to the next page.
     pub(crate) next: Vec<Url>,
     /// Whether `links` has all links that may lead to products.
@@ -52,6 +54,14 @@ pub(crate) struct Found {
     pub(crate) aliases: Vec<Hash128>,
     /// Its id by the canonical link of the page, if that names another page.
     pub(crate) canonical: Option<Hash128>,
+    /// Its id while other variants share its identifier.
+    pub(crate) refined: Option<Hash128>,
+    /// Whether it is one of several variants.
+    pub(crate) is_variant: bool,
+    /// Its page in other languages.
+    pub(crate) translations: Vec<Place>,
+    /// Whether one of those is preferred.
+    pub(crate) is_translation: bool,
 }
 
 impl Found {

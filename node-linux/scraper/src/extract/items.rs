@@ -12,7 +12,9 @@ use symphony_model::item::Item;
 use url::Url;
 
 use super::{
-    Request, automatic, compat,
+    Request,
+    automatic::{self, Languages},
+    compat,
     document::{Document, Part},
     fields::{FieldReader, as_text},
 };
@@ -38,8 +40,12 @@ pub(super) struct Draft {
     pub(super) fields: BTreeMap<String, Value>,
     /// What tells it from the other items of its page. It is appended to the address, if there is no key.
     pub(super) suffix: String,
-    /// Whether it is the only variant, and so the same product that a list mentions without a suffix.
-    pub(super) is_only_variant: bool,
+    /// Other suffixes under which it may be stored. That of a product in a list is empty.
+    pub(super) former_suffixes: Vec<String>,
+    /// Its suffix while other variants share its identifier.
+    pub(super) refined_suffix: Option<String>,
+    /// Whether it is one of several variants.
+    pub(super) is_variant: bool,
     /// What release 0.1 may have read as its key.
     pub(super) released_keys: Vec<String>,
     /// Its own page, if that is another.
@@ -54,9 +60,12 @@ pub(super) fn take(request: &Request<'_>, document: &Document, content: &mut Pag
     let locale = document.locale(request);
     let products = match &document.html {
         Some(html) if plan.is_automatic() => product::read(html, request.url, &locale, document.deadline)?,
-        _ => Products { own: Vec::new(), listed: Vec::new() },
+        _ => Products::default(),
     };
-    let mut page = PageItems { request, document, content, canonical: canonical(request, document), size: 0 };
+    content.doubts.extend(products.omissions.iter().cloned());
+    content.variants = automatic::variant_pages(request, &products);
+    let (canonical, languages) = (canonical(request, document), Languages::of(request, &products));
+    let mut page = PageItems { request, document, content, canonical, languages, size: 0 };
     if plan.mode == Mode::Automatic {
         for draft in automatic::drafts(request, products) {
             let standing = if draft.page.is_some() { Standing::Mentioned } else { Standing::Page };
@@ -108,6 +117,7 @@ struct PageItems<'a> {
     document: &'a Document,
     content: &'a mut PageContent,
     canonical: Option<Url>,
+    languages: Languages,
     /// Bytes of the items.
     size: usize,
 }
@@ -139,16 +149,21 @@ impl PageItems<'_> {
             (None, Standing::Mentioned) => Vec::new(),
             (None, _) => {
                 let as_linked = format!("{}{}", self.request.url, draft.suffix);
-                draft.is_only_variant.then(|| address.to_string()).into_iter().chain([as_linked]).collect()
+                draft.former_suffixes.iter().map(|suffix| format!("{address}{suffix}")).chain([as_linked]).collect()
             }
         };
         let standing = if plan.key.is_some() && standing == Standing::Page { Standing::Keyed } else { standing };
         let canonical = self.canonical.as_ref().filter(|_| standing == Standing::Page);
+        let refined = draft.refined_suffix.filter(|_| standing == Standing::Page);
         let found = Found {
             id,
             standing,
             aliases: former_keys.iter().filter(|old| **old != key).map(|old| Hash128::of_key(&plan.id, old)).collect(),
             canonical: canonical.map(|url| Hash128::of_key(&plan.id, &format!("{url}{}", draft.suffix))),
+            refined: refined.map(|suffix| Hash128::of_key(&plan.id, &format!("{address}{suffix}"))),
+            is_variant: draft.is_variant,
+            translations: if standing == Standing::Page { self.languages.others.clone() } else { Vec::new() },
+            is_translation: standing == Standing::Page && self.languages.is_translation,
             item: Item {
                 id: id.to_string(),
                 site: plan.name.clone(),

@@ -84,6 +84,8 @@ fn lost<'a>(plan: &'a SitePlan, id: Hash128, found: &Found, before: &'a Publishe
         _ if *name == "price" && is_sold_out => false,
         _ if *name == "old_price" => false,
         Some(field) => !field.optional,
+        // A variant may have had the identifiers of another.
+        None if found.is_variant && ["sku", "gtin"].contains(name) => false,
         None => plan.is_automatic() && ["name", "price", "sku", "gtin", "brand", "image"].contains(name),
     };
     let is_lost = |name: &&str| !found.item.fields.contains_key(*name) && is_lasting(name);

@@ -118,6 +118,11 @@ impl Ledger {
         entry(&found.id).or_else(aliased).or_else(former)
     }
 
+    /// Returns whether an item is published under this id, or has it as its alias.
+    pub(crate) fn knows(&self, id: Hash128) -> bool {
+        self.published.contains_key(&id) || self.aliases.contains_key(&id)
+    }
+
     /// Compares an item with its last published state, and records it. The journal must not be compacted until every
     /// publication is settled. If the item `may_move`, the same values on another page are no change.
     ///

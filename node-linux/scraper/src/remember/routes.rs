@@ -13,6 +13,7 @@ use super::{
     files,
     foreign::ForeignLines,
     ledger::{Ledger, Trail},
+    seen::Earlier,
 };
 use crate::{extract::tracking::without_tracking, hash::Place};
 
@@ -60,6 +61,8 @@ pub(crate) struct Past {
     pages: HashMap<Place, PastPage>,
     /// The pages that have shown an item of their own, not in a list.
     pub(crate) item_pages: HashSet<Place>,
+    /// For each of those, the others of them to which it has led.
+    pub(crate) children: HashMap<Place, Vec<Url>>,
     /// Whether a page has changed although the sitemap said that it had not.
     pub(crate) sitemap_is_stale: bool,
     /// When an item was last seen, in milliseconds since the Unix epoch.
@@ -124,6 +127,24 @@ impl Past {
         let trails = ledger.published.values().filter_map(|published| published.trail.as_ref());
         self.item_pages = trails.filter(|trail| !trail.listed).map(|trail| trail.place).collect();
         self.last_run_ms = ledger.published.values().map(|published| published.seen_at_ms).max().unwrap_or_default();
+    }
+
+    /// Finds the addresses of the [`Past::children`], after [`Past::learn`]. Blocks.
+    pub(crate) fn find_children(&mut self, folder: &Path, ledger: &Ledger) -> io::Result<()> {
+        let children = ledger.present().filter_map(|(id, published)| {
+            let trail = published.trail.as_ref().filter(|trail| !trail.listed)?;
+            let parent = self.pages.get(&trail.place)?.0.filter(|parent| self.item_pages.contains(parent))?;
+            Some((*id, published.content, parent))
+        });
+        let children: Vec<_> = children.collect();
+        let earlier = Earlier::find(folder, &children.iter().map(|(id, ..)| *id).collect())?;
+        for (id, content, parent) in children {
+            self.children
+                .entry(parent)
+                .or_default()
+                .extend(earlier.get(id, content).and_then(|it| it.url.parse().ok()));
+        }
+        Ok(())
     }
 
     /// Writes the way to each item that is not gone, as this run or else an earlier one has found it. Blocks.

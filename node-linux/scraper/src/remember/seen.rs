@@ -113,6 +113,14 @@ impl Earlier {
     }
 }
 
+/// Calls `visit` for the items that earlier runs have seen. Of two with one id, the later is the newer. Blocks.
+pub(crate) fn each_earlier(folder: &Path, mut visit: impl FnMut(Item)) -> io::Result<()> {
+    spool::scan(&folder.join(FILE), |_, line| {
+        serde_json::from_slice(line).into_iter().for_each(&mut visit);
+        Ok(())
+    })
+}
+
 /// Adds items to those that earlier runs have seen. Blocks.
 pub(crate) fn add_earlier(folder: &Path, items: &[Item]) -> io::Result<()> {
     let mut lines = Vec::new();

@@ -15,6 +15,7 @@ use tokio::sync::mpsc;
 use url::Url;
 
 use super::{
+    identity::{Identities, Whereabouts},
     layout::Losses,
     ledger::{Ledger, News, Publication, Trail},
     seen::Seen,
@@ -24,7 +25,7 @@ use crate::{
     extract::content::{Found, Standing},
     fetch::crawl::Harvest,
     hash::{Hash128, Place, Values},
-    plan::SitePlan,
+    plan::{Mode, SitePlan},
     progress::{Meter, findings::Findings, statistics::Statistics},
 };
 
@@ -35,6 +36,7 @@ pub(crate) struct Sorter {
     spool: Spool,
     held: Vec<(Hold, Span)>,
     losses: Losses,
+    identities: Identities,
     /// Known items that have lost a field.
     damaged: HashSet<Hash128>,
     /// What the pages with the same canonical link have shown, by the id that the link gives.
@@ -66,6 +68,8 @@ enum Hold {
     Moved,
     /// It is new and has a canonical link, which is believed unless pages with other values have the same.
     Twin,
+    /// Its address is new, but it may be a known product that has moved, or one in another language.
+    Namesake,
     /// A list mentions it, and its own page wins.
     Mentioned,
 }
@@ -102,6 +106,7 @@ impl Sorter {
             spool,
             held: Vec::new(),
             losses: Losses::default(),
+            identities: Identities::new(folder),
             damaged: HashSet::new(),
             twins: HashMap::new(),
             item_pages: HashSet::new(),
@@ -121,14 +126,17 @@ impl Sorter {
         let Harvest { place, is_paged, items, incomplete } = harvest;
         let ledger = &self.sorted.ledger;
         self.sorted.unreadable.extend(incomplete.into_iter().filter(|id| ledger.published.contains_key(id)));
-        for found in items {
+        for mut found in items {
+            if let Some(refined) = found.refined.filter(|id| self.sorted.ledger.knows(*id)) {
+                found.rename(refined);
+            }
             let is_wanted =
                 |only: &HashSet<_>| self.sorted.ledger.find(&found).is_some_and(|(id, _)| only.contains(&id));
             if !self.only.as_ref().is_none_or(is_wanted) {
                 continue;
             }
             let sighting = Sighting { found, place, is_paged };
-            match self.hold(&sighting) {
+            match self.hold(&sighting)? {
                 Some(hold) => self.held.push((hold, self.spool.push(&serde_json::to_vec(&sighting)?)?)),
                 None => self.accept(sighting, None, queue)?,
             }
@@ -137,7 +145,7 @@ impl Sorter {
     }
 
     /// Sorts the items that were held.
-    pub(crate) fn release(&mut self, queue: &Queue) -> io::Result<()> {
+    pub(crate) fn release(&mut self, pages: &Whereabouts, queue: &Queue) -> io::Result<()> {
         let earlier = self.sorted.seen.earlier(&std::mem::take(&mut self.damaged))?;
         let mut held = std::mem::take(&mut self.held);
         held.sort_by_key(|(hold, _)| *hold);
@@ -178,15 +186,22 @@ impl Sorter {
                 }
                 _ => {}
             }
+            if matches!(hold, Hold::Twin | Hold::Namesake) && known.is_none() {
+                if self.identities.is_translated(found, pages, &self.item_pages) {
+                    statistics.items_repeated += 1;
+                    continue;
+                }
+                id = self.identities.predecessor(&found.item, sighting.place, pages, ledger, seen).or(id);
+            }
             self.accept(sighting, id, queue)?;
         }
         Ok(())
     }
 
     /// Returns why an item must wait, if it must.
-    fn hold(&mut self, Sighting { found, place, .. }: &Sighting) -> Option<Hold> {
+    fn hold(&mut self, Sighting { found, place, .. }: &Sighting) -> io::Result<Option<Hold>> {
         if found.standing == Standing::Mentioned {
-            return Some(Hold::Mentioned);
+            return Ok(Some(Hold::Mentioned));
         }
         if self.plan.is_automatic() {
             self.item_pages.insert(*place);
@@ -202,16 +217,20 @@ impl Sorter {
                 _ => Twins::Different,
             };
         }
-        let Some((id, before)) = known else { return found.canonical.map(|_| Hold::Twin) };
+        let Some((id, before)) = known else {
+            let is_product = self.plan.mode == Mode::Automatic && found.standing == Standing::Page;
+            let is_namesake = is_product && self.identities.may_be_known(found, &self.sorted.ledger)?;
+            return Ok(found.canonical.map(|_| Hold::Twin).or(is_namesake.then_some(Hold::Namesake)));
+        };
         if self.sorted.seen.values(id).is_some() {
-            return None;
+            return Ok(None);
         }
         let is_damaged = self.losses.count(&self.plan, id, found, before);
         self.damaged.extend(is_damaged.then_some(id));
         if before.trail.as_ref().is_some_and(|trail| trail.place != *place) {
-            return Some(Hold::Moved);
+            return Ok(Some(Hold::Moved));
         }
-        is_damaged.then_some(Hold::Damaged)
+        Ok(is_damaged.then_some(Hold::Damaged))
     }
 
     /// Records an item unless its id was seen, and sends it if it is news. `id` replaces its own.
@@ -221,6 +240,7 @@ impl Sorter {
         let own_id = found.id;
         let id = id.or_else(|| Some(ledger.find(&found)?.0)).unwrap_or(own_id);
         found.rename(id);
+        self.identities.note(&found, place);
         let Found { item, standing, canonical, .. } = found;
         let listed = match standing {
             Standing::Page => false,
@@ -241,6 +261,12 @@ impl Sorter {
         statistics.items_seen += 1;
         let content_before = ledger.published.get(&id).map(|before| before.content);
         let was_listed = ledger.published.get(&id).and_then(|before| before.trail.as_ref()).is_some_and(|it| it.listed);
+        // The title of an automatic item is one of its values, so only its sources or doubts can differ then.
+        let is_same = self.plan.mode == Mode::Automatic
+            && ledger.published.get(&id).is_some_and(|it| {
+                !it.gone && it.trail.as_ref().is_some_and(|old| (old.place, old.values) == (place, trail.values))
+            })
+            && (self.plan.title.is_some() || item.fields.contains_key("name"));
         let publication = match ledger.record(id, item, trail, listed || was_listed || canonical.is_some()) {
             News::Unchanged => {
                 statistics.items_unchanged += 1;
@@ -248,6 +274,10 @@ impl Sorter {
             }
             News::New(publication) => {
                 statistics.items_new += 1;
+                publication
+            }
+            News::Changed(publication) if is_same => {
+                statistics.items_unchanged += 1;
                 publication
             }
             News::Changed(publication) => {

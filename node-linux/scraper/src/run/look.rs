@@ -3,6 +3,7 @@
 
 use std::{
     io,
+    ops::ControlFlow::{Break, Continue},
     sync::{Arc, atomic::AtomicBool},
 };
 
@@ -20,6 +21,7 @@ use crate::{
     },
     remember::{
         gone::{self, Absent},
+        identity::Whereabouts,
         journal::Journal,
         routes::{Past, Routes},
         sort::{Sorted, Sorter},
@@ -52,7 +54,13 @@ impl SiteRunner {
     ) -> io::Result<Option<Crawled>> {
         past.learn(&ledger);
         let (folder, plan, meter) = (self.folder.clone(), Arc::clone(&self.plan), self.meter.clone());
-        let sorter = task::blocking(move || Sorter::new(&folder, plan, ledger, meter)).await??;
+        let prepare = move || {
+            if plan.explores() {
+                past.find_children(&folder, &ledger)?;
+            }
+            io::Result::Ok((Sorter::new(&folder, plan, ledger, meter)?, past))
+        };
+        let (sorter, past) = task::blocking(prepare).await??;
         let tools = Arc::new(Tools {
             plan: Arc::clone(&self.plan),
             fetcher: Arc::clone(&self.fetcher),
@@ -97,18 +105,22 @@ impl SiteRunner {
         let crawling = async {
             let harvests = harvests;
             while let Some(harvest) = crawl.next().await
-                && harvests.send(Some(harvest)).await.is_ok()
+                && harvests.send(Continue(harvest)).await.is_ok()
             {}
             // Held items are released only at the end of a crawl that was not interrupted.
             if !self.job.stop.is_cancelled() {
-                let _ = harvests.send(None).await;
+                let pages = self
+                    .plan
+                    .is_automatic()
+                    .then(|| Whereabouts::of(&crawl.frontier.routes, crawl.statistics.complete));
+                let _ = harvests.send(Break(pages.unwrap_or_default())).await;
             }
         };
         let sorting = task::blocking(move || {
             while let Some(harvest) = harvested.blocking_recv() {
                 match harvest {
-                    Some(harvest) => sorter.offer(harvest, &queue)?,
-                    None => sorter.release(&queue)?,
+                    Continue(harvest) => sorter.offer(harvest, &queue)?,
+                    Break(pages) => sorter.release(&pages, &queue)?,
                 }
             }
             io::Result::Ok(sorter)

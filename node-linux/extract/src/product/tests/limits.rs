@@ -30,3 +30,13 @@ fn cycles_and_deep_nesting_do_not_hide_the_product() {
     let hostile = [script(cycle), script(&"[".repeat(100_000)), "<div itemscope itemprop=a itemtype=b>".repeat(400)];
     check("price", &hostile.map(|it| (it + &kettle(&offer("30")), "30.00 EUR")));
 }
+
+#[test]
+fn data_are_limited_by_their_values_and_the_limit_is_named() {
+    let long = kettle(&format!(r#""description":"{}",{}"#, "steel ".repeat(400_000), offer("30")));
+    assert_eq!(values(&long, "price"), "30.00 EUR");
+    let list = format!(r#"{{"price":[{}1]}}"#, "1,".repeat(json_ld::WEIGHT_MAX));
+    for page in [script(&list), format!("<script>state = {list}</script>")] {
+        assert_eq!(read_at(ADDRESS, &page).omissions.len(), 1);
+    }
+}

@@ -128,9 +128,9 @@ fn a_declared_price_yields_only_to_a_clear_contradiction() {
 #[test]
 fn an_unsettled_contradiction_is_a_doubt() {
     let page = format!("{}<h1>Steel kettle</h1><p class=price>€3.00</p>", kettle(&offer("30")));
-    assert_eq!(own(&page)[0].doubt, Some(Doubt::SeveralPrices));
+    assert_eq!(doubt(&page, "price"), "Shown: 30.00 or 3.00");
     let page = script(VARIANTS) + "<h1>Steel kettle</h1><p class=price>€25</p>";
-    assert_eq!(own(&page)[0].doubt, Some(Doubt::SeveralPrices));
+    assert_eq!(doubt(&page, "price"), "Shown: 30.00 or 25.00");
 }
 
 #[test]

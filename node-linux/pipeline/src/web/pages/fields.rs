@@ -2,7 +2,10 @@
 
 use maud::{Markup, html};
 use serde_json::Value;
-use symphony_model::item::{Item, Source};
+use symphony_model::{
+    item::{Item, Money, Source},
+    stock::Stock,
+};
 
 use super::value;
 
@@ -52,9 +55,24 @@ pub(super) fn source(item: &Item, name: &str) -> Markup {
         Some(Source::Selector) => "from a selector",
         Some(Source::Page) => "from the visible page",
         Some(Source::Url) => "from the address",
+        Some(Source::Script) => "from the data of a script",
         _ => return html! {},
     };
     html! { " " span.origin { @if is_guessed(item, name) { (guessed()) " " } span.source { (words) } } }
+}
+
+/// Returns a notice for each value that may be wrong.
+pub(super) fn doubts(item: &Item) -> Markup {
+    let text = |value: &Value| match (Money::of(value), value.as_str()) {
+        (Some(money), _) => money.to_string(),
+        (None, Some(text)) => Stock::from_name(text).map_or(text, |stock| stock.words()).to_owned(),
+        (None, None) => value.to_string(),
+    };
+    html! {
+        @for (name, doubt) in item.doubts() {
+            p.banner.wait { b { (label(&name)) " in doubt:" } " " (doubt.explain(text)) "." }
+        }
+    }
 }
 
 /// Returns the mark of a guessed value. A page with a mark has a [`legend`], too.
@@ -67,7 +85,7 @@ pub(super) fn legend() -> Markup {
     html! {
         p.legend {
             b { "Guessed" } " means that the value is not from the site's structured data. It was picked from the \
-            visible page or its address, and may be wrong."
+            visible page, its scripts or its address, and may be wrong."
         }
     }
 }

@@ -101,6 +101,7 @@ async fn content(
             @if let Some(at_ms) = row.gone_at_ms {
                 p.banner.bad { "This item has left its site. A run found it missing on " (time::full(at_ms)) ". These are its last values." }
             }
+            (fields::doubts(item))
             (chart::prices(&steps, now_ms))
             (others)
             (alerts)

@@ -104,6 +104,11 @@ impl Crawl<'_> {
         let next = content.next.into_iter().map(|url| (url, Way::Next));
         let has_links =
             self.follow(next.chain(content.links.into_iter().map(|url| (url, Way::Link))), stop.place) || has_links;
+        // A shop may link only the variants that it has in stock, so the known ones are visited too.
+        if let Some(variants) = content.variants {
+            let known = self.past.children.get(&stop.place).into_iter().flatten().cloned();
+            self.follow(variants.into_iter().chain(known).map(|url| (url, Way::Link)), stop.place);
+        }
         let leads_on = has_links || content.items.iter().any(|found| found.standing != Standing::Page);
         let has_items = !content.items.is_empty();
         self.frontier.record(stop.place, Reading::Read { has_items, leads_on, keyless: content.keyless });

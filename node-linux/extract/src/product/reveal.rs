@@ -1,0 +1,106 @@
+//! Decides which hidden elements the page's scripts would show, and where.
+
+use std::collections::{HashMap, HashSet};
+
+use scraper::ElementRef;
+
+use super::{
+    metadata::Metadata,
+    words::{likeness, shared, word_set},
+};
+use crate::{
+    html::NodeRef,
+    text::{is_hidden, text_of},
+};
+
+/// Most main headings that are examined.
+const HEADINGS_MAX: usize = 10;
+
+/// The hidden content of a page that is meant to be seen.
+pub(super) struct Revealed<'a> {
+    /// The hidden elements around the main heading.
+    gates: Vec<ElementRef<'a>>,
+    /// React's streamed segments by their numbers.
+    segments: HashMap<&'a str, ElementRef<'a>>,
+    /// The numbers of the segments that have a place in the outline.
+    placed: HashSet<&'a str>,
+}
+
+impl<'a> Revealed<'a> {
+    pub(super) fn of(metadata: &Metadata<'a>) -> Self {
+        let segments = metadata.segments.iter().filter_map(|it| Some((number(*it, "S:")?, *it))).collect();
+        Self { gates: gates(metadata), segments, placed: HashSet::new() }
+    }
+
+    /// Returns the element that a visitor sees in the place of this one, if any. A segment stands for its placeholder.
+    pub(super) fn shown(&mut self, element: ElementRef<'a>) -> Option<ElementRef<'a>> {
+        let marks: &[&str] = if element.value().name() == "template" { &["B:", "P:"] } else { &["S:"] };
+        if !self.segments.is_empty()
+            && let Some(number) = marks.iter().find_map(|mark| number(element, mark))
+        {
+            return self.segments.get(number).copied().filter(|_| self.placed.insert(number));
+        }
+        match element.value().name() {
+            "head" | "title" | "script" | "style" | "template" | "noscript" | "svg" | "select" | "textarea"
+            | "iframe" => None,
+            // Some pages hide their body until a script has run.
+            "body" => Some(element),
+            _ => Some(element).filter(|it| !is_hidden(*it) || self.gates.contains(it)),
+        }
+    }
+}
+
+/// Returns the number in the id of a streamed segment (`S:1f`) or of its placeholder.
+pub(super) fn number<'a>(element: ElementRef<'a>, mark: &str) -> Option<&'a str> {
+    let (_, number) = element.value().id()?.rsplit_once(mark)?;
+    Some(number).filter(|it| !it.is_empty() && it.bytes().all(|byte| byte.is_ascii_hexdigit()))
+}
+
+/// Skips the siblings after the placeholder of a segment that only stand in for it. React encloses them in comments.
+pub(super) fn skip_fallback<'a>(siblings: &mut impl Iterator<Item = NodeRef<'a>>) {
+    let mut depth = 1;
+    while depth > 0
+        && let Some(node) = siblings.next()
+    {
+        match node.value().as_comment().map(|it| &**it) {
+            Some("/$") => depth -= 1,
+            Some("$" | "$?" | "$!") => depth += 1,
+            _ => {}
+        }
+    }
+}
+
+/// Returns the hidden elements around a main heading that fits the page, unless such a heading is shown.
+fn gates<'a>(metadata: &Metadata<'a>) -> Vec<ElementRef<'a>> {
+    let titles = metadata.titles();
+    let titles = titles.each_ref().map(|title| word_set(title));
+    let mut found = Vec::new();
+    let mut shown = Vec::new();
+    for heading in metadata.headings.iter().take(HEADINGS_MAX) {
+        let text = text_of(*heading).to_lowercase();
+        let words = word_set(&text);
+        let is_titled = titles
+            .iter()
+            .any(|title| likeness(&words, title) >= 0.5 || (words.len() > 1 && shared(&words, title) == words.len()));
+        let around = heading.ancestors().filter_map(ElementRef::wrap);
+        let is_gate = |it: &ElementRef<'_>| {
+            !matches!(it.value().name(), "html" | "body") && is_hidden(*it) && number(*it, "S:").is_none()
+        };
+        let hidden: Vec<_> = around.filter(is_gate).collect();
+        // The name of the shop is a part of the title, too.
+        if hidden.is_empty() && titles.iter().any(|title| likeness(&words, title) >= 0.6) {
+            return Vec::new();
+        }
+        if hidden.is_empty() && !words.is_empty() {
+            shown.push(text.clone());
+        }
+        let is_content = heading.ancestors().filter_map(ElementRef::wrap).any(|it| it.value().name() == "main");
+        if !hidden.is_empty() && (is_titled || is_content) {
+            found.push((is_titled, text, hidden));
+        }
+    }
+    found.sort_by_key(|(is_titled, ..)| !is_titled);
+    let is_missed =
+        |(is_titled, text, _): &(bool, String, _)| shown.is_empty() || (*is_titled && !shown.contains(text));
+    found.into_iter().find(is_missed).map(|(.., hidden)| hidden).unwrap_or_default()
+}

@@ -1,0 +1,190 @@
+//! Finds the page's own product in the state that its scripts embed, as Next.js, Nuxt and Shopify do.
+//!
+//! A state also holds recommendations, the cart and menus. Only an object that has the name or the address of the page
+//! counts.
+
+use memchr::memmem;
+use serde_json::Value;
+use symphony_model::{item::Reason, text::Phrases};
+
+use super::{
+    entry::{Entry, web_address},
+    literal,
+    outline::{prefix, push_words},
+    record::{self, Reader},
+    subject::Evidence,
+    words::{likeness, word_set},
+};
+use crate::{
+    html::{Deadline, Unreadable},
+    locale::Locale,
+};
+
+/// Most objects that are compared as descriptions of the product.
+const MATCHES_MAX: usize = 20;
+
+/// How Next.js appends a string to its streamed state.
+const FLIGHT: &str = "self.__next_f.push([1,";
+
+/// Keys that lead to other products, or to other prices.
+static ASIDE: Phrases = Phrases::new(
+    "related|recommend*|recs|similar|upsell*|up sell*|cross*|accessor*|addon*|add on*|bundle*|cart|minicart|basket|\
+     recently|alternative*|suggest*|warrant*|protection|review*|breadcrumb*|menu|navigation|impressions|open box|used|\
+     selling plan*|hits|search results",
+);
+
+const ADDRESS_KEYS: &[&str] = &["handle", "slug", "urlkey", "url", "canonicalurl", "producturl", "path"];
+
+/// What the scripts say about the page's product.
+#[derive(Default)]
+pub(super) struct State {
+    /// Its variants, or else one entry. Each has a price.
+    pub(super) entries: Vec<Entry>,
+    /// Whether data were too large to be read.
+    pub(super) is_cut: bool,
+}
+
+/// Reads the scripts that have all of `needles`.
+pub(super) fn read(
+    evidence: &Evidence<'_>,
+    needles: &[&str],
+    locale: &Locale<'_>,
+    deadline: Deadline,
+) -> Result<State, Unreadable> {
+    let mut search = Search::new(evidence, locale);
+    let is_wanted = |text: &str| needles.iter().all(|it| memmem::find(text.as_bytes(), it.as_bytes()).is_some());
+    let (mut flight, mut is_whole) = (String::new(), true);
+    for script in &evidence.metadata.states {
+        let text = script.text().next().unwrap_or_default();
+        if let Some(part) = text.trim_start().strip_prefix(FLIGHT) {
+            flight.extend(literal::string(part));
+        } else if is_wanted(text) {
+            let is_flat = script.attr("id") == Some("__NUXT_DATA__") || script.attr("data-nuxt-data").is_some();
+            is_whole &= literal::scan(text, deadline, &mut |value| match value {
+                Value::Array(entries) if is_flat => search.take(&literal::unflatten(&entries)),
+                value => search.take(&value),
+            })?;
+        }
+    }
+    for text in evidence.metadata.state_attributes.iter().copied().chain([flight.as_str()]).filter(|it| is_wanted(it)) {
+        is_whole &= literal::scan(text, deadline, &mut |value| search.take(&value))?;
+    }
+    Ok(State { entries: search.best(), is_cut: !is_whole })
+}
+
+struct Search<'a, 'b> {
+    evidence: &'a Evidence<'a>,
+    locale: &'a Locale<'b>,
+    /// The heading, and the titles with and without the name of the shop, in lower case.
+    names: Vec<String>,
+    /// The last segment of the address, and the identifiers in it.
+    codes: Vec<String>,
+    matches: Vec<Match>,
+    /// The entries of the first other product that has nearly the name of the page.
+    namesake: Vec<Entry>,
+}
+
+/// An object that describes the page's product.
+struct Match {
+    is_named: bool,
+    is_here: bool,
+    entries: Vec<Entry>,
+}
+
+impl<'a, 'b> Search<'a, 'b> {
+    fn new(evidence: &'a Evidence<'a>, locale: &'a Locale<'b>) -> Self {
+        let mut names: Vec<_> = evidence.page.name().iter().map(|name| name.to_lowercase()).collect();
+        for title in evidence.metadata.titles() {
+            let end = [" | ", " - ", " – ", " — ", " : "].iter().filter_map(|mark| title.rfind(mark)).max();
+            names.extend(end.map(|end| prefix(&title, end).to_owned()));
+            names.push(title);
+        }
+        let mut codes = evidence.addresses.identifiers();
+        codes.extend(evidence.addresses.slugs().map(str::to_owned));
+        Self { evidence, locale, names, codes, matches: Vec::new(), namesake: Vec::new() }
+    }
+
+    fn take(&mut self, root: &Value) {
+        self.visit(root, &Reader::new(self.locale, &self.evidence.addresses.base, root));
+    }
+
+    /// The parser limits the depth of this recursion.
+    fn visit<'v>(&mut self, value: &'v Value, reader: &Reader<'v, '_>) {
+        match value {
+            _ if self.matches.len() >= MATCHES_MAX => {}
+            Value::Array(values) => values.iter().for_each(|value| self.visit(value, reader)),
+            Value::Object(map) => {
+                if let Some(found) = self.examine(value, reader) {
+                    return self.matches.push(found);
+                }
+                for (key, inner) in map.iter().filter(|(_, it)| it.is_object() || it.is_array()) {
+                    let mut words = String::new();
+                    push_words(&mut words, key);
+                    // A key may also be the address of a product, or a whole query.
+                    if key.contains(['-', '(', '/']) || !ASIDE.occur_in(&words) {
+                        self.visit(inner, reader);
+                    }
+                }
+            }
+            _ => {}
+        }
+    }
+
+    fn examine<'v>(&mut self, node: &'v Value, reader: &Reader<'v, '_>) -> Option<Match> {
+        if !record::may_have_price(node) {
+            return None;
+        }
+        let name = record::name(node).unwrap_or_default().to_lowercase();
+        let words = word_set(&name);
+        let titles = self.names.iter().filter(|title| words.iter().any(|word| title.contains(word)));
+        let likeness = titles.map(|title| likeness(&words, &word_set(title))).fold(0.0, f64::max);
+        let is_named = likeness >= 0.9;
+        let addresses = self.evidence.addresses;
+        let is_here = node.as_object()?.iter().any(|(key, value)| {
+            let is_address = record::is_one_of(key, ADDRESS_KEYS);
+            let text = (is_address || record::is_identifier(key)).then(|| record::text(value)).flatten();
+            let Some(text) = text else { return false };
+            let is_link = is_address && text.contains('/');
+            self.codes.contains(&text)
+                || (is_link && web_address(&text, &addresses.base).is_some_and(|url| addresses.include(&url)))
+        });
+        let read = || reader.product(node);
+        if !is_named && !is_here {
+            if likeness >= 0.85 && self.namesake.is_empty() {
+                self.namesake = read();
+            }
+            return None;
+        }
+        let entries = read();
+        (!entries.is_empty()).then_some(Match { is_named, is_here, entries })
+    }
+
+    /// Returns the entries of the fullest description. They are in doubt if another that fits has none of their prices.
+    fn best(mut self) -> Vec<Entry> {
+        // Other colours of a product often have its name.
+        if self.matches.iter().any(|it| it.is_named && it.is_here) {
+            self.matches.retain(|it| it.is_here);
+        }
+        self.matches.sort_by_key(|it| {
+            let is_sure = it.entries.iter().all(|entry| entry.price.as_ref().is_some_and(|it| it.0.is_sure()));
+            let has_stock = it.entries.iter().all(|entry| entry.get("availability").is_some());
+            std::cmp::Reverse((it.is_named, has_stock, is_sure, it.entries.len()))
+        });
+        let mut matches = self.matches.into_iter().map(|it| it.entries);
+        let mut best = matches.next().unwrap_or_default();
+        let is_known = |entry: &Entry| {
+            let Some((price, _)) = &entry.price else { return false };
+            let amounts = [Some(&price.money), price.dispute.as_ref().and_then(|it| it.1.as_ref())];
+            amounts
+                .into_iter()
+                .flatten()
+                .any(|money| best.iter().filter_map(Entry::money).any(|it| it.cmp_amount(money).is_eq()))
+        };
+        let rival = matches.find(|other| !other.iter().any(is_known)).and_then(|it| it.first()?.money().cloned());
+        let rival = rival.or_else(|| self.namesake.first().filter(|it| !is_known(it))?.money().cloned());
+        if let Some((entry, rival)) = best.first_mut().zip(rival) {
+            entry.dispute_price(Reason::Rival, Some(rival));
+        }
+        best
+    }
+}
