@@ -41,7 +41,7 @@ const SOLD_OUT: &str = "\
     אזל|غير متوفر|在庫切れ|売り切れ|在庫ありません|缺货|缺貨|售罄|售完|没有货|沒有現貨|無現貨|품절|het hang|stok habis";
 
 const UNAVAILABLE: &str = "\
-    unavailable|end of life|no stock|rupture|hors stock|indisponib*|agotad*|esaurit*|ausverkauft*|outofstock|soldout|notavailable|\
+    unavailable|end of life|no stock|rupture|hors stock|indisponib*|niedostepn*|agotad*|esaurit*|ausverkauft*|outofstock|soldout|notavailable|\
     nolongeravailable|notinstock|nostock|horsstock|sinstock|nodisponible|nondisponibile";
 
 const PREORDER: &str =
@@ -54,7 +54,8 @@ const IN_STOCK: &str = "\
 
 const AVAILABLE: &str = "\
     available|lieferbar|verfugbar|disponible|disponibles|disponibile|disponibili|disponibil|disponibilite immediate|\
-    disponibilidad inmediata|instock|auflager|enstock|opvoorraad";
+    disponibilidad inmediata|disponivel|leverbaar|beschikbaar|dostepny|dostepna|dostepne|\
+    instock|auflager|enstock|opvoorraad";
 
 /// Words that may stand before a short answer, as in "Verfügbarkeit: 5".
 pub(super) static LABELS: Phrases =

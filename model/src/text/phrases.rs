@@ -50,6 +50,10 @@ impl Phrases {
             (0..BUCKETS).map(of).collect()
         });
         buckets.get(bucket(text)?)?.iter().find_map(|(phrase, is_stem)| {
+            // Most phrases differ in their last byte. Comparing each as a whole took 5 % of the time of reading a page.
+            if text.as_bytes().get(phrase.len().wrapping_sub(1)) != phrase.as_bytes().last() {
+                return None;
+            }
             let after = text.strip_prefix(phrase)?;
             (*is_stem || !phrase.ends_with(is_letter) || !after.starts_with(is_letter)).then_some(after)
         })

@@ -64,7 +64,7 @@ pub(super) fn price(entry: &mut Entry, guessed: &Entry, evidence: &Evidence<'_>)
         } else {
             entry.dispute_price(Reason::Declared, Some(money));
         }
-    } else if is_firm || best.is_likely() {
+    } else if is_firm || best.is_plain() {
         entry.dispute_price(Reason::Shown, Some(best.money().clone()));
     }
 }
@@ -96,7 +96,7 @@ pub(super) fn prices_of_variants(entries: &mut [Entry], evidence: &Evidence<'_>)
         return;
     }
     let stale = entries.iter().position(|it| it.money().is_some_and(|money| was_reduced(best, money, evidence)));
-    if stale.is_none() && !best.is_clear() && !best.is_at_button() {
+    if stale.is_none() && !best.is_clear() && !best.is_at_button() && !best.is_plain() {
         return;
     }
     for (at, entry) in entries.iter_mut().enumerate() {

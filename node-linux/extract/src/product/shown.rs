@@ -60,12 +60,9 @@ impl Candidate<'_> {
         self.is_named && self.is_beside_button && self.score >= 0.0
     }
 
-    /// Returns whether it has a currency, stands close to the heading or the button, and nothing speaks against it.
-    pub(super) fn is_likely(&self) -> bool {
-        self.amount.has_currency
-            && self.is_bare
-            && (self.distance <= NEAR / 3 || self.is_beside_button)
-            && self.score >= -1.0
+    /// Returns whether it is an amount with a currency and no other words.
+    pub(super) fn is_plain(&self) -> bool {
+        self.amount.has_currency && self.is_bare && !self.is_denied
     }
 
     /// Returns whether it is far likelier the price than another amount.

@@ -59,8 +59,10 @@ impl Page<'_> {
     fn statement_at(&self, piece: usize) -> Option<Statement> {
         let outline = &self.outline;
         let (text, lower) = (outline.text(&only(piece)), outline.lower(&only(piece)));
-        let is_heading = self.heading().is_some_and(|it| it.pieces.start == piece);
-        if is_heading || text.chars().nth(CHARS_MAX).is_some() || text.ends_with('?') || ELSEWHERE.occur_in(lower) {
+        if text.chars().nth(CHARS_MAX).is_some()
+            || text.ends_with('?')
+            || (ELSEWHERE.occur_in(lower) && !lower.contains("online"))
+        {
             return None;
         }
         let close =

@@ -52,6 +52,14 @@ pub(super) fn of(own: &[&Described], evidence: &Evidence<'_>) -> Vec<Entry> {
         }
     }
 
+    // The SKU of the product may be that of any variant.
+    let common = own.first().and_then(|it| it.common.get("sku"));
+    if entries.iter().filter(|it| it.get("sku") == common).count() > 1 {
+        for entry in entries.iter_mut().filter(|it| it.get("sku") == common && it.variant.as_deref() != common) {
+            entry.texts.remove("sku");
+        }
+    }
+
     let (url, sku) = (&evidence.addresses.requested, evidence.page.sku.as_deref());
     let selection = |entry: &Entry| {
         let is_here = entry.url.as_ref().is_some_and(|it| it.path() == url.path());
@@ -76,6 +84,7 @@ pub(super) fn distinct(mut entries: Vec<Entry>) -> Vec<Entry> {
     entries.retain_mut(|entry| {
         if entry.variant.as_ref().is_some_and(|it| shared.contains(it)) {
             entry.variant = entry.refined().or(entry.variant.take());
+            entry.texts.remove("sku");
         }
         seen.insert(entry.variant.clone())
     });

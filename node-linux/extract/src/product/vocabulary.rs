@@ -98,10 +98,10 @@ pub(super) static STOCK_LABEL: Phrases = Phrases::new(
      disponibilidade|disponibilità|beschikbaarheid|voorraad|dostępność|dostupnost|lagerstatus|наличие|在庫状況",
 );
 
-/// Words with which a stock is that of a store, of some variants, or of a filter.
+/// Words with which a stock is that of a store, of some variants, or of other products.
 pub(super) static ELSEWHERE: Phrases = Phrases::new(
     "in store|in-store|in stores|store stock|pickup|pick up|pick-up|collect|nearby|your store|filiale*|markt|abholung|\
-     magasin*|tienda*|negozio|winkel|other sizes|other colo*|some sizes|similar|alternative*|items|products|artikel",
+     magasin*|tienda*|negozio|winkel|other sizes|other colo*|some sizes|similar|alternative*",
 );
 
 /// The text of a button that asks for a notice when the product is back.

@@ -58,6 +58,7 @@ fn the_words_about_the_product_tell_its_stock() {
         ("<p class=availability>Available</p>", "in_stock"),
         ("<p>Unavailable</p><button>Notify me</button>", "out_of_stock"),
         ("<table><tr><th>Availability<td>In stock (4 available)</table>", "in_stock"),
+        ("<p>3 items in stock</p>", "in_stock"),
         ("<p><b>0</b> in stock</p>", "out_of_stock"),
         ("<p>In stock: <b>no</b></p>", "out_of_stock"),
         ("<p>Soon <b>in stock</b></p>", "-"),
@@ -109,6 +110,8 @@ fn variants_are_told_apart_by_what_is_their_own() {
     let one_sku = two(&format!(r#""sku":"K",{first}"#), &format!(r#""sku":"K",{second}"#));
     let one_gtin = two(&format!(r#""sku":"A",{first}"#), &format!(r#""sku":"B",{first}"#));
     check("gtin", &[(one_sku, "4006381333931, 2000000000015"), (one_gtin, "-, -")]);
+    let unnamed = two(r#""url":"?variant=1""#, r#""url":"?variant=2""#).replace(r#""offers""#, r#""sku":"K","offers""#);
+    check("sku", &[(unnamed, "-, -")]);
     check("sku", &[(two(first, second) + &page("<p>SKU: K-100</p>"), "-, -")]);
 }
 
