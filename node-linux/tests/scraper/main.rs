@@ -15,6 +15,7 @@ mod memory;
 #[path = "../support/poll.rs"]
 mod poll;
 mod preview;
+mod products;
 mod proxy;
 mod recorder;
 mod requests;
