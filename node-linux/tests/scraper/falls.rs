@@ -42,6 +42,16 @@ async fn the_second_answer_decides_about_a_fall_by_more_than_half() {
 }
 
 #[tokio::test]
+async fn a_fall_is_fetched_once_more_at_a_new_address_too() {
+    let tracked = Tracked::new("").await;
+    tracked.site.page("/", product("a", "100"));
+    tracked.run().await;
+    tracked.site.redirect("/", "/new").page("/new", product("a", "1"));
+    tracked.run().await;
+    assert_eq!((tracked.stored(), tracked.site.hits("/new")), (vec!["a 1.00".to_owned()], vec![200, 200]));
+}
+
+#[tokio::test]
 async fn a_fall_that_only_the_second_answer_shows_waits_for_the_next_run() {
     let tracked = Tracked::new(LIST).await;
     let list = |[a, b]: [u32; 2]| format!("<li><b>a</b> <i class=price>€{a}</i><li><b>b</b> <i class=price>€{b}</i>");

@@ -11,7 +11,7 @@ use symphony_model::item::Item;
 use crate::{
     extract::content::{Found, PageContent},
     hash::Hash128,
-    remember::{ledger::Ledger, seen},
+    remember::{identity::mark, ledger::Ledger, seen},
 };
 
 const UNCONFIRMED: &str =
@@ -23,7 +23,14 @@ pub(crate) struct Falls {
     /// The ids under which items are published, by the ids that their keys give, where these differ.
     aliases: HashMap<Hash128, Hash128>,
     /// Read when the first page has changed.
-    prices: OnceLock<HashMap<Hash128, Price>>,
+    prices: OnceLock<Prices>,
+}
+
+#[derive(Default)]
+struct Prices {
+    by_id: HashMap<Hash128, Price>,
+    /// The ids by what stays when a product moves to another address.
+    marks: HashMap<u64, Hash128>,
 }
 
 struct Price {
@@ -58,16 +65,22 @@ impl Falls {
 
     /// Returns the id under which an item is stored, if its price is less than half of the stored one.
     fn fallen(&self, found: &Found) -> Option<Hash128> {
-        let (now, prices) = (Price::of(&found.item)?, self.prices.get_or_init(|| self.read()));
-        let others = self.aliases.get(&found.id).into_iter().chain(&found.aliases).chain(&found.canonical);
-        let (id, stored) = [&found.id].into_iter().chain(others).find_map(|id| prices.get_key_value(id))?;
+        let (now, Prices { by_id, marks }) = (Price::of(&found.item)?, self.prices.get_or_init(|| self.read()));
+        let own = found.refined.iter().chain([&found.id]).flat_map(|id| [id].into_iter().chain(self.aliases.get(id)));
+        let stored = |id| by_id.get_key_value(id);
+        let known = own.chain(&found.aliases).chain(&found.canonical).find_map(stored);
+        let (id, stored) = known.or_else(|| stored(marks.get(&mark(&found.item).0)?))?;
         (now.currency == stored.currency && now.amount * 2.0 < stored.amount).then_some(*id)
     }
 
-    fn read(&self) -> HashMap<Hash128, Price> {
-        let mut prices = HashMap::new();
-        let scanned =
-            seen::each_earlier(&self.folder, |item| prices.extend(item.id.parse().ok().zip(Price::of(&item))));
+    fn read(&self) -> Prices {
+        let mut prices = Prices::default();
+        let scanned = seen::each_earlier(&self.folder, |item| {
+            if let Some((id, price)) = item.id.parse().ok().zip(Price::of(&item)) {
+                prices.by_id.insert(id, price);
+                prices.marks.insert(mark(&item).0, id);
+            }
+        });
         if let Err(error) = scanned {
             tracing::warn!(folder = %self.folder.display(), %error, "falls of prices are not checked in this run");
         }

@@ -137,7 +137,7 @@ impl Stored {
 
 /// Returns a hash of what stays when the address of an item changes, and whether that proves its identity. A name does
 /// not, so it counts only together with a redirect.
-fn mark(item: &Item) -> (u64, bool) {
+pub(crate) fn mark(item: &Item) -> (u64, bool) {
     // Some engines end an address in `_ID`, after a slug that follows the title.
     let number = || {
         let (_, number) = item.url.trim_end_matches('/').rsplit_once('_')?;
