@@ -32,6 +32,7 @@ CHANGES = {
     "Oak table": (("999.00", 3), "price_fell"),
     "Pine shelf": (("29.90", 12), "price_fell"),
     "Tea tin, 100 g": (("5.00", 9), "price_fell"),
+    "Tea tin, 250 g": (("14.00", 0), "out_of_stock"),
     "Wool rug": (("240.00", 6), "back_in_stock"),
     "Desk lamp": (("34.50", 0), "out_of_stock"),
     "Wall clock": (("49.00", 2), None),
@@ -54,12 +55,10 @@ gone = true
 
 def fill():
     """Adds the products. Returns them, and their offers, by title."""
-    products, before = {}, None
-    for title in PRODUCTS:
-        products[title] = shop.add(title, "Home > Furniture")
-        if before:
-            products[title].recommended_products.add(before)
-        before = products[title]
+    products = {title: shop.add(title, "Home > Furniture") for title in PRODUCTS}
+    ring = list(products.values())
+    for index, product in enumerate(ring):
+        product.recommended_products.add(ring[index - 1])
     offers = dict(PRODUCTS)
     for title, variants in VARIANTS.items():
         parent = shop.add(title, "Gifts", structure="parent")
@@ -71,11 +70,15 @@ def fill():
     return products, offers
 
 
+def rows_at(url):
+    direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+    with direct.open(f"{url}?limit=200", timeout=DEADLINE) as answer:
+        return json.load(answer)["rows"]
+
+
 def stored(manager):
     """Returns title, price and stock of every item."""
-    direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-    with direct.open(f"{manager}/v1/items?limit=200", timeout=DEADLINE) as answer:
-        items = json.load(answer)["rows"]
+    items = rows_at(f"{manager}/v1/items")
     price = "{amount} {currency}".format_map
     fields = [(item["title"], item["fields"]) for item in items]
     return [(title, price(it["price"]) if "price" in it else "", it.get("availability", "")) for title, it in fields]
@@ -97,7 +100,9 @@ def check(products, offers, log, alerts):
 
     def expect_items(what):
         stock = {True: "in_stock", False: "out_of_stock"}
-        rows = [(title, f"{price} GBP", stock[count > 0]) for title, (price, count) in offers.items()]
+        # The page of a parent is an item too. It shows the offer of its latest variant.
+        parents = {title: offers[list(variants)[-1]] for title, variants in VARIANTS.items()}
+        rows = [(title, f"{price} GBP", stock[count > 0]) for title, (price, count) in (offers | parents).items()]
         expect(what, lambda: stored(manager), rows)
 
     def wait_for_a_whole_run():
@@ -107,6 +112,8 @@ def check(products, offers, log, alerts):
     expect_items("prices, stock and variants")
     wait_for_a_whole_run()
     assert not alerts, alerts
+    changed = [row for row in rows_at(f"{manager}/v1/changes") if row["kind"] != "new"]
+    assert not changed, changed
     for title, (offer, _) in CHANGES.items():
         offers[title] = offer
         shop.offer(products[title], *offer)
