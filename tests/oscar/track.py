@@ -12,6 +12,7 @@ import shop
 from waiting import DEADLINE, wait_for
 
 PROGRAM = os.environ.get("SYMPHONY", Path(__file__).resolve().parents[2] / "target/debug/symphony")
+DIRECT = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 
 # Titles, each with its price and the number in stock. Each product recommends the one before it.
 PRODUCTS = {
@@ -71,8 +72,7 @@ def fill():
 
 
 def rows_at(url):
-    direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-    with direct.open(f"{url}?limit=200", timeout=DEADLINE) as answer:
+    with DIRECT.open(f"{url}?limit=200", timeout=DEADLINE) as answer:
         return json.load(answer)["rows"]
 
 
@@ -133,8 +133,11 @@ def main():
 
     with tempfile.TemporaryDirectory() as name:
         folder, log = Path(name), Path(name, "dev.log")
-        (folder / "symphony.toml").write_text(SETTINGS.format(shop=shop.start(folder), webhook=shop.serve(webhook)))
+        address = shop.start(folder)
+        (folder / "symphony.toml").write_text(SETTINGS.format(shop=address, webhook=shop.serve(webhook)))
         products, offers = fill()
+        # The shop makes each thumbnail at its first use, under several names if requests come together.
+        DIRECT.open(address + products["Oak table"].get_absolute_url(), timeout=DEADLINE).close()
         with log.open("w") as output:
             dev = subprocess.Popen([PROGRAM, "dev"], cwd=folder, env={}, stdout=output, stderr=output)
         try:
