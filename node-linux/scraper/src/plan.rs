@@ -6,10 +6,10 @@ use symphony_extract::{locale, product};
 use symphony_model::steering::definition::file_name;
 use url::Url;
 
-use crate::{ScrapeError, fetch::address::normalize, hash::Hash128};
+use crate::{ScrapeError, extract::json_path::Outline, fetch::address::normalize, hash::Hash128};
 
 /// Version of the extraction. Raise it when pages are read differently, so that cached pages are read again.
-const READING: u32 = 3;
+const READING: u32 = 4;
 
 /// How to find pages, items and fields of a site.
 pub(crate) struct SitePlan {
@@ -28,6 +28,10 @@ pub(crate) struct SitePlan {
     pub(crate) title: Option<String>,
     pub(crate) fields: Vec<FieldPlan>,
     pub(crate) mode: Mode,
+    /// Whether the scripts of its pages run.
+    pub(crate) has_browser: bool,
+    /// Whether an address that names a variant stands for that one alone.
+    pub(crate) only_named_variants: bool,
     pub(crate) locale: locale::Settings,
     /// A hash that changes when the same page would be read differently.
     pub(crate) fingerprint: Hash128,
@@ -58,6 +62,8 @@ pub(crate) struct FieldPlan {
 pub(crate) struct Query {
     pub(crate) text: String,
     pub(crate) matcher: Matcher,
+    /// The steps of a JSONPath whose matches must be counted first.
+    pub(crate) outline: Option<Outline>,
 }
 
 /// A regular expression for URLs.
@@ -120,6 +126,8 @@ impl SitePlan {
             title: site.title.clone(),
             fields: fields.collect::<Result<_, _>>()?,
             mode,
+            has_browser: site.browser,
+            only_named_variants: site.variants.as_deref() == Some("named"),
             locale: locale::Settings {
                 currency: currency.map_err(|error| format!("currency: {error}"))?,
                 decimal: decimal.map_err(|reason| format!("decimal: {reason}"))?,
@@ -186,7 +194,8 @@ fn regex(key: &str, pattern: Option<&str>) -> Result<Option<Regex>, String> {
 fn query(key: &str, text: Option<&str>) -> Result<Option<Query>, String> {
     let compile = |text: &str| {
         let matcher = Matcher::parse(text).map_err(|reason| format!("{key}: {text:?}: {reason}"))?;
-        Ok(Query { text: text.to_owned(), matcher })
+        let outline = matches!(matcher, Matcher::Json(_)).then(|| Outline::of(text)).flatten();
+        Ok(Query { text: text.to_owned(), matcher, outline })
     };
     text.map(compile).transpose()
 }
@@ -194,10 +203,10 @@ fn query(key: &str, text: Option<&str>) -> Result<Option<Query>, String> {
 fn fingerprint(site: &Site) -> Hash128 {
     let links = (&site.follow, &site.next);
     let items = (&site.name, &site.item, &site.items_on, &site.script, &site.key, &site.title);
-    let fields = (&site.fields, site.is_automatic(), &site.currency, &site.decimal);
+    let fields = (&site.fields, site.is_automatic(), &site.variants, &site.currency, &site.decimal);
     // Headers and the proxy can select another language or currency.
     let headers: Vec<_> = site.headers.iter().map(|(name, value)| (name, value.expose())).collect();
-    let requests = (headers, &site.user_agent, site.proxy.as_ref().map(config::Secret::expose));
+    let requests = (headers, &site.user_agent, site.proxy.as_ref().map(config::Secret::expose), site.browser);
     Hash128::of(&(READING, links, items, fields, requests))
 }
 

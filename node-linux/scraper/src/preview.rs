@@ -16,18 +16,22 @@ use crate::{
     Progress, ScrapeError,
     extract::{Request, content::Standing, extract},
     fetch::{
+        browser::Browser,
         client::{FetchedPage, Fetcher, PAGE_SIZE_MAX},
         crawl::{Crawl, CrawlLimits, Harvest},
         room::Room,
         visit::{Tools, Visit, VisitOutcome},
     },
-    hash::Values,
+    hash::{Place, Values},
     plan::SitePlan,
     progress::{
         Meter,
         findings::{Finding, Severity},
     },
-    remember::routes::Past,
+    remember::{
+        identity::{Identities, Whereabouts},
+        routes::Past,
+    },
 };
 pub use crate::{extract::as_text, fetch::address::may_get_secrets};
 
@@ -51,11 +55,20 @@ pub struct Preview {
 }
 
 /// Visits the first pages of a site. A `saved` page stands for the first start page, and nothing is requested then.
-pub async fn run(site: &Site, tls: &Tls, pages_max: usize, saved: Option<Vec<u8>>) -> Result<Preview, ScrapeError> {
+///
+/// `browser` is the setting `scraper.browser`.
+pub async fn run(
+    site: &Site,
+    tls: &Tls,
+    browser: Option<&str>,
+    pages_max: usize,
+    saved: Option<Vec<u8>>,
+) -> Result<Preview, ScrapeError> {
     let plan = Arc::new(SitePlan::compile(site)?);
     let fetcher = Arc::new(Fetcher::new(site, &plan, tls, Arc::default())?);
+    let browser = site.browser.then(|| Browser::new(browser, &fetcher, site.concurrency));
     let (sitemap_is_stale, room) = (AtomicBool::new(false), Arc::new(Room::new(Arc::new(Semaphore::new(1)))));
-    let tools = Tools { plan: Arc::clone(&plan), fetcher, pages: None, sitemap_is_stale, room };
+    let tools = Tools { plan: Arc::clone(&plan), fetcher, pages: None, falls: None, browser, sitemap_is_stale, room };
     let (past, shutdown) = (Past::default(), CancellationToken::new());
     let meter = Meter::new(&site.name, &site.name, Arc::new(watch::Sender::new(Progress::default())));
     let mut crawl = Crawl::new(Arc::new(tools), &past, CrawlLimits::of(site), &meter, &shutdown);
@@ -103,6 +116,13 @@ fn distinct(harvests: Vec<Harvest>, crawl: &mut Crawl<'_>) -> Vec<Item> {
     let (mut mentioned, mut own): (Vec<_>, Vec<_>) = all.partition(|found| found.standing == Standing::Mentioned);
     let pages: HashSet<_> = own.iter().map(|found| found.item.url.clone()).collect();
     mentioned.retain(|found| !pages.contains(&found.item.url));
+    let (mut identities, pages) = (Identities::default(), Whereabouts::default());
+    own.sort_by_key(|found| found.is_translation);
+    own.retain(|found| {
+        let is_translated = identities.is_translated(found, &pages, &HashSet::new());
+        identities.note(found, Place::of_text(&found.item.url));
+        !is_translated
+    });
     own.append(&mut mentioned);
     let (mut ids, mut contents) = (HashSet::new(), HashSet::new());
     own.retain(|found| {

@@ -3,15 +3,19 @@
 #![allow(clippy::expect_used, clippy::indexing_slicing, clippy::unwrap_used, reason = "a failed step fails the test")]
 
 mod automatic;
+mod browser;
 mod crash;
+mod falls;
 mod formats;
 mod gone;
 mod hostile;
 mod identity;
 mod layout;
+mod memory;
 #[path = "../support/poll.rs"]
 mod poll;
 mod preview;
+mod products;
 mod proxy;
 mod recorder;
 mod requests;

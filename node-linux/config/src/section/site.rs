@@ -34,6 +34,9 @@ pub struct Site {
     pub fields: Option<BTreeMap<String, Field>>,
     /// Whether the automatic fields are added to `fields`.
     pub auto: Option<bool>,
+    /// Which variants of a product are items: `all`, or only those that the address has `named`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub variants: Option<String>,
     /// Currency (ISO 4217) of prices whose text does not name one.
     pub currency: Option<String>,
     /// Decimal separator: `.` or `,`.
@@ -68,6 +71,9 @@ pub struct Site {
     /// if they are IP addresses or names of a local network.
     #[serde(default)]
     pub private_network: bool,
+    /// Whether pages are rendered in the browser of `scraper.browser` before they are read.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub browser: bool,
     /// Whether this process serves the site itself, so that the proxy of the environment does not apply.
     #[serde(skip)]
     pub is_in_process: bool,
@@ -95,6 +101,7 @@ impl Site {
             title: None,
             fields: None,
             auto: None,
+            variants: None,
             currency: None,
             decimal: None,
             pages_max: Self::default_pages_max(),
@@ -107,6 +114,7 @@ impl Site {
             user_agent: None,
             proxy: None,
             private_network: false,
+            browser: false,
             is_in_process: false,
             id: None,
             is_public_only: false,

@@ -7,7 +7,7 @@ use serde_json::Value;
 use symphony_model::item::Item;
 use url::Url;
 
-use crate::hash::Hash128;
+use crate::hash::{Hash128, Place};
 
 /// Content of a page.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -15,6 +15,8 @@ pub(crate) struct PageContent {
     pub(crate) items: Vec<Found>,
     /// Links to follow, without duplicates, in the order of the page.
     pub(crate) links: Vec<Url>,
+    /// The pages of the variants of its product, if it has a place for such links.
+    pub(crate) variants: Option<Vec<Url>>,
     /// Links to the next page.
     pub(crate) next: Vec<Url>,
     /// Whether `links` has all links that may lead to products.
@@ -23,10 +25,16 @@ pub(crate) struct PageContent {
     pub(crate) refresh: Option<Url>,
     /// Ids of the items that lack a required field.
     pub(crate) incomplete: Vec<Hash128>,
+    /// Ids of the known items that are left out, and stay as they are stored.
+    #[serde(skip)]
+    pub(crate) withheld: Vec<Hash128>,
     /// Number of items without their key.
     pub(crate) keyless: u32,
     /// Whether items or links were left out because of a limit.
     pub(crate) cut: bool,
+    /// Whether a link is not followed because of its length.
+    #[serde(default)]
+    pub(crate) has_long_link: bool,
     /// The settings that have found something on this page.
     pub(crate) matched: BTreeSet<String>,
     /// Sentences about values that may be wrong or are missing.
@@ -52,6 +60,14 @@ pub(crate) struct Found {
     pub(crate) aliases: Vec<Hash128>,
     /// Its id by the canonical link of the page, if that names another page.
     pub(crate) canonical: Option<Hash128>,
+    /// Its id while other variants share its identifier.
+    pub(crate) refined: Option<Hash128>,
+    /// Whether it is one of several variants.
+    pub(crate) is_variant: bool,
+    /// Its page in other languages.
+    pub(crate) translations: Vec<Place>,
+    /// Whether one of those is preferred.
+    pub(crate) is_translation: bool,
 }
 
 impl Found {
@@ -103,8 +119,8 @@ impl Obstacle {
         match self {
             Self::Block => "the site blocks robots with a challenge: ask its owner for access, or for a price list",
             Self::Script => {
-                "the page needs JavaScript, which Symphony does not run: if its data are JSON in a script element or \
-                 at another address, read them by JSONPath"
+                "the page needs JavaScript: set `browser = true` for the site, and try it with `preview --browser`; or \
+                 read its JSON by JSONPath"
             }
         }
     }

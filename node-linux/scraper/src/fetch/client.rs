@@ -1,10 +1,13 @@
 //! Fetches a URL, with validators, a limited body, backoff, and respect for Retry-After.
 
-mod compression;
+mod body;
+pub(crate) mod compression;
 mod cookies;
+pub(crate) mod exchange;
 mod proxy;
 
 use std::{
+    error::Error,
     sync::{Arc, LazyLock},
     time::{Duration, SystemTime},
 };
@@ -12,26 +15,26 @@ use std::{
 use reqwest::{
     Certificate, Client, ClientBuilder, RequestBuilder, Response, StatusCode,
     header::{
-        ACCEPT, ACCEPT_ENCODING, CONTENT_ENCODING, CONTENT_TYPE, COOKIE, ETAG, HeaderMap, HeaderName,
-        IF_MODIFIED_SINCE, IF_NONE_MATCH, LAST_MODIFIED, LOCATION, RETRY_AFTER,
+        ACCEPT, ACCEPT_ENCODING, COOKIE, HeaderMap, HeaderName, IF_MODIFIED_SINCE, IF_NONE_MATCH, LOCATION, RETRY_AFTER,
     },
     redirect,
 };
 use rustls::{RootCertStore, pki_types::CertificateDer};
 use serde::{Deserialize, Serialize};
 use symphony_config::{self as config, Site};
-use symphony_protocols::{backoff::Backoff, task, tls::Tls, unix_time::now_ms};
-use tokio::sync::SemaphorePermit;
+use symphony_protocols::{backoff::Backoff, tls::Tls, unix_time::now_ms};
 use url::Url;
 
 use super::{
     address::{may_get_secrets, normalize},
     destinations::{Destinations, NotPublic},
     pace::{Pace, Paused},
-    room::{self, SMALL_BODY_SIZE_MAX},
+    robots,
+    room::MEDIUM_BODY_SIZE_MAX,
+    sitemap,
 };
-use crate::{ScrapeError, plan::SitePlan};
-pub(crate) use compression::decompress;
+use crate::{ScrapeError, extract::content::Obstacle, plan::SitePlan};
+pub(crate) use body::FetchedPage;
 use cookies::Cookies;
 use proxy::Proxies;
 
@@ -78,6 +81,25 @@ impl Validators {
     }
 }
 
+/// What a request is for.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Wanted {
+    Page,
+    Robots,
+    /// It stays compressed, because it is read as a stream.
+    Sitemap,
+}
+
+impl Wanted {
+    fn size_max(self) -> usize {
+        match self {
+            Self::Page => PAGE_SIZE_MAX,
+            Self::Robots => robots::SIZE_MAX,
+            Self::Sitemap => sitemap::SIZE_MAX,
+        }
+    }
+}
+
 /// Outcome of a request, after all attempts.
 #[derive(Debug)]
 pub(crate) enum FetchOutcome {
@@ -104,33 +126,6 @@ pub(crate) struct Redirect {
     pub(crate) sets_cookie: bool,
 }
 
-/// A response with a body.
-#[derive(Debug)]
-pub(crate) struct FetchedPage {
-    pub(crate) body: Vec<u8>,
-    /// Whether the body was cut at the limit.
-    pub(crate) cut: bool,
-    /// Media type with its parameters.
-    pub(crate) content_type: Option<String>,
-    pub(crate) validators: Validators,
-    /// Allows a large body to be in memory.
-    _permit: Option<SemaphorePermit<'static>>,
-}
-
-impl FetchedPage {
-    /// Returns a page that was not fetched.
-    pub(crate) fn new(body: Vec<u8>, content_type: Option<String>) -> Self {
-        Self { body, cut: false, content_type, validators: Validators::default(), _permit: None }
-    }
-
-    /// Returns whether this is HTML, or has no media type.
-    pub(crate) fn is_html(&self) -> bool {
-        let Some(content_type) = &self.content_type else { return true };
-        let essence = content_type.split(';').next().unwrap_or_default().trim();
-        ["text/html", "application/xhtml+xml"].iter().any(|html| essence.eq_ignore_ascii_case(html))
-    }
-}
-
 /// An outcome and its cost.
 pub(crate) struct Reply {
     pub(crate) answer: FetchOutcome,
@@ -142,15 +137,18 @@ pub(crate) struct Reply {
 }
 
 /// Fetches from one site.
+#[derive(Clone)]
 pub(crate) struct Fetcher {
     /// Connects to the site itself.
     direct: Client,
     /// Connects to the proxies; none if there is no usable one.
     proxied: Option<Client>,
-    proxies: Proxies,
+    proxies: Arc<Proxies>,
     destinations: Arc<Destinations>,
     pub(crate) pace: Arc<Pace>,
-    pub(crate) cookies: Cookies,
+    /// The configured time between requests.
+    delay: Duration,
+    pub(crate) cookies: Arc<Cookies>,
     retries: u32,
     accept: &'static str,
     /// The configured headers, for the sites of `start`.
@@ -177,7 +175,8 @@ impl Fetcher {
             return Err(wrong("proxy: a site from the API may have one only with api.private_network".to_owned()));
         }
         let is_polite = config::is_public_without_fields(site);
-        pace.widen(site.delay.unwrap_or(if is_polite { POLITE_DELAY } else { Duration::ZERO }));
+        let delay = site.delay.unwrap_or(if is_polite { POLITE_DELAY } else { Duration::ZERO });
+        pace.widen(delay);
         let no_client = |error: reqwest::Error| wrong(format!("no HTTP client: {}", error.without_url()));
         let direct = Client::builder().no_proxy().dns_resolver(Arc::clone(&destinations));
         let proxies = Proxies::of(site);
@@ -187,10 +186,11 @@ impl Fetcher {
         Ok(Self {
             direct: client(direct, site, tls).map_err(no_client)?,
             proxied: proxied.map(|builder| client(builder, site, tls)).transpose().map_err(no_client)?,
-            proxies,
+            proxies: Arc::new(proxies),
             destinations,
             pace,
-            cookies: Cookies::default(),
+            delay,
+            cookies: Arc::default(),
             retries: site.retries,
             accept: if plan.reads_json_answers() { ACCEPT_JSON } else { ACCEPT_HTML },
             headers: headers.collect::<Result<_, _>>()?,
@@ -198,28 +198,42 @@ impl Fetcher {
         })
     }
 
-    /// Sends the request until it succeeds or the attempts are used up. Reads at most `size_max` bytes of the body.
-    pub(crate) async fn get(&self, url: &Url, validators: &Validators, size_max: usize) -> Reply {
+    /// Sends the request until it succeeds or the attempts are used up.
+    pub(crate) async fn get(&self, url: &Url, validators: &Validators, wanted: Wanted) -> Reply {
+        let Attempts { result, retries, asked_at_ms } =
+            self.persist(url, self.retries, || self.attempt(url, validators, wanted)).await;
+        let answer = result.unwrap_or_else(|gave_up| match gave_up {
+            GaveUp::Failed(reason) => FetchOutcome::Failed(reason),
+            GaveUp::Paused(paused) => FetchOutcome::Paused(paused),
+        });
+        let bytes = if let FetchOutcome::Page(page) = &answer { page.body.len() as u64 } else { 0 };
+        Reply { answer, retries, bytes, asked_at_ms }
+    }
+
+    /// Makes attempts at the site's pace, with a backoff between them.
+    async fn persist<T, F>(&self, url: &Url, retries_max: u32, attempt: impl Fn() -> F) -> Attempts<T>
+    where
+        F: Future<Output = Result<T, Failure>>,
+    {
         let mut backoff = Backoff::new(BACKOFF_FIRST, BACKOFF_LONGEST);
-        let mut bytes = 0;
         let (mut retries, mut asked_at_ms) = (0, 0);
-        let answer = loop {
+        let result = loop {
             if let Err(paused) = self.pace.turn().await {
-                break FetchOutcome::Paused(paused);
+                break Err(GaveUp::Paused(paused));
             }
             asked_at_ms = now_ms();
-            let failure = match self.attempt(url, validators, size_max, &mut bytes).await {
-                Ok(answer) => break answer,
+            let failure = match attempt().await {
+                Ok(answer) => break Ok(answer),
                 Err(failure) => failure,
             };
             if let Some(rest) = failure.retry_after {
                 self.pace.rest(rest);
             }
             if let Err(paused) = self.pace.check() {
-                break FetchOutcome::Paused(paused);
+                break Err(GaveUp::Paused(paused));
             }
-            if retries >= self.retries || failure.lasting {
-                break FetchOutcome::Failed(failure.reason);
+            if retries >= retries_max || failure.lasting {
+                break Err(GaveUp::Failed(failure.reason));
             }
             retries += 1;
             tracing::debug!(%url, reason = failure.reason, retries, "trying again");
@@ -227,18 +241,12 @@ impl Fetcher {
                 tokio::time::sleep(backoff.next_wait()).await;
             }
         };
-        Reply { answer, retries, bytes, asked_at_ms }
+        Attempts { result, retries, asked_at_ms }
     }
 
-    async fn attempt(
-        &self,
-        url: &Url,
-        validators: &Validators,
-        size_max: usize,
-        bytes: &mut u64,
-    ) -> Result<FetchOutcome, Failure> {
+    async fn attempt(&self, url: &Url, validators: &Validators, wanted: Wanted) -> Result<FetchOutcome, Failure> {
         let client = self.client_for(url).await?;
-        let mut response = self.request(client, url, validators).send().await.map_err(Failure::of)?;
+        let response = self.request(client, url, validators).send().await.map_err(Failure::of)?;
         let sets_cookie = self.cookies.store(url, response.headers());
         let status = response.status();
         if status == StatusCode::NOT_MODIFIED && !validators.is_empty() {
@@ -250,39 +258,19 @@ impl Fetcher {
             let permanent = matches!(status, StatusCode::MOVED_PERMANENTLY | StatusCode::PERMANENT_REDIRECT);
             return Ok(FetchOutcome::Redirect(Redirect { to, permanent, sets_cookie }));
         }
-        let passing = matches!(status, StatusCode::REQUEST_TIMEOUT | StatusCode::TOO_MANY_REQUESTS);
-        if status.is_server_error() || passing {
-            let retry_after = retry_after(response.headers());
-            return Err(Failure { reason: status.to_string(), retry_after, lasting: false });
-        }
         if !status.is_success() {
-            return Ok(FetchOutcome::Refused(status));
-        }
-        let mut permit = None;
-        let (body, cut) = read_body(&mut response, size_max, &mut permit).await?;
-        let (body, cut) = match header(response.headers(), CONTENT_ENCODING) {
-            Some(codings) => {
-                if permit.is_none() {
-                    permit = room::for_body().await;
-                }
-                let plain = task::blocking(move || decompress(&codings, body, size_max)).await;
-                let damaged = |error| Failure::lasting(format!("cannot decompress the answer: {error}"));
-                let (body, is_longer) = plain.flatten().map_err(damaged)?;
-                (body, cut || is_longer)
+            let mut failure = Failure::unless_final(&response).err();
+            if wanted == Wanted::Page && is_challenge(url, response).await {
+                let reason = format!("{status}: {}", Obstacle::Block.explain());
+                failure = Some(Failure { reason, ..failure.unwrap_or_else(|| Failure::lasting("")) });
             }
-            None => (body, cut),
-        };
-        *bytes += body.len() as u64;
-        Ok(FetchOutcome::Page(FetchedPage {
-            _permit: permit.filter(|_| body.len() > SMALL_BODY_SIZE_MAX),
-            body,
-            cut,
-            content_type: header(response.headers(), CONTENT_TYPE),
-            validators: Validators {
-                etag: header(response.headers(), ETAG),
-                last_modified: header(response.headers(), LAST_MODIFIED),
-            },
-        }))
+            return failure.map_or(Ok(FetchOutcome::Refused(status)), Err);
+        }
+        let mut page = FetchedPage::receive(response, wanted.size_max()).await?;
+        if wanted != Wanted::Sitemap {
+            page = page.unpack(wanted.size_max()).await?;
+        }
+        Ok(FetchOutcome::Page(page))
     }
 
     /// Returns the client that may request `url`. Refuses a private address, and a proxy that cannot be used.
@@ -296,19 +284,23 @@ impl Fetcher {
 
     fn request(&self, client: &Client, url: &Url, validators: &Validators) -> RequestBuilder {
         let mut request = client.get(url.clone()).header(ACCEPT, self.accept);
-        request = request.header(ACCEPT_ENCODING, compression::CODINGS);
         if let Some(etag) = &validators.etag {
             request = request.header(IF_NONE_MATCH, etag);
         }
         if let Some(date) = &validators.last_modified {
             request = request.header(IF_MODIFIED_SINCE, date);
         }
+        self.with_own_headers(request, url)
+    }
+
+    /// Adds the configured headers and the cookies.
+    fn with_own_headers(&self, request: RequestBuilder, url: &Url) -> RequestBuilder {
         let is_own = |start: &Url| may_get_secrets(start, url);
         let mut headers = if self.start.iter().any(is_own) { self.headers.clone() } else { HeaderMap::new() };
         if let Some(cookies) = self.cookies.header(url, headers.get(COOKIE)) {
             headers.insert(COOKIE, cookies);
         }
-        request.headers(headers)
+        request.header(ACCEPT_ENCODING, compression::CODINGS).headers(headers)
     }
 }
 
@@ -327,6 +319,18 @@ fn client(builder: ClientBuilder, site: &Site, tls: &Tls) -> Result<Client, reqw
         .build()
 }
 
+/// The end of all attempts, and when the last began.
+struct Attempts<T> {
+    result: Result<T, GaveUp>,
+    retries: u32,
+    asked_at_ms: i64,
+}
+
+enum GaveUp {
+    Failed(String),
+    Paused(Paused),
+}
+
 /// A failed attempt.
 struct Failure {
     reason: String,
@@ -340,39 +344,44 @@ impl Failure {
         Self { reason: reason.to_string(), retry_after: None, lasting: true }
     }
 
-    fn of(error: reqwest::Error) -> Self {
-        // The last error of the chain has the reason.
-        let error = error.without_url();
-        let causes = std::iter::successors(Some(&error as &dyn std::error::Error), |error| error.source());
-        let cause = causes.last();
-        Self {
-            reason: cause.map(ToString::to_string).unwrap_or_default(),
-            retry_after: None,
-            lasting: matches!(cause, Some(cause) if cause.is::<NotPublic>()),
+    /// Fails if the status says that the site may answer another time.
+    fn unless_final(response: &Response) -> Result<(), Self> {
+        let status = response.status();
+        if status.is_server_error() || matches!(status, StatusCode::REQUEST_TIMEOUT | StatusCode::TOO_MANY_REQUESTS) {
+            return Err(Self {
+                reason: status.to_string(),
+                retry_after: retry_after(response.headers()),
+                lasting: false,
+            });
         }
+        Ok(())
+    }
+
+    fn of(error: reqwest::Error) -> Self {
+        let lasting = last_cause(&error).is::<NotPublic>();
+        Self { reason: cause(error), retry_after: None, lasting }
     }
 }
 
-async fn read_body(
-    response: &mut Response,
-    size_max: usize,
-    permit: &mut Option<SemaphorePermit<'static>>,
-) -> Result<(Vec<u8>, bool), Failure> {
-    let mut body = Vec::new();
-    while let Some(chunk) = response.chunk().await.map_err(Failure::of)? {
-        if permit.is_none() && body.len() + chunk.len() > SMALL_BODY_SIZE_MAX {
-            *permit = room::for_body().await;
-        }
-        let room = size_max.saturating_sub(body.len());
-        match chunk.get(..room) {
-            Some(part) if chunk.len() > room => {
-                body.extend_from_slice(part);
-                return Ok((body, true));
-            }
-            _ => body.extend_from_slice(&chunk),
-        }
+/// Returns why a request has failed, without its URL.
+pub(crate) fn cause(error: reqwest::Error) -> String {
+    last_cause(&error.without_url()).to_string()
+}
+
+fn last_cause<'a>(error: &'a (dyn Error + 'static)) -> &'a (dyn Error + 'static) {
+    error.source().map_or(error, last_cause)
+}
+
+/// Returns whether a refusal is a page that asks whether the visitor is a person.
+async fn is_challenge(url: &Url, response: Response) -> bool {
+    if !matches!(response.status().as_u16(), 401 | 403 | 405 | 429 | 503) {
+        return false;
     }
-    Ok((body, false))
+    let page = async { FetchedPage::receive(response, MEDIUM_BODY_SIZE_MAX).await?.unpack(MEDIUM_BODY_SIZE_MAX).await };
+    match page.await {
+        Ok(page) => page.unless_challenge(url).await.is_none(),
+        Err(_) => false,
+    }
 }
 
 fn header(headers: &HeaderMap, name: HeaderName) -> Option<String> {

@@ -4,8 +4,12 @@ use url::Url;
 
 use super::{Crawl, Harvest};
 use crate::{
-    extract::content::{Found, PageContent, Standing},
+    extract::{
+        content::{Found, Obstacle, PageContent, Standing},
+        looks_like_a_product,
+    },
     fetch::{
+        address::LENGTH_MAX,
         client::Redirect,
         frontier::{Admission, Stop, Way},
         visit::{Visit, VisitOutcome},
@@ -94,6 +98,16 @@ impl Crawl<'_> {
             let sentence = "the run is incomplete: a page has more than 4 MiB of items or 2 MiB of links";
             self.reach_limit("page_size", sentence.to_owned(), Some(&stop.url));
         }
+        if content.has_long_link {
+            let sentence =
+                format!("the run is incomplete: a link has more than {LENGTH_MAX} bytes, and is not followed");
+            self.reach_limit("page_size", sentence, Some(&stop.url));
+        }
+        // A login or a contact form may have a challenge, too.
+        let is_wanted = || self.past.item_pages.contains(&stop.place) || looks_like_a_product(&stop.url);
+        if content.obstacle == Some(Obstacle::Block) && (stop.way == Way::Next || is_wanted()) {
+            self.findings.warn(Obstacle::Block.explain(), &stop.url);
+        }
         for doubt in std::mem::take(&mut content.doubts) {
             self.findings.warn(doubt, &stop.url);
         }
@@ -104,11 +118,17 @@ impl Crawl<'_> {
         let next = content.next.into_iter().map(|url| (url, Way::Next));
         let has_links =
             self.follow(next.chain(content.links.into_iter().map(|url| (url, Way::Link))), stop.place) || has_links;
+        // A shop may link only the variants that it has in stock, so the known ones are visited too.
+        if let Some(variants) = content.variants {
+            let known = self.past.children.get(&stop.place).into_iter().flatten().cloned();
+            self.follow(variants.into_iter().chain(known).map(|url| (url, Way::Link)), stop.place);
+        }
         let leads_on = has_links || content.items.iter().any(|found| found.standing != Standing::Page);
         let has_items = !content.items.is_empty();
         self.frontier.record(stop.place, Reading::Read { has_items, leads_on, keyless: content.keyless });
 
         let items = self.take(content.items);
+        content.incomplete.append(&mut content.withheld);
         let is_empty = items.is_empty() && content.incomplete.is_empty();
         (!is_empty).then_some(Harvest { place: stop.place, is_paged, items, incomplete: content.incomplete })
     }
