@@ -45,8 +45,8 @@ impl Doubt {
         Self { reason, value, other }
     }
 
-    /// Returns both values and the reason in words, such as "the page shows €33, but its data say €30". `text` writes a
-    /// value.
+    /// Returns both values and the reason in words, such as "the page shows €33, but its data say €30". `text`
+    /// writes a value.
     pub fn explain(&self, text: impl Fn(&Value) -> String) -> String {
         let value = text(&self.value);
         match (self.reason, self.other.as_ref().map(text)) {

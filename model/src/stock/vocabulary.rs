@@ -33,7 +33,8 @@ pub static PHRASES: [(Stock, Place, Phrases); 7] = [
 
 const SOLD_OUT: &str = "\
     out of stock|sold out|currently unavailable|temporarily unavailable|no longer available|not in stock|discontinued|\
-    listing has ended|listing was ended|no longer sold|    ausverkauft|nicht verfugbar|nicht mehr verfugbar|nicht lieferbar|nicht auf lager|nicht vorratig|vergriffen|epuise|\
+    listing has ended|listing was ended|no longer sold|\
+    ausverkauft|nicht verfugbar|nicht mehr verfugbar|nicht lieferbar|nicht auf lager|nicht vorratig|vergriffen|epuise|\
     epuisee|epuises|epuisees|rupture de stock|indisponible|agotado|sin stock|no disponible|esgotado|indisponivel|\
     esaurito|non disponibile|uitverkocht|niet op voorraad|niet leverbaar|niedostepny|wyprzedan*|brak w magazynie|\
     vyprodano|neni skladem|vypredane|nedostupn*|elfogyott|nincs raktaron|stoc epuizat|nu este in stoc|nu e in stoc|\

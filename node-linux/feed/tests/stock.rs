@@ -74,7 +74,9 @@ fn the_words_around_a_phrase_count_everywhere() {
     for (stock, place, texts) in [
         (Some(InStock), Place::Anywhere, "Nu op voorraad|På lager|Còn hàng|In stock, ships from Berlin|Only few left"),
         (Some(InStock), Place::Anywhere, "10 in stock|10.0 in stock|StatusIn stock|5 in stock (can be backordered)"),
-        (Some(InStock), Place::Field, "Back in stock|Verfügbarkeit: 5|Disponibilité : immédiate"),
+        (Some(InStock), Place::Field, "Back in stock"),
+        // A label makes a field of a text.
+        (Some(InStock), Place::Anywhere, "Verfügbarkeit: 5|Disponibilité : immédiate"),
         (Some(OutOfStock), Place::Anywhere, "Niet leverbaar|Inte i lager|Nie je na sklade|Nu este în stoc|暂时没有货"),
         (
             Some(OutOfStock),

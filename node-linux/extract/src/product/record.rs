@@ -1,5 +1,5 @@
-//! Reads a product from an object in a page's state. No standard names its members, so these are the usual names of shop
-//! engines, compared without case and underscores.
+//! Reads a product from an object in a page's state. No standard names its members, so these are the usual names of
+//! shop engines, compared without case and underscores.
 
 use std::cell::OnceCell;
 
