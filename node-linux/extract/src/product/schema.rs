@@ -222,7 +222,8 @@ impl<'a> Graph<'a, '_> {
         entries.retain(|(quantity, entry)| {
             let rank = (entry.terms, *quantity as u64);
             let is_outranked = best.get(&entry.variant).is_some_and(|it| *it < rank);
-            !is_outranked && !(entry.terms >= Terms::Used && best.get(&None).is_some_and(|it| it.0 < Terms::Used))
+            let has_new = best.get(&None).is_some_and(|it| it.0 < Terms::Used);
+            !(is_outranked || (entry.terms >= Terms::Used && has_new))
         });
         Ok(entries.into_iter().map(|(_, entry)| entry).collect())
     }
