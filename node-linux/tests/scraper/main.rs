@@ -2,6 +2,7 @@
 
 #![allow(clippy::expect_used, clippy::indexing_slicing, clippy::unwrap_used, reason = "a failed step fails the test")]
 
+mod alone;
 mod automatic;
 mod browser;
 mod crash;

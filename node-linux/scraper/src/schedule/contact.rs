@@ -218,7 +218,10 @@ impl Contact {
             return false;
         }
         let is_cut_off = self.has_answered && matches!(error, AskError::Disconnected(_));
-        if !std::mem::replace(&mut self.has_complained, true) {
+        if self.is_single && matches!(error, AskError::Nobody(_)) {
+            // A single run often fills a queue that is read later.
+            tracing::info!(%error, "no leader answers, so the run compares with its folder");
+        } else if !std::mem::replace(&mut self.has_complained, true) {
             let effect = if is_cut_off { "runs wait" } else { "only the sites of the file are read" };
             tracing::warn!(%error, "no leader hands out runs, so {effect}");
         }
