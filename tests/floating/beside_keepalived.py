@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env -S python3 -B
 """Measures how long a client cannot connect to a floating address, with Symphony and with keepalived alone.
 
 Both run on two servers in network namespaces, and give up on a silent leader after about 3 s. Symphony has a witness.

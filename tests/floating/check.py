@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env -S python3 -B
 """Usage: check.py PROGRAM TEST. Tests `node.floating` on two servers and a witness, in network namespaces."""
 
 import json
@@ -34,7 +34,8 @@ class Cluster(Lan):
 
     def command(self, *arguments):
         url = f"--url=http://192.0.2.{WITNESS}:{8080 if self.role == 'web' else 8090}"
-        return subprocess.run([PROGRAM, *arguments, url], capture_output=True, text=True, timeout=PATIENCE_S)
+        command = [PROGRAM, *arguments, url]
+        return subprocess.run(command, check=False, capture_output=True, text=True, timeout=PATIENCE_S)
 
     def status(self):
         return json.loads(self.command("status", "--json").stdout or '{"members": []}')
@@ -167,7 +168,7 @@ def foreign_address(cluster):
 def missing_rights(cluster):
     for rights, host, code in [(RIGHTS, 1, 0), (NO_RIGHTS, 1, 78), (NO_RIGHTS, WITNESS, 0)]:
         command = cluster.on(host, *rights, PROGRAM, "config", "check", f"--set=node.id={host}")
-        result = subprocess.run(command, capture_output=True, text=True)
+        result = subprocess.run(command, check=False, capture_output=True, text=True)
         assert result.returncode == code and ("lacks CAP_NET_ADMIN" in result.stderr) == bool(code), result
     cluster.launch(1, WITNESS, rights=NO_RIGHTS)
     until("a leader without the address", lambda: cluster.command("status").returncode == 4)

@@ -50,6 +50,7 @@ const RUNNERS: &[(&str, &str, Runner)] = &[
     ("docs/own-firmware.md", "In C", Scripts(&["tests/firmware/c-library"])),
     ("docs/firmware.md", "Try it without a board", Board(reader::emulates_a_board)),
     ("docs/firmware.md", "Make a board the witness", Reads("tests/firmware/witness.py")),
+    ("docs/floating.md", "", Scripts(&["tests/debian/package"])),
     ("docs/hook.md", "", Here(&[], reader::runs_a_hook)),
     ("docs/messages.md", "", Here(&[], reader::reads_a_report)),
     ("docs/performance.md", "", Scripts(&[".ci/steps/throughput", ".ci/steps/simulate"])),

@@ -285,7 +285,7 @@ impl EventLoop {
                     (Command::Transfer(_), Err(CommandError::HandingOver { .. })) => {}
                     (Command::Transfer(_), Err(_)) => self.tenures.transfer_refused(),
                     (Command::SetReluctant(is_reluctant), _) => {
-                        self.tenures.reluctance = is_reluctant.then_some(UNHEALTHY)
+                        self.tenures.reluctance = is_reluctant.then_some(UNHEALTHY);
                     }
                     _ => {}
                 }
