@@ -54,6 +54,10 @@ pub(super) struct Contact {
     began: Instant,
     has_answered: bool,
     has_complained: bool,
+    /// When the latest request has ended, with or without an answer.
+    asked_at: Instant,
+    /// Whether this process has stood still for a lease since the latest answer.
+    has_stalled: bool,
     next_at: Instant,
     /// The runs that the leader does not know to have ended, with the time of their end.
     ended: HashMap<String, (Ended, Instant)>,
@@ -89,6 +93,8 @@ impl Contact {
             began: Instant::now(),
             has_answered: false,
             has_complained: false,
+            asked_at: Instant::now(),
+            has_stalled: false,
             next_at: Instant::now(),
             ended: HashMap::new(),
             asking: None,
@@ -140,13 +146,14 @@ impl Contact {
         let answer = asking.answer.as_mut().await;
         let Asking { sent_at, told, .. } = self.asking.take()?;
         let (now, lease) = (Instant::now(), Duration::from_millis(LEASE_MS));
+        self.has_stalled |= now - std::mem::replace(&mut self.asked_at, now) > lease;
         let answer = match answer {
             Ok(answer) => answer,
             Err(error) => {
                 return Some(if self.goes_on_alone(&error) { News::Alone(now + lease) } else { News::Nothing });
             }
         };
-        self.has_answered = true;
+        (self.has_answered, self.has_stalled) = (true, false);
         if std::mem::take(&mut self.has_complained) {
             tracing::info!("a leader hands out the runs");
         }
@@ -206,7 +213,8 @@ impl Contact {
         }
     }
 
-    /// Decides what a failed request means. Without a connection, another scraper may be getting this one's sites.
+    /// Decides what a failed request means. Without a connection, or after a stall, another scraper may have this one's
+    /// sites.
     fn goes_on_alone(&mut self, error: &AskError) -> bool {
         let first_wait = match error {
             AskError::Nobody(_) => Duration::ZERO,
@@ -217,7 +225,12 @@ impl Contact {
             self.next_at = Instant::now() + SOON;
             return false;
         }
-        let is_cut_off = self.has_answered && matches!(error, AskError::Disconnected(_));
+        let is_cut_off = self.has_answered
+            && match error {
+                AskError::Nobody(_) => false,
+                AskError::Disconnected(_) => true,
+                AskError::Unanswered(_) => self.has_stalled,
+            };
         if self.is_single && matches!(error, AskError::Nobody(_)) {
             // A single run often fills a queue that is read later.
             tracing::info!(%error, "no leader answers, so the run compares with its folder");
@@ -231,4 +244,30 @@ impl Contact {
 
 fn id_of(origin: &impl serde::Serialize) -> String {
     format!("scraper-{:.16}", Hash128::of(origin).to_string())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Returns whether the scraper goes on alone after this result of a request.
+    async fn is_alone_after(contact: &mut Contact, result: Result<WorkAnswer, AskError>) -> bool {
+        let answer = Box::pin(async { result });
+        contact.asking = Some(Asking { answer, sent_at: Instant::now(), told: Vec::new() });
+        matches!(contact.next().await, Some(News::Alone(_)))
+    }
+
+    #[tokio::test]
+    async fn a_scraper_that_has_stood_still_for_a_lease_waits_for_the_leader() {
+        let folder = tempfile::tempdir().unwrap();
+        let url = format!("sqlite:{}/queue.db", folder.path().display());
+        let leader = Leader::Queue(symphony_protocols::broker::open(&url, "items").await.unwrap());
+        let contact = &mut Contact::new(leader, None, &Scraper::default(), false);
+        let (silence, answer) = (|| Err(AskError::Unanswered(String::new())), || Ok(WorkAnswer::Sites(Vec::new())));
+        assert!(!is_alone_after(contact, answer()).await && is_alone_after(contact, silence()).await);
+
+        contact.asked_at -= Duration::from_millis(LEASE_MS + 1);
+        assert!(!is_alone_after(contact, silence()).await && !is_alone_after(contact, silence()).await);
+        assert!(!is_alone_after(contact, answer()).await && is_alone_after(contact, silence()).await);
+    }
 }
