@@ -192,7 +192,10 @@ impl Schedule {
             return Some(SiteRef { id: run.site.clone(), name: run.site.clone() });
         };
         let is_outdated = !wish.is_active || run.version.is_some_and(|version| version != wish.version);
-        if is_outdated || self.runs_elsewhere(&run.site, scraper, now_ms) {
+        // Another scraper may have stored changes since this run has read its baseline.
+        let is_displaced =
+            |holder: &str| holder != scraper && (run.version.is_some() || !self.is_silent(holder, now_ms));
+        if is_outdated || self.holder(&run.site).is_some_and(is_displaced) {
             return Some(wish.site.clone());
         }
         self.give(&run.site, scraper);

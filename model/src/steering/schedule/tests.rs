@@ -98,6 +98,16 @@ fn the_run_of_a_silent_scraper_is_taken_over_and_it_is_told_on_its_return() {
 }
 
 #[test]
+fn a_run_does_not_go_on_after_another_scraper_has_finished_one() {
+    let mut world = World::new(vec![wish("a", "h")], &["1", "2"]);
+    assert_eq!(world.poll("1"), "a");
+    world.wait(SILENT_AFTER_MS.cast_unsigned(), &["2"]);
+    assert_eq!(world.poll("2"), "a");
+    world.finish("2", 0);
+    assert_eq!([world.poll("2"), world.poll("1")], ["", "-a"]);
+}
+
+#[test]
 fn a_new_leader_leaves_a_run_and_its_host_with_their_scraper() {
     let mut world = World::new(vec![wish("a", "h"), wish("b", "h")], &["1", "2"]);
     assert_eq!(world.poll("1"), "a");
