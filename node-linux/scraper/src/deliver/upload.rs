@@ -222,7 +222,8 @@ impl Delivery {
             Ok(Err(error)) => return Err(error.to_string()),
             Err(_) => return Err(format!("not done after {UPLOAD_TIMEOUT:?}")),
         }
-        fs::remove_file(path).await.map_err(|error| error.to_string())?;
+        // The end of a single run drops this future. With an `await` here, the file could be removed but not counted.
+        std::fs::remove_file(path).map_err(|error| error.to_string())?;
         tracing::info!(name, bytes, "uploaded");
         metrics::counter!("symphony_scraper_files_uploaded_total").increment(1);
         self.progress.send_modify(|progress| progress.totals.files_uploaded += 1);
