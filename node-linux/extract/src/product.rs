@@ -6,12 +6,14 @@
 
 mod address;
 mod amounts;
+mod apollo;
 mod details;
 mod entry;
 mod forms;
 mod json_ld;
 mod layout;
 mod literal;
+mod magento;
 mod merge;
 mod metadata;
 mod microdata;

@@ -7,7 +7,7 @@ use url::Url;
 use super::{
     Source, VARIANTS_MAX,
     entry::{Entry, clean, is_same, positive, web_address},
-    literal,
+    literal, magento,
     outline::only,
     page::NEAR,
     record,
@@ -30,13 +30,18 @@ pub(super) fn lists(
 ) -> Result<Vec<Vec<Entry>>, Unreadable> {
     let (page, base) = (evidence.page, &evidence.addresses.base);
     let mut lists = Vec::new();
-    let own = page.outline.parts.iter().filter(|part| part.tag() == "form" && !page.layout.is_foreign(part.index));
-    if let Some(json) = own.into_iter().find_map(|part| part.element.attr("data-product_variations")) {
+    let mut own = page.outline.parts.iter().filter(|part| part.tag() == "form" && !page.layout.is_foreign(part.index));
+    if let Some(json) = own.clone().find_map(|part| part.element.attr("data-product_variations")) {
         literal::scan(json, deadline, &mut |list| {
             if lists.is_empty() {
                 lists.push(record::variations(&list, product, base, locale));
             }
         })?;
+    }
+    let form = own.find(|part| part.element.attr("id") == Some("product_addtocart_form"));
+    let input = form.and_then(|form| form.element.descendent_elements().find(|it| it.attr("name") == Some("product")));
+    if let Some(parent) = input.and_then(|input| input.attr("value")) {
+        lists.push(magento::variants(parent, product, evidence, locale, deadline)?);
     }
     for select in
         selects(evidence).filter(|it| it.attr("name").is_some_and(|it| it == "id" || VARIANT_NAME.occur_in(it))).take(3)

@@ -104,7 +104,7 @@ pub(super) struct Reader<'a, 'b> {
     base: &'a Url,
     root: &'a Value,
     /// The currency of the whole state, if it names only one.
-    currency: OnceCell<Option<&'a str>>,
+    currency: OnceCell<Option<String>>,
 }
 
 /// What the objects around an amount say about it.
@@ -209,7 +209,9 @@ impl<'a, 'b> Reader<'a, 'b> {
         if value.is_object() {
             return self.price(Some(value).filter(|_| depth <= DEPTH_MAX)?, AMOUNTS, unit(value, outer), depth);
         }
-        let currency = outer.currency.or_else(|| *self.currency.get_or_init(|| only_currency(self.root)));
+        let currency = outer
+            .currency
+            .or_else(|| self.currency.get_or_init(|| only_currency(self.root).map(str::to_owned)).as_deref());
         let text = text(value)?;
         let read = |text: &str| positive(of_data(text, currency, self.locale));
         let Ok(whole) = text.parse::<u32>() else { return read(&text) };

@@ -4,11 +4,13 @@
 //! counts.
 
 use memchr::memmem;
-use serde_json::Value;
+use serde_json::{Map, Value};
 use symphony_model::{item::Reason, text::Phrases};
 
 use super::{
+    apollo,
     entry::{Entry, web_address},
+    json_ld::WEIGHT_MAX,
     literal,
     outline::{prefix, push_words},
     record::{self, Reader},
@@ -82,6 +84,8 @@ struct Search<'a, 'b> {
     matches: Vec<Match>,
     /// The entries of the first other product that has nearly the name of the page.
     namesake: Vec<Entry>,
+    /// Values that may still be restored from references.
+    room: usize,
 }
 
 /// An object that describes the page's product.
@@ -101,20 +105,20 @@ impl<'a, 'b> Search<'a, 'b> {
         }
         let mut codes = evidence.addresses.identifiers();
         codes.extend(evidence.addresses.slugs().map(str::to_owned));
-        Self { evidence, locale, names, codes, matches: Vec::new(), namesake: Vec::new() }
+        Self { evidence, locale, names, codes, matches: Vec::new(), namesake: Vec::new(), room: WEIGHT_MAX / 4 }
     }
 
     fn take(&mut self, root: &Value) {
-        self.visit(root, &Reader::new(self.locale, &self.evidence.addresses.base, root));
+        self.visit(root, None, &Reader::new(self.locale, &self.evidence.addresses.base, root));
     }
 
     /// The parser limits the depth of this recursion.
-    fn visit<'v>(&mut self, value: &'v Value, reader: &Reader<'v, '_>) {
+    fn visit<'v>(&mut self, value: &'v Value, outer: Option<&Map<String, Value>>, reader: &Reader<'v, '_>) {
         match value {
             _ if self.matches.len() >= MATCHES_MAX => {}
-            Value::Array(values) => values.iter().for_each(|value| self.visit(value, reader)),
+            Value::Array(values) => values.iter().for_each(|value| self.visit(value, None, reader)),
             Value::Object(map) => {
-                if let Some(found) = self.examine(value, reader) {
+                if let Some(found) = self.examine(value, outer, reader) {
                     return self.matches.push(found);
                 }
                 for (key, inner) in map.iter().filter(|(_, it)| it.is_object() || it.is_array()) {
@@ -122,7 +126,7 @@ impl<'a, 'b> Search<'a, 'b> {
                     push_words(&mut words, key);
                     // A key may also be the address of a product, or a whole query.
                     if key.contains(['-', '(', '/']) || !ASIDE.occur_in(&words) {
-                        self.visit(inner, reader);
+                        self.visit(inner, Some(map), reader);
                     }
                 }
             }
@@ -130,7 +134,12 @@ impl<'a, 'b> Search<'a, 'b> {
         }
     }
 
-    fn examine<'v>(&mut self, node: &'v Value, reader: &Reader<'v, '_>) -> Option<Match> {
+    fn examine<'v>(
+        &mut self,
+        node: &'v Value,
+        outer: Option<&Map<String, Value>>,
+        reader: &Reader<'v, '_>,
+    ) -> Option<Match> {
         if !record::may_have_price(node) {
             return None;
         }
@@ -148,7 +157,10 @@ impl<'a, 'b> Search<'a, 'b> {
             self.codes.contains(&text)
                 || (is_link && web_address(&text, &addresses.base).is_some_and(|url| addresses.include(&url)))
         });
-        let read = || reader.product(node);
+        let mut read = || {
+            let restored = outer.and_then(|cache| apollo::restore(node, cache, &mut self.room));
+            reader.product(restored.as_ref().unwrap_or(node))
+        };
         if !is_named && !is_here {
             if likeness >= 0.85 && self.namesake.is_empty() {
                 self.namesake = read();

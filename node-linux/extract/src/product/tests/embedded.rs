@@ -36,6 +36,10 @@ fn the_state_of_each_framework_gives_the_price() {
         r#"<script>window.__NUXT__=(function(a,b){return {name:'Steel kettle',price:a,currency:b}}(30,"EUR"));</script>"#.into(),
         r#"<script>p = {"handle":"kettle","price":3000,"compare_at_price":null,"currency":"EUR"}</script>"#.into(),
         r#"<script>p = {"slug":"kettle","price":{"centAmount":3000,"currencyCode":"EUR"}}</script>"#.into(),
+        r#"<script>c = {"P:1":{"__typename":"P","slug":"kettle","price":{"__ref":"M:1"},"next":{"__ref":"P:1"}},
+            "M:1":{"__typename":"M","amount":"30.00","currency":"EUR"}}</script>"#.into(),
+        r#"<script>c = {"P:1":{"__typename":"P","slug":"kettle","price":{"type":"id","id":"$P:1.price"}},
+            "$P:1.price":{"__typename":"M","amount":"30.00","currency":"EUR"}}</script>"#.into(),
         r#"<script>p = {"slug":"kettle","price":{"value":3000,"text":"€30.00"}}</script>"#.into(),
     ];
     check("price", &scripts.map(|script| (empty(&script), "30.00 EUR")));
@@ -64,6 +68,12 @@ fn variants_come_from_a_form_or_a_script_and_one_continues_the_product() {
             {"variation_id":2,"sku":"K","display_price":30,"is_in_stock":true}]'></form>"#,
         r#"<script>p = {"handle":"kettle","variants":[{"id":1,"option1":"L","price":4000,"available":false},
             {"id":2,"option1":"S","price":3000,"available":true}]}</script>"#,
+        r#"<form id=product_addtocart_form><input type=hidden name=product value=7></form>
+            <script>teaser({"productId":"8","optionPrices":{}})</script>
+            <script type=text/x-magento-init>{"form":{"configurable":{"spConfig":{"productId":"7",
+            "attributes":{"9":{"code":"size","options":[{"id":"5","label":"L","products":["1"]},{"id":"6","label":"S","products":["2"]}]}},
+            "optionPrices":{"1":{"finalPrice":{"amount":40}},"2":{"finalPrice":{"amount":30}}},
+            "index":{"1":{"9":"5"},"2":{"9":"6"}},"salable":{"9":{"6":["2"]}}}}}}</script>"#,
         "<select name=id><option value=1 disabled>L - €40<option value=2>S - €30</select>",
     ];
     for list in lists {
