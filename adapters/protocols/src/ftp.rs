@@ -12,18 +12,18 @@ mod session;
 mod stream;
 mod transfer;
 
-use std::{fmt, io, sync::Arc, time::Duration};
+use std::{fmt, io, path::Path, sync::Arc, time::Duration};
 
 use futures_util::future::BoxFuture;
 use rustls::ClientConfig;
 use thiserror::Error;
 use tracing::warn;
 
-use self::session::FtpSession;
 pub use self::{
     address::FtpAddress,
     folder::{FileFilter, RemoteFolder},
 };
+use self::{session::FtpSession, transfer::Content};
 
 /// Encryption of the connections.
 #[derive(Clone, Debug)]
@@ -211,11 +211,20 @@ impl FtpClient {
         name: &'a str,
         content: &'a [u8],
     ) -> BoxFuture<'a, Result<String, FtpError>> {
-        Box::pin(async move {
-            let mut session = self.session.take().ok_or(FtpError::Closed)?;
-            let result = session.upload(folder, name, content).await;
-            self.keep(session, result)
-        })
+        self.store(folder, name, Content::Memory(content))
+    }
+
+    /// Does the same as [`Self::upload`] for a local file, without holding it in memory.
+    ///
+    /// # Errors
+    /// Any [`FtpError`]. [`FtpError::Connection`] also if the file cannot be read.
+    pub fn upload_file<'a>(
+        &'a mut self,
+        folder: &'a str,
+        name: &'a str,
+        file: &'a Path,
+    ) -> BoxFuture<'a, Result<String, FtpError>> {
+        self.store(folder, name, Content::File(file))
     }
 
     /// Lists the files in a folder. Leaves out folders, links, hidden files and `*.part`.
@@ -300,6 +309,19 @@ impl FtpClient {
             if let Some(mut session) = self.session.take() {
                 session.quit().await;
             }
+        })
+    }
+
+    fn store<'a>(
+        &'a mut self,
+        folder: &'a str,
+        name: &'a str,
+        content: Content<'a>,
+    ) -> BoxFuture<'a, Result<String, FtpError>> {
+        Box::pin(async move {
+            let mut session = self.session.take().ok_or(FtpError::Closed)?;
+            let result = session.upload(folder, name, content).await;
+            self.keep(session, result)
         })
     }
 

@@ -9,6 +9,7 @@ use super::{
     FtpError, FtpSettings, Security, name,
     session::{FtpSession, len},
     stream::optional,
+    transfer::Content,
 };
 use crate::{finding::Finding, unix_time::now_ms};
 
@@ -146,7 +147,7 @@ impl FtpTrial {
 
     /// Returns whether the file was uploaded. Keeps its present name in `path`.
     async fn use_file(&mut self, path: &mut String) -> Result<bool, FtpError> {
-        let mut sent = self.session.send(path, CONTENT).await;
+        let mut sent = self.session.send(path, Content::Memory(CONTENT)).await.map(drop);
         if sent.is_ok() && self.uploads {
             sent = self.session.size(path).await.map(drop);
         }

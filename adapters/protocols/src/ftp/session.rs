@@ -9,7 +9,7 @@ use tracing::debug;
 use super::{
     FtpAddress, FtpError, FtpSettings, RemoteFile, Security, name,
     stream::{Connector, EscapedNames, optional, within},
-    transfer::Passive,
+    transfer::{Content, Passive},
 };
 
 /// A connection that has logged in, and on which the server has replied to every command.
@@ -59,7 +59,7 @@ impl FtpSession {
         Ok(Self { stream, timeout, passive, is_local: peer.ip().is_loopback(), home, has_mlsd, has_mdtm })
     }
 
-    pub(super) async fn upload(&mut self, folder: &str, name: &str, content: &[u8]) -> Result<String, FtpError> {
+    pub(super) async fn upload(&mut self, folder: &str, name: &str, content: Content<'_>) -> Result<String, FtpError> {
         let hidden = name::part(name)?;
         let folder = name::absolute(&self.home, folder)?;
         self.enter_or_create(&folder).await?;
@@ -173,7 +173,7 @@ impl FtpSession {
     }
 
     /// Uploads to `part`, and renames that to `path`. Deletes `part` after a failure, if the server still answers.
-    async fn store(&mut self, part: &str, path: &str, content: &[u8]) -> Result<(), FtpError> {
+    async fn store(&mut self, part: &str, path: &str, content: Content<'_>) -> Result<(), FtpError> {
         let stored = self.store_and_rename(part, path, content).await;
         let Err(error) = &stored else { return stored };
         if !error.keeps_connection() && !matches!(error, FtpError::Connection { step: "upload", .. }) {
@@ -181,9 +181,11 @@ impl FtpSession {
         }
         optional(self.delete(part).await)?;
         // ProFTPD replaces no file by default, but an upload that is repeated after a crash must succeed.
-        if matches!(error, FtpError::Refused { step: "rename", .. }) {
-            match self.download(path, len(content)).await {
-                Ok(existing) if existing == content => return Ok(()),
+        if matches!(error, FtpError::Refused { step: "rename", .. })
+            && let Ok(content) = content.bytes().await
+        {
+            match self.download(path, len(&content)).await {
+                Ok(existing) if existing == *content => return Ok(()),
                 Err(error) if !error.keeps_connection() => return Err(error),
                 _ => {}
             }
@@ -191,9 +193,8 @@ impl FtpSession {
         stored
     }
 
-    async fn store_and_rename(&mut self, part: &str, path: &str, content: &[u8]) -> Result<(), FtpError> {
-        self.send(part, content).await?;
-        let (expected, actual) = (len(content), self.size(part).await?);
+    async fn store_and_rename(&mut self, part: &str, path: &str, content: Content<'_>) -> Result<(), FtpError> {
+        let (expected, actual) = (self.send(part, content).await?, self.size(part).await?);
         if actual != expected {
             return Err(FtpError::Incomplete { path: part.to_owned(), expected, actual });
         }

@@ -1,7 +1,9 @@
 //! Commands that use a passive data connection.
 
 use std::{
+    borrow::Cow,
     io,
+    path::Path,
     sync::{
         Arc,
         atomic::{AtomicBool, Ordering},
@@ -14,7 +16,8 @@ use suppaftp::{
     tokio::{AsyncRustlsFtpStream, AsyncRustlsStream, TransferStream},
 };
 use tokio::{
-    io::{AsyncReadExt as _, AsyncWriteExt as _},
+    fs,
+    io::{AsyncRead, AsyncReadExt as _, AsyncWriteExt as _},
     net::TcpStream,
     time,
 };
@@ -91,17 +94,51 @@ impl Transfer<'_> {
     }
 }
 
+/// The content of an upload.
+#[derive(Clone, Copy)]
+pub(super) enum Content<'a> {
+    Memory(&'a [u8]),
+    File(&'a Path),
+}
+
+impl<'a> Content<'a> {
+    pub(super) async fn bytes(self) -> io::Result<Cow<'a, [u8]>> {
+        match self {
+            Self::Memory(bytes) => Ok(bytes.into()),
+            Self::File(path) => Ok(fs::read(path).await?.into()),
+        }
+    }
+
+    async fn reader(self) -> io::Result<Box<dyn AsyncRead + Send + Unpin + 'a>> {
+        match self {
+            Self::Memory(bytes) => Ok(Box::new(bytes)),
+            Self::File(path) => Ok(Box::new(fs::File::open(path).await?)),
+        }
+    }
+}
+
 impl FtpSession {
-    /// Sends a file.
-    pub(super) async fn send(&mut self, path: &str, content: &[u8]) -> Result<(), FtpError> {
+    /// Sends a file, and returns its size.
+    pub(super) async fn send(&mut self, path: &str, content: Content<'_>) -> Result<u64, FtpError> {
         let transfer = Transfer::Store(path);
         let (step, timeout) = (transfer.step(), self.timeout);
+        let mut reader =
+            within(timeout, step, async { content.reader().await.map_err(Suppaftp::ConnectionError) }).await?;
         let mut data = self.open(transfer).await?;
         let sent = within_transfer_timeout(step, async {
-            for chunk in content.chunks(CHUNK_SIZE) {
-                within(timeout, step, async { data.write_all(chunk).await.map_err(Suppaftp::ConnectionError) }).await?;
+            let (mut chunk, mut size) = (Vec::with_capacity(CHUNK_SIZE), 0);
+            loop {
+                let pass_on = async {
+                    reader.read_buf(&mut chunk).await?;
+                    data.write_all(&chunk).await
+                };
+                within(timeout, step, async { pass_on.await.map_err(Suppaftp::ConnectionError) }).await?;
+                if chunk.is_empty() {
+                    return Ok(size);
+                }
+                size += len(&chunk);
+                chunk.clear();
             }
-            Ok(())
         })
         .await;
         if matches!(sent, Err(FtpError::Timeout(_))) {
