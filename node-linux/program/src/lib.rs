@@ -83,6 +83,9 @@ pub fn main(version: &'static str) -> ExitCode {
 }
 
 fn play(command: &RoleCommand, mut loaded: Loaded) -> ExitCode {
+    if matches!(command, RoleCommand::Scraper(_) | RoleCommand::Dev(_)) {
+        symphony_scraper::limit_allocator();
+    }
     dual_stack::widen_defaults(&mut loaded);
     let is_log_set = loaded.is_set("log", "filter");
     let mut warnings = loaded.warnings().to_vec();

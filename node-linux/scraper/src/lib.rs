@@ -12,10 +12,12 @@
 //! - `deliver`: `publish.rs` sends items to the queue, `again.rs` those that it has lost, and `runs.rs` the
 //!   start, gone items and result of a run; `report.rs` writes CSV and JSON, and `upload.rs` sends them by FTP.
 //! - `progress`: what users see of a run: figures, findings, terminal.
+//! - `allocator`: the settings that keep its memory small.
 //! - `plan`, `preview`: the compiled settings of a site; a run without state, for `symphony preview`.
 //!
 //! This crate is a part of the program `symphony`. Only that is an interface: names here may change in any release.
 
+mod allocator;
 mod compat;
 mod deliver;
 mod error;
@@ -32,6 +34,7 @@ pub mod role;
 mod run;
 mod schedule;
 
+pub use allocator::limit_allocator;
 pub use compat::{Wiring, run_wired};
 pub use deliver::upload::{Upload, UploadError};
 pub use error::ScrapeError;

@@ -1,12 +1,12 @@
 //! Role `scraper`: connects the scraper to the queue, the FTP server and its own HTTP server.
 
-use std::sync::Arc;
+use std::{path::Path, sync::Arc};
 
 use async_trait::async_trait;
 use symphony_config::{self as config, Config};
 use symphony_protocols::{
     broker::{self, Broker, BrokerError},
-    ftp::{FtpClient, FtpSettings},
+    ftp::{FtpClient, FtpError, FtpSettings},
     http::{Health, operations, serve},
     task,
     tls::Tls,
@@ -94,10 +94,21 @@ impl FtpUpload {
 #[async_trait]
 impl Upload for FtpUpload {
     async fn upload(&self, name: &str, content: Vec<u8>) -> Result<(), UploadError> {
-        let failed = |error: symphony_protocols::ftp::FtpError| UploadError(error.to_string());
         let mut client = FtpClient::connect(&self.settings).await.map_err(failed)?;
         client.upload(&self.folder, name, &content).await.map_err(failed)?;
         client.quit().await;
         Ok(())
     }
+
+    async fn upload_file(&self, name: &str, file: &Path) -> Result<(), UploadError> {
+        let mut client = FtpClient::connect(&self.settings).await.map_err(failed)?;
+        client.upload_file(&self.folder, name, file).await.map_err(failed)?;
+        client.quit().await;
+        Ok(())
+    }
+}
+
+#[expect(clippy::needless_pass_by_value, reason = "for `map_err`")]
+fn failed(error: FtpError) -> UploadError {
+    UploadError(error.to_string())
 }

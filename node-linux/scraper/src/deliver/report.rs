@@ -18,7 +18,7 @@ pub(crate) use summary::Summary;
 /// Most bytes of items in a report of one part. The manager stores files of up to 64 MiB.
 const WHOLE_SIZE_MAX: usize = 56 * 1024 * 1024;
 
-/// Most bytes of items in each part of a larger report. Scraper, manager and leader each hold a part in memory.
+/// Most bytes of items in each part of a larger report. Manager and leader each hold a part in memory.
 const PART_SIZE_MAX: usize = 16 * 1024 * 1024;
 
 /// The format of the JSON file, and of the CSV file with the same name.

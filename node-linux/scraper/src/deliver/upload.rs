@@ -40,6 +40,14 @@ pub trait Upload: Send + Sync + 'static {
     /// # Errors
     /// [`UploadError`]. The scraper keeps the file and tries again.
     async fn upload(&self, name: &str, content: Vec<u8>) -> Result<(), UploadError>;
+
+    /// Uploads a local file. By default, this reads it into memory for [`Self::upload`].
+    ///
+    /// # Errors
+    /// The same.
+    async fn upload_file(&self, name: &str, file: &Path) -> Result<(), UploadError> {
+        self.upload(name, fs::read(file).await.map_err(|error| UploadError(error.to_string()))?).await
+    }
 }
 
 /// An upload failed.
@@ -215,9 +223,8 @@ impl Delivery {
     }
 
     async fn upload_one(&self, path: &Path, name: &str) -> Result<(), String> {
-        let content = fs::read(path).await.map_err(|error| error.to_string())?;
-        let bytes = content.len();
-        match timeout(UPLOAD_TIMEOUT, self.upload.upload(name, content)).await {
+        let bytes = fs::metadata(path).await.map_err(|error| error.to_string())?.len();
+        match timeout(UPLOAD_TIMEOUT, self.upload.upload_file(name, path)).await {
             Ok(Ok(())) => {}
             Ok(Err(error)) => return Err(error.to_string()),
             Err(_) => return Err(format!("not done after {UPLOAD_TIMEOUT:?}")),

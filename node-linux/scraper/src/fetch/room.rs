@@ -25,6 +25,9 @@ static BODIES: [(usize, Semaphore); 3] = [
 /// Ordinary pages that are decompressed or read at once, over all sites. Each may take 50 MB.
 const READERS_MAX: u32 = 2;
 
+/// The bytes that a tag counts as. So a page of more than about 50,000 tags is read alone.
+const SIZE_OF_TAG: usize = 40;
+
 static READERS: Semaphore = Semaphore::const_new(READERS_MAX as usize);
 
 /// The memory that one run may use.
@@ -81,20 +84,13 @@ impl BodyRoom {
     }
 }
 
-/// Makes the allocator of this process return large blocks and free pages to the system.
-///
-/// After a large page, glibc otherwise keeps up to 64 MiB for each thread that has read one.
-pub(crate) fn return_freed_memory() {
-    #[cfg(all(target_os = "linux", target_env = "gnu"))]
-    #[expect(unsafe_code, reason = "the allocator has no safe interface for its settings")]
-    for setting in [libc::M_MMAP_THRESHOLD, libc::M_TRIM_THRESHOLD] {
-        // SAFETY: the function takes two numbers, and locks the allocator.
-        unsafe { libc::mallopt(setting, 1024 * 1024) };
-    }
-}
-
 /// Waits for the turn to decompress or read `size` bytes. A page above 2 MiB is read alone. A fifth of real product
 /// pages have 1 to 2 MiB, and reading those alone too took a third longer.
 pub(crate) async fn for_reading(size: usize) -> Option<SemaphorePermit<'static>> {
     READERS.acquire_many(if size > 2 * MEDIUM_BODY_SIZE_MAX { READERS_MAX } else { 1 }).await.ok()
+}
+
+/// Waits for the turn to read a page. Its tree can take more memory than its size suggests.
+pub(crate) async fn for_reading_page(body: &[u8]) -> Option<SemaphorePermit<'static>> {
+    for_reading(body.len().max(memchr::memchr_iter(b'<', body).count() * SIZE_OF_TAG)).await
 }

@@ -150,7 +150,7 @@ async fn look(tools: &Arc<Tools>, errand: Errand, known: Known, cost: &mut Cost)
                 None => Rendered { page, warnings: BTreeSet::new(), bytes: 0 },
             };
             cost.bytes += rendered.bytes;
-            let (tools, turn) = (Arc::clone(tools), room::for_reading(rendered.page.body.len()).await);
+            let (tools, turn) = (Arc::clone(tools), room::for_reading_page(&rendered.page.body).await);
             return in_background(move || (read(&tools, &errand, rendered, known, asked_at_ms), turn).0).await;
         }
         (FetchOutcome::Redirect(redirect), _) => VisitOutcome::Redirect(redirect),

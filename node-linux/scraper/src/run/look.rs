@@ -28,8 +28,8 @@ use crate::{
     },
 };
 
-/// Pages between crawl and sorter. If they pile up, the crawl waits.
-const HARVESTS_MAX: usize = 8;
+/// Pages between crawl and sorter. If they pile up, the crawl waits. Each may have 4 MiB of items.
+const HARVESTS_MAX: usize = 2;
 
 /// A crawl whose items are all published.
 pub(super) struct Crawled {
