@@ -2,4 +2,5 @@
 
 pub mod definition;
 pub mod schedule;
+pub mod secret;
 pub mod work;

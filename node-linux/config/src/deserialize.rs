@@ -13,12 +13,14 @@ use serde::{
 use toml::de::DeValue;
 
 use crate::{
-    Secret,
     error::Problem,
     origin::Origin,
     path::{Path, Segment},
     tree::{Table, TableEntry, TreeNode, Value},
 };
+
+/// Name of [`crate::Secret`] for serde, which marks values that error messages must not quote.
+const SECRET_TYPE_NAME: &str = "Secret";
 
 /// Converts `root`.
 ///
@@ -212,7 +214,7 @@ impl<'de> Deserializer<'de> for TreeNode {
     }
 
     fn deserialize_newtype_struct<V: Visitor<'de>>(self, name: &str, visitor: V) -> Result<V::Value, ValueError> {
-        if name != Secret::TYPE_NAME || matches!(self.value, Value::Text(_) | Value::String(_)) {
+        if name != SECRET_TYPE_NAME || matches!(self.value, Value::Text(_) | Value::String(_)) {
             return visitor.visit_newtype_struct(self);
         }
         // Do not show the number in `password = 1234`: it is a secret.

@@ -38,7 +38,6 @@ mod path;
 mod pattern;
 mod public;
 mod role;
-mod secret;
 mod secret_file;
 pub mod section;
 #[cfg(test)]
@@ -55,8 +54,8 @@ pub use mail::mail_client;
 pub use pattern::PathPattern;
 pub use public::{is_local, is_public, is_public_host, is_public_without_fields};
 pub use role::Role;
-pub use secret::Secret;
 pub use section::*;
+pub use symphony_model::steering::secret::Secret;
 pub use validate::{
     site::{Matcher, decimal_separator, header},
     text::{host_and_port, http_url, page_url},

@@ -1,16 +1,14 @@
 //! Secrets in the configuration.
 
 use serde::{Deserialize, Serialize, Serializer};
-use symphony_model::steering::definition::PLACEHOLDER;
+
+use super::definition::PLACEHOLDER;
 
 /// A value that logs and error messages do not show. It is serialized as a placeholder.
 #[derive(Clone, Default, PartialEq, Eq, Deserialize)]
 pub struct Secret(String);
 
 impl Secret {
-    /// Name of the type for serde, which marks values that error messages must not quote.
-    pub(crate) const TYPE_NAME: &str = "Secret";
-
     /// Returns the secret.
     #[must_use]
     pub fn expose(&self) -> &str {
