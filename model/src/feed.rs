@@ -1,12 +1,16 @@
 //! Suppliers' price lists: how they are read, and what became of them.
 
 mod fate;
+mod reading;
 
 use std::{collections::BTreeMap, fmt};
 
 use serde::{Deserialize, Serialize};
 
-pub use self::fate::ListVersion;
+pub use self::{
+    fate::ListVersion,
+    reading::{FeedMemory, KeyColumn, ListKey, ListReading},
+};
 
 /// The name of code page 850 in [`FeedSettings::encoding`]. All other names are those of the web.
 pub const DOS_ENCODING: &str = "cp850";
@@ -100,8 +104,14 @@ pub struct ListReport {
     pub problems: Vec<RowProblem>,
     /// Doubts about the whole list, with their remedies.
     pub warnings: Vec<String>,
+    /// Choices that leave little doubt, such as that of a net price beside a gross one.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub notes: Vec<String>,
     /// The first rows that are not empty.
     pub first_rows: Vec<ShownRow>,
+    /// What the feed remembers of the list; none if its columns were not found.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub reading: Option<ListReading>,
 }
 
 /// A column, and the field that it becomes.

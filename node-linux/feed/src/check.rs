@@ -8,7 +8,7 @@ use std::{
 
 use bytes::Bytes;
 use symphony_model::{
-    feed::{ColumnRole, FeedSettings, ListReport, RowProblem, ShownRow},
+    feed::{ColumnRole, FeedMemory, FeedSettings, ListReport, RowProblem, ShownRow},
     item::Item,
     stock::Stock,
     text::with_separators,
@@ -52,8 +52,18 @@ pub struct CheckedList {
     has_damaged_key: bool,
 }
 
-/// Reads a file. Returns the list unless the report has a refusal. This takes seconds for a large file.
+/// Reads the first list of a feed. Returns it unless the report has a refusal. This takes seconds for a large file.
 pub fn check(content: Bytes, settings: &FeedSettings, scope: Scope) -> (ListReport, Option<CheckedList>) {
+    check_next(content, settings, scope, &FeedMemory::New)
+}
+
+/// Reads a list like [`check`], with the key that its feed already uses.
+pub fn check_next(
+    content: Bytes,
+    settings: &FeedSettings,
+    scope: Scope,
+    _memory: &FeedMemory,
+) -> (ListReport, Option<CheckedList>) {
     let mut report = ListReport::default();
     let list = read(content, settings, scope, &mut report).map_err(|refusal| report.refusal = Some(refusal.0)).ok();
     (report, list)
@@ -73,6 +83,7 @@ fn read(
     report.first_rows = rows.iter().map(shown).collect();
     let layout = Layout::survey(&mut table, &view, headings?, settings, rows_read)?;
     report.columns = layout.columns();
+    report.reading = Some(layout.reading(settings));
     let mut list = CheckedList { table, view, layout, ids: Vec::new(), twins: BTreeMap::new(), has_damaged_key: false };
     list.find_faults(rows_read, report)?;
     rows.iter().zip(&mut report.first_rows).for_each(|(row, shown)| list.explain(row, shown));

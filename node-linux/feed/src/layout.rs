@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, ops::ControlFlow};
 
 use symphony_extract::locale::{Separator, Sign};
 use symphony_model::{
-    feed::{ColumnRole, FeedSettings, ListColumn},
+    feed::{ColumnRole, FeedSettings, KeyColumn, ListColumn, ListKey, ListReading},
     text::fold,
 };
 
@@ -86,6 +86,20 @@ impl Layout {
             ListColumn { letter: letter(column), heading, field: field.to_owned() }
         };
         all.into_iter().map(describe).collect()
+    }
+
+    /// Returns what the feed remembers of the list.
+    pub(crate) fn reading(&self, settings: &FeedSettings) -> ListReading {
+        let Headings { row, roles, key, .. } = &self.headings;
+        let heading = |column: usize| row.cell(column).map_or_else(|| letter(column), |cell| cell.text.clone());
+        let role = |column| roles.iter().find(|(_, own)| *own == column).map(|(role, _)| *role);
+        let columns = key.iter().map(|column| KeyColumn { heading: heading(*column), role: role(column) }).collect();
+        ListReading {
+            headings: roles.iter().map(|(role, column)| (role.name().to_owned(), heading(*column))).collect(),
+            key: ListKey { columns, spare: None, is_set: !settings.key.is_empty() },
+            decimal: self.prices.separator().map(|it| if it == Separator::Comma { "," } else { "." }.to_owned()),
+            ..ListReading::default()
+        }
     }
 
     /// Names a column in a message: `D ("Price")`.

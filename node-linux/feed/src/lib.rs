@@ -25,6 +25,6 @@ mod table;
 mod vocabulary;
 mod workbook;
 
-pub use check::{CheckedList, Scope, check};
+pub use check::{CheckedList, Scope, check, check_next};
 pub use refusal::Refusal;
 pub use table::has_list_name;

@@ -1,0 +1,65 @@
+//! How a list was read. A feed remembers this for its next list.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+use super::ColumnRole;
+
+/// The choices that were made for a whole list. The database stores this as JSON.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct ListReading {
+    /// The heading of each role, by [`ColumnRole::name`]. A column without a heading has its letter.
+    pub headings: BTreeMap<String, String>,
+    /// The columns that identify an item.
+    pub key: ListKey,
+    /// The decimal separator of the prices; none if no cell tells it, as in a workbook.
+    pub decimal: Option<String>,
+    /// The number by which all prices are divided, such as 100 for cents; none if they count as they are.
+    pub divisor: Option<u32>,
+    /// The sheets with prices that were left out.
+    pub other_sheets: Vec<String>,
+    /// The warnings that deserve a mail, without their numbers of rows, so that those of two lists can be compared.
+    pub doubts: Vec<String>,
+}
+
+/// The columns from which the id of an item is made.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct ListKey {
+    /// The columns, in their order in the id.
+    pub columns: Vec<KeyColumn>,
+    /// The column that identifies a row in which they are empty.
+    pub spare: Option<KeyColumn>,
+    /// Whether the setting `key` has named them.
+    pub is_set: bool,
+}
+
+/// A column of a key.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct KeyColumn {
+    /// Its heading, or else its letter.
+    pub heading: String,
+    /// Its role, by which it is found under another heading. A GTIN enters the id with 14 digits.
+    pub role: Option<ColumnRole>,
+}
+
+/// What a feed knows of its earlier lists.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub enum FeedMemory {
+    /// It has no items, so any key will do.
+    #[default]
+    New,
+    /// It has items, but no reading. Their key is `sku`, or else `gtin`, or else `name`, whatever the cells hold.
+    Items,
+    /// Its last stored list was read in this way.
+    Reading(ListReading),
+}
+
+impl ListReading {
+    /// Returns whether the list has a doubt that the `last` one did not have.
+    pub fn has_new_doubt(&self, last: Option<&Self>) -> bool {
+        self.doubts.iter().any(|doubt| last.is_none_or(|last| !last.doubts.contains(doubt)))
+    }
+}
