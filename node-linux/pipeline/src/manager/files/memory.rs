@@ -57,7 +57,8 @@ impl Memory {
     }
 
     /// Takes a new listing and returns the files to fetch now: those that did not change since the last one and are not
-    /// done. Failed files come last, so that one bad file cannot block the rest.
+    /// done. The oldest come first, because price lists apply in that order. Failed files come last, so that one bad file
+    /// cannot block the rest.
     pub(super) fn look(&mut self, listing: &[RemoteFile], now: Instant) -> Vec<RemoteFile> {
         let mut before = mem::replace(&mut self.listed, HashMap::with_capacity(listing.len()));
         let mut stable = Vec::new();
@@ -75,7 +76,7 @@ impl Memory {
             };
             self.listed.insert(path, listed);
         }
-        stable.sort_by_key(|(attempts, _)| *attempts);
+        stable.sort_by_cached_key(|(attempts, file)| (*attempts, file.modified_at_ms, file.path.clone()));
         stable.into_iter().map(|(_, file)| file).collect()
     }
 
@@ -157,6 +158,15 @@ mod tests {
         assert!(look(&mut memory, 2).is_empty());
         assert!(look(&mut memory, 3).is_empty());
         assert_eq!(look(&mut memory, 3), [file("a", 3)]);
+    }
+
+    #[test]
+    fn the_oldest_file_comes_first_and_then_the_name_decides() {
+        let mut memory = Memory::default();
+        let listing = [RemoteFile { modified_at_ms: 2, ..file("a", 1) }, file("c", 1), file("b", 1)];
+        let _ = memory.look(&listing, Instant::now());
+        let names: Vec<_> = memory.look(&listing, Instant::now()).into_iter().map(|file| file.name).collect();
+        assert_eq!(names, ["b", "c", "a"]);
     }
 
     #[test]
