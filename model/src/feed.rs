@@ -1,6 +1,9 @@
 //! Suppliers' price lists: how they are read, and what became of them.
 
 mod fate;
+mod fields;
+mod last;
+pub mod link;
 mod reading;
 
 use std::{collections::BTreeMap, fmt};
@@ -9,8 +12,11 @@ use serde::{Deserialize, Serialize};
 
 pub use self::{
     fate::ListVersion,
+    fields::ListFields,
+    last::{LastList, PriceMoves},
     reading::{FeedMemory, KeyColumn, ListKey, ListReading},
 };
+use crate::steering::secret::Secret;
 
 /// The name of code page 850 in [`FeedSettings::encoding`]. All other names are those of the web.
 pub const DOS_ENCODING: &str = "cp850";
@@ -21,7 +27,8 @@ pub const DOS_ENCODING: &str = "cp850";
 pub struct FeedSettings {
     /// Name of the feed, which is the site of its items.
     pub name: String,
-    /// Pattern for the paths of its files.
+    /// Pattern for the paths of its files; empty if it has only a `url`.
+    #[serde(default)]
     pub path: String,
     /// Whether a list has only the items that have changed.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -47,6 +54,24 @@ pub struct FeedSettings {
     /// Headings of columns. An empty one says that there is no such column.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub columns: BTreeMap<ColumnRole, String>,
+    /// Address from which the list is fetched. Its query often holds a key.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub url: Option<Secret>,
+    /// Time between two requests for `url`, such as `6h`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub every: Option<String>,
+    /// Account for `url`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub user: Option<String>,
+    /// Its password.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub password: Option<Secret>,
+    /// Headers of requests to the host of `url`.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub headers: BTreeMap<String, Secret>,
+    /// Whether `url` and its redirects may lead to any private address.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub private_network: bool,
 }
 
 /// What a column means.
@@ -166,7 +191,7 @@ pub struct ShownRow {
 pub enum ListState {
     /// It is not read yet.
     Waiting,
-    /// It lacks most of the feed's items, and waits for an operator.
+    /// It lacks most of the feed's items or has doubts, and waits for an operator.
     Held,
     /// An operator has accepted it, and it is not read yet.
     Accepted,
@@ -176,7 +201,7 @@ pub enum ListState {
     Stored,
     /// It cannot be read. Nothing has changed.
     Refused,
-    /// A newer list of its feed is stored. Nothing has changed.
+    /// A newer list of its feed has replaced it. Nothing has changed.
     Outdated,
     /// An operator has dismissed it. Nothing has changed.
     Dismissed,
@@ -205,7 +230,7 @@ pub struct PriceList {
     pub id: i64,
     /// The settings that it is read with.
     pub settings: FeedSettings,
-    /// Path on the FTP server.
+    /// Path on the FTP server, or that of a [link](link::LinkState::path).
     pub path: String,
     /// SHA-256 of the content.
     pub sha256: String,
@@ -223,6 +248,8 @@ pub struct PriceList {
     pub effect: ListEffect,
     /// How it was read.
     pub report: ListReport,
+    /// How it differs from the last list in a way that an operator must confirm, in sentences.
+    pub doubts: Vec<String>,
 }
 
 /// Numbers of items.

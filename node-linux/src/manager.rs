@@ -49,6 +49,7 @@ impl ManagerRole {
         let role = symphony_pipeline::manager::ManagerRole {
             config,
             fetches_files,
+            download: None,
             broker,
             database: database.into(),
             mailer,

@@ -112,6 +112,8 @@ mod files {
 
 /// Suppliers' price lists.
 mod lists {
+    mod last;
+    pub(crate) mod links;
     pub(crate) mod queue;
     pub(crate) mod steps;
     mod versions;
@@ -136,7 +138,11 @@ pub use self::{
     definitions::latest::{DefinitionHead, Revised},
     files::dead::cut_reason,
     letters::{LetterFilter, NewLetter, StoredLetter},
-    lists::{queue::FetchedFile, steps::ListStep},
+    lists::{
+        links::FailingLink,
+        queue::{FetchedFile, NextList},
+        steps::ListStep,
+    },
     schema::check::check,
     search::scan::ItemScan,
     sites::summary::RunSummary,

@@ -33,6 +33,7 @@ const RATES: [&str; 4] = [
 const PROBLEMS: &str = "
     SELECT COUNT(*) FROM (
         SELECT 1 FROM dead_letters UNION ALL SELECT 1 FROM dead_files UNION ALL SELECT 1 FROM mails WHERE state = 'dead'
+        UNION ALL SELECT 1 FROM list_links WHERE error IS NOT NULL
         UNION ALL SELECT 1 FROM price_lists WHERE state IN ('held', 'refused') LIMIT $1) AS problems";
 
 #[derive(Default, Deserialize)]

@@ -1,5 +1,7 @@
 //! Stores price lists as a manager would, and waits for the leader to read them.
 
+pub mod supplier;
+
 use sha2::{Digest as _, Sha256};
 use symphony_adapters::database::{Database, NewFile};
 use symphony_model::feed::{ListState, PriceList};

@@ -2,11 +2,14 @@
 
 use serde::Deserialize;
 
-use super::{ListEffect, ListState, PriceList};
+use super::{ListEffect, ListState, PriceList, link::feed_of_path};
 use crate::run::{RunFinding, RunResult};
 
 /// A modification time that is further ahead of the list's arrival is wrong, and must not block all later lists.
 const AHEAD_MAX_MS: i64 = 24 * 3600 * 1000;
+
+/// Most newer lists that a late list with `changes_only` is compared with.
+const NEWER_LISTS_MAX: usize = 100;
 
 /// Most problems and warnings that the page of sites shows.
 const FINDINGS_MAX: usize = 10;
@@ -24,13 +27,15 @@ pub struct ListVersion {
     pub arrived_at_ms: i64,
     /// Whether retention has kept its file.
     pub has_file: bool,
+    /// Whether it has only the items that have changed, so that no other list replaces it.
+    pub changes_only: bool,
 }
 
 impl ListVersion {
-    /// Returns whether a newer list of the `feed` is stored.
-    pub fn has_newer(&self, feed: &[Self]) -> bool {
+    /// Returns the stored lists of the `feed` that are newer.
+    pub fn newer<'a>(&'a self, feed: &'a [Self]) -> impl Iterator<Item = &'a Self> {
         let is_ahead = |list: &Self| list.modified_at_ms > list.arrived_at_ms.saturating_add(AHEAD_MAX_MS);
-        feed.iter().filter(|other| matches!(other.state, ListState::Storing | ListState::Stored)).any(|other| {
+        feed.iter().filter(|other| matches!(other.state, ListState::Storing | ListState::Stored)).filter(move |other| {
             if is_ahead(self) || is_ahead(other) {
                 other.id > self.id
             } else {
@@ -39,23 +44,42 @@ impl ListVersion {
         })
     }
 
+    /// Returns whether a newer list of the `feed` is stored.
+    pub fn has_newer(&self, feed: &[Self]) -> bool {
+        self.newer(feed).next().is_some()
+    }
+
+    /// Returns whether the list comes too late. Changes still count if the newer lists can tell what they have set.
+    pub fn is_outdated(&self, feed: &[Self]) -> bool {
+        let is_comparable = |(place, other): (usize, &Self)| {
+            self.changes_only && other.changes_only && other.has_file && place < NEWER_LISTS_MAX
+        };
+        !self.newer(feed).enumerate().all(is_comparable)
+    }
+
     /// Returns whether the list is read again when the settings of its feed change.
     pub fn follows_settings(&self, feed: &[Self]) -> bool {
-        let is_settled = matches!(self.state, ListState::Storing | ListState::Outdated | ListState::Dismissed);
-        !is_settled && self.has_file && !self.has_newer(feed)
+        self.has_file
+            && match self.state {
+                ListState::Storing | ListState::Outdated | ListState::Dismissed => false,
+                ListState::Stored => !self.has_newer(feed),
+                ListState::Waiting | ListState::Held | ListState::Accepted | ListState::Refused => {
+                    !self.is_outdated(feed)
+                }
+            }
     }
 
     /// Returns whether the list waits for an operator in vain, because a newer one is stored.
     pub fn is_overtaken(&self, feed: &[Self]) -> bool {
-        matches!(self.state, ListState::Held | ListState::Refused) && self.has_newer(feed)
+        matches!(self.state, ListState::Held | ListState::Refused) && self.is_outdated(feed)
     }
 
-    /// Returns whether the list can be deleted. The newest stored one stays, to keep older ones out.
+    /// Returns whether the list can be deleted. The newest stored one without a file stays, to keep older ones out.
     pub fn is_forgotten(&self, feed: &[Self]) -> bool {
         !self.has_file
             && match self.state {
                 ListState::Refused | ListState::Outdated | ListState::Dismissed => true,
-                ListState::Stored => self.has_newer(feed),
+                ListState::Stored => self.newer(feed).any(|other| !other.has_file || !other.changes_only),
                 ListState::Waiting | ListState::Held | ListState::Accepted | ListState::Storing => false,
             }
     }
@@ -69,9 +93,26 @@ impl ListState {
 }
 
 impl PriceList {
-    /// Returns whether the list must wait for an operator, because it lacks most of the feed's items.
+    /// Returns whether the list must wait for an operator.
     pub fn must_be_held(&self) -> bool {
-        self.state == ListState::Waiting && self.effect.missing > self.effect.before / 2
+        self.state == ListState::Waiting && (self.lacks_most_items() || !self.doubts.is_empty())
+    }
+
+    /// Returns whether the list lacks more than half of the feed's items.
+    pub fn lacks_most_items(&self) -> bool {
+        self.effect.missing > self.effect.before / 2
+    }
+
+    /// Returns whether a list that is not read yet must be compared with the last one. One that was stored before is read
+    /// again because of new settings, and these are meant to change it.
+    pub fn needs_comparison(&self) -> bool {
+        let was_stored = self.started_at_ms > 0 && self.report.refusal.is_none() && self.doubts.is_empty();
+        self.state == ListState::Waiting && !was_stored
+    }
+
+    /// Returns whether the list was fetched from the `url` of its feed.
+    pub fn is_from_link(&self) -> bool {
+        feed_of_path(&self.path).is_some()
     }
 
     /// Returns the result of the feed's run that this list is.
@@ -98,7 +139,7 @@ mod tests {
     use super::{ListState::*, *};
 
     fn list(id: i64, state: ListState, modified_at_ms: i64) -> ListVersion {
-        ListVersion { id, state, modified_at_ms, arrived_at_ms: 1_000, has_file: true }
+        ListVersion { id, state, modified_at_ms, arrived_at_ms: 1_000, has_file: true, changes_only: false }
     }
 
     #[test]
@@ -117,6 +158,16 @@ mod tests {
         assert!(!feed.iter().any(|list| list.is_forgotten(&feed)));
         let feed = feed.map(|list| ListVersion { has_file: false, ..list });
         assert_eq!(feed.map(|list| list.is_forgotten(&feed)), [true, false, false, true, true]);
+    }
+
+    #[test]
+    fn late_changes_count_while_the_newer_lists_have_their_files() {
+        let changes = |id, state, has_file| ListVersion { changes_only: true, has_file, ..list(id, state, id) };
+        let late = changes(2, Held, true);
+        assert!(!late.is_overtaken(&[changes(3, Stored, true)]) && late.follows_settings(&[changes(3, Stored, true)]));
+        assert!(late.is_overtaken(&[changes(3, Stored, false)]) && late.is_overtaken(&[list(3, Stored, 3)]));
+        let feed = [changes(1, Stored, false), changes(3, Stored, false), changes(4, Stored, true)];
+        assert_eq!(feed.map(|list| list.is_forgotten(&feed)), [true, false, false]);
     }
 
     #[test]

@@ -2,6 +2,8 @@
 
 mod request;
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize as _, Serialize};
 use serde_json::{Map, Value};
 use symphony_model::{
@@ -54,18 +56,15 @@ impl Site {
             let fields = fields.iter().map(|(name, field)| (name.clone(), differing(field, &Field::default()).into()));
             keys.insert("fields".into(), Value::Object(fields.collect()));
         }
-        if !self.headers.is_empty() {
-            let headers = self.headers.iter().map(|(name, value)| (name.clone(), value.expose().into()));
-            keys.insert("headers".into(), Value::Object(headers.collect()));
-        }
-        exposing(keys, "proxy", self.proxy.as_ref())
+        expose_headers(&mut keys, &self.headers);
+        exposing(keys, "proxy", self.proxy.as_ref()).into()
     }
 }
 
 impl AlertSettings {
     /// Returns the keys that differ from their defaults, with their secrets.
     fn settings(&self) -> Value {
-        exposing(differing(self, &Self::default()), "webhook", self.webhook.as_ref())
+        exposing(differing(self, &Self::default()), "webhook", self.webhook.as_ref()).into()
     }
 }
 
@@ -87,12 +86,13 @@ pub fn is_of_section(key: &str) -> bool {
     key.split_once('.').is_some_and(|(section, _)| known::sections().contains(&section))
 }
 
-/// Replaces the secrets in the settings of a site or a rule by the placeholder.
+/// Replaces the secrets in the settings of a site, a feed or a rule by the placeholder.
 pub fn hide_secrets(settings: &mut Value) {
     for (key, value) in settings.as_object_mut().into_iter().flatten() {
         match (key.as_str(), value) {
             ("headers", Value::Object(headers)) => headers.values_mut().for_each(|value| *value = PLACEHOLDER.into()),
-            ("headers" | "proxy" | "webhook", value) => *value = PLACEHOLDER.into(),
+            ("headers" | "password" | "proxy" | "webhook", value) => *value = PLACEHOLDER.into(),
+            ("url", Value::String(address)) => *address = without_query(address),
             ("start", Value::Array(addresses)) => {
                 for address in addresses {
                     if let Some(hidden) = address.as_str().and_then(without_account) {
@@ -105,7 +105,7 @@ pub fn hide_secrets(settings: &mut Value) {
     }
 }
 
-/// Returns a warning for each placeholder that cannot keep a secret: that of a header, or of a rule without a name.
+/// Returns a warning for each placeholder that cannot keep a secret: that of a header, of a feed, or of a rule without a name.
 pub(crate) fn placeholders(config: &Config) -> impl Iterator<Item = String> {
     let is_hidden = |secret: &Secret| secret.expose() == PLACEHOLDER;
     let headers = config.scraper.sites.iter().flat_map(move |site| {
@@ -114,6 +114,9 @@ pub(crate) fn placeholders(config: &Config) -> impl Iterator<Item = String> {
     });
     let unnamed = config.alerts.iter().enumerate().filter(|(_, rule)| rule.name.is_none());
     let webhooks = unnamed.filter(move |(_, rule)| rule.webhook.as_ref().is_some_and(is_hidden));
+    let feeds =
+        config.feeds.iter().filter(move |feed| feed.password.iter().chain(feed.headers.values()).any(is_hidden));
+    let headers = headers.chain(feeds.map(|feed| format!("the password or a header of the feed {:?}", feed.name)));
     let all = headers.chain(webhooks.map(|(index, _)| format!("alerts[{index}].webhook")));
     all.map(|what| format!("{what} is {PLACEHOLDER:?}, which cannot work: put its value in"))
 }
@@ -126,8 +129,23 @@ fn without_account(address: &str) -> Option<String> {
     Some(format!("{scheme}://{PLACEHOLDER}{}", rest.get(at..)?))
 }
 
+/// Returns the address of a list with the placeholder for its query, which often holds a key.
+fn without_query(address: &str) -> String {
+    address.split_once('?').map_or_else(|| address.to_owned(), |(start, _)| format!("{start}?{PLACEHOLDER}"))
+}
+
+/// Returns the keys that differ from their defaults, with their secrets.
 fn of_feed(feed: &FeedSettings) -> Value {
-    differing(feed, &FeedSettings::default()).into()
+    let mut keys = exposing(differing(feed, &FeedSettings::default()), "url", feed.url.as_ref());
+    expose_headers(&mut keys, &feed.headers);
+    exposing(keys, "password", feed.password.as_ref()).into()
+}
+
+fn expose_headers(keys: &mut Map<String, Value>, headers: &BTreeMap<String, Secret>) {
+    if !headers.is_empty() {
+        let headers = headers.iter().map(|(name, value)| (name.clone(), value.expose().into()));
+        keys.insert("headers".into(), Value::Object(headers.collect()));
+    }
 }
 
 fn differing<T: Serialize>(settings: &T, defaults: &T) -> Map<String, Value> {
@@ -137,9 +155,9 @@ fn differing<T: Serialize>(settings: &T, defaults: &T) -> Map<String, Value> {
     keys
 }
 
-fn exposing(mut keys: Map<String, Value>, key: &str, secret: Option<&Secret>) -> Value {
+fn exposing(mut keys: Map<String, Value>, key: &str, secret: Option<&Secret>) -> Map<String, Value> {
     keys.extend(secret.map(|secret| (key.to_owned(), secret.expose().into())));
-    keys.into()
+    keys
 }
 
 #[cfg(test)]

@@ -16,6 +16,7 @@
 //! - `validate`: the checks of values.
 //! - `load`, `tree`, `environment`, `secret_file`, `deserialize`: merge file, variables and flags into a [`Config`].
 //! - `definition`: sites, feeds and rules as JSON, for the database and the API. `public`: which hosts are private.
+//! - `link`: the request for the list of a feed with a `url`.
 //! - `error`, `origin`, `known`: messages that name the line of a mistake, and the key that was meant.
 //! - `compat`: keys, limits and names in `log.filter` of earlier releases. A module that moves needs a row there.
 //!
@@ -31,6 +32,7 @@ mod error;
 mod ftp;
 mod known;
 pub mod limit;
+mod link;
 mod load;
 mod mail;
 mod origin;
@@ -49,6 +51,7 @@ mod validate;
 pub use alerts::AlertSettings;
 pub use error::ConfigError;
 pub use ftp::{ftp_client, ftp_server};
+pub use link::list_link;
 pub use load::{Loaded, Setting, Sources};
 pub use mail::mail_client;
 pub use pattern::PathPattern;

@@ -15,8 +15,8 @@ const SIZE_MAX: u64 = 64 << 10;
 
 const SUFFIX: &str = "_file";
 
-/// Replaces every `key_file` of a section, a rule, a site and its headers by `key` with the content of the file, without
-/// newlines at its end.
+/// Replaces every `key_file` of a section, a rule, a site, a feed and their headers by `key` with the content of the file,
+/// without newlines at its end.
 pub(crate) fn resolve(layer: &mut Table, problems: &mut Vec<Problem>) {
     for (section, entry) in layer.iter_mut() {
         let Value::Table(keys) = &mut entry.node.value else { continue };
@@ -29,9 +29,19 @@ pub(crate) fn resolve(layer: &mut Table, problems: &mut Vec<Problem>) {
     }
     for (path, site) in tables(sites(layer), &Path::new("scraper", "sites")) {
         resolve_all(site, &path, problems);
-        if let Some(Value::Table(headers)) = site.get_mut("headers").map(|entry| &mut entry.node.value) {
-            resolve_all(headers, &path.key("headers"), problems);
+        resolve_headers(site, &path, problems);
+    }
+    for (path, feed) in tables(layer.get_mut("feeds"), &Path::default().key("feeds")) {
+        for key in ["url", "user", "password"] {
+            resolve_key(feed, key, &path, problems);
         }
+        resolve_headers(feed, &path, problems);
+    }
+}
+
+fn resolve_headers(table: &mut Table, path: &Path, problems: &mut Vec<Problem>) {
+    if let Some(Value::Table(headers)) = table.get_mut("headers").map(|entry| &mut entry.node.value) {
+        resolve_all(headers, &path.key("headers"), problems);
     }
 }
 

@@ -15,7 +15,10 @@ use std::{
 
 use serde::{Deserialize, Serialize};
 
-use symphony_model::{feed::FeedSettings, run::is_report};
+use symphony_model::{
+    feed::{FeedSettings, link::feed_of_path},
+    run::is_report,
+};
 use symphony_protocols::{
     http::{Bearer, BearerError},
     tls::{Identity, TlsError},
@@ -94,10 +97,13 @@ impl Config {
     }
 }
 
-/// Returns the first feed whose pattern fits a path. The scraper's reports belong to none.
+/// Returns the feed whose link has given a file, or else the first whose pattern fits. The scraper's reports belong to none.
 pub fn feed_of<'a>(feeds: &'a [FeedSettings], path: &str) -> Option<&'a FeedSettings> {
+    if let Some(name) = feed_of_path(path) {
+        return feeds.iter().find(|feed| feed.name == name);
+    }
     let fits = |feed: &&FeedSettings| PathPattern::try_from(feed.path.clone()).is_ok_and(|it| it.matches_end(path));
-    feeds.iter().filter(|_| !is_report(path)).find(fits)
+    feeds.iter().filter(|feed| !feed.path.is_empty() && !is_report(path)).find(fits)
 }
 
 /// Returns the port on all addresses of this machine.

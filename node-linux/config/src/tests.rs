@@ -151,6 +151,10 @@ fn a_wrong_rule_or_feed_is_refused_with_its_line_and_the_remedy() {
         ("[[feeds]]\nname = 'a'\npath = 'in/*.csv'", 3, "ftp.depth = 1"),
         ("[[feeds]]\nname = 'a'\npath = '*'\ncurrency = 'Euro'", 4, "EUR"),
         ("[[feeds]]\nname = 'a'\npath = '*'\ncolumns.cost = 'EK'", 4, "\"price\""),
+        ("[[feeds]]\nname = 'a'", 1, "`url`"),
+        ("[[feeds]]\nname = 'a'\npath = '*'\nevery = '1h'", 1, "need `url`"),
+        ("[[feeds]]\nname = 'a'\nurl = 'ftp://a.example/?hunter2'", 3, "https://"),
+        ("[[feeds]]\nname = 'a'\nurl = 'https://a.example/'\npassword = 'hunter2'", 4, "`user`"),
         ("[alerts]\nnew = true", 1, "[[alerts]]"),
         ("[[alert]]\nnew = true", 1, "`alerts`"),
     ] {

@@ -6,6 +6,7 @@ mod dead_letters;
 mod files;
 mod finder;
 mod leader_api;
+mod links;
 mod live;
 mod mails;
 mod parts;
@@ -33,6 +34,7 @@ use symphony_service::listen;
 use tokio_util::sync::CancellationToken;
 
 use crate::{PipelineError, database::open_database};
+pub use links::Download;
 pub use parts::{ManagerError, ManagerRole};
 
 /// The OpenAPI document of a manager.
@@ -53,7 +55,7 @@ pub(crate) static OPENAPI: LazyLock<serde_json::Value> = LazyLock::new(|| {
 });
 
 /// Runs the role until `shutdown`.
-pub async fn run(config: Config, shutdown: CancellationToken) -> Result<(), PipelineError> {
+pub async fn run(config: Config, download: Download, shutdown: CancellationToken) -> Result<(), PipelineError> {
     let (listener, tls) = listen::open(config.manager.listen, &config).await?;
     let health = Health::new();
     let mailer = mailer(&config.mail, &tls)?;
@@ -64,6 +66,7 @@ pub async fn run(config: Config, shutdown: CancellationToken) -> Result<(), Pipe
     let manager = ManagerRole {
         config,
         fetches_files: true,
+        download: Some(download),
         broker: broker.clone(),
         database: database.clone(),
         mailer,

@@ -25,6 +25,7 @@ pub fn describe() {
         "symphony_manager_run_messages_total",
         "Messages about runs that the leader has stored, or that were dropped because it is too old for them."
     );
+    describe_counter!("symphony_manager_links_total", "Times that the manager has asked for the list behind a link.");
     describe_counter!(
         "symphony_manager_files_total",
         "Files from the FTP server that were uploaded to the leader, or given up."

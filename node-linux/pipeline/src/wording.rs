@@ -1,6 +1,9 @@
 //! The wording of the mails that the database adds to its outbox, in the transaction of the change they report.
 
-use symphony_model::records::{FileState, Leader, MailText, NewFile, Token};
+use symphony_model::{
+    feed::link::LinkState,
+    records::{FileState, Leader, MailText, NewFile, Token},
+};
 use symphony_store::cut_reason;
 
 /// Returns the mail about a change of leader, with the `reason` from the history if that is known.
@@ -45,6 +48,19 @@ pub(crate) fn skipped(path: &str, reason: &str) -> MailText {
         body: format!(
             "The manager cannot fetch this. It keeps trying, and shows it under Problems meanwhile.\n\
              Path: {path}\nReason: {reason}\n"
+        ),
+    }
+}
+
+/// Returns the mail about a link that keeps failing.
+pub(crate) fn failing_link(LinkState { feed, failures, error, .. }: &LinkState) -> MailText {
+    MailText {
+        subject: format!("The list of {feed} cannot be fetched"),
+        body: format!(
+            "The `url` of the feed \"{feed}\" has failed {failures} times in a row. Its items stay as they are.\n\
+             The manager keeps trying, and shows it under Problems meanwhile. No further mail follows until it has worked.\n\
+             Reason: {}\n",
+            error.as_deref().unwrap_or_default()
         ),
     }
 }

@@ -147,6 +147,7 @@ async fn start(
     let role = ManagerRole {
         config: config.clone(),
         fetches_files: true,
+        download: Some(crate::roles::DOWNLOAD),
         broker: broker.clone(),
         database: database.clone(),
         mailer,

@@ -3,16 +3,20 @@
 use std::error::Error;
 
 use symphony_config::Config;
+use symphony_pipeline::manager::Download;
 use symphony_service::shutdown::Shutdown;
 
 use crate::{cli::roles::RoleCommand, dev};
+
+/// The manager fetches lists with the client of the scraper, so that the same rules hold for both.
+pub(crate) const DOWNLOAD: Download = |link, known, tls| Box::pin(symphony_scraper::download(link, known, tls));
 
 /// Runs the role until `shutdown` is requested and the work in flight is done.
 pub(crate) async fn run(command: &RoleCommand, mut config: Config, shutdown: Shutdown) -> Result<(), Box<dyn Error>> {
     let shutdown = shutdown.token().clone();
     match command {
         RoleCommand::Web(_) => Box::pin(symphony_pipeline::web::run(&config, shutdown)).await?,
-        RoleCommand::Manager(_) => symphony_pipeline::manager::run(config, shutdown).await?,
+        RoleCommand::Manager(_) => symphony_pipeline::manager::run(config, DOWNLOAD, shutdown).await?,
         RoleCommand::Scraper(options) => {
             config.scraper.sites.iter_mut().filter(|_| options.once).for_each(|site| site.every = None);
             symphony_scraper::role::run(config, shutdown).await?;

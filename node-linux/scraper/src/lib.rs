@@ -13,11 +13,13 @@
 //!   start, gone items and result of a run; `report.rs` writes CSV and JSON, and `upload.rs` sends them by FTP.
 //! - `progress`: what users see of a run: figures, findings, terminal.
 //! - `plan`, `preview`: the compiled settings of a site; a run without state, for `symphony preview`.
+//! - `download`: fetches a supplier's price list for the manager and for `symphony preview`.
 //!
 //! This crate is a part of the program `symphony`. Only that is an interface: names here may change in any release.
 
 mod compat;
 mod deliver;
+mod download;
 mod error;
 mod extract;
 mod fetch;
@@ -34,6 +36,7 @@ mod schedule;
 
 pub use compat::{Wiring, run_wired};
 pub use deliver::upload::{Upload, UploadError};
+pub use download::download;
 pub use error::ScrapeError;
 pub use leader::Leader;
 pub use progress::{Progress, SiteProgress, Totals, findings::Severity};

@@ -52,6 +52,8 @@ pub struct Preview {
     pub findings: Vec<Finding>,
     /// Why there is no item, if there is none.
     pub failure: Option<String>,
+    /// Whether the address has answered with a file, or with a page that has neither items nor links.
+    pub may_be_list: bool,
 }
 
 /// Visits the first pages of a site. A `saved` page stands for the first start page, and nothing is requested then.
@@ -85,13 +87,14 @@ pub async fn run(
     let items = distinct(harvests, &mut crawl);
     let failure = items.is_empty().then(|| crawl.failure().unwrap_or_else(|| crawl.no_items()));
     let (sitemap, reserve) = crawl.unexplored();
-    let links = crawl.frontier.waiting().map(|stop| &stop.url).chain(reserve).cloned().collect();
+    let links: Vec<_> = crawl.frontier.waiting().map(|stop| &stop.url).chain(reserve).cloned().collect();
     let (sitemap, idle) = (sitemap.cloned(), if items.is_empty() { Vec::new() } else { crawl.idle_settings() });
     let is_unreachable = crawl.failure().is_some();
+    let may_be_list = crawl.starts_at_file || (items.is_empty() && links.is_empty() && !is_unreachable);
     let mut findings = crawl.findings.into_list();
     // The failure repeats these.
     findings.retain(|finding| !is_unreachable || finding.severity != Severity::Warning);
-    Ok(Preview { items, sitemap, links, idle, findings, failure })
+    Ok(Preview { items, sitemap, links, idle, findings, failure, may_be_list })
 }
 
 fn read_saved(plan: &SitePlan, crawl: &mut Crawl<'_>, body: Vec<u8>) -> Option<Harvest> {

@@ -24,17 +24,21 @@ const INSERT: &str = "
     ON CONFLICT (feed, modified_at_ms, sha256, path) DO NOTHING";
 
 const NEXT: &str = "
-    SELECT id, settings, path, sha256, modified_at_ms, state, attempts, started_at_ms, stored_row, effect, report
+    SELECT id, settings, path, sha256, modified_at_ms, state, attempts, started_at_ms, stored_row, effect, report, doubts
     FROM price_lists WHERE id = (
         SELECT id FROM price_lists WHERE state IN ('storing', 'accepted', 'waiting')
         ORDER BY state <> 'storing', modified_at_ms, id LIMIT 1)";
 
+const BY_ID: &str = "
+    SELECT id, settings, path, sha256, modified_at_ms, state, attempts, started_at_ms, stored_row, effect, report, doubts
+    FROM price_lists WHERE id = $1";
+
 const OF_FILE: &str = "
-    SELECT id, settings, path, sha256, modified_at_ms, state, attempts, started_at_ms, stored_row, effect, report
+    SELECT id, settings, path, sha256, modified_at_ms, state, attempts, started_at_ms, stored_row, effect, report, doubts
     FROM price_lists WHERE sha256 = $1 ORDER BY id DESC LIMIT 10";
 
 const TROUBLED: &str = "
-    SELECT id, settings, path, sha256, modified_at_ms, state, attempts, started_at_ms, stored_row, effect, report
+    SELECT id, settings, path, sha256, modified_at_ms, state, attempts, started_at_ms, stored_row, effect, report, doubts
     FROM price_lists WHERE state IN ('held', 'refused') ORDER BY id DESC LIMIT 50";
 
 const PRESENT: &str = "
@@ -52,6 +56,17 @@ pub struct FetchedFile {
     pub modified_at_ms: i64,
     /// When it was stored.
     pub stored_at_ms: i64,
+}
+
+/// A list that waits for the leader, and its place in its feed.
+#[derive(Debug)]
+pub struct NextList {
+    /// The list.
+    pub list: PriceList,
+    /// Whether it comes too late to change anything.
+    pub is_outdated: bool,
+    /// The ids of the newer lists that are stored.
+    pub newer: Vec<i64>,
 }
 
 #[derive(Clone, Deserialize)]
@@ -77,22 +92,26 @@ impl Store {
         let known = "SELECT id FROM price_lists WHERE feed = $1 AND modified_at_ms = $2 AND sha256 = $3 AND path = $4";
         if self.read(known, &[&feed.name, modified_at_ms, sha256, path]).await?.is_empty() {
             let write = self.write(token).await?;
-            write
-                .finish(INSERT, &[&feed.name, modified_at_ms, sha256, path, stored_at_ms, &value::json(feed)?])
-                .await?;
+            let settings = value::json(&feed.without_link())?;
+            write.finish(INSERT, &[&feed.name, modified_at_ms, sha256, path, stored_at_ms, &settings]).await?;
         }
         Ok(())
     }
 
-    /// Returns the list to work on, and whether a newer one of its feed is stored. One that is begun comes first.
-    pub async fn next_price_list(&self) -> Result<Option<(PriceList, bool)>, DatabaseError> {
+    /// Returns the list to work on. One that is begun comes first.
+    pub async fn next_price_list(&self) -> Result<Option<NextList>, DatabaseError> {
         let mut session = self.session().await?;
-        let Some(next) = session.run(NEXT, &[]).await?.first::<PriceList>()? else { return Ok(None) };
-        let outdated = versions::chosen(&mut session, &next.settings.name, |list, feed| {
-            list.id == next.id && list.has_newer(feed)
-        })
-        .await?;
-        Ok(Some((next, !outdated.is_empty())))
+        let Some(list) = session.run(NEXT, &[]).await?.first::<PriceList>()? else { return Ok(None) };
+        let feed = versions::of_feed(&mut session, &list.settings.name).await?;
+        let own = feed.iter().find(|version| version.id == list.id);
+        let is_outdated = own.is_some_and(|own| own.is_outdated(&feed));
+        let newer = own.into_iter().flat_map(|own| own.newer(&feed)).map(|other| other.id).collect();
+        Ok(Some(NextList { list, is_outdated, newer }))
+    }
+
+    /// Returns a list by its id.
+    pub async fn price_list(&self, id: i64) -> Result<Option<PriceList>, DatabaseError> {
+        self.read(BY_ID, &[&id]).await?.first()
     }
 
     /// Returns the latest lists with this content, the latest first.

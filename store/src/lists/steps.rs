@@ -6,7 +6,7 @@
 use symphony_model::{
     alert::{Envelope, Rules},
     change::{ChangeKind, MessageKind},
-    feed::{ListState, PriceList},
+    feed::{LastList, ListFields, ListState, PriceList},
     item::Item,
     records::{MailText, Token},
 };
@@ -15,6 +15,7 @@ use symphony_protocols::sql::DatabaseError;
 use crate::changes::history;
 use crate::definitions::names;
 use crate::items::update;
+use crate::lists::last;
 use crate::lists::versions;
 use crate::mails::outbox;
 use crate::query::value;
@@ -24,7 +25,7 @@ use crate::write::Write;
 
 const SAVE: &str = "
     UPDATE price_lists SET state = $2, attempts = 0, started_at_ms = $3, stored_row = $4, effect = $5,
-        report = COALESCE($6, report)
+        report = COALESCE($6, report), doubts = $7
     WHERE id = $1";
 
 /// The work of one transaction.
@@ -34,8 +35,8 @@ pub struct ListStep {
     pub rows: Vec<(u32, Item)>,
     /// Ids of items that the list lacks.
     pub gone: Vec<String>,
-    /// Whether the list is complete after this.
-    pub is_last: bool,
+    /// What the feed remembers of the list, if that is complete after this.
+    pub end: Option<LastList>,
 }
 
 impl Store {
@@ -47,8 +48,8 @@ impl Store {
         &self,
         token: &Token,
         list: &mut PriceList,
-        ListStep { rows, gone, is_last }: ListStep,
-        (rules, fields): (&Rules, Option<&[String]>),
+        ListStep { rows, gone, end }: ListStep,
+        (rules, fields): (&Rules, Option<&ListFields>),
         mail: impl FnOnce(&PriceList) -> Option<(MailText, Envelope)>,
     ) -> Result<(), DatabaseError> {
         let mut write = self.write(token).await?;
@@ -60,7 +61,7 @@ impl Store {
         }
         let is_first = list.state != ListState::Storing;
         if is_first {
-            (list.state, list.stored_row) = (ListState::Storing, 0);
+            (list.state, list.stored_row, list.doubts) = (ListState::Storing, 0, Vec::new());
             start(&mut write, list).await?;
         }
         list.stored_row = rows.last().map_or(list.stored_row, |(row, _)| (*row).into());
@@ -68,7 +69,11 @@ impl Store {
             rows.into_iter().map(|(_, item)| Item { scraped_at_ms: list.started_at_ms, ..item }).collect();
         let ids = value::keys(items.iter().map(|item| &item.id))?;
         let mut update = update::read(&mut write, ids, rules).await?;
-        let news = update.news(items, fields);
+        let news_of = |mut item: Item| {
+            let fields = fields.map(|fields| fields.trim(&mut item));
+            update.news(vec![item], fields.as_deref())
+        };
+        let news: Vec<_> = items.into_iter().flat_map(news_of).collect();
         update.offers = update::offers(&mut write, update::gtins(news.iter())).await?;
         news.into_iter().for_each(|item| update.apply(item, MessageKind::New));
         list.effect.new += update.count(&[ChangeKind::New]);
@@ -79,8 +84,9 @@ impl Store {
             list.effect.gone += update.leave(&list.settings.name, list.started_at_ms);
             update::save(&mut write, update).await?;
         }
-        if is_last {
+        if let Some(remembered) = end {
             list.state = ListState::Stored;
+            last::keep(&mut write, &list.settings.name, &remembered).await?;
             finish(&mut write, list, mail(list)).await?;
         }
         save(&mut write, list, is_first).await?;
@@ -91,6 +97,9 @@ impl Store {
     }
 
     /// Records that a list is held, refused or outdated, and adds the `mail` about that.
+    ///
+    /// A link may give another file with the same fault every time. Only the first of these causes a mail, and only the
+    /// last waits for an operator.
     pub async fn set_list_aside(
         &self,
         token: &Token,
@@ -98,6 +107,8 @@ impl Store {
         mail: Option<(MailText, Envelope)>,
     ) -> Result<(), DatabaseError> {
         let mut write = self.write(token).await?;
+        let is_repeated = list.is_from_link() && versions::replace_repeated(&mut write, list).await?;
+        let mail = mail.filter(|_| !is_repeated);
         if list.state == ListState::Refused {
             start(&mut write, list).await?;
             finish(&mut write, list, mail).await?;
@@ -135,11 +146,11 @@ async fn insert_mail(
 
 /// Writes the row. The report is large, and is written only `with_report`.
 async fn save(write: &mut Write, list: &PriceList, with_report: bool) -> Result<(), DatabaseError> {
-    let PriceList { id, state, started_at_ms, stored_row, effect, report, .. } = list;
+    let PriceList { id, state, started_at_ms, stored_row, effect, report, doubts, .. } = list;
     let (effect, report) = (value::json(effect)?, with_report.then(|| value::json(report)).transpose()?);
     write
         .session
-        .run(SAVE, &[id, &state.name(), started_at_ms, stored_row, &effect, &report.as_deref()])
+        .run(SAVE, &[id, &state.name(), started_at_ms, stored_row, &effect, &report.as_deref(), &value::json(doubts)?])
         .await
         .map(drop)
 }

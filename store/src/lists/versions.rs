@@ -1,7 +1,7 @@
 //! Compares the lists of a feed with each other.
 
 use symphony_model::{
-    feed::{FeedSettings, ListState, ListVersion},
+    feed::{FeedSettings, ListState, ListVersion, PriceList},
     records::Token,
 };
 use symphony_protocols::sql::DatabaseError;
@@ -17,7 +17,8 @@ const FORGOTTEN_MAX: usize = 100;
 /// The latest come first, so that the search for a newer one ends soon.
 const VERSIONS: &str = "
     SELECT id, state, modified_at_ms, arrived_at_ms,
-        EXISTS (SELECT 1 FROM files WHERE files.sha256 = price_lists.sha256) AS has_file
+        EXISTS (SELECT 1 FROM files WHERE files.sha256 = price_lists.sha256) AS has_file,
+        settings LIKE '%\"changes_only\":true%' AS changes_only
     FROM price_lists WHERE feed = $1 ORDER BY id DESC";
 
 const FEEDS_WITHOUT_FILES: &str = "
@@ -32,7 +33,7 @@ const FORGET: &str = "DELETE FROM price_lists WHERE id = $1 AND state = $2";
 impl Store {
     /// Lets those lists of a feed be read again that are not outdated, and that were read with other settings.
     pub async fn renew_price_lists(&self, token: &Token, feed: &FeedSettings) -> Result<(), DatabaseError> {
-        let (settings, mut write) = (value::json(feed)?, self.write(token).await?);
+        let (settings, mut write) = (value::json(&feed.without_link())?, self.write(token).await?);
         for (id, state) in chosen(&mut write.session, &feed.name, ListVersion::follows_settings).await? {
             write.session.run(RENEW, &[&id, &state.name(), &settings]).await?;
         }
@@ -64,12 +65,27 @@ pub(crate) async fn outdate(write: &mut Write, feed: &str) -> Result<(), Databas
     Ok(())
 }
 
+/// Returns whether the list before this one has the same state. That one is outdated, unless it has changes of its own.
+pub(crate) async fn replace_repeated(write: &mut Write, list: &PriceList) -> Result<bool, DatabaseError> {
+    let lists = of_feed(&mut write.session, &list.settings.name).await?;
+    let before = lists.iter().find(|other| other.id < list.id).filter(|before| before.state == list.state);
+    if let Some(before) = before.filter(|before| !before.changes_only) {
+        write.session.run(OUTDATE, &[&before.id, &before.state.name()]).await?;
+    }
+    Ok(before.is_some())
+}
+
 /// Returns id and state of those lists of a feed that `rule` chooses.
 pub(crate) async fn chosen(
     session: &mut Session,
     feed: &str,
     rule: impl Fn(&ListVersion, &[ListVersion]) -> bool,
 ) -> Result<Vec<(i64, ListState)>, DatabaseError> {
-    let lists: Vec<ListVersion> = session.run(VERSIONS, &[&feed]).await?.all()?;
+    let lists = of_feed(session, feed).await?;
     Ok(lists.iter().filter(|list| rule(list, &lists)).map(|list| (list.id, list.state)).collect())
+}
+
+/// Returns all lists of a feed.
+pub(crate) async fn of_feed(session: &mut Session, feed: &str) -> Result<Vec<ListVersion>, DatabaseError> {
+    session.run(VERSIONS, &[&feed]).await?.all()
 }

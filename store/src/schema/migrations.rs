@@ -61,6 +61,7 @@ const FILES: &[Files] = &[
     files!("0023_feeds"),
     files!("0024_definitions"),
     files!("0025_turns"),
+    files!("0026_links"),
 ];
 
 /// Returns the migrations of SQLite or of PostgreSQL.

@@ -4,7 +4,7 @@ use sqlx::{AnyConnection, AssertSqlSafe, Connection};
 use symphony_adapters::database::{Counts, Database, FetchedFile, Outcome};
 use symphony_model::{
     alert::{Event, Rules, Watch},
-    feed::FeedSettings,
+    feed::{FeedSettings, LastList, link::ListLink},
 };
 
 use super::{
@@ -194,6 +194,8 @@ async fn filled(url: &str) -> (Database, AnyConnection) {
     database.set_watch(&leader.token, &watch).await.unwrap();
     let list = FetchedFile { path: "/list".into(), sha256: "s".into(), modified_at_ms: 1, stored_at_ms: 1 };
     database.add_price_list(&leader.token, &FeedSettings::default(), &list).await.unwrap();
+    database.define_links(&leader.token, &[(&FeedSettings::default(), ListLink::default())]).await.unwrap();
+    database.keep_last_list(&leader.token, "other", &LastList::default()).await.unwrap();
     database.declare(&leader.token, &scraper(1, &[site("other", "a")]), &[]).await.unwrap();
     database.save_turns(&leader.token, &[&symphony_model::steering::schedule::Turn::default()]).await.unwrap();
     database.keep_site_notes(&leader.token, "other", "hash", "{}").await.unwrap();
@@ -231,7 +233,7 @@ async fn all_rows(session: &mut AnyConnection) -> Vec<i64> {
     let written = ["inbox", "items", "files", "file_ledger", "dead_files", "dead_letters", "mails"];
     let others = ["changes", "change_ids", "sites", "watches", "alerts", "price_lists", "turns", "site_notes"];
     let definitions = ["definitions", "definition_sources", "definition_head", "definition_keys"];
-    for table in written.into_iter().chain(others).chain(definitions) {
+    for table in written.into_iter().chain(others).chain(definitions).chain(["list_links", "last_lists"]) {
         let count = AssertSqlSafe(format!("SELECT COUNT(*) FROM {table}"));
         counts.push(sqlx::query_scalar(count).fetch_one(&mut *session).await.unwrap());
     }

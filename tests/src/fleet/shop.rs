@@ -139,7 +139,7 @@ pub fn words(Change { kind, values, .. }: &Change) -> String {
 }
 
 /// Serves on a free port, and returns the base URL.
-pub(super) async fn serve(router: Router) -> (String, AbortOnDropHandle<()>) {
+pub(crate) async fn serve(router: Router) -> (String, AbortOnDropHandle<()>) {
     let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
     let url = format!("http://{}", listener.local_addr().expect("an address"));
     (url, AbortOnDropHandle::new(tokio::spawn(async { axum::serve(listener, router).await.expect("a server") })))

@@ -3,10 +3,12 @@
 use libtest_mimic::Trial;
 use reqwest::StatusCode;
 use serde_json::json;
+use sqlx::{AnyConnection, AssertSqlSafe, Connection as _};
 use symphony_adapters::database::Database;
 use symphony_model::{
     change::{ChangeKind, ChangeQuery},
     feed::{ListState, PriceList},
+    listing::ItemSelection,
 };
 use symphony_tests::{
     cluster::{Cluster, GRACE, TOKEN},
@@ -43,6 +45,9 @@ pub(crate) fn trials() -> Vec<Trial> {
     failover
         .into_iter()
         .chain(with("only_a_list_that_is_in_order_changes_items", only_a_list_in_order_changes_items))
+        .chain(with("a_list_that_means_something_else_waits", a_list_that_means_something_else_waits))
+        .chain(with("a_feed_of_a_release_keeps_its_key", a_feed_of_a_release_keeps_its_key))
+        .chain(with("late_changes_apply_unless_newer_ones_have_replaced_them", late_changes_apply))
         .collect()
 }
 
@@ -153,6 +158,100 @@ fn only_a_list_in_order_changes_items(url: &str) {
             "full-15.csv cannot be read (full)",
         ];
         assert_eq!(about_lists.collect::<Vec<_>>(), expected);
+    });
+}
+
+/// Runs a test against one web node.
+fn with_node(url: &str, test: impl AsyncFnOnce(&Database)) {
+    let cluster = Cluster::of_web_nodes(PROGRAM, 1, url, FEEDS);
+    let _node = cluster.start_node(1);
+    block_on(async { test(&until("the database", async || Database::open(url).await.ok()).await).await });
+}
+
+/// Returns title, price and stock of each item that is not gone, sorted.
+async fn offers(database: &Database) -> Vec<String> {
+    let rows = (**database).items(&ItemSelection::default(), None, None).await.unwrap().rows;
+    let rows = rows.into_iter().map(|row| json!(row)).filter(|row| row["gone_at_ms"].is_null());
+    let mut offers: Vec<_> = rows
+        .map(|row| format!("{} {} {}", row["title"], row["fields"]["price"]["amount"], row["fields"]["stock"]))
+        .map(|offer| offer.replace('"', "").replace(" null", ""))
+        .collect();
+    offers.sort();
+    offers
+}
+
+async fn accept(database: &Database, held: &PriceList) -> PriceList {
+    assert!(database.decide_price_list(held.id, ListState::Accepted).await.unwrap());
+    until("the accepted list", async || settled(database, &held.sha256).await).await
+}
+
+fn a_list_that_means_something_else_waits(url: &str) {
+    with_node(url, async |database| {
+        let first = "SKU;Name;List price\nP1;Pump;200,00 €\nP2;Pipe;40,00 €\n";
+        read(database, "/full.csv", 1, first.into()).await;
+        let others = [
+            "SKU;Name;List price;Net price\nP1;Pump;200,00 €;150,00 €\nP2;Pipe;40,00 €;30,00 €\n",
+            "SKU;Name;List price\nP1;Pump;20000,00 €\nP2;Pipe;4000,00 €\n",
+            "SKU;Name;List price\nP1;Pump;\nP2;Pipe;\n",
+            "SKU;Name;List price\nP1;Pump;210.00 €\nP2;Pipe;42.00 €\n",
+        ];
+        let mut held = Vec::new();
+        for (at_ms, other) in (2..).zip(others) {
+            let list = read(database, "/full.csv", at_ms, other.into()).await;
+            assert_eq!((list.state, list.doubts.len()), (ListState::Held, 1), "{other}: {list:?}");
+            held.push(list);
+        }
+        assert_eq!(offers(database).await, ["Pipe 40.00", "Pump 200.00"]);
+        let token = database.leader().await.unwrap().unwrap().token;
+        let mails = database.claim_mails(&token, 99, std::time::Duration::from_secs(1)).await.unwrap();
+        assert_eq!(mails.iter().filter(|row| row.mail.key.contains("-held-")).count(), 4);
+
+        assert!(database.decide_price_list(held[3].id, ListState::Dismissed).await.unwrap());
+        assert_eq!(accept(database, &held[0]).await.state, ListState::Stored);
+        // The feed remembers the accepted columns. A row without its key makes no item gone.
+        let next = others[0].replace("150,00", "140,00").replace("P2", "");
+        assert_eq!(read(database, "/full.csv", 9, next).await.state, ListState::Stored);
+        assert_eq!(offers(database).await, ["Pipe 30.00", "Pump 140.00"]);
+        assert_eq!(database.problem_count(9).await.unwrap(), 0);
+    });
+}
+
+fn a_feed_of_a_release_keeps_its_key(url: &str) {
+    with_node(url, async |database| {
+        read(database, "/full.csv", 1, "Name;List price\nPump;200,00 €\nPipe;40,00 €\n".into()).await;
+        // A release has stored neither the reading nor the last list.
+        let token = database.leader().await.unwrap().unwrap().token;
+        let (begin, end) = if url.starts_with("sqlite:") {
+            let carry = format!("BEGIN IMMEDIATE; INSERT INTO token (term, holder) VALUES ({}, 1)", token.term);
+            (carry, "DELETE FROM token; COMMIT")
+        } else {
+            (format!("BEGIN; SELECT set_config('symphony.token', '{}:1', true)", token.term), "COMMIT")
+        };
+        let forget = "DELETE FROM last_lists; UPDATE price_lists SET report = replace(report, '\"reading\"', '\"x\"')";
+        let mut session = AnyConnection::connect(url).await.unwrap();
+        sqlx::raw_sql(AssertSqlSafe(format!("{begin}; {forget}; {end}"))).execute(&mut session).await.unwrap();
+
+        let net = "Name;List price;Net price\nPump;200,00 €;150,00 €\nPipe;40,00 €;30,00 €\n";
+        assert_eq!(read(database, "/full.csv", 2, net.into()).await.state, ListState::Held);
+        let numbered = "SKU;Name;List price\nP1;Pump;190,00 €\nP2;Pipe;40,00 €\n";
+        let list = read(database, "/full.csv", 3, numbered.into()).await;
+        assert_eq!((list.state, list.effect.new, list.effect.gone), (ListState::Stored, 0, 0), "{list:?}");
+        assert_eq!(offers(database).await, ["Pipe 40.00", "Pump 190.00"]);
+    });
+}
+
+fn late_changes_apply(url: &str) {
+    with_node(url, async |database| {
+        let all = "SKU;Name;Price;Stock\nA;Axe;10,00 €;5\nB;Bar;10,00 €;5\nC;Cap;10,00 €;5\nD;Die;10,00 €;5\n";
+        read(database, "/news-1.csv", 1, all.into()).await;
+        let held = read(database, "/news-3.csv", 3, "SKU;Price\nA;1,00 €\nD;1,00 €\n".into()).await;
+        read(database, "/news-4.csv", 4, "SKU;Price\nA;12,00 €\n".into()).await;
+        read(database, "/news-5.csv", 5, "SKU;Stock\nB;9\n".into()).await;
+        let late = "SKU;Price;Stock\nA;11,00 €;7\nB;11,00 €;7\nC;11,00 €;7\n";
+        assert_eq!(read(database, "/news-2.csv", 2, late.into()).await.state, ListState::Stored);
+        assert_eq!(offers(database).await, ["Axe 12.00 7", "Bar 11.00 9", "Cap 11.00 7", "Die 10.00 5"]);
+        assert_eq!((held.state, accept(database, &held).await.state), (ListState::Held, ListState::Stored));
+        assert_eq!(offers(database).await, ["Axe 12.00 7", "Bar 11.00 9", "Cap 11.00 7", "Die 1.00 5"]);
     });
 }
 

@@ -15,6 +15,7 @@ mod floating;
 mod frozen;
 mod ftp_clients;
 mod journal;
+mod links;
 mod lost_states;
 mod mail;
 mod manual;
@@ -71,6 +72,7 @@ fn main() -> ExitCode {
         frozen::trials(),
         ftp_clients::trials(),
         journal::trials(),
+        links::trials(),
         lost_states::trials(),
         mail::trials(),
         manual::trials(),

@@ -1,10 +1,13 @@
 //! Checks the settings in a request like those of a file, and refuses what only a file may do.
 
 use serde_json::{Map, Value, json};
-use symphony_model::steering::definition::{Kind, PLACEHOLDER, file_name};
+use symphony_model::{
+    feed::FeedSettings,
+    steering::definition::{Kind, PLACEHOLDER, file_name},
+};
 use url::Url;
 
-use super::{of_feed, without_account};
+use super::{of_feed, without_account, without_query};
 use crate::{
     AlertSettings, Config, Site, deserialize,
     error::Problem,
@@ -19,6 +22,9 @@ use crate::{
 const RULE_NAME_SIZE_MAX: usize = 100;
 const SITE_NAME_SIZE_MAX: usize = 64;
 const ADDRESS_SIZE_MAX: usize = 2048;
+
+/// How a definition from a request gets to a private address.
+const REMEDY: &str = "set api.private_network = true on the web nodes to allow that";
 
 /// Returns the settings of a request as the database stores them. The placeholder keeps a secret of the settings `before`.
 /// `config` is that of the leader.
@@ -44,6 +50,7 @@ pub fn checked(kind: Kind, mut keys: Map<String, Value>, before: &Value, config:
     }
     check_name(kind, &name)?;
     own.scraper.sites.iter().try_for_each(|site| check_reach(site, config))?;
+    own.feeds.iter().try_for_each(|feed| check_reach_of_link(feed, config))?;
     let sites = own.scraper.sites.iter().map(Site::settings);
     let mut all = sites.chain(own.feeds.iter().map(of_feed)).chain(own.alerts.iter().map(AlertSettings::settings));
     Ok(all.next().unwrap_or_default())
@@ -67,7 +74,7 @@ fn refuse_files_and_accounts(keys: &Map<String, Value>) -> Result<(), String> {
     Ok(())
 }
 
-/// Replaces each placeholder by its secret. Headers are kept only for the servers that have got them before.
+/// Replaces each placeholder by its secret. Headers and passwords are kept only for the servers that have got them before.
 fn keep_secrets(keys: &mut Map<String, Value>, before: &Value) -> Result<(), String> {
     let keep = |key: &str, value: &mut Value, kept: Option<&Value>| {
         if *value == PLACEHOLDER {
@@ -78,21 +85,31 @@ fn keep_secrets(keys: &mut Map<String, Value>, before: &Value) -> Result<(), Str
     for key in ["proxy", "webhook"] {
         keys.get_mut(key).map_or(Ok(()), |value| keep(key, value, before.get(key)))?;
     }
-    let known = origins(before.get("start"));
-    let is_redirected = origins(keys.get("start")).iter().any(|origin| !known.contains(origin))
+    if let (Some(url), Some(Value::String(kept))) = (keys.get_mut("url"), before.get("url"))
+        && *url == without_query(kept)
+    {
+        *url = kept.as_str().into();
+    }
+    let known = before.as_object().map(origins).unwrap_or_default();
+    let is_redirected = origins(keys).iter().any(|origin| !known.contains(origin))
         || keys.get("proxy").is_some_and(|proxy| Some(proxy) != before.get("proxy"));
-    for (name, value) in keys.get_mut("headers").and_then(Value::as_object_mut).into_iter().flatten() {
-        let (key, kept) = (format!("headers.{name}"), before.get("headers").and_then(|headers| headers.get(name)));
+    let keep_for_host = |key: &str, value: &mut Value, kept: Option<&Value>| {
         if *value == PLACEHOLDER && kept.is_some() && is_redirected {
             return Err(format!("{key}: a secret is not sent to another host or proxy; give its value again"));
         }
-        keep(&key, value, kept)?;
+        keep(key, value, kept)
+    };
+    keys.get_mut("password").map_or(Ok(()), |value| keep_for_host("password", value, before.get("password")))?;
+    for (name, value) in keys.get_mut("headers").and_then(Value::as_object_mut).into_iter().flatten() {
+        keep_for_host(&format!("headers.{name}"), value, before.get("headers").and_then(|headers| headers.get(name)))?;
     }
     Ok(())
 }
 
-fn origins(start: Option<&Value>) -> Vec<url::Origin> {
-    let addresses = start.and_then(Value::as_array).into_iter().flatten().filter_map(Value::as_str);
+/// Returns the origins that get the secrets of a site or a feed.
+fn origins(keys: &Map<String, Value>) -> Vec<url::Origin> {
+    let start = keys.get("start").and_then(Value::as_array).into_iter().flatten();
+    let addresses = start.chain(keys.get("url")).filter_map(Value::as_str);
     addresses.filter_map(|address| Url::parse(address).ok()).map(|url| url.origin()).collect()
 }
 
@@ -112,7 +129,6 @@ fn check_name(kind: Kind, name: &str) -> Result<(), String> {
 }
 
 fn check_reach(site: &Site, config: &Config) -> Result<(), String> {
-    const REMEDY: &str = "set api.private_network = true on the web nodes to allow that";
     let start: Vec<_> = site.start.iter().filter_map(|start| Url::parse(start).ok()).collect();
     if site
         .start
@@ -132,6 +148,18 @@ fn check_reach(site: &Site, config: &Config) -> Result<(), String> {
         Err(format!("proxy: through a proxy, the site could reach private addresses; {REMEDY}"))
     } else {
         Ok(())
+    }
+}
+
+fn check_reach_of_link(feed: &FeedSettings, config: &Config) -> Result<(), String> {
+    match feed.url.as_ref().and_then(|url| Url::parse(url.expose()).ok()).filter(|_| !config.api.private_network) {
+        Some(url) if !is_public_host(&url) => {
+            Err(format!("url: {} is in a private network; {REMEDY}", url.host_str().unwrap_or_default()))
+        }
+        Some(_) if feed.private_network => {
+            Err(format!("private_network: the feed would reach private addresses; {REMEDY}"))
+        }
+        _ => Ok(()),
     }
 }
 
@@ -210,6 +238,43 @@ mod tests {
         for more in starts.iter().chain(&[json!({"private_network": true}), json!({"proxy": "http://p.example/"})]) {
             assert!(site(more, &Value::Null, false).is_err() && site(more, &Value::Null, true).is_ok(), "{more}");
         }
+    }
+
+    fn feed(more: &Value, before: &Value) -> Result<Value, String> {
+        let mut keys = json!({"name": "a", "url": "https://a.example/list?key=hush"}).as_object().unwrap().clone();
+        keys.extend(more.as_object().unwrap().clone());
+        checked(Kind::Feed, keys, before, &Config::default())
+    }
+
+    #[test]
+    fn a_mistake_in_a_link_is_named_by_its_key_without_its_secret() {
+        for (more, key) in [
+            (json!({"url_file": "hush"}), "url_file"),
+            (json!({"user": "me", "password_file": "hush"}), "password_file"),
+            (json!({"headers": {"X-Key_file": "hush"}}), "X-Key_file"),
+            (json!({"url": "file:///hush"}), "url"),
+            (json!({"url": "https://me:hush@a.example/"}), "url"),
+            (json!({"url": "https://a.example/list?[secret]"}), "url"),
+            (json!({"url": "http://localhost/?hush"}), "url"),
+            (json!({"private_network": true}), "private_network"),
+            (json!({"password": "hush"}), "password"),
+            (json!({"every": "0s"}), "every"),
+        ] {
+            let error = feed(&more, &Value::Null).unwrap_err();
+            assert!(error.starts_with(&format!("{key}: ")) && !error.contains("hush"), "{error}");
+        }
+    }
+
+    #[test]
+    fn the_secrets_of_a_link_are_hidden_and_kept_for_its_host_alone() {
+        let before =
+            feed(&json!({"user": "me", "password": "hush", "headers": {"X-Key": "hush"}}), &Value::Null).unwrap();
+        let mut shown = before.clone();
+        crate::definition::hide_secrets(&mut shown);
+        assert!(before.to_string().matches("hush").count() == 3 && !shown.to_string().contains("hush"), "{shown}");
+        assert_eq!(feed(&shown, &before), Ok(before.clone()));
+        shown["url"] = json!("https://b.example/list");
+        assert!(feed(&shown, &before).unwrap_err().starts_with("password: "));
     }
 
     #[test]

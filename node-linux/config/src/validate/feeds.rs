@@ -3,12 +3,21 @@
 use std::collections::BTreeSet;
 
 use symphony_extract::locale::Currency;
+use symphony_model::{feed::FeedSettings, steering::definition::PLACEHOLDER};
+use url::Url;
 
-use super::{Check, site::decimal_separator};
-use crate::{Config, PathPattern, path::Path};
+use super::{
+    Check,
+    site::{decimal_separator, header},
+    text,
+};
+use crate::{Config, PathPattern, link, path::Path};
 
 /// Longest name of a feed, in bytes.
 const NAME_SIZE_MAX: usize = 100;
+
+/// Longest `url`, in bytes, as the scraper has it.
+const URL_SIZE_MAX: usize = 2048;
 
 pub(super) fn check(check: &mut Check<'_>, config: &Config) {
     let mut names: BTreeSet<_> = config.scraper.sites.iter().map(|site| &site.name).collect();
@@ -26,7 +35,12 @@ pub(super) fn check(check: &mut Check<'_>, config: &Config) {
             depth if depth <= config.ftp.depth.into() => Ok(()),
             depth => Err(format!("names a subfolder, which the manager fetches only with ftp.depth = {depth}")),
         });
-        check.accept(pattern, &path.key("path"));
+        if feed.path.is_empty() {
+            check.require(feed.url.is_some(), &path, "needs `path` for files on the FTP server, or `url` for a link");
+        } else {
+            check.accept(pattern, &path.key("path"));
+        }
+        check_link(check, feed, &path);
         if let Some(currency) = &feed.currency {
             check.accept(
                 currency.parse::<Currency>().map(drop).map_err(|error| error.to_string()),
@@ -42,5 +56,42 @@ pub(super) fn check(check: &mut Check<'_>, config: &Config) {
         };
         let message = "expected an encoding such as \"utf-8\", \"windows-1252\" or \"utf-16le\"";
         check.require(feed.encoding.as_ref().is_none_or(is_known), &path.key("encoding"), message);
+    }
+}
+
+fn check_link(check: &mut Check<'_>, feed: &FeedSettings, path: &Path) {
+    let Some(url) = &feed.url else {
+        let message = "`every`, `user`, `password`, `headers` and `private_network` need `url`";
+        return check.require(*feed == feed.without_link(), path, message);
+    };
+    if let Err(message) = address(url.expose()) {
+        check.secret_problem(&path.key("url"), message);
+    }
+    check.accept(link::every(feed).map(drop), &path.key("every"));
+    check.require(!feed.user.as_ref().is_some_and(|user| user.contains(':')), &path.key("user"), "must have no colon");
+    if feed.password.is_some() && feed.user.is_none() {
+        check.secret_problem(&path.key("password"), "needs `user`");
+    }
+    for (name, value) in &feed.headers {
+        let key = path.key("headers").key(name);
+        if let Err(message) = header(name, value.expose()) {
+            check.secret_problem(&key, message);
+        } else if feed.user.is_some() && name.eq_ignore_ascii_case("authorization") {
+            check.secret_problem(&key, "`user` sets this header too: remove one of them");
+        }
+    }
+}
+
+/// The error does not contain the text.
+fn address(text: &str) -> Result<(), String> {
+    text::url(text, &["http", "https"], &[])?;
+    if Url::parse(text).is_ok_and(|url| !url.username().is_empty() || url.password().is_some()) {
+        Err("must name no account: set `user` and `password`".to_owned())
+    } else if text.contains(PLACEHOLDER) {
+        Err(format!("has {PLACEHOLDER:?} in the place of its query: give the whole address"))
+    } else if text.len() > URL_SIZE_MAX {
+        Err(format!("has more than {URL_SIZE_MAX} bytes"))
+    } else {
+        Ok(())
     }
 }

@@ -2,7 +2,7 @@
 
 use symphony_model::{
     alert::Envelope,
-    feed::{ListEffect, ListState, PriceList},
+    feed::{LastList, ListEffect, ListState, PriceList},
     records::MailText,
 };
 
@@ -18,7 +18,7 @@ pub(crate) fn list_page(sha256: &str) -> String {
 
 /// Returns where a list stands, in sentences.
 pub(crate) fn standing(list: &PriceList) -> String {
-    let ListEffect { before, missing, new, changed, gone } = list.effect;
+    let ListEffect { new, changed, gone, .. } = list.effect;
     match list.state {
         ListState::Waiting | ListState::Accepted => "The list waits to be read.".to_owned(),
         ListState::Storing => format!("The list is being stored, so far up to row {}.", list.stored_row),
@@ -28,43 +28,61 @@ pub(crate) fn standing(list: &PriceList) -> String {
                 many(list.report.items, "item")
             )
         }
-        ListState::Held => format!(
-            "The list lacks {missing} of the feed's {}. Nothing has changed. If they are gone, accept the list under \
-             Problems. If the supplier sends only changes, set `changes_only`.",
-            many(before, "item")
-        ),
+        ListState::Held => why_held(list),
         ListState::Refused => {
             format!(
                 "The list cannot be read: {}. Nothing has changed.",
                 list.report.refusal.as_deref().unwrap_or_default()
             )
         }
-        ListState::Outdated => "A newer list of the feed is stored, so this one has changed nothing.".to_owned(),
+        ListState::Outdated => "A newer list of the feed has replaced this one, so it has changed nothing.".to_owned(),
         ListState::Dismissed => "An operator has dismissed the list. Nothing has changed.".to_owned(),
     }
 }
 
+fn why_held(list: &PriceList) -> String {
+    let ListEffect { before, missing, .. } = list.effect;
+    let (items, doubts) = (many(before, "item"), list.doubts.join("; "));
+    if doubts.is_empty() {
+        return format!(
+            "The list lacks {missing} of the feed's {items}. Nothing has changed. If they are gone, accept the list under \
+             Problems. If the supplier sends only changes, set `changes_only`."
+        );
+    }
+    let lack =
+        if list.lacks_most_items() { format!("; it lacks {missing} of the feed's {items}") } else { String::new() };
+    format!(
+        "The list differs from the last one: {doubts}{lack}. Nothing has changed. If its rows are read rightly, accept the \
+         list under Problems. Otherwise dismiss it, or set `columns`, `decimal` or `key`."
+    )
+}
+
 impl Notices {
-    /// Returns the mail about a list, unless all of it is stored.
-    pub(crate) fn of_list(&self, list: &PriceList) -> Option<(MailText, Envelope)> {
+    /// Returns the mail about a list, unless all of it is stored and it has no doubt that the `last` one lacked.
+    pub(crate) fn of_list(&self, list: &PriceList, last: Option<&LastList>) -> Option<(MailText, Envelope)> {
         let PriceList { report, settings, .. } = list;
+        // A link may give a new file every hour, in which the supplier has not corrected the rows.
+        let are_rows_known = list.is_from_link() && last.is_some_and(|last| last.had_bad_rows_of(report));
+        let has_new_doubt = report.reading.as_ref().is_some_and(|it| it.has_new_doubt(last.map(|last| &last.reading)));
         let news = match list.state {
+            ListState::Held if !list.doubts.is_empty() => "differs from the last list, and waits for you".to_owned(),
             ListState::Held => "lacks most items, and waits for you".to_owned(),
             ListState::Refused => "cannot be read".to_owned(),
             ListState::Outdated => "is older than the stored list".to_owned(),
-            ListState::Stored if report.bad_rows > 0 => {
+            ListState::Stored if report.bad_rows > 0 && !are_rows_known => {
                 format!("has {} that cannot be read", many(report.bad_rows, "row"))
             }
+            ListState::Stored if has_new_doubt => "is stored, but needs a look".to_owned(),
             _ => return None,
         };
         let mut paragraphs = vec![standing(list)];
-        if list.state == ListState::Stored {
+        if list.state == ListState::Stored && report.bad_rows > 0 {
             paragraphs.push("These rows were left out. Their items stay as they were.".to_owned());
             paragraphs.extend(report.problems.iter().take(ROWS_MAX).map(ToString::to_string));
             let unlisted = report.bad_rows.saturating_sub(ROWS_MAX as u64);
             paragraphs.extend((unlisted > 0).then(|| format!("And {}.", many(unlisted, "more row"))));
-            paragraphs.extend(report.warnings.iter().map(|warning| format!("Note: {warning}.")));
         }
+        paragraphs.extend(report.warnings.iter().chain(&report.notes).map(|note| format!("Note: {note}.")));
         let mut notes = vec![(String::new(), "The file and its rows", self.link(&list_page(&list.sha256)))];
         notes.extend((list.state == ListState::Held).then(|| (String::new(), "Problems", self.link("/app/problems"))));
         let subject = format!("{} {news} ({})", shorten(list.file_name(), 80), settings.name);

@@ -83,9 +83,17 @@ enum Seen {
     Unsettled,
 }
 
+/// The leader's answer to an upload.
+pub(super) enum Delivery {
+    /// The leader with this token has the file.
+    Stored(Token),
+    /// It can never be stored, for this reason.
+    Refused(String),
+}
+
 /// An error that ends a round. The next round tries again.
 #[derive(Debug, Error)]
-enum RoundError {
+pub(super) enum RoundError {
     #[error(transparent)]
     Ftp(#[from] FtpError),
     #[error(transparent)]
@@ -284,29 +292,11 @@ impl Files {
     }
 
     async fn deliver(&mut self, file: &RemoteFile, content: Vec<u8>) -> Result<(), RoundError> {
-        let leader = self.route.current().ok_or_else(|| RoundError::Leader("none is known".into()))?;
         let (content, sha256) = with_sha256(content).await?;
-        let media_type = media_type(&file.name);
-        let modified = file.modified_at_ms;
-        let posted =
-            self.client.store_file(&leader.url, leader.token.term, &file.path, modified, media_type, &sha256, content);
-        match self.route.ask(&leader, posted).await {
-            Ok(response) => {
-                tracing::info!(path = file.path, size = file.size, sha256, outcome = ?response.outcome, "file delivered");
-                counter!("symphony_manager_files_total", "outcome" => "delivered").increment(1);
-            }
-            Err(ClientError::Refused { status, problem }) if problem.is_about_content() => {
-                let reason = format!("{status}: {}", problem.detail.unwrap_or(problem.title));
-                return self.give_up(file, &reason).await;
-            }
-            Err(error) => {
-                if let ClientError::NotLeader { leader, .. } = &error {
-                    self.route.follow_node(leader.clone());
-                }
-                self.route.doubt();
-                return Err(RoundError::Leader(format!("{}: {error}", leader.url)));
-            }
+        if let Delivery::Refused(reason) = upload((&self.client, &self.route), &state(file), &sha256, content).await? {
+            return self.give_up(file, &reason).await;
         }
+        counter!("symphony_manager_files_total", "outcome" => "delivered").increment(1);
         self.memory.finish(file);
         Ok(())
     }
@@ -342,7 +332,35 @@ impl Files {
     }
 }
 
-async fn with_sha256(content: Vec<u8>) -> Result<(Vec<u8>, String), RoundError> {
+/// Uploads a file to the leader.
+pub(super) async fn upload(
+    (client, route): (&WebClient, &Route),
+    FileState { path, size, modified_at_ms }: &FileState,
+    sha256: &str,
+    content: Vec<u8>,
+) -> Result<Delivery, RoundError> {
+    let leader = route.current().ok_or_else(|| RoundError::Leader("none is known".into()))?;
+    let posted =
+        client.store_file(&leader.url, leader.token.term, path, *modified_at_ms, media_type(path), sha256, content);
+    match route.ask(&leader, posted).await {
+        Ok(response) => {
+            tracing::info!(path, size, sha256, outcome = ?response.outcome, "file delivered");
+            Ok(Delivery::Stored(leader.token))
+        }
+        Err(ClientError::Refused { status, problem }) if problem.is_about_content() => {
+            Ok(Delivery::Refused(format!("{status}: {}", problem.detail.unwrap_or(problem.title))))
+        }
+        Err(error) => {
+            if let ClientError::NotLeader { leader, .. } = &error {
+                route.follow_node(leader.clone());
+            }
+            route.doubt();
+            Err(RoundError::Leader(format!("{}: {error}", leader.url)))
+        }
+    }
+}
+
+pub(super) async fn with_sha256(content: Vec<u8>) -> Result<(Vec<u8>, String), RoundError> {
     let hashed = task::blocking(move || {
         let sha256 = hex::encode(Sha256::digest(&content));
         (content, sha256)

@@ -27,6 +27,7 @@ use super::{
     files::Files,
     finder::Finder,
     leader_api,
+    links::{Download, Links},
     live::LivePages,
     mails::Mails,
     pipeline_api::PipelineSources,
@@ -47,6 +48,8 @@ pub struct ManagerRole {
     pub config: Config,
     /// Whether it fetches files from the server of `[ftp]`.
     pub fetches_files: bool,
+    /// Fetches the lists of feeds with a `url`. Without it, they are left to other managers.
+    pub download: Option<Download>,
     /// Message queue.
     pub broker: Arc<dyn Broker>,
     /// Database with the fence, the ledger of files and the outbox of mails.
@@ -108,7 +111,7 @@ impl ManagerRole {
         listener: Listener,
         stop: &CancellationToken,
     ) -> Result<JoinSet<Result<(), ManagerError>>, ManagerError> {
-        let Self { config, fetches_files, broker, database, mailer, bearer, tls, health } = self;
+        let Self { config, fetches_files, download, broker, database, mailer, bearer, tls, health } = self;
         let settings = config.manager.clone();
         let client = WebClient::with_tls(&tls, Some(bearer.clone()))?;
         let route = Route::new();
@@ -164,6 +167,10 @@ impl ManagerRole {
         parts.spawn(audit.run(stop.clone()).map(Ok));
         parts.spawn(dead_letter_mails.run(database.clone(), route.clone(), stop.clone()).map(Ok));
 
+        if let Some(download) = download {
+            let (tls, database, client, route) = (tls.clone(), database.clone(), client.clone(), route.clone());
+            parts.spawn(Links { download, tls, database, client, route }.run(stop.clone()).map(Ok));
+        }
         let mut wake = Arc::default();
         if fetches_files {
             let ftp_health = health.side_task("ftp");

@@ -100,6 +100,7 @@ impl RunningManager {
         let manager = ManagerRole {
             config,
             fetches_files,
+            download: None,
             broker: with.broker.unwrap_or_else(|| Arc::new(broker.clone())),
             database: database.clone(),
             mailer: with.mail.then(|| Mailer::new(&mail).unwrap()),

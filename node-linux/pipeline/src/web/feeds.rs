@@ -1,11 +1,13 @@
 //! Turns the files of feeds into items, on the leader.
 
+mod compare;
 mod import;
+mod late;
 
 use std::{collections::HashSet, sync::Arc, time::Duration};
 
 use symphony_model::records::Token;
-use symphony_store::{DatabaseError, FetchedFile, Store};
+use symphony_store::{DatabaseError, FetchedFile};
 
 pub(super) use self::import::{check, content};
 use super::{WebState, definitions::Feeds, duty::Duty};
@@ -33,9 +35,9 @@ pub(super) async fn run(web: WebState) {
         let token = duty.next().await;
         let turn = async {
             let feeds = Arc::clone(&web.definitions.current().await?.feeds);
-            find_lists(&web.database, &feeds, &token, &mut search).await?;
-            let Some((list, has_newer)) = web.database.next_price_list().await? else { return Ok(false) };
-            Box::pin(import::import(&web, &token, list, has_newer)).await.map(|()| true)
+            find_lists(&web, &feeds, &token, &mut search).await?;
+            let Some(next) = web.database.next_price_list().await? else { return Ok(false) };
+            Box::pin(import::import(&web, &token, next)).await.map(|()| true)
         };
         let has_worked = turn.await;
         if matches!(has_worked, Ok(true)) {
@@ -47,18 +49,15 @@ pub(super) async fn run(web: WebState) {
 }
 
 async fn find_lists(
-    database: &Store,
+    WebState { database, config, .. }: &WebState,
     feeds: &Arc<Feeds>,
     token: &Token,
     search: &mut Option<Search>,
 ) -> Result<(), DatabaseError> {
-    if feeds.active().next().is_none() {
-        *search = None;
-        return Ok(());
-    }
     let search = match search {
         Some(search) if search.token == *token && Arc::ptr_eq(&search.feeds, feeds) => search,
         _ => {
+            database.define_links(token, &feeds.links(config.api.private_network)).await?;
             for feed in feeds.active() {
                 database.renew_price_lists(token, feed).await?;
             }
@@ -70,6 +69,9 @@ async fn find_lists(
             })
         }
     };
+    if feeds.active().next().is_none() {
+        return Ok(());
+    }
     let (settled_ms, mut from_ms) = (database.now_ms().await? - COMMIT_MS, search.since_ms);
     loop {
         let files = database.fetched_files(from_ms).await?;

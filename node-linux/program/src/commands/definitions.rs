@@ -34,6 +34,7 @@ The keys are those of [[scraper.sites]] in `symphony config example`.";
 pub(crate) const FEED_EXAMPLES: &str = "\
 Examples:
   symphony feed add acme --set 'path=acme*.xlsx'
+  symphony feed add bolt --set url=https://bolt.example/prices.csv --set every=6h
   symphony feed edit acme --set columns.price=Net
 
 The keys are those of [[feeds]] in `symphony config example`. `symphony preview FILE` finds them for a price list.";

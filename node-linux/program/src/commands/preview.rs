@@ -1,5 +1,6 @@
 //! `symphony preview`: shows what a site, a saved page or a price list yields.
 
+mod link;
 mod price_list;
 
 use std::{fmt::Write as _, fs::File, io::Read as _, num::NonZeroUsize, path::Path, process::ExitCode};
@@ -24,6 +25,7 @@ Examples:
   symphony preview saved.html --url https://shop.example/oak-table
   symphony preview --site shop                          a site of the configuration
   symphony preview prices.xlsx                          a supplier's price list
+  symphony preview https://acme.example/prices.csv      the same behind a link
 
 The exit code is 1 if there is no item, or if a price list has rows that cannot be read.";
 
@@ -40,7 +42,7 @@ const VALUE_CHARS_MAX: usize = 72;
 pub(crate) struct PreviewOptions {
     #[command(flatten)]
     pub(crate) options: Options,
-    /// Address of a page, or a saved page or a price list, which are read without any request [default: `start` of --site]
+    /// Address of a page or a price list, or a file with one, which is read without any request [default: that of --site]
     #[arg(value_name = "URL|FILE", required_unless_present = "site")]
     source: Option<String>,
     /// Address that the saved page came from
@@ -55,6 +57,9 @@ pub(crate) struct PreviewOptions {
     /// Run the scripts of the pages in a browser, as `browser = true` does
     #[arg(long)]
     browser: bool,
+    /// Read it as a price list, whatever its name is
+    #[arg(long, conflicts_with_all = ["url", "browser"], requires = "source")]
+    list: bool,
     /// Print one item on each line, in the format of the queue
     #[arg(long)]
     json: bool,
@@ -66,15 +71,26 @@ pub(crate) fn run(options: &PreviewOptions, sources: &Sources) -> ExitCode {
         Err(error) => return output::refuse(&error),
     };
     if let Some(path) = options.source.as_deref().filter(|source| !is_address(source) && options.url.is_none())
-        && price_list::is_one(path)
+        && (options.list || price_list::is_one(path))
     {
         return price_list::run(path, options, &config.feeds);
     }
     add_stored_site(options, &mut config);
+    if let Some(code) = link::by_name(options, &config) {
+        return code;
+    }
     let (site, preview) = match look(options, &config) {
         Ok(result) => result,
         Err(error) => return output::fail(one_line(&error)),
     };
+    let is_unknown_address =
+        options.source.as_deref().is_some_and(is_address) && options.site.is_none() && !options.browser;
+    if preview.may_be_list
+        && is_unknown_address
+        && let Some(code) = link::by_content(options, &config)
+    {
+        return code;
+    }
     let is_configured = config.scraper.sites.iter().any(|other| other.name == site.name) && options.site.is_some();
     let text = if options.json { lines(&preview.items) } else { describe(&site, &preview, is_configured) };
     let printed = output::print(&text);

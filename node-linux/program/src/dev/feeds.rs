@@ -15,7 +15,8 @@ const DEMONSTRATION: &str = "demo-supplier";
 pub(super) fn choose(config: &mut Config, options: &DevOptions) -> Result<String, DevError> {
     let feeds = &mut config.feeds;
     if !feeds.is_empty() {
-        return Ok(feeds.iter().map(|feed| feed.path.as_str()).collect::<Vec<_>>().join(", "));
+        let paths: Vec<_> = feeds.iter().map(|feed| feed.path.as_str()).filter(|path| !path.is_empty()).collect();
+        return Ok(if paths.is_empty() { "no feed has a `path` for them".to_owned() } else { paths.join(", ") });
     }
     let feed = |name: &str, path: String| FeedSettings { name: name.to_owned(), path, ..FeedSettings::default() };
     let has_shop = config.scraper.sites.iter().any(|site| site.is_in_process);

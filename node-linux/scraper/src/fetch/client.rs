@@ -44,6 +44,9 @@ pub(crate) const AGENT: &str = "symphony";
 /// Largest page, in bytes.
 pub(crate) const PAGE_SIZE_MAX: usize = 8 * 1024 * 1024;
 
+/// Largest price list, in bytes. The leader accepts no larger file.
+pub(crate) const LIST_SIZE_MAX: usize = 64 * 1024 * 1024;
+
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 const READ_TIMEOUT: Duration = Duration::from_secs(20);
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
@@ -54,6 +57,7 @@ const BACKOFF_LONGEST: Duration = Duration::from_secs(30);
 const POLITE_DELAY: Duration = Duration::from_secs(1);
 
 const ACCEPT_HTML: &str = "text/html,application/xhtml+xml;q=0.9,*/*;q=0.1";
+const ACCEPT_ANY: &str = "*/*";
 const ACCEPT_JSON: &str = "application/json,text/html;q=0.9,*/*;q=0.1";
 
 /// The usable authorities of the system. Each run has a client of its own, and reading them took most of a small run's time.
@@ -88,6 +92,8 @@ pub(crate) enum Wanted {
     Robots,
     /// It stays compressed, because it is read as a stream.
     Sitemap,
+    /// A supplier's price list.
+    List,
 }
 
 impl Wanted {
@@ -96,6 +102,7 @@ impl Wanted {
             Self::Page => PAGE_SIZE_MAX,
             Self::Robots => robots::SIZE_MAX,
             Self::Sitemap => sitemap::SIZE_MAX,
+            Self::List => LIST_SIZE_MAX,
         }
     }
 }
@@ -246,7 +253,7 @@ impl Fetcher {
 
     async fn attempt(&self, url: &Url, validators: &Validators, wanted: Wanted) -> Result<FetchOutcome, Failure> {
         let client = self.client_for(url).await?;
-        let response = self.request(client, url, validators).send().await.map_err(Failure::of)?;
+        let response = self.request(client, url, validators, wanted).send().await.map_err(Failure::of)?;
         let sets_cookie = self.cookies.store(url, response.headers());
         let status = response.status();
         if status == StatusCode::NOT_MODIFIED && !validators.is_empty() {
@@ -282,8 +289,9 @@ impl Fetcher {
         Ok(proxied)
     }
 
-    fn request(&self, client: &Client, url: &Url, validators: &Validators) -> RequestBuilder {
-        let mut request = client.get(url.clone()).header(ACCEPT, self.accept);
+    fn request(&self, client: &Client, url: &Url, validators: &Validators, wanted: Wanted) -> RequestBuilder {
+        let accept = if wanted == Wanted::List { ACCEPT_ANY } else { self.accept };
+        let mut request = client.get(url.clone()).header(ACCEPT, accept);
         if let Some(etag) = &validators.etag {
             request = request.header(IF_NONE_MATCH, etag);
         }

@@ -76,6 +76,8 @@ pub(crate) struct Crawl<'a> {
     /// Whether a limit or a pause forbids more requests.
     is_cut: bool,
     start_failure: Option<String>,
+    /// Whether a start page has answered with something else than HTML.
+    pub(crate) starts_at_file: bool,
     /// The settings that have found something.
     matched: BTreeSet<String>,
     pub(crate) frontier: Frontier,
@@ -107,6 +109,7 @@ impl<'a> Crawl<'a> {
             items_size: 0,
             is_cut: false,
             start_failure: None,
+            starts_at_file: false,
             matched: BTreeSet::new(),
             statistics: Statistics { complete: true, ..Statistics::default() },
             findings: Findings::default(),

@@ -40,7 +40,7 @@ impl Destinations {
             None => false,
         });
         let private_hosts = private.filter_map(Url::host_str).map(str::to_owned).collect();
-        Self { private_hosts, private_network, remedy: "private_network for this site" }
+        Self { private_hosts, private_network, remedy: "private_network for this site or feed" }
     }
 
     /// Allows only public addresses.

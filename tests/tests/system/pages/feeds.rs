@@ -1,10 +1,11 @@
-//! Follows docs/feeds.md: a workbook becomes items, and its second version causes an alert.
+//! Follows docs/feeds.md: a list becomes items, and its second version causes an alert.
 
 use std::fs;
 
 use serde_json::Value;
 use symphony_tests::{
     contract::block_on,
+    feeds::supplier::Supplier,
     servers::wait_until,
     symphony::{PATIENCE, Visitor, until},
 };
@@ -37,4 +38,27 @@ pub(super) fn uploads_workbooks(sections: &[Section]) {
     place.run(&upload);
     let has_alert = || running.process.output().contains("Bürostuhl „Linus“: €1,299.50 → €1,039.60, −20 %");
     assert!(wait_until(PATIENCE, has_alert), "{}", running.process.output());
+}
+
+pub(super) fn fetches_a_link(sections: &[Section]) {
+    let [preview, with_account, dev] = sections[0].commands.as_slice() else { panic!("{:?}", sections[0].commands) };
+    let list = |price| format!("SKU;Name;Price\nP1;Pump;{price},00 €\nP2;Pipe;40,00 €\n");
+    let page = fs::read_to_string(repository().join("docs/feeds.md")).unwrap();
+    let settings = page.split("```toml\n").find(|block| block.starts_with("[[feeds]]") && block.contains("\nurl = "));
+    let settings = settings.unwrap().split("```").next().unwrap().replace("\"1h\"", "\"1s\"");
+    block_on(async {
+        let (place, supplier) = (Place::new(), Supplier::start(&list(200)).await);
+        let fill = |text: &str| text.replace("https://acme.example", &supplier.url);
+        assert!(place.run(&fill(preview)).contains(&fill("url = \"https://acme.example/prices.csv\"\n")));
+
+        supplier.lock().needs_account = true;
+        fs::write(place.path("symphony.toml"), fill(&settings) + "[shop]\nproducts = 4\n").unwrap();
+        fs::write(place.path("acme.password"), "hush\n").unwrap();
+        assert!(place.run(with_account).contains("€200.00"));
+        let running = place.dev_as(dev);
+        until("a conditional request", async || (supplier.answers(304) > 0).then_some(())).await;
+        supplier.lock().list = Some(list(180));
+        let has_alert = || running.process.output().contains("Pump: €200 → €180, −10");
+        assert!(wait_until(PATIENCE, has_alert), "{}{}", running.process.output(), running.process.log());
+    });
 }

@@ -7,10 +7,10 @@ use std::{
 
 use serde::Deserialize as _;
 use serde_json::Value;
-use symphony_config::{AlertSettings, Site, feed_of};
+use symphony_config::{AlertSettings, Site, feed_of, list_link};
 use symphony_model::{
     alert::{Rule, Rules},
-    feed::FeedSettings,
+    feed::{FeedSettings, link::ListLink},
     steering::definition::{Definition, Kind, PLACEHOLDER, State},
 };
 
@@ -61,6 +61,8 @@ pub(crate) struct DefinedSite {
 pub(crate) struct Feeds {
     all: Vec<FeedSettings>,
     paused: HashSet<String>,
+    /// The names of those that no file declares.
+    of_api: HashSet<String>,
 }
 
 impl Feeds {
@@ -75,6 +77,14 @@ impl Feeds {
 
     pub(crate) fn active(&self) -> impl Iterator<Item = &FeedSettings> {
         self.all.iter().filter(|feed| self.is_active(feed))
+    }
+
+    /// Returns the links that are fetched. `private_network` is the setting of `[api]`.
+    pub(crate) fn links(&self, private_network: bool) -> Vec<(&FeedSettings, ListLink)> {
+        let link = |feed: &FeedSettings| {
+            Some(ListLink { is_public_only: !private_network && self.of_api.contains(&feed.name), ..list_link(feed)? })
+        };
+        self.active().filter_map(|feed| Some((feed, link(feed)?))).collect()
     }
 }
 
@@ -141,9 +151,10 @@ impl Defined {
             let mut rows: Vec<_> = self.rows_of(Kind::Feed).collect();
             rows.sort_by_key(|row| (!row.declarations.is_empty(), row.place));
             let paused = rows.iter().filter(|row| row.state == State::Paused).map(|row| row.name.clone()).collect();
+            let of_api = rows.iter().filter(|row| row.declarations.is_empty()).map(|row| row.name.clone()).collect();
             let read = |row: &Definition| FeedSettings::deserialize(&row.settings).map_err(|error| error.to_string());
             let (all, faults) = compile(rows.into_iter(), read);
-            self.feeds = Arc::new(Feeds { all, paused });
+            self.feeds = Arc::new(Feeds { all, paused, of_api });
             self.faults.insert(Kind::Feed, faults);
         }
     }

@@ -5,17 +5,18 @@ use std::ops::ControlFlow;
 use bytes::Bytes;
 use symphony_feed::{CheckedList, Scope};
 use symphony_model::{
-    feed::{FeedSettings, ListEffect, ListReport, ListState, PriceList},
+    feed::{FeedMemory, FeedSettings, LastList, ListEffect, ListFields, ListReport, ListState, PriceList},
     item::Item,
     records::Token,
 };
 use symphony_protocols::task;
-use symphony_store::{DatabaseError, ListStep, Store};
+use symphony_store::{DatabaseError, ListStep, NextList, Store};
 use tokio::{
     sync::mpsc,
     time::{Instant, sleep},
 };
 
+use super::{compare, late};
 use crate::{
     alerts::Alerting,
     web::{WebState, definitions::Definitions},
@@ -35,17 +36,28 @@ const READ_ATTEMPTS_MAX: i64 = 3;
 pub(super) async fn import(
     WebState { database, alerting, definitions, .. }: &WebState,
     token: &Token,
-    mut list: PriceList,
-    has_newer: bool,
+    NextList { mut list, is_outdated, newer }: NextList,
 ) -> Result<(), DatabaseError> {
-    let import = Import { database, alerting, definitions, token };
+    let (last, memory) = compare::recall(database, token, &list.settings.name).await?;
+    let import = Import { database, alerting, definitions, token, last };
     let is_begun = list.state == ListState::Storing;
-    if has_newer && !is_begun {
+    if is_outdated && !is_begun {
         return import.set_aside(list, ListState::Outdated).await;
     }
-    let (report, checked) = import.read(&list).await?;
-    list.report = report;
-    let Some(checked) = checked else { return import.set_aside(list, ListState::Refused).await };
+    let mut fields = None;
+    if list.settings.changes_only {
+        fields = late::set_by(database, &newer, &memory).await?;
+        if fields.is_none() {
+            return import.set_aside(list, ListState::Outdated).await;
+        }
+    }
+    let needs_comparison = list.needs_comparison();
+    let (report, checked) = import.read(&list, memory).await?;
+    (list.report, list.doubts) = (report, Vec::new());
+    let Some(mut checked) = checked else { return import.set_aside(list, ListState::Refused).await };
+    if let Some(last) = import.last.as_ref().filter(|_| needs_comparison) {
+        (checked, list.doubts) = compare::doubts(database, &list, checked, last).await?;
+    }
     let (mut before, mut missing) = (0, Vec::new());
     if !list.settings.changes_only && !checked.has_damaged_key() {
         let visit = |id: String| {
@@ -61,7 +73,8 @@ pub(super) async fn import(
     if list.must_be_held() {
         return import.set_aside(list, ListState::Held).await;
     }
-    import.store(list, checked, missing).await
+    let fields = fields.map(|fields| ListFields { own: checked.fields(), ..fields });
+    import.store(list, checked, fields, missing).await
 }
 
 /// Returns the content of a stored file; nothing if it is deleted.
@@ -83,9 +96,30 @@ pub(in crate::web) async fn check(
     content: Bytes,
     settings: FeedSettings,
     scope: Scope,
+    memory: FeedMemory,
 ) -> (ListReport, Option<CheckedList>) {
-    let checked = task::blocking(move || symphony_feed::check(content, &settings, scope)).await;
+    let checked = task::blocking(move || symphony_feed::check_next(content, &settings, scope, &memory)).await;
     checked.unwrap_or_else(|_| refused("the file is damaged: save and upload it again"))
+}
+
+/// Lets `visit` add each item of a list to `found`, on a thread that may block.
+pub(super) async fn visit_items<T: Send + 'static>(
+    mut checked: CheckedList,
+    mut found: T,
+    mut visit: impl FnMut(&mut T, Item) + Send + 'static,
+) -> Result<(CheckedList, T), DatabaseError> {
+    let reading = task::blocking(move || {
+        let read = checked.items(0, |_, item| {
+            visit(&mut found, item);
+            ControlFlow::Continue(())
+        });
+        read.ok().map(|()| (checked, found))
+    });
+    reading.await.ok().flatten().ok_or_else(unreadable)
+}
+
+fn unreadable() -> DatabaseError {
+    DatabaseError::Unavailable("a checked list cannot be read again".into())
 }
 
 fn refused(reason: &str) -> (ListReport, Option<CheckedList>) {
@@ -97,10 +131,16 @@ struct Import<'a> {
     alerting: &'a Alerting,
     definitions: &'a Definitions,
     token: &'a Token,
+    /// The list that the feed has stored before this one.
+    last: Option<LastList>,
 }
 
 impl Import<'_> {
-    async fn read(&self, list: &PriceList) -> Result<(ListReport, Option<CheckedList>), DatabaseError> {
+    async fn read(
+        &self,
+        list: &PriceList,
+        memory: FeedMemory,
+    ) -> Result<(ListReport, Option<CheckedList>), DatabaseError> {
         let Self { database, token, .. } = self;
         // A list that is begun has been read before, and must be completed.
         if list.attempts >= READ_ATTEMPTS_MAX && list.state != ListState::Storing {
@@ -110,14 +150,14 @@ impl Import<'_> {
         }
         let content = content(database, &list.sha256).await?;
         database.count_list_attempts(token, list.id, list.attempts + 1).await?;
-        let checked = check(content, list.settings.clone(), Scope::Whole).await;
+        let checked = check(content, list.settings.clone(), Scope::Whole, memory).await;
         database.count_list_attempts(token, list.id, 0).await?;
         Ok(checked)
     }
 
     async fn set_aside(&self, mut list: PriceList, state: ListState) -> Result<(), DatabaseError> {
         list.state = state;
-        let mail = self.alerting.notices.of_list(&list);
+        let mail = self.alerting.notices.of_list(&list, self.last.as_ref());
         self.database.set_list_aside(self.token, &mut list, mail).await?;
         log(&list);
         Ok(())
@@ -127,12 +167,13 @@ impl Import<'_> {
         &self,
         mut list: PriceList,
         mut checked: CheckedList,
+        fields: Option<ListFields>,
         mut missing: Vec<String>,
     ) -> Result<(), DatabaseError> {
-        let Self { database, alerting, definitions, token } = self;
-        let fields = list.settings.changes_only.then(|| checked.fields());
+        let Self { database, alerting, definitions, token, last } = self;
         let (batches, mut received) = mpsc::channel(1);
-        let after = u32::try_from(list.stored_row).unwrap_or(u32::MAX);
+        // A step may end among the items of blocks side by side, which share rows. Storing one again changes nothing.
+        let after = u32::try_from(list.stored_row).unwrap_or(u32::MAX).saturating_sub(2);
         let reading = task::blocking(move || send_in_batches(&mut checked, after, &batches));
         // This owns the receiver, so the reading ends with it.
         let storing = async move {
@@ -140,15 +181,16 @@ impl Import<'_> {
             while !matches!(list.state, ListState::Stored | ListState::Outdated) {
                 let mut rows = Vec::new();
                 if has_rows {
-                    let stopped = || DatabaseError::Unavailable("a checked list cannot be read again".into());
-                    (rows, has_rows) = received.recv().await.ok_or_else(stopped)?;
+                    (rows, has_rows) = received.recv().await.ok_or_else(unreadable)?;
                 }
                 let gone =
                     if has_rows { Vec::new() } else { missing.split_off(missing.len().saturating_sub(STEP_ITEMS)) };
-                let (step, begun) = (ListStep { rows, gone, is_last: !has_rows && missing.is_empty() }, Instant::now());
+                let end = (!has_rows && missing.is_empty()).then(|| LastList::of(&list, last.as_ref()));
+                let (step, begun) = (ListStep { rows, gone, end }, Instant::now());
                 let defined = definitions.current().await?;
-                let how = (&*defined.rules, fields.as_deref());
-                database.store_list_step(token, &mut list, step, how, |list| alerting.notices.of_list(list)).await?;
+                let how = (&*defined.rules, fields.as_ref());
+                let mail = |list: &PriceList| alerting.notices.of_list(list, last.as_ref());
+                database.store_list_step(token, &mut list, step, how, mail).await?;
                 // SQLite does not queue its writers. They try again at intervals, and need a gap.
                 if database.is_sqlite() {
                     sleep(begun.elapsed() / 2).await;

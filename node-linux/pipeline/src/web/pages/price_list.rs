@@ -10,7 +10,7 @@ use maud::{Markup, html};
 use serde::Deserialize;
 use symphony_feed::Scope;
 use symphony_model::{
-    feed::{FeedSettings, ListReport, ListState, PriceList},
+    feed::{FeedMemory, FeedSettings, ListReport, ListState, PriceList},
     records::StoredFile,
 };
 use symphony_store::DatabaseError;
@@ -89,7 +89,9 @@ async fn glance(web: &WebState, file: &StoredFile, list: Option<&PriceList>) -> 
         );
     };
     let settings = list.map_or_else(FeedSettings::default, |list| list.settings.clone());
-    let (report, _) = feeds::check(feeds::content(&web.database, &file.sha256).await?, settings, Scope::Glance).await;
+    let (report, _) =
+        feeds::check(feeds::content(&web.database, &file.sha256).await?, settings, Scope::Glance, FeedMemory::New)
+            .await;
     Ok(html! {
         @if let Some(refusal) = &report.refusal { p { "As a price list, it cannot be read: " (value::prose(refusal)) "." } }
         (rows(&report, false))
@@ -107,7 +109,7 @@ fn rows(report: &ListReport, are_stored: bool) -> Markup {
                     "Read as " (report.format) "."
                     @for column in &report.columns { " " (column.letter) ": " code { (column.field) } }
                 }
-                @for warning in &report.warnings { p.remark { (value::prose(&value::capitalized(warning))) "." } }
+                @for warning in report.warnings.iter().chain(&report.notes) { p.remark { (value::prose(&value::capitalized(warning))) "." } }
                 div.sheet role="region" aria-labelledby="first-rows" tabindex="0" {
                     table {
                         thead { tr { th scope="col" { "Row" } th scope="col" { "Read as" } @if width > 0 { th scope="colgroup" colspan=(width) { "Cells" } } } }
@@ -139,13 +141,31 @@ fn rows(report: &ListReport, are_stored: bool) -> Markup {
     }
 }
 
-/// Returns a section with the lists that need an operator. The buttons need a session.
+/// Returns sections with the links and lists that need an operator. The buttons need a session.
 pub(super) async fn problems(web: &WebState, session: Option<&Session<'_>>) -> Markup {
-    let lists = match web.database.troubled_price_lists().await {
-        Ok(lists) => lists,
+    let (lists, links) = match tokio::try_join!(web.database.troubled_price_lists(), web.database.failing_links()) {
+        Ok(found) => found,
         Err(error) => return html! { p.banner.bad { "The price lists cannot be shown: " (error) } },
     };
     html! {
+        @if !links.is_empty() {
+            section.part #links {
+                h2 { "Links of price lists" }
+                div.card {
+                    ul.entries {
+                        @for link in &links {
+                            li {
+                                div {
+                                    b { (link.feed) }
+                                    p.alarm { "The list cannot be fetched: " (value::prose(&link.error)) "." }
+                                    p.muted { "Next attempt: " (time::full(link.due_at_ms)) }
+                                }
+                            }
+                        }
+                    }
+                }
+            }
+        }
         @if !lists.is_empty() {
             section.part #lists {
                 h2 { "Price lists" }

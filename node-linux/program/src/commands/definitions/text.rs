@@ -78,7 +78,9 @@ pub(super) fn table(definition: &DefinitionView) -> String {
         notes.into_iter().flatten().chain(findings).map(|it| format!("# {}\n", one_line(&it))).collect();
     text += &format!("[[{}]]\n", list_name(*kind));
     let mut keys: Vec<_> = keys.iter().collect();
-    keys.sort_by_key(|(key, value)| (*key != "name", !matches!(key.as_str(), "start" | "path"), value.is_object()));
+    keys.sort_by_key(|(key, value)| {
+        (*key != "name", !matches!(key.as_str(), "start" | "path" | "url"), value.is_object())
+    });
     for (key, value) in keys {
         match value.as_object().filter(|inner| !inner.is_empty()) {
             Some(inner) => {
@@ -123,7 +125,7 @@ fn summary(DefinitionView { kind, settings, .. }: &DefinitionView) -> Option<Str
                 if more.is_empty() { String::new() } else { format!(" and {} more", more.len()) },
             )
         }
-        Kind::Feed => (settings.get("path")?.as_str()?.to_owned(), String::new()),
+        Kind::Feed => (settings.get("url").or(settings.get("path"))?.as_str()?.to_owned(), String::new()),
         Kind::Rule => {
             let keys = settings.as_object()?.iter().filter(|(key, _)| *key != "name");
             (keys.map(|(key, value)| format!("{key}={}", toml(value))).collect::<Vec<_>>().join(" "), String::new())

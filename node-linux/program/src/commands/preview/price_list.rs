@@ -8,6 +8,7 @@ use std::{
     process::ExitCode,
 };
 
+use bytes::Bytes;
 use symphony_config::PathPattern;
 use symphony_feed::{CheckedList, Scope};
 use symphony_model::{
@@ -43,16 +44,24 @@ pub(super) fn is_one(path: &str) -> bool {
 }
 
 pub(super) fn run(path: &str, options: &PreviewOptions, feeds: &[FeedSettings]) -> ExitCode {
-    let (settings, content) = match settings(path, options.site.as_deref(), feeds).and_then(|it| Ok((it, read(path)?)))
-    {
-        Ok(found) => found,
-        Err(error) => return output::fail(one_line(&error)),
-    };
-    let (report, list) = symphony_feed::check(content.into(), &settings, Scope::Whole);
+    match settings(path, options.site.as_deref(), feeds).and_then(|it| Ok((it, read(path)?))) {
+        Ok((settings, content)) => show(content.into(), &settings, options, feeds),
+        Err(error) => output::fail(one_line(&error)),
+    }
+}
+
+/// Prints how a list is read.
+pub(super) fn show(
+    content: Bytes,
+    settings: &FeedSettings,
+    options: &PreviewOptions,
+    feeds: &[FeedSettings],
+) -> ExitCode {
+    let (report, list) = symphony_feed::check(content, settings, Scope::Whole);
     let printed = match list {
         Some(list) if options.json => print_items(list),
         None if options.json => ExitCode::SUCCESS,
-        _ => output::print(&describe(&report, &settings, feeds.contains(&settings))),
+        _ => output::print(&describe(&report, settings, feeds.contains(settings))),
     };
     report.warnings.iter().for_each(|warning| output::warn(one_line(warning)));
     for problem in report.problems.iter().take(PROBLEMS_MAX).filter(|_| report.refusal.is_none()) {
@@ -147,7 +156,7 @@ fn describe(report: &ListReport, settings: &FeedSettings, is_configured: bool) -
     if is_configured {
         parts.push(format!("These are the settings of the feed {:?}.\n", settings.name));
     } else if !report.first_rows.is_empty() {
-        let block = toml::to_string(settings).unwrap_or_default();
+        let block = super::link::as_toml(settings);
         parts.push(format!("To track it, add this to symphony.toml:\n\n[[feeds]]\n{block}"));
     }
     parts.join("\n")

@@ -94,7 +94,7 @@ impl Crawl<'_> {
     /// Reads a start page that is not HTML as a sitemap.
     pub(super) fn start_at_sitemap(&mut self, url: Url, content_type: &str) {
         self.start_failure.get_or_insert_with(|| format!("{url}: {content_type} is not HTML, and lists no page"));
-        self.pages_started = self.pages_started.saturating_sub(1);
+        (self.pages_started, self.starts_at_file) = (self.pages_started.saturating_sub(1), true);
         self.exploration.sitemaps.push_back((url, true));
     }
 

@@ -1,0 +1,165 @@
+//! Lists that a supplier publishes at a URL: the request, its answer, and when the next one is due.
+
+use std::{collections::BTreeMap, time::Duration};
+
+use serde::{Deserialize, Serialize};
+
+use super::FeedSettings;
+
+/// The start of the path of a fetched file. A path from the FTP server starts with `/`.
+const PATH_PREFIX: &str = "url:";
+
+/// Longest name of a fetched file, in characters.
+const NAME_LEN_MAX: usize = 100;
+
+/// Failures in a row that cause a mail.
+const FAILURES_BEFORE_MAIL: u32 = 3;
+
+/// Wait after the first failure. Each further one is four times as long, up to `every`.
+const RETRY_FIRST: Duration = Duration::from_secs(60);
+
+/// How a feed's list is fetched. It has the secrets in plain text. The database stores it as JSON.
+#[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct ListLink {
+    /// The address.
+    pub url: String,
+    /// Time between two requests.
+    pub every: Duration,
+    /// User and password for HTTP's Basic authentication.
+    pub account: Option<(String, String)>,
+    /// Headers for the host of the address.
+    pub headers: BTreeMap<String, String>,
+    /// Whether all hosts may have private addresses.
+    pub private_network: bool,
+    /// Whether private addresses are refused, even in `url`.
+    pub is_public_only: bool,
+}
+
+/// The validators of the last answer (RFC 9110, 8.8). The database stores them as JSON.
+#[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct LinkValidators {
+    /// The address that has answered, after all redirects.
+    pub url: String,
+    /// Its header `ETag`.
+    pub etag: Option<String>,
+    /// Its header `Last-Modified`.
+    pub last_modified: Option<String>,
+}
+
+/// The content behind a link.
+pub struct LinkFile {
+    /// The bytes, without the codings of HTTP.
+    pub content: Vec<u8>,
+    /// What the next request asks with.
+    pub validators: LinkValidators,
+}
+
+/// Why a link has given no file.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct LinkFailure {
+    /// The cause in words, without secrets.
+    pub reason: String,
+    /// The pause that the server asks for.
+    pub pause: Duration,
+}
+
+impl From<String> for LinkFailure {
+    fn from(reason: String) -> Self {
+        Self { reason, pause: Duration::ZERO }
+    }
+}
+
+/// A link, and what became of its requests.
+#[derive(Clone, Default, Deserialize)]
+pub struct LinkState {
+    /// Name of the feed.
+    pub feed: String,
+    /// The request.
+    pub link: ListLink,
+    /// When the settings of the feed last changed.
+    pub defined_at_ms: i64,
+    /// Those of the file with `sha256`.
+    pub validators: LinkValidators,
+    /// SHA-256 of the last file that the leader has stored.
+    pub sha256: Option<String>,
+    /// Failures since the last success.
+    pub failures: u32,
+    /// The cause of the last of them.
+    pub error: Option<String>,
+}
+
+impl LinkState {
+    /// Counts a success. Returns the time until the next request.
+    pub fn succeed(&mut self) -> Duration {
+        (self.failures, self.error) = (0, None);
+        self.link.every
+    }
+
+    /// Counts a failure. Returns the time until the next request.
+    pub fn fail(&mut self, LinkFailure { reason, pause }: LinkFailure) -> Duration {
+        let wait = RETRY_FIRST.saturating_mul(4_u32.saturating_pow(self.failures));
+        (self.failures, self.error) = (self.failures.saturating_add(1), Some(reason));
+        wait.min(self.link.every).max(pause)
+    }
+
+    /// Returns whether the last failure is the one that causes a mail.
+    pub fn needs_mail(&self) -> bool {
+        self.failures == FAILURES_BEFORE_MAIL
+    }
+
+    /// Returns the path under which the file is stored: `url:FEED/NAME`.
+    pub fn path(&self) -> String {
+        format!("{PATH_PREFIX}{}/{}", self.feed, file_name(&self.link.url))
+    }
+}
+
+impl FeedSettings {
+    /// Returns the settings by which a list is read. They have no secrets.
+    #[must_use]
+    pub fn without_link(&self) -> Self {
+        let (headers, private_network) = (BTreeMap::new(), false);
+        Self { url: None, every: None, user: None, password: None, headers, private_network, ..self.clone() }
+    }
+}
+
+/// Returns the name of the feed whose link has given the file with this path.
+pub fn feed_of_path(path: &str) -> Option<&str> {
+    Some(path.strip_prefix(PATH_PREFIX)?.rsplit_once('/')?.0)
+}
+
+/// Returns the last segment of the path of a URL, or else its host.
+pub fn file_name(url: &str) -> String {
+    let last = url.split(['?', '#']).next().unwrap_or_default().rsplit('/').find(|part| !part.is_empty());
+    last.unwrap_or_default().chars().take(NAME_LEN_MAX).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn hourly(url: &str) -> LinkState {
+        let link = ListLink { url: url.into(), every: Duration::from_secs(3600), ..ListLink::default() };
+        LinkState { feed: "a/b".into(), link, ..LinkState::default() }
+    }
+
+    #[test]
+    fn failures_in_a_row_cause_one_mail_and_ever_longer_waits() {
+        let mut state = hourly("");
+        let mut fail = |pause| {
+            let wait = state.fail(LinkFailure { reason: "404".into(), pause: Duration::from_secs(pause) });
+            (wait.as_secs() / 60, state.needs_mail())
+        };
+        assert_eq!([0, 0, 0, 0, 7200].map(&mut fail), [(1, false), (4, false), (16, true), (60, false), (120, false)]);
+        assert_eq!((state.succeed().as_secs(), state.failures, state.error), (3600, 0, None));
+    }
+
+    #[test]
+    fn the_path_names_the_feed_and_has_no_query() {
+        let path = hourly("https://a.example/out/list.csv?key=x/y").path();
+        assert_eq!((path.as_str(), feed_of_path(&path)), ("url:a/b/list.csv", Some("a/b")));
+        assert_eq!(hourly("https://a.example/?key=x").path(), "url:a/b/a.example");
+        assert_eq!(feed_of_path("/url:a/list.csv"), None);
+    }
+}

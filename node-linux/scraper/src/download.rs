@@ -1,0 +1,75 @@
+//! Fetches a supplier's price list under the rules for pages. The supplier has given the link, so robots.txt is not asked.
+
+use std::sync::Arc;
+
+use base64::{Engine as _, prelude::BASE64_STANDARD};
+use reqwest::StatusCode;
+use symphony_config::Site;
+use symphony_model::feed::link::{LinkFailure, LinkFile, LinkValidators, ListLink};
+use symphony_protocols::tls::Tls;
+
+use crate::{
+    fetch::client::{FetchOutcome, FetchedPage, Fetcher, LIST_SIZE_MAX, Validators, Wanted},
+    plan::SitePlan,
+};
+
+/// Redirects that are followed.
+const REDIRECTS_MAX: usize = 10;
+
+/// Retries of a request. Other links wait meanwhile, and the caller tries again later.
+const RETRIES: u32 = 1;
+
+/// Returns the file behind a link; none if it is still the one with the `known` validators.
+pub async fn download(link: &ListLink, known: &LinkValidators, tls: &Tls) -> Result<Option<LinkFile>, LinkFailure> {
+    let site = site(link);
+    let no_address = || "`url` is not the address of a web server".to_owned();
+    // The error would quote the address.
+    let plan = SitePlan::compile(&site).map_err(|_| no_address())?;
+    let fetcher = Fetcher::new(&site, &plan, tls, Arc::default()).map_err(|error| error.to_string())?;
+    let mut url = plan.start.first().cloned().ok_or_else(no_address)?;
+    for _ in 0..=REDIRECTS_MAX {
+        // A redirect may lead to another file each time, and the date of one file says nothing about another.
+        let last_modified = known.last_modified.clone().filter(|_| known.url == url.as_str());
+        let validators = Validators { etag: known.etag.clone(), last_modified };
+        match fetcher.get(&url, &validators, Wanted::List).await.answer {
+            FetchOutcome::Page(page) => return Ok(Some(file(url.into(), page)?)),
+            FetchOutcome::NotModified => return Ok(None),
+            FetchOutcome::Redirect(redirect) => url = redirect.to,
+            FetchOutcome::Refused(status) => return Err(refusal(status).into()),
+            FetchOutcome::Failed(reason) => return Err(LinkFailure { reason, pause: fetcher.pace.rest_left() }),
+            FetchOutcome::Paused(paused) => return Err(LinkFailure { reason: paused.to_string(), pause: paused.0 }),
+        }
+    }
+    Err(format!("it redirects more than {REDIRECTS_MAX} times").into())
+}
+
+fn site(link: &ListLink) -> Site {
+    let mut site = Site::new("list".to_owned(), vec![link.url.clone()]);
+    let basic = |(user, password): &(String, String)| BASE64_STANDARD.encode(format!("{user}:{password}"));
+    let account =
+        link.account.as_ref().map(|account| ("Authorization".to_owned(), format!("Basic {}", basic(account))));
+    site.headers = link.headers.clone().into_iter().chain(account).map(|(name, value)| (name, value.into())).collect();
+    (site.private_network, site.is_public_only) = (link.private_network, link.is_public_only);
+    site.retries = RETRIES;
+    site
+}
+
+fn file(url: String, page: FetchedPage) -> Result<LinkFile, String> {
+    let FetchedPage { body, cut, validators: Validators { etag, last_modified }, .. } = page;
+    if cut {
+        Err(format!("the file is larger than {} MiB: ask for it as a ZIP or gzip file", LIST_SIZE_MAX >> 20))
+    } else if body.is_empty() {
+        Err("the answer is empty".to_owned())
+    } else {
+        Ok(LinkFile { content: body, validators: LinkValidators { url, etag, last_modified } })
+    }
+}
+
+fn refusal(status: StatusCode) -> String {
+    match status {
+        StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN => {
+            format!("{status}: check `user` and `password`, `headers`, or the key in `url`")
+        }
+        _ => format!("{status}: check `url`"),
+    }
+}

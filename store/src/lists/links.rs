@@ -1,0 +1,98 @@
+//! The links of feeds. The leader keeps them as the feeds define them, and managers fetch those that are due.
+
+use std::time::Duration;
+
+use serde::Deserialize;
+use sha2::{Digest, Sha256};
+use symphony_model::{
+    alert::Envelope,
+    feed::{
+        FeedSettings,
+        link::{LinkState, ListLink},
+    },
+    records::{MailText, Token},
+};
+use symphony_protocols::sql::DatabaseError;
+
+use crate::mails::outbox;
+use crate::query::value;
+use crate::store::Store;
+
+/// After a change, the file is fetched at once. It is stored again only if it differs, or retention has deleted it.
+const DEFINE: &str = "
+    INSERT INTO list_links (feed, link, settings, defined_at_ms) VALUES ($1, $2, $3, $4)
+    ON CONFLICT (feed) DO UPDATE SET link = $2, settings = $3, defined_at_ms = $4, due_at_ms = 0, failures = 0,
+        error = NULL, validators = '{}', sha256 = (SELECT sha256 FROM files WHERE files.sha256 = list_links.sha256)
+    WHERE list_links.link <> $2 OR list_links.settings <> $3";
+
+const DUE: &str = "
+    SELECT feed, link, defined_at_ms, validators, sha256, failures, error FROM list_links
+    WHERE due_at_ms <= $1 ORDER BY due_at_ms, feed LIMIT 1";
+
+const NOTE: &str = "
+    UPDATE list_links SET due_at_ms = $3, validators = $4, sha256 = $5, failures = $6, error = $7
+    WHERE feed = $1 AND defined_at_ms = $2";
+
+const FAILING: &str = "SELECT feed, error, due_at_ms FROM list_links WHERE error IS NOT NULL ORDER BY feed LIMIT 50";
+
+/// A link whose last request has failed.
+#[derive(Clone, Debug, Deserialize)]
+pub struct FailingLink {
+    /// Name of its feed.
+    pub feed: String,
+    /// The cause.
+    pub error: String,
+    /// When it is tried again.
+    pub due_at_ms: i64,
+}
+
+impl Store {
+    /// Replaces all links by those of these feeds. One that has not changed keeps its state.
+    pub async fn define_links(&self, token: &Token, links: &[(&FeedSettings, ListLink)]) -> Result<(), DatabaseError> {
+        let known: Vec<String> = self.read("SELECT feed FROM list_links", &[]).await?.column()?;
+        if known.is_empty() && links.is_empty() {
+            return Ok(());
+        }
+        let mut write = self.write(token).await?;
+        for name in known.iter().filter(|name| !links.iter().any(|(feed, _)| feed.name == **name)) {
+            write.session.run("DELETE FROM list_links WHERE feed = $1", &[name]).await?;
+        }
+        for (feed, link) in links {
+            let (link, settings) = (value::json(link)?, value::json(&feed.without_link())?);
+            write.session.run(DEFINE, &[&feed.name, &link, &settings, &write.now_ms]).await?;
+        }
+        write.commit().await
+    }
+
+    /// Returns the link that has been due for the longest time.
+    pub async fn due_link(&self) -> Result<Option<LinkState>, DatabaseError> {
+        let now_ms = self.now_ms().await?;
+        self.read(DUE, &[&now_ms]).await?.first()
+    }
+
+    /// Stores the result of a request and its `mail`, and makes the link due after `wait`. Does nothing if the feed has
+    /// changed since the link was read.
+    pub async fn note_link(
+        &self,
+        state: &LinkState,
+        wait: Duration,
+        mail: Option<MailText>,
+    ) -> Result<(), DatabaseError> {
+        let LinkState { feed, defined_at_ms, validators, sha256, failures, error, .. } = state;
+        let (validators, sha256, error) = (value::json(validators)?, sha256.as_deref(), error.as_deref());
+        let mut write = self.write_for_current_leader().await?;
+        let due_at_ms = value::after(write.now_ms, wait);
+        let noted =
+            write.session.run(NOTE, &[feed, defined_at_ms, &due_at_ms, &validators, &sha256, failures, &error]).await?;
+        if let Some(mail) = mail.filter(|_| noted.changed() > 0) {
+            let key = format!("link-{}-{}", hex::encode(Sha256::digest(feed)), write.now_ms);
+            outbox::insert(&mut write, &mail.with_key(key), &Envelope::default()).await?;
+        }
+        write.commit().await
+    }
+
+    /// Returns the first links whose last request has failed.
+    pub async fn failing_links(&self) -> Result<Vec<FailingLink>, DatabaseError> {
+        self.read(FAILING, &[]).await?.all()
+    }
+}
