@@ -1,6 +1,6 @@
 //! The rows of a text file or a sheet, in one form.
 
-use std::ops::ControlFlow;
+use std::{borrow::Cow, ops::ControlFlow};
 
 use bytes::Bytes;
 use symphony_extract::locale::Sign;
@@ -17,6 +17,9 @@ use crate::{
 
 /// Most columns of a list.
 const COLUMNS_MAX: usize = 256;
+
+/// The text of a formula without a result.
+pub(crate) const NO_RESULT: &str = "#FORMULA";
 
 /// The separators of text files, with their names.
 const SEPARATORS: [(u8, &str); 4] = [(b';', "semicolons"), (b'\t', "tabs"), (b',', "commas"), (b'|', "vertical bars")];
@@ -35,6 +38,20 @@ pub(crate) struct Cell {
     pub(crate) is_number: bool,
     /// The currency that its format shows.
     pub(crate) sign: Option<Sign>,
+    /// The decimal places that its format shows. The text has all of them: see [`Self::rounded`].
+    pub(crate) places: Option<u8>,
+    /// Whether its format shows it as a percentage. The text of 15 % is `0.15`.
+    pub(crate) is_percent: bool,
+    /// Whether it is a formula whose result the file lacks. Its text is then [`NO_RESULT`].
+    pub(crate) lacks_result: bool,
+    /// Whether all of its text is struck out. If only a part is, the text lacks that part.
+    pub(crate) is_struck: bool,
+    /// Whether it is merged with the cell above, and so a copy of that.
+    pub(crate) is_merged: bool,
+    /// How many columns to its right are merged with it. Their cells are empty.
+    pub(crate) columns_merged: u8,
+    /// Whether its column is hidden.
+    pub(crate) is_hidden: bool,
 }
 
 /// A row that is not empty.
@@ -46,6 +63,10 @@ pub(crate) struct Row {
     pub(crate) cells: Vec<Cell>,
     /// The number of cells in a text file, empty ones included; 0 in a workbook.
     pub(crate) width: usize,
+    /// Whether a workbook hides it, by hand or by a filter.
+    pub(crate) is_hidden: bool,
+    /// Why its cells cannot be trusted, with the remedy.
+    pub(crate) fault: Option<&'static str>,
 }
 
 /// Gets each row, and says whether to go on.
@@ -83,6 +104,20 @@ impl Cell {
             line = line.chars().map(narrow).collect();
         }
         Self { text: line, ..Self::default() }
+    }
+
+    /// Returns the text, rounded to the places that the format shows, unless that makes it zero.
+    pub(crate) fn rounded(&self) -> Cow<'_, str> {
+        let rounded = self.places.and_then(|places| {
+            let (whole, fraction) = self.text.split_once('.')?;
+            // Digits are rounded, because 1.005 is less than that as a float.
+            let tenths: u64 = format!("{whole}{}", fraction.get(..=usize::from(places))?).parse().ok()?;
+            let units = Some(tenths.checked_add(5)? / 10).filter(|units| *units > 0)?;
+            let digits = format!("{units:0>len$}", len = usize::from(places) + 1);
+            let (whole, fraction) = digits.split_at_checked(digits.len() - usize::from(places))?;
+            Some(if places == 0 { whole.to_owned() } else { format!("{whole}.{fraction}") })
+        });
+        rounded.map_or(Cow::Borrowed(&self.text), Cow::Owned)
     }
 }
 
@@ -159,6 +194,11 @@ impl Table {
                 Ok(stated.into_iter().chain(SEPARATORS.map(|(byte, _)| byte)).map(View::Separated).collect())
             }
         }
+    }
+
+    /// Returns the hidden sheets of a workbook, which are not among its views.
+    pub(crate) fn hidden_views(&self) -> Vec<View> {
+        Vec::new()
     }
 
     /// Returns the format in words.

@@ -140,7 +140,7 @@ fn cell(value: &Data, Format { sign, digits }: Format) -> Cell {
             // A spreadsheet shows 15 digits, which hides the errors of its arithmetic.
             format!("{:0>digits$}", format!("{number:.14e}").parse().unwrap_or(number).to_string())
         };
-        Cell { text, is_number: true, sign }
+        Cell { text, is_number: true, sign, ..Cell::default() }
     };
     match value {
         Data::Empty => Cell::default(),
