@@ -1,28 +1,26 @@
 //! Finds the list in a ZIP or gzip file, and limits its unpacked size.
 
-use std::io::{self, Cursor, Read};
+use std::io::{Cursor, Read};
 
 use bytes::Bytes;
 use flate2::read::MultiGzDecoder;
 use zip::ZipArchive;
 
-use crate::refusal::{Refusal, quoted};
+use crate::{
+    refusal::{Refusal, quoted},
+    room::{Limited, Room},
+};
 
 pub(crate) const ZIP: &[u8] = b"PK\x03\x04";
 const GZIP: &[u8] = b"\x1f\x8b";
 
-/// Largest part of a workbook other than a sheet, in bytes. These parts, such as the shared texts, are held in memory.
-const WORKBOOK_PART_SIZE_MAX: u64 = 128 << 20;
-
-/// Largest workbook inside an archive, in bytes. It is held in memory, too.
-const PACKED_WORKBOOK_SIZE_MAX: u64 = 64 << 20;
-
-type Zip = ZipArchive<Cursor<Bytes>>;
+/// Files that make a ZIP file a document of Microsoft Office, OpenDocument or Apple iWork.
+const DOCUMENT_PARTS: [&str; 4] = ["[Content_Types].xml", "mimetype", "META-INF/manifest.xml", "Index/Document.iwa"];
 
 /// The bytes of a list, which can be read several times.
 pub(crate) struct Source {
     packing: Packing,
-    size_max: u64,
+    pub(crate) room: Room,
 }
 
 enum Packing {
@@ -31,23 +29,27 @@ enum Packing {
     Zip(Zip, String),
 }
 
+/// An open ZIP file.
+pub(crate) struct Zip(ZipArchive<Cursor<Bytes>>);
+
 impl Source {
     /// Opens a file. `name` chooses among the files of a ZIP archive.
     pub(crate) fn open(content: Bytes, name: Option<&str>, size_max: u64) -> Result<Self, Refusal> {
+        let room = Room::new(content.len(), size_max);
         let packing = if content.starts_with(GZIP) {
             Packing::Gzip(content)
         } else if content.starts_with(ZIP) {
-            let zip = zip(&content)?;
-            let names = names(&zip);
-            if names.iter().any(|name| name == "[Content_Types].xml" || name == "mimetype") {
+            let zip = Zip::open(content.clone())?;
+            if DOCUMENT_PARTS.iter().any(|part| zip.find(part).is_some()) {
                 Packing::None(content)
             } else {
-                Packing::Zip(zip, choose(names, name)?)
+                let name = choose(zip.0.file_names().flatten().map(Into::into).collect(), name)?;
+                Packing::Zip(zip, name)
             }
         } else {
             Packing::None(content)
         };
-        Ok(Self { packing, size_max })
+        Ok(Self { packing, room })
     }
 
     /// Returns the packing in words, to follow the format.
@@ -64,15 +66,9 @@ impl Source {
         let inner: Box<dyn Read> = match &mut self.packing {
             Packing::None(content) => Box::new(&content[..]),
             Packing::Gzip(content) => Box::new(MultiGzDecoder::new(&content[..])),
-            Packing::Zip(zip, name) => {
-                let file = zip.by_name(name).map_err(Refusal::damaged)?;
-                if file.size() > self.size_max {
-                    return Err(too_large(self.size_max));
-                }
-                Box::new(file)
-            }
+            Packing::Zip(zip, name) => Box::new(zip.part(name, self.room)?),
         };
-        Ok(Limited { inner, left: self.size_max, size_max: self.size_max })
+        Ok(Limited::new(inner, self.room.size_max, self.room.too_large()))
     }
 
     /// Returns the first bytes.
@@ -82,29 +78,42 @@ impl Source {
         Ok(head)
     }
 
-    /// Returns all bytes of a workbook, if its parts are small enough.
-    pub(crate) fn into_workbook(mut self) -> Result<Bytes, Refusal> {
+    /// Returns all bytes, and the room that they leave.
+    pub(crate) fn into_bytes(mut self) -> Result<(Bytes, Room), Refusal> {
+        let mut room = self.room;
         let content = match &self.packing {
             Packing::None(content) => content.clone(),
-            Packing::Gzip(_) | Packing::Zip(..) => {
-                let mut content = Vec::new();
-                Limited::new(self.reader()?, PACKED_WORKBOOK_SIZE_MAX).read_to_end(&mut content)?;
-                content.into()
-            }
+            Packing::Gzip(_) | Packing::Zip(..) => room.hold(self.reader()?)?.into(),
         };
-        if content.starts_with(ZIP) {
-            check_parts(&mut zip(&content)?, self.size_max)?;
-        }
-        Ok(content)
+        Ok((content, room))
     }
 }
 
-fn zip(content: &Bytes) -> Result<Zip, Refusal> {
-    ZipArchive::new(Cursor::new(content.clone())).map_err(Refusal::damaged)
-}
+impl Zip {
+    pub(crate) fn open(content: Bytes) -> Result<Self, Refusal> {
+        ZipArchive::new(Limited::to_directory(Cursor::new(&content))).map_err(Refusal::damaged)?;
+        ZipArchive::new(Cursor::new(content)).map(Self).map_err(Refusal::damaged)
+    }
 
-fn names(zip: &Zip) -> Vec<String> {
-    zip.file_names().flatten().map(Into::into).collect()
+    /// Returns the place of a file. Some programs write another case or backslashes.
+    pub(crate) fn find(&self, name: &str) -> Option<usize> {
+        let plain = |byte: &u8| if *byte == b'\\' { b'/' } else { byte.to_ascii_lowercase() };
+        let is_it = |own: &[u8]| own.iter().map(plain).eq(name.as_bytes().iter().map(plain));
+        self.0.index_for_name(name).or_else(|| self.0.file_names_raw().position(is_it))
+    }
+
+    /// Returns the unpacked size that a file states; 0 if it is missing.
+    pub(crate) fn size(&mut self, name: &str) -> u64 {
+        self.find(name).and_then(|place| self.0.by_index_raw(place).ok().map(|file| file.size())).unwrap_or_default()
+    }
+
+    /// Returns a reader of a file, which holds it to the size that it states.
+    pub(crate) fn part<'a>(&'a mut self, name: &str, room: Room) -> Result<impl Read + use<'a>, Refusal> {
+        let place = self.find(name).ok_or_else(|| Refusal::damaged(format_args!("it lacks {}", quoted([name]))))?;
+        let file = self.0.by_index(place).map_err(Refusal::damaged)?;
+        let size = Some(file.size()).filter(|size| *size <= room.size_max).ok_or_else(|| room.too_large())?;
+        Ok(Limited::new(file, size, Refusal::damaged("a part is larger than it states")))
+    }
 }
 
 /// Returns the name of the list in an archive.
@@ -121,60 +130,15 @@ fn choose(mut names: Vec<String>, wanted: Option<&str>) -> Result<String, Refusa
     let with = |endings: &[&str]| -> Vec<_> {
         names.iter().filter(|name| endings.iter().any(|ending| last(name).ends_with(ending))).collect()
     };
-    let lists = [with(&[".csv", ".tsv", ".xlsx", ".xlsm", ".xls"]), with(&[".txt"]), with(&[""])];
+    let tables = with(&[".csv", ".tsv", ".xlsx", ".xlsm", ".xls"]);
+    let mut texts = with(&[".txt"]);
+    texts.retain(|name| !["readme", "liesmich", "licen"].iter().any(|start| last(name).starts_with(start)));
+    let lists = [tables, texts, with(&[".ods", ".xml", ".yml"]), with(&[".txt"]), with(&[""])];
     match lists.iter().find(|lists| !lists.is_empty()).map(Vec::as_slice) {
         Some([only]) => Ok((*only).clone()),
         Some(several) => {
             Err(Refusal(format!("the archive has several files: set `file` to one of {}", quoted(several))))
         }
         None => Err(Refusal("the archive is empty: upload it again with the list".to_owned())),
-    }
-}
-
-/// Refuses a workbook whose parts are too large: first by the sizes that it states, and then by the true ones.
-fn check_parts(zip: &mut Zip, size_max: u64) -> Result<(), Refusal> {
-    for is_trusted in [true, false] {
-        let (mut all, mut in_memory) = (0_u64, 0_u64);
-        for name in names(zip).into_iter().filter(|name| !name.contains("/media/")) {
-            let part = zip.by_name(&name).map_err(Refusal::damaged)?;
-            let size =
-                if is_trusted { part.size() } else { io::copy(&mut Limited::new(part, size_max), &mut io::sink())? };
-            all = all.saturating_add(size);
-            in_memory = in_memory.saturating_add(if name.contains("worksheets/") { 0 } else { size });
-            if let Some((_, max)) =
-                [(all, size_max), (in_memory, WORKBOOK_PART_SIZE_MAX)].iter().find(|(sum, max)| sum > max)
-            {
-                return Err(too_large(*max));
-            }
-        }
-    }
-    Ok(())
-}
-
-fn too_large(size_max: u64) -> Refusal {
-    Refusal(format!(
-        "unpacked, the list is larger than the limit of {} MiB: split it into several feeds",
-        size_max >> 20
-    ))
-}
-
-/// A reader that fails beyond a size.
-struct Limited<R> {
-    inner: R,
-    left: u64,
-    size_max: u64,
-}
-
-impl<R> Limited<R> {
-    fn new(inner: R, size_max: u64) -> Self {
-        Self { inner, left: size_max, size_max }
-    }
-}
-
-impl<R: Read> Read for Limited<R> {
-    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        let len = self.inner.read(buffer)?;
-        self.left = self.left.checked_sub(len as u64).ok_or_else(|| too_large(self.size_max))?;
-        Ok(len)
     }
 }

@@ -1,10 +1,10 @@
 //! Finds the encoding of a text file.
 
-use std::io::{BufRead as _, BufReader, Read as _};
+use std::io::{BufRead as _, BufReader, Read};
 
 use encoding_rs::{Encoding, MACINTOSH, UTF_8, UTF_16BE, UTF_16LE, WINDOWS_1252};
 
-use crate::{archive::Source, charset::Charset, refusal::Refusal};
+use crate::{archive::Source, charset::Charset, refusal::Refusal, room::Room};
 
 /// Most bytes of cells with other characters than ASCII that are examined.
 const SAMPLE_SIZE_MAX: usize = 256 * 1024;
@@ -13,12 +13,43 @@ const SAMPLE_SIZE_MAX: usize = 256 * 1024;
 /// letters in another code page, and a detector cannot tell from a short list.
 const WESTERN: &str = "äöüßÄÖÜéèêëàâçîïôûùœÉÈÊÀÇŒñÑáíóúÁÍÓÚ€£°ºªµ®™©–—…’‘“”„«»×²§½¼¾Ø¿¡\u{a0}";
 
+/// A text file with its encoding.
+pub(crate) struct Text {
+    source: Source,
+    charset: Charset,
+}
+
+impl Text {
+    pub(crate) fn open(mut source: Source, setting: Option<Charset>) -> Result<Self, Refusal> {
+        Ok(Self { charset: detect(&mut source, setting)?, source })
+    }
+
+    /// Returns a reader of UTF-8 from the start.
+    pub(crate) fn reader(&mut self) -> Result<impl Read + '_, Refusal> {
+        Ok(self.charset.reader(self.source.reader()?))
+    }
+
+    /// Returns the first characters.
+    pub(crate) fn head(&mut self) -> Result<String, Refusal> {
+        Ok(self.charset.decode(&self.source.head()?))
+    }
+
+    pub(crate) fn room(&self) -> Room {
+        self.source.room
+    }
+
+    /// Returns the encoding and the packing in words.
+    pub(crate) fn describe(&self) -> String {
+        format!("{}{}", self.charset.name(), self.source.describe())
+    }
+}
+
 /// Returns the encoding by the byte order mark, the setting, or the bytes.
-pub(crate) fn detect(source: &mut Source, setting: Option<&str>) -> Result<Charset, Refusal> {
+fn detect(source: &mut Source, setting: Option<Charset>) -> Result<Charset, Refusal> {
     let head = source.head()?;
     let zeros = |start| head.iter().skip(start).step_by(2).filter(|byte| **byte == 0).count();
     let marked = Encoding::for_bom(&head).map(|(encoding, _)| Charset::Web(encoding));
-    if let Some(encoding) = marked.or_else(|| Charset::of_label(setting?)) {
+    if let Some(encoding) = marked.or(setting) {
         return Ok(encoding);
     }
     // In UTF-16, every other byte of digits and Latin letters is zero.
@@ -30,6 +61,10 @@ pub(crate) fn detect(source: &mut Source, setting: Option<&str>) -> Result<Chars
     let sample = sample(source)?;
     if str::from_utf8(&sample).is_ok() {
         return Ok(Charset::Web(UTF_8));
+    }
+    // An editor that saves a file as UTF-8 leaves its declaration, so that counts only now.
+    if let Some(encoding) = declared(&head) {
+        return Ok(Charset::Web(encoding));
     }
     let windows = Charset::Web(WINDOWS_1252).decode(&sample);
     // Excel also offers "CSV (MS-DOS)" and "CSV (Macintosh)". The latter has no line feeds.
@@ -43,6 +78,15 @@ pub(crate) fn detect(source: &mut Source, setting: Option<&str>) -> Result<Chars
         None if is_western(&windows) => Charset::Web(WINDOWS_1252),
         None => Charset::Web(symphony_extract::encoding::guess(&sample, None)),
     })
+}
+
+/// Returns the code page that XML or HTML declares.
+fn declared(head: &[u8]) -> Option<&'static Encoding> {
+    let head = String::from_utf8_lossy(head).to_ascii_lowercase();
+    let (_, rest) =
+        head.trim_start().strip_prefix('<').and_then(|it| it.split_once("encoding=").or(it.split_once("charset=")))?;
+    let label = rest.trim_start_matches(['"', '\'']).split(['"', '\'', ' ', '>', ';']).next()?;
+    Encoding::for_label_no_replacement(label.as_bytes()).filter(|encoding| encoding.output_encoding() != UTF_8)
 }
 
 fn is_western(text: &str) -> bool {

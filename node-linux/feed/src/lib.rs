@@ -5,7 +5,8 @@
 //!
 //! This crate is a part of the program `symphony`. Only that is an interface: names here may change in any release.
 //!
-//! - `archive`, `encoding`, `charset`, `quotes`, `workbook`, `table`: from bytes to rows of cells.
+//! - `archive`, `kind`, `encoding`, `charset`, `room`: the packing, the format, the encoding, and the limits of a file.
+//! - `separated`, `quotes`, `workbook`, `records`, `xml`, `table`: from bytes to rows of cells.
 //! - `headings`, `vocabulary`, `layout`: the row of headings; the meaning of each column.
 //! - `amount`, `price`, `row`: from cells to an item.
 //! - `check`, `refusal`: the reading of a whole list, and its report.
@@ -16,15 +17,20 @@ mod charset;
 mod check;
 mod encoding;
 mod headings;
+mod kind;
 mod layout;
 mod price;
 mod quotes;
+mod records;
 mod refusal;
+mod room;
 mod row;
+mod separated;
 mod table;
 mod vocabulary;
 mod workbook;
+mod xml;
 
 pub use check::{CheckedList, Scope, check};
+pub use kind::{has_list_name, is_list};
 pub use refusal::Refusal;
-pub use table::has_list_name;

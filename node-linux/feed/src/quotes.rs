@@ -1,117 +1,132 @@
-//! Prepares text for the CSV parser, which forgives too much: a quotation mark that is never closed would join rows, and
-//! give one item the price of another.
+//! Splits the start of a text into the cells of a row (RFC 4180), and finds stray quotation marks.
+//!
+//! A CSV parser forgives too much: a mark that is never closed joins rows, and gives one item the price of another.
 
-use std::io::{self, Read};
+use std::borrow::Cow;
 
-use crate::refusal::Refusal;
+use memchr::{memchr, memchr2, memchr3, memmem};
 
-/// Longest row of a text file, in bytes.
-const LINE_SIZE_MAX: usize = 1 << 20;
+use crate::table::COLUMNS_MAX;
 
-/// A reader in whose text each row is one line that ends with a line feed. Line breaks within quotes become spaces, and
-/// spaces before a cell are dropped.
-pub(crate) struct Lines<R> {
-    inner: R,
-    separator: u8,
-    place: Place,
-    previous: u8,
-    row: u32,
-    row_size: usize,
-    /// Whether the quotes of this cell have held a line break.
-    has_break: bool,
-    /// A fault that follows the text that was returned last. The rows before it are still of use.
-    fault: Option<Refusal>,
+/// The cells of a row.
+#[derive(Default)]
+pub(crate) struct Split<'a> {
+    /// Those that are not empty, with their columns.
+    pub(crate) cells: Vec<(usize, Cow<'a, [u8]>)>,
+    /// The number of all cells.
+    pub(crate) width: usize,
+    /// Its bytes, without the end of the line.
+    pub(crate) len: usize,
+    /// The bytes that were examined for it.
+    pub(crate) effort: usize,
+    /// Whether a quotation mark may have moved its cells.
+    pub(crate) is_damaged: bool,
+    /// Whether a quotation mark stands where the RFC allows none.
+    is_irregular: bool,
 }
 
+/// How a quotation mark is written within quotes.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Place {
-    CellStart,
-    Plain,
-    Quoted,
-    /// After a quotation mark that ends the quotes, unless another one follows.
-    Closed,
+enum Escape {
+    Doubled,
+    /// As PHP and MySQL do.
+    Backslash,
 }
 
-impl<R> Lines<R> {
-    pub(crate) fn new(inner: R, separator: u8) -> Self {
-        Self {
-            inner,
-            separator,
-            place: Place::CellStart,
-            previous: b'\n',
-            row: 1,
-            row_size: 0,
-            has_break: false,
-            fault: None,
-        }
+/// Returns the first row of a text. `usual_width` is the number of cells in the row before.
+pub(crate) fn split(text: &[u8], separator: u8, usual_width: usize) -> Split<'_> {
+    let row = split_escaped(text, separator);
+    let all = text.get(..row.len).unwrap_or_default();
+    let Some(first) = memchr2(b'\r', b'\n', all).and_then(|end| all.get(..end)) else { return row };
+    let first = split_escaped(first, separator);
+    let last = all.rsplit(|byte| b"\r\n".contains(byte)).next().unwrap_or_default();
+    if row.is_damaged || are_rows(&first, &split_escaped(last, separator), usual_width) {
+        return Split { effort: row.effort, is_damaged: true, ..first };
     }
+    row
+}
 
-    /// Returns the byte that takes the place of this one.
-    fn convert(&mut self, byte: u8) -> Result<Option<u8>, Refusal> {
-        // MS-DOS ends a file with 0x1a.
-        if byte == 0x1a || (std::mem::replace(&mut self.previous, byte) == b'\r' && byte == b'\n') {
-            return Ok(None);
+/// Returns whether the first and the last line of a row are rather two rows, with an inch mark in the second.
+fn are_rows(first: &Split<'_>, last: &Split<'_>, usual_width: usize) -> bool {
+    let is_amount = |text: &[u8]| {
+        let digits = text.iter().filter(|byte| byte.is_ascii_digit()).count();
+        digits > 0 && text.iter().filter(|byte| byte.is_ascii_alphabetic()).count() <= 3
+    };
+    let has_amount = |column| last.cells.iter().any(|(own, text)| *own == column && is_amount(text));
+    first.width > 1
+        && first.width == last.width
+        && first.width.abs_diff(usual_width) <= 1
+        && first.cells.iter().any(|(column, text)| is_amount(text) && has_amount(*column))
+}
+
+fn split_escaped(text: &[u8], separator: u8) -> Split<'_> {
+    let row = split_with(text, separator, Escape::Doubled);
+    if row.is_irregular && memmem::find(text.get(..row.len).unwrap_or_default(), b"\\\"").is_some() {
+        let other = split_with(text, separator, Escape::Backslash);
+        let effort = row.effort.max(other.effort);
+        return Split { effort, ..if other.is_irregular { row } else { other } };
+    }
+    row
+}
+
+fn split_with(text: &[u8], separator: u8, escape: Escape) -> Split<'_> {
+    let (mut row, mut rest) = (Split::default(), text);
+    let up_to_end = |text| <[u8]>::split_at(text, memchr3(separator, b'\r', b'\n', text).unwrap_or(text.len()));
+    loop {
+        while let Some(after) = rest.strip_prefix(b" ").filter(|_| separator != b' ') {
+            rest = after;
         }
-        self.row_size += 1;
-        if self.row_size > LINE_SIZE_MAX {
-            let limit = format!("row {} is longer than the limit of 1 MiB: check its quotation marks", self.row);
-            return Err(Refusal(limit));
+        // A mark that is not closed counts as text, and is the last that is examined.
+        let is_open = row.effort == text.len();
+        let opened = rest.strip_prefix(b"\"").filter(|_| !is_open);
+        let cell;
+        if let Some((mut inside, after)) = opened.and_then(|rest| unquote(rest, escape)) {
+            let tail;
+            (tail, rest) = up_to_end(after);
+            if !tail.trim_ascii().is_empty() {
+                row.is_irregular = true;
+                row.is_damaged |= memchr3(separator, b'\r', b'\n', &inside).is_some();
+                // "Monitor 24" black" has an inch mark, and "Giant" hose has a name in quotes.
+                let closed = tail.trim_ascii_end().strip_suffix(b"\"");
+                inside.to_mut().extend(closed.map(|_| b'"').iter().chain(closed.unwrap_or(tail)));
+            }
+            cell = inside;
+        } else {
+            if opened.is_some() {
+                (row.is_damaged, row.effort) = (true, text.len());
+            }
+            let plain;
+            (plain, rest) = up_to_end(rest);
+            row.is_irregular |= memchr(b'"', plain).is_some();
+            cell = plain.into();
         }
-        self.place = match (self.place, byte) {
-            (Place::Quoted, b'\r' | b'\n') => {
-                self.has_break = true;
-                return Ok(Some(b' '));
-            }
-            (Place::Quoted, b'"') => Place::Closed,
-            (Place::Quoted, _) | (Place::CellStart | Place::Closed, b'"') => Place::Quoted,
-            (_, b'\r' | b'\n') => {
-                (self.place, self.row, self.row_size) = (Place::CellStart, self.row.saturating_add(1), 0);
-                self.has_break = false;
-                return Ok(Some(b'\n'));
-            }
-            _ if byte == self.separator => {
-                self.has_break = false;
-                Place::CellStart
-            }
-            (Place::CellStart, b' ') => return Ok(None),
-            (Place::Closed | Place::Plain, b' ') => Place::Plain,
-            _ if self.has_break => return Err(self.unclosed()),
-            _ => Place::Plain,
+        // One cell beyond the limit is enough to refuse the row.
+        if !cell.trim_ascii().is_empty() && row.cells.len() <= COLUMNS_MAX {
+            row.cells.push((row.width, cell));
+        }
+        row.width += 1;
+        let Some(after) = rest.strip_prefix(&[separator]) else { break };
+        rest = after;
+    }
+    row.len = text.len() - rest.len();
+    row.effort = row.effort.max(row.len);
+    row
+}
+
+/// Returns the text up to the closing mark, and what follows that.
+fn unquote(mut rest: &[u8], escape: Escape) -> Option<(Cow<'_, [u8]>, &[u8])> {
+    let (lead, mut text) = (if escape == Escape::Backslash { b'\\' } else { b'"' }, Vec::new());
+    loop {
+        let (before, from) = rest.split_at(memchr2(b'"', lead, rest)?);
+        let kept;
+        (kept, rest) = match from {
+            [b'"' | b'\\', b'"', after @ ..] => (b'"', after),
+            [b'\\', b'\\', after @ ..] | [b'\\', after @ ..] => (b'\\', after),
+            [_, after @ ..] if text.is_empty() => return Some((before.into(), after)),
+            [_, after @ ..] => return Some(([&text, before].concat().into(), after)),
+            [] => return None,
         };
-        Ok(Some(byte))
-    }
-
-    fn unclosed(&self) -> Refusal {
-        Refusal(format!("row {} has a quotation mark that is not closed: remove it, or close it", self.row))
-    }
-}
-
-impl<R: Read> Read for Lines<R> {
-    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        loop {
-            if let Some(fault) = &self.fault {
-                return Err(fault.clone().into());
-            }
-            let mut len = self.inner.read(buffer)?;
-            if len == 0 {
-                match (self.place, buffer.first_mut()) {
-                    (Place::Quoted, _) => return Err(self.unclosed().into()),
-                    (_, Some(first)) if self.row_size > 0 => (*first, len) = (b'\n', 1),
-                    _ => return Ok(0),
-                }
-            }
-            let bytes = std::cell::Cell::from_mut(&mut *buffer).as_slice_of_cells();
-            let (mut places, mut kept) = (bytes.iter(), 0);
-            for byte in bytes.iter().take(len) {
-                let Ok(converted) = self.convert(byte.get()).map_err(|fault| self.fault = Some(fault)) else { break };
-                if let Some((byte, place)) = converted.and_then(|byte| Some((byte, places.next()?))) {
-                    place.set(byte);
-                    kept += 1;
-                }
-            }
-            if kept > 0 {
-                return Ok(kept);
-            }
-        }
+        text.extend_from_slice(before);
+        text.push(kept);
     }
 }

@@ -1,4 +1,4 @@
-//! The rows of a text file or a sheet, in one form.
+//! The rows of a file of any format, in one form.
 
 use std::{borrow::Cow, ops::ControlFlow};
 
@@ -9,26 +9,22 @@ use symphony_model::feed::FeedSettings;
 use crate::{
     archive::{self, Source},
     charset::Charset,
-    encoding,
-    quotes::Lines,
+    encoding::Text,
+    kind::{self, Kind},
+    records::Records,
     refusal::Refusal,
-    workbook::{self, Workbook},
+    separated,
+    workbook::{self, Workbook, html},
 };
 
 /// Most columns of a list.
-const COLUMNS_MAX: usize = 256;
+pub(crate) const COLUMNS_MAX: usize = 256;
+
+/// The size of a row from which the texts of its cells are cut, in bytes. Such a row is too large to become an item.
+const CUT_SIZE: usize = 96 * 1024;
 
 /// The text of a formula without a result.
 pub(crate) const NO_RESULT: &str = "#FORMULA";
-
-/// The separators of text files, with their names.
-const SEPARATORS: [(u8, &str); 4] = [(b';', "semicolons"), (b'\t', "tabs"), (b',', "commas"), (b'|', "vertical bars")];
-
-/// Returns whether a file has the name of a table or an archive.
-pub fn has_list_name(path: &str) -> bool {
-    let ending = path.rsplit_once('.').map(|(_, ending)| ending.to_ascii_lowercase());
-    matches!(ending.as_deref(), Some("csv" | "tsv" | "txt" | "xlsx" | "xlsm" | "xls" | "ods" | "zip" | "gz"))
-}
 
 /// A cell, without spaces around its text.
 #[derive(Clone, Debug, Default)]
@@ -61,29 +57,58 @@ pub(crate) struct Row {
     pub(crate) number: u32,
     /// The cells up to the last that is not empty.
     pub(crate) cells: Vec<Cell>,
-    /// The number of cells in a text file, empty ones included; 0 in a workbook.
+    /// The number of cells in a text file, empty ones included; 0 in other formats.
     pub(crate) width: usize,
     /// Whether a workbook hides it, by hand or by a filter.
     pub(crate) is_hidden: bool,
     /// Why its cells cannot be trusted, with the remedy.
     pub(crate) fault: Option<&'static str>,
+    /// The size of the texts that were set, in bytes.
+    pub(crate) size: usize,
 }
 
 /// Gets each row, and says whether to go on.
 pub(crate) type Visitor<'a> = &'a mut dyn FnMut(&Row) -> ControlFlow<()>;
 
-/// A way to read a file: one of its sheets, or its text with a separator.
+/// Why a reader ends before its file.
+pub(crate) enum Stop {
+    /// The visitor has seen enough.
+    Enough,
+    Refused(Refusal),
+}
+
+/// Whether a reader goes on.
+pub(crate) type Step = Result<(), Stop>;
+
+/// A way to read a file: one of its sheets, its text with a separator, or the only way that it has.
 #[derive(Clone, Debug)]
 pub(crate) enum View {
     Sheet(String),
     Separated(u8),
+    Whole,
 }
 
 /// An open file.
 pub(crate) enum Table {
-    Text(Box<Source>, Charset),
+    Text(Box<Text>),
+    Html(Box<Text>),
+    Xml(Box<Records>),
     /// With its packing in words.
     Workbook(Box<Workbook>, String),
+}
+
+impl From<Refusal> for Stop {
+    fn from(refusal: Refusal) -> Self {
+        Self::Refused(refusal)
+    }
+}
+
+/// Returns the result of a reader that has ended.
+pub(crate) fn finish(step: Step) -> Result<(), Refusal> {
+    match step {
+        Ok(()) | Err(Stop::Enough) => Ok(()),
+        Err(Stop::Refused(refusal)) => Err(refusal),
+    }
 }
 
 impl Cell {
@@ -141,7 +166,7 @@ impl Row {
     }
 
     /// Adds a cell, unless it is empty.
-    pub(crate) fn set(&mut self, column: usize, cell: Cell) -> Result<(), Refusal> {
+    pub(crate) fn set(&mut self, column: usize, mut cell: Cell) -> Result<(), Refusal> {
         if cell.text.is_empty() {
             return Ok(());
         }
@@ -149,6 +174,11 @@ impl Row {
             let row = self.number;
             return Err(Refusal(format!("row {row} has more than the limit of {COLUMNS_MAX} columns: remove some")));
         }
+        cell.text.truncate(cell.text.floor_char_boundary(CUT_SIZE.saturating_sub(self.size).max(100)));
+        if cell.text.capacity() > cell.text.len() + 100 {
+            cell.text = cell.text.as_str().to_owned();
+        }
+        self.size += cell.text.len();
         self.cells.resize_with(self.cells.len().max(column + 1), Cell::default);
         if let Some(place) = self.cells.get_mut(column) {
             *place = cell;
@@ -157,61 +187,70 @@ impl Row {
     }
 
     /// Shows the row to a visitor unless it is empty, and clears it.
-    pub(crate) fn pass_to(&mut self, visit: Visitor<'_>) -> ControlFlow<()> {
-        let flow = if self.cells.is_empty() { ControlFlow::Continue(()) } else { visit(self) };
+    pub(crate) fn pass_to(&mut self, visit: Visitor<'_>) -> Step {
+        let is_enough = !self.cells.is_empty() && visit(self).is_break();
         self.cells.clear();
-        flow
+        self.size = 0;
+        if is_enough { Err(Stop::Enough) } else { Ok(()) }
     }
 }
 
 impl Table {
-    /// Opens a file. Its bytes tell the format, because suppliers call all kinds of files `.xls`.
+    /// Opens a file. Its bytes tell the format.
     pub(crate) fn open(content: Bytes, settings: &FeedSettings, size_max: u64) -> Result<Self, Refusal> {
         let mut source = Source::open(content, settings.file.as_deref(), size_max)?;
-        let head = source.head()?;
+        let (head, packing) = (source.head()?, source.describe());
+        let charset = settings.encoding.as_deref().and_then(Charset::of_label);
+        let workbook = |workbook| Self::Workbook(Box::new(workbook), packing);
         if head.starts_with(archive::ZIP) || head.starts_with(workbook::XLS) {
-            let packing = source.describe();
-            return Ok(Self::Workbook(Box::new(Workbook::open(source.into_workbook()?)?), packing));
+            let (content, room) = source.into_bytes()?;
+            return Workbook::open(content, charset, room).map(workbook);
         }
-        let encoding = encoding::detect(&mut source, settings.encoding.as_deref())?;
-        let text = encoding.decode(&head);
-        let controls = text.chars().filter(|char| char.is_control() && !char.is_whitespace()).count();
-        if text.trim_start().starts_with(['<', '{']) || text.starts_with("%PDF") || controls > 2 + text.len() / 50 {
-            return Err(Refusal("the file is neither CSV nor an Excel workbook: save it as XLSX or CSV".to_owned()));
+        kind::refuse_foreign(&head)?;
+        let mut text = Text::open(source, charset)?;
+        let head = text.head()?;
+        let controls = head.chars().filter(|char| char.is_control() && !char.is_whitespace()).count();
+        match Kind::of(&head) {
+            Kind::Separated if controls > 2 + head.len() / 50 => Err(kind::foreign("binary data of an unknown kind")),
+            Kind::Separated => Ok(Self::Text(Box::new(text))),
+            Kind::Json => Err(kind::foreign("JSON")),
+            Kind::Html => Ok(Self::Html(Box::new(text))),
+            Kind::ExcelXml => Workbook::of_excel_xml(text).map(workbook),
+            Kind::FlatOds => Workbook::of_flat_ods(text).map(workbook),
+            Kind::Xml => Ok(Self::Xml(Box::new(Records::open(text, settings.sheet.as_deref())?))),
         }
-        Ok(Self::Text(Box::new(source), encoding))
     }
 
     /// Returns the ways to read the file.
     pub(crate) fn views(&mut self, settings: &FeedSettings) -> Result<Vec<View>, Refusal> {
-        match self {
-            Self::Workbook(workbook, _) => Ok(workbook.sheets(settings.sheet.as_deref())?.map(View::Sheet).collect()),
-            Self::Text(source, encoding) => {
-                let head = source.head()?;
-                let head = encoding.decode(&head).to_ascii_lowercase();
-                let stated = head.trim_start_matches('"').strip_prefix("sep=").and_then(|rest| rest.bytes().next());
-                let stated = stated.filter(|byte| byte.is_ascii() && !b"\r\n\"".contains(byte));
-                Ok(stated.into_iter().chain(SEPARATORS.map(|(byte, _)| byte)).map(View::Separated).collect())
+        Ok(match self {
+            Self::Workbook(workbook, _) => {
+                workbook.sheets(settings.sheet.as_deref())?.into_iter().map(View::Sheet).collect()
             }
-        }
+            Self::Text(text) => separated::separators(&text.head()?).map(View::Separated).collect(),
+            Self::Html(_) | Self::Xml(_) => vec![View::Whole],
+        })
     }
 
     /// Returns the hidden sheets of a workbook, which are not among its views.
     pub(crate) fn hidden_views(&self) -> Vec<View> {
-        Vec::new()
+        match self {
+            Self::Workbook(workbook, _) => workbook.hidden_sheets().map(View::Sheet).collect(),
+            Self::Text(_) | Self::Html(_) | Self::Xml(_) => Vec::new(),
+        }
     }
 
     /// Returns the format in words.
     pub(crate) fn describe(&self, view: &View) -> String {
         let name = match view {
             View::Sheet(name) => format!("sheet {name:?}"),
-            View::Separated(byte) => match SEPARATORS.iter().find(|(known, _)| known == byte) {
-                Some((_, name)) => (*name).to_owned(),
-                None => format!("{:?}", char::from(*byte)),
-            },
+            View::Separated(separator) => separated::name(*separator),
+            View::Whole => String::new(),
         };
         match self {
-            Self::Text(source, encoding) => format!("text with {name}, {}{}", encoding.name(), source.describe()),
+            Self::Text(text) => format!("text with {name}, {}", text.describe()),
+            Self::Html(text) => format!("the tables of a web page, {}", text.describe()),
+            Self::Xml(records) => records.describe(),
             Self::Workbook(_, packing) => format!("workbook, {name}{packing}"),
         }
     }
@@ -220,36 +259,15 @@ impl Table {
     pub(crate) fn visit(&mut self, view: &View, visit: Visitor<'_>) -> Result<(), Refusal> {
         match (self, view) {
             (Self::Workbook(workbook, _), View::Sheet(name)) => workbook.visit(name, visit),
-            (Self::Text(source, encoding), View::Separated(separator)) => {
-                visit_text(source, *encoding, *separator, visit)
+            (Self::Text(text), View::Separated(separator)) => {
+                finish(separated::visit(text.reader()?, *separator, visit))
             }
+            (Self::Html(text), _) => {
+                let room = text.room();
+                finish(html::visit(text.reader()?, room, visit))
+            }
+            (Self::Xml(records), _) => records.visit(visit),
             _ => Ok(()),
         }
-    }
-}
-
-fn visit_text(source: &mut Source, encoding: Charset, separator: u8, visit: Visitor<'_>) -> Result<(), Refusal> {
-    let text = encoding.reader(source.reader()?);
-    let mut parser = csv::ReaderBuilder::new();
-    let mut parser =
-        parser.has_headers(false).flexible(true).delimiter(separator).from_reader(Lines::new(text, separator));
-    let (mut record, mut row) = (csv::StringRecord::new(), Row::default());
-    while parser.read_record(&mut record).map_err(refusal)? {
-        // The parser stands at the start of the next line.
-        (row.number, row.width) = (u32::try_from(parser.position().line() - 1).unwrap_or(u32::MAX), record.len());
-        for (column, text) in record.iter().enumerate().filter(|(_, text)| !text.is_empty()) {
-            row.set(column, Cell::of_text(text))?;
-        }
-        if row.pass_to(visit).is_break() {
-            break;
-        }
-    }
-    Ok(())
-}
-
-fn refusal(error: csv::Error) -> Refusal {
-    match error.into_kind() {
-        csv::ErrorKind::Io(error) => error.into(),
-        other => Refusal::damaged(format_args!("{other:?}")),
     }
 }

@@ -264,15 +264,12 @@ fn an_item_in_a_bad_row_is_not_missing() {
 fn a_list_that_is_not_understood_is_refused_with_the_remedy() {
     let xlsx = include_bytes!("files/acme.xlsx");
     let two = zipped(&[("a.csv", CLEAN.as_bytes()), ("b.csv", b"")]);
-    let cases: [(Vec<u8>, &str, Value); 11] = [
+    let cases: [(Vec<u8>, &str, Value); 8] = [
         ("sku;netto;brutto\na;1;2\n".into(), "`columns.price`", json!({"columns": {"price": "Netto"}})),
         ("Kode;Hinta\na;1\n".into(), "\"Kode\", \"Hinta\"", json!({"columns": {"price": "hinta", "sku": "kode"}})),
         (two, "`file`", json!({"file": "a.csv"})),
-        ("sku;name;price\na;\"Desk;10\nb;\"Lamp;20\n".into(), "row 2 has a quotation mark", Value::Null),
-        ("sku;name;price\na;Desk;10\nb;\"Lamp;20\n".into(), "row 3 has a quotation mark", Value::Null),
         (format!("sku;price{}\n", ";x".repeat(300)).into(), "256 columns", Value::Null),
         (format!("sku;price\na;1\n{}", "x".repeat(2 << 20)).into(), "1 MiB", Value::Null),
-        ("<html><table>".into(), "save it as", Value::Null),
         (xlsx[..xlsx.len() / 2].into(), "damaged", Value::Null),
         (gzipped(CLEAN.as_bytes()).split_last_chunk::<6>().unwrap().0.into(), "damaged", Value::Null),
         (Vec::new(), "empty", Value::Null),

@@ -31,5 +31,5 @@ pub(super) fn choose(config: &mut Config, options: &DevOptions) -> Result<String
     // An earlier start may have left the file of the demonstration.
     feeds.push(feed(DEMONSTRATION, format!("{DEMONSTRATION}*")));
     feeds.push(feed("my-supplier", "*".to_owned()));
-    Ok("CSV, XLSX or XLS".to_owned())
+    Ok("CSV, workbooks or XML".to_owned())
 }

@@ -13,6 +13,7 @@ use symphony_model::{
     feed::{FeedSettings, ListReport, ListState, PriceList},
     records::StoredFile,
 };
+use symphony_protocols::task;
 use symphony_store::DatabaseError;
 use tokio::sync::Semaphore;
 
@@ -83,13 +84,21 @@ async fn content(web: &WebState, sha256: &str) -> Result<Option<(String, Markup)
 
 /// Returns the first rows of a file that the leader has not read.
 async fn glance(web: &WebState, file: &StoredFile, list: Option<&PriceList>) -> Result<Markup, DatabaseError> {
-    let Some(_permit) = GLANCES.try_acquire().ok().filter(|_| file.size <= GLANCE_SIZE_MAX) else {
+    let Some(permit) = GLANCES.try_acquire().ok().filter(|_| file.size <= GLANCE_SIZE_MAX) else {
         return Ok(
             html! { p.muted { (value::prose("Its rows cannot be shown now. Download it, and run `symphony preview FILE`.")) } },
         );
     };
     let settings = list.map_or_else(FeedSettings::default, |list| list.settings.clone());
-    let (report, _) = feeds::check(feeds::content(&web.database, &file.sha256).await?, settings, Scope::Glance).await;
+    let content = feeds::content(&web.database, &file.sha256).await?;
+    // The reading goes on if the client hangs up, so it keeps the permit.
+    let read = task::blocking(move || {
+        let report = symphony_feed::check(content, &settings, Scope::Glance).0;
+        drop(permit);
+        report
+    });
+    let damaged = |_| ListReport { refusal: Some("the file is damaged".to_owned()), ..ListReport::default() };
+    let report = read.await.unwrap_or_else(damaged);
     Ok(html! {
         @if let Some(refusal) = &report.refusal { p { "As a price list, it cannot be read: " (value::prose(refusal)) "." } }
         (rows(&report, false))

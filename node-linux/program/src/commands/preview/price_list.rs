@@ -35,11 +35,8 @@ const ROW_CHARS_MAX: usize = 70;
 /// Returns whether a file is meant as a price list, and not as a saved page or answer.
 pub(super) fn is_one(path: &str) -> bool {
     let mut head = Vec::new();
-    let _ = File::open(path).and_then(|file| file.take(512).read_to_end(&mut head));
-    let is_markup = String::from_utf8_lossy(&head)
-        .trim_start_matches(['\u{feff}', ' ', '\t', '\r', '\n'])
-        .starts_with(['<', '{', '[']);
-    symphony_feed::has_list_name(path) && !(is_markup && path.ends_with(".txt"))
+    let is_read = File::open(path).and_then(|file| file.take(4096).read_to_end(&mut head)).is_ok();
+    if is_read { symphony_feed::is_list(path, &head) } else { symphony_feed::has_list_name(path) }
 }
 
 pub(super) fn run(path: &str, options: &PreviewOptions, feeds: &[FeedSettings]) -> ExitCode {

@@ -1,0 +1,140 @@
+//! The columns of the products in an XML document.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::{
+    names,
+    outline::{Outline, Path},
+};
+use crate::{refusal::start_of, table::COLUMNS_MAX};
+
+/// How the elements of a document become rows.
+pub(super) struct Plan {
+    /// The name of the element of most products.
+    pub(super) element: String,
+    pub(super) headings: Vec<String>,
+    /// The column of a price whose format prescribes the decimal point.
+    pub(super) decimal_column: Option<usize>,
+    /// The column and the text of a currency that the document states once, for all products.
+    pub(super) currency: Option<(usize, String)>,
+    products: BTreeSet<usize>,
+    targets: BTreeMap<usize, Target>,
+}
+
+/// Where the text of a path goes.
+#[derive(Clone, Copy)]
+pub(super) enum Target {
+    /// Of several texts, those of the highest rank are joined; only the first counts if it `is_single`.
+    Cell { column: usize, rank: u8, is_single: bool },
+    /// It is the currency of the amount in this column.
+    Sign(usize),
+}
+
+impl Plan {
+    /// Returns the plan for the paths of these products.
+    pub(super) fn new(outline: &Outline, products: &[usize]) -> Self {
+        let element = products.first().map(|path| start_of(&outline.path(*path).name)).unwrap_or_default();
+        let products: BTreeSet<_> = products.iter().copied().collect();
+        let is_yandex = outline.path(1).plain == "ymlcatalog";
+        let with_text = || outline.paths.iter().enumerate().filter(|(_, own)| own.sample.is_some());
+        let mut named: Vec<_> =
+            with_text().filter_map(|(path, _)| Some((path, heading(outline, &products, path)?))).collect();
+        if is_yandex {
+            let has_name = named.iter().any(|(_, heading)| heading == "name");
+            named.iter_mut().for_each(|(_, heading)| rename_for_yandex(heading, has_name));
+        }
+        let all: BTreeSet<_> = named.iter().map(|(_, heading)| heading.clone()).collect();
+        let mut signs = Vec::new();
+        named.retain_mut(|(path, heading)| {
+            let is_currency = names::is_in(names::CURRENCIES, &outline.path(*path).plain);
+            match heading.rsplit_once('/').filter(|_| is_currency) {
+                Some((amount, _)) if all.contains(amount) => {
+                    signs.push((*path, amount.to_owned()));
+                    return false;
+                }
+                Some(("price", _)) => "currency".clone_into(heading),
+                _ => {}
+            }
+            true
+        });
+        let mut headings = columns(&named);
+        let column = |heading: &str| headings.iter().position(|own| own == heading);
+        let cells = named.iter().filter_map(|(path, heading)| {
+            // Google's `g:id` beats the `id` of Atom.
+            let rank = 1 + u8::from(outline.path(*path).has_prefix);
+            let is_single = names::is_key(&names::plain(heading)) || matches!(heading.as_str(), "link" | "url");
+            Some((*path, Target::Cell { column: column(heading)?, rank, is_single }))
+        });
+        let targets = cells
+            .chain(signs.iter().filter_map(|(path, amount)| Some((*path, Target::Sign(column(amount)?)))))
+            .collect();
+        let decimal_column = column("price").filter(|_| is_yandex);
+        let has_currency =
+            !signs.is_empty() || headings.iter().any(|heading| names::is_in(names::CURRENCIES, &names::plain(heading)));
+        let is_once = |path: usize| outline.ancestors(path).all(|it| !outline.path(it).is_repeated);
+        let stated = with_text().find(|(path, own)| names::is_in(names::CURRENCIES, &own.plain) && is_once(*path));
+        let currency =
+            stated.filter(|_| !has_currency).and_then(|(_, own)| Some((headings.len(), own.sample.clone()?)));
+        headings.extend(currency.as_ref().map(|_| "currency".to_owned()));
+        Self { element, headings, decimal_column, currency, products, targets }
+    }
+
+    pub(super) fn is_product(&self, path: usize) -> bool {
+        self.products.contains(&path)
+    }
+
+    pub(super) fn target(&self, path: usize) -> Option<Target> {
+        self.targets.get(&path).copied()
+    }
+}
+
+/// Returns the heading of a path; none if it is outside the products, or about another price, such as that of shipping.
+fn heading(outline: &Outline, products: &BTreeSet<usize>, path: usize) -> Option<String> {
+    let product = outline.ancestors(path).find(|path| products.contains(path))?;
+    let mut steps: Vec<_> =
+        outline.ancestors(path).take_while(|it| *it != product).map(|it| outline.path(it)).collect();
+    steps.reverse();
+    let Some((last, around)) = steps.split_last() else { return Some(start_of(&outline.path(product).name)) };
+    if around.iter().any(|step| names::has_other_price(&step.plain)) {
+        return None;
+    }
+    let mut kept: Vec<_> =
+        around.iter().filter(|step| !names::is_group(&step.plain) || !step.label.is_empty()).collect();
+    if kept.is_empty() && names::is_value(&last.plain) {
+        kept.extend(around.last());
+    }
+    if kept.is_empty() || !names::is_value(&last.plain) {
+        kept.push(last);
+    }
+    Some(kept.iter().map(|step| name(step)).collect::<Vec<_>>().join("/").chars().take(200).collect())
+}
+
+fn name(Path { name, label, .. }: &Path) -> String {
+    match names::plain(name).as_str() {
+        _ if label.is_empty() => name.clone(),
+        "param" => format!("{name}/{label}"),
+        plain if names::is_field(plain) => label.clone(),
+        _ => format!("{name} {label}"),
+    }
+}
+
+fn rename_for_yandex(heading: &mut String, has_name: bool) {
+    let usual = match heading.as_str() {
+        "id" => "sku",
+        "currencyId" => "currency",
+        "model" if !has_name => "name",
+        _ => return,
+    };
+    usual.clone_into(heading);
+}
+
+/// Returns each heading once. If there are too many, the last of the nested ones are left out.
+fn columns(named: &[(usize, String)]) -> Vec<String> {
+    let mut seen = BTreeSet::new();
+    let mut all: Vec<_> = named.iter().map(|(_, heading)| heading).filter(|it| seen.insert(*it)).enumerate().collect();
+    all.sort_by_cached_key(|(_, heading)| (!names::is_price(&names::plain(heading)), heading.contains('/')));
+    // One column is left for the currency.
+    all.truncate(COLUMNS_MAX - 1);
+    all.sort();
+    all.into_iter().map(|(_, heading)| heading.clone()).collect()
+}
