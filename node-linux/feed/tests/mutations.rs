@@ -1,0 +1,39 @@
+//! No damage to a file of any format makes its reader panic, or its report disagree with its items.
+
+// Helpers of tests may panic.
+#![allow(clippy::unwrap_used, clippy::indexing_slicing)]
+
+mod samples;
+
+use std::{fs, path::Path};
+
+use proptest::{prelude::*, sample::Index};
+
+/// Pieces that mean something in one of the formats.
+const PIECES: [&[u8]; 12] =
+    [b"", b"\"", b"\\", b"\n", b"<", b"</", b"&", b"0", b"4294967295", b"99999999999999999999", b"\xff\xff", b"\0\0"];
+
+/// Returns the kept inputs of the fuzz target `lists`.
+fn corpus() -> Vec<Vec<u8>> {
+    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../tests/fuzz/corpus/lists");
+    let mut inputs: Vec<_> =
+        fs::read_dir(folder).unwrap().map(|file| fs::read(file.unwrap().path()).unwrap()).collect();
+    inputs.sort();
+    inputs
+}
+
+proptest! {
+    #[test]
+    fn no_damage_panics(file: Index, changes in prop::collection::vec((any::<[Index; 3]>(), 0..8_usize), 0..4)) {
+        let mut content = file.get(&corpus()).clone();
+        for ([place, piece, source], len) in changes {
+            let (start, source) = (place.index(content.len()), source.index(content.len()));
+            let copied = content[source..].iter().take(60).copied().collect::<Vec<_>>();
+            let piece = PIECES.get(piece.index(PIECES.len() + 4)).copied().unwrap_or(&copied);
+            // Records of XLS keep their places only if the length stays.
+            let len = if len > 3 { piece.len() } else { len };
+            content.splice(start..content.len().min(start + len), piece.iter().copied());
+        }
+        samples::fuzz(&content);
+    }
+}
