@@ -1,19 +1,25 @@
-//! What holds for all rows of a list: the fields of its columns, and the form of its prices.
+//! What holds for all rows of a list: the meaning of its columns, and the form of its prices.
 
 use std::{collections::BTreeMap, ops::ControlFlow};
 
 use symphony_extract::locale::{Separator, Sign};
 use symphony_model::{
-    feed::{ColumnRole, FeedSettings, KeyColumn, ListColumn, ListKey, ListReading},
+    feed::{ColumnRole, FeedMemory, FeedSettings, ListColumn, ListReading},
     text::fold,
 };
 
 use crate::{
     headings::Headings,
-    price::{Evidence, PriceColumn},
+    key::{Key, Roles},
+    lines::{self, Place},
+    price::{Evidence, PriceColumn, amount_of},
+    price_choice::{self, PriceChoice},
     refusal::{Refusal, start_of},
+    remarks::Remarks,
+    roles::letter,
+    sample::Sample,
+    stock,
     table::{Cell, Row, Table, View},
-    vocabulary::{TOTALS, compact, place},
 };
 
 /// Most rows of a list. Empty ones do not count.
@@ -27,125 +33,151 @@ const FIELD_NAME_LEN_MAX: usize = 60;
 pub(crate) struct Layout {
     pub(crate) feed: String,
     pub(crate) headings: Headings,
-    /// The names of the fields of the columns without a role.
+    pub(crate) sample: Sample,
+    /// The columns whose cells become the field of their role.
+    pub(crate) roles: Roles,
+    /// The names of the fields of the other columns.
     pub(crate) others: BTreeMap<usize, String>,
+    pub(crate) key: Key,
+    pub(crate) price: Option<PriceChoice>,
     pub(crate) prices: PriceColumn,
-    /// Most cells that a row of a text file may have. More mean that a separator within a cell has shifted the others.
+    /// Whether a row has several blocks side by side.
+    pub(crate) has_blocks: bool,
+    /// Most cells that a row of a text file may have.
     pub(crate) width_max: usize,
+    /// The first row that an empty one sets apart from the last price.
+    pub(crate) footer: Option<u32>,
+    /// The number of lines below the headings.
+    pub(crate) lines: usize,
 }
 
 impl Layout {
     /// Reads up to `rows_read` rows.
     pub(crate) fn survey(
-        table: &mut Table,
-        view: &View,
+        (table, view): (&mut Table, &View),
         headings: Headings,
-        settings: &FeedSettings,
+        (settings, memory): (&FeedSettings, &FeedMemory),
         rows_read: usize,
+        remarks: &mut Remarks,
     ) -> Result<Self, Refusal> {
-        let (mut evidence, mut rows) = (Evidence::default(), 0);
-        let mut widths: BTreeMap<usize, usize> = BTreeMap::new();
-        let mut used: BTreeMap<usize, &str> =
-            headings.row.filled().map(|(column, cell)| (column, &*cell.text)).collect();
-        table.visit(view, &mut |row| {
-            if row.number > headings.row.number && headings.why_no_item(row).is_none() {
-                *widths.entry(row.width).or_default() += 1;
-                if let Some(price) = headings.cell(row, ColumnRole::Price) {
-                    evidence.add(price, headings.cell(row, ColumnRole::Currency));
-                }
-                for (column, _) in row.filled().filter(|(column, _)| row.width == 0 || *column < headings.row.width) {
-                    used.entry(column).or_default();
-                }
-            }
-            rows += usize::from(row.number > headings.row.number);
-            if rows > LIST_ROWS_MAX.min(rows_read) { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
-        })?;
-        if rows > LIST_ROWS_MAX {
-            return Err(Refusal(
-                "the list has more than the limit of 2,000,000 rows: split it into several feeds".to_owned(),
-            ));
-        }
-        // Some programs end each row with a separator, but not the headings.
-        let width_max = headings.row.width.max(widths.first_key_value().map_or(0, |(width, _)| *width));
-        let currency = settings.currency.as_deref().and_then(|code| code.parse().ok()).map(Sign::of_currency);
-        let separator =
-            settings.decimal.as_deref().map(|it| if it == "," { Separator::Comma } else { Separator::Point });
-        let prices = evidence.decide(separator, [headings.sign, currency, headings.title_sign].into_iter().flatten());
-        used.retain(|column, _| !headings.roles.values().any(|taken| taken == column));
-        let others = field_names(&used, &headings);
-        Ok(Self { feed: settings.name.clone(), headings, others, prices, width_max })
-    }
-
-    /// Returns the columns for the report.
-    pub(crate) fn columns(&self) -> Vec<ListColumn> {
-        let roles = self.headings.roles.iter().map(|(role, column)| (*column, role.name()));
-        let all: BTreeMap<_, _> =
-            roles.chain(self.others.iter().map(|(column, name)| (*column, name.as_str()))).collect();
-        let describe = |(column, field): (usize, &str)| {
-            let heading = self.headings.row.cell(column).map(|cell| start_of(&cell.text)).unwrap_or_default();
-            ListColumn { letter: letter(column), heading, field: field.to_owned() }
+        let sample = Sample::take(table, view, &headings, rows_read)?;
+        let price = price_choice::choose(&headings, &sample, settings, remarks)?;
+        let mut roles = headings.candidates.best();
+        roles.retain(|role, _| matches!(role, ColumnRole::Currency | ColumnRole::Url));
+        roles.extend(price.as_ref().map(|price| (ColumnRole::Price, price.column)));
+        let key = Key::choose(&headings, &sample, (settings, memory), &mut roles, remarks);
+        stock::choose(&headings, &sample, (settings, memory), &mut roles, remarks);
+        let block_len = lines::blocks(&headings).get(1).copied();
+        let mut layout = Self {
+            feed: settings.name.clone(),
+            width_max: sample.shapes.width_max(&headings),
+            has_blocks: block_len.is_some(),
+            prices: Evidence::default().decide(None, [].into_iter()),
+            others: BTreeMap::new(),
+            footer: None,
+            lines: 0,
+            headings,
+            sample,
+            roles,
+            key,
+            price,
         };
-        all.into_iter().map(describe).collect()
+        layout.read_columns(table, view, settings, rows_read)?;
+        layout.others.retain(|column, _| block_len.is_none_or(|len| *column < len));
+        Ok(layout)
     }
 
-    /// Returns what the feed remembers of the list.
-    pub(crate) fn reading(&self, settings: &FeedSettings) -> ListReading {
-        let Headings { row, roles, key, .. } = &self.headings;
-        let heading = |column: usize| row.cell(column).map_or_else(|| letter(column), |cell| cell.text.clone());
-        let role = |column| roles.iter().find(|(_, own)| *own == column).map(|(role, _)| *role);
-        let columns = key.iter().map(|column| KeyColumn { heading: heading(*column), role: role(column) }).collect();
-        ListReading {
-            headings: roles.iter().map(|(role, column)| (role.name().to_owned(), heading(*column))).collect(),
-            key: ListKey { columns, spare: None, is_set: !settings.key.is_empty() },
-            decimal: self.prices.separator().map(|it| if it == Separator::Comma { "," } else { "." }.to_owned()),
-            ..ListReading::default()
-        }
-    }
-
-    /// Names a column in a message: `D ("Price")`.
-    pub(crate) fn name_of(&self, column: usize) -> String {
-        let heading = self.headings.row.cell(column).map(|cell| format!(" ({:?})", start_of(&cell.text)));
-        letter(column) + &heading.unwrap_or_default()
-    }
-}
-
-impl Headings {
     /// Returns the cell of a role, unless it is empty.
     pub(crate) fn cell<'r>(&self, row: &'r Row, role: ColumnRole) -> Option<&'r Cell> {
         row.cell(*self.roles.get(&role)?)
     }
 
-    /// Returns what a row below the headings is, unless it is meant as an item.
-    pub(crate) fn why_no_item(&self, row: &Row) -> Option<&'static str> {
-        let has_key = self.key.iter().any(|column| row.cell(*column).is_some());
-        let is_total = |text: &str| text.len() < 20 && place(TOTALS, &compact(text)).is_some();
-        let starts_as_total = |cell: &Cell| cell.text.split([' ', ':']).next().is_some_and(is_total);
-        let has_total_as_key = self.key.iter().filter_map(|column| row.cell(*column)).any(|cell| is_total(&cell.text));
-        let has = |role| self.cell(row, role).is_some();
-        // "Total Quartz" is an oil if the list knows products by their names, or if the row has more than a label.
-        let labels = [ColumnRole::Sku, ColumnRole::Gtin, ColumnRole::Name].map(|role| self.cell(row, role));
-        let is_label = matches!(labels, [Some(label), None, None] if starts_as_total(label))
-            && self.roles.contains_key(&ColumnRole::Name);
-        if has_total_as_key || is_label || (!has_key && row.filled().any(|(_, cell)| starts_as_total(cell))) {
-            Some("a total")
-        } else if row.filled().all(|(column, cell)| self.row.cell(column).is_some_and(|own| own.text == cell.text)) {
-            Some("the headings again")
-        } else if row.filled().count() == 1 && (row.width < self.row.width || !has_key || self.row.filled().count() > 2)
-        {
-            Some("a single cell")
-        } else if !has_key && (!has(ColumnRole::Price) || labels.iter().all(Option::is_none)) {
-            Some("no product with a price")
-        } else {
-            None
+    /// Returns the cells of a row that may give its price, with their columns, the best first.
+    pub(crate) fn price_cells<'r>(&self, row: &'r Row) -> impl Iterator<Item = (usize, &'r Cell)> + use<'r> {
+        let columns = self.price.as_ref().map(|it| [it.sale, Some(it.column), it.spare]);
+        columns.into_iter().flatten().flatten().filter_map(|column| Some((column, row.cell(column)?)))
+    }
+
+    /// Returns the columns for the report.
+    pub(crate) fn columns(&self) -> Vec<ListColumn> {
+        let roles = self.roles.iter().map(|(role, column)| (*column, role.name()));
+        let all: BTreeMap<_, _> =
+            roles.chain(self.others.iter().map(|(column, name)| (*column, name.as_str()))).collect();
+        let describe = |(column, field): (usize, &str)| ListColumn {
+            letter: letter(column),
+            heading: start_of(self.headings.text(column)),
+            field: field.to_owned(),
+        };
+        all.into_iter().map(describe).collect()
+    }
+
+    /// Returns what the feed remembers of the columns.
+    pub(crate) fn reading(&self) -> ListReading {
+        let extra =
+            self.price.iter().flat_map(|it| [(ColumnRole::SalePrice, it.sale), (ColumnRole::PriceUnit, it.unit)]);
+        let roles = self.roles.clone().into_iter().chain(extra.filter_map(|(role, column)| Some((role, column?))));
+        let heading = |column| self.headings.row.cell(column).map_or_else(|| letter(column), |it| start_of(&it.text));
+        ListReading {
+            headings: roles.map(|(role, column)| (role.name().to_owned(), heading(column))).collect(),
+            key: self.key.describe(&self.headings),
+            decimal: self.prices.separator().map(|it| if it == Separator::Comma { "," } else { "." }.to_owned()),
+            divisor: self.price.as_ref().map(|it| it.scale.divisor()).filter(|divisor| *divisor > 1),
+            ..ListReading::default()
         }
+    }
+
+    /// Finds out what only all rows can tell: the form of the prices, the columns in use, and where the table ends.
+    fn read_columns(
+        &mut self,
+        table: &mut Table,
+        view: &View,
+        settings: &FeedSettings,
+        rows_read: usize,
+    ) -> Result<(), Refusal> {
+        let (mut evidence, mut lines, mut footer, mut has_prices) = (Evidence::default(), 0, None, false);
+        let Self { headings, .. } = &*self;
+        let mut used: BTreeMap<usize, &str> =
+            headings.row.filled().map(|(column, cell)| (column, &*cell.text)).collect();
+        let len = if headings.parts.is_empty() { self.width_max } else { headings.row.width };
+        lines::visit(table, view, headings, |line| {
+            let row = line.row;
+            footer = footer.or(line.follows_gap.then_some(row.number));
+            if line.place == Place::Table && row.fault.is_none() && self.why_no_item(row).is_none() {
+                for (_, cell) in self.price_cells(row) {
+                    if let Some(written) = amount_of(cell) {
+                        evidence.add(&written, self.cell(row, ColumnRole::Currency));
+                        (footer, has_prices) = (None, true);
+                    }
+                }
+                for (column, _) in row.filled().filter(|(column, _)| row.width == 0 || *column < len) {
+                    used.entry(column).or_default();
+                }
+            }
+            lines += 1;
+            if lines > LIST_ROWS_MAX.min(rows_read) { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
+        })?;
+        if lines > LIST_ROWS_MAX {
+            return Err(Refusal(
+                "the list has more than the limit of 2,000,000 rows: split it into several feeds".to_owned(),
+            ));
+        }
+        let currency = settings.currency.as_deref().and_then(|code| code.parse().ok()).map(Sign::of_currency);
+        let separator =
+            settings.decimal.as_deref().map(|it| if it == "," { Separator::Comma } else { Separator::Point });
+        let signs = [self.price.as_ref().and_then(|it| it.sign), currency, headings.title_sign];
+        used.retain(|column, _| !self.roles.values().any(|taken| taken == column));
+        self.others = field_names(&used, &self.roles);
+        self.prices = evidence.decide(separator, signs.into_iter().flatten());
+        (self.lines, self.footer) = (lines, footer.filter(|_| has_prices));
+        Ok(())
     }
 }
 
 /// Returns a name for each column, which is the same in any spelling of its heading.
-fn field_names(columns: &BTreeMap<usize, &str>, headings: &Headings) -> BTreeMap<usize, String> {
+fn field_names(columns: &BTreeMap<usize, &str>, roles: &Roles) -> BTreeMap<usize, String> {
     // These names have a meaning, also for alerts.
     let mut taken: Vec<_> = ["sku", "gtin", "name", "price", "availability"].map(str::to_owned).into();
-    taken.extend(headings.roles.contains_key(&ColumnRole::Availability).then(|| "stock".to_owned()));
+    taken.extend(roles.contains_key(&ColumnRole::Availability).then(|| "stock".to_owned()));
     let mut names = BTreeMap::new();
     for (column, heading) in columns {
         let heading = fold(heading);
@@ -162,10 +194,4 @@ fn field_names(columns: &BTreeMap<usize, &str>, headings: &Headings) -> BTreeMap
         names.insert(*column, free);
     }
     names
-}
-
-/// Returns the letters of a column, which counts from 0.
-fn letter(column: usize) -> String {
-    let last = ('A'..='Z').nth(column % 26).unwrap_or_default();
-    if column < 26 { last.into() } else { format!("{}{last}", letter(column / 26 - 1)) }
 }

@@ -5,10 +5,13 @@
 //!
 //! This crate is a part of the program `symphony`. Only that is an interface: names here may change in any release.
 //!
-//! - `archive`, `encoding`, `charset`, `quotes`, `workbook`, `table`: from bytes to rows of cells.
-//! - `headings`, `vocabulary`, `layout`: the row of headings; the meaning of each column.
-//! - `amount`, `price`, `row`: from cells to an item.
-//! - `check`, `refusal`: the reading of a whole list, and its report.
+//! - `archive`, `kind`, `encoding`, `charset`, `room`: the packing, the format, the encoding, and the limits of a file.
+//! - `separated`, `quotes`, `workbook`, `records`, `xml`, `table`: from bytes to rows of cells.
+//! - `sheets`, `headings`, `roles`, `price_heading`, `vocabulary`: the headings, and what their words mean.
+//! - `sample`, `price_choice`, `key`, `layout`: the meaning of each column, by its heading and its cells.
+//! - `lines`, `skipped`, `shift`: rows that are not one item each, or whose cells have moved.
+//! - `amount`, `price`, `identifier`, `stock`, `row`: from cells to an item.
+//! - `check`, `twins`, `remarks`, `refusal`: the reading of a whole list, and its report.
 
 mod amount;
 mod archive;
@@ -16,15 +19,33 @@ mod charset;
 mod check;
 mod encoding;
 mod headings;
+mod identifier;
+mod key;
+mod kind;
 mod layout;
+mod lines;
 mod price;
+mod price_choice;
+mod price_heading;
 mod quotes;
+mod records;
 mod refusal;
+mod remarks;
+mod roles;
+mod room;
 mod row;
+mod sample;
+mod separated;
+mod sheets;
+mod shift;
+mod skipped;
+mod stock;
 mod table;
+mod twins;
 mod vocabulary;
 mod workbook;
+mod xml;
 
 pub use check::{CheckedList, Scope, check, check_next};
+pub use kind::{has_list_name, is_list};
 pub use refusal::Refusal;
-pub use table::has_list_name;

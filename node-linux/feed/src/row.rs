@@ -3,200 +3,268 @@
 use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
-use sha2::{Digest as _, Sha256};
-use symphony_extract::{locale::Separator, product};
+use symphony_extract::product;
 use symphony_model::{
     feed::{ColumnRole, RowProblem},
-    item::Item,
-    stock::Stock,
+    item::{Item, Money},
 };
 
 use crate::{
-    amount::Amount,
+    identifier::{gtin, intact},
+    key::Id,
     layout::Layout,
-    price::sign_of,
-    refusal::start_of,
+    lines::{Line, Place},
+    price::{Price, amount_of, has_amount, sign_of},
+    price_heading::{Scale, pieces_of_unit},
+    refusal::{quoted, start_of},
+    remarks::Doubt,
+    stock,
     table::{Cell, Row},
 };
+
+/// The problem of a formula without a result.
+pub(crate) const NOT_COMPUTED: &str = "its formula has no result: open the file in a spreadsheet, and save it again";
+
+/// The field for the unit that follows a price in its cell.
+pub(crate) const UNIT_FIELD: &str = "price_per";
 
 /// Largest row that becomes an item, in bytes.
 const ROW_SIZE_MAX: usize = 64 * 1024;
 
-/// The id of an item.
-pub(crate) type Id = [u8; 16];
-
-/// What became of a row.
+/// What became of a line.
 pub(crate) enum Outcome {
-    Item(Item, Doubts),
+    Item(Id, Item, Vec<Doubt>),
     /// It is no item, but this.
     Skipped(&'static str),
-    Bad(RowProblem),
-}
-
-/// What is doubtful about an item.
-#[derive(Clone, Copy, Default)]
-pub(crate) struct Doubts {
-    pub(crate) currency: bool,
-    pub(crate) check_digit: bool,
-    pub(crate) characters: bool,
-    pub(crate) no_price: bool,
+    /// With whether it may be about any item, because its key is empty, damaged, or in another column.
+    Bad(RowProblem, bool),
 }
 
 /// A problem with the cell of a column.
-type CellProblem = (usize, String);
+pub(crate) type CellProblem = (usize, String);
 
 impl Layout {
-    /// Returns the id of the item that a row is about, even if the row is bad; none if its key is empty.
-    ///
-    /// # Errors
-    /// The key is damaged, so the row may be about any item.
-    pub(crate) fn id(&self, row: &Row) -> Result<Option<Id>, CellProblem> {
-        let (mut hash, mut is_empty) = (Sha256::new().chain_update("feed\0").chain_update(&self.feed), true);
-        for column in &self.headings.key {
-            hash.update([0]);
-            let Some(cell) = row.cell(*column) else { continue };
-            let is_gtin = self.headings.roles.get(&ColumnRole::Gtin) == Some(column);
-            let key = if is_gtin {
-                gtin(cell).map(|it| it.map(|it| format!("{it:0>14}")))
-            } else {
-                intact(cell).map(|it| Some(it.to_owned()))
-            };
-            if let Some(key) = key.map_err(|text| (*column, text))? {
-                hash.update(key);
-                is_empty = false;
+    /// Reads a line below the headings.
+    pub(crate) fn read(&self, line: &Line<'_>) -> Outcome {
+        let row = line.row;
+        let bad = |text, is_key_lost| Outcome::Bad(RowProblem { row: row.number, column: None, text }, is_key_lost);
+        let bad_cell = |(column, text), is_key_lost| {
+            let column = Some(self.headings.name_in_block(column, line.offset));
+            Outcome::Bad(RowProblem { row: row.number, column, text }, is_key_lost)
+        };
+        match (row.fault, line.place) {
+            (Some(fault), _) => return bad(fault.to_owned(), true),
+            (None, Place::Headings) => return Outcome::Skipped("the headings again"),
+            (None, Place::OtherTable { headings, may_be_item }) if has_amount(row) => {
+                let remedy = format!("give it the same ones, or add a feed with `heading_rows = [{headings}]`");
+                return bad(
+                    format!("it belongs to a table with other headings, in row {headings}: {remedy}"),
+                    may_be_item,
+                );
             }
+            (None, Place::OtherTable { .. }) => return Outcome::Skipped("no product with a price"),
+            (None, Place::Table) if self.is_unsplit(row) => {
+                return bad(
+                    "it is one cell: give it the separator of the other rows, and no quotes around it".to_owned(),
+                    true,
+                );
+            }
+            (None, Place::Table) => {}
         }
-        Ok(hash.finalize().first_chunk().copied().filter(|_| !is_empty))
-    }
-
-    /// Reads a row below the headings.
-    pub(crate) fn read(&self, row: &Row) -> Outcome {
-        let bad = |column, text| Outcome::Bad(RowProblem { row: row.number, column, text });
-        if let Some(what) = self.headings.why_no_item(row) {
+        // A row that lacks a cell may have its price in another column, and look like one without a price.
+        let is_short = row.width > 1 && row.width < self.headings.row.cells.len() && has_amount(row);
+        let why_no_item = self.why_no_item(row);
+        if let Some(what) = why_no_item.filter(|what| !is_short || *what != "no product with a price") {
             return Outcome::Skipped(what);
         }
-        if row.width > self.width_max || (row.width > 0 && row.cells.len() > self.headings.row.width) {
-            let counts = format!("it has {} cells, but there are {} headings", row.width, self.headings.row.width);
-            return bad(None, format!("{counts}: put cells that hold the separator in quotes"));
+        let (headings, has_headings) = (self.headings.row.width, !self.headings.parts.is_empty());
+        if row.width > self.width_max || (has_headings && row.width > 0 && row.cells.len() > headings) {
+            let expected = if has_headings {
+                format!("there are {headings} headings")
+            } else {
+                format!("most rows have {}", self.width_max)
+            };
+            let text =
+                format!("it has {} cells, but {expected}: put cells that hold the separator in quotes", row.width);
+            return bad(text, self.key.columns().any(|column| column > 0));
         }
-        if row.cells.iter().map(|cell| cell.text.len()).sum::<usize>() > ROW_SIZE_MAX {
-            return bad(None, "it is larger than the limit of 64 KiB: shorten its texts".to_owned());
+        let price = self.price.as_ref().filter(|_| !self.has_blocks);
+        if let Some(text) = price.and_then(|price| self.sample.shapes.check(line, price.column)) {
+            return bad(text, true);
+        } else if let Some(what) = why_no_item {
+            return Outcome::Skipped(what);
+        } else if row.cells.iter().map(|cell| cell.text.len()).sum::<usize>() > ROW_SIZE_MAX {
+            return bad(
+                "it is larger than the limit of 64 KiB: shorten its texts".to_owned(),
+                !matches!(self.id(row), Ok(Some(_))),
+            );
         }
-        self.item(row).unwrap_or_else(|(column, text)| bad(Some(self.name_of(column)), text))
+        let no_key = "it is empty, so the item cannot be told from others: fill it in, or set `key` to other columns";
+        match self.id(row) {
+            Err(problem) => bad_cell(problem, true),
+            Ok(None) => bad_cell((self.key.first(), no_key.to_owned()), true),
+            Ok(Some(_))
+                if self.key.columns_in(row).filter_map(|column| row.cell(column)).all(|cell| cell.is_merged) =>
+            {
+                bad_cell(
+                    (self.key.first(), format!("the row continues the one above: {}", self.advice_on_key())),
+                    false,
+                )
+            }
+            Ok(Some(id)) => self.item(id, row).unwrap_or_else(|problem| bad_cell(problem, false)),
+        }
     }
 
-    fn item(&self, row: &Row) -> Result<Outcome, CellProblem> {
-        let no_key = "it is empty, so the item cannot be told from others: fill it in, or set `key` to other columns";
-        let id =
-            self.id(row)?.ok_or_else(|| (self.headings.key.first().copied().unwrap_or_default(), no_key.to_owned()))?;
-        let cell = |role| self.headings.roles.get(&role).and_then(|column| Some((*column, row.cell(*column)?)));
-        let (mut fields, mut doubts) = (BTreeMap::new(), Doubts::default());
+    /// Returns the id of the item that a row is about; see [`crate::key::Key::id`].
+    pub(crate) fn id(&self, row: &Row) -> Result<Option<Id>, CellProblem> {
+        self.key.id(&self.feed, row)
+    }
+
+    /// Returns the remedy for rows with the same key.
+    pub(crate) fn advice_on_key(&self) -> String {
+        let is_new =
+            |column: &usize| self.sample.counts(*column).filled > 0 && !self.key.columns().any(|it| it == *column);
+        let more: Vec<_> = self.headings.variants.iter().copied().filter(is_new).collect();
+        let names = quoted(self.key.columns().chain(more.iter().copied()).map(|column| self.headings.setting(column)));
+        let example = if more.is_empty() { String::new() } else { format!(", such as `key = [{names}]`") };
+        format!("set `key` to columns that tell them apart{example}")
+    }
+
+    /// Returns the price of a row for one piece, and its column; none if the supplier gives none.
+    pub(crate) fn price<'r>(&self, row: &'r Row) -> Result<Option<(usize, Price<'r>)>, CellProblem> {
+        let Some(choice) = &self.price else { return Ok(None) };
+        let mut struck = None;
+        for (column, cell) in self.price_cells(row) {
+            if cell.is_struck {
+                struck = Some(column);
+                continue;
+            }
+            let unknown = |cell: &Cell| format!("{:?} is no currency: write a code such as EUR", start_of(&cell.text));
+            let sign = self
+                .located(row, ColumnRole::Currency)
+                .map(|(column, cell)| sign_of(cell).ok_or_else(|| (column, unknown(cell))));
+            let Some(mut price) = self.prices.read(cell, sign.transpose()?).map_err(|text| (column, text))? else {
+                if column == choice.column {
+                    break;
+                }
+                continue;
+            };
+            let mut scale = choice.scale;
+            if !choice.is_scale_set {
+                let in_column = choice.unit.and_then(|column| Some((column, row.cell(column)?)));
+                let in_column =
+                    in_column.map(|(column, cell)| pieces(cell).map_err(|text| (column, text))).transpose()?;
+                scale.per = price.unit.map(|(_, pieces)| pieces).filter(|it| *it > 1).or(in_column).or(scale.per);
+            }
+            price.money = divided(price.money, scale).ok_or_else(|| {
+                (column, "the price of one piece is too small to be stored: set `price_per = 1`".to_owned())
+            })?;
+            return Ok(Some((column, price)));
+        }
+        match struck.filter(|column| Some(*column) != choice.sale) {
+            Some(column) => Err((column, "the price is struck out: remove the row, or enter the new price".to_owned())),
+            None => Ok(None),
+        }
+    }
+
+    /// Returns whether a row of text is a single cell that holds a whole row.
+    fn is_unsplit(&self, row: &Row) -> bool {
+        let [cell] = row.cells.as_slice() else { return false };
+        let columns = self.headings.row.cells.len();
+        let is_row = |separator: char| {
+            let parts = cell.text.split(separator);
+            parts.clone().count() >= columns.max(3)
+                && !cell.text.contains(", ")
+                && parts.map(Cell::of_text).any(|part| amount_of(&part).is_some())
+        };
+        row.width > 0 && [';', ',', '|'].into_iter().any(is_row)
+    }
+
+    fn located<'r>(&self, row: &'r Row, role: ColumnRole) -> Option<(usize, &'r Cell)> {
+        self.roles.get(&role).and_then(|column| Some((*column, row.cell(*column)?)))
+    }
+
+    fn item(&self, id: Id, row: &Row) -> Result<Outcome, CellProblem> {
+        let (mut fields, mut doubts) = (BTreeMap::new(), Vec::new());
         let mut add = |name: &str, value: Value| drop(fields.insert(name.to_owned(), value));
-        if let Some((column, sku)) = cell(ColumnRole::Sku) {
+        let mut doubt = |doubt, applies: bool| doubts.extend(applies.then_some(doubt));
+        if let Some((column, sku)) = self.located(row, ColumnRole::Sku) {
             add("sku", intact(sku).map_err(|text| (column, text))?.into());
         }
-        if let Some((column, number)) = cell(ColumnRole::Gtin)
+        if let Some((column, number)) = self.located(row, ColumnRole::Gtin)
             && let Some(number) = gtin(number).map_err(|text| (column, text))?
         {
-            doubts.check_digit = product::gtin(&number).is_none();
+            doubt(Doubt::CheckDigit, product::gtin(&number).is_none());
             add("gtin", number.into());
         }
-        if let Some((_, name)) = cell(ColumnRole::Name) {
-            add("name", name.text.as_str().into());
+        let text = |role| self.cell(row, role).filter(|cell| !cell.lacks_result).map(|cell| cell.text.clone());
+        if let Some(name) = text(ColumnRole::Name) {
+            add("name", name.into());
         }
-        let mut price = None;
-        if let Some((column, amount)) = cell(ColumnRole::Price) {
-            let unknown = |cell: &Cell| format!("{:?} is no currency: write a code such as EUR", start_of(&cell.text));
-            let sign =
-                cell(ColumnRole::Currency).map(|(column, cell)| sign_of(cell).ok_or_else(|| (column, unknown(cell))));
-            price = self.prices.read(amount, sign.transpose()?).map_err(|text| (column, text))?;
-        }
-        doubts.no_price = price.is_none() && self.headings.roles.contains_key(&ColumnRole::Price);
-        if let Some(price) = price {
-            doubts.currency = !price.is_certain;
+        let price = self.price(row)?;
+        doubt(Doubt::NoPrice, price.is_none() && self.price.is_some());
+        if let Some((column, price)) = price {
+            doubt(Doubt::Currency, !price.is_certain);
+            doubt(Doubt::OtherPrice, self.price.as_ref().is_some_and(|it| it.spare == Some(column)));
+            price
+                .unit
+                .filter(|(_, pieces)| *pieces == 1)
+                .into_iter()
+                .for_each(|(unit, _)| add(UNIT_FIELD, unit.into()));
             add("price", json!(price.money));
         }
-        if let Some((_, cell)) = cell(ColumnRole::Availability) {
-            let (stock, detail) = stock(cell, self.prices.separator());
+        // The flag comes last, because it overrules the count.
+        for role in [ColumnRole::Stock, ColumnRole::Availability] {
+            let Some((column, cell)) = self.located(row, role) else { continue };
+            if cell.lacks_result {
+                return Err((column, NOT_COMPUTED.to_owned()));
+            }
+            let (stock, detail) = stock::read(cell, self.prices.separator());
+            let is_flag = role == ColumnRole::Availability
+                && (self.roles.contains_key(&ColumnRole::Stock) || stock::is_question(self.headings.text(column)));
+            let is_count_given = role == ColumnRole::Availability && self.cell(row, ColumnRole::Stock).is_some();
             stock.into_iter().for_each(|stock| add("availability", stock.name().into()));
-            detail.into_iter().for_each(|detail| add("stock", detail));
+            let is_told = |it: &Value| !is_count_given && !(is_flag && matches!(it.as_i64(), Some(0 | 1)));
+            detail.filter(is_told).into_iter().for_each(|detail| add("stock", detail));
         }
-        for (name, cell) in self.others.iter().filter_map(|(column, name)| Some((name, row.cell(*column)?))) {
-            add(name, cell.text.as_str().into());
+        for (column, name) in &self.others {
+            if let Some(cell) = row.cell(*column).filter(|cell| !cell.lacks_result) {
+                add(name, cell.text.as_str().into());
+            }
         }
-        doubts.characters = row.cells.iter().any(|cell| cell.text.contains(char::REPLACEMENT_CHARACTER));
-        let text = |role| cell(role).map(|(_, cell)| cell.text.clone());
-        let key = || self.headings.key.iter().find_map(|column| Some(row.cell(*column)?.text.clone()));
+        doubt(Doubt::Characters, row.cells.iter().any(|cell| cell.text.contains(char::REPLACEMENT_CHARACTER)));
+        doubt(Doubt::Hidden, row.is_hidden);
+        let key = || self.key.columns_in(row).find_map(|column| Some(row.cell(column)?.text.clone()));
         let (title, url) =
             (text(ColumnRole::Name).or_else(key).unwrap_or_default(), text(ColumnRole::Url).unwrap_or_default());
-        Ok(Outcome::Item(
-            Item { id: hex::encode(id), site: self.feed.clone(), url, title, fields, scraped_at_ms: 0 },
-            doubts,
-        ))
+        let item = Item { id: hex::encode(id), site: self.feed.clone(), url, title, fields, scraped_at_ms: 0 };
+        Ok(Outcome::Item(id, item, doubts))
     }
 }
 
-/// Returns the text of an identifier, unless a spreadsheet has damaged it.
-fn intact(cell: &Cell) -> Result<&str, String> {
-    let text = cell.text.as_str();
-    let is_digits = |text: &str| !text.is_empty() && text.bytes().all(|byte| matches!(byte, b'0'..=b'9' | b'.' | b','));
-    let is_rounded = |(digits, power): (&str, &str)| {
-        is_digits(digits)
-            && power.strip_prefix('+').or(digits.contains(['.', ',']).then_some(power)).is_some_and(is_digits)
+/// Reads a cell of the column with the pieces that a price is for.
+fn pieces(cell: &Cell) -> Result<u32, String> {
+    let whole = || amount_of(cell).filter(|it| it.places != 3)?.amount.whole(None)?.max(1).try_into().ok();
+    // Electrical wholesalers write C for 100 and M for 1,000, and others write M for a metre.
+    let pieces = match cell.text.as_str() {
+        "C" | "%" => Some(100),
+        "‰" => Some(1000),
+        "M" => None,
+        _ if cell.lacks_result => return Err(NOT_COMPUTED.to_owned()),
+        text => whole().or_else(|| pieces_of_unit(text)),
     };
-    if text.split_once(['E', 'e']).is_some_and(is_rounded) {
-        return Err(lost_digits(text));
-    }
-    if ["#N/A", "#NV", "#REF!", "#VALUE!", "#NAME?"].contains(&text) || text.starts_with("###") {
-        return Err(format!("{:?} is an error of the spreadsheet: correct the cell", start_of(text)));
-    }
-    Ok(text)
+    pieces.ok_or_else(|| {
+        format!("{:?} is no clear number of pieces: correct it, or set `price_per`", start_of(&cell.text))
+    })
 }
 
-fn lost_digits(text: &str) -> String {
-    format!(
-        "{:?} has lost digits in a spreadsheet: format the column as text, and enter or export it again",
-        start_of(text)
-    )
-}
-
-/// Returns the digits of a GTIN; none for a filler such as `-` or `0`.
-fn gtin(cell: &Cell) -> Result<Option<String>, String> {
-    let text = intact(cell)?;
-    let digits = text
-        .trim_end_matches(".00")
-        .trim_end_matches(".0")
-        .trim_end_matches(",00")
-        .replace([' ', '-', '.', ',', '\''], "");
-    if !digits.bytes().any(|byte| matches!(byte, b'1'..=b'9')) {
-        return Ok(None);
-    }
-    // A spreadsheet drops the zeros at the start of a number.
-    let filled = if (9..12).contains(&digits.len()) { format!("{digits:0>12}") } else { digits.clone() };
-    match product::gtin(&filled) {
-        Some(number) => Ok(Some(number)),
-        None if digits.len() >= 12 && digits.ends_with("000000") => Err(lost_digits(text)),
-        None => Ok(Some(digits)),
-    }
-}
-
-/// Returns the stock in a cell, and what the cell says beyond that: a number of pieces, or an unknown text.
-fn stock(cell: &Cell, separator: Option<Separator>) -> (Option<Stock>, Option<Value>) {
-    let text = cell.text.as_str();
-    let digits = text.strip_prefix('-').unwrap_or(text);
-    let amount = if cell.is_number { Amount::of_number(digits) } else { Amount::of_text(digits) };
-    if let Some(amount) = amount.filter(|_| digits.starts_with(|char: char| char.is_ascii_digit())) {
-        // Some programs write twelve pieces as `12,000`.
-        let pieces = amount.whole(separator).map(|pieces| if digits == text { pieces } else { -pieces });
-        let stock = if digits != text || pieces == Some(0) { Stock::OutOfStock } else { Stock::InStock };
-        return (Some(stock), Some(pieces.map_or_else(|| text.into(), Value::from)));
-    }
-    let bounded = text.trim_start_matches(['>', '<', '=', '≥', ' ']).trim_end_matches(['+', ' ']);
-    match Stock::of_value(&text.into()) {
-        Some(stock) => (Some(stock), None),
-        None => (
-            bounded.parse::<u32>().is_ok_and(|pieces| pieces > 1 || !text.starts_with('<')).then_some(Stock::InStock),
-            Some(text.into()),
-        ),
+/// Returns the price of one piece; none if that is less than a millionth.
+fn divided(money: Money, scale: Scale) -> Option<Money> {
+    match i64::from(scale.divisor()) {
+        ..=1 => Some(money),
+        divisor => {
+            let micros = (money.micros()? + divisor / 2) / divisor;
+            (micros > 0).then(|| Money::of_micros(micros, money.currency))
+        }
     }
 }

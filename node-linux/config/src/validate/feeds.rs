@@ -42,5 +42,9 @@ pub(super) fn check(check: &mut Check<'_>, config: &Config) {
         };
         let message = "expected an encoding such as \"utf-8\", \"windows-1252\" or \"utf-16le\"";
         check.require(feed.encoding.as_ref().is_none_or(is_known), &path.key("encoding"), message);
+        let are_rows = |rows: &Vec<u32>| !rows.contains(&0) && rows.is_sorted_by(|upper, lower| upper < lower);
+        let message = "expected rising numbers of rows, such as [3] or [3, 4], or [] for a list without headings";
+        check.require(feed.heading_rows.as_ref().is_none_or(are_rows), &path.key("heading_rows"), message);
+        check.require(feed.price_per != Some(0), &path.key("price_per"), "expected a number from 1, such as 100");
     }
 }

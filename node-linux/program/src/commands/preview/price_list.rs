@@ -35,11 +35,8 @@ const ROW_CHARS_MAX: usize = 70;
 /// Returns whether a file is meant as a price list, and not as a saved page or answer.
 pub(super) fn is_one(path: &str) -> bool {
     let mut head = Vec::new();
-    let _ = File::open(path).and_then(|file| file.take(512).read_to_end(&mut head));
-    let is_markup = String::from_utf8_lossy(&head)
-        .trim_start_matches(['\u{feff}', ' ', '\t', '\r', '\n'])
-        .starts_with(['<', '{', '[']);
-    symphony_feed::has_list_name(path) && !(is_markup && path.ends_with(".txt"))
+    let is_read = File::open(path).and_then(|file| file.take(4096).read_to_end(&mut head)).is_ok();
+    if is_read { symphony_feed::is_list(path, &head) } else { symphony_feed::has_list_name(path) }
 }
 
 pub(super) fn run(path: &str, options: &PreviewOptions, feeds: &[FeedSettings]) -> ExitCode {
@@ -54,6 +51,7 @@ pub(super) fn run(path: &str, options: &PreviewOptions, feeds: &[FeedSettings]) 
         None if options.json => ExitCode::SUCCESS,
         _ => output::print(&describe(&report, &settings, feeds.contains(&settings))),
     };
+    report.notes.iter().for_each(|note| output::complain(format_args!("note: {}", one_line(note))));
     report.warnings.iter().for_each(|warning| output::warn(one_line(warning)));
     for problem in report.problems.iter().take(PROBLEMS_MAX).filter(|_| report.refusal.is_none()) {
         output::complain(format_args!("error: {}", one_line(&problem.to_string())));

@@ -1,0 +1,375 @@
+//! What the words of a heading say about a price: whose it is, with or without tax, and for how many pieces.
+
+use std::{collections::HashSet, sync::LazyLock};
+
+use symphony_extract::locale::Sign;
+use symphony_model::text::{Phrases, fold};
+
+use crate::vocabulary::{MEASURES, OTHER_UNITS, PIECES, is_in, is_unit};
+
+/// Most words of a heading. A longer text is a sentence.
+const WORDS_MAX: usize = 12;
+
+/// Words that are also found inside others, as in "Listenpreis".
+const ROOTS: [&str; 9] = ["prices", "price", "preise", "preis", "prijzen", "prijs", "prix", "precios", "precio"];
+
+/// Other headings that are written as one word.
+const COMPOUNDS: [(&str, &str); 6] =
+    [("ek", "netto"), ("vk", "netto"), ("vk", "brutto"), ("unit", "cost"), ("tarif", "ht"), ("pu", "ttc")];
+
+const PRICE: &str = "prices price preise preis prijzen prijs prix precio precios prezzo prezzi preco precos cena ceny \
+                     цена цены ціна ціни";
+
+/// Words that are only said of prices, if no unknown word stands beside them.
+const SHORT_FOR_PRICE: &str = "cost tarif tarifa tariffa coste costo custo стоимость вартість ek hek vk vp uvp evp rrp \
+                               srp msrp pvp pvpr pvd ppc ррц ht ttc puht";
+
+/// The words of each kind. The first kind that occurs counts.
+static KINDS: [(Kind, Phrases); 9] = [
+    (
+        Kind::Recommended,
+        Phrases::new(
+            "rrp|srp|msrp|map|recommended|suggested|retail|consumer|uvp|evp|empf*|unverbindlich*|endkunden|endverbraucher|\
+             laden|public|conseille|pvp|pvpr|ppc|publico|recomendado|sugerido|advies*|consumenten|consigliato|pubblico|\
+             sugerowana|detaliczna|ррц|рекоменд*|розни*|роздріб*",
+        ),
+    ),
+    (Kind::Measure, Phrases::new("grund|ppu|comparison")),
+    (
+        Kind::Sale,
+        Phrases::new(
+            "sale|special|offer|promo*|deal|discounted|reduced|clearance|angebot*|aktion*|sonder|rabattiert*|reduziert*|\
+             solde|reduit|oferta|rebajado|actie|aanbieding*|offerta|scontato|акци*|акці*",
+        ),
+    ),
+    (
+        Kind::Own,
+        Phrases::new(
+            "your|customer|contract|agreed|ihr|kunden|votre|client|su|tu|cliente|uw|klant|vostro|tuo|seu|twoja|ваша",
+        ),
+    ),
+    (
+        Kind::Trade,
+        Phrases::new(
+            "trade|dealer|reseller|distributor|ek|hek|handler|haendler|fachhandel*|wiederverkaufer|revendeur|pvd|\
+             distribuidor|rivenditore|revenda|revendedor|hurt*|опт*|дилер*|гурт*",
+        ),
+    ),
+    (
+        Kind::Purchase,
+        Phrases::new(
+            "cost|purchase|buying|wholesale|einkauf*|grosshandel*|achat|dachat|compra|coste|costo|custo|mayorista|inkoop|\
+             acquisto|ingrosso|atacado|zakupu|закуп*",
+        ),
+    ),
+    (
+        Kind::List,
+        Phrases::new(
+            "list|liste|listen|lista|listino|lijst|catalog*|katalog*|base|basis|original|tabela|before discount|vor rabatt|\
+             avant remise|sin descuento|без скидки",
+        ),
+    ),
+    (Kind::Selling, Phrases::new("selling|sales|vk|vp|verkauf*|vente|venta|verkoop|vendita|venda|sprzedazy|продаж*")),
+    (Kind::Plain, Phrases::new("tarif|tarifa|tariffa|pu|puht|стоимость|вартість")),
+];
+
+/// Words that make a heading that of something else than today's price, unless they follow one of [`WITH`] or [`WITHOUT`].
+static NO_PRICE: Phrases = Phrases::new(
+    "old|previous|prev|former|was|last|compare|pseudo|strike*|alt|alter|bisher*|vorher*|vorjahr*|statt|streich|\
+     ancien|precedent*|barre|anterior|antiguo|antigo|oud|oude|vorige|vecchio|stara|poprzednia|стара*|попередн*|\
+     percent|pct|prozent|increase|decrease|change*|diff*|adjust*|margin|markup|factor|index|trend|erhohung|erhoehung|\
+     anderung|aenderung|anpassung|steigerung|senkung|aufschlag|zuschlag|nachlass|faktor|hausse|augmentation|evolution|\
+     aumento|incremento|variacion|verhoging|wijziging|variazione|zmiana|изменени*|наценк*|зміна|\
+     date|datum|fecha|data|дата|group|gruppe|groupe|grupo|groep|gruppo|grupa|группа|код|code|type|typ|id|class|klasse|\
+     kennzeichen|view|show|display actual|enabled|measure|basis unit|quantity unit|\
+     total|sum|gesamt|summe|totale|totaal|\
+     shipping|delivery|freight|deposit|surcharge|installment|subscription|loyalty|versand*|fracht*|pfand|livraison|envio|\
+     verzend*|spedizione|frete|dostaw*|доставк*|min price|max price|minimum price|maximum price",
+);
+
+const DISCOUNT: &str = "discount rabatt remise descuento korting sconto desconto rabat rabatem rabacie скидка скидкои \
+                        знижка знижкою";
+
+const NEW: &str = "new current final neu neuer aktuell aktueller nouveau actuel nuevo actual nieuw nieuwe nuovo novo \
+                   atual nowa новая нова";
+
+const NET: &str = "net nett netto neto nette ht puht htva liquido imponibile нетто";
+const GROSS: &str = "gross brutto bruto brut ttc lordo брутто";
+const TAX: &str = "vat tax taxes gst mwst ust steuer tva taxe iva btw ндс пдв";
+const WITH: &str = "incl inc including included inclusive with after inkl inklusive mit nach avec apres con incluido met \
+                    na inclusief inclusa incluso com z po с со з зі";
+const WITHOUT: &str = "excl ex exc excluding excluded exclusive without before plus exkl zzgl ohne vor hors sans avant \
+                       sin mas exclusief zonder esclusa senza sem bez без";
+const PER: &str = "per pro je par por pour za за /";
+const CENTS: &str = "cent cents ct eurocent eurocents pence centimes centimos centavos centesimi centen groszach коп";
+
+/// Words that say nothing about the kind of a price.
+const FILLERS: &str = "variant regular normal standard search product article artikel einzel unitario unitaria \
+                       jednostkowa regularer regulier reguliere regolare обычная базовая звичаина amount value \
+                       in en em w в of the de d du di da do del al a au ab from";
+
+/// Whose price a column has. The buyer most likely pays the first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Kind {
+    Own,
+    Trade,
+    Plain,
+    /// What the buyer pays, or what the seller has paid.
+    Purchase,
+    /// A price with a word that is not known.
+    Other,
+    Selling,
+    List,
+    Sale,
+    /// A price for a kilogram or a litre.
+    Measure,
+    Recommended,
+}
+
+/// Whether a price includes tax.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Tax {
+    Net,
+    Unstated,
+    Gross,
+}
+
+/// The meaning of a heading over prices.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct PriceHeading {
+    pub(crate) kind: Kind,
+    pub(crate) tax: Tax,
+    pub(crate) is_new: bool,
+    /// Whether it may be about something else, as "Net" about a weight, or "PU" about a packing unit.
+    pub(crate) is_vague: bool,
+    pub(crate) sign: Option<Sign>,
+    pub(crate) scale: Scale,
+    /// The quantity from which it holds, or the number of a price level; 0 without one, and 1 for a year.
+    pub(crate) step: u32,
+    /// Whether it has more words than its kind needs.
+    pub(crate) is_wordy: bool,
+}
+
+/// How the amounts of a column relate to the price of one piece.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Scale {
+    pub(crate) is_in_cents: bool,
+    /// The pieces that an amount is for.
+    pub(crate) per: Option<u32>,
+}
+
+impl PriceHeading {
+    /// Reads a heading. Returns none if it is not that of a price which holds today.
+    pub(crate) fn of(heading: &str) -> Option<Self> {
+        let words =
+            Some(heading).filter(|it| it.len() < 30 * WORDS_MAX).map(words).filter(|it| it.len() <= WORDS_MAX)?;
+        let has = |list| words.iter().any(|word| is_in(list, word));
+        let (has_price, has_unknown) = (has(PRICE), words.iter().any(|word| !is_known(word)));
+        if has_unknown && !has_price {
+            return None;
+        }
+        let (sign, scale) = (currency_in(heading), Scale::of_words(&words));
+        // "Price incl. 19 % VAT" and "Price without shipping" are prices.
+        let qualified = words.iter().position(|word| is_in(WITH, word) || is_in(WITHOUT, word)).unwrap_or(words.len());
+        let subject = words.iter().take(qualified).filter(|word| *word != "percent" || !has(TAX));
+        if NO_PRICE.occur_in(&subject.cloned().collect::<Vec<_>>().join(" ")) {
+            return None;
+        }
+        let text = words.join(" ");
+        let mut kind = KINDS.iter().find(|(_, phrases)| phrases.occur_in(&text)).map(|(kind, _)| *kind);
+        if let Some(discount) = words.iter().position(|word| is_in(DISCOUNT, word)).filter(|_| kind != Some(Kind::List))
+        {
+            // "Discount price" and "Price after discount" are prices, but "Price discount" is none.
+            let price = words.iter().position(|word| is_in(PRICE, word))?;
+            kind = (price > discount || qualified < discount || words.get(discount)? == "remise").then_some(Kind::Sale);
+            kind?;
+        }
+        let tax = match (has(NET), has(GROSS), has(TAX)) {
+            (true, false, _) => Tax::Net,
+            (false, true, _) => Tax::Gross,
+            (.., true) if has(WITHOUT) => Tax::Net,
+            (.., true) if has(WITH) || has_price => Tax::Gross,
+            (.., true) => return None,
+            _ => Tax::Unstated,
+        };
+        let is_money = has_price || sign.is_some() || has(SHORT_FOR_PRICE);
+        let has_unknown = has_unknown && !has_known_half(heading);
+        let is_per_measure = has(MEASURES);
+        let is_bare = kind.is_none() && tax == Tax::Unstated && sign.is_none() && !has(SHORT_FOR_PRICE);
+        let is_flag = !is_money && matches!(kind, Some(Kind::Sale | Kind::Own | Kind::Selling | Kind::Measure));
+        if !has_price && (is_bare || is_flag || (is_per_measure && !is_money)) {
+            return None;
+        }
+        let kind = match kind {
+            None | Some(Kind::Plain) if is_per_measure => Kind::Measure,
+            None | Some(Kind::Plain) if has_unknown || has(OTHER_UNITS) => Kind::Other,
+            kind => kind.unwrap_or(Kind::Plain),
+        };
+        let mut numbers = words.iter().filter_map(|word| word.parse().ok()).filter(|it| Some(*it) != scale.per);
+        let step = numbers.next_back().filter(|_| !has("percent")).map_or(0, |it: u32| match it {
+            1990..=2100 => 1,
+            _ => it.saturating_add(2),
+        });
+        // "From 5 €" is a cell, and no heading.
+        if step > 1 && !has_price && !has(SHORT_FOR_PRICE) && tax == Tax::Unstated {
+            return None;
+        }
+        let is_wordy = has(FILLERS) || has(PIECES);
+        Some(Self { kind, tax, is_new: has(NEW), is_vague: !is_money, sign, scale, step, is_wordy })
+    }
+
+    /// Returns a value by which the buyer's price sorts first.
+    pub(crate) fn rank(&self) -> impl Ord + use<> {
+        (self.kind, !self.is_new, self.tax, self.step, self.scale.per, self.is_wordy)
+    }
+}
+
+impl Scale {
+    /// Reads the heading of a column of prices.
+    pub(crate) fn of_heading(heading: &str) -> Self {
+        Self::of_words(&words(heading))
+    }
+
+    /// Reads a sentence such as "All prices per 100 pieces". Returns none unless it gives prices a scale.
+    pub(crate) fn of_sentence(text: &str) -> Option<Self> {
+        let words = words(text);
+        Some(Self::of_words(&words)).filter(|it| it.divisor() > 1 && words.iter().any(|word| is_in(PRICE, word)))
+    }
+
+    fn of_words(words: &[String]) -> Self {
+        let word = |at: usize| words.get(at).map_or("", String::as_str);
+        let per = (0..words.len()).find_map(|at| {
+            let (before, after) = (at.checked_sub(1).map_or("", word), word(at + 1));
+            let count = count_of(word(at)).filter(|count| *count > 1 && !(1990..=2100).contains(count))?;
+            // "Price 100 pcs" may hold from 100 pieces on, and "Price 01/10" from a day.
+            let is_per = is_in(PER, before) && (before != "/" || count >= 100 || is_unit(after));
+            (is_per && !is_in(MEASURES, after)).then_some(count)
+        });
+        // "Price per ct" is for a carat.
+        let is_in_cents = (0..words.len()).any(|at| is_in(CENTS, word(at)) && !is_in(PER, word(at.wrapping_sub(1))));
+        Self { is_in_cents, per }
+    }
+
+    /// Returns the number by which an amount is divided.
+    pub(crate) fn divisor(self) -> u32 {
+        self.per.unwrap_or(1).saturating_mul(if self.is_in_cents { 100 } else { 1 })
+    }
+}
+
+/// Reads the unit of a price, such as "100", "per 100 pcs" or "m", as a number of pieces. Returns none if it is no unit.
+pub(crate) fn pieces_of_unit(text: &str) -> Option<u32> {
+    let words = words(text);
+    let words: Vec<_> = words.iter().map(String::as_str).skip_while(|word| is_in(PER, word)).collect();
+    let is_word = |word: &&str| word.chars().next().is_some_and(char::is_alphabetic);
+    match words.split_first().and_then(|(first, rest)| Some((count_of(first)?, rest))) {
+        Some((_, [unit, ..])) if is_in(MEASURES, unit) => Some(1),
+        Some((count, rest)) => rest.iter().all(is_word).then_some(count.max(1)),
+        None => words.iter().all(is_word).then_some(1),
+    }
+}
+
+/// Returns whether a word can start what follows the amount of a price, as in "1.20 per m" or "1.20 net".
+pub(crate) fn starts_suffix(word: &str) -> bool {
+    let word = fold(word.trim_matches(['(', ')', '.']));
+    [PER, NET, GROSS, WITH, WITHOUT, "each ea"].iter().any(|list| is_in(list, &word))
+}
+
+/// Reads what follows the amount of a price as a number of pieces. Returns none if it has an unknown word.
+pub(crate) fn pieces_of_suffix(suffix: &str) -> Option<u32> {
+    let words = words(suffix);
+    let is_about_tax = |word: &&String| [NET, GROSS, WITH, WITHOUT, TAX].iter().any(|list| is_in(list, word));
+    let (unit, tax) = words.split_at(words.iter().position(|word| is_about_tax(&word)).unwrap_or(words.len()));
+    let is_rate = |word: &String| word == "percent" || count_of(word).is_some();
+    let has_rate = tax.iter().any(|word| word == "percent");
+    let is_plain = tax.iter().all(|word| is_about_tax(&word) || (has_rate && is_rate(word)));
+    let has_unit = unit.iter().any(|word| is_unit(word));
+    let pieces = pieces_of_unit(&unit.join(" ")).filter(|_| is_plain && currency_in(suffix).is_none())?;
+    // "5/7" may be two prices.
+    let is_clear = has_unit || unit.is_empty() || pieces >= 100 && 1_000_000_u32.is_multiple_of(pieces);
+    is_clear.then_some(pieces)
+}
+
+/// Returns the first currency that a heading names.
+pub(crate) fn currency_in(text: &str) -> Option<Sign> {
+    pieces(text).find_map(currency_of_word)
+}
+
+/// Returns the parts of a text between spaces and punctuation.
+pub(crate) fn pieces(text: &str) -> impl Iterator<Item = &str> {
+    text.split(|char: char| char.is_whitespace() || "()[]_-/,.:;*".contains(char)).filter(|word| !word.is_empty())
+}
+
+/// Returns the currency that a word is. Abbreviations such as "Fr" or "Rs" may mean anything in a heading.
+pub(crate) fn currency_of_word(word: &str) -> Option<Sign> {
+    Sign::whole(word).filter(|sign| !sign.is_weak() && (word.len() > 2 || !word.chars().all(char::is_alphabetic)))
+}
+
+/// Returns whether a heading in two languages has a known one, as "Hinta / Price".
+fn has_known_half(heading: &str) -> bool {
+    let is_price = |half: &str| {
+        let words = words(half);
+        words.iter().all(|word| is_known(word)) && words.iter().any(|word| is_in(PRICE, word))
+    };
+    heading.rsplit_once(" / ").is_some_and(|(_, half)| is_price(half))
+}
+
+fn is_known(word: &str) -> bool {
+    static KNOWN: LazyLock<HashSet<&str>> = LazyLock::new(|| {
+        let about_prices = [PRICE, SHORT_FOR_PRICE, NEW, NET, GROSS, TAX, CENTS, DISCOUNT, "percent"];
+        let others = [WITH, WITHOUT, PER, FILLERS, PIECES, OTHER_UNITS, MEASURES];
+        about_prices.into_iter().chain(others).flat_map(|list| list.split(' ')).collect()
+    });
+    KNOWN.contains(word) || count_of(word).is_some() || KINDS.iter().any(|(_, phrases)| phrases.strip(word).is_some())
+}
+
+fn count_of(word: &str) -> Option<u32> {
+    match word {
+        "dozen" | "doz" | "dutzend" => Some(12),
+        "hundred" | "hundert" => Some(100),
+        "thousand" | "tausend" | "tsd" | "mille" => Some(1000),
+        _ => word.parse().ok(),
+    }
+}
+
+/// Returns the folded words of a text, without its currencies. "netPrice" and "Listenpreis" are two words each, "1.000"
+/// and "R.R.P." are one, and "/" counts as one.
+fn words(text: &str) -> Vec<String> {
+    let chars: Vec<_> = text.chars().collect();
+    let is_digit = |at: usize| chars.get(at).is_some_and(char::is_ascii_digit);
+    let is_letter = |at: usize| chars.get(at).is_some_and(|char| char.is_alphabetic());
+    let is_initial = |at: usize| is_letter(at) && !is_letter(at.wrapping_sub(1)) && !is_letter(at + 1);
+    let (mut spaced, mut last) = (String::new(), ' ');
+    for (at, char) in chars.iter().copied().enumerate() {
+        let groups_digits = last.is_ascii_digit() && (1..=3).all(|step| is_digit(at + step)) && !is_digit(at + 4);
+        match char {
+            '.' | ',' | ' ' | '\'' if groups_digits => continue,
+            '.' if is_initial(at.wrapping_sub(1)) && is_initial(at + 1) => continue,
+            '%' => spaced.push_str(" percent "),
+            '/' => spaced.push_str(" / "),
+            '²' | '³' | '2' | '3' if last == 'm' && !is_digit(at + 1) => spaced.push(char),
+            _ if !char.is_alphanumeric() && !('\u{300}'..='\u{36f}').contains(&char) => spaced.push(' '),
+            _ if char.is_numeric() != last.is_numeric() => spaced.extend([' ', char]),
+            // "MwSt" is one word.
+            _ if last.is_lowercase() && char.is_uppercase() && !spaced.ends_with("Mw") => spaced.extend([' ', char]),
+            _ => spaced.push(char),
+        }
+        last = char;
+    }
+    let mut words = Vec::new();
+    for word in spaced.split_whitespace().filter(|word| currency_of_word(word).is_none()).map(fold) {
+        if let Some(parts) = COMPOUNDS.iter().find(|(first, second)| word.strip_prefix(first) == Some(second)) {
+            words.extend([parts.0, parts.1].map(str::to_owned));
+            continue;
+        }
+        match ROOTS.iter().find_map(|root| Some((*root, word.split_once(root)?))) {
+            // "Preiseinheit" and "Preiserhöhung" keep their "e".
+            Some(("preise", (before, after))) if !after.is_empty() => {
+                words.extend([before.to_owned(), "preis".to_owned(), format!("e{after}")]);
+            }
+            Some((root, (before, after))) => words.extend([before, root, after].map(str::to_owned)),
+            None => words.push(word),
+        }
+    }
+    words.retain(|word| !word.is_empty());
+    words
+}
