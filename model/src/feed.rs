@@ -1,12 +1,16 @@
 //! Suppliers' price lists: how they are read, and what became of them.
 
 mod fate;
+mod reading;
 
 use std::{collections::BTreeMap, fmt};
 
 use serde::{Deserialize, Serialize};
 
-pub use self::fate::ListVersion;
+pub use self::{
+    fate::ListVersion,
+    reading::{FeedMemory, KeyColumn, ListKey, ListReading},
+};
 
 /// The name of code page 850 in [`FeedSettings::encoding`]. All other names are those of the web.
 pub const DOS_ENCODING: &str = "cp850";
@@ -37,17 +41,23 @@ pub struct FeedSettings {
     /// Decimal separator.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub decimal: Option<String>,
-    /// Headings of the columns that identify an item.
+    /// Numbers of the rows with the headings; empty if the list has no headings.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub heading_rows: Option<Vec<u32>>,
+    /// The number by which all prices are divided, whatever the list says.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub price_per: Option<u32>,
+    /// Headings or letters of the columns that identify an item.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub key: Vec<String>,
-    /// Headings of columns. An empty one says that there is no such column.
+    /// Headings or letters of columns. An empty one says that there is no such column.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub columns: BTreeMap<ColumnRole, String>,
 }
 
 /// What a column means.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[serde(rename_all = "lowercase")]
+#[serde(rename_all = "snake_case")]
 pub enum ColumnRole {
     /// The supplier's article number.
     Sku,
@@ -63,10 +73,16 @@ pub enum ColumnRole {
     Availability,
     /// Address of its page.
     Url,
+    /// A price that replaces the usual one where it is filled.
+    SalePrice,
+    /// The number of pieces that the price is for.
+    PriceUnit,
+    /// The number of pieces in stock, beside a column that says yes or no.
+    Stock,
 }
 
 impl ColumnRole {
-    /// Returns the name in the settings, which is also that of the field.
+    /// Returns the name in the settings, which for most roles is also that of the field.
     pub fn name(self) -> &'static str {
         match self {
             Self::Sku => "sku",
@@ -76,6 +92,9 @@ impl ColumnRole {
             Self::Currency => "currency",
             Self::Availability => "availability",
             Self::Url => "url",
+            Self::SalePrice => "sale_price",
+            Self::PriceUnit => "price_unit",
+            Self::Stock => "stock",
         }
     }
 }
@@ -100,8 +119,14 @@ pub struct ListReport {
     pub problems: Vec<RowProblem>,
     /// Doubts about the whole list, with their remedies.
     pub warnings: Vec<String>,
+    /// Choices that leave little doubt, such as that of a net price beside a gross one.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub notes: Vec<String>,
     /// The first rows that are not empty.
     pub first_rows: Vec<ShownRow>,
+    /// What the feed remembers of the list; none if its columns were not found.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub reading: Option<ListReading>,
 }
 
 /// A column, and the field that it becomes.

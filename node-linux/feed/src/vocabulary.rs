@@ -1,8 +1,14 @@
-//! The words of price lists in English, German, French and Spanish: in lower case, without accents, spaces and dots.
+//! The words of price lists in English, German, French, Spanish, Dutch, Italian, Portuguese, Polish, Russian and
+//! Ukrainian, as [`compact`] returns them. Those for the headings of prices are in `price_heading`.
 
-use symphony_model::{feed::ColumnRole, text::fold};
+use symphony_model::{
+    feed::ColumnRole,
+    text::{Phrases, fold},
+};
 
-/// The headings of each role. Those of an earlier group are preferred. Of the prices, two in one group are a conflict.
+/// The headings of each role. Those of an earlier group are preferred.
+///
+/// The words before a `|` choose the key of a feed that remembers none. Add words only after it, or ids would change.
 pub(crate) const HEADINGS: [(ColumnRole, &[&str]); 7] = [
     (
         ColumnRole::Sku,
@@ -12,17 +18,27 @@ pub(crate) const HEADINGS: [(ColumnRole, &[&str]); 7] = [
              artnummer artikelid artikelcode bestellnummer bestellnr bestnr produktnummer produktnr codearticle \
              codeproduit numerodarticle numeroarticle ndarticle nodarticle narticle noarticle refarticle referencearticle \
              referenceproduit refproduit referencefournisseur codigodearticulo codigoarticulo codarticulo \
-             numerodearticulo ndearticulo narticulo noarticulo codigodeproducto codigoproducto",
+             numerodearticulo ndearticulo narticulo noarticulo codigodeproducto codigoproducto \
+             | variantsku productsku itemsku skucode skuid shopsku sellersku merchantsku vendorsku ordercode \
+             ordernumber orderno ordernr stocknumber stockno supplieraid supplierpid supplieritemnumber \
+             merchantproductid offerid aid artikelnummerimshop lieferantenartikelnummer ugs artikelno productnummer \
+             productnr bestelnummer bestelnr codicearticolo codart codarticolo codiceprodotto codigodoproduto \
+             codigoproduto codproduto codigodoartigo codigoartigo kodproduktu kodtowaru indeks nrkatalogowy \
+             numerkatalogowy nrartykulu numerartykulu артикул арт кодтовара кодтовару",
             "reference ref referencia partnumber partno catalognumber catalogueno catno materialnummer materialnr \
-             teilenummer sachnummer code codigo cod",
-            "mpn herstellernummer id",
+             teilenummer sachnummer code codigo cod \
+             | partnr partcode vendorcode supplierreference referentie codice riferimento kod symbol код",
+            "mpn herstellernummer id \
+             | awproductid uniqueid identifier идентификатор ідентифікатор",
         ],
     ),
     (
         ColumnRole::Gtin,
         &["gtin ean ean13 ean8 gtin13 gtin14 gtin12 gtin8 eancode eannummer eannr eannumber eangtin gtinean eanupc \
            upcean upc upccode barcode strichcode codeean codeean13 codebarre codebarres codeabarres gencod gencode \
-           codigoean codigodebarras codigobarras"],
+           codigoean codigodebarras codigobarras \
+             | eans variantbarcode gtinupceanorisbn eanbarcode barcodes streepjescode codiceean codiceabarre kodean \
+             kodkreskowy штрихкод"],
     ),
     (
         ColumnRole::Name,
@@ -30,26 +46,21 @@ pub(crate) const HEADINGS: [(ColumnRole, &[&str]); 7] = [
             "name productname itemname articlename title producttitle artikelname produktname bezeichnung \
              artikelbezeichnung produktbezeichnung bezeichnung1 titel nom nomduproduit nomproduit nomdelarticle designation \
              libelle libellearticle libelleproduit intitule nombre nombredelproducto nombreproducto nombredelarticulo \
-             denominacion titulo",
-            "product produkt produit producto item article artikel articulo kurztext benennung artikeltext",
-            "description productdescription itemdescription shortdescription beschreibung artikelbeschreibung descripcion",
+             denominacion titulo \
+             | naam productnaam artikelnaam omschrijving artikelomschrijving nome nomeprodotto titolo nomedoproduto \
+             designacao nazwa nazwaproduktu nazwatowaru наименование название наименованиетовара названиетовара \
+             названиепозиции номенклатура наименування назва назватовару назвапозиціі",
+            "product produkt produit producto item article artikel articulo kurztext benennung artikeltext \
+             | descriptionshort articolo prodotto produto artigo towar товар",
+            "description productdescription itemdescription shortdescription beschreibung artikelbeschreibung descripcion \
+             | desc text beschrijving descrizione descricao opis описание опис",
         ],
     ),
     (
-        ColumnRole::Price,
-        &[
-            "price preis prix precio",
-            "unitprice priceperunit priceeach netprice pricenet yourprice cost costprice unitcost purchaseprice tradeprice \
-             dealerprice wholesaleprice sellingprice salesprice saleprice grossprice pricegross priceexclvat priceinclvat \
-             priceexvat priceincvat einzelpreis stuckpreis stueckpreis preisstuck preisprostuck nettopreis preisnetto netto \
-             bruttopreis preisbrutto brutto ek ekpreis eknetto einkaufspreis ihrpreis handlerpreis haendlerpreis hek vk \
-             vkpreis vknetto vkbrutto verkaufspreis prixunitaire prixht prixttc prixnet prixunitaireht prixunitairettc puht \
-             pu prixdachat prixachat prixdevente tarif tarifht preciounitario precioneto preciosiniva precioconiva \
-             preciodecompra preciodeventa precioventa preciounidad coste costo pvd tarifa",
-            "listprice retailprice rrp msrp uvp listenpreis prixpublic prixconseille pvp",
-        ],
+        ColumnRole::Currency,
+        &["currency currencycode curr ccy wahrung waehrung whg wkz devise monnaie moneda divisa \
+             currencyid pricecurrency valuta munt moeda waluta валюта"],
     ),
-    (ColumnRole::Currency, &["currency currencycode curr ccy wahrung waehrung whg wkz devise monnaie moneda divisa"]),
     (
         ColumnRole::Availability,
         &[
@@ -59,32 +70,117 @@ pub(crate) const HEADINGS: [(ColumnRole, &[&str]); 7] = [
              disponible dispo enstock quantiteenstock quantitedisponible stockdisponible existencias existencia \
              disponibilidad inventario qteenstock qtestock qtedisponible qtedispo stockdispo stockactuel stockactual \
              cantidaddisponible cantidadenstock unidadesdisponibles stockonhand availablequantity availablestock \
-             unitsinstock quantityonhand verfugbaremenge verfuegbaremenge bestandsmenge lagerstand",
-            "qty quantity lager menge quantite qte cantidad",
+             unitsinstock quantityonhand verfugbaremenge verfuegbaremenge bestandsmenge lagerstand \
+             isinstock vorratig stockcount inventoryqty inventoryquantity quantitytosellonfacebook voorraad \
+             opvoorraad beschikbaarheid beschikbaar leverbaar disponibilita disponibile giacenza estoque emestoque \
+             disponibilidade dostepnosc stanmagazynowy наличие вналичии остаток остатки наявність внаявності залишок \
+             залишки",
+            "qty quantity lager menge quantite qte cantidad \
+             count aantal magazzino quantita qta quantidade qtd stan ilosc количество колво кількість склад",
         ],
     ),
-    (ColumnRole::Url, &["url link producturl productlink deeplink produktlink lien enlace"]),
+    (
+        ColumnRole::Url,
+        &["url link producturl productlink deeplink produktlink lien enlace \
+             produkturl externalurl merchantdeeplink landingurl awdeeplink ссылка посилання"],
+    ),
+    (
+        ColumnRole::PriceUnit,
+        &[
+            "priceunit priceper pricequantity priceqty pricebasis per preiseinheit preiseinh preismenge preisbasis preisje \
+           preispro preisper pe je unitedeprix prixpar preciopor prijseenheid prijsper prezzoper cenaza ценаза",
+        ],
+    ),
 ];
 
-/// Words that make any heading that of a price, unless it also has one of [`NOT_PRICE`].
-pub(crate) const PRICE: &str = "price preis prix precio";
-pub(crate) const NOT_PRICE: &str = "list liste lista group gruppe groupe grupo date datum fecha unit einheit unite unidad \
-                                    code type change old alt alter ancien anterior previous total per pro par por";
+/// Headings over an article's name, or over its number if the cells look like one.
+pub(crate) const ARTICLE: &str = "product produkt produit producto item article artikel articulo articolo artigo produto \
+                                  prodotto towar товар";
+
+/// Headings of a column that all variants of a product share.
+pub(crate) const PRODUCT_GROUP: &str = "handle urlhandle";
+
+/// Headings of columns that tell the variants of a product apart.
+pub(crate) const VARIANT: &str = "\
+    size color colour length width diameter dimensions variant variation option version finish flavour flavor packsize \
+    option1value option2value option3value storeviewcode minqty minquantity fromqty fromquantity qtyfrom quantityfrom \
+    grosse groesse farbe lange laenge breite durchmesser abmessung abmessungen variante ausfuhrung ausfuehrung gebinde \
+    abmenge mengeab staffel staffelmenge taille couleur longueur declinaison talla tamano longitud medida maat kleur \
+    lengte uitvoering taglia colore lunghezza misura tamanho cor comprimento rozmiar kolor dlugosc wariant размер цвет \
+    длина вариант розмір колір довжина варіант";
+
+/// Headings that only the export of a shop has. Its price is the plain one, whatever the shop has paid.
+pub(crate) const SHOP: &str = "handle urlhandle isfeatured attributesetcode taxrulesid taxruleid pricetaxexcl parentid \
+                               mainnumber imagelink awdeeplink";
+
+/// Headings over the pieces in stock, or over the pieces that somebody orders.
+pub(crate) const QUANTITY: &str = "qty quantity menge quantite qte cantidad aantal quantita qta quantidade qtd ilosc \
+                                   количество колво кількість";
+
+/// Headings over the value of an order's row, beside [`TOTALS`].
+pub(crate) const ORDER_VALUE: &str = "amount linetotal totalprice ordertotal ordervalue betrag gesamtpreis bestellwert \
+                                      montant prixtotal totalht importe bedrag importo wartosc";
+
+/// Headings over a discount.
+pub(crate) const DISCOUNT: &str = "discount discountpercent discountamount rabatt rabattsatz nachlass remise descuento \
+                                   dto korting sconto desconto rabat скидка знижка";
+
+/// Words in the names of sheets that are not about goods.
+pub(crate) static FREIGHT: Phrases = Phrases::new(
+    "freight|shipping|delivery|postage|carriage|surcharge*|fees|terms|fracht*|versand*|porto|lieferkosten|zuschlag*|\
+     konditionen|transport*|frais|livraison|port|portes|envio*|verzend*|vracht*|spedizion*|trasporto|frete|dostaw*|\
+     wysylk*|доставк*",
+);
+
+/// Units that are counted.
+pub(crate) const PIECES: &str = "\
+    piece pieces pc pcs each ea unit units item items stuck stueck stk stck st einheit unite unites unitaire unidad \
+    unidades ud uds un und u stuk stuks eenheid pezzo pezzi pz unidade peca szt sztuka sztuke sztuk шт штуку штук ед \
+    единицу од одиницю";
+
+/// Units of length and area, and packages. A price for 100 of them is divided, as for pieces.
+pub(crate) const OTHER_UNITS: &str = "m meter metre meters metres lfm mb m2 m² qm sqm m3 m³ ft м pair paar set pack box \
+                                      case roll rolle carton karton pkg ve vpe уп упак";
+
+/// Units of weight and volume. A price for 100 g is not divided.
+pub(crate) const MEASURES: &str = "g gr gram gramm kg kilo t lb lbs oz ml cl l ltr liter litre г кг мл л";
 
 /// Labels of a row with sums.
 pub(crate) const TOTALS: &str = "total totals subtotal grandtotal sum summe gesamt gesamtsumme gesamtergebnis insgesamt \
-                                 zwischensumme ergebnis totaux totalgeneral soustotal somme suma totales sumatotal";
+                                 zwischensumme ergebnis totaux totalgeneral soustotal somme suma totales sumatotal \
+                                 totaal subtotaal totale razem ogolem итого всего сумма разом всього сума";
 
 /// What stands in the place of a price that is not given. A dash has no letters, and counts too.
 pub(crate) const NO_PRICE: &str = "onrequest priceonrequest poa na tba tbd call aufanfrage preisaufanfrage aa surdemande \
-                                   prixsurdemande surdevis nousconsulter consultar aconsultar bajopedido";
+                                   prixsurdemande surdevis nousconsulter consultar aconsultar bajopedido \
+                                   callforprice opaanvraag prijsopaanvraag surichiesta arichiesta sobconsulta \
+                                   nazapytanie позапросу договорная запитом зазапитом договірна";
 
 /// Returns a text in the form of these lists.
 pub(crate) fn compact(text: &str) -> String {
     fold(text).chars().filter(|char| char.is_alphanumeric() && *char != 'º').collect()
 }
 
-/// Returns the place of a compact text in a list.
-pub(crate) fn place(list: &str, text: &str) -> Option<usize> {
-    list.split(' ').position(|word| word == text)
+/// Returns whether a list has a compact text.
+pub(crate) fn is_in(list: &str, text: &str) -> bool {
+    list.split(' ').any(|word| word == text)
+}
+
+/// Returns whether a word is a unit.
+pub(crate) fn is_unit(word: &str) -> bool {
+    [PIECES, OTHER_UNITS, MEASURES].iter().any(|list| is_in(list, word))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_word_is_in_the_form_that_is_looked_up() {
+        let headings = HEADINGS.iter().flat_map(|(_, groups)| groups.iter().copied());
+        let others = [ARTICLE, VARIANT, SHOP, QUANTITY, ORDER_VALUE, DISCOUNT, PIECES, MEASURES, TOTALS, NO_PRICE];
+        for word in headings.chain(others).flat_map(|list| list.split(' ')).filter(|word| *word != "|") {
+            assert_eq!(compact(word), word);
+        }
+    }
 }

@@ -51,6 +51,7 @@ pub(super) fn run(path: &str, options: &PreviewOptions, feeds: &[FeedSettings]) 
         None if options.json => ExitCode::SUCCESS,
         _ => output::print(&describe(&report, &settings, feeds.contains(&settings))),
     };
+    report.notes.iter().for_each(|note| output::complain(format_args!("note: {}", one_line(note))));
     report.warnings.iter().for_each(|warning| output::warn(one_line(warning)));
     for problem in report.problems.iter().take(PROBLEMS_MAX).filter(|_| report.refusal.is_none()) {
         output::complain(format_args!("error: {}", one_line(&problem.to_string())));
