@@ -48,10 +48,16 @@ pub struct FeedSettings {
     /// Decimal separator.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub decimal: Option<String>,
-    /// Headings of the columns that identify an item.
+    /// Numbers of the rows with the headings; empty if the list has no headings.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub heading_rows: Option<Vec<u32>>,
+    /// The number by which all prices are divided, whatever the list says.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub price_per: Option<u32>,
+    /// Headings or letters of the columns that identify an item.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub key: Vec<String>,
-    /// Headings of columns. An empty one says that there is no such column.
+    /// Headings or letters of columns. An empty one says that there is no such column.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub columns: BTreeMap<ColumnRole, String>,
     /// Address from which the list is fetched. Its query often holds a key.
@@ -76,7 +82,7 @@ pub struct FeedSettings {
 
 /// What a column means.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[serde(rename_all = "lowercase")]
+#[serde(rename_all = "snake_case")]
 pub enum ColumnRole {
     /// The supplier's article number.
     Sku,
@@ -92,10 +98,16 @@ pub enum ColumnRole {
     Availability,
     /// Address of its page.
     Url,
+    /// A price that replaces the usual one where it is filled.
+    SalePrice,
+    /// The number of pieces that the price is for.
+    PriceUnit,
+    /// The number of pieces in stock, beside a column that says yes or no.
+    Stock,
 }
 
 impl ColumnRole {
-    /// Returns the name in the settings, which is also that of the field.
+    /// Returns the name in the settings, which for most roles is also that of the field.
     pub fn name(self) -> &'static str {
         match self {
             Self::Sku => "sku",
@@ -105,6 +117,9 @@ impl ColumnRole {
             Self::Currency => "currency",
             Self::Availability => "availability",
             Self::Url => "url",
+            Self::SalePrice => "sale_price",
+            Self::PriceUnit => "price_unit",
+            Self::Stock => "stock",
         }
     }
 }

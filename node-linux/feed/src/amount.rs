@@ -48,6 +48,12 @@ impl Amount {
         }
     }
 
+    /// Returns its value for comparisons. With two possible values, it is the smaller one.
+    pub(crate) fn roughly(&self) -> f64 {
+        let values = [&self.with_point, &self.with_comma].into_iter().flatten().filter_map(|value| value.parse().ok());
+        values.reduce(f64::min).unwrap_or_default()
+    }
+
     /// Returns it as a whole number: with this separator if that fits, or else in the only way that gives one.
     pub(crate) fn whole(&self, separator: Option<Separator>) -> Option<i64> {
         let whole = |value: &Option<String>| value.as_ref()?.strip_suffix(".00")?.parse().ok();

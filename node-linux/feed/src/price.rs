@@ -5,10 +5,25 @@ use symphony_model::item::Money;
 
 use crate::{
     amount::Amount,
+    price_heading::{pieces_of_suffix, starts_suffix},
     refusal::start_of,
-    table::Cell,
-    vocabulary::{NO_PRICE, compact, place},
+    row::NOT_COMPUTED,
+    table::{Cell, Row},
+    vocabulary::{NO_PRICE, compact, is_in},
 };
+
+/// Longest text that is read as a price, in bytes.
+const PRICE_SIZE_MAX: usize = 80;
+
+/// A price as a cell has it.
+pub(crate) struct Written<'c> {
+    pub(crate) amount: Amount,
+    pub(crate) sign: Option<Sign>,
+    /// The digits after its last separator.
+    pub(crate) places: usize,
+    /// What follows it, such as `/100 m`, and the pieces which that says.
+    pub(crate) unit: Option<(&'c str, u32)>,
+}
 
 /// What the cells of a column have shown about all of them.
 #[derive(Debug, Default)]
@@ -30,22 +45,23 @@ pub(crate) struct PriceColumn {
 }
 
 /// A price, and whether something has stated its currency.
-pub(crate) struct Price {
+pub(crate) struct Price<'c> {
     pub(crate) money: Money,
     pub(crate) is_certain: bool,
+    /// See [`Written::unit`].
+    pub(crate) unit: Option<(&'c str, u32)>,
 }
 
 impl Evidence {
-    /// Notes the cells of the price and the currency in a row.
-    pub(crate) fn add(&mut self, price: &Cell, currency: Option<&Cell>) {
-        let Some((amount, sign)) = split(price) else { return };
+    /// Notes the price of a row, and the cell of its currency.
+    pub(crate) fn add(&mut self, Written { amount, sign, .. }: &Written<'_>, currency: Option<&Cell>) {
         match amount.separator() {
             Some(Separator::Point) => self.points += 1,
             Some(Separator::Comma) => self.commas += 1,
             None => {}
         }
         if let Some(sign) =
-            currency.and_then(sign_of).or(sign).filter(|sign| self.signs.len() < 2 && !self.signs.contains(sign))
+            currency.and_then(sign_of).or(*sign).filter(|sign| self.signs.len() < 2 && !self.signs.contains(sign))
         {
             self.signs.push(sign);
         }
@@ -68,15 +84,14 @@ impl PriceColumn {
     }
 
     /// Returns the price in a cell; none if the supplier gives none. The error is the problem with its remedy.
-    pub(crate) fn read(&self, cell: &Cell, currency: Option<Sign>) -> Result<Option<Price>, String> {
+    pub(crate) fn read<'c>(&self, cell: &'c Cell, currency: Option<Sign>) -> Result<Option<Price<'c>>, String> {
         let text = || start_of(&cell.text);
-        let Some((amount, sign)) = split(cell) else {
-            let word = compact(&cell.text);
-            let is_withheld = !cell.text.contains('#') && (word.is_empty() || place(NO_PRICE, &word).is_some());
-            return if is_withheld {
-                Ok(None)
-            } else {
-                Err(format!("{:?} is no price: correct the cell, or leave it empty", text()))
+        let Some(Written { amount, sign, unit, .. }) = amount_of(cell) else {
+            return match cell {
+                _ if cell.lacks_result => Err(NOT_COMPUTED.to_owned()),
+                _ if cell.is_percent => Err("a percentage is no price: correct the cell or its format".to_owned()),
+                _ if is_withheld(cell) => Ok(None),
+                _ => Err(format!("{:?} is no price: correct the cell, or leave it empty", text())),
             };
         };
         let own = amount.separator();
@@ -104,21 +119,64 @@ impl PriceColumn {
         let Some(currency) = exact.or(usual).or_else(|| stated().next().is_none().then_some(Currency::UNKNOWN)) else {
             return Err(format!("{:?} has another currency than the row's column of currencies: correct one", text()));
         };
-        Ok(Some(Price { money: Money { amount, currency: currency.code().to_owned() }, is_certain: exact.is_some() }))
+        Ok(Some(Price {
+            money: Money { amount, currency: currency.code().to_owned() },
+            is_certain: exact.is_some(),
+            unit,
+        }))
     }
 }
 
 /// Returns the currency in a cell of the column of currencies.
 pub(crate) fn sign_of(cell: &Cell) -> Option<Sign> {
-    cell.text.parse().map(Sign::of_currency).ok().or_else(|| Sign::whole(&cell.text))
+    // Yandex keeps the rouble's former code.
+    let code = if cell.text == "RUR" { "RUB" } else { &cell.text };
+    code.parse().map(Sign::of_currency).ok().or_else(|| Sign::whole(code))
 }
 
-/// Splits a cell into its amount and the sign of its currency. Returns none if it holds anything else.
-fn split(cell: &Cell) -> Option<(Amount, Option<Sign>)> {
-    if cell.is_number {
-        return Some((Amount::of_number(&cell.text)?, cell.sign));
+/// Returns whether a cell says that there is no price, as "on request" or a dash does.
+pub(crate) fn is_withheld(cell: &Cell) -> bool {
+    let is_word = |word: String| word.is_empty() || is_in(NO_PRICE, &word);
+    let is_other = |char: char| char == '#' || char.is_ascii_digit();
+    cell.text.len() <= PRICE_SIZE_MAX && !cell.text.contains(is_other) && is_word(compact(&cell.text))
+}
+
+pub(crate) fn has_digit(cell: &Cell) -> bool {
+    cell.text.contains(|char: char| char.is_ascii_digit())
+}
+
+/// Returns whether any cell of a row is an amount.
+pub(crate) fn has_amount(row: &Row) -> bool {
+    row.cells.iter().any(|cell| amount_of(cell).is_some())
+}
+
+/// Returns the price in a cell, as its format shows it; none if the cell holds anything else.
+pub(crate) fn amount_of(cell: &Cell) -> Option<Written<'_>> {
+    if cell.is_percent || cell.text.len() > PRICE_SIZE_MAX {
+        return None;
+    } else if cell.is_number {
+        let text = cell.rounded();
+        let places = cell.places.map_or_else(|| places(&text), |shown| usize::from(shown).max(places(&text)));
+        return Some(Written { amount: Amount::of_number(&text)?, sign: cell.sign, places, unit: None });
     }
-    let text = cell.text.as_str();
+    // A star points to a footnote.
+    let text = cell.text.trim_end_matches(['*', ' ']);
+    let digit = text.find(|char: char| char.is_ascii_digit())?;
+    split(text).or_else(|| {
+        let mut gaps = text.match_indices(['/', ' ']).filter(|(at, _)| *at > digit).map(|(at, _)| text.split_at(at));
+        let starts = |rest: &str| rest.starts_with('/') || rest.split_whitespace().next().is_some_and(starts_suffix);
+        let (price, suffix) = gaps.find(|(_, rest)| starts(rest))?;
+        let written = split(price.trim_end_matches(['*', ' ']))?;
+        Some(Written { unit: Some((suffix.trim_start_matches(['/', ' ']), pieces_of_suffix(suffix)?)), ..written })
+    })
+}
+
+fn places(number: &str) -> usize {
+    number.rsplit_once(['.', ',']).map_or(0, |(_, fraction)| fraction.len())
+}
+
+/// Splits a text into its amount and the sign of its currency. Returns none if it holds anything else.
+fn split(text: &str) -> Option<Written<'static>> {
     let first = text.find(|char: char| char.is_ascii_digit())?;
     let (before, _) = text.split_at(first);
     // `.50` is an amount, but the dot of `Fr.50` belongs to its word.
@@ -137,5 +195,5 @@ fn split(cell: &Cell) -> Option<(Amount, Option<Sign>)> {
         (sign, "") | ("", sign) => Some(Sign::whole(sign)?),
         (before, after) => Some(Sign::whole(&format!("{before} {after}"))?),
     };
-    Some((amount, sign))
+    Some(Written { amount, sign, places: if dash.is_some() { 2 } else { places(number) }, unit: None })
 }

@@ -10,6 +10,10 @@ use thiserror::Error;
 pub struct Refusal(pub(crate) String);
 
 impl Refusal {
+    pub(crate) fn empty() -> Self {
+        Self("the list is empty: upload it again with its rows".to_owned())
+    }
+
     pub(crate) fn damaged(cause: impl std::fmt::Display) -> Self {
         Self(format!("the file is damaged, cut off or protected by a password ({cause}): save and upload it again"))
     }

@@ -1,0 +1,56 @@
+//! Reads article numbers and EANs, which spreadsheets often damage.
+
+use symphony_extract::product;
+
+use crate::{refusal::start_of, row::NOT_COMPUTED, table::Cell};
+
+/// The errors of spreadsheets that do not end in `!` or `?`.
+const ERRORS: [&str; 7] = ["#N/A", "#NV", "#N/D", "#N/B", "#N/DISP", "#Н/Д", "#NA"];
+
+/// Returns the text of an identifier, unless a spreadsheet has damaged it.
+pub(crate) fn intact(cell: &Cell) -> Result<&str, String> {
+    let text = cell.text.as_str();
+    let is_digits = |text: &str| !text.is_empty() && text.bytes().all(|byte| matches!(byte, b'0'..=b'9' | b'.' | b','));
+    let is_rounded = |(digits, power): (&str, &str)| {
+        is_digits(digits)
+            && power.strip_prefix('+').or(digits.contains(['.', ',']).then_some(power)).is_some_and(is_digits)
+    };
+    if text.split_once(['E', 'e']).is_some_and(is_rounded) {
+        return Err(lost_digits(text));
+    }
+    if cell.lacks_result {
+        return Err(NOT_COMPUTED.to_owned());
+    }
+    let is_error = text.starts_with('#') && (text.ends_with(['!', '?']) || text.starts_with("###"));
+    if is_error || ERRORS.contains(&text) || text.starts_with("Err:5") {
+        return Err(format!("{:?} is an error of the spreadsheet: correct the cell", start_of(text)));
+    }
+    Ok(text)
+}
+
+fn lost_digits(text: &str) -> String {
+    format!(
+        "{:?} has lost digits in a spreadsheet: format the column as text, and enter or export it again",
+        start_of(text)
+    )
+}
+
+/// Returns the digits of a GTIN; none for a filler such as `-` or `0`.
+pub(crate) fn gtin(cell: &Cell) -> Result<Option<String>, String> {
+    let text = intact(cell)?;
+    let digits = text
+        .trim_end_matches(".00")
+        .trim_end_matches(".0")
+        .trim_end_matches(",00")
+        .replace([' ', '-', '.', ',', '\''], "");
+    if !digits.bytes().any(|byte| matches!(byte, b'1'..=b'9')) {
+        return Ok(None);
+    }
+    // A spreadsheet drops the zeros at the start of a number.
+    let filled = if (9..12).contains(&digits.len()) { format!("{digits:0>12}") } else { digits.clone() };
+    match product::gtin(&filled) {
+        Some(number) => Ok(Some(number)),
+        None if digits.len() >= 12 && digits.ends_with("000000") => Err(lost_digits(text)),
+        None => Ok(Some(digits)),
+    }
+}
