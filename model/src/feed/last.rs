@@ -46,12 +46,13 @@ impl LastList {
         report.bad_rows <= self.bad_rows && first_problems(report).all(|text| self.problems.contains(text))
     }
 
-    /// Returns a sentence for each way in which the next list means something else. A setting settles what it names.
+    /// Returns a sentence for each way in which the next list means something else. A setting settles what it names by
+    /// its heading. Behind a letter, there may be another column now.
     pub fn doubts(&self, PriceList { settings, report, .. }: &PriceList, moves: &PriceMoves) -> Vec<String> {
         let (before, Some(now)) = (&self.reading, &report.reading) else { return Vec::new() };
         let mut doubts = Vec::new();
         for (role, heading) in &now.headings {
-            let is_set = settings.columns.keys().any(|set| set.name() == role);
+            let is_set = settings.columns.iter().any(|(set, named)| set.name() == role && is_same(named, heading));
             let Some(former) = before.headings.get(role).filter(|former| !is_set && !is_same(former, heading)) else {
                 continue;
             };
@@ -63,7 +64,8 @@ impl LastList {
                 doubts.push(format!("`{role}` comes from the column {heading:?}, and no longer from {former:?}"));
             }
         }
-        if !now.key.is_set && !is_same_key(&before.key, &now.key) {
+        let is_named = |column: &KeyColumn| settings.key.iter().any(|named| is_same(named, &column.heading));
+        if !now.key.columns.iter().all(is_named) && !is_same_key(&before.key, &now.key) {
             doubts.push(format!("items are known by {}, and no longer by {}", names(&now.key), names(&before.key)));
         }
         if let (None, Some(former), Some(decimal)) = (&settings.decimal, &before.decimal, &now.decimal)
@@ -74,6 +76,14 @@ impl LastList {
         let [former, divisor] = [before, now].map(|reading| reading.divisor.unwrap_or(1));
         if former != divisor && price_heading(now).is_some() && !moves.are_mostly_same() {
             doubts.push(format!("the prices are divided by {divisor}, and no longer by {former}"));
+        }
+        // Often only some prices are for 100 pieces, so most would stay.
+        if price_heading(now).is_some() && moves.jumped > 0 {
+            doubts.extend(match [before, now].map(|reading| reading.headings.get(ColumnRole::PriceUnit.name())) {
+                [Some(former), None] => Some(format!("the prices are no longer divided by the column {former:?}")),
+                [None, Some(unit)] => Some(format!("the prices are now divided by the column {unit:?}")),
+                [Some(_), Some(_)] | [None, None] => None,
+            });
         }
         doubts
     }
@@ -208,6 +218,7 @@ mod tests {
             (&["SKU", "Gross"], json!({}), "12 EUR", 1),
             (&["SKU", "Cost"], json!({}), "10 EUR", 0),
             (&["SKU", "Gross"], json!({"columns": {"price": "Gross"}}), "12 EUR", 0),
+            (&["SKU", "Gross"], json!({"columns": {"price": "B"}}), "12 EUR", 1),
         ] {
             assert_eq!(last.doubts(&list(headings, &settings), &moves(&[price])).len(), expected, "{headings:?}");
         }
@@ -228,6 +239,17 @@ mod tests {
             doubts(|it| it.key.columns[0] = KeyColumn { heading: "EAN".into(), role: Some(ColumnRole::Gtin) }),
             1
         );
+    }
+
+    #[test]
+    fn a_column_of_units_that_comes_or_goes_is_a_doubt_if_a_price_jumps() {
+        let plain = list(&["SKU", "Price"], &json!({}));
+        let mut with_unit = plain.clone();
+        with_unit.report.reading.as_mut().unwrap().headings.insert("price_unit".into(), "Per".into());
+        for (first, next) in [(&plain, &with_unit), (&with_unit, &plain)] {
+            let doubts = |price| LastList::of(first, None).doubts(next, &moves(&["10 EUR", "10 EUR", price])).len();
+            assert_eq!((doubts("11 EUR"), doubts("1000 EUR")), (0, 1));
+        }
     }
 
     #[test]

@@ -137,6 +137,11 @@ async fn previews() {
         let (price, log) = preview(&[&format!("{}{path}", supplier.url)]);
         assert_eq!(price, Some(json!("200.00")), "{path}: {log}");
     }
+    supplier.lock().list =
+        Some("<rss><channel><item><id>1</id><title>Pump</title><price>9.50 EUR</price></item></channel></rss>".into());
+    for path in ["/google.xml", "/google"] {
+        assert_eq!(preview(&[&format!("{}{path}", supplier.url)]).0, Some(json!("9.50")), "{path}");
+    }
     assert!(preview(&["--list", &format!("{}/loop", supplier.url)]).1.contains("redirects"));
 
     let with_feed = |more: &str| {

@@ -92,13 +92,12 @@ pub(in crate::web) async fn content(database: &Store, sha256: &str) -> Result<By
 }
 
 /// Reads a file on a thread that may block.
-pub(in crate::web) async fn check(
+pub(super) async fn check(
     content: Bytes,
     settings: FeedSettings,
-    scope: Scope,
     memory: FeedMemory,
 ) -> (ListReport, Option<CheckedList>) {
-    let checked = task::blocking(move || symphony_feed::check_next(content, &settings, scope, &memory)).await;
+    let checked = task::blocking(move || symphony_feed::check_next(content, &settings, Scope::Whole, &memory)).await;
     checked.unwrap_or_else(|_| refused("the file is damaged: save and upload it again"))
 }
 
@@ -150,7 +149,7 @@ impl Import<'_> {
         }
         let content = content(database, &list.sha256).await?;
         database.count_list_attempts(token, list.id, list.attempts + 1).await?;
-        let checked = check(content, list.settings.clone(), Scope::Whole, memory).await;
+        let checked = check(content, list.settings.clone(), memory).await;
         database.count_list_attempts(token, list.id, 0).await?;
         Ok(checked)
     }

@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use symphony_feed::Scope;
 use symphony_model::feed::{FeedMemory, ListFields};
 use symphony_store::{DatabaseError, Store};
 
@@ -26,7 +25,7 @@ pub(super) async fn set_by(
         }
         let memory = list.report.reading.map_or_else(|| memory.clone(), FeedMemory::Reading);
         let content = content(database, &list.sha256).await?;
-        let (_, Some(checked)) = check(content, list.settings, Scope::Whole, memory).await else { return Ok(None) };
+        let (_, Some(checked)) = check(content, list.settings, memory).await else { return Ok(None) };
         let names: Arc<[String]> = checked.fields().into();
         (_, fields) = visit_items(checked, fields, move |fields, item| {
             fields.newer.entry(item.id).or_default().push(Arc::clone(&names));

@@ -18,6 +18,9 @@ use crate::output::{self, one_line};
 /// Endings that a sitemap may have too.
 const SHARED_ENDINGS: [&str; 3] = [".xml", ".txt", ".gz"];
 
+/// Bytes that tell a list from a web page.
+const HEAD_SIZE: usize = 4096;
+
 /// Shows the list that the arguments name, by a flag, a feed or the ending of the address. Returns none for a site.
 pub(super) fn by_name(options: &PreviewOptions, config: &Config) -> Option<ExitCode> {
     let is_site = options.browser || config.scraper.sites.iter().any(|site| Some(&site.name) == options.site.as_ref());
@@ -42,9 +45,12 @@ pub(super) fn by_name(options: &PreviewOptions, config: &Config) -> Option<ExitC
 pub(super) fn by_content(options: &PreviewOptions, config: &Config) -> Option<ExitCode> {
     name(options)?;
     let (settings, content) = fetch(options, config).ok()?;
+    if !symphony_feed::is_list("", content.get(..HEAD_SIZE).unwrap_or(&content)) {
+        return None;
+    }
     let (report, _) = symphony_feed::check(content.clone(), &settings, Scope::Whole);
-    let is_markup = matches!(content.trim_ascii_start().first(), Some(b'<' | b'{' | b'['));
-    // A table whose columns are not known gets the advice of a list.
+    let is_markup = content.trim_ascii_start().starts_with(b"<");
+    // A table whose columns are not known gets the advice of a list. Other XML may list the pages of a site.
     let is_table = report.first_rows.iter().filter(|row| row.cells.len() > 1).count() > 1 && !is_markup;
     (!report.columns.is_empty() || is_table).then(|| price_list::show(content, &settings, options, &config.feeds))
 }
