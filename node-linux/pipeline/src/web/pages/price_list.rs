@@ -116,7 +116,7 @@ fn rows(report: &ListReport, are_stored: bool) -> Markup {
                     "Read as " (report.format) "."
                     @for column in &report.columns { " " (column.letter) ": " code { (column.field) } }
                 }
-                @for warning in &report.warnings { p.remark { (value::prose(&value::capitalized(warning))) "." } }
+                @for warning in report.warnings.iter().chain(&report.notes) { p.remark { (value::prose(&value::capitalized(warning))) "." } }
                 div.sheet role="region" aria-labelledby="first-rows" tabindex="0" {
                     table {
                         thead { tr { th scope="col" { "Row" } th scope="col" { "Read as" } @if width > 0 { th scope="colgroup" colspan=(width) { "Cells" } } } }
@@ -148,13 +148,31 @@ fn rows(report: &ListReport, are_stored: bool) -> Markup {
     }
 }
 
-/// Returns a section with the lists that need an operator. The buttons need a session.
+/// Returns sections with the links and lists that need an operator. The buttons need a session.
 pub(super) async fn problems(web: &WebState, session: Option<&Session<'_>>) -> Markup {
-    let lists = match web.database.troubled_price_lists().await {
-        Ok(lists) => lists,
+    let (lists, links) = match tokio::try_join!(web.database.troubled_price_lists(), web.database.failing_links()) {
+        Ok(found) => found,
         Err(error) => return html! { p.banner.bad { "The price lists cannot be shown: " (error) } },
     };
     html! {
+        @if !links.is_empty() {
+            section.part #links {
+                h2 { "Links of price lists" }
+                div.card {
+                    ul.entries {
+                        @for link in &links {
+                            li {
+                                div {
+                                    b { (link.feed) }
+                                    p.alarm { "The list cannot be fetched: " (value::prose(&link.error)) "." }
+                                    p.muted { "Next attempt: " (time::full(link.due_at_ms)) }
+                                }
+                            }
+                        }
+                    }
+                }
+            }
+        }
         @if !lists.is_empty() {
             section.part #lists {
                 h2 { "Price lists" }
