@@ -97,6 +97,9 @@ fn read(
                 .for_each(|it| remarks.count(row.number, it));
         }
     }
+    if layout.sample.shapes.are_all_short() {
+        remarks.warn("every row has fewer cells than there are headings: check that each is below its own".to_owned());
+    }
     let keys = Keys::with_capacity(layout.lines);
     let mut list = CheckedList { table, view, layout, keys, has_damaged_key: false };
     list.find_faults(rows_read, report, &mut remarks)?;
@@ -157,7 +160,7 @@ impl CheckedList {
                 }
                 Outcome::Skipped(what) => {
                     report.skipped_rows += 1;
-                    let is_charge = *what == NOTE && layout.has_loose_price(line.row);
+                    let is_charge = *what == NOTE && matches!(layout.price(line.row), Ok(Some(_)));
                     let doubt = layout.doubt_of_note(line.row).or(is_charge.then_some(Doubt::Charge));
                     doubt.into_iter().for_each(|doubt| remarks.count(line.row.number, doubt));
                 }

@@ -281,7 +281,7 @@ fn role_in(roles: &Roles, column: usize) -> Option<ColumnRole> {
     KEYS.into_iter().find(|role| roles.get(role) == Some(&column))
 }
 
-/// Returns whether a text only fills a cell, like `-` or `n/a`.
+/// Returns whether a text only fills a cell, like `-`, `n/a` or a ditto mark.
 fn is_filler(text: &str) -> bool {
-    text.chars().all(|char| "-–—?.".contains(char)) || text.eq_ignore_ascii_case("n/a")
+    text.chars().all(|char| "-–—?.\"”„〃".contains(char)) || text.eq_ignore_ascii_case("n/a")
 }

@@ -176,7 +176,10 @@ fn inherit(row: &mut Cow<'_, Row>, product: &mut Row, headings: &Headings) {
 fn columns_of(row: &Row, headings: &Headings, starts_section: bool) -> Option<Columns> {
     let is_part_of =
         |own: &Row| row.filled().all(|(column, cell)| own.cell(column).is_some_and(|it| it.text == cell.text));
-    if row.filled().count() < 2 {
+    let price = headings.candidates.of(ColumnRole::Price).iter().find_map(|column| row.cell(*column));
+    // Most rows end here.
+    let has_cents = |cell: &Cell| cell.text.contains(['.', ',']) && !cell.text.contains(char::is_alphabetic);
+    if row.filled().count() < 2 || price.is_some_and(has_cents) {
         return None;
     } else if headings.parts.iter().any(is_part_of) {
         let has_label = headings.candidates.labels().any(|column| row.cell(column).is_some());
@@ -188,7 +191,6 @@ fn columns_of(row: &Row, headings: &Headings, starts_section: bool) -> Option<Co
     if row.fault.is_some() || (has_amount(row) && !has_own_headings) {
         return None;
     }
-    let price = headings.candidates.of(ColumnRole::Price).iter().find_map(|column| row.cell(*column));
     if price.is_some_and(|cell| is_withheld(cell) || cell.text.starts_with('#')) {
         return None;
     }

@@ -9,7 +9,7 @@ use crate::{
     refusal::start_of,
     row::NOT_COMPUTED,
     table::{Cell, Row},
-    vocabulary::{NO_PRICE, compact, is_in},
+    vocabulary::says_no_price,
 };
 
 /// Longest text that is read as a price, in bytes.
@@ -21,7 +21,7 @@ pub(crate) struct Written<'c> {
     pub(crate) sign: Option<Sign>,
     /// The digits after its last separator.
     pub(crate) places: usize,
-    /// What follows it, such as `/100 m`, and the pieces which that says.
+    /// What follows it, such as `/100 m`, and the number by which that divides it.
     pub(crate) unit: Option<(&'c str, u32)>,
 }
 
@@ -136,9 +136,8 @@ pub(crate) fn sign_of(cell: &Cell) -> Option<Sign> {
 
 /// Returns whether a cell says that there is no price, as "on request" or a dash does.
 pub(crate) fn is_withheld(cell: &Cell) -> bool {
-    let is_word = |word: String| word.is_empty() || is_in(NO_PRICE, &word);
     let is_other = |char: char| char == '#' || char.is_ascii_digit();
-    cell.text.len() <= PRICE_SIZE_MAX && !cell.text.contains(is_other) && is_word(compact(&cell.text))
+    cell.text.len() <= PRICE_SIZE_MAX && !cell.text.contains(is_other) && says_no_price(&cell.text)
 }
 
 pub(crate) fn has_digit(cell: &Cell) -> bool {
@@ -162,7 +161,11 @@ pub(crate) fn amount_of(cell: &Cell) -> Option<Written<'_>> {
     // A star points to a footnote.
     let text = cell.text.trim_end_matches(['*', ' ']);
     let digit = text.find(|char: char| char.is_ascii_digit())?;
-    split(text).or_else(|| {
+    let in_cents = || {
+        let number = ["cents", "cent", "Cent", "ct", "¢"].iter().find_map(|unit| text.strip_suffix(unit))?;
+        Some(Written { unit: Some(("", 100)), ..split(number.trim_end()).filter(|it| it.sign.is_none())? })
+    };
+    split(text).or_else(in_cents).or_else(|| {
         let mut gaps = text.match_indices(['/', ' ']).filter(|(at, _)| *at > digit).map(|(at, _)| text.split_at(at));
         let starts = |rest: &str| rest.starts_with('/') || rest.split_whitespace().next().is_some_and(starts_suffix);
         let (price, suffix) = gaps.find(|(_, rest)| starts(rest))?;
@@ -185,15 +188,15 @@ fn split(text: &str) -> Option<Written<'static>> {
     let (number, after) = rest.split_at(rest.rfind(|char: char| char.is_ascii_digit())? + 1);
     // `12,-` is a whole amount, and tells the decimal separator.
     let dash = after.strip_prefix([',', '.']).filter(|rest| rest.starts_with(['-', '–', '—']));
-    let amount = match dash.and(after.get(..1)) {
-        Some(separator) => Amount::of_text(&format!("{number}{separator}00"))?,
-        None => Amount::of_text(number).or_else(|| Amount::of_scientific(number))?,
-    };
-    let after = dash.map_or(after, |rest| rest.trim_start_matches(['-', '–', '—']));
-    let sign = match (before.trim(), after.trim()) {
+    let unit = dash.map_or(after, |rest| rest.trim_start_matches(['-', '–', '—']));
+    let sign = match (before.trim(), unit.trim()) {
         ("", "") => None,
         (sign, "") | ("", sign) => Some(Sign::whole(sign)?),
         (before, after) => Some(Sign::whole(&format!("{before} {after}"))?),
+    };
+    let amount = match dash.and(after.get(..1)) {
+        Some(separator) => Amount::of_text(&format!("{number}{separator}00"))?,
+        None => Amount::of_text(number).or_else(|| Amount::of_scientific(number))?,
     };
     Some(Written { amount, sign, places: if dash.is_some() { 2 } else { places(number) }, unit: None })
 }

@@ -8,13 +8,13 @@ use symphony_model::feed::{ColumnRole, FeedSettings};
 use crate::{
     headings::Headings,
     lines,
-    price_heading::{Kind, PriceHeading, Scale, Tax, currency_in},
+    price_heading::{Kind, PriceHeading, Scale, Tax, currency_in, is_in_thousands},
     refusal::{Refusal, quoted},
     remarks::Remarks,
-    roles::{self, role_of},
+    roles::{self, KEYS, role_of},
     sample::Sample,
     table::Cell,
-    vocabulary::{DISCOUNT, SHOP, compact},
+    vocabulary::{DISCOUNT, SALES_UNIT, SHOP, compact},
 };
 
 /// What one price of a product may be of another. Beyond it, the column holds something else.
@@ -33,6 +33,8 @@ pub(crate) struct PriceChoice {
     pub(crate) spare: Option<usize>,
     /// The column with the pieces that the price is for.
     pub(crate) unit: Option<usize>,
+    /// Without that, the column with the unit of sale, which may say "per 100".
+    pub(crate) sales_unit: Option<usize>,
     pub(crate) scale: Scale,
     /// Whether the settings give the scale, so that no cell changes it.
     pub(crate) is_scale_set: bool,
@@ -59,6 +61,7 @@ pub(crate) fn choose(
     let Some(first) = headings.candidates.of(ColumnRole::Price).first() else { return Ok(None) };
     let mut chooser = Chooser { headings, sample, settings, remarks };
     let mut choice = if settings.columns.contains_key(&ColumnRole::Price) {
+        chooser.name_other_block(*first);
         PriceChoice { column: *first, ..PriceChoice::default() }
     } else {
         chooser.by_kind()?
@@ -124,10 +127,13 @@ impl Chooser<'_> {
         let counts = self.sample.counts(doubtful.0);
         let is_packing_unit = compact(self.headings.text(doubtful.0)) == "pu" && counts.fractions + counts.cents == 0;
         let is_comparable = clear.1.scale == doubtful.1.scale && !self.sample.ratios(doubtful.0, clear.0).is_empty();
+        // "Net" and "Gross" beside a price are weights.
+        let bare = self.headings.candidates.prices.iter().filter(|it| self.is_bare(it) && it.1.tax != Tax::Unstated);
+        let is_weight = self.is_bare(doubtful) && bare.count() > 1 && clear.1.kind != Kind::Recommended;
         self.is_doubtful(doubtful)
             && !self.is_doubtful(clear)
             && !self.is_hidden(clear.0)
-            && (is_packing_unit || (is_comparable && !self.mostly(doubtful.0, clear.0, &PLAUSIBLE)))
+            && (is_packing_unit || is_weight || (is_comparable && !self.mostly(doubtful.0, clear.0, &PLAUSIBLE)))
     }
 
     /// Returns whether neither the heading nor a currency says clearly that a column holds prices.
@@ -135,12 +141,16 @@ impl Chooser<'_> {
         (heading.is_vague && self.sample.counts(*column).with_currency == 0) || heading.kind == Kind::Other
     }
 
+    /// Returns whether only a word such as "Net" says that a column holds prices.
+    fn is_bare(&self, candidate: &Candidate) -> bool {
+        candidate.1.is_vague && candidate.1.kind == Kind::Plain && self.is_doubtful(candidate)
+    }
+
     /// Returns whether "Net" and "Gross" may as well be weights.
     fn may_be_weights(&self, best: &Candidate, rival: &Candidate) -> bool {
-        let is_bare = |it: &Candidate| it.1.is_vague && it.1.kind == Kind::Plain && self.is_doubtful(it);
         let counts = self.sample.counts(best.0);
-        is_bare(best)
-            && is_bare(rival)
+        self.is_bare(best)
+            && self.is_bare(rival)
             && (counts.cents + counts.fractions == 0 || !self.mostly(best.0, rival.0, &NET_SHARE))
     }
 
@@ -179,7 +189,7 @@ impl Chooser<'_> {
                 matches!(rival.kind, Kind::List | Kind::Measure | Kind::Recommended) && rival.kind > heading.kind;
             let differs_in_tax = rival.kind == heading.kind && rival.tax == Tax::Gross && heading.tax != Tax::Gross;
             let is_outdone = heading.kind == Kind::Own || heading.is_new || (is_in_shop && heading.kind <= Kind::Plain);
-            !self.is_hidden(*column) && (differs_in_tax || ((is_for_others || is_outdone) && !self.is_doubtful(best)))
+            !self.is_hidden(*column) && !self.is_doubtful(best) && (differs_in_tax || is_for_others || is_outdone)
         };
         // The buyer's price may stand under an unknown heading.
         let is_unknown_price = |(other, cell): &(usize, &Cell)| {
@@ -217,6 +227,21 @@ impl Chooser<'_> {
             let discount = headings.name_of(discount);
             self.remarks
                 .warn(format!("the discount in column {discount} is not taken off the price in {name}: {remedy}"));
+        }
+    }
+
+    /// Warns of a price with its own label right of the `set` one, in a block whose headings differ.
+    fn name_other_block(&mut self, set: usize) {
+        let Self { headings, sample, .. } = *self;
+        let is_label = |column| role_of(headings.text(column)).is_some_and(|role| KEYS.contains(&role));
+        let has_label = |price: usize| ((set + 1).max(price.saturating_sub(3))..price).any(is_label);
+        let mut prices = headings.candidates.prices.iter().map(|(column, _)| *column);
+        let other = prices.find(|column| has_label(*column) && sample.counts(*column).has_prices());
+        if let Some(other) = other.filter(|_| (0..set).any(is_label) && lines::blocks(headings).len() == 1) {
+            let name = headings.name_of(other);
+            self.remarks.warn(format!(
+                "column {name} may belong to a second block, which is read only if it has the same headings"
+            ));
         }
     }
 
@@ -258,9 +283,19 @@ impl Chooser<'_> {
             self.remarks
                 .note(format!("the prices in column {name} are divided by {divisor}; `price_per = 1` keeps them"));
         }
+        if is_in_thousands(headings.text(choice.column)) {
+            let name = headings.name_of(choice.column);
+            self.remarks.warn(format!(
+                "column {name} seems to be in thousands, but is read as it is: confirm it with `price_per = 1`"
+            ));
+        }
         let is_set = settings.columns.contains_key(&ColumnRole::PriceUnit);
         let is_unit = |column: &&usize| is_set || sample.counts(**column).fractions == 0;
-        let Some(unit) = headings.candidates.of(ColumnRole::PriceUnit).iter().find(is_unit) else { return };
+        let Some(unit) = headings.candidates.of(ColumnRole::PriceUnit).iter().find(is_unit) else {
+            choice.sales_unit =
+                roles::find(&headings.row, SALES_UNIT).filter(|_| !is_set && choice.scale.per.is_none());
+            return;
+        };
         let (name, counts) = (headings.name_of(*unit), sample.counts(*unit));
         // Datanorm writes 0, 1, 2 and 3 for 1, 10, 100 and 1,000 pieces.
         if !is_set && counts.large == 0 && counts.amounts > counts.zeros + counts.ones {

@@ -101,6 +101,7 @@ const WITH: &str = "incl inc including included inclusive with after inkl inklus
 const WITHOUT: &str = "excl ex exc excluding excluded exclusive without before plus exkl zzgl ohne vor hors sans avant \
                        sin mas exclusief zonder esclusa senza sem bez без";
 const PER: &str = "per pro je par por pour za за /";
+const THOUSANDS: &str = "thousand thousands tausend tsd teur milliers miles 000 тыс тис";
 const CENTS: &str = "cent cents ct eurocent eurocents pence centimes centimos centavos centesimi centen groszach коп";
 
 /// Words that say nothing about the kind of a price.
@@ -287,6 +288,11 @@ pub(crate) fn pieces_of_suffix(suffix: &str) -> Option<u32> {
     // "5/7" may be two prices.
     let is_clear = has_unit || unit.is_empty() || pieces >= 100 && 1_000_000_u32.is_multiple_of(pieces);
     is_clear.then_some(pieces)
+}
+
+/// Returns whether a heading says that its amounts are thousands.
+pub(crate) fn is_in_thousands(heading: &str) -> bool {
+    Scale::of_heading(heading).per.is_none() && words(heading).iter().any(|word| is_in(THOUSANDS, word))
 }
 
 /// Returns the first currency that a heading names.

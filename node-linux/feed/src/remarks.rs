@@ -12,6 +12,8 @@ pub(crate) enum Doubt {
     Characters,
     NoPrice,
     OtherPrice,
+    Bulk,
+    Rounded,
     Hidden,
     Charge,
     Scale,
@@ -35,6 +37,10 @@ impl Doubt {
             Self::Characters => "some characters cannot be read: set `encoding`, such as \"windows-1252\"",
             Self::NoPrice => "the price is empty, 0 or on request, so the item has none",
             Self::OtherPrice => "the price is empty, so the next best column counts: set `columns.price` to avoid that",
+            Self::Bulk => {
+                "the unit is 100 or 1,000 pieces: set `columns.price_unit` to divide by it, or `price_per = 1`"
+            }
+            Self::Rounded => "the price is rounded to the places that its cell shows",
             Self::Hidden => "hidden rows are read like the others",
             Self::Charge => "a note with an amount, such as a charge, is left out",
             Self::Scale => "a note says that prices are in cents or for several pieces: set `price_per` to divide them",
@@ -46,7 +52,7 @@ impl Doubt {
 
     /// Returns whether prices may be wrong or lost, which deserves a mail.
     fn is_grave(self) -> bool {
-        !matches!(self, Self::Currency | Self::CheckDigit | Self::Characters | Self::NoPrice)
+        !matches!(self, Self::Currency | Self::CheckDigit | Self::Characters | Self::NoPrice | Self::Rounded)
     }
 }
 
@@ -72,11 +78,13 @@ impl Remarks {
             let grave = self.rows.keys().filter(|doubt| doubt.is_grave()).map(|doubt| doubt.sentence().to_owned());
             reading.doubts = self.warnings.iter().cloned().chain(grave).collect();
         }
-        let counted = self.rows.into_iter().map(|(doubt, (count, first))| match count {
-            1 => format!("{} (row {first})", doubt.sentence()),
-            _ => format!("{} ({} rows, first row {first})", doubt.sentence(), with_separators(&count.to_string())),
-        });
-        report.warnings = self.warnings.into_iter().chain(counted).collect();
-        report.notes = self.notes;
+        (report.warnings, report.notes) = (self.warnings, self.notes);
+        for (doubt, (count, first)) in self.rows {
+            let texts = if doubt == Doubt::Rounded { &mut report.notes } else { &mut report.warnings };
+            texts.push(match count {
+                1 => format!("{} (row {first})", doubt.sentence()),
+                _ => format!("{} ({} rows, first row {first})", doubt.sentence(), with_separators(&count.to_string())),
+            });
+        }
     }
 }

@@ -15,9 +15,10 @@ use crate::{
     layout::Layout,
     lines::{Line, Place},
     price::{Price, amount_of, has_amount, sign_of},
-    price_heading::{Scale, pieces_of_unit},
+    price_heading::{Scale, pieces_of_unit, starts_suffix},
     refusal::{quoted, start_of},
     remarks::Doubt,
+    skipped::NO_PRODUCT,
     stock,
     table::{Cell, Row},
 };
@@ -56,13 +57,14 @@ impl Layout {
             (Some(fault), _) => return bad(fault.to_owned(), true),
             (None, Place::Headings) => return Outcome::Skipped("the headings again"),
             (None, Place::OtherTable { headings, may_be_item }) if has_amount(row) => {
-                let remedy = format!("give it the same ones, or add a feed with `heading_rows = [{headings}]`");
+                let remedy =
+                    format!("give it the same ones, or read only that table with `heading_rows = [{headings}]`");
                 return bad(
                     format!("it belongs to a table with other headings, in row {headings}: {remedy}"),
                     may_be_item,
                 );
             }
-            (None, Place::OtherTable { .. }) => return Outcome::Skipped("no product with a price"),
+            (None, Place::OtherTable { .. }) => return Outcome::Skipped(NO_PRODUCT),
             (None, Place::Table) if self.is_unsplit(row) => {
                 return bad(
                     "it is one cell: give it the separator of the other rows, and no quotes around it".to_owned(),
@@ -74,7 +76,7 @@ impl Layout {
         // A row that lacks a cell may have its price in another column, and look like one without a price.
         let is_short = row.width > 1 && row.width < self.headings.row.cells.len() && has_amount(row);
         let why_no_item = self.why_no_item(row);
-        if let Some(what) = why_no_item.filter(|what| !is_short || *what != "no product with a price") {
+        if let Some(what) = why_no_item.filter(|what| !is_short || *what != NO_PRODUCT) {
             return Outcome::Skipped(what);
         }
         let (headings, has_headings) = (self.headings.row.width, !self.headings.parts.is_empty());
@@ -86,7 +88,8 @@ impl Layout {
             };
             let text =
                 format!("it has {} cells, but {expected}: put cells that hold the separator in quotes", row.width);
-            return bad(text, self.key.columns().any(|column| column > 0));
+            // Without its line break, a row holds the next one.
+            return bad(text, self.key.columns().any(|column| column > 0) || row.width + 1 >= 2 * headings);
         }
         let price = self.price.as_ref().filter(|_| !self.has_blocks);
         if let Some(text) = price.and_then(|price| self.sample.shapes.check(line, price.column)) {
@@ -154,7 +157,10 @@ impl Layout {
                 let in_column = choice.unit.and_then(|column| Some((column, row.cell(column)?)));
                 let in_column =
                     in_column.map(|(column, cell)| pieces(cell).map_err(|text| (column, text))).transpose()?;
-                scale.per = price.unit.map(|(_, pieces)| pieces).filter(|it| *it > 1).or(in_column).or(scale.per);
+                let is_per = |cell: &&Cell| cell.text.split(' ').next().is_some_and(starts_suffix);
+                let in_words = || pieces_of_unit(&row.cell(choice.sales_unit?).filter(is_per)?.text);
+                let in_cell = price.unit.map(|(_, pieces)| pieces).filter(|it| *it > 1);
+                scale.per = in_cell.or(in_column).or_else(in_words).or(scale.per);
             }
             price.money = divided(price.money, scale).ok_or_else(|| {
                 (column, "the price of one piece is too small to be stored: set `price_per = 1`".to_owned())
@@ -205,6 +211,10 @@ impl Layout {
         doubt(Doubt::NoPrice, price.is_none() && self.price.is_some());
         if let Some((column, price)) = price {
             doubt(Doubt::Currency, !price.is_certain);
+            doubt(Doubt::Rounded, row.cell(column).is_some_and(|cell| cell.rounded() != cell.text));
+            let unit =
+                self.price.as_ref().and_then(|it| row.cell(it.sales_unit?)).filter(|it| it.text.starts_with("100"));
+            doubt(Doubt::Bulk, unit.is_some_and(|it| matches!(pieces_of_unit(&it.text), Some(100 | 1000))));
             doubt(Doubt::OtherPrice, self.price.as_ref().is_some_and(|it| it.spare == Some(column)));
             price
                 .unit

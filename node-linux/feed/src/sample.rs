@@ -14,8 +14,8 @@ use crate::{
     price::{amount_of, has_digit, is_withheld},
     refusal::Refusal,
     shift::Shapes,
-    skipped::is_total,
     table::{Cell, Row, Table, View},
+    vocabulary::is_total,
 };
 
 /// Most rows whose cells decide what the columns mean.

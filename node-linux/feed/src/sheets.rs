@@ -110,7 +110,12 @@ impl Sheet {
         let mut cells = priced.iter().flat_map(|row| row.filled()).filter(|(_, cell)| amount_of(cell).is_some());
         let has_money = cells.any(|(_, cell)| cell.sign.is_some() || cell.text.parse::<u64>().is_err());
         // A cover has a few numbers beside their labels.
-        let is_table = priced.len() > 3 || priced.iter().any(|row| row.filled().count() > 2) || is_freight(name);
+        let has_headings =
+            |first: &&Row| found.rows.iter().any(|row| row.number == first.number - 1 && row.filled().count() > 1);
+        let is_table = priced.first().is_some_and(has_headings)
+            || priced.len() > 3
+            || priced.iter().any(|row| row.filled().count() > 2)
+            || is_freight(name);
         let headings = found.headings.as_ref().ok();
         let has_first_key = |row: &Row| KEYS.iter().any(|role| first_choice(row, *role, |_| true).is_some());
         (headings.is_some() || found.is_unreadable || has_money || (is_table && !priced.is_empty())).then(|| Self {
@@ -149,7 +154,7 @@ fn main_sheet<'s>(sheets: &'s [Sheet], memory: &FeedMemory) -> Result<Option<&'s
         [] => Ok(None),
         [only] if !is_outdone(only) => Ok(Some(&only.name)),
         _ => Err(Refusal(format!(
-            "several sheets have prices: set `sheet` to one of {}, and add a feed for each other one that you need",
+            "several sheets have prices: set `sheet` to one of {}, and save any other that you need as a file of its own",
             quoted(sheets.iter().map(|sheet| &sheet.name))
         ))),
     }

@@ -80,6 +80,11 @@ impl Shapes {
         whole_rows > 0 && (self.short_rows < 2 || 10 * self.short_rows < whole_rows)
     }
 
+    /// Returns whether no row has a cell for each heading, so that a missing one cannot be placed.
+    pub(crate) fn are_all_short(&self) -> bool {
+        self.short_rows > 0 && self.full_rows + self.padded_rows == 0
+    }
+
     /// Returns the problem of a line whose cells seem to be in the wrong columns. `price` is the column of the price.
     pub(crate) fn check(&self, line: &Line<'_>, price: usize) -> Option<String> {
         let Line { row, width_above, .. } = *line;
@@ -128,7 +133,7 @@ impl Shapes {
     fn lacks_cell(&self, row: &Row, price: usize) -> bool {
         let is_rare = self.is_short_row_rare();
         if self.full_rows + self.padded_rows == 0 {
-            return false;
+            return row.width <= price;
         } else if row.width <= price && is_rare {
             return true;
         }

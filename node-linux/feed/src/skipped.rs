@@ -10,11 +10,16 @@ use crate::{
     roles::KEYS,
     row::Outcome,
     table::{Cell, Row},
-    vocabulary::{TOTALS, compact, is_in},
+    vocabulary::is_total,
 };
 
 /// What a sentence between or below the items is called.
 pub(crate) const NOTE: &str = "a note";
+
+/// What a row is called that has neither a key nor a price.
+pub(crate) const NO_PRODUCT: &str = "no product with a price";
+
+const TOTAL: &str = "a total";
 
 impl Layout {
     /// Returns what a row below the headings is, unless it is meant as an item or has a price that would be lost.
@@ -36,7 +41,7 @@ impl Layout {
             || is_label
             || (lacks_key && row.filled().any(|(_, it)| starts_as_total(it)))
         {
-            Some("a total")
+            Some(TOTAL)
         } else if own == 1
             && !self.price_cells(row).any(|(_, cell)| amount_of(cell).is_some())
             && (row.width < headings.row.width || !has_key || headings.row.filled().count() != 2)
@@ -49,7 +54,7 @@ impl Layout {
         } else if !has_price
             && ((!has_key && facts() < 2) || (headings.group.is_some() && labels.iter().all(Option::is_none)))
         {
-            Some("no product with a price")
+            Some(NO_PRODUCT)
         } else {
             None
         }
@@ -78,12 +83,12 @@ impl Layout {
         let is_in_footer = self.footer.is_some_and(|footer| row.number >= footer);
         let (words, has_digit) = (first.text.split(' ').count(), has_digit(first));
         let is_label = first.text.ends_with(':') || first.text.starts_with('*');
-        if !is_in_footer && words == 1 && !is_label {
+        let is_number_column =
+            [ColumnRole::Sku, ColumnRole::Gtin].iter().any(|role| self.roles.get(role) == Some(&column));
+        if !is_in_footer && (!is_number_column || (words == 1 && !is_label)) {
             return false;
         }
         let counts = self.sample.counts(column);
-        let is_number_column =
-            [ColumnRole::Sku, ColumnRole::Gtin].iter().any(|role| self.roles.get(role) == Some(&column));
         // The sample has the row itself if it has a price.
         let price = self.price_cells(row).find_map(|(_, cell)| amount_of(cell));
         let own = usize::from(price.is_some());
@@ -121,14 +126,20 @@ struct Sum {
 impl Sums {
     /// Notes what became of a row. Returns that, unless the row is a sum.
     pub(crate) fn add(&mut self, layout: &Layout, row: &Row, mut outcome: Outcome) -> Outcome {
-        let is_sum = || {
-            let own = layout.price(row).ok().flatten().and_then(|(_, price)| price.money.micros());
-            [self.all, self.section].iter().any(|sum| sum.prices > 1 && own == Some(sum.micros))
-                && row.filled().all(|(_, cell)| amount_of(cell).is_some())
-                && layout.id(row) == Ok(None)
-        };
-        if matches!(outcome, Outcome::Bad(_, true)) && is_sum() {
-            outcome = Outcome::Skipped("a total");
+        let own = || layout.price(row).ok().flatten().and_then(|(_, price)| price.money.micros());
+        let is_sum =
+            |least: u32| [self.all, self.section].iter().any(|it| it.prices >= least && own() == Some(it.micros));
+        let has_only_numbers = || row.filled().all(|(_, cell)| amount_of(cell).is_some());
+        let has_plain_label = || row.filled().any(|(_, cell)| is_total(&cell.text));
+        match outcome {
+            Outcome::Bad(_, true) if has_only_numbers() && is_sum(2) && layout.id(row) == Ok(None) => {
+                outcome = Outcome::Skipped(TOTAL);
+            }
+            // "Total Quartz" may be an oil after all.
+            Outcome::Skipped(TOTAL) if own().is_some() && !is_sum(1) && !has_plain_label() => {
+                outcome = Outcome::Skipped(NOTE)
+            }
+            _ => {}
         }
         match &outcome {
             Outcome::Item(_, item, _) => {
@@ -142,9 +153,4 @@ impl Sums {
         }
         outcome
     }
-}
-
-/// Returns whether a text is the label of a sum.
-pub(crate) fn is_total(text: &str) -> bool {
-    text.len() < 20 && is_in(TOTALS, &compact(text))
 }

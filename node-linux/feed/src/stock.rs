@@ -16,7 +16,7 @@ use crate::{
     roles,
     sample::Sample,
     table::Cell,
-    vocabulary::{ORDER_VALUE, QUANTITY, TOTALS, is_in, is_unit},
+    vocabulary::{ORDER_VALUE, QUANTITY, SHOP, TOTALS, is_in, is_unit},
 };
 
 /// Most days within which a product that is "available" counts as in stock.
@@ -32,6 +32,8 @@ static LESS: Phrases =
     Phrases::new("less than|under|weniger als|unter|moins de|menos de|minder dan|менее|меньше|менше");
 static ON_ORDER: Phrases =
     Phrases::new("on order|to order|auf bestellung|sur commande|op bestelling|na zamowienie|под заказ|під замовлення");
+static SHIPPING: Phrases =
+    Phrases::new("ship*|deliver*|dispatch*|versand*|lieferzeit|lieferung|livraison|expedi*|envio");
 static DAYS: Phrases =
     Phrases::new("day*|tag|tage*|werktag*|arbeitstag*|jour*|dia|dias|dag|dagen|werkdag*|giorn*|dni|дн*|день");
 static WEEKS: Phrases = Phrases::new(
@@ -79,6 +81,12 @@ pub(crate) fn choose(
     let count = if settings.columns.contains_key(&ColumnRole::Stock) { set_count } else { count };
     roles.extend(best.or(count).map(|column| (ColumnRole::Availability, column)));
     roles.extend(count.filter(|count| best.is_some_and(|best| best != *count)).map(|it| (ColumnRole::Stock, it)));
+    if let Some(column) =
+        best.filter(|it| !is_set && quantities.contains(it) && roles::find(&headings.row, SHOP).is_none())
+    {
+        let name = headings.name_of(column);
+        remarks.note(format!("column {name} is read as the stock; `columns.availability = \"\"` makes it a text"));
+    }
     if let Some(column) = ordered.first().filter(|_| best.is_none()) {
         let (name, setting) = (headings.name_of(*column), headings.setting(*column));
         remarks.note(format!(
@@ -110,7 +118,10 @@ pub(crate) fn read(cell: &Cell, separator: Option<Separator>) -> (Option<Stock>,
     if let Some(stock) = of_bound(&folded) {
         return (stock, Some(text.into()));
     }
-    let is_later = || is_delayed(&folded) && Stock::of_statement(text).is_none();
+    // "In stock, ships in 5 days" is in stock.
+    let is_there =
+        || Stock::of_statement(text).is_some() && (text.contains([',', ';', '(']) || SHIPPING.occur_in(&folded));
+    let is_later = || is_delayed(&folded) && !is_there();
     match Stock::of_value(&text.into()) {
         Some(Stock::InStock) | None if is_later() || ON_ORDER.occur_in(&folded) => {
             (Some(Stock::Preorder), Some(text.into()))

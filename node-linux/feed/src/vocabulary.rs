@@ -1,6 +1,8 @@
 //! The words of price lists in English, German, French, Spanish, Dutch, Italian, Portuguese, Polish, Russian and
 //! Ukrainian, as [`compact`] returns them. Those for the headings of prices are in `price_heading`.
 
+use std::{collections::HashSet, sync::LazyLock};
+
 use symphony_model::{
     feed::ColumnRole,
     text::{Phrases, fold},
@@ -121,6 +123,10 @@ pub(crate) const QUANTITY: &str = "qty quantity menge quantite qte cantidad aant
 pub(crate) const ORDER_VALUE: &str = "amount linetotal totalprice ordertotal ordervalue betrag gesamtpreis bestellwert \
                                       montant prixtotal totalht importe bedrag importo wartosc";
 
+/// Headings over the unit in which an article is sold.
+pub(crate) const SALES_UNIT: &str = "unit uom unitofmeasure salesunit einheit me mengeneinheit unite unidad eenheid unita \
+                                     unidade jm едизм одвим";
+
 /// Headings over a discount.
 pub(crate) const DISCOUNT: &str = "discount discountpercent discountamount rabatt rabattsatz nachlass remise descuento \
                                    dto korting sconto desconto rabat скидка знижка";
@@ -151,7 +157,7 @@ pub(crate) const TOTALS: &str = "total totals subtotal grandtotal sum summe gesa
                                  totaal subtotaal totale razem ogolem итого всего сумма разом всього сума";
 
 /// What stands in the place of a price that is not given. A dash has no letters, and counts too.
-pub(crate) const NO_PRICE: &str = "onrequest priceonrequest poa na tba tbd call aufanfrage preisaufanfrage aa surdemande \
+const NO_PRICE: &str = "onrequest priceonrequest poa na tba tbd call aufanfrage preisaufanfrage aa surdemande \
                                    prixsurdemande surdevis nousconsulter consultar aconsultar bajopedido \
                                    callforprice opaanvraag prijsopaanvraag surichiesta arichiesta sobconsulta \
                                    nazapytanie позапросу договорная запитом зазапитом договірна";
@@ -166,6 +172,18 @@ pub(crate) fn is_in(list: &str, text: &str) -> bool {
     list.split(' ').any(|word| word == text)
 }
 
+/// Returns whether a text is one of [`TOTALS`].
+pub(crate) fn is_total(text: &str) -> bool {
+    static WORDS: LazyLock<HashSet<&str>> = LazyLock::new(|| TOTALS.split(' ').collect());
+    text.len() < 20 && WORDS.contains(compact(text).as_str())
+}
+
+/// Returns whether a text is one of [`NO_PRICE`], or has no letters and digits.
+pub(crate) fn says_no_price(text: &str) -> bool {
+    static WORDS: LazyLock<HashSet<&str>> = LazyLock::new(|| NO_PRICE.split(' ').chain([""]).collect());
+    WORDS.contains(compact(text).as_str())
+}
+
 /// Returns whether a word is a unit.
 pub(crate) fn is_unit(word: &str) -> bool {
     [PIECES, OTHER_UNITS, MEASURES].iter().any(|list| is_in(list, word))
@@ -178,7 +196,8 @@ mod tests {
     #[test]
     fn every_word_is_in_the_form_that_is_looked_up() {
         let headings = HEADINGS.iter().flat_map(|(_, groups)| groups.iter().copied());
-        let others = [ARTICLE, VARIANT, SHOP, QUANTITY, ORDER_VALUE, DISCOUNT, PIECES, MEASURES, TOTALS, NO_PRICE];
+        let others =
+            [ARTICLE, SALES_UNIT, VARIANT, SHOP, QUANTITY, ORDER_VALUE, DISCOUNT, PIECES, MEASURES, TOTALS, NO_PRICE];
         for word in headings.chain(others).flat_map(|list| list.split(' ')).filter(|word| *word != "|") {
             assert_eq!(compact(word), word);
         }

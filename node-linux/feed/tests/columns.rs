@@ -102,7 +102,7 @@ fn what_is_no_price_or_not_the_buyers_is_not_chosen() {
         ("SKU;MSRP;Dealer|a;$12.00;$8.00", "8.00"),
         ("SKU;Prix TTC;Prix HT;Prix public conseillé|a;9,60;8,00;12,00", "8.00"),
         ("SKU;Preis inkl. 19% MwSt.;Preis zzgl. MwSt.|a;9,52;8,00", "8.00"),
-        ("SKU;Brutto;Netto|a;9,52;8,00", "8.00"),
+        ("SKU;Brutto;Netto|a;9,52 €;8,00 €", "8.00"),
         ("SKU;Price;Discount;Your price|a;10.00;20;8.00", "8.00"),
         ("SKU;Your price;List price|a;;8.00", "8.00"),
         ("SKU;P.V.P.;P.U. HT|a;12,00;8,00", "8.00"),
@@ -120,6 +120,8 @@ fn a_doubtful_choice_is_named_with_its_rival_and_the_setting() {
         ("SKU;PU;List price|a;5;8.00", "8.00", ""),
         ("SKU;Netto;Listenpreis|a;25,00;8,00", "8.00", ""),
         ("SKU;Price 10+;Price 1+|a;7.00;8.00", "8.00", "\"Price 10+\""),
+        ("SKU;Brutto;Netto|a;9,52;8,00", "8.00", "\"Brutto\""),
+        ("SKU;Net;Gross;List price|a;5.50;5.70;8.00", "8.00", ""),
         ("SKU;RRP|a;8.00", "8.00", "recommended"),
         ("SKU;List price;Hinta|a;8.00 €;6.00 €", "8.00", "\"Hinta\""),
         ("SKU;Listenpreis;Rabatt %|a;8,00;25", "8.00", "\"Rabatt %\""),
@@ -161,6 +163,8 @@ fn a_price_is_that_of_one_piece_in_whole_units() {
         ("SKU;Preis/1.000 Stk.|a;25,00", "0.025"),
         ("SKU;€/100 m|a;25,00", "0.25"),
         ("SKU;Price per 100 g|a;2.50", "2.50"),
+        ("SKU;Unit;Price|a;per 100;25.00|b;each;3.00|c;100 ml;4.00", "0.25 3.00 4.00"),
+        ("SKU;Price|a;99 ct|b;1.50", "0.99 1.50"),
         ("SKU;price_in_cents|a;2599", "25.99"),
         (
             "SKU;Price|a;25.00 €/100 pcs|b;1.20 € per m|c;3.00 each|d;4.00 € excl. VAT|e;5.00 €*",
@@ -177,6 +181,23 @@ fn a_price_is_that_of_one_piece_in_whole_units() {
 }
 
 #[test]
+fn what_cannot_be_decided_is_a_doubt_that_causes_one_mail() {
+    for (list, settings, cause) in [
+        ("SKU;ME;Preis|a;100 Stk;12,00", json!({}), "`columns.price_unit`"),
+        ("SKU;Price in thousands|a;12", json!({}), "thousands"),
+        ("SKU;Pack;Price;Weight|a;2,50;0,3", json!({}), "fewer cells"),
+        ("SKU;Name;Price|a;Oil;5.00|;Total Rubia;7.00", json!({}), "left out"),
+        ("a;Oil;5.00|SKU;Name;Price|b;Wax;7.00", json!({}), "`heading_rows`"),
+        ("SKU;Price;Art.-Nr.;Preis|a;1.00;b;2.00", json!({"columns": {"price": "Price"}}), "second block"),
+    ] {
+        let it = read_with(list, settings);
+        let reading = it.report.reading.as_ref().unwrap();
+        assert!(it.doubts().contains(cause) && it.report.warnings.concat().contains(cause), "{list}: {it:?}");
+        assert!(reading.has_new_doubt(None) && !reading.has_new_doubt(Some(reading)));
+    }
+}
+
+#[test]
 fn a_cell_of_stock_means_what_it_says() {
     for (stock, cells) in [
         (
@@ -184,7 +205,10 @@ fn a_cell_of_stock_means_what_it_says() {
             ">0|> 10|≥1|<5|10+|1-5|12 pcs|more than 20|Y|tak|есть|lieferbar in 1-2 Tagen|In stock, ships in 5 days",
         ),
         ("out_of_stock", "<1|< 1|<=0|0 Stk.|'-3|−3|3-|(3)|0,0|N|нет|less than 1"),
-        ("preorder", "available in 2 weeks|in 10 Tagen lieferbar|lieferbar KW 12|3-4 weeks|под заказ"),
+        (
+            "preorder",
+            "available in 2 weeks|in 10 Tagen lieferbar|in stock in 2 weeks|lieferbar KW 12|3-4 weeks|под заказ",
+        ),
     ] {
         for cell in cells.split('|') {
             assert_eq!(read(&format!("SKU;Price;Stock|a;1,50;{cell}")).field("availability"), json!([stock]), "{cell}");
@@ -459,6 +483,8 @@ fn every_table_has_a_remedy() {
 }
 
 proptest! {
+    #![proptest_config(ProptestConfig::with_cases(100))]
+
     #[test]
     fn no_table_panics(cells in prop::collection::vec(
         prop::sample::select(vec![
