@@ -37,8 +37,8 @@ const FOREIGN: [(usize, &[u8], &str); 22] = [
 ];
 
 /// Elements with which a web page or a part of one begins.
-const HTML_STARTS: &str = "html head body meta title style link script table div span p br h1 h2 h3 h4 center font b a \
-                           img form section main article header";
+const HTML_STARTS: &str = "html head body meta title style link script table div span p br h1 h2 h3 h4 center font \
+                           img form section";
 
 /// The format of a file that is text.
 #[derive(Clone, Copy, PartialEq, Eq)]

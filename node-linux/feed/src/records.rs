@@ -1,6 +1,6 @@
 //! Reads XML as a table: a row for each product, and a column for each element or attribute in it.
 //!
-//! - `outline`: the paths of a document, and which of them are products.
+//! - `outline`, `products`: the paths of a document; which of them are products.
 //! - `plan`: their columns.
 //! - `names`: what the names of elements mean.
 //! - `bmecat`: BMEcat, whose prices need rules of their own.
@@ -9,6 +9,7 @@ mod bmecat;
 mod names;
 mod outline;
 mod plan;
+mod products;
 
 use std::collections::BTreeMap;
 
@@ -46,6 +47,7 @@ struct Value {
     text: String,
     /// A value replaces one of a lower rank. What a variant inherits has rank 0.
     rank: u8,
+    is_price: bool,
 }
 
 impl Records {
@@ -76,6 +78,9 @@ impl Records {
             }
             match event {
                 Event::Open(path) if plan.is_product(path) => {
+                    if open.iter().map(|product| product.size).sum::<usize>() > LINE_SIZE_MAX {
+                        return Err(long_text().into());
+                    }
                     let variant = open.last_mut().map(Product::variant);
                     open.push(variant.unwrap_or_default());
                 }
@@ -115,14 +120,18 @@ impl Product {
         if self.size > LINE_SIZE_MAX {
             return Err(long_text());
         }
+        // A variant with a price of its own does not have the sale price of its product.
+        if matches!(target, Target::Cell { is_price: true, .. }) {
+            self.values.retain(|_, value| value.rank > 0 || !value.is_price);
+        }
         match target {
             Target::Sign(column) => drop(self.signs.insert(column, text.to_owned())),
-            Target::Cell { column, rank, is_single } => match self.values.get_mut(&column) {
+            Target::Cell { column, rank, is_single, is_price } => match self.values.get_mut(&column) {
                 Some(known) if known.rank == rank && !is_single && known.text != text => {
                     [" | ", text].iter().try_for_each(|text| append(&mut known.text, text))?;
                 }
                 Some(known) if known.rank >= rank => {}
-                _ => drop(self.values.insert(column, Value { text: text.to_owned(), rank })),
+                _ => drop(self.values.insert(column, Value { text: text.to_owned(), rank, is_price })),
             },
         }
         Ok(())

@@ -174,6 +174,9 @@ impl Row {
             let row = self.number;
             return Err(Refusal(format!("row {row} has more than the limit of {COLUMNS_MAX} columns: remove some")));
         }
+        if self.cells.is_empty() {
+            self.size = 0;
+        }
         cell.text.truncate(cell.text.floor_char_boundary(CUT_SIZE.saturating_sub(self.size).max(100)));
         if cell.text.capacity() > cell.text.len() + 100 {
             cell.text = cell.text.as_str().to_owned();
@@ -190,7 +193,6 @@ impl Row {
     pub(crate) fn pass_to(&mut self, visit: Visitor<'_>) -> Step {
         let is_enough = !self.cells.is_empty() && visit(self).is_break();
         self.cells.clear();
-        self.size = 0;
         if is_enough { Err(Stop::Enough) } else { Ok(()) }
     }
 }

@@ -54,7 +54,7 @@ fn visit_all(text: Box<dyn Read + '_>, visit: &mut dyn FnMut(Token<'_>) -> Step)
     reader.config_mut().expand_empty_elements = true;
     let (mut buffer, mut levels, mut line) = (Vec::new(), 0, 1);
     loop {
-        line += buffer.iter().filter(|byte| **byte == b'\n').count();
+        line += memchr::memchr_iter(b'\n', &buffer).count();
         buffer.clear();
         reader.get_mut().set_limit(LINE_SIZE_MAX as u64);
         let event = reader.read_event_into(&mut buffer);
@@ -104,7 +104,18 @@ impl<'a> Tag<'a> {
         self.attributes().find(|(own, _)| *own == name).map(|(_, value)| value)
     }
 
-    pub(crate) fn number<T: FromStr>(self, name: &str) -> Option<T> {
+    /// Returns several attributes, in one pass over all.
+pub(crate) fn get_all<const N: usize>(self, names: [&str; N]) -> [Option<Cow<'a, str>>; N] {
+    let mut values = [const { None }; N];
+    for (name, value) in self.attributes() {
+        if let Some((_, place)) = names.iter().zip(&mut values).find(|(wanted, _)| **wanted == name) {
+            place.get_or_insert(value);
+        }
+    }
+    values
+}
+
+pub(crate) fn number<T: FromStr>(self, name: &str) -> Option<T> {
         self.get(name)?.trim().parse().ok()
     }
 

@@ -162,6 +162,10 @@ fn the_products_of_any_xml_are_found() {
         r#"<x><sku>$K</sku><price currency="EUR">$P</price></x>"#,
         "<x><price><amount>$P</amount><currency>EUR</currency></price><details><sku>$K</sku></details></x>",
         r#"<row><field name="sku">$K</field><field name="price">$P EUR</field><field name="x">1</field></row>"#,
+        r#"<group name="G" id="1"><x sku="$K" price="$P EUR">Name</x></group>"#,
+        "<x><sku>$K</sku><price>$P EUR</price></x><shipping><name>Parcel</name><price>5 EUR</price></shipping>",
+        "<x><head><sku>$K</sku></head><offer><price>$P</price><currency>EUR</currency></offer></x>",
+        r#"<x><sku>$K</sku><price type="decimal">$P EUR</price></x>"#,
         "<price><sku>$K</sku><netPrice>$P EUR</netPrice></price>",
         "<group><name>G</name><x><sku>$K</sku><price>$P EUR</price><maker><name>M</name><id>1</id></maker></x></group>",
         "<product><name>N</name><price>9 EUR</price><variants><v><sku>$K</sku><price>$P EUR</price></v></variants></product>",
@@ -181,7 +185,7 @@ fn the_products_of_any_xml_are_found() {
 #[test]
 fn products_with_and_without_variants_are_all_read() {
     let list = "<list><product><sku>a</sku><price>1 EUR</price></product>\
-                <product><name>Shirt</name><price>2 EUR</price>\
+                <product><name>Shirt</name><price>2.50 EUR</price><sale_price>2 EUR</sale_price>\
                 <variant><sku>s</sku></variant><variant><sku>l</sku><price>3 EUR</price></variant></product></list>";
     assert_eq!(clean(list), "a 1.00 EUR, s 2.00 EUR, l 3.00 EUR");
     assert_eq!(read(list).1[2].title, "Shirt");

@@ -30,7 +30,9 @@ fn endless(start: &str, piece: &str) -> Vec<u8> {
         gzip.write_all(text.as_bytes()).unwrap();
         gzip.finish().unwrap()
     };
-    [gzipped(start), gzipped(&piece.repeat((1 << 20) / piece.len())).repeat(200)].concat()
+    // With a byte order mark, no search for the encoding meets the limit first.
+    let mark = if start.starts_with("PK") { "" } else { "\u{feff}" };
+    [gzipped(&format!("{mark}{start}")), gzipped(&piece.repeat((1 << 20) / piece.len())).repeat(200)].concat()
 }
 
 #[test]
@@ -52,28 +54,33 @@ fn a_small_file_takes_little_memory() {
         ),
         (
             "styles",
-            xlsx(&sheet(""), b"", format!("<cellXfs>{}</cellXfs>", "<xf/>".repeat(200_000)).as_bytes()),
-            "empty|no ",
+            xlsx(&sheet(""), b"", format!("<cellXfs>{}</cellXfs>", "<xf/>".repeat(2_000_000)).as_bytes()),
+            "16 MiB",
         ),
-        ("far cell", xls(&records(0x600, &[], &[(0x27e, &[0, 0, 0, 0, 0, 0, 6, 0, 0, 0]), (0x27e, &far_cell)])), "no "),
+        (
+            "far cell",
+            xls(&records(0x600, &[], &[(0x27e, &[0, 0, 0, 0, 0, 0, 6, 0, 0, 0]), (0x27e, &far_cell)])),
+            "no column",
+        ),
         ("repeated rows", repeated(u32::MAX, 1), "16 MiB"),
         ("repeated cells", repeated(1, u32::MAX), "16 MiB"),
         ("directory", zipped(&names.iter().map(|name| (name.as_str(), &b""[..])).collect::<Vec<_>>()), "1 MiB"),
         ("packed workbook", endless("PK\x03\x04", "x"), "16 MiB"),
         ("text", endless("<a><b>", "x"), "1 MiB"),
         ("pieces of text", endless("<a><b>", &format!("{text}&amp;")), "1 MiB"),
+        ("texts of all levels", endless("<a>", &format!("<b>{text}")), "16 MiB"),
         ("levels", endless("<a>", "<b>"), "100 levels"),
         ("paths", format!("<l>{paths}</l>").into(), "5,000"),
         ("attribute", endless("<html><table><td title='", "x"), "1 MiB"),
         ("quotes", endless("sku;price\na;\"", "x"), "1 MiB"),
     ];
-    for (name, content, causes) in files {
+    for (name, content, cause) in files {
         // This starts the peak anew.
         fs::write("/proc/self/clear_refs", "5").unwrap();
         let before = peak();
         let (report, _) = read_with(content, &FeedSettings::default(), Scope::Glance);
         let refusal = report.refusal.unwrap_or_default();
-        assert!(causes.split('|').any(|cause| refusal.contains(cause)), "{name}: {refusal}");
+        assert!(refusal.contains(cause), "{name}: {refusal}");
         assert!(peak() - before < GROWTH_MAX, "{name}: {} KiB", peak() - before);
     }
 }

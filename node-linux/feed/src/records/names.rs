@@ -18,7 +18,7 @@ const VARIANTS: &str = "varia combination size skus child";
 
 /// Starts of the names of elements with a price that is not the product's.
 const OTHER_PRICES: &str = "shipping delivery pickup installment subscription loyalty versand accessor related crosssell \
-                            upsell gift promo";
+                            upsell gift";
 
 /// Elements that only group the fields of a product.
 const GROUPS: &str = "details detail info data general basic main fields attributes attrs properties identifiers prices \
@@ -43,6 +43,11 @@ pub(super) fn is_in(list: &str, name: &str) -> bool {
 
 pub(super) fn is_price(name: &str) -> bool {
     PRICES.split(' ').any(|word| name.contains(word))
+}
+
+/// Returns whether a heading is that of a price itself, and not of its unit or currency.
+pub(super) fn is_amount(name: &str) -> bool {
+    is_price(name) && !["unit", "einheit", "quantity", "currency"].iter().any(|end| name.ends_with(end))
 }
 
 pub(super) fn is_key(name: &str) -> bool {
@@ -78,6 +83,11 @@ pub(super) fn is_value(name: &str) -> bool {
 /// Returns whether the elements within this one are the markup of a text.
 pub(super) fn is_prose(name: &str) -> bool {
     ["description", "beschreibung", "summary"].iter().any(|end| name.ends_with(end))
+}
+
+/// Returns whether an attribute only states a data type, as `type="decimal"` does.
+pub(super) fn is_data_type(name: &str, value: &str) -> bool {
+    name == "nil" || (name == "type" && is_in("decimal float double integer number string boolean array", value))
 }
 
 /// Returns the attributes that can tell an element from others of its name.

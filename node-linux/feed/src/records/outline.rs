@@ -1,10 +1,10 @@
-//! The paths of an XML document, and which of them are products.
+//! The paths of an XML document, and a walk along them.
 
 use std::{borrow::Cow, collections::BTreeMap, io::Read, iter::successors};
 
 use super::names;
 use crate::{
-    refusal::{Refusal, quoted, start_of},
+    refusal::{Refusal, start_of},
     room::append,
     table::{Step, Stop},
     xml::{self, Tag, Token},
@@ -40,9 +40,9 @@ pub(super) struct Path {
     pub(super) sample: Option<String>,
     pub(super) is_repeated: bool,
     pub(super) children: Vec<usize>,
-    count: u64,
-    has_digits: bool,
-    is_price: bool,
+    pub(super) count: u64,
+    pub(super) has_digits: bool,
+    pub(super) is_price: bool,
     is_prose: bool,
     /// The attributes that can give it a label.
     labels: &'static [&'static str],
@@ -97,8 +97,9 @@ impl Outline {
                 }
                 Token::Close(_) if current.markup > 0 => current.markup -= 1,
                 Token::Open(name, tag) => {
-                    // Space between elements, or text beside them, adds up in every open element.
+                    // Every open element may have text beside its children.
                     current.text.truncate(current.text.floor_char_boundary(4096));
+                    current.text.shrink_to(4096);
                     let element = self.open(current, name, tag, level, &mut visit)?;
                     open.push(element);
                 }
@@ -112,61 +113,6 @@ impl Outline {
         })
     }
 
-    /// Returns the paths whose elements are products, the most frequent first. `wanted` is their name in the settings.
-    pub(super) fn products(&self, wanted: Option<&str>) -> Result<Vec<usize>, Refusal> {
-        let mut tables: Vec<_> = (1..self.paths.len()).filter(|path| self.fields(*path).len() > 1).collect();
-        tables.sort_by_key(|path| {
-            let own = self.path(*path);
-            (std::cmp::Reverse(own.count), !own.is_repeated, !names::is_product(&own.plain))
-        });
-        let named = |name: &str| -> Vec<_> {
-            tables.iter().copied().filter(|path| self.path(*path).name.eq_ignore_ascii_case(name)).collect()
-        };
-        if let Some(wanted) = wanted {
-            let names = quoted(tables.iter().map(|path| &self.path(*path).name));
-            let missing = || Refusal(format!("the XML has no element {wanted:?}: set `sheet` to one of {names}"));
-            return Some(named(wanted)).filter(|paths| !paths.is_empty()).ok_or_else(missing);
-        }
-        let has = |test: fn(&Path) -> bool| -> Vec<_> {
-            (0..self.paths.len()).map(|path| self.fields(path).into_iter().any(|it| test(self.path(it)))).collect()
-        };
-        let has_key = has(|field| names::is_key(&field.plain));
-        let has_price = has(|field| field.is_price && field.has_digits);
-        let has = |flags: &[bool], path: usize| flags.get(path) == Some(&true);
-        // Below a product, a key and a price are those of a variant, or of something else, such as its shipping.
-        let is_part = |path: usize| {
-            let Some(owner) = self.ancestors(path).skip(1).find(|it| has(&has_key, *it) && self.is_entry(*it)) else {
-                return false;
-            };
-            let between: Vec<_> = self.ancestors(path).take_while(|it| *it != owner).map(|it| self.path(it)).collect();
-            !between.iter().any(|it| names::is_variant(&it.plain))
-                && (has(&has_price, owner) || between.iter().any(|it| it.is_price || names::has_other_price(&it.plain)))
-        };
-        let mut priced = tables.clone();
-        priced.retain(|path| has(&has_key, *path) && has(&has_price, *path) && !is_part(*path));
-        let Some(main) = priced.first().copied() else {
-            // The headings of the outermost repeated element then lead to the settings.
-            let is_outermost = |path: &&usize| self.ancestors(**path).skip(1).all(|it| !self.path(it).is_repeated);
-            let usual = tables.iter().find(|path| names::is_product(&self.path(**path).plain));
-            let best = usual.or_else(|| tables.iter().find(is_outermost));
-            let none = || Refusal("the XML has no element that is repeated for each product: ask for CSV".to_owned());
-            return best.map(|path| named(&self.path(*path).name)).ok_or_else(none);
-        };
-        let is_peer = |path: usize| {
-            let is_around = self.ancestors(main).any(|it| it == path);
-            let is_beside = self.path(path).parent == self.path(main).parent;
-            self.is_entry(path) || (!is_around && is_beside) || self.path(path).name == self.path(main).name
-        };
-        priced.retain(|path| is_peer(*path));
-        // A product without a price of its own still gives its name to its variants.
-        let is_owner = |path: &&usize| {
-            let is_above = |variant: &usize| self.ancestors(*variant).skip(1).any(|it| it == **path);
-            names::is_product(&self.path(**path).plain) && !priced.contains(path) && priced.iter().any(is_above)
-        };
-        let owners: Vec<_> = tables.iter().filter(is_owner).copied().collect();
-        Ok([priced, owners].concat())
-    }
-
     /// Returns a path and those around it, the innermost first, without the document.
     pub(super) fn ancestors(&self, path: usize) -> impl Iterator<Item = usize> {
         successors(Some(path), |path| Some(self.path(*path).parent)).take_while(|path| *path > 0)
@@ -175,29 +121,6 @@ impl Outline {
     pub(super) fn path(&self, path: usize) -> &Path {
         static NONE: std::sync::LazyLock<Path> = std::sync::LazyLock::new(Path::default);
         self.paths.get(path).unwrap_or(&NONE)
-    }
-
-    /// Returns whether a path is one of several, or has the name of a product.
-    fn is_entry(&self, path: usize) -> bool {
-        self.path(path).is_repeated || names::is_product(&self.path(path).plain)
-    }
-
-    /// Returns the paths with a text that belong to this one itself, and not to an entry within it.
-    fn fields(&self, path: usize) -> Vec<usize> {
-        let (mut fields, mut left) = (Vec::new(), vec![path]);
-        while let Some(next) = left.pop() {
-            let own = self.path(next);
-            fields.extend(own.sample.as_ref().map(|_| next));
-            let belongs = |child: &&usize| {
-                let child = self.path(**child);
-                let is_inner = child.is_price || names::is_group(&child.plain) || !child.label.is_empty();
-                child.children.is_empty()
-                    || (child.sample.is_some() && !names::has_other_price(&child.plain))
-                    || (is_inner && !names::is_product(&child.plain) && (!child.is_repeated || self.is_entry(path)))
-            };
-            left.extend(own.children.iter().filter(belongs));
-        }
-        fields
     }
 
     fn is_markup(&self, parent: &Element, name: &str) -> bool {
@@ -218,6 +141,7 @@ impl Outline {
         // The children of the root may be products, whose names are no labels.
         let labels = if level > 2 { self.path(path).labels } else { &[] };
         let label = labels.iter().find_map(|name| Some((*name, start_of(tag.get(name)?.trim()))));
+        let label = label.filter(|(name, value)| !names::is_data_type(name, value));
         if let Some((_, label)) = &label {
             let is_new = !self.path(path).by_label.contains_key(label);
             if is_new && self.paths.len() > PARAMETERS_MAX && !self.path(path).is_price {
@@ -226,12 +150,15 @@ impl Outline {
             path = self.variation(path, label)?;
         }
         let turn = self.count(path, parent.serial);
-        if turn > 1 && level > 2 && self.path(path).is_price && !self.has_key(path) {
+        if turn > 1 && level > 2 && self.path(path).is_price && !self.has_number(path) {
             path = self.variation(path, &turn.min(SAME_PRICES_MAX).to_string())?;
         }
         self.serial += 1;
         visit(Event::Open(path))?;
-        for (name, value) in tag.attributes().filter(|(name, _)| label.as_ref().is_none_or(|(own, _)| own != name)) {
+        let is_label = |name: &str| label.as_ref().is_some_and(|(own, _)| *own == name);
+        for (name, value) in
+            tag.attributes().filter(|(name, value)| !is_label(name) && !names::is_data_type(name, value))
+        {
             let attribute = self.child(path, &format!("@{}", start_of(name)))?;
             self.count(attribute, self.serial);
             self.value(attribute, &value, visit)?;
@@ -240,7 +167,7 @@ impl Outline {
     }
 
     /// Returns whether a path has an article number, as a row of a list that is called `price` does.
-    fn has_key(&self, path: usize) -> bool {
+    pub(super) fn has_number(&self, path: usize) -> bool {
         let is_number = |name: &str| names::is_key(name) && !matches!(name, "name" | "id" | "code");
         self.path(path).children.iter().any(|child| is_number(&self.path(*child).plain))
     }

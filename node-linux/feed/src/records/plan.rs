@@ -25,7 +25,7 @@ pub(super) struct Plan {
 #[derive(Clone, Copy)]
 pub(super) enum Target {
     /// Of several texts, those of the highest rank are joined; only the first counts if it `is_single`.
-    Cell { column: usize, rank: u8, is_single: bool },
+    Cell { column: usize, rank: u8, is_single: bool, is_price: bool },
     /// It is the currency of the amount in this column.
     Sign(usize),
 }
@@ -62,8 +62,9 @@ impl Plan {
         let cells = named.iter().filter_map(|(path, heading)| {
             // Google's `g:id` beats the `id` of Atom.
             let rank = 1 + u8::from(outline.path(*path).has_prefix);
+            let is_price = names::is_amount(&names::plain(heading));
             let is_single = names::is_key(&names::plain(heading)) || matches!(heading.as_str(), "link" | "url");
-            Some((*path, Target::Cell { column: column(heading)?, rank, is_single }))
+            Some((*path, Target::Cell { column: column(heading)?, rank, is_single, is_price }))
         });
         let targets = cells
             .chain(signs.iter().filter_map(|(path, amount)| Some((*path, Target::Sign(column(amount)?)))))
@@ -91,22 +92,21 @@ impl Plan {
 /// Returns the heading of a path; none if it is outside the products, or about another price, such as that of shipping.
 fn heading(outline: &Outline, products: &BTreeSet<usize>, path: usize) -> Option<String> {
     let product = outline.ancestors(path).find(|path| products.contains(path))?;
-    let mut steps: Vec<_> =
-        outline.ancestors(path).take_while(|it| *it != product).map(|it| outline.path(it)).collect();
+    let mut steps: Vec<_> = outline.ancestors(path).take_while(|it| *it != product).collect();
     steps.reverse();
     let Some((last, around)) = steps.split_last() else { return Some(start_of(&outline.path(product).name)) };
-    if around.iter().any(|step| names::has_other_price(&step.plain)) {
+    if around.iter().any(|step| outline.is_other(*step)) {
         return None;
     }
-    let mut kept: Vec<_> =
-        around.iter().filter(|step| !names::is_group(&step.plain) || !step.label.is_empty()).collect();
-    if kept.is_empty() && names::is_value(&last.plain) {
+    let is_value = names::is_value(&outline.path(*last).plain);
+    let mut kept: Vec<_> = around.iter().filter(|step| !outline.is_group(**step)).collect();
+    if kept.is_empty() && is_value {
         kept.extend(around.last());
     }
-    if kept.is_empty() || !names::is_value(&last.plain) {
+    if kept.is_empty() || !is_value {
         kept.push(last);
     }
-    Some(kept.iter().map(|step| name(step)).collect::<Vec<_>>().join("/").chars().take(200).collect())
+    Some(kept.iter().map(|step| name(outline.path(**step))).collect::<Vec<_>>().join("/").chars().take(200).collect())
 }
 
 fn name(Path { name, label, .. }: &Path) -> String {

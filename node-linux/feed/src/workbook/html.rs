@@ -184,7 +184,8 @@ impl Page<'_> {
             }
             "br" | "hr" | "img" | "input" | "meta" | "link" | "wbr" => self.push(" ")?,
             name => {
-                self.raw = ["script", "style", "title", "xml"].into_iter().find(|raw| *raw == name).or(self.raw);
+                self.raw =
+                    ["script", "style", "title", "xml", "comment"].into_iter().find(|raw| *raw == name).or(self.raw);
                 self.push(if INLINE.contains(&name) { "" } else { " " })?;
                 let (outer, is_hidden) = self.inner.last().map(|it| (it.look, it.is_hidden)).unwrap_or_default();
                 let look = match name {

@@ -168,29 +168,33 @@ impl Sheet<'_, '_> {
     }
 
     fn start_cell(&self, tag: Tag<'_>) -> OpenCell {
-        let own = tag.get("style-name").map(|name| self.styles.of_cell(&name));
+        let [kind, number, own, formula, text, columns, down, right] = tag.get_all([
+            "value-type", "value", "style-name", "formula", "string-value",
+            "number-columns-repeated", "number-rows-spanned", "number-columns-spanned",
+        ]);
+        let own = own.map(|name| self.styles.of_cell(&name));
         let mut style = own.or(self.row_style).or(self.column_styles.get(self.column).copied()).unwrap_or_default();
-        let kind = tag.get("value-type");
+        if kind.as_deref() == Some("currency") {
+            let currency = tag.get("currency").and_then(|code| code.parse().ok()).map(Sign::of_currency);
+            style.format.sign = currency.or(style.format.sign);
+        }
+        style.format.is_percent |= kind.as_deref() == Some("percentage");
         let value = match kind.as_deref() {
-            Some(kind @ ("float" | "currency" | "percentage")) => {
-                let currency = tag.get("currency").and_then(|code| code.parse().ok()).map(Sign::of_currency);
-                style.format.sign = currency.or(style.format.sign);
-                style.format.is_percent |= kind == "percentage";
-                tag.number("value").map(|number| style.number(number, Epoch::default()))
+            Some("float" | "currency" | "percentage") => {
+                number.and_then(|text| Some(style.number(text.parse().ok()?, Epoch::default())))
             }
             Some("date") => tag.get("date-value").map(|date| style.iso_date(&date)),
             Some("boolean") => tag.get("boolean-value").map(|value| style.text(&value)),
             _ => None,
         };
-        let fallback = match tag.get("string-value") {
+        let fallback = match text {
             Some(text) => style.text(&text),
-            // LibreOffice writes an empty result with an empty paragraph, and without a type.
-            None if kind.as_deref() != Some("string") && tag.get("formula").is_some() => style.no_result(),
+            // A formula with an empty result has no type either, but LibreOffice gives it an empty paragraph.
+            None if kind.as_deref() != Some("string") && formula.is_some() => style.no_result(),
             None => Cell::default(),
         };
-        let further = |name| tag.number::<u32>(name).unwrap_or_default().saturating_sub(1);
-        let span = Span { down: further("number-rows-spanned"), right: further("number-columns-spanned") };
-        let columns = tag.number("number-columns-repeated").unwrap_or(1);
+        let [columns, down, right] = [columns, down, right].map(|it| it.and_then(|it| it.parse().ok()).unwrap_or(1_u32));
+        let (columns, span) = (columns as usize, Span { down: down.saturating_sub(1), right: right.saturating_sub(1) });
         OpenCell { value, fallback, is_struck: style.is_struck, columns, span }
     }
 

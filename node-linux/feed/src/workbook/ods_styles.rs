@@ -44,12 +44,16 @@ impl Styles {
                 let [name, parent, format] =
                     ["name", "parent-style-name", "data-style-name"].map(|name| tag.get(name).map(String::from));
                 room.take_entry(&[&name, &parent, &format].map(|name| name.as_deref().unwrap_or_default()))?;
-                self.style = name.map(|name| (name, Named { parent, format, ..Named::default() }));
+                // Drawings and paragraphs have styles with the same names.
+                let is_used = matches!(tag.get("family").as_deref(), None | Some("table-cell" | "table" | "text"));
+                self.style = name.filter(|_| is_used).map(|name| (name, Named { parent, format, ..Named::default() }));
             }
             (Token::Open("text-properties", tag), Some((_, style)), _) => {
                 let is_raised = |place: &str| !place.starts_with(['0', '-']) && !place.starts_with("sub");
-                style.look = match tag.get("text-line-through-style").as_deref() {
-                    Some(line) if line != "none" => Some(Look::Struck),
+                // LibreOffice may write only one of the two.
+                let lines = ["text-line-through-style", "text-line-through-type"].map(|name| tag.get(name));
+                style.look = match lines.iter().flatten().map(|line| line != "none").min() {
+                    Some(true) => Some(Look::Struck),
                     _ if tag.get("text-position").is_some_and(|place| is_raised(&place)) => Some(Look::Raised),
                     line => line.map(|_| Look::Plain),
                 };
