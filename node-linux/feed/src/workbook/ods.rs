@@ -180,6 +180,9 @@ impl Sheet<'_, '_> {
         }
         style.format.is_percent |= kind.as_deref() == Some("percentage");
         let value = match kind.as_deref() {
+// LibreOffice gives these the type of a number.
+_ if matches!(formula.as_deref(), Some("of:=TRUE()")) => Some(style.text("true")),
+_ if matches!(formula.as_deref(), Some("of:=FALSE()")) => Some(style.text("false")),
             Some("float" | "currency" | "percentage") => {
                 number.and_then(|text| Some(style.number(text.parse().ok()?, Epoch::default())))
             }
