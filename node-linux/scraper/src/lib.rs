@@ -14,12 +14,14 @@
 //! - `progress`: what users see of a run: figures, findings, terminal.
 //! - `allocator`: the settings that keep its memory small.
 //! - `plan`, `preview`: the compiled settings of a site; a run without state, for `symphony preview`.
+//! - `download`: fetches a supplier's price list for the manager and for `symphony preview`.
 //!
 //! This crate is a part of the program `symphony`. Only that is an interface: names here may change in any release.
 
 mod allocator;
 mod compat;
 mod deliver;
+mod download;
 mod error;
 mod extract;
 mod fetch;
@@ -37,6 +39,7 @@ mod schedule;
 pub use allocator::limit_allocator;
 pub use compat::{Wiring, run_wired};
 pub use deliver::upload::{Upload, UploadError};
+pub use download::download;
 pub use error::ScrapeError;
 pub use leader::Leader;
 pub use progress::{Progress, SiteProgress, Totals, findings::Severity};

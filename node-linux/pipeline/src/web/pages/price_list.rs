@@ -13,6 +13,7 @@ use symphony_model::{
     feed::{FeedSettings, ListReport, ListState, PriceList},
     records::StoredFile,
 };
+use symphony_protocols::task;
 use symphony_store::DatabaseError;
 use tokio::sync::Semaphore;
 
@@ -83,13 +84,21 @@ async fn content(web: &WebState, sha256: &str) -> Result<Option<(String, Markup)
 
 /// Returns the first rows of a file that the leader has not read.
 async fn glance(web: &WebState, file: &StoredFile, list: Option<&PriceList>) -> Result<Markup, DatabaseError> {
-    let Some(_permit) = GLANCES.try_acquire().ok().filter(|_| file.size <= GLANCE_SIZE_MAX) else {
+    let Some(permit) = GLANCES.try_acquire().ok().filter(|_| file.size <= GLANCE_SIZE_MAX) else {
         return Ok(
             html! { p.muted { (value::prose("Its rows cannot be shown now. Download it, and run `symphony preview FILE`.")) } },
         );
     };
     let settings = list.map_or_else(FeedSettings::default, |list| list.settings.clone());
-    let (report, _) = feeds::check(feeds::content(&web.database, &file.sha256).await?, settings, Scope::Glance).await;
+    let content = feeds::content(&web.database, &file.sha256).await?;
+    // The reading goes on if the client hangs up, so it keeps the permit.
+    let read = task::blocking(move || {
+        let report = symphony_feed::check(content, &settings, Scope::Glance).0;
+        drop(permit);
+        report
+    });
+    let damaged = |_| ListReport { refusal: Some("the file is damaged".to_owned()), ..ListReport::default() };
+    let report = read.await.unwrap_or_else(damaged);
     Ok(html! {
         @if let Some(refusal) = &report.refusal { p { "As a price list, it cannot be read: " (value::prose(refusal)) "." } }
         (rows(&report, false))
@@ -107,7 +116,7 @@ fn rows(report: &ListReport, are_stored: bool) -> Markup {
                     "Read as " (report.format) "."
                     @for column in &report.columns { " " (column.letter) ": " code { (column.field) } }
                 }
-                @for warning in &report.warnings { p.remark { (value::prose(&value::capitalized(warning))) "." } }
+                @for warning in report.warnings.iter().chain(&report.notes) { p.remark { (value::prose(&value::capitalized(warning))) "." } }
                 div.sheet role="region" aria-labelledby="first-rows" tabindex="0" {
                     table {
                         thead { tr { th scope="col" { "Row" } th scope="col" { "Read as" } @if width > 0 { th scope="colgroup" colspan=(width) { "Cells" } } } }
@@ -139,13 +148,31 @@ fn rows(report: &ListReport, are_stored: bool) -> Markup {
     }
 }
 
-/// Returns a section with the lists that need an operator. The buttons need a session.
+/// Returns sections with the links and lists that need an operator. The buttons need a session.
 pub(super) async fn problems(web: &WebState, session: Option<&Session<'_>>) -> Markup {
-    let lists = match web.database.troubled_price_lists().await {
-        Ok(lists) => lists,
+    let (lists, links) = match tokio::try_join!(web.database.troubled_price_lists(), web.database.failing_links()) {
+        Ok(found) => found,
         Err(error) => return html! { p.banner.bad { "The price lists cannot be shown: " (error) } },
     };
     html! {
+        @if !links.is_empty() {
+            section.part #links {
+                h2 { "Links of price lists" }
+                div.card {
+                    ul.entries {
+                        @for link in &links {
+                            li {
+                                div {
+                                    b { (link.feed) }
+                                    p.alarm { "The list cannot be fetched: " (value::prose(&link.error)) "." }
+                                    p.muted { "Next attempt: " (time::full(link.due_at_ms)) }
+                                }
+                            }
+                        }
+                    }
+                }
+            }
+        }
         @if !lists.is_empty() {
             section.part #lists {
                 h2 { "Price lists" }

@@ -1,0 +1,90 @@
+//! What a report says about a list that can be used.
+
+use std::collections::BTreeMap;
+
+use symphony_model::{feed::ListReport, text::with_separators};
+
+/// What is doubtful about a row.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Doubt {
+    Currency,
+    CheckDigit,
+    Characters,
+    NoPrice,
+    OtherPrice,
+    Bulk,
+    Rounded,
+    Hidden,
+    Charge,
+    Scale,
+    AboveHeadings,
+}
+
+/// The warnings and notes about a list.
+#[derive(Default)]
+pub(crate) struct Remarks {
+    warnings: Vec<String>,
+    notes: Vec<String>,
+    /// For each doubt, the number of its rows and the first of them.
+    rows: BTreeMap<Doubt, (u64, u32)>,
+}
+
+impl Doubt {
+    fn sentence(self) -> &'static str {
+        match self {
+            Self::Currency => "the currency is not stated, or only by a sign that several use: set `currency`",
+            Self::CheckDigit => "the EAN has a wrong length or check digit, and is kept as it is",
+            Self::Characters => "some characters cannot be read: set `encoding`, such as \"windows-1252\"",
+            Self::NoPrice => "the price is empty, 0 or on request, so the item has none",
+            Self::OtherPrice => "the price is empty, so the next best column counts: set `columns.price` to avoid that",
+            Self::Bulk => {
+                "the unit is 100 or 1,000 pieces: set `columns.price_unit` to divide by it, or `price_per = 1`"
+            }
+            Self::Rounded => "the price is rounded to the places that its cell shows",
+            Self::Hidden => "hidden rows are read like the others",
+            Self::Charge => "a note with an amount, such as a charge, is left out",
+            Self::Scale => "a note says that prices are in cents or for several pieces: set `price_per` to divide them",
+            Self::AboveHeadings => {
+                "prices above the headings are left out: set `heading_rows` if the table starts earlier"
+            }
+        }
+    }
+
+    /// Returns whether prices may be wrong or lost, which deserves a mail.
+    fn is_grave(self) -> bool {
+        !matches!(self, Self::Currency | Self::CheckDigit | Self::Characters | Self::NoPrice | Self::Rounded)
+    }
+}
+
+impl Remarks {
+    /// Adds a choice that may be wrong, with its remedy. The text must not change with the rows of the list.
+    pub(crate) fn warn(&mut self, text: String) {
+        self.warnings.push(text);
+    }
+
+    /// Adds a choice that leaves little doubt.
+    pub(crate) fn note(&mut self, text: String) {
+        self.notes.push(text);
+    }
+
+    /// Counts a row with a doubt.
+    pub(crate) fn count(&mut self, row: u32, doubt: Doubt) {
+        self.rows.entry(doubt).or_insert((0, row)).0 += 1;
+    }
+
+    /// Writes them into a report.
+    pub(crate) fn report(self, report: &mut ListReport) {
+        if let Some(reading) = &mut report.reading {
+            let grave = self.rows.keys().filter(|doubt| doubt.is_grave()).map(|doubt| doubt.sentence().to_owned());
+            reading.doubts = self.warnings.iter().cloned().chain(grave).collect();
+        }
+        (report.warnings, report.notes) = (self.warnings, self.notes);
+        for (doubt, (count, first)) in self.rows {
+            let texts = if doubt == Doubt::Rounded { &mut report.notes } else { &mut report.warnings };
+            texts.push(match count {
+                1 => format!("{} (row {first})", doubt.sentence()),
+                _ => format!("{} ({} rows, first row {first})", doubt.sentence(), with_separators(&count.to_string())),
+            });
+        }
+    }
+}
