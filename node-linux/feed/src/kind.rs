@@ -60,14 +60,20 @@ pub fn has_list_name(path: &str) -> bool {
 
 /// Returns whether a file with these first bytes is meant as a list, and not as a saved web page or answer in JSON.
 pub fn is_list(path: &str, head: &[u8]) -> bool {
-    let text = String::from_utf8_lossy(head);
+    let text = String::from_utf8_lossy(head).to_ascii_lowercase();
     match ending(path).as_str() {
         "html" | "htm" | "xhtml" | "json" => false,
         "csv" | "tsv" | "xlsx" | "xlsm" | "xls" | "ods" | "zip" | "gz" => true,
         _ => match Kind::of(&text) {
             Kind::Html | Kind::Json => false,
-            Kind::Separated => has_list_name(path) || !text.to_ascii_lowercase().contains("<html"),
-            Kind::ExcelXml | Kind::FlatOds | Kind::Xml => true,
+            Kind::Separated => has_list_name(path) || !text.contains("<html"),
+            // A part of a page can begin with any element.
+            Kind::Xml => {
+                !["<a ", "<li>", "<li ", "<div", "<span"].iter().any(|tag| text.contains(tag))
+                    || text.contains("<?xml")
+                    || ending(path) == "xml"
+            }
+            Kind::ExcelXml | Kind::FlatOds => true,
         },
     }
 }

@@ -40,23 +40,24 @@ pub(crate) fn split(text: &[u8], separator: u8, usual_width: usize) -> Split<'_>
     let Some(first) = memchr2(b'\r', b'\n', all).and_then(|end| all.get(..end)) else { return row };
     let first = split_escaped(first, separator);
     let last = all.rsplit(|byte| b"\r\n".contains(byte)).next().unwrap_or_default();
-    if row.is_damaged || are_rows(&first, &split_escaped(last, separator), usual_width) {
+    if row.is_damaged || are_rows(&first, &split_escaped(last, separator), [row.width, usual_width], separator) {
         return Split { effort: row.effort, is_damaged: true, ..first };
     }
     row
 }
 
 /// Returns whether the first and the last line of a row are rather two rows, with an inch mark in the second.
-fn are_rows(first: &Split<'_>, last: &Split<'_>, usual_width: usize) -> bool {
+/// `widths` are the numbers of cells that a row is likely to have.
+fn are_rows(first: &Split<'_>, last: &Split<'_>, widths: [usize; 2], separator: u8) -> bool {
     let is_amount = |text: &[u8]| {
         let digits = text.iter().filter(|byte| byte.is_ascii_digit()).count();
         digits > 0 && text.iter().filter(|byte| byte.is_ascii_alphabetic()).count() <= 3
     };
     let has_amount = |column| last.cells.iter().any(|(own, text)| *own == column && is_amount(text));
-    first.width > 1
-        && first.width == last.width
-        && first.width.abs_diff(usual_width) <= 1
-        && first.cells.iter().any(|(column, text)| is_amount(text) && has_amount(*column))
+    // Sentences have commas, so their number alone may be chance.
+    let is_alike = (separator != b',' && first.width > 2)
+        || first.cells.iter().any(|(column, text)| is_amount(text) && has_amount(*column));
+    first.width > 1 && first.width == last.width && widths.contains(&first.width) && is_alike
 }
 
 fn split_escaped(text: &[u8], separator: u8) -> Split<'_> {

@@ -55,7 +55,7 @@ fn workbooks_agree_on_dates_long_texts_and_computed_texts() {
     assert_eq!(xlsx[0].fields["note"], "ж".repeat(4500) + "z");
     assert_eq!((&xlsx[5].fields["note"], &*xlsx[5].title), (&"ab".into(), "Flask"));
     // LibreOffice has saved 0 for the computed text of the last item.
-assert_eq!(read(include_bytes!("files/styled.xls")).1[..5], xlsx[..5]);
+    assert_eq!(read(include_bytes!("files/styled.xls")).1[..5], xlsx[..5]);
     assert_eq!(read(include_bytes!("files/styled.ods")).1, xlsx);
 }
 
@@ -87,6 +87,8 @@ fn a_number_format_decides_the_places_of_a_price() {
         ("0.0#", "9.999", "10.00"),
         ("General", "1.23456", "1.23456"),
         ("0.00", "0.004", "0.004"),
+        ("Standard", "12.5", "12.50"),
+        ("s 0.00", "12.499", "12.50"),
         ("0.0,", "1234.56", "1234.56"),
         ("[Red]0.00&quot; each&quot;", "2.499", "2.50"),
     ] {
@@ -109,11 +111,11 @@ fn a_workbook_of_excel_95_has_a_code_page_and_cells_in_any_order() {
     let label = |row: u8, column: u8, text: &[u8]| {
         [&[row, 0, column, 0, 0, 0, u8::try_from(text.len()).unwrap(), 0], text].concat()
     };
-    let cells = [label(0, 0, b"SKU"),  label(0, 1, b"Price EUR")];
+    let cells = [label(0, 0, b"SKU"), label(0, 1, b"Price EUR")];
     let mut cells: Vec<_> = cells.iter().map(|cell| (0x204, &cell[..])).collect();
     // A formula in A2, and the text that it gives.
-cells.extend([(0x06, &[1, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff][..]), (0x207, b"\x03\x00\xc6-1")]);
-// 1250, to be divided by 100.
+    cells.extend([(0x06, &[1, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff][..]), (0x207, b"\x03\x00\xc6-1")]);
+    // 1250, to be divided by 100.
     cells.push((0x27e, &[1, 0, 1, 0, 0, 0, 0x8b, 0x13, 0, 0]));
     assert_eq!(clean(xls(&records(0x500, &[(0x42, &1251_u16.to_le_bytes())], &cells))), "Ж-1 12.50 EUR");
 }
@@ -256,6 +258,7 @@ fn text_under_any_ending_is_a_list_but_a_saved_page_is_not() {
     let (text, page) = (&b"sku;price\na;1\n"[..], &b"<!DOCTYPE html><html><table>"[..]);
     assert!(is_list("a.dat", text) && is_list("prices", text) && is_list("a.php", GOOGLE.as_bytes()));
     assert!(is_list("a.xls", page) && !is_list("a.txt", page) && !is_list("a.php", b"<div>1</div>"));
+    assert!(!is_list("part", b"<article><span>1</span></article>") && is_list("a.txt", b"<list><x/></list>"));
     assert!(!is_list("a.html", text) && !is_list("answer", b"{\"price\": 1}"));
 }
 
@@ -269,6 +272,12 @@ fn a_stray_quotation_mark_makes_only_its_own_row_bad() {
         let [problem] = &report.problems[..] else { panic!("{report:?}") };
         assert!(problem.row == 2 && problem.text.contains("quotation mark"), "{problem:?}");
     }
+}
+
+#[test]
+fn a_row_without_a_price_does_not_get_that_of_a_later_row_with_an_inch_mark() {
+    let (report, items) = read("sku;name;price EUR\nGarden\na;\"Hose;on request\nb;Tap;2,00\nc;Nipple 3/4\";3,00\n");
+    assert_eq!((prices(&items).as_str(), report.bad_rows), ("b 2.00 EUR, c 3.00 EUR", 1));
 }
 
 #[test]

@@ -80,6 +80,9 @@ impl Format {
             !has_condition && !is_percent && !is_scaled && !pattern.contains("e+") && !pattern.contains("/?");
         let fraction = pattern.split_once('.').map_or("", |(_, fraction)| fraction);
         let places = u8::try_from(fraction.matches(is_digit).count()).ok();
+        // Only seconds have decimal places. "Standard" is the German name of the general format.
+        let has_digits = pattern.split("ss.0").next().is_some_and(|start| start.contains(is_digit));
+        let is_date = pattern.contains(['d', 'm', 'y', 'h', 's']) && !has_digits && !pattern.contains("standard");
         let positive = code.split(';').next().unwrap_or_default();
         let zeros = if positive.bytes().all(|byte| byte == b'0') { positive.len().min(30) } else { 0 };
         Self {
@@ -87,10 +90,7 @@ impl Format {
             digits: u8::try_from(zeros).unwrap_or_default(),
             places: places.filter(|_| is_plain && pattern.contains(is_digit)),
             is_percent,
-            is_date: pattern.contains(['d', 'm', 'y', 'h', 's'])
-                && !pattern.replace(".0", "").contains('#')
-                && !pattern.starts_with(is_digit)
-                && sign.is_none(),
+            is_date,
         }
     }
 }

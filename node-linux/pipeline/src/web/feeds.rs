@@ -9,7 +9,7 @@ use std::{collections::HashSet, sync::Arc, time::Duration};
 use symphony_model::records::Token;
 use symphony_store::{DatabaseError, FetchedFile};
 
-pub(super) use self::import::{check, content};
+pub(super) use self::import::content;
 use super::{WebState, definitions::Feeds, duty::Duty};
 
 /// Time between searches for lists.
