@@ -25,7 +25,7 @@ const SHORT_FOR_PRICE: &str = "cost tarif tarifa tariffa coste costo custo ст�
                                srp msrp pvp pvpr pvd ppc ррц ht ttc puht";
 
 /// The words of each kind. The first kind that occurs counts.
-static KINDS: [(Kind, Phrases); 9] = [
+static KINDS: [(Kind, Phrases); 10] = [
     (
         Kind::Recommended,
         Phrases::new(
@@ -42,6 +42,7 @@ static KINDS: [(Kind, Phrases); 9] = [
              solde|reduit|oferta|rebajado|actie|aanbieding*|offerta|scontato|акци*|акці*",
         ),
     ),
+    (Kind::List, Phrases::new("base price")),
     (
         Kind::Own,
         Phrases::new(
@@ -105,7 +106,7 @@ const THOUSANDS: &str = "thousand thousands tausend tsd teur milliers miles 000 
 const CENTS: &str = "cent cents ct eurocent eurocents pence centimes centimos centavos centesimi centen groszach коп";
 
 /// Words that say nothing about the kind of a price.
-const FILLERS: &str = "variant regular normal standard search product article artikel einzel unitario unitaria \
+const FILLERS: &str = "variant default regular normal standard search product article artikel einzel unitario unitaria \
                        jednostkowa regularer regulier reguliere regolare обычная базовая звичаина amount value \
                        in en em w в of the de d du di da do del al a au ab from";
 
@@ -340,7 +341,8 @@ fn count_of(word: &str) -> Option<u32> {
 /// Returns the folded words of a text, without its currencies. "netPrice" and "Listenpreis" are two words each, "1.000"
 /// and "R.R.P." are one, and "/" counts as one.
 fn words(text: &str) -> Vec<String> {
-    let chars: Vec<_> = text.chars().collect();
+    // Google's prefix is no gram.
+    let chars: Vec<_> = text.strip_prefix("g:").unwrap_or(text).chars().collect();
     let is_digit = |at: usize| chars.get(at).is_some_and(char::is_ascii_digit);
     let is_letter = |at: usize| chars.get(at).is_some_and(|char| char.is_alphabetic());
     let is_initial = |at: usize| is_letter(at) && !is_letter(at.wrapping_sub(1)) && !is_letter(at + 1);

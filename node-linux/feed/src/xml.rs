@@ -105,17 +105,17 @@ impl<'a> Tag<'a> {
     }
 
     /// Returns several attributes, in one pass over all.
-pub(crate) fn get_all<const N: usize>(self, names: [&str; N]) -> [Option<Cow<'a, str>>; N] {
-    let mut values = [const { None }; N];
-    for (name, value) in self.attributes() {
-        if let Some((_, place)) = names.iter().zip(&mut values).find(|(wanted, _)| **wanted == name) {
-            place.get_or_insert(value);
+    pub(crate) fn get_all<const N: usize>(self, names: [&str; N]) -> [Option<Cow<'a, str>>; N] {
+        let mut values = [const { None }; N];
+        for (name, value) in self.attributes() {
+            if let Some((_, place)) = names.iter().zip(&mut values).find(|(wanted, _)| **wanted == name) {
+                place.get_or_insert(value);
+            }
         }
+        values
     }
-    values
-}
 
-pub(crate) fn number<T: FromStr>(self, name: &str) -> Option<T> {
+    pub(crate) fn number<T: FromStr>(self, name: &str) -> Option<T> {
         self.get(name)?.trim().parse().ok()
     }
 

@@ -370,12 +370,16 @@ fn the_exports_of_shops_and_their_feeds_need_no_settings() {
             "id;parent_id;product_number;active;stock;name;price_net;price_gross;purchase_prices_net;tax_rate|0a1f;;SW1;1;5;Mug;10;11.9;6;19",
             "10.00",
         ),
-        ("ordernumber;mainnumber;name;tax;price_EK;pseudoprice_EK;price_H;instock|SW1;SW1;Mug;19;11.9;14;9;5", "11.90"),
+        (
+            "ordernumber;mainnumber;name;tax;price_EK;pseudoprice_EK;baseprice_EK;price_H;instock|SW1;SW1;Mug;19;11.9;14;6;9;5",
+            "11.90",
+        ),
         (
             "id,title,link,availability,price,sale_price,sale_price_effective_date,unit_pricing_measure,cost_of_goods_sold|\
              1,Hat,https://a.example/1,in stock,15.00 EUR,12.00 EUR,2026-01-01/2026-02-01,1 ct,5.00 EUR",
             "12.00",
         ),
+        ("g:id,g:title,g:price,g:sale_price|1,Hat,15.00 EUR,12.00 EUR|2,Cap,9.00 EUR,", "12.00 9.00"),
         ("sku;brand;title;eans;price;formerPrice;basePrice;deliveryCosts_dhl|1;Ax;Oil;;9.90;12.00;19.80;4.90", "9.90"),
         (
             "aw_deep_link,product_name,merchant_product_id,search_price,store_price,rrp_price,delivery_cost|u,Oil,7,9.90,9.90,12,4",

@@ -55,7 +55,7 @@ fn workbooks_agree_on_dates_long_texts_and_computed_texts() {
     assert_eq!(xlsx[0].fields["note"], "ж".repeat(4500) + "z");
     assert_eq!((&xlsx[5].fields["note"], &*xlsx[5].title), (&"ab".into(), "Flask"));
     // LibreOffice has saved 0 for the computed text of the last item.
-assert_eq!(read(include_bytes!("files/styled.xls")).1[..5], xlsx[..5]);
+    assert_eq!(read(include_bytes!("files/styled.xls")).1[..5], xlsx[..5]);
     assert_eq!(read(include_bytes!("files/styled.ods")).1, xlsx);
 }
 
@@ -109,11 +109,11 @@ fn a_workbook_of_excel_95_has_a_code_page_and_cells_in_any_order() {
     let label = |row: u8, column: u8, text: &[u8]| {
         [&[row, 0, column, 0, 0, 0, u8::try_from(text.len()).unwrap(), 0], text].concat()
     };
-    let cells = [label(0, 0, b"SKU"),  label(0, 1, b"Price EUR")];
+    let cells = [label(0, 0, b"SKU"), label(0, 1, b"Price EUR")];
     let mut cells: Vec<_> = cells.iter().map(|cell| (0x204, &cell[..])).collect();
     // A formula in A2, and the text that it gives.
-cells.extend([(0x06, &[1, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff][..]), (0x207, b"\x03\x00\xc6-1")]);
-// 1250, to be divided by 100.
+    cells.extend([(0x06, &[1, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff][..]), (0x207, b"\x03\x00\xc6-1")]);
+    // 1250, to be divided by 100.
     cells.push((0x27e, &[1, 0, 1, 0, 0, 0, 0x8b, 0x13, 0, 0]));
     assert_eq!(clean(xls(&records(0x500, &[(0x42, &1251_u16.to_le_bytes())], &cells))), "Ж-1 12.50 EUR");
 }

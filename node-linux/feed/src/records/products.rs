@@ -100,7 +100,8 @@ impl Outline {
         let mut others = self.path(own.parent).children.iter().chain([&own.parent]).filter(|it| **it != path);
         let is_head = self.has_number(path) && !own.is_price && !others.any(|it| self.has_number(*it));
         own.label.is_empty()
-            && (names::is_group(&own.plain) || (!own.is_repeated && own.sample.is_none() && (is_head || own.plain == "offer")))
+            && (names::is_group(&own.plain)
+                || (!own.is_repeated && own.sample.is_none() && (is_head || own.plain == "offer")))
     }
 
     /// Returns whether a path within a product is about another thing with a price, such as shipping or a spare part.

@@ -169,8 +169,14 @@ impl Sheet<'_, '_> {
 
     fn start_cell(&self, tag: Tag<'_>) -> OpenCell {
         let [kind, number, own, formula, text, columns, down, right] = tag.get_all([
-            "value-type", "value", "style-name", "formula", "string-value",
-            "number-columns-repeated", "number-rows-spanned", "number-columns-spanned",
+            "value-type",
+            "value",
+            "style-name",
+            "formula",
+            "string-value",
+            "number-columns-repeated",
+            "number-rows-spanned",
+            "number-columns-spanned",
         ]);
         let own = own.map(|name| self.styles.of_cell(&name));
         let mut style = own.or(self.row_style).or(self.column_styles.get(self.column).copied()).unwrap_or_default();
@@ -180,9 +186,9 @@ impl Sheet<'_, '_> {
         }
         style.format.is_percent |= kind.as_deref() == Some("percentage");
         let value = match kind.as_deref() {
-// LibreOffice gives these the type of a number.
-_ if matches!(formula.as_deref(), Some("of:=TRUE()")) => Some(style.text("true")),
-_ if matches!(formula.as_deref(), Some("of:=FALSE()")) => Some(style.text("false")),
+            // LibreOffice gives these the type of a number.
+            _ if matches!(formula.as_deref(), Some("of:=TRUE()")) => Some(style.text("true")),
+            _ if matches!(formula.as_deref(), Some("of:=FALSE()")) => Some(style.text("false")),
             Some("float" | "currency" | "percentage") => {
                 number.and_then(|text| Some(style.number(text.parse().ok()?, Epoch::default())))
             }
@@ -196,7 +202,8 @@ _ if matches!(formula.as_deref(), Some("of:=FALSE()")) => Some(style.text("false
             None if kind.as_deref() != Some("string") && formula.is_some() => style.no_result(),
             None => Cell::default(),
         };
-        let [columns, down, right] = [columns, down, right].map(|it| it.and_then(|it| it.parse().ok()).unwrap_or(1_u32));
+        let [columns, down, right] =
+            [columns, down, right].map(|it| it.and_then(|it| it.parse().ok()).unwrap_or(1_u32));
         let (columns, span) = (columns as usize, Span { down: down.saturating_sub(1), right: right.saturating_sub(1) });
         OpenCell { value, fallback, is_struck: style.is_struck, columns, span }
     }
