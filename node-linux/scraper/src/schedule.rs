@@ -26,7 +26,7 @@ use crate::{
         upload::{Delivery, Upload},
     },
     error::ScrapeError,
-    fetch::{client::Fetcher, room},
+    fetch::client::Fetcher,
     leader::Leader,
     plan::SitePlan,
     progress::{Progress, findings::Finding},
@@ -76,7 +76,7 @@ pub async fn run(settings: &config::Scraper, connections: Connections) -> Result
     let (mut settings, progress) = (settings.clone(), Arc::new(progress));
     let sites = std::mem::take(&mut settings.sites);
     check(&sites, &tls)?;
-    room::return_freed_memory();
+    symphony_service::memory::return_freed_memory();
     let _lock = folder::lock(&settings.state)?;
     let ids = Ids::read(&settings.state);
     let folders = SiteFolder::all(&settings.state, &sites, &ids);

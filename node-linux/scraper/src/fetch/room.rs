@@ -81,18 +81,6 @@ impl BodyRoom {
     }
 }
 
-/// Makes the allocator of this process return large blocks and free pages to the system.
-///
-/// After a large page, glibc otherwise keeps up to 64 MiB for each thread that has read one.
-pub(crate) fn return_freed_memory() {
-    #[cfg(all(target_os = "linux", target_env = "gnu"))]
-    #[expect(unsafe_code, reason = "the allocator has no safe interface for its settings")]
-    for setting in [libc::M_MMAP_THRESHOLD, libc::M_TRIM_THRESHOLD] {
-        // SAFETY: the function takes two numbers, and locks the allocator.
-        unsafe { libc::mallopt(setting, 1024 * 1024) };
-    }
-}
-
 /// Waits for the turn to decompress or read `size` bytes. A page above 2 MiB is read alone. A fifth of real product
 /// pages have 1 to 2 MiB, and reading those alone too took a third longer.
 pub(crate) async fn for_reading(size: usize) -> Option<SemaphorePermit<'static>> {

@@ -79,6 +79,7 @@ pub(super) async fn import(
 
 /// Returns the content of a stored file; nothing if it is deleted.
 pub(in crate::web) async fn content(database: &Store, sha256: &str) -> Result<Bytes, DatabaseError> {
+    symphony_service::memory::return_freed_memory();
     let size = database.file(sha256).await?.map_or(0, |file| file.size);
     let mut content = Vec::with_capacity(usize::try_from(size).unwrap_or_default());
     while (content.len() as u64) < size {
