@@ -241,7 +241,7 @@ fn read_styles(zip: &mut Zip, part: &str, room: &mut Room) -> Result<Vec<Style>,
             }
             ("fonts", Token::Open("font", _)) => room.push(&mut struck_fonts, false)?,
             ("fonts", Token::Open("strike", tag)) => {
-                struck_fonts.last_mut().into_iter().for_each(|it| *it = is_on(tag))
+                struck_fonts.last_mut().into_iter().for_each(|it| *it = is_on(tag));
             }
             ("cellXfs", Token::Open("xf", tag)) => {
                 let id = tag.number("numFmtId");
