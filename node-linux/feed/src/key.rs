@@ -197,11 +197,8 @@ impl Key {
                 .filter_map(|it| Some(key(&[number?], Some(it))))
         };
         let by_variant = number.into_iter().chain(headings.group).map(with_variants);
-        let faults = |key: &Self| key.faults(sample);
-        let is_perfect = |key: &Self| faults(key).empty + faults(key).repeated == 0;
         // A few faults are mistakes in the list, and no reason to identify its items by their names.
-        let is_usable = |key: &Self| {
-            let Faults { empty, repeated } = faults(key);
+        let is_usable = |Faults { empty, repeated }: Faults| {
             (empty < 2 || 10 * empty <= sample.rows)
                 && empty < sample.rows
                 && (sample.rows < 4 || 2 * repeated < sample.rows)
@@ -211,11 +208,14 @@ impl Key {
             by_name.chain(number.zip(name).map(|(number, name)| key(&[number, name], None))).collect();
         let by_number: Vec<_> = singles.iter().cloned().chain(by_variant).chain(spares()).collect();
         let best_of = |keys: &[Self]| {
-            let least = keys
-                .iter()
-                .filter(|key| is_usable(key))
-                .min_by_key(|key| faults(key).repeated / (1 + sample.rows / 50));
-            keys.iter().find(|key| is_perfect(key)).or(least).cloned()
+            let mut usable = Vec::new();
+            for key in keys {
+                match key.faults(sample) {
+                    Faults { empty: 0, repeated: 0 } => return Some(key.clone()),
+                    faults => usable.extend(is_usable(faults).then_some((key, faults.repeated))),
+                }
+            }
+            usable.into_iter().min_by_key(|(_, repeated)| repeated / (1 + sample.rows / 50)).map(|(key, _)| key.clone())
         };
         best_of(&by_number)
             .or_else(|| best_of(&by_name))

@@ -194,24 +194,30 @@ fn columns_of(row: &Row, headings: &Headings, starts_section: bool) -> Option<Co
     if price.is_some_and(|cell| is_withheld(cell) || cell.text.starts_with('#')) {
         return None;
     }
-    // The cell of a product may say "special price".
-    let is_price_heading = price.is_some_and(|cell| {
-        let is_own = headings.candidates.of(ColumnRole::Price).iter().any(|column| headings.text(*column) == cell.text);
-        let is_known = || PriceHeading::of(&cell.text).is_some_and(|it| it.kind != Kind::Other);
-        is_own
-            || ((starts_section || labels().next().is_none()) && !labels().any(|(_, it)| has_digit(it)) && is_known())
-    });
+    let own_prices = headings.candidates.of(ColumnRole::Price);
+    let has_own_price =
+        row.filled().any(|(_, cell)| own_prices.iter().any(|column| headings.text(*column) == cell.text));
     // Most rows without a price end here, before all their cells are looked up.
-    if price.is_none() && !starts_section && !row.filled().take(2).any(|(_, cell)| role_of(&cell.text).is_some()) {
+    let has_label_heading = || row.filled().take(2).any(|(_, cell)| role_of(&cell.text).is_some());
+    if price.is_none() && !starts_section && !has_own_price && !has_label_heading() {
         return None;
     }
     let other = Candidates::of_headings(row);
     let has_price = other.prices.iter().any(|(_, it)| it.kind != Kind::Other || other.has_number());
+    // The cells of a product may say "special price" or "EUR".
+    let currencies = headings.candidates.of(ColumnRole::Currency);
+    let is_price_heading = |(column, heading): &(usize, PriceHeading)| {
+        let is_name = labels().any(|(label, _)| label == *column);
+        heading.kind != Kind::Other && !currencies.contains(column) && !is_name
+    };
+    let is_section = (starts_section || labels().next().is_none()) && !labels().any(|(_, cell)| has_digit(cell));
+    let has_price_heading =
+        has_own_price || (is_section && price.is_some() && other.prices.iter().any(is_price_heading));
     let is_unknown = starts_section
         && !row.cells.iter().any(has_digit)
         && row.filled().count() >= headings.row.filled().count().clamp(3, 4)
         && price.is_some_and(|cell| Stock::of_value(&cell.text.as_str().into()).is_none() && cell.text.len() < 25);
-    let is_known = is_price_heading
+    let is_known = has_price_heading
         || has_own_headings
         || (has_price && other.labels().next().is_some())
         || other.best().len() > 2;

@@ -303,9 +303,11 @@ impl Chooser<'_> {
             return self.remarks.warn(format!("column {name} may hold codes, so no price is divided by it: {remedy}"));
         }
         choice.unit = Some(*unit);
-        if !is_set && counts.with_digit > counts.zeros + counts.ones {
-            self.remarks
-                .note(format!("each price is divided by the pieces in column {name}; `price_per = 1` keeps it"));
+        let text = format!("each price is divided by the pieces in column {name}; `price_per = 1` keeps it");
+        if !is_set && counts.amounts > counts.zeros + counts.tens {
+            self.remarks.warn(text + ", and `columns.price_unit` confirms it");
+        } else if !is_set && (counts.large > 0 || counts.with_digit > counts.amounts) {
+            self.remarks.note(text);
         }
     }
 }

@@ -13,7 +13,7 @@ use symphony_model::{
 use crate::{
     price_heading::{PriceHeading, currency_of_word, pieces},
     table::Row,
-    vocabulary::{HEADINGS, compact, is_in, is_unit},
+    vocabulary::{HEADINGS, MEASURES, PIECES, compact, is_in},
 };
 
 /// The roles that can identify an item, the best first.
@@ -189,9 +189,11 @@ fn place_of_whole(heading: &str) -> Option<Place> {
     forms(heading).iter().find_map(known).or_else(|| {
         let mut words: Vec<_> = pieces(heading).map(compact).collect();
         words.drain(..usize::from(words.first().is_some_and(|word| is_in("g variant", word))));
-        // "Stock in pcs" is the stock, but "Price per piece" is no unit of a price.
-        while words.pop_if(|word| is_unit(word) || word == "in").is_some() {}
-        known(&words.concat()).filter(|place| place.role != ColumnRole::PriceUnit)
+        known(&words.concat()).or_else(|| {
+            // "Stock in pcs" is the stock, but "Qty/box" is not.
+            while words.pop_if(|word| is_in(PIECES, word) || is_in(MEASURES, word) || is_in("in m", word)).is_some() {}
+            known(&words.concat()).filter(|place| place.role == ColumnRole::Availability && !heading.contains('/'))
+        })
     })
 }
 

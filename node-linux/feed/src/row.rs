@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
-use symphony_extract::product;
+use symphony_extract::{locale::Separator, product};
 use symphony_model::{
     feed::{ColumnRole, RowProblem},
     item::{Item, Money},
@@ -93,7 +93,9 @@ impl Layout {
         }
         let price = self.price.as_ref().filter(|_| !self.has_blocks);
         if let Some(text) = price.and_then(|price| self.sample.shapes.check(line, price.column)) {
-            return bad(text, true);
+            // A row that only lacks its end, such as the title of a group, still starts with its key.
+            let has_moved = row.cells.iter().skip(1).any(|cell| amount_of(cell).is_some());
+            return bad(text, has_moved || self.key.columns().any(|column| column > 0));
         } else if let Some(what) = why_no_item {
             return Outcome::Skipped(what);
         } else if row.cells.iter().map(|cell| cell.text.len()).sum::<usize>() > ROW_SIZE_MAX {
@@ -155,8 +157,9 @@ impl Layout {
             let mut scale = choice.scale;
             if !choice.is_scale_set {
                 let in_column = choice.unit.and_then(|column| Some((column, row.cell(column)?)));
-                let in_column =
-                    in_column.map(|(column, cell)| pieces(cell).map_err(|text| (column, text))).transpose()?;
+                let in_column = in_column
+                    .map(|(column, cell)| pieces(cell, self.prices.separator()).map_err(|text| (column, text)))
+                    .transpose()?;
                 let is_per = |cell: &&Cell| cell.text.split(' ').next().is_some_and(starts_suffix);
                 let in_words = || pieces_of_unit(&row.cell(choice.sales_unit?).filter(is_per)?.text);
                 let in_cell = price.unit.map(|(_, pieces)| pieces).filter(|it| *it > 1);
@@ -253,15 +256,18 @@ impl Layout {
 }
 
 /// Reads a cell of the column with the pieces that a price is for.
-fn pieces(cell: &Cell) -> Result<u32, String> {
-    let whole = || amount_of(cell).filter(|it| it.places != 3)?.amount.whole(None)?.max(1).try_into().ok();
+fn pieces(cell: &Cell, separator: Option<Separator>) -> Result<u32, String> {
     // Electrical wholesalers write C for 100 and M for 1,000, and others write M for a metre.
     let pieces = match cell.text.as_str() {
         "C" | "%" => Some(100),
         "‰" => Some(1000),
         "M" => None,
         _ if cell.lacks_result => return Err(NOT_COMPUTED.to_owned()),
-        text => whole().or_else(|| pieces_of_unit(text)),
+        text => match amount_of(cell) {
+            // Some programs write one piece as `1,000`.
+            Some(number) => number.amount.whole(separator).and_then(|pieces| pieces.max(1).try_into().ok()),
+            None => pieces_of_unit(text),
+        },
     };
     pieces.ok_or_else(|| {
         format!("{:?} is no clear number of pieces: correct it, or set `price_per`", start_of(&cell.text))

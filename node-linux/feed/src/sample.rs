@@ -45,7 +45,9 @@ pub(crate) struct Counts {
     pub(crate) amounts: usize,
     pub(crate) zeros: usize,
     pub(crate) ones: usize,
-    /// Amounts above 3.
+    /// Amounts of 1, 10, 100 or 1,000.
+    pub(crate) tens: usize,
+    /// Amounts that are or may be above 3, like `1.000`.
     pub(crate) large: usize,
     pub(crate) fractions: usize,
     /// Amounts with two decimal places.
@@ -147,10 +149,12 @@ impl Counts {
         self.with_space += usize::from(cell.text.contains(' '));
         let Some(written) = amount_of(cell).filter(|_| !cell.is_struck) else { return };
         let value = written.amount.roughly();
+        let may_be_thousands = written.places == 3 && !cell.is_number;
         self.amounts += 1;
         self.zeros += usize::from(value == 0.0);
         self.ones += usize::from((value - 1.0).abs() < f64::EPSILON);
-        self.large += usize::from(value > 3.0);
+        self.large += usize::from(value > 3.0 || may_be_thousands);
+        self.tens += usize::from([1.0, 10.0, 100.0, 1000.0].contains(&value));
         self.fractions += usize::from(value.fract() > 0.0);
         self.cents += usize::from(written.places == 2);
         self.with_currency += usize::from(written.sign.is_some());

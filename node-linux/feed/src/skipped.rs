@@ -4,7 +4,7 @@ use symphony_model::feed::ColumnRole;
 
 use crate::{
     layout::Layout,
-    price::{amount_of, has_digit, is_withheld},
+    price::{amount_of, has_amount, has_digit, is_withheld},
     price_heading::Scale,
     remarks::Doubt,
     roles::KEYS,
@@ -85,7 +85,9 @@ impl Layout {
         let is_label = first.text.ends_with(':') || first.text.starts_with('*');
         let is_number_column =
             [ColumnRole::Sku, ColumnRole::Gtin].iter().any(|role| self.roles.get(role) == Some(&column));
-        if !is_in_footer && (!is_number_column || (words == 1 && !is_label)) {
+        if words > 2 && (1..self.headings.row.cells.len()).contains(&row.width) && !has_amount(row) {
+            return true;
+        } else if !is_in_footer && (!is_number_column || (words == 1 && !is_label)) {
             return false;
         }
         let counts = self.sample.counts(column);

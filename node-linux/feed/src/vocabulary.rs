@@ -90,7 +90,7 @@ pub(crate) const HEADINGS: [(ColumnRole, &[&str]); 7] = [
         ColumnRole::PriceUnit,
         &[
             "priceunit priceper pricequantity priceqty pricebasis per preiseinheit preiseinh preismenge preisbasis preisje \
-           preispro preisper pe je unitedeprix prixpar preciopor prijseenheid prijsper prezzoper cenaza ценаза",
+           preispro preisper pe je pro unitedeprix prixpar preciopor prijseenheid prijsper prezzoper cenaza ценаза",
         ],
     ),
 ];

@@ -7,7 +7,7 @@ use std::ops::ControlFlow;
 
 use proptest::prelude::*;
 use serde_json::{Value, json};
-use symphony_feed::{Scope, check_next};
+use symphony_feed::{CheckedList, Scope, check_next};
 use symphony_model::{
     feed::{FeedMemory, ListReport},
     item::Item,
@@ -25,7 +25,7 @@ fn read_next(list: &str, mut settings: Value, memory: &FeedMemory) -> Read {
     (settings["name"], settings["path"], settings["currency"]) = (json!("acme"), json!("*"), json!("EUR"));
     let settings = serde_json::from_value(settings).unwrap();
     let (report, list) = check_next(list.replace('|', "\n").into(), &settings, Scope::Whole, memory);
-    let (mut items, has_damaged_key) = (Vec::new(), list.as_ref().is_some_and(|list| list.has_damaged_key()));
+    let (mut items, has_damaged_key) = (Vec::new(), list.as_ref().is_some_and(CheckedList::has_damaged_key));
     if let Some(mut list) = list {
         let collect = |_, item| {
             items.push(item);
@@ -159,6 +159,7 @@ fn a_sale_price_counts_where_it_is_filled() {
 fn a_price_is_that_of_one_piece_in_whole_units() {
     assert_plain(&[
         ("SKU;Preis;PE|a;25,00;1000|b;3,00;|c;4,00;100 Stk|d;2,00;100 g", "0.025 3.00 0.04 2.00"),
+        ("SKU;Preis;pro|a;25,00;1,000|b;25,00;1.000|c;25,00;100,000", "25.00 0.025 0.25"),
         ("SKU;Price per 100|a;25.00", "0.25"),
         ("SKU;Preis/1.000 Stk.|a;25,00", "0.025"),
         ("SKU;€/100 m|a;25,00", "0.25"),
@@ -184,6 +185,7 @@ fn a_price_is_that_of_one_piece_in_whole_units() {
 fn what_cannot_be_decided_is_a_doubt_that_causes_one_mail() {
     for (list, settings, cause) in [
         ("SKU;ME;Preis|a;100 Stk;12,00", json!({}), "`columns.price_unit`"),
+        ("SKU;Price;PE|a;12.00;6", json!({}), "`columns.price_unit`"),
         ("SKU;Price in thousands|a;12", json!({}), "thousands"),
         ("SKU;Pack;Price;Weight|a;2,50;0,3", json!({}), "fewer cells"),
         ("SKU;Name;Price|a;Oil;5.00|;Total Rubia;7.00", json!({}), "left out"),
@@ -227,7 +229,7 @@ fn a_flag_for_stock_overrules_the_count_beside_it() {
 
 #[test]
 fn the_quantity_of_an_order_form_is_no_stock() {
-    for list in ["SKU;Price;Menge;Summe|a;2;3;6", "SKU;Price;Qty|a;2;0"] {
+    for list in ["SKU;Price;Menge;Summe|a;2;3;6", "SKU;Price;Qty|a;2;0", "SKU;Price;Qty/Box|a;2;10"] {
         assert_eq!(read(list).field("availability"), json!([null]), "{list}");
     }
     let memory = read("SKU;Price;Qty|a;2;5").memory();
@@ -238,6 +240,7 @@ fn the_quantity_of_an_order_form_is_no_stock() {
 fn notes_and_sums_are_no_items() {
     assert_plain(&[
         ("SKU,Name,Price|B1,Brush,1.50||Valid until May, errors excepted, no returns, no refunds", "1.50"),
+        ("Name,Size,Price|Brush,S,1.50|All prices are net, delivery is free", "1.50"),
         ("Name,Price|Brush,1.50||All prices are net, delivery is free", "1.50"),
         ("SKU;Name;Price|B1;Brush;1.50|Contact:;Ann Lee;|B2;Comb;2.00||Phone;0123 456;", "1.50 2.00"),
         ("SKU;Name;Price|B1;Brush;1.50|B2;Comb;2.00|;;3.50", "1.50 2.00"),
@@ -280,9 +283,14 @@ fn a_second_table_is_read_by_its_own_headings_or_not_at_all() {
         (&format!("{first}|Item no.;Description;Price|S1;Saw;30.00"), "1.50 30.00"),
         (&format!("{first}SKU;Saws;Pack;Price|S1;Saw;6;30.00"), "1.50 30.00"),
     ]);
-    for headings in
-        ["SKU;Name;Pack;Price per 100", "SKU;Name;Pack;RRP", "SKU;Name;Pack;Price USD", "Koodi;Nimi;Hinta;Paino"]
-    {
+    for headings in [
+        "SKU;Name;Pack;Price per 100",
+        "SKU;Name;Pack;RRP",
+        "SKU;Name;Pack;Price USD",
+        "Koodi;Nimi;Hinta;Paino",
+        "Saws;;Price EUR;Weight",
+        "Saws;;Net price;Weight",
+    ] {
         let list = format!("{}|{headings}|S1;Saw;6;30.00", first.replace("Price", "Price EUR"));
         let it = read(&list);
         assert_eq!((&*it.prices(), it.bad_rows()), ("1.50", vec![5]), "{headings}");
