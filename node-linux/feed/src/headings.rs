@@ -237,7 +237,7 @@ fn continues(upper: &Row, lower: &Row) -> bool {
 fn is_qualifier(text: &str) -> bool {
     let is_number = text.contains(|char: char| char.is_ascii_digit()) && pieces(text).count() <= 2 && text.len() <= 10;
     let price = PriceHeading::of(text);
-    currency_of_word(text).is_some() || price.map_or(is_number && role_of(text).is_none(), |it| it.is_vague)
+    price.map_or(is_number && role_of(text).is_none(), |it| it.is_vague || currency_of_word(text).is_some())
 }
 
 /// Puts the headings of the `upper` row before those of the `lower` one. A heading also covers the columns to its right

@@ -14,6 +14,7 @@ use crate::{
     lines::{self, Place},
     price::{Evidence, PriceColumn, amount_of},
     price_choice::{self, PriceChoice},
+    price_heading::currency_of_sentence,
     refusal::{Refusal, start_of},
     remarks::Remarks,
     roles::letter,
@@ -135,14 +136,17 @@ impl Layout {
         rows_read: usize,
     ) -> Result<(), Refusal> {
         let (mut evidence, mut lines, mut footer, mut has_prices) = (Evidence::default(), 0, None, false);
-        let Self { headings, .. } = &*self;
+        let (headings, mut note_sign) = (&self.headings, None);
         let mut used: BTreeMap<usize, &str> =
             headings.row.filled().map(|(column, cell)| (column, &*cell.text)).collect();
         let len = if headings.parts.is_empty() { self.width_max } else { headings.row.width };
         lines::visit(table, view, headings, |line| {
             let row = line.row;
             footer = footer.or(line.follows_gap.then_some(row.number));
-            if line.place == Place::Table && row.fault.is_none() && self.why_no_item(row).is_none() {
+            let is_in_place = line.place == Place::Table && row.fault.is_none();
+            if is_in_place && self.why_no_item(row).is_some() {
+                note_sign = note_sign.or_else(|| currency_of_sentence(&row.filled().next()?.1.text));
+            } else if is_in_place {
                 for (_, cell) in self.price_cells(row) {
                     if let Some(written) = amount_of(cell) {
                         evidence.add(&written, self.cell(row, ColumnRole::Currency));
@@ -164,7 +168,7 @@ impl Layout {
         let currency = settings.currency.as_deref().and_then(|code| code.parse().ok()).map(Sign::of_currency);
         let separator =
             settings.decimal.as_deref().map(|it| if it == "," { Separator::Comma } else { Separator::Point });
-        let signs = [self.price.as_ref().and_then(|it| it.sign), currency, headings.title_sign];
+        let signs = [self.price.as_ref().and_then(|it| it.sign), currency, headings.title_sign, note_sign];
         used.retain(|column, _| !self.roles.values().any(|taken| taken == column));
         self.others = field_names(&used, &self.roles);
         self.prices = evidence.decide(separator, signs.into_iter().flatten());

@@ -8,7 +8,7 @@ use symphony_model::feed::{ColumnRole, FeedSettings};
 use crate::{
     headings::Headings,
     lines,
-    price_heading::{Kind, PriceHeading, Scale, Tax, currency_in, is_in_thousands},
+    price_heading::{Kind, PriceHeading, Scale, Tax, currency_in, is_about_sale_dates, is_in_thousands},
     refusal::{Refusal, quoted},
     remarks::Remarks,
     roles::{self, KEYS, role_of},
@@ -133,6 +133,7 @@ impl Chooser<'_> {
         self.is_doubtful(doubtful)
             && !self.is_doubtful(clear)
             && !self.is_hidden(clear.0)
+            && clear.1.kind != Kind::Measure
             && (is_packing_unit || is_weight || (is_comparable && !self.mostly(doubtful.0, clear.0, &PLAUSIBLE)))
     }
 
@@ -189,6 +190,8 @@ impl Chooser<'_> {
                 matches!(rival.kind, Kind::List | Kind::Measure | Kind::Recommended) && rival.kind > heading.kind;
             let differs_in_tax = rival.kind == heading.kind && rival.tax == Tax::Gross && heading.tax != Tax::Gross;
             let is_outdone = heading.kind == Kind::Own || heading.is_new || (is_in_shop && heading.kind <= Kind::Plain);
+            let is_outdone =
+                is_outdone || (rival.kind == Kind::Sale && self.settings.columns.contains_key(&ColumnRole::SalePrice));
             !self.is_hidden(*column) && !self.is_doubtful(best) && (differs_in_tax || is_for_others || is_outdone)
         };
         // The buyer's price may stand under an unknown heading.
@@ -257,9 +260,15 @@ impl Chooser<'_> {
         let usual = self.headings.name_of(choice.column);
         match (choice.sale, sales.find(|(column, _)| is_filled(column))) {
             (Some(sale), _) if !is_set && is_filled(&sale) => {
-                let sale = self.headings.name_of(sale);
-                self.remarks
-                    .note(format!("the sale price in column {sale} counts where it is filled, and else {usual}"));
+                let (name, setting) = (self.headings.name_of(sale), self.headings.setting(sale));
+                let text = format!("the sale price in column {name} counts where it is filled, and else {usual}");
+                let mut dates = self.headings.row.filled().filter(|(_, cell)| is_about_sale_dates(&cell.text));
+                if dates.any(|(column, _)| self.sample.counts(column).with_digit > 0) {
+                    let remedy = format!("set `columns.sale_price` to {setting:?} to confirm that, or to \"\"");
+                    self.remarks.warn(format!("{text}, also outside its dates: {remedy}"));
+                } else {
+                    self.remarks.note(text);
+                }
             }
             (None, Some((sale, _))) if !is_set && self.settings.columns.contains_key(&ColumnRole::Price) => {
                 let sale = self.headings.name_of(*sale);

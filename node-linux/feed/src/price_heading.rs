@@ -98,10 +98,11 @@ const NET: &str = "net nett netto neto nette ht puht htva liquido imponibile н�
 const GROSS: &str = "gross brutto bruto brut ttc lordo брутто";
 const TAX: &str = "vat tax taxes gst mwst ust steuer tva taxe iva btw ндс пдв";
 const WITH: &str = "incl inc including included inclusive with after inkl inklusive mit nach avec apres con incluido met \
-                    na inclusief inclusa incluso com z po с со з зі";
+                    na inclusief inclusa incluso com c z po с со з зі";
 const WITHOUT: &str = "excl ex exc excluding excluded exclusive without before plus exkl zzgl ohne vor hors sans avant \
-                       sin mas exclusief zonder esclusa senza sem bez без";
+                       sin mas exclusief zonder esclusa senza sem s bez без";
 const PER: &str = "per pro je par por pour za за /";
+const DATES: &str = "date dates datum fecha data дата end ends until bis ende fin";
 const THOUSANDS: &str = "thousand thousands tausend tsd teur milliers miles 000 тыс тис";
 const CENTS: &str = "cent cents ct eurocent eurocents pence centimes centimos centavos centesimi centen groszach коп";
 
@@ -298,7 +299,19 @@ pub(crate) fn is_in_thousands(heading: &str) -> bool {
 
 /// Returns the first currency that a heading names.
 pub(crate) fn currency_in(text: &str) -> Option<Sign> {
-    pieces(text).find_map(currency_of_word)
+    pieces(text).find_map(money_word)
+}
+
+/// Returns the currency that a sentence about prices names, as "All prices in CHF" does.
+pub(crate) fn currency_of_sentence(text: &str) -> Option<Sign> {
+    currency_in(text).filter(|_| words(text).iter().any(|word| is_in(PRICE, word)))
+}
+
+/// Returns whether a heading is that of the days on which a sale price holds.
+pub(crate) fn is_about_sale_dates(heading: &str) -> bool {
+    let words = words(heading);
+    let is_about_sale = |(kind, phrases): &(Kind, Phrases)| *kind == Kind::Sale && phrases.occur_in(&words.join(" "));
+    words.iter().any(|word| is_in(DATES, word)) && KINDS.iter().any(is_about_sale)
 }
 
 /// Returns the parts of a text between spaces and punctuation.
@@ -309,6 +322,11 @@ pub(crate) fn pieces(text: &str) -> impl Iterator<Item = &str> {
 /// Returns the currency that a word is. Abbreviations such as "Fr" or "Rs" may mean anything in a heading.
 pub(crate) fn currency_of_word(word: &str) -> Option<Sign> {
     Sign::whole(word).filter(|sign| !sign.is_weak() && (word.len() > 2 || !word.chars().all(char::is_alphabetic)))
+}
+
+/// Returns the currency that a word is, unless it also means a weight.
+fn money_word(word: &str) -> Option<Sign> {
+    currency_of_word(word).filter(|_| !is_in("peso pesos", &fold(word)))
 }
 
 /// Returns whether a heading in two languages has a known one, as "Hinta / Price".
@@ -364,7 +382,7 @@ fn words(text: &str) -> Vec<String> {
         last = char;
     }
     let mut words = Vec::new();
-    for word in spaced.split_whitespace().filter(|word| currency_of_word(word).is_none()).map(fold) {
+    for word in spaced.split_whitespace().filter(|word| money_word(word).is_none()).map(fold) {
         if let Some(parts) = COMPOUNDS.iter().find(|(first, second)| word.strip_prefix(first) == Some(second)) {
             words.extend([parts.0, parts.1].map(str::to_owned));
             continue;

@@ -38,7 +38,7 @@ impl Doubt {
             Self::NoPrice => "the price is empty, 0 or on request, so the item has none",
             Self::OtherPrice => "the price is empty, so the next best column counts: set `columns.price` to avoid that",
             Self::Bulk => {
-                "the unit is 100 or 1,000 pieces: set `columns.price_unit` to divide by it, or `price_per = 1`"
+                "the unit may be 100 or 1,000 pieces: set `columns.price_unit` to divide by it, or `price_per = 1`"
             }
             Self::Rounded => "the price is rounded to the places that its cell shows",
             Self::Hidden => "hidden rows are read like the others",

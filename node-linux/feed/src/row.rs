@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
-use symphony_extract::{locale::Separator, product};
+use symphony_extract::product;
 use symphony_model::{
     feed::{ColumnRole, RowProblem},
     item::{Item, Money},
@@ -158,7 +158,7 @@ impl Layout {
             if !choice.is_scale_set {
                 let in_column = choice.unit.and_then(|column| Some((column, row.cell(column)?)));
                 let in_column = in_column
-                    .map(|(column, cell)| pieces(cell, self.prices.separator()).map_err(|text| (column, text)))
+                    .map(|(column, cell)| self.pieces(column, cell).map_err(|text| (column, text)))
                     .transpose()?;
                 let is_per = |cell: &&Cell| cell.text.split(' ').next().is_some_and(starts_suffix);
                 let in_words = || pieces_of_unit(&row.cell(choice.sales_unit?).filter(is_per)?.text);
@@ -189,6 +189,37 @@ impl Layout {
         row.width > 0 && [';', ',', '|'].into_iter().any(is_row)
     }
 
+    /// Reads a cell of the column with the pieces that a price is for.
+    fn pieces(&self, column: usize, cell: &Cell) -> Result<u32, String> {
+        // Electrical wholesalers write C for 100 and M for 1,000, and others write M for a metre.
+        let pieces = match cell.text.as_str() {
+            "C" | "%" => Some(100),
+            "‰" => Some(1000),
+            "M" => (self.sample.counts(column).roman_hundreds > 0).then_some(1000),
+            _ if cell.lacks_result => return Err(NOT_COMPUTED.to_owned()),
+            text => match amount_of(cell) {
+                // Some programs write one piece as `1,000`.
+                Some(number) => {
+                    number.amount.whole(self.prices.separator()).and_then(|pieces| pieces.max(1).try_into().ok())
+                }
+                None => pieces_of_unit(text),
+            },
+        };
+        pieces.ok_or_else(|| {
+            format!("{:?} is no clear number of pieces: correct it, or set `price_per`", start_of(&cell.text))
+        })
+    }
+
+    /// Returns whether the unit of sale may say that the price is for 100 or 1,000 pieces.
+    fn has_bulk_unit(&self, row: &Row) -> bool {
+        let Some(column) = self.price.as_ref().and_then(|it| it.sales_unit) else { return false };
+        row.cell(column).is_some_and(|cell| match cell.text.as_str() {
+            "C" => true,
+            "M" => self.headings.text(column).eq_ignore_ascii_case("uom"),
+            text => text.starts_with('1') && matches!(pieces_of_unit(text), Some(100 | 1000)),
+        })
+    }
+
     fn located<'r>(&self, row: &'r Row, role: ColumnRole) -> Option<(usize, &'r Cell)> {
         self.roles.get(&role).and_then(|column| Some((*column, row.cell(*column)?)))
     }
@@ -215,15 +246,11 @@ impl Layout {
         if let Some((column, price)) = price {
             doubt(Doubt::Currency, !price.is_certain);
             doubt(Doubt::Rounded, row.cell(column).is_some_and(|cell| cell.rounded() != cell.text));
-            let unit =
-                self.price.as_ref().and_then(|it| row.cell(it.sales_unit?)).filter(|it| it.text.starts_with("100"));
-            doubt(Doubt::Bulk, unit.is_some_and(|it| matches!(pieces_of_unit(&it.text), Some(100 | 1000))));
+            doubt(Doubt::Bulk, self.has_bulk_unit(row));
             doubt(Doubt::OtherPrice, self.price.as_ref().is_some_and(|it| it.spare == Some(column)));
-            price
-                .unit
-                .filter(|(_, pieces)| *pieces == 1)
-                .into_iter()
-                .for_each(|(unit, _)| add(UNIT_FIELD, unit.into()));
+            if let Some((unit, 1)) = price.unit {
+                add(UNIT_FIELD, unit.into());
+            }
             add("price", json!(price.money));
         }
         // The flag comes last, because it overrules the count.
@@ -237,7 +264,7 @@ impl Layout {
                 && (self.roles.contains_key(&ColumnRole::Stock) || stock::is_question(self.headings.text(column)));
             let is_count_given = role == ColumnRole::Availability && self.cell(row, ColumnRole::Stock).is_some();
             stock.into_iter().for_each(|stock| add("availability", stock.name().into()));
-            let is_told = |it: &Value| !is_count_given && !(is_flag && matches!(it.as_i64(), Some(0 | 1)));
+            let is_told = |it: &Value| !(is_count_given || (is_flag && matches!(it.as_i64(), Some(0 | 1))));
             detail.filter(is_told).into_iter().for_each(|detail| add("stock", detail));
         }
         for (column, name) in &self.others {
@@ -253,25 +280,6 @@ impl Layout {
         let item = Item { id: hex::encode(id), site: self.feed.clone(), url, title, fields, scraped_at_ms: 0 };
         Ok(Outcome::Item(id, item, doubts))
     }
-}
-
-/// Reads a cell of the column with the pieces that a price is for.
-fn pieces(cell: &Cell, separator: Option<Separator>) -> Result<u32, String> {
-    // Electrical wholesalers write C for 100 and M for 1,000, and others write M for a metre.
-    let pieces = match cell.text.as_str() {
-        "C" | "%" => Some(100),
-        "‰" => Some(1000),
-        "M" => None,
-        _ if cell.lacks_result => return Err(NOT_COMPUTED.to_owned()),
-        text => match amount_of(cell) {
-            // Some programs write one piece as `1,000`.
-            Some(number) => number.amount.whole(separator).and_then(|pieces| pieces.max(1).try_into().ok()),
-            None => pieces_of_unit(text),
-        },
-    };
-    pieces.ok_or_else(|| {
-        format!("{:?} is no clear number of pieces: correct it, or set `price_per`", start_of(&cell.text))
-    })
 }
 
 /// Returns the price of one piece; none if that is less than a millionth.

@@ -55,6 +55,8 @@ pub(crate) struct Counts {
     pub(crate) with_currency: usize,
     pub(crate) with_digit: usize,
     pub(crate) with_space: usize,
+    /// Cells that say `C`, which as a unit is 100.
+    pub(crate) roman_hundreds: usize,
     /// Formulas without a result.
     pub(crate) uncomputed: usize,
 }
@@ -145,6 +147,7 @@ impl Counts {
             return;
         }
         self.filled += 1;
+        self.roman_hundreds += usize::from(cell.text == "C");
         self.with_digit += usize::from(has_digit(cell));
         self.with_space += usize::from(cell.text.contains(' '));
         let Some(written) = amount_of(cell).filter(|_| !cell.is_struck) else { return };

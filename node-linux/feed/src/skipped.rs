@@ -139,7 +139,7 @@ impl Sums {
             }
             // "Total Quartz" may be an oil after all.
             Outcome::Skipped(TOTAL) if own().is_some() && !is_sum(1) && !has_plain_label() => {
-                outcome = Outcome::Skipped(NOTE)
+                outcome = Outcome::Skipped(NOTE);
             }
             _ => {}
         }

@@ -55,7 +55,7 @@ pub(crate) const HEADINGS: [(ColumnRole, &[&str]); 7] = [
             "product produkt produit producto item article artikel articulo kurztext benennung artikeltext \
              | descriptionshort articolo prodotto produto artigo towar товар",
             "description productdescription itemdescription shortdescription beschreibung artikelbeschreibung descripcion \
-             | desc text beschrijving descrizione descricao opis описание опис",
+             | desc text beschrijving descrizione descricao opis описание опис art",
         ],
     ),
     (
@@ -97,7 +97,7 @@ pub(crate) const HEADINGS: [(ColumnRole, &[&str]); 7] = [
 
 /// Headings over an article's name, or over its number if the cells look like one.
 pub(crate) const ARTICLE: &str = "product produkt produit producto item article artikel articulo articolo artigo produto \
-                                  prodotto towar товар";
+                                  prodotto towar товар art";
 
 /// Headings of a column that all variants of a product share.
 pub(crate) const PRODUCT_GROUP: &str = "handle urlhandle";

@@ -107,6 +107,7 @@ fn what_is_no_price_or_not_the_buyers_is_not_chosen() {
         ("SKU;Your price;List price|a;;8.00", "8.00"),
         ("SKU;P.V.P.;P.U. HT|a;12,00;8,00", "8.00"),
         ("SKU;UVP;EKNetto|a;12,00;8,00", "8.00"),
+        ("SKU;Preço c/ IVA;Preço s/ IVA;Peso líquido;Peso|a;9,84;8,00;3,10;3,20", "8.00"),
         ("SKU;Grundpreis;Preis|a;16,00;8,00", "8.00"),
         ("SKU;Price USD;Price EUR;RRP|a;;8.00;9.00", "8.00"),
     ]);
@@ -122,6 +123,7 @@ fn a_doubtful_choice_is_named_with_its_rival_and_the_setting() {
         ("SKU;Price 10+;Price 1+|a;7.00;8.00", "8.00", "\"Price 10+\""),
         ("SKU;Brutto;Netto|a;9,52;8,00", "8.00", "\"Brutto\""),
         ("SKU;Net;Gross;List price|a;5.50;5.70;8.00", "8.00", ""),
+        ("SKU;Preis inkl. Pfand;Grundpreis/l|a;18,00;1,50", "18.00", "Grundpreis"),
         ("SKU;RRP|a;8.00", "8.00", "recommended"),
         ("SKU;List price;Hinta|a;8.00 €;6.00 €", "8.00", "\"Hinta\""),
         ("SKU;Listenpreis;Rabatt %|a;8,00;25", "8.00", "\"Rabatt %\""),
@@ -172,6 +174,8 @@ fn a_price_is_that_of_one_piece_in_whole_units() {
             "0.25 1.20 3.00 4.00 5.00",
         ),
     ]);
+    let units = read_with("SKU;Price;UOM|a;4.50;C|b;0.10;E|c;450.00;M", json!({"columns": {"price_unit": "UOM"}}));
+    assert_eq!(units.prices(), "0.045 0.10 0.45");
     assert_eq!(read_with("SKU;Price per 100|a;25.00", json!({"price_per": 1})).prices(), "25.00");
     assert_eq!(read("SKU;Price|a;1.00|b;5/7|c;5 € / 6 $|d;5 per cent").bad_rows(), [3, 4, 5]);
     for list in ["All prices per 100 pieces||SKU;Price|a;25.00", "SKU;Name;Price|a;Nut;25.00||Preise je 100 Stück"] {
@@ -186,6 +190,8 @@ fn what_cannot_be_decided_is_a_doubt_that_causes_one_mail() {
     for (list, settings, cause) in [
         ("SKU;ME;Preis|a;100 Stk;12,00", json!({}), "`columns.price_unit`"),
         ("SKU;Price;PE|a;12.00;6", json!({}), "`columns.price_unit`"),
+        ("SKU;Price;UOM|a;4.50;C|b;0.10;E", json!({}), "`columns.price_unit`"),
+        ("SKU;price;special_price;special_price_to_date|a;9;8;2/1/20", json!({}), "`columns.sale_price`"),
         ("SKU;Price in thousands|a;12", json!({}), "thousands"),
         ("SKU;Pack;Price;Weight|a;2,50;0,3", json!({}), "fewer cells"),
         ("SKU;Name;Price|a;Oil;5.00|;Total Rubia;7.00", json!({}), "left out"),
@@ -248,6 +254,14 @@ fn notes_and_sums_are_no_items() {
     ]);
     let it = read("SKU;Name;Price|B1;Brush;1.50||Minimum order value;;50.00");
     assert!(it.prices() == "1.50" && it.report.warnings.concat().contains("row 4"), "{it:?}");
+}
+
+#[test]
+fn a_note_below_the_table_may_name_the_currency() {
+    let settings = serde_json::from_value(json!({"name": "acme", "path": "*"})).unwrap();
+    let list = "SKU;Name;Preis\n1;Axt;5,00\n\nAlle Preise in CHF";
+    let (report, _) = check_next(list.into(), &settings, Scope::Whole, &FeedMemory::New);
+    assert!(report.warnings.is_empty() && report.first_rows[1].outcome.contains("CHF"), "{report:?}");
 }
 
 #[test]
@@ -384,7 +398,7 @@ fn the_exports_of_shops_and_their_feeds_need_no_settings() {
         ),
         (
             "id,title,link,availability,price,sale_price,sale_price_effective_date,unit_pricing_measure,cost_of_goods_sold|\
-             1,Hat,https://a.example/1,in stock,15.00 EUR,12.00 EUR,2026-01-01/2026-02-01,1 ct,5.00 EUR",
+             1,Hat,https://a.example/1,in stock,15.00 EUR,12.00 EUR,,1 ct,5.00 EUR",
             "12.00",
         ),
         ("g:id,g:title,g:price,g:sale_price|1,Hat,15.00 EUR,12.00 EUR|2,Cap,9.00 EUR,", "12.00 9.00"),
@@ -411,6 +425,7 @@ fn headings_are_known_in_many_languages_and_with_units() {
         "Réf. / Item no.;Désignation / Description;Prix / Price (€/pc);Stock (pcs)",
         "\"Artikelnummer\nItem number\";\"Bezeichnung\nDescription\";\"Preis\nPrice\";\"Bestand\nStock\"",
         "Koodi / Code;Nimi / Name;Hinta / Price;Varasto / Stock",
+        "Art;Name;Preis;Bestand",
         "Item;Description;EUR/Stk;Stock in pcs",
     ] {
         let it = read(&format!("{headings}|A1;Bolt;1,50;7"));
