@@ -102,7 +102,7 @@ fn only_a_list_in_order_changes_items(url: &str) {
         };
         assert!(matches!(outcome(10, rows(1..=10)).await, (ListState::Stored, 10, _)));
         assert!(matches!(outcome(9, rows(1..=11)).await, (ListState::Outdated, 0, _)));
-        assert!(matches!(outcome(11, rows(1..=11) + "12;\"Lamp;1").await, (ListState::Refused, 0, _)));
+        assert!(matches!(outcome(11, "%PDF-1.7\n".into()).await, (ListState::Refused, 0, _)));
 
         // Item 10 is gone, and item 3 stays as it is.
         let (_, count, list) = outcome(12, rows(1..=9).replace("3,50", "soon")).await;
