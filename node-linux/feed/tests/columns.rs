@@ -7,7 +7,7 @@ use std::ops::ControlFlow;
 
 use proptest::prelude::*;
 use serde_json::{Value, json};
-use symphony_feed::{Scope, check_next};
+use symphony_feed::{CheckedList, Scope, check_next};
 use symphony_model::{
     feed::{FeedMemory, ListReport},
     item::Item,
@@ -25,7 +25,7 @@ fn read_next(list: &str, mut settings: Value, memory: &FeedMemory) -> Read {
     (settings["name"], settings["path"], settings["currency"]) = (json!("acme"), json!("*"), json!("EUR"));
     let settings = serde_json::from_value(settings).unwrap();
     let (report, list) = check_next(list.replace('|', "\n").into(), &settings, Scope::Whole, memory);
-    let (mut items, has_damaged_key) = (Vec::new(), list.as_ref().is_some_and(|list| list.has_damaged_key()));
+    let (mut items, has_damaged_key) = (Vec::new(), list.as_ref().is_some_and(CheckedList::has_damaged_key));
     if let Some(mut list) = list {
         let collect = |_, item| {
             items.push(item);
@@ -107,6 +107,7 @@ fn what_is_no_price_or_not_the_buyers_is_not_chosen() {
         ("SKU;Your price;List price|a;;8.00", "8.00"),
         ("SKU;P.V.P.;P.U. HT|a;12,00;8,00", "8.00"),
         ("SKU;UVP;EKNetto|a;12,00;8,00", "8.00"),
+        ("SKU;Preço c/ IVA;Preço s/ IVA;Peso líquido;Peso|a;9,84;8,00;3,10;3,20", "8.00"),
         ("SKU;Grundpreis;Preis|a;16,00;8,00", "8.00"),
         ("SKU;Price USD;Price EUR;RRP|a;;8.00;9.00", "8.00"),
     ]);
@@ -122,6 +123,7 @@ fn a_doubtful_choice_is_named_with_its_rival_and_the_setting() {
         ("SKU;Price 10+;Price 1+|a;7.00;8.00", "8.00", "\"Price 10+\""),
         ("SKU;Brutto;Netto|a;9,52;8,00", "8.00", "\"Brutto\""),
         ("SKU;Net;Gross;List price|a;5.50;5.70;8.00", "8.00", ""),
+        ("SKU;Preis inkl. Pfand;Grundpreis/l|a;18,00;1,50", "18.00", "Grundpreis"),
         ("SKU;RRP|a;8.00", "8.00", "recommended"),
         ("SKU;List price;Hinta|a;8.00 €;6.00 €", "8.00", "\"Hinta\""),
         ("SKU;Listenpreis;Rabatt %|a;8,00;25", "8.00", "\"Rabatt %\""),
@@ -159,6 +161,7 @@ fn a_sale_price_counts_where_it_is_filled() {
 fn a_price_is_that_of_one_piece_in_whole_units() {
     assert_plain(&[
         ("SKU;Preis;PE|a;25,00;1000|b;3,00;|c;4,00;100 Stk|d;2,00;100 g", "0.025 3.00 0.04 2.00"),
+        ("SKU;Preis;pro|a;25,00;1,000|b;25,00;1.000|c;25,00;100,000", "25.00 0.025 0.25"),
         ("SKU;Price per 100|a;25.00", "0.25"),
         ("SKU;Preis/1.000 Stk.|a;25,00", "0.025"),
         ("SKU;€/100 m|a;25,00", "0.25"),
@@ -171,6 +174,8 @@ fn a_price_is_that_of_one_piece_in_whole_units() {
             "0.25 1.20 3.00 4.00 5.00",
         ),
     ]);
+    let units = read_with("SKU;Price;UOM|a;4.50;C|b;0.10;E|c;450.00;M", json!({"columns": {"price_unit": "UOM"}}));
+    assert_eq!(units.prices(), "0.045 0.10 0.45");
     assert_eq!(read_with("SKU;Price per 100|a;25.00", json!({"price_per": 1})).prices(), "25.00");
     assert_eq!(read("SKU;Price|a;1.00|b;5/7|c;5 € / 6 $|d;5 per cent").bad_rows(), [3, 4, 5]);
     for list in ["All prices per 100 pieces||SKU;Price|a;25.00", "SKU;Name;Price|a;Nut;25.00||Preise je 100 Stück"] {
@@ -184,6 +189,9 @@ fn a_price_is_that_of_one_piece_in_whole_units() {
 fn what_cannot_be_decided_is_a_doubt_that_causes_one_mail() {
     for (list, settings, cause) in [
         ("SKU;ME;Preis|a;100 Stk;12,00", json!({}), "`columns.price_unit`"),
+        ("SKU;Price;PE|a;12.00;6", json!({}), "`columns.price_unit`"),
+        ("SKU;Price;UOM|a;4.50;C|b;0.10;E", json!({}), "`columns.price_unit`"),
+        ("SKU;price;special_price;special_price_to_date|a;9;8;2/1/20", json!({}), "`columns.sale_price`"),
         ("SKU;Price in thousands|a;12", json!({}), "thousands"),
         ("SKU;Pack;Price;Weight|a;2,50;0,3", json!({}), "fewer cells"),
         ("SKU;Name;Price|a;Oil;5.00|;Total Rubia;7.00", json!({}), "left out"),
@@ -227,7 +235,7 @@ fn a_flag_for_stock_overrules_the_count_beside_it() {
 
 #[test]
 fn the_quantity_of_an_order_form_is_no_stock() {
-    for list in ["SKU;Price;Menge;Summe|a;2;3;6", "SKU;Price;Qty|a;2;0"] {
+    for list in ["SKU;Price;Menge;Summe|a;2;3;6", "SKU;Price;Qty|a;2;0", "SKU;Price;Qty/Box|a;2;10"] {
         assert_eq!(read(list).field("availability"), json!([null]), "{list}");
     }
     let memory = read("SKU;Price;Qty|a;2;5").memory();
@@ -238,6 +246,7 @@ fn the_quantity_of_an_order_form_is_no_stock() {
 fn notes_and_sums_are_no_items() {
     assert_plain(&[
         ("SKU,Name,Price|B1,Brush,1.50||Valid until May, errors excepted, no returns, no refunds", "1.50"),
+        ("Name,Size,Price|Brush,S,1.50|All prices are net, delivery is free", "1.50"),
         ("Name,Price|Brush,1.50||All prices are net, delivery is free", "1.50"),
         ("SKU;Name;Price|B1;Brush;1.50|Contact:;Ann Lee;|B2;Comb;2.00||Phone;0123 456;", "1.50 2.00"),
         ("SKU;Name;Price|B1;Brush;1.50|B2;Comb;2.00|;;3.50", "1.50 2.00"),
@@ -245,6 +254,14 @@ fn notes_and_sums_are_no_items() {
     ]);
     let it = read("SKU;Name;Price|B1;Brush;1.50||Minimum order value;;50.00");
     assert!(it.prices() == "1.50" && it.report.warnings.concat().contains("row 4"), "{it:?}");
+}
+
+#[test]
+fn a_note_below_the_table_may_name_the_currency() {
+    let settings = serde_json::from_value(json!({"name": "acme", "path": "*"})).unwrap();
+    let list = "SKU;Name;Preis\n1;Axt;5,00\n\nAlle Preise in CHF";
+    let (report, _) = check_next(list.into(), &settings, Scope::Whole, &FeedMemory::New);
+    assert!(report.warnings.is_empty() && report.first_rows[1].outcome.contains("CHF"), "{report:?}");
 }
 
 #[test]
@@ -280,9 +297,14 @@ fn a_second_table_is_read_by_its_own_headings_or_not_at_all() {
         (&format!("{first}|Item no.;Description;Price|S1;Saw;30.00"), "1.50 30.00"),
         (&format!("{first}SKU;Saws;Pack;Price|S1;Saw;6;30.00"), "1.50 30.00"),
     ]);
-    for headings in
-        ["SKU;Name;Pack;Price per 100", "SKU;Name;Pack;RRP", "SKU;Name;Pack;Price USD", "Koodi;Nimi;Hinta;Paino"]
-    {
+    for headings in [
+        "SKU;Name;Pack;Price per 100",
+        "SKU;Name;Pack;RRP",
+        "SKU;Name;Pack;Price USD",
+        "Koodi;Nimi;Hinta;Paino",
+        "Saws;;Price EUR;Weight",
+        "Saws;;Net price;Weight",
+    ] {
         let list = format!("{}|{headings}|S1;Saw;6;30.00", first.replace("Price", "Price EUR"));
         let it = read(&list);
         assert_eq!((&*it.prices(), it.bad_rows()), ("1.50", vec![5]), "{headings}");
@@ -376,7 +398,7 @@ fn the_exports_of_shops_and_their_feeds_need_no_settings() {
         ),
         (
             "id,title,link,availability,price,sale_price,sale_price_effective_date,unit_pricing_measure,cost_of_goods_sold|\
-             1,Hat,https://a.example/1,in stock,15.00 EUR,12.00 EUR,2026-01-01/2026-02-01,1 ct,5.00 EUR",
+             1,Hat,https://a.example/1,in stock,15.00 EUR,12.00 EUR,,1 ct,5.00 EUR",
             "12.00",
         ),
         ("g:id,g:title,g:price,g:sale_price|1,Hat,15.00 EUR,12.00 EUR|2,Cap,9.00 EUR,", "12.00 9.00"),
@@ -403,6 +425,7 @@ fn headings_are_known_in_many_languages_and_with_units() {
         "Réf. / Item no.;Désignation / Description;Prix / Price (€/pc);Stock (pcs)",
         "\"Artikelnummer\nItem number\";\"Bezeichnung\nDescription\";\"Preis\nPrice\";\"Bestand\nStock\"",
         "Koodi / Code;Nimi / Name;Hinta / Price;Varasto / Stock",
+        "Art;Name;Preis;Bestand",
         "Item;Description;EUR/Stk;Stock in pcs",
     ] {
         let it = read(&format!("{headings}|A1;Bolt;1,50;7"));
