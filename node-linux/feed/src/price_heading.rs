@@ -25,7 +25,7 @@ const SHORT_FOR_PRICE: &str = "cost tarif tarifa tariffa coste costo custo ст�
                                srp msrp pvp pvpr pvd ppc ррц ht ttc puht";
 
 /// The words of each kind. The first kind that occurs counts.
-static KINDS: [(Kind, Phrases); 9] = [
+static KINDS: [(Kind, Phrases); 10] = [
     (
         Kind::Recommended,
         Phrases::new(
@@ -42,6 +42,7 @@ static KINDS: [(Kind, Phrases); 9] = [
              solde|reduit|oferta|rebajado|actie|aanbieding*|offerta|scontato|акци*|акці*",
         ),
     ),
+    (Kind::List, Phrases::new("base price")),
     (
         Kind::Own,
         Phrases::new(
@@ -97,15 +98,16 @@ const NET: &str = "net nett netto neto nette ht puht htva liquido imponibile н�
 const GROSS: &str = "gross brutto bruto brut ttc lordo брутто";
 const TAX: &str = "vat tax taxes gst mwst ust steuer tva taxe iva btw ндс пдв";
 const WITH: &str = "incl inc including included inclusive with after inkl inklusive mit nach avec apres con incluido met \
-                    na inclusief inclusa incluso com z po с со з зі";
+                    na inclusief inclusa incluso com c z po с со з зі";
 const WITHOUT: &str = "excl ex exc excluding excluded exclusive without before plus exkl zzgl ohne vor hors sans avant \
-                       sin mas exclusief zonder esclusa senza sem bez без";
+                       sin mas exclusief zonder esclusa senza sem s bez без";
 const PER: &str = "per pro je par por pour za за /";
+const DATES: &str = "date dates datum fecha data дата end ends until bis ende fin";
 const THOUSANDS: &str = "thousand thousands tausend tsd teur milliers miles 000 тыс тис";
 const CENTS: &str = "cent cents ct eurocent eurocents pence centimes centimos centavos centesimi centen groszach коп";
 
 /// Words that say nothing about the kind of a price.
-const FILLERS: &str = "variant regular normal standard search product article artikel einzel unitario unitaria \
+const FILLERS: &str = "variant default regular normal standard search product article artikel einzel unitario unitaria \
                        jednostkowa regularer regulier reguliere regolare обычная базовая звичаина amount value \
                        in en em w в of the de d du di da do del al a au ab from";
 
@@ -297,7 +299,19 @@ pub(crate) fn is_in_thousands(heading: &str) -> bool {
 
 /// Returns the first currency that a heading names.
 pub(crate) fn currency_in(text: &str) -> Option<Sign> {
-    pieces(text).find_map(currency_of_word)
+    pieces(text).find_map(money_word)
+}
+
+/// Returns the currency that a sentence about prices names, as "All prices in CHF" does.
+pub(crate) fn currency_of_sentence(text: &str) -> Option<Sign> {
+    currency_in(text).filter(|_| words(text).iter().any(|word| is_in(PRICE, word)))
+}
+
+/// Returns whether a heading is that of the days on which a sale price holds.
+pub(crate) fn is_about_sale_dates(heading: &str) -> bool {
+    let words = words(heading);
+    let is_about_sale = |(kind, phrases): &(Kind, Phrases)| *kind == Kind::Sale && phrases.occur_in(&words.join(" "));
+    words.iter().any(|word| is_in(DATES, word)) && KINDS.iter().any(is_about_sale)
 }
 
 /// Returns the parts of a text between spaces and punctuation.
@@ -308,6 +322,11 @@ pub(crate) fn pieces(text: &str) -> impl Iterator<Item = &str> {
 /// Returns the currency that a word is. Abbreviations such as "Fr" or "Rs" may mean anything in a heading.
 pub(crate) fn currency_of_word(word: &str) -> Option<Sign> {
     Sign::whole(word).filter(|sign| !sign.is_weak() && (word.len() > 2 || !word.chars().all(char::is_alphabetic)))
+}
+
+/// Returns the currency that a word is, unless it also means a weight.
+fn money_word(word: &str) -> Option<Sign> {
+    currency_of_word(word).filter(|_| !is_in("peso pesos", &fold(word)))
 }
 
 /// Returns whether a heading in two languages has a known one, as "Hinta / Price".
@@ -340,7 +359,8 @@ fn count_of(word: &str) -> Option<u32> {
 /// Returns the folded words of a text, without its currencies. "netPrice" and "Listenpreis" are two words each, "1.000"
 /// and "R.R.P." are one, and "/" counts as one.
 fn words(text: &str) -> Vec<String> {
-    let chars: Vec<_> = text.chars().collect();
+    // Google's prefix is no gram.
+    let chars: Vec<_> = text.strip_prefix("g:").unwrap_or(text).chars().collect();
     let is_digit = |at: usize| chars.get(at).is_some_and(char::is_ascii_digit);
     let is_letter = |at: usize| chars.get(at).is_some_and(|char| char.is_alphabetic());
     let is_initial = |at: usize| is_letter(at) && !is_letter(at.wrapping_sub(1)) && !is_letter(at + 1);
@@ -362,7 +382,7 @@ fn words(text: &str) -> Vec<String> {
         last = char;
     }
     let mut words = Vec::new();
-    for word in spaced.split_whitespace().filter(|word| currency_of_word(word).is_none()).map(fold) {
+    for word in spaced.split_whitespace().filter(|word| money_word(word).is_none()).map(fold) {
         if let Some(parts) = COMPOUNDS.iter().find(|(first, second)| word.strip_prefix(first) == Some(second)) {
             words.extend([parts.0, parts.1].map(str::to_owned));
             continue;
