@@ -3,6 +3,7 @@
 mod compare;
 mod import;
 mod late;
+mod missing;
 
 use std::{collections::HashSet, sync::Arc, time::Duration};
 

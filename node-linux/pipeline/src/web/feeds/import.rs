@@ -16,7 +16,7 @@ use tokio::{
     time::{Instant, sleep},
 };
 
-use super::{compare, late};
+use super::{compare, late, missing::Missing};
 use crate::{
     alerts::Alerting,
     web::{WebState, definitions::Definitions},
@@ -58,11 +58,13 @@ pub(super) async fn import(
     if let Some(last) = import.last.as_ref().filter(|_| needs_comparison) {
         (checked, list.doubts) = compare::doubts(database, &list, checked, last).await?;
     }
-    let (mut before, mut missing) = (0, Vec::new());
+    let (mut before, mut missing) = (0, Missing::default());
     if !list.settings.changes_only && !checked.has_damaged_key() {
         let visit = |id: String| {
             before += 1;
-            missing.extend(Some(id).filter(|id| !checked.mentions(id)));
+            if !checked.mentions(&id) {
+                missing.add(id);
+            }
         };
         database.visit_present_ids(&list.settings.name, visit).await?;
     }
@@ -168,7 +170,7 @@ impl Import<'_> {
         mut list: PriceList,
         mut checked: CheckedList,
         fields: Option<ListFields>,
-        mut missing: Vec<String>,
+        mut missing: Missing,
     ) -> Result<(), DatabaseError> {
         let Self { database, alerting, definitions, token, last } = self;
         let (batches, mut received) = mpsc::channel(1);
@@ -183,8 +185,7 @@ impl Import<'_> {
                 if has_rows {
                     (rows, has_rows) = received.recv().await.ok_or_else(unreadable)?;
                 }
-                let gone =
-                    if has_rows { Vec::new() } else { missing.split_off(missing.len().saturating_sub(STEP_ITEMS)) };
+                let gone = if has_rows { Vec::new() } else { missing.take(STEP_ITEMS) };
                 let end = (!has_rows && missing.is_empty()).then(|| LastList::of(&list, last.as_ref()));
                 let (step, begun) = (ListStep { rows, gone, end }, Instant::now());
                 let defined = definitions.current().await?;
