@@ -90,7 +90,7 @@ async fn the_current_token_lets_writes_pass_and_ends_with_its_transaction(url: S
         execute(&mut session, "DELETE FROM token").await.unwrap();
     }
     execute(&mut session, "COMMIT").await.unwrap();
-    assert_eq!(all_rows(&mut session).await, [[0; 7].as_slice(), &[1; 11], &[2]].concat());
+    assert_eq!(all_rows(&mut session).await, [[0; 7].as_slice(), &[1; 13], &[2]].concat());
     assert_refused(&mut session, WRITES[0]).await;
 }
 
@@ -233,7 +233,7 @@ async fn all_rows(session: &mut AnyConnection) -> Vec<i64> {
     let written = ["inbox", "items", "files", "file_ledger", "dead_files", "dead_letters", "mails"];
     let others = ["changes", "change_ids", "sites", "watches", "alerts", "price_lists", "turns", "site_notes"];
     let definitions = ["definitions", "definition_sources", "definition_head", "definition_keys"];
-    for table in written.into_iter().chain(others).chain(definitions).chain(["list_links", "last_lists"]) {
+    for table in written.into_iter().chain(others).chain(["list_links", "last_lists"]).chain(definitions) {
         let count = AssertSqlSafe(format!("SELECT COUNT(*) FROM {table}"));
         counts.push(sqlx::query_scalar(count).fetch_one(&mut *session).await.unwrap());
     }
