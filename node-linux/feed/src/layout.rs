@@ -9,6 +9,7 @@ use symphony_model::{
 };
 
 use crate::{
+    compat,
     headings::Headings,
     key::{Key, Roles},
     lines::{self, Place},
@@ -103,7 +104,7 @@ impl Layout {
     pub(crate) fn columns(&self) -> Vec<ListColumn> {
         let roles = self.roles.iter().map(|(role, column)| (*column, role.name()));
         let all: BTreeMap<_, _> =
-            roles.chain(self.others.iter().map(|(column, name)| (*column, name.as_str()))).collect();
+            self.others.iter().map(|(column, name)| (*column, name.as_str())).chain(roles).collect();
         let describe = |(column, field): (usize, &str)| ListColumn {
             letter: letter(column),
             heading: start_of(self.headings.text(column)),
@@ -169,7 +170,13 @@ impl Layout {
         let separator =
             settings.decimal.as_deref().map(|it| if it == "," { Separator::Comma } else { Separator::Point });
         let signs = [self.price.as_ref().and_then(|it| it.sign), currency, headings.title_sign, note_sign];
-        used.retain(|column, _| !self.roles.values().any(|taken| taken == column));
+        let released = compat::released_columns(&headings.row, settings);
+        for (role, column) in &self.roles {
+            let is_guessed = *role != ColumnRole::Price && !settings.columns.contains_key(role);
+            if !is_guessed || released.as_ref().is_none_or(|columns| columns.contains(column)) {
+                used.remove(column);
+            }
+        }
         self.others = field_names(&used, &self.roles);
         self.prices = evidence.decide(separator, signs.into_iter().flatten());
         (self.lines, self.footer) = (lines, footer.filter(|_| has_prices));

@@ -11,12 +11,14 @@
 //! - `sample`, `price_choice`, `key`, `layout`: the meaning of each column, by its heading and its cells.
 //! - `lines`, `skipped`, `shift`: rows that are not one item each, or whose cells have moved.
 //! - `amount`, `price`, `identifier`, `stock`, `row`: from cells to an item.
+//! - `compat`: the fields that release 0.2 gives.
 //! - `check`, `twins`, `remarks`, `refusal`: the reading of a whole list, and its report.
 
 mod amount;
 mod archive;
 mod charset;
 mod check;
+mod compat;
 mod encoding;
 mod headings;
 mod identifier;
