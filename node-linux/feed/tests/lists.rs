@@ -3,12 +3,12 @@
 // Helpers of tests may panic.
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, clippy::panic)]
 
-use std::{
-    io::{Cursor, Write as _},
-    ops::ControlFlow,
-};
+mod samples;
+
+use std::{io::Write as _, ops::ControlFlow};
 
 use proptest::prelude::*;
+use samples::zipped;
 use serde_json::{Value, json};
 use symphony_feed::{Scope, check};
 use symphony_model::{feed::ListReport, item::Item};
@@ -49,16 +49,6 @@ fn prices(cells: &[&str], settings: Value) -> Vec<String> {
     let price = |item: &Item| item.price().map_or("-".into(), |(_, it)| format!("{} {}", it.amount, it.currency));
     let of_row = |row: usize| items.iter().find(|item| item.fields["sku"] == row.to_string().as_str());
     (0..cells.len()).map(|row| of_row(row).map_or("bad".into(), price)).collect()
-}
-
-fn zipped(files: &[(&str, &[u8])]) -> Vec<u8> {
-    let mut zip = zip::ZipWriter::new(Cursor::new(Vec::new()));
-    for (name, content) in files {
-        let stored = zip::write::SimpleFileOptions::default().compression_method(zip::CompressionMethod::Stored);
-        zip.start_file(*name, stored).unwrap();
-        zip.write_all(content).unwrap();
-    }
-    zip.finish().unwrap().into_inner()
 }
 
 fn gzipped(content: &[u8]) -> Vec<u8> {
