@@ -56,6 +56,8 @@ pub struct WebClient {
     client: Client,
     /// Without a token, it can only read.
     bearer: Option<Bearer>,
+    /// Whether the members of the cluster answer only with the token.
+    is_private: bool,
 }
 
 impl WebClient {
@@ -67,12 +69,12 @@ impl WebClient {
 
     /// Returns a client that trusts the certificate authorities of `tls`.
     pub fn with_tls(tls: &Tls, bearer: Option<Bearer>) -> Result<Self, ClientError> {
-        Ok(Self { client: build(builder(), tls)?, bearer })
+        Ok(Self { client: build(builder(), tls)?, bearer, is_private: false })
     }
 
     /// Returns a client without a token that opens a new connection for each request.
     pub fn without_pool(tls: &Tls) -> Result<Self, ClientError> {
-        Ok(Self { client: build(builder().pool_max_idle_per_host(0), tls)?, bearer: None })
+        Ok(Self { client: build(builder().pool_max_idle_per_host(0), tls)?, bearer: None, is_private: false })
     }
 
     /// Returns a client without a token, which trusts Mozilla's certificate authorities.
@@ -83,7 +85,19 @@ impl WebClient {
     /// Returns the same client without the token, for servers that must not learn it.
     #[must_use]
     pub fn without_token(&self) -> Self {
-        Self { client: self.client.clone(), bearer: None }
+        Self { bearer: None, ..self.clone() }
+    }
+
+    /// Sets whether the members of the cluster answer only with the token.
+    #[must_use]
+    pub fn private_if(self, is_private: bool) -> Self {
+        Self { is_private, ..self }
+    }
+
+    /// Returns a client that only reads from members. It has the token only if they need it.
+    #[must_use]
+    pub fn for_reading(&self) -> Self {
+        if self.is_private { self.clone() } else { self.without_token() }
     }
 
     /// Stores a batch of items: `POST /v1/items`.
@@ -158,7 +172,7 @@ impl WebClient {
 
     /// Returns the report of a web node, manager or scraper on the pipeline: `GET /v1/pipeline`.
     pub async fn pipeline(&self, base_url: &str) -> Result<PipelineReport, ClientError> {
-        let request = self.client.get(join(base_url, "/v1/pipeline")).timeout(PIPELINE_TIMEOUT);
+        let request = self.authorized(self.client.get(join(base_url, "/v1/pipeline"))).timeout(PIPELINE_TIMEOUT);
         read(check(send(request).await?).await?).await
     }
 

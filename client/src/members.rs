@@ -13,7 +13,7 @@ const CHANGE_TIMEOUT: Duration = Duration::from_secs(15);
 impl WebClient {
     /// Returns the members of the election, as a node knows them: `GET /v1/members`.
     pub async fn members(&self, base_url: &str) -> Result<Members, ClientError> {
-        let request = self.client.get(join(base_url, "/v1/members")).timeout(LEADER_TIMEOUT);
+        let request = self.authorized(self.client.get(join(base_url, "/v1/members"))).timeout(LEADER_TIMEOUT);
         read(check(send(request).await?).await?).await
     }
 
@@ -45,7 +45,8 @@ impl WebClient {
 
     /// Returns the value that the members share: `GET /v1/value`.
     pub async fn value(&self, leader_url: &str) -> Result<String, ClientError> {
-        read(check(send(self.client.get(join(leader_url, "/v1/value")).timeout(CHANGE_TIMEOUT)).await?).await?).await
+        let request = self.authorized(self.client.get(join(leader_url, "/v1/value"))).timeout(CHANGE_TIMEOUT);
+        read(check(send(request).await?).await?).await
     }
 
     /// Replaces that value, and returns when the members have agreed: `PUT /v1/value`. With a `term`, it is refused in

@@ -27,9 +27,12 @@ pub const DOS_ENCODING: &str = "cp850";
 pub struct FeedSettings {
     /// Name of the feed, which is the site of its items.
     pub name: String,
-    /// Pattern for the paths of its files; empty if it has only a `url`.
+    /// Pattern for the paths of its files; empty if it has only a `url` or uploads.
     #[serde(default)]
     pub path: String,
+    /// Whether its lists are uploaded over HTTP, so that it needs neither `path` nor `url`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub upload: bool,
     /// Whether a list has only the items that have changed.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub changes_only: bool,
@@ -125,7 +128,7 @@ impl ColumnRole {
 }
 
 /// How a file was read. The database stores this as JSON.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(default)]
 pub struct ListReport {
     /// Why the whole list cannot be used, with the remedy.
@@ -151,11 +154,12 @@ pub struct ListReport {
     pub first_rows: Vec<ShownRow>,
     /// What the feed remembers of the list; none if its columns were not found.
     #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(skip)]
     pub reading: Option<ListReading>,
 }
 
 /// A column, and the field that it becomes.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct ListColumn {
     /// Its letter in a spreadsheet.
     pub letter: String,
@@ -166,7 +170,7 @@ pub struct ListColumn {
 }
 
 /// Why a row cannot be read.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct RowProblem {
     /// Number of the row in a spreadsheet, from 1.
     pub row: u32,
@@ -186,7 +190,7 @@ impl fmt::Display for RowProblem {
 }
 
 /// A row as it is in the file, and what became of it.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct ShownRow {
     /// Number of the row, from 1.
     pub row: u32,

@@ -49,7 +49,7 @@ impl ManagerRole {
         let role = symphony_pipeline::manager::ManagerRole {
             config,
             fetches_files,
-            download: None,
+            fetchers: None,
             broker,
             database: database.into(),
             mailer,

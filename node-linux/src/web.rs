@@ -45,7 +45,7 @@ pub async fn serve(
     others: Router,
     shutdown: CancellationToken,
 ) -> std::io::Result<()> {
-    live::serve(listener.into(), web.into(), None, others, shutdown).await
+    live::serve([listener.into()], web.into(), None, others, shutdown).await
 }
 
 /// Returns the routes of the web role.

@@ -36,6 +36,10 @@ pub(crate) struct Dialect {
     pub(crate) has_field: &'static str,
     /// Condition: the field `$FIELD` of the item has the value `$VALUE` as text. Money is compared by its amount.
     pub(crate) field_is: &'static str,
+    /// Begins a transaction that reads the database as it is at one moment.
+    pub(crate) snapshot: &'static str,
+    /// Returns the `name` and the `kind` of each column of the table `$1`: `number`, `serial`, `text`, `json` or `bytes`.
+    pub(crate) columns: &'static str,
     /// Reads `$COLUMNS` of `$SOME` items once for each row of the query `$EACH`.
     for_each: &'static str,
 }
@@ -107,6 +111,11 @@ static POSTGRES: Dialect = Dialect {
     text_index: TextIndex::Trigram,
     has_field: "fields ? $FIELD",
     field_is: "COALESCE(fields -> $FIELD ->> 'amount', fields ->> $FIELD) = $VALUE",
+    snapshot: "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY",
+    columns: "
+        SELECT attname::text AS name, CASE WHEN attidentity <> '' THEN 'serial' WHEN atttypid = 'bigint'::regtype THEN 'number'
+            WHEN atttypid = 'jsonb'::regtype THEN 'json' WHEN atttypid = 'bytea'::regtype THEN 'bytes' ELSE 'text' END AS kind
+        FROM pg_attribute WHERE attrelid = $1::regclass AND attnum > 0 AND NOT attisdropped ORDER BY attnum",
     for_each: "SELECT chosen.* FROM ($EACH) AS one, LATERAL (SELECT $COLUMNS $SOME) AS chosen",
 };
 
@@ -126,6 +135,7 @@ static SQLITE: Dialect = Dialect {
         ("position(convert_to($1, 'UTF8') in content)", "instr(content, CAST($1 AS BLOB))"),
         ("'changes'::regclass::oid::bigint", "0"),
         ("AS BYTEA", "AS BLOB"),
+        ("OVERRIDING SYSTEM VALUE", ""),
         ("gen_random_uuid()", "hex(randomblob(16))"),
     ],
     migration_setup: "PRAGMA busy_timeout = 30000",
@@ -167,6 +177,11 @@ static SQLITE: Dialect = Dialect {
     field_is: "EXISTS (SELECT 1 FROM json_each(items.fields) AS field WHERE field.key = $FIELD AND $VALUE =
         CASE WHEN field.type = 'object' THEN COALESCE(field.value ->> 'amount', field.value)
         WHEN field.type IN ('true', 'false') THEN field.type ELSE CAST(field.value AS TEXT) END)",
+    snapshot: "BEGIN",
+    // The number of an item is only for the text index, which gives it anew.
+    columns: "
+        SELECT name, CASE type WHEN 'INTEGER' THEN 'number' WHEN 'BLOB' THEN 'bytes' ELSE 'text' END AS kind
+        FROM pragma_table_info($1) WHERE name <> 'number' ORDER BY cid",
     for_each: "SELECT $COLUMNS FROM ($EACH) AS one CROSS JOIN items WHERE number IN (SELECT number $SOME)",
 };
 

@@ -7,8 +7,8 @@
 //! The store decides nothing about items, alerts and lists. It reads the inputs of a function of `symphony-model`, and
 //! writes its results.
 //!
-//! A statement is a constant in PostgreSQL's SQL, and `dialect` has all that SQLite spells differently. `search`
-//! composes its statements, and a few others vary a phrase. `log.filter = "sqlx::query=debug"` shows each as an escaped
+//! A statement is a constant in PostgreSQL's SQL, and `dialect` has all that SQLite spells differently. `search` and
+//! `transfer` compose their statements, and a few others vary a phrase. `log.filter = "sqlx::query=debug"` shows each as an escaped
 //! string, without the values of its parameters.
 //!
 //! A module uses only those above it. This crate promises nothing to other programs. They use `symphony-adapters`.
@@ -30,7 +30,7 @@ mod write;
 /// The migrations: runs them when the store is opened, and tries them for `config check --connect`.
 mod schema {
     pub(crate) mod check;
-    mod migrations;
+    pub(crate) mod migrations;
     mod open;
     mod plan;
     mod requirements;
@@ -125,16 +125,27 @@ mod work {
     mod turns;
 }
 
+mod credentials;
+
 mod letters;
+
+mod preferences;
 
 mod retention;
 
 mod status;
 
+/// Backups, and the move from SQLite to PostgreSQL.
+mod transfer {
+    pub(crate) mod backup;
+    pub(crate) mod copy;
+}
+
 pub use symphony_protocols::sql::{DatabaseError, Lock};
 
 pub use self::{
     alerts::bundle::Bundle,
+    credentials::{CredentialKind, ProgramToken},
     definitions::latest::{DefinitionHead, Revised},
     files::dead::cut_reason,
     letters::{LetterFilter, NewLetter, StoredLetter},
@@ -147,4 +158,8 @@ pub use self::{
     search::scan::ItemScan,
     sites::summary::RunSummary,
     store::Store,
+    transfer::{
+        backup::{backup, prepare_restore},
+        copy::copy,
+    },
 };

@@ -1,13 +1,23 @@
 //! The handle of the database.
 
-use std::fmt;
+use std::{fmt, time::Duration};
 
 use futures_util::future::BoxFuture;
 use symphony_protocols::sql::{Database, DatabaseError, Lock};
+use tokio::{
+    sync::watch,
+    time::{Instant, timeout},
+};
 
 use crate::dialect::Dialect;
 use crate::query::session::{Parameters, Rows, Session};
 use crate::query::value;
+
+/// Time without a write after which the store of a sole writer is at rest.
+const REST_AFTER: Duration = Duration::from_secs(5);
+
+/// Longest pause of a periodic task meanwhile. Work that falls due by the clock may be this late.
+const REST_MAX: Duration = Duration::from_secs(10);
 
 /// The shared database. Cheap to clone.
 #[derive(Clone)]
@@ -18,6 +28,8 @@ pub struct Store {
     pub(crate) cluster: String,
     /// Hash of the members that it began with.
     pub(crate) origin: u32,
+    /// When the latest write began, if no other process writes.
+    pub(crate) written_at: Option<watch::Sender<Instant>>,
 }
 
 /// Omits the pool, whose URL may hold a password.
@@ -33,6 +45,25 @@ impl Store {
     #[must_use]
     pub fn of_cluster(self, name: &str, origin: u32) -> Self {
         Self { cluster: value::text(name), origin, ..self }
+    }
+
+    /// Declares that only this handle and its clones write. Periodic tasks can then [rest](Store::rest).
+    #[must_use]
+    pub fn of_sole_writer(self) -> Self {
+        Self { written_at: Some(watch::Sender::new(Instant::now())), ..self }
+    }
+
+    /// Returns whether it is known that nobody has tried to write lately.
+    #[must_use]
+    pub fn is_at_rest(&self) -> bool {
+        self.written_at.as_ref().is_some_and(|at| at.borrow().elapsed() >= REST_AFTER)
+    }
+
+    /// Delays a task that looks for work in the database, while the store is at rest. The next write ends the wait.
+    pub async fn rest(&self) {
+        if let Some(mut writes) = self.written_at.as_ref().map(watch::Sender::subscribe).filter(|_| self.is_at_rest()) {
+            let _ = timeout(REST_MAX, writes.changed()).await;
+        }
     }
 
     /// Returns whether the database is a SQLite file.
@@ -68,7 +99,8 @@ impl Store {
     }
 
     pub(crate) fn new(database: Database) -> Self {
-        Self { dialect: Dialect::of(database.connector()), database, cluster: String::new(), origin: 0 }
+        let dialect = Dialect::of(database.connector());
+        Self { dialect, database, cluster: String::new(), origin: 0, written_at: None }
     }
 
     pub(crate) async fn session(&self) -> Result<Session, DatabaseError> {

@@ -9,6 +9,9 @@ use super::FeedSettings;
 /// The start of the path of a fetched file. A path from the FTP server starts with `/`.
 const PATH_PREFIX: &str = "url:";
 
+/// The same for a file that was uploaded over HTTP.
+const UPLOAD_PREFIX: &str = "upload:";
+
 /// Longest name of a fetched file, in characters.
 const NAME_LEN_MAX: usize = 100;
 
@@ -119,14 +122,22 @@ impl FeedSettings {
     /// Returns the settings by which a list is read. They have no secrets.
     #[must_use]
     pub fn without_link(&self) -> Self {
-        let (headers, private_network) = (BTreeMap::new(), false);
-        Self { url: None, every: None, user: None, password: None, headers, private_network, ..self.clone() }
+        let (url, every, user, password, headers, private_network, upload) = Default::default();
+        Self { url, every, user, password, headers, private_network, upload, ..self.clone() }
     }
 }
 
-/// Returns the name of the feed whose link has given the file with this path.
+/// Returns the name of the feed for which the file with this path was fetched or uploaded. It is empty for a file that
+/// was stored only to be looked at.
 pub fn feed_of_path(path: &str) -> Option<&str> {
-    Some(path.strip_prefix(PATH_PREFIX)?.rsplit_once('/')?.0)
+    Some(path.strip_prefix(PATH_PREFIX).or_else(|| path.strip_prefix(UPLOAD_PREFIX))?.rsplit_once('/')?.0)
+}
+
+/// Returns the path under which an upload is stored: `upload:FEED/NAME`.
+pub fn upload_path(feed: &str, name: &str) -> String {
+    let last = name.rsplit(['/', '\\']).next().unwrap_or_default();
+    let name: String = last.chars().filter(|char| !char.is_control()).take(NAME_LEN_MAX).collect();
+    format!("{UPLOAD_PREFIX}{feed}/{}", if name.is_empty() { "list" } else { &name })
 }
 
 /// Returns the last segment of the path of a URL, or else its host.

@@ -151,6 +151,12 @@ impl Definition {
         self.contents.last() == Some(&declaration.content)
     }
 
+    /// Makes it a definition of the API, which stays when the files drop it.
+    pub fn disown(&mut self) {
+        self.declarations.clear();
+        self.contents.clear();
+    }
+
     /// Returns the keys by which the database finds this row.
     pub fn keys(&self) -> Vec<String> {
         let names = [&self.name, &self.id].into_iter().chain(&self.former_names);

@@ -11,7 +11,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
 use serde::Deserialize;
 
-use super::work::{Ended, Grant, LEASE_MS, Orders, Poll, Running, SiteRef};
+use super::work::{Ended, Grant, LEASE_MS, Orders, Poll, RunProgress, Running, SiteRef};
 
 /// Time after its last poll at which a scraper counts as dead. It has stopped fetching by then.
 pub const SILENT_AFTER_MS: i64 = LEASE_MS.cast_signed() + 5_000;
@@ -137,6 +137,12 @@ impl Schedule {
         }
     }
 
+    /// Returns how far the run of a site has come, by the last poll of its scraper.
+    pub fn progress(&self, site: &str) -> Option<RunProgress> {
+        let running = &self.scrapers.get(self.holder(site)?)?.running;
+        running.iter().find(|run| run.site == site).map(|run| run.progress)
+    }
+
     /// Returns the orders for a scraper; none if it has not declared its sites. The grants lack their settings.
     pub fn poll(&mut self, poll: &Poll, now_ms: i64) -> Option<Orders> {
         let scraper = self.scrapers.get_mut(&poll.scraper).filter(|it| it.process == Some(poll.process))?;
@@ -228,7 +234,7 @@ impl Schedule {
             } else if self.goes_to(wish, *due_at_ms, &poll.scraper, poll.running.len() + started.len(), now_ms) {
                 large_slots -= usize::from(is_large);
                 let Wish { site, version, wanted_at_ms, hosts, .. } = wish.clone();
-                started.push(Running { site: id.clone(), hosts, version: Some(version), rest_ms: 0 });
+                started.push(Running { site: id.clone(), hosts, version: Some(version), ..Running::default() });
                 orders.start.push(Grant { site, version, wanted_at_ms, is_large, settings: None });
             }
         }

@@ -117,6 +117,20 @@ pub struct Running {
     pub version: Option<u64>,
     /// Time before the hosts may get the next request.
     pub rest_ms: u64,
+    /// How far it has come.
+    #[serde(default)]
+    pub progress: RunProgress,
+}
+
+/// How far a run has come.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct RunProgress {
+    /// Pages that it has visited.
+    pub pages_visited: u64,
+    /// Known pages that it has not visited yet.
+    pub pages_waiting: u64,
+    /// Items that it has found.
+    pub items_seen: u64,
 }
 
 /// A run that has ended.

@@ -135,7 +135,7 @@ impl Cluster {
         path: &str,
         timeout: Duration,
     ) -> Result<T, Problem> {
-        let (client, path) = (self.client.without_token(), format!("{path}?node={}", member.id));
+        let (client, path) = (self.client.for_reading(), format!("{path}?node={}", member.id));
         client.get_json(url_of(member)?, &path, timeout).await.map_err(|error| relayed(member, error))
     }
 }

@@ -91,19 +91,36 @@ impl Config {
         format!("{}://{}", self.tls.scheme(), reachable(address))
     }
 
+    /// Returns the path of `web.public_url`, below which a private server has all its routes a second time.
+    pub fn base_path(&self) -> Option<String> {
+        let url = Url::parse(self.web.public_url.as_ref().filter(|_| self.api.private)?).ok()?;
+        Some(url.path().trim_end_matches('/').to_owned()).filter(|path| is_base_path(path))
+    }
+
     /// Returns whether each run that has changed something causes a mail.
     pub fn mails_runs(&self, has_rules: bool) -> bool {
         self.mail.run_digest.unwrap_or(!has_rules)
     }
 }
 
-/// Returns the feed whose link has given a file, or else the first whose pattern fits. The scraper's reports belong to none.
+/// Returns the feed that a file was fetched or uploaded for, or else the first whose pattern fits. Reports have none.
 pub fn feed_of<'a>(feeds: &'a [FeedSettings], path: &str) -> Option<&'a FeedSettings> {
     if let Some(name) = feed_of_path(path) {
         return feeds.iter().find(|feed| feed.name == name);
     }
     let fits = |feed: &&FeedSettings| PathPattern::try_from(feed.path.clone()).is_ok_and(|it| it.matches_end(path));
     feeds.iter().filter(|feed| !feed.path.is_empty() && !is_report(path)).find(fits)
+}
+
+/// Returns whether a reverse proxy can put the routes below a path, such as `/prices`.
+pub fn is_base_path(path: &str) -> bool {
+    const OWN: [&str; 8] = ["app", "v1", "leader", "follower", "healthz", "readyz", "metrics", "openapi.json"];
+    let is_plain = |segment: &str| {
+        segment.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"._~-".contains(&byte))
+            && !matches!(segment, "" | "." | "..")
+    };
+    let Some(path) = path.strip_prefix('/') else { return false };
+    path.split('/').all(is_plain) && !path.split('/').next().is_some_and(|first| OWN.contains(&first))
 }
 
 /// Returns the port on all addresses of this machine.
@@ -162,6 +179,8 @@ pub struct Api {
     pub hosts: Vec<String>,
     /// Whether sites from the API may reach private addresses, and use a proxy of their own.
     pub private_network: bool,
+    /// Whether reading needs a login or a token too.
+    pub private: bool,
 }
 
 impl Api {

@@ -128,6 +128,10 @@ fn web_and_manager(check: &mut Check<'_>, config: &Config) {
     for (key, url) in [("url", &config.web.url), ("public_url", &config.web.public_url)] {
         check.accept(url.as_deref().map_or(Ok(()), text::http_url), &Path::new("web", key));
     }
+    let public_url = config.web.public_url.as_deref().and_then(|url| text::page_url(url).ok());
+    let has_path = config.api.private && public_url.is_some_and(|url| url.path() != "/");
+    let message = "its path may have letters, digits and ._~- but must not begin like a route, such as /app or /v1";
+    check.require(!has_path || config.base_path().is_some(), &Path::new("web", "public_url"), message);
     for (path, urls) in [
         (Path::new("web", "managers"), &config.web.managers),
         (Path::new("manager", "web"), &config.manager.web),

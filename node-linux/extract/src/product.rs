@@ -7,6 +7,7 @@
 mod address;
 mod amounts;
 mod apollo;
+mod choices;
 mod details;
 mod entry;
 mod forms;
@@ -42,11 +43,11 @@ use symphony_model::item::Doubt;
 pub use symphony_model::item::Source;
 use url::Url;
 
-pub use self::entry::gtin;
 use self::{
     address::Addresses, entry::Entry, metadata::Metadata, page::Page, schema::Structured, shown::Shown,
     subject::Evidence,
 };
+pub use self::{choices::shown_amounts, entry::gtin};
 use crate::{
     html::{Deadline, Unreadable},
     locale::Locale,

@@ -4,31 +4,41 @@ mod letter;
 mod line;
 mod list_notices;
 mod notices;
+pub mod sample;
+pub mod trial;
 pub mod webhook;
 
 use symphony_config::Config;
 use symphony_model::alert::Rule;
-use tokio::sync::Notify;
+use tokio::sync::{Notify, watch};
 
 pub(crate) use self::list_notices::{list_page, standing};
 pub use self::{
     line::Line,
     notices::{Notices, encoded, many},
 };
+use crate::preferences::General;
 
 /// The wording by which a leader reports changes.
 pub(crate) struct Alerting {
-    pub(crate) notices: Notices,
+    /// `web.public_url`, and the base URL of the pages if nobody has set one.
+    public_url: Option<String>,
+    usual_url: String,
+    general: watch::Receiver<General>,
     /// Tells the outbox that a run has ended.
     pub(crate) run_ended: Notify,
 }
 
 impl Alerting {
     /// Reads the settings. `own_url` is the base URL of this node.
-    pub(crate) fn new(config: &Config, own_url: &str) -> Self {
-        let pages = config.web.public_url.as_ref().or(config.web.managers.first());
-        let notices = Notices::new(pages.map_or(own_url, String::as_str));
-        Self { notices, run_ended: Notify::new() }
+    pub(crate) fn new(config: &Config, own_url: &str, general: watch::Receiver<General>) -> Self {
+        let usual_url = config.web.managers.first().map_or(own_url, String::as_str).to_owned();
+        Self { public_url: config.web.public_url.clone(), usual_url, general, run_ended: Notify::new() }
+    }
+
+    pub(crate) fn notices(&self) -> Notices {
+        let general = self.general.borrow();
+        Notices::new(self.public_url.as_ref().or(general.public_url.as_ref()).unwrap_or(&self.usual_url))
     }
 }
 

@@ -20,7 +20,7 @@ const RETRY_MAX: Duration = Duration::from_secs(5);
 
 /// Opens the database, and retries while it is unavailable. In the meantime, `listener` answers that the role is not
 /// ready. Returns none if `shutdown` came first.
-pub(crate) async fn open_database(
+pub async fn open_database(
     settings: &config::Database,
     tls: &Tls,
     health: &Health,

@@ -3,11 +3,13 @@
 mod audit;
 mod dead_api;
 mod dead_letters;
+pub(crate) mod errands;
 mod files;
 mod finder;
 mod leader_api;
 mod links;
 mod live;
+mod mail_server;
 mod mails;
 mod parts;
 mod pipeline_api;
@@ -34,6 +36,8 @@ use symphony_service::listen;
 use tokio_util::sync::CancellationToken;
 
 use crate::{PipelineError, database::open_database};
+pub use errands::{Fetchers, Preview};
+pub use files::media_type;
 pub use links::Download;
 pub use parts::{ManagerError, ManagerRole};
 
@@ -43,6 +47,7 @@ pub(crate) static OPENAPI: LazyLock<serde_json::Value> = LazyLock::new(|| {
         ("Items", crate::web::reading::describe()),
         ("Changes", crate::change_feed::describe()),
         ("Sites, feeds and rules", crate::web::definitions::routes::describe()),
+        ("Imports, previews and settings", crate::web::steering::describe()),
         ("Problems", dead_api::describe()),
         ("Traces", trace_api::describe()),
         ("Leader", leader_api::describe()),
@@ -55,7 +60,7 @@ pub(crate) static OPENAPI: LazyLock<serde_json::Value> = LazyLock::new(|| {
 });
 
 /// Runs the role until `shutdown`.
-pub async fn run(config: Config, download: Download, shutdown: CancellationToken) -> Result<(), PipelineError> {
+pub async fn run(config: Config, fetchers: Fetchers, shutdown: CancellationToken) -> Result<(), PipelineError> {
     let (listener, tls) = listen::open(config.manager.listen, &config).await?;
     let health = Health::new();
     let mailer = mailer(&config.mail, &tls)?;
@@ -66,7 +71,7 @@ pub async fn run(config: Config, download: Download, shutdown: CancellationToken
     let manager = ManagerRole {
         config,
         fetches_files: true,
-        download: Some(download),
+        fetchers: Some(fetchers),
         broker: broker.clone(),
         database: database.clone(),
         mailer,

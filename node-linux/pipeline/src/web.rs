@@ -9,19 +9,24 @@ mod export;
 pub(crate) mod failure;
 mod feeds;
 mod files;
+mod imports;
 mod items;
 pub mod leadership;
 mod managers;
 mod openapi;
 mod outbox;
 mod pages;
+mod previews;
 pub(crate) mod reading;
 mod retention;
 mod runs;
 mod server;
+mod settings;
 mod shared_database;
 mod state;
+pub(crate) mod steering;
 mod ticks;
+pub(crate) mod uploads;
 mod watchdog;
 mod work;
 
@@ -32,7 +37,7 @@ use symphony_config::{self as config, Config};
 use symphony_protocols::{
     broker::Broker,
     driver::{Commander, Status},
-    http::{Bearer, Health, Listener},
+    http::{Bearer, Health, Listener, Proxy, require_token},
     tls::Tls,
 };
 use symphony_raft::{Command, Term};
@@ -61,14 +66,27 @@ pub struct WebNode {
     raises: mpsc::Receiver<u64>,
     bearer: Bearer,
     health: Health,
+    proxy: Proxy,
     own_queue: Option<Arc<dyn Broker>>,
+    /// The listener for users, if this is the only node of `symphony serve`.
+    front: Option<Listener>,
+}
+
+/// How a node comes to its cluster and its database.
+pub enum Setup {
+    /// A node without state asks whether the other members run a cluster already.
+    Member,
+    /// It does not ask.
+    Founder,
+    /// It is the only node. It shares this database with the other roles of its process, and has this listener for users.
+    Standalone(Box<Store>, Listener),
 }
 
 /// Runs the role until `shutdown`.
 pub async fn run(config: &Config, shutdown: CancellationToken) -> Result<(), PipelineError> {
     let hangups = Hangups::listen().map_err(ServiceError::system("wait for SIGHUP"))?;
     let (listener, tls) = listen::open(config.web.listen, config).await?;
-    match WebNode::start(config, &tls, listener, false, &shutdown).await? {
+    match WebNode::start(config, &tls, listener, Setup::Member, &shutdown).await? {
         Some(node) => node.serve(hangups, None, shutdown).await,
         None => Ok(()),
     }
@@ -76,21 +94,24 @@ pub async fn run(config: &Config, shutdown: CancellationToken) -> Result<(), Pip
 
 impl WebNode {
     /// Waits for the database and joins the election. Returns none if `shutdown` came first.
-    ///
-    /// With `may_found`, a node without state does not ask whether the other members run a cluster already.
     pub async fn start(
         config: &Config,
         tls: &Tls,
         listener: Listener,
-        may_found: bool,
+        setup: Setup,
         shutdown: &CancellationToken,
     ) -> Result<Option<Self>, PipelineError> {
         let health = Health::new();
         let bearer = config.api.bearer()?;
         let url = public_url(&config.web, &listener)?;
         // Opening the database migrates it, so the checks that could refuse the start come first.
-        let prepared = election::prepare(&config.node).await.map_err(NodeError::from)?.founding_if(may_found);
-        let opened = open_database(&config.database, tls, &health, listener, shutdown).await?;
+        let prepared = election::prepare(&config.node).await.map_err(NodeError::from)?;
+        let prepared = prepared.founding_if(!matches!(setup, Setup::Member));
+        let proxy = Proxy::with_tls(tls, listener.scheme()).map_err(NodeError::from)?;
+        let (opened, front) = match setup {
+            Setup::Standalone(database, front) => (Some((*database, listener)), Some(front)),
+            _ => (open_database(&config.database, tls, &health, listener, shutdown).await?, None),
+        };
         let Some((database, listener)) = opened else { return Ok(None) };
         shared_database::warn_of_separate_files(&database, &config.node);
         let started = RunningNode::start(prepared, config, config.web.url.as_deref(), tls, &health, listener, shutdown);
@@ -104,9 +125,22 @@ impl WebNode {
             client: node.client().clone(),
             raise,
             health: health.clone(),
+            sends_mail: front.is_none(),
         };
         let config = config.clone();
-        Ok(Some(Self { config, listener, database, node, promotion, raises, bearer, health, own_queue: None }))
+        Ok(Some(Self {
+            config,
+            listener,
+            database,
+            node,
+            promotion,
+            raises,
+            bearer,
+            health,
+            proxy,
+            own_queue: None,
+            front,
+        }))
     }
 
     /// Lets the menu of the pages count the dead letters of a queue that belongs to this process.
@@ -127,28 +161,41 @@ impl WebNode {
         dev: Option<DevControl>,
         shutdown: CancellationToken,
     ) -> Result<(), PipelineError> {
-        let Self { config, listener, database, mut node, promotion, raises, bearer, health, own_queue } = self;
+        let Self { config, listener, database, mut node, promotion, raises, bearer, health, proxy, own_queue, front } =
+            self;
         let (mut status, commander) = (node.driver().status(), node.driver().commander());
         let scheme = listener.scheme();
         let own_url = format!("{scheme}://{}", config::reachable(listen::address(&listener)?));
+        let scheme = front.as_ref().map_or(scheme, Listener::scheme);
         let url = promotion.url.clone();
         let stop = CancellationToken::new();
         let (own_cluster, cluster) = watch::channel(None);
         let (leadership, promoter) = leadership::start(promotion, cluster, status.clone(), stop.clone());
         let state = WebState::new(config, &url, database.clone(), leadership.clone(), bearer, health);
+        let state = WebState { is_standalone: front.is_some(), ..state };
         let health = state.health.clone();
         let (cluster, routes) =
             node.operate(move || leadership.current().promoted.is_some() && database_health::is_up(&health));
         own_cluster.send_replace(Some(cluster.clone()));
-        let comparison = shared_database::watch(state.clone(), cluster.clone(), node.client().without_token());
+        let comparison = shared_database::watch(state.clone(), cluster.clone(), node.client().for_reading());
         let comparison = stop.run_until_cancelled(Box::pin(comparison));
-        let managers = Managers::new(&state.config.web.managers, node.client().clone(), state.clone());
+        let managers = Managers::new(&state.config.web.managers, node.client().clone(), proxy, state.clone());
         let frames = Frames { web: state.clone(), own_queue: own_queue.clone() };
-        let console =
-            Console { web: state.clone(), frames, cluster: cluster.clone(), managers: managers.clone(), dev, scheme };
-        let routes = routes.merge(managers.routes()).merge(pages::console_routes(console, &stop));
+        let errands = require_token(managers.clone().errands(), state.bearer.clone());
+        let api =
+            steering::routes().merge(definitions::routes::routes()).with_state(state.clone()).merge(errands.clone());
+        let console = Console {
+            web: state.clone(),
+            frames,
+            cluster: cluster.clone(),
+            managers: managers.clone(),
+            api,
+            dev,
+            scheme,
+        };
+        let routes = routes.merge(managers.routes()).merge(errands).merge(pages::console_routes(console, &stop));
         let server = async {
-            let served = serve(listener, state, own_queue, routes, stop.clone()).await;
+            let served = serve([listener].into_iter().chain(front), state, own_queue, routes, stop.clone()).await;
             // If the server fails, stop the node.
             shutdown.cancel();
             served

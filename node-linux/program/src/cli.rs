@@ -14,6 +14,7 @@ use crate::{
         board::{self, BoardCommand},
         cert::CertCommand,
         config::ConfigCommand,
+        data::DataCommand,
         dead::{DlqCommand, FilesCommand, MailCommand},
         definitions::{self, DefinitionCommand, SiteCommand},
         export::{self, ExportOptions},
@@ -33,10 +34,11 @@ use roles::RoleCommand;
 
 const EXAMPLES: &str = "\
 Examples:
-  symphony dev                      run the whole pipeline in one process
+  symphony serve                    track prices, and steer it in the browser
   symphony preview URL              show the product and the price at an address
-  symphony dev URL                  track them
   symphony site add URL             track one more shop, without a restart
+  symphony backup prices.backup     save everything in one file
+  symphony dev                      see a demonstration of the whole pipeline
   symphony export -o items.xlsx     save all items as a spreadsheet
   symphony web -c web.toml --id 2   run web node 2 of a cluster
   symphony config example           print all keys with their defaults
@@ -101,6 +103,8 @@ pub(crate) enum Command {
     /// Save items, changes, sites or files as CSV, XLSX or JSON Lines
     #[command(after_help = export::EXAMPLES)]
     Export(ExportOptions),
+    #[command(flatten)]
+    Data(DataCommand),
     #[command(flatten)]
     Operate(OperateCommand),
     /// Check or show the configuration, without its secrets
@@ -188,6 +192,7 @@ impl Cli {
             | Command::Init(_)
             | Command::Packet { .. } => (None, None, Vec::new()),
             Command::Operate(command) => (command.options(), None, Vec::new()),
+            Command::Data(command) => (Some(&command.data().options), None, command.settings()),
             Command::Health(health) => (Some(&health.options), None, Vec::new()),
             Command::Member { command } => (Some(command.options()), None, Vec::new()),
             Command::Board { command } => (command.options(), None, Vec::new()),

@@ -4,6 +4,7 @@ pub(crate) mod alerts;
 pub(crate) mod board;
 pub mod cert;
 pub(crate) mod config;
+pub(crate) mod data;
 pub(crate) mod dead;
 pub(crate) mod definitions;
 pub(crate) mod export;

@@ -2,7 +2,6 @@
 
 mod buttons;
 mod control;
-mod data;
 mod error;
 mod feeds;
 mod leader;
@@ -11,11 +10,10 @@ mod once;
 pub(crate) mod options;
 pub(crate) mod plan;
 mod report;
-pub(crate) mod running;
 mod sites;
 mod stalls;
 
-use std::{future::Future, sync::Arc, time::Instant};
+use std::{fs::File, future::Future, sync::Arc, time::Instant};
 
 use futures_util::TryFutureExt as _;
 use symphony_client::WebClient;
@@ -37,6 +35,7 @@ use symphony_store::Store;
 use tokio::{net::TcpListener, sync::watch, task::JoinSet};
 use tokio_util::sync::CancellationToken;
 
+use crate::data_folder;
 use error::DevError;
 use leader::OwnLeader;
 use nodes::Nodes;
@@ -57,13 +56,14 @@ pub(crate) async fn run(options: &DevOptions, config: Config, shutdown: Cancella
     if !options.json {
         report::print_table(&plan);
     }
+    let urls = [plan.config.database.url.clone(), plan.config.broker.url.clone()];
     let stop = CancellationToken::new();
     let mut parts = JoinSet::new();
     let pipeline = Arc::new(start(plan, &mut parts, &stop).await?);
     if !options.json {
         spawn(&mut parts, report::print_events(pipeline.clone(), !options.once, stop.clone()));
     }
-    let watch = data::Watch::start(&options.data, &options.servers)?;
+    let watch = data_folder::Watch::start(&options.data, urls.each_ref())?;
     let result = tokio::select! {
         () = shutdown.cancelled() => Ok(()),
         () = watch.until_lost() => Ok(()),
@@ -73,7 +73,7 @@ pub(crate) async fn run(options: &DevOptions, config: Config, shutdown: Cancella
     // Stop the nodes last, so that the leader can store what is in flight.
     stop.cancel();
     // If the data were deleted, every other error follows from that.
-    let mut result = watch.check().and(result);
+    let mut result = watch.check().map_err(DevError::from).and(result);
     while let Some(ended) = parts.join_next().await {
         result = result.and(ended.unwrap_or_else(|error| Err(part_failed(error))));
     }
@@ -94,6 +94,7 @@ struct Pipeline {
     scraped: CancellationToken,
     /// Health of the manager.
     health: Health,
+    _lock: File,
 }
 
 /// Starts every part as a task, until `stop`.
@@ -110,6 +111,7 @@ async fn start(
     for node in plan.nodes.values() {
         election::prepare(&node.config.node).await?;
     }
+    let lock = data_folder::lock(&plan.data)?;
     let broker = Arc::new(EmbeddedBroker::open(plan.config.broker.url.expose(), &plan.config.broker.queue).await?);
     plan.write_token()?;
     let Plan { config, nodes, shop, ftp, manager, control, addresses, .. } = plan;
@@ -147,7 +149,7 @@ async fn start(
     let role = ManagerRole {
         config: config.clone(),
         fetches_files: true,
-        download: Some(crate::roles::DOWNLOAD),
+        fetchers: Some(crate::roles::FETCHERS),
         broker: broker.clone(),
         database: database.clone(),
         mailer,
@@ -173,7 +175,7 @@ async fn start(
         stop.cancelled().await;
         Ok(())
     });
-    Ok(Pipeline { nodes, broker, database, progress: seen, findings: told, scraped, health })
+    Ok(Pipeline { nodes, broker, database, progress: seen, findings: told, scraped, health, _lock: lock })
 }
 
 fn spawn<E: Into<DevError> + 'static>(

@@ -1,21 +1,25 @@
-//! The command line, its commands and `dev`. It starts the roles, which are in the crates beside this one.
+//! The command line, its commands, `serve` and `dev`. It starts the roles, which are in the crates beside this one.
 //!
 //! - `cli`, `options`, `dual_stack`: the command line; default addresses for IPv4 and IPv6.
 //! - `roles`: starts the role that the command line names.
 //! - `commands`: commands that do one thing and end, such as `status`, `member`, `preview` and `dlq`.
-//! - `dev`: all roles in one process.
+//! - `serve`, `dev`: all roles in one process, for daily use and as a demonstration.
+//! - `data_folder`, `loopback`: the files and the inner sockets of those two.
 //! - `logging`, `output`: the log of roles, through a bounded queue; the output of commands.
 //!
 //! This crate is a part of the program `symphony`. Only that is an interface: names here may change in any release.
 
 mod cli;
 mod commands;
+mod data_folder;
 mod dev;
 mod dual_stack;
 pub mod logging;
+mod loopback;
 mod options;
 mod output;
 mod roles;
+mod serve;
 
 use std::{io, process::ExitCode, time::Duration};
 
@@ -60,6 +64,7 @@ pub fn main(version: &'static str) -> ExitCode {
         },
         Command::Config { command } => commands::config::run(&command, &sources),
         Command::Operate(command) => command.run(&sources),
+        Command::Data(command) => command.run(&sources),
         Command::Health(options) => health::run(&options, &sources),
         Command::Site { command } => command.run(&sources),
         Command::Feed { command } => command.run(Kind::Feed, &sources),
@@ -83,10 +88,13 @@ pub fn main(version: &'static str) -> ExitCode {
 }
 
 fn play(command: &RoleCommand, mut loaded: Loaded) -> ExitCode {
-    if matches!(command, RoleCommand::Scraper(_) | RoleCommand::Dev(_)) {
+    if matches!(command, RoleCommand::Scraper(_) | RoleCommand::Dev(_) | RoleCommand::Serve(_)) {
         symphony_service::memory::share_freed_memory();
     }
     dual_stack::widen_defaults(&mut loaded);
+    if let RoleCommand::Serve(options) = command {
+        serve::settings::fill_defaults(&mut loaded, &options.data.folder);
+    }
     let is_log_set = loaded.is_set("log", "filter");
     let mut warnings = loaded.warnings().to_vec();
     let mut config = loaded.config;
@@ -114,7 +122,7 @@ fn play(command: &RoleCommand, mut loaded: Loaded) -> ExitCode {
     };
     let result = runtime.block_on(async {
         let shutdown = Shutdown::on_signals().map_err(ServiceError::system("wait for signals"))?;
-        tracing::info!(role = %command.role(), version = env!("CARGO_PKG_VERSION"), "starting");
+        tracing::info!(role = %command.name(), version = env!("CARGO_PKG_VERSION"), "starting");
         Box::pin(roles::run(command, config, shutdown)).await
     });
     runtime.shutdown_timeout(RUNTIME_END_MAX);

@@ -36,3 +36,13 @@ fn parse_setting(text: &str) -> Result<Setting, String> {
     let (key, value) = text.split_once('=').ok_or("expected SECTION.KEY=VALUE")?;
     Ok(Setting { flag: format!("--set {key}"), key: key.to_owned(), value: value.to_owned() })
 }
+
+/// Options of `serve`, and of the commands that work on its data.
+#[derive(Debug, Args)]
+pub(crate) struct DataOptions {
+    #[command(flatten)]
+    pub(crate) options: Options,
+    /// Folder of all data, except for a database that database.url names
+    #[arg(long = "data", value_name = "DIR", default_value = crate::data_folder::DEFAULT)]
+    pub(crate) folder: PathBuf,
+}

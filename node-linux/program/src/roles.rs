@@ -2,21 +2,27 @@
 
 use std::error::Error;
 
+use futures_util::TryFutureExt as _;
 use symphony_config::Config;
-use symphony_pipeline::manager::Download;
+use symphony_pipeline::manager::Fetchers;
 use symphony_service::shutdown::Shutdown;
 
-use crate::{cli::roles::RoleCommand, dev};
+use crate::{cli::roles::RoleCommand, dev, serve};
 
-/// The manager fetches lists with the client of the scraper, so that the same rules hold for both.
-pub(crate) const DOWNLOAD: Download = |link, known, tls| Box::pin(symphony_scraper::download(link, known, tls));
+/// The manager fetches lists and previews with the client of the scraper, so that the same rules hold for both.
+pub(crate) const FETCHERS: Fetchers = Fetchers {
+    download: |link, known, tls| Box::pin(symphony_scraper::download(link, known, tls)),
+    preview: |site, tls, browser| {
+        Box::pin(symphony_scraper::preview::for_pages(site, tls, browser).map_err(|error| error.to_string()))
+    },
+};
 
 /// Runs the role until `shutdown` is requested and the work in flight is done.
 pub(crate) async fn run(command: &RoleCommand, mut config: Config, shutdown: Shutdown) -> Result<(), Box<dyn Error>> {
     let shutdown = shutdown.token().clone();
     match command {
         RoleCommand::Web(_) => Box::pin(symphony_pipeline::web::run(&config, shutdown)).await?,
-        RoleCommand::Manager(_) => symphony_pipeline::manager::run(config, DOWNLOAD, shutdown).await?,
+        RoleCommand::Manager(_) => symphony_pipeline::manager::run(config, FETCHERS, shutdown).await?,
         RoleCommand::Scraper(options) => {
             config.scraper.sites.iter_mut().filter(|_| options.once).for_each(|site| site.every = None);
             symphony_scraper::role::run(config, shutdown).await?;
@@ -26,6 +32,7 @@ pub(crate) async fn run(command: &RoleCommand, mut config: Config, shutdown: Shu
         RoleCommand::Node(_) => symphony_cluster::role::run(&config, None, shutdown).await?,
         RoleCommand::Exec(options) => symphony_cluster::role::run(&config, Some(options.job()), shutdown).await?,
         RoleCommand::Dev(options) => Box::pin(dev::run(options, config, shutdown)).await?,
+        RoleCommand::Serve(options) => Box::pin(serve::run(&options.data.folder, config, shutdown)).await?,
     }
     Ok(())
 }

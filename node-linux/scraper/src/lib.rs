@@ -12,7 +12,7 @@
 //! - `deliver`: `publish.rs` sends items to the queue, `again.rs` those that it has lost, and `runs.rs` the
 //!   start, gone items and result of a run; `report.rs` writes CSV and JSON, and `upload.rs` sends them by FTP.
 //! - `progress`: what users see of a run: figures, findings, terminal.
-//! - `plan`, `preview`: the compiled settings of a site; a run without state, for `symphony preview`.
+//! - `plan`, `preview`: the compiled settings of a site; a run without state, for `symphony preview` and the pages.
 //! - `download`: fetches a supplier's price list for the manager and for `symphony preview`.
 //!
 //! This crate is a part of the program `symphony`. Only that is an interface: names here may change in any release.

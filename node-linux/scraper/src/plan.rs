@@ -28,6 +28,10 @@ pub(crate) struct SitePlan {
     pub(crate) title: Option<String>,
     pub(crate) fields: Vec<FieldPlan>,
     pub(crate) mode: Mode,
+    /// Whether each start page is that of a product.
+    pub(crate) products_only: bool,
+    /// Whether the amounts of a page are listed for a user to choose from.
+    pub(crate) lists_amounts: bool,
     /// Whether the scripts of its pages run.
     pub(crate) has_browser: bool,
     /// Whether an address that names a variant stands for that one alone.
@@ -82,6 +86,11 @@ impl SitePlan {
 
     /// Returns whether the crawl looks for products by itself, because no setting says which links to follow.
     pub(crate) fn explores(&self) -> bool {
+        self.finds_variants() && !self.products_only
+    }
+
+    /// Returns whether the crawl follows the links to the variants of a product.
+    pub(crate) fn finds_variants(&self) -> bool {
         self.mode == Mode::Automatic && self.follow.is_none() && self.next.is_none()
     }
 
@@ -126,6 +135,8 @@ impl SitePlan {
             title: site.title.clone(),
             fields: fields.collect::<Result<_, _>>()?,
             mode,
+            products_only: site.products_only,
+            lists_amounts: false,
             has_browser: site.browser,
             only_named_variants: site.variants.as_deref() == Some("named"),
             locale: locale::Settings {
@@ -201,7 +212,7 @@ fn query(key: &str, text: Option<&str>) -> Result<Option<Query>, String> {
 }
 
 fn fingerprint(site: &Site) -> Hash128 {
-    let links = (&site.follow, &site.next);
+    let links = (&site.follow, &site.next, site.products_only);
     let items = (&site.name, &site.item, &site.items_on, &site.script, &site.key, &site.title);
     let fields = (&site.fields, site.is_automatic(), &site.variants, &site.currency, &site.decimal);
     // Headers and the proxy can select another language or currency.

@@ -1,20 +1,33 @@
 //! Reads a site or a saved page as a run would, without state and without publishing.
 
+mod picture;
+
 use std::{
     collections::HashSet,
     sync::{Arc, atomic::AtomicBool},
+    time::Duration,
 };
 
 use symphony_config::Site;
-use symphony_model::item::Item;
+use symphony_model::{
+    item::Item,
+    steering::preview::{ShownAmount, SitePreview},
+};
 use symphony_protocols::{tls::Tls, unix_time::now_ms};
-use tokio::sync::{Semaphore, watch};
+use tokio::{
+    sync::{Semaphore, watch},
+    time::{Instant, timeout, timeout_at},
+};
 use tokio_util::sync::CancellationToken;
 use url::Url;
 
 use crate::{
     Progress, ScrapeError,
-    extract::{Request, content::Standing, extract},
+    extract::{
+        Request,
+        content::{Obstacle, Standing},
+        extract,
+    },
     fetch::{
         browser::Browser,
         client::{FetchedPage, Fetcher, PAGE_SIZE_MAX},
@@ -38,6 +51,14 @@ pub use crate::{extract::as_text, fetch::address::may_get_secrets};
 /// Largest saved page, in bytes.
 pub const SAVED_SIZE_MAX: usize = PAGE_SIZE_MAX;
 
+/// Pages of a shop that a preview in the browser visits, and the items that it shows.
+const SHOP_PAGES: usize = 4;
+const ITEMS_SHOWN_MAX: usize = 20;
+
+/// Longest time for the pages of such a preview, and for its picture.
+const PAGES_TIME_MAX: Duration = Duration::from_secs(18);
+const PICTURE_TIME_MAX: Duration = Duration::from_secs(4);
+
 /// What a site yields.
 pub struct Preview {
     /// The items, in the order in which they were found.
@@ -54,6 +75,10 @@ pub struct Preview {
     pub failure: Option<String>,
     /// Whether the address has answered with a file, or with a page that has neither items nor links.
     pub may_be_list: bool,
+    is_file: bool,
+    is_unreachable: bool,
+    obstacle: Option<Obstacle>,
+    amounts: Vec<ShownAmount>,
 }
 
 /// Visits the first pages of a site. A `saved` page stands for the first start page, and nothing is requested then.
@@ -66,7 +91,41 @@ pub async fn run(
     pages_max: usize,
     saved: Option<Vec<u8>>,
 ) -> Result<Preview, ScrapeError> {
-    let plan = Arc::new(SitePlan::compile(site)?);
+    look(site, SitePlan::compile(site)?, tls, browser, (pages_max, None), saved).await
+}
+
+/// Visits the first pages of a site for somebody who waits in the browser, and also fetches a picture.
+pub async fn for_pages(site: &Site, tls: &Tls, browser: Option<&str>) -> Result<SitePreview, ScrapeError> {
+    let mut site = site.clone();
+    site.retries = 0;
+    let plan = SitePlan { lists_amounts: site.products_only, ..SitePlan::compile(&site)? };
+    let fetcher = Fetcher::new(&site, &plan, tls, Arc::default())?;
+    let limits = (if site.products_only { 1 } else { SHOP_PAGES }, Some(Instant::now() + PAGES_TIME_MAX));
+    let Preview { mut items, findings, failure, is_file, is_unreachable, obstacle, amounts, .. } =
+        look(&site, plan, tls, browser, limits, None).await?;
+    items.truncate(ITEMS_SHOWN_MAX);
+    let picture = async { picture::fetch(&fetcher, items.first()?.fields.get("image")?.as_str()?).await };
+    Ok(SitePreview {
+        picture: timeout(PICTURE_TIME_MAX, Box::pin(picture)).await.ok().flatten(),
+        items,
+        amounts,
+        warnings: findings.iter().map(|finding| finding.sentence.clone()).collect(),
+        failure,
+        is_unreachable,
+        is_file,
+        needs_browser: obstacle == Some(Obstacle::Script),
+    })
+}
+
+async fn look(
+    site: &Site,
+    plan: SitePlan,
+    tls: &Tls,
+    browser: Option<&str>,
+    (pages_max, deadline): (usize, Option<Instant>),
+    saved: Option<Vec<u8>>,
+) -> Result<Preview, ScrapeError> {
+    let plan = Arc::new(plan);
     let fetcher = Arc::new(Fetcher::new(site, &plan, tls, Arc::default())?);
     let browser = site.browser.then(|| Browser::new(browser, &fetcher, site.concurrency));
     let (sitemap_is_stale, room) = (AtomicBool::new(false), Arc::new(Room::new(Arc::new(Semaphore::new(1)))));
@@ -76,25 +135,48 @@ pub async fn run(
     let mut crawl = Crawl::new(Arc::new(tools), &past, CrawlLimits::of(site), &meter, &shutdown);
     crawl.stop_after(pages_max);
     let mut harvests = Vec::new();
-    match saved {
-        Some(body) => harvests.extend(read_saved(&plan, &mut crawl, body)),
-        None => {
-            while let Some(harvest) = crawl.next().await {
-                harvests.push(harvest);
+    let visit = async {
+        match saved {
+            Some(body) => harvests.extend(read_saved(&plan, &mut crawl, body)),
+            None => {
+                while let Some(harvest) = crawl.next().await {
+                    harvests.push(harvest);
+                }
             }
         }
-    }
+    };
+    let is_late = match deadline {
+        Some(deadline) => timeout_at(deadline, visit).await.is_err(),
+        None => {
+            visit.await;
+            false
+        }
+    };
     let items = distinct(harvests, &mut crawl);
-    let failure = items.is_empty().then(|| crawl.failure().unwrap_or_else(|| crawl.no_items()));
+    let unreachable = if is_late { Some("the shop does not answer in time".to_owned()) } else { crawl.failure() };
+    let is_unreachable = unreachable.is_some();
+    let failure = items.is_empty().then(|| unreachable.unwrap_or_else(|| crawl.no_items()));
+    let ((obstacle, amounts), is_file) = (crawl.clues(), crawl.starts_at_file);
     let (sitemap, reserve) = crawl.unexplored();
     let links: Vec<_> = crawl.frontier.waiting().map(|stop| &stop.url).chain(reserve).cloned().collect();
     let (sitemap, idle) = (sitemap.cloned(), if items.is_empty() { Vec::new() } else { crawl.idle_settings() });
-    let is_unreachable = crawl.failure().is_some();
-    let may_be_list = crawl.starts_at_file || (items.is_empty() && links.is_empty() && !is_unreachable);
+    let may_be_list = is_file || (items.is_empty() && links.is_empty() && !is_unreachable);
     let mut findings = crawl.findings.into_list();
     // The failure repeats these.
     findings.retain(|finding| !is_unreachable || finding.severity != Severity::Warning);
-    Ok(Preview { items, sitemap, links, idle, findings, failure, may_be_list })
+    Ok(Preview {
+        items,
+        sitemap,
+        links,
+        idle,
+        findings,
+        failure,
+        may_be_list,
+        is_file,
+        is_unreachable,
+        obstacle,
+        amounts,
+    })
 }
 
 fn read_saved(plan: &SitePlan, crawl: &mut Crawl<'_>, body: Vec<u8>) -> Option<Harvest> {

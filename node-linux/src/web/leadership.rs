@@ -105,7 +105,8 @@ impl Promotion for PromotionConfig {
         shutdown: CancellationToken,
     ) -> (LeadershipHandle, JoinHandle<()>) {
         let Self { url, managers, database, client, raise, health } = self;
-        let config = live::PromotionConfig { url, managers, database: database.into(), client, raise, health };
+        let database = database.into();
+        let config = live::PromotionConfig { url, managers, database, client, raise, health, sends_mail: true };
         let (_, no_cluster) = watch::channel(None);
         let (handle, task) = live::start(config, no_cluster, election, shutdown);
         (LeadershipHandle(handle), task)

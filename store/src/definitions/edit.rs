@@ -2,7 +2,7 @@
 
 use symphony_model::{
     records::Token,
-    steering::definition::{Catalog, Definition, Kind, Refusal, Source, State, name_key},
+    steering::definition::{Catalog, Kind, Refusal, Source, State, name_key},
 };
 use symphony_protocols::sql::DatabaseError;
 
@@ -67,13 +67,13 @@ impl Store {
     }
 
     /// Lets `decide` change the definitions that have or had some names. After a refusal, nothing has changed.
-    pub async fn edit_definitions(
+    pub async fn edit_definitions<T>(
         &self,
         token: &Token,
         kind: Kind,
         names: &[&str],
-        decide: impl FnOnce(&mut Catalog) -> Result<Definition, Refusal>,
-    ) -> Result<Result<Definition, Refusal>, DatabaseError> {
+        decide: impl FnOnce(&mut Catalog) -> Result<T, Refusal>,
+    ) -> Result<Result<T, Refusal>, DatabaseError> {
         let mut write = self.write(token).await?;
         let (before, mut catalog) = read(&mut write, &keys(kind, names), names).await?;
         let decision = decide(&mut catalog);

@@ -39,13 +39,25 @@ impl Store {
     /// [`DatabaseError::Fenced`] if the fence has a higher term, or another holder in this term.
     /// [`DatabaseError::Foreign`] if the database belongs to another cluster.
     pub async fn promote(&self, leader: &Leader, mail: MailText) -> Result<(), DatabaseError> {
-        self.raise_fence(leader, mail, false).await
+        self.raise_fence(leader, Some(mail), false).await
     }
 
     /// Does what [`Self::promote`] does, but does not wait for a frozen leader: on PostgreSQL, it ends idle transactions
     /// of Symphony that hold the fence.
-    pub async fn take_over(&self, leader: &Leader, mail: MailText) -> Result<(), DatabaseError> {
-        self.raise_fence(leader, mail, true).await
+    pub async fn take_over(&self, leader: &Leader, mail: impl Into<Option<MailText>>) -> Result<(), DatabaseError> {
+        self.raise_fence(leader, mail.into(), true).await
+    }
+
+    /// Returns the name of the cluster that the database belongs to.
+    pub async fn owner(&self) -> Result<Option<String>, DatabaseError> {
+        let owner: Option<String> =
+            self.read("SELECT cluster FROM fence WHERE resource = 'leader'", &[]).await?.value()?;
+        Ok(owner.map(|owner| owner.rsplit_once('/').map_or(&*owner, |(name, _)| name).to_owned()))
+    }
+
+    /// Gives the database to the next cluster that promotes a leader. The term of the fence stays.
+    pub async fn disown(&self) -> Result<(), DatabaseError> {
+        self.read("UPDATE fence SET cluster = NULL WHERE resource = 'leader'", &[]).await.map(drop)
     }
 
     /// Returns the token at the fence, unless the database belongs to another cluster, or to none yet.
@@ -61,7 +73,7 @@ impl Store {
     async fn raise_fence(
         &self,
         Leader { token, url }: &Leader,
-        mail: MailText,
+        mail: Option<MailText>,
         evicts: bool,
     ) -> Result<(), DatabaseError> {
         let mut session = self.transaction().await?;
@@ -86,7 +98,9 @@ impl Store {
             });
         }
         let mut write = Write::begin(session, token).await?;
-        outbox::insert(&mut write, &mail.with_key(format!("leader-{}", token.term)), &Envelope::default()).await?;
+        if let Some(mail) = mail {
+            outbox::insert(&mut write, &mail.with_key(format!("leader-{}", token.term)), &Envelope::default()).await?;
+        }
         write.commit().await
     }
 }

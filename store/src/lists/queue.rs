@@ -37,6 +37,10 @@ const OF_FILE: &str = "
     SELECT id, settings, path, sha256, modified_at_ms, state, attempts, started_at_ms, stored_row, effect, report, doubts
     FROM price_lists WHERE sha256 = $1 ORDER BY id DESC LIMIT 10";
 
+const LATEST: &str = "
+    SELECT id, settings, path, sha256, modified_at_ms, state, attempts, started_at_ms, stored_row, effect, report, doubts
+    FROM price_lists WHERE feed = $1 ORDER BY modified_at_ms DESC, id DESC LIMIT 1";
+
 const TROUBLED: &str = "
     SELECT id, settings, path, sha256, modified_at_ms, state, attempts, started_at_ms, stored_row, effect, report, doubts
     FROM price_lists WHERE state IN ('held', 'refused') ORDER BY id DESC LIMIT 50";
@@ -117,6 +121,11 @@ impl Store {
     /// Returns the latest lists with this content, the latest first.
     pub async fn price_lists_of_file(&self, sha256: &str) -> Result<Vec<PriceList>, DatabaseError> {
         self.read(OF_FILE, &[&sha256]).await?.all()
+    }
+
+    /// Returns the newest list of a feed.
+    pub async fn latest_price_list(&self, feed: &str) -> Result<Option<PriceList>, DatabaseError> {
+        self.read(LATEST, &[&feed]).await?.first()
     }
 
     /// Returns the latest lists that need an operator.

@@ -21,6 +21,12 @@ const CLAIM: &str = "
     UPDATE mails SET claimed_until_ms = $2 WHERE id IN (SELECT id FROM due)
     RETURNING id, key, subject, body, attempts, digest, claimed_until_ms";
 
+/// Returns a mail that can be claimed now, or a request to a webhook if `$1` is 1.
+const ANY_DUE: &str = "
+    SELECT id FROM mails, (SELECT CAST(EXTRACT(EPOCH FROM clock_timestamp()) * 1000 AS BIGINT) AS now_ms) AS clock
+    WHERE state = 'waiting' AND due_at_ms <= now_ms AND claimed_until_ms <= now_ms AND (webhook IS NOT NULL) = ($1 = 1)
+    LIMIT 1";
+
 /// The outer query repeats the condition on the claim, because another process may have claimed the digest meanwhile.
 const CLAIM_OLD_DIGEST: &str = "
     UPDATE mails SET claimed_until_ms = $2 WHERE state = 'waiting' AND claimed_until_ms <= $1 AND digest = (
@@ -88,9 +94,21 @@ impl Store {
         claim_for: Duration,
     ) -> Result<Vec<ClaimedMail>, DatabaseError> {
         // Most installations have no webhook, and need no write transaction for them.
-        let any =
-            self.read("SELECT id FROM mails WHERE state = 'waiting' AND webhook IS NOT NULL LIMIT 1", &[]).await?;
+        let any = self.read(ANY_DUE, &[&true]).await?;
         if any.is_empty() { Ok(Vec::new()) } else { self.claim(token, true, limit, claim_for).await }
+    }
+
+    /// Returns whether there is a mail to claim. Unlike a claim, this writes nothing.
+    pub async fn has_due_mails(&self) -> Result<bool, DatabaseError> {
+        Ok(!self.read(ANY_DUE, &[&false]).await?.is_empty())
+    }
+
+    /// Makes all waiting mails due now.
+    pub async fn hurry_mails(&self, token: &Token) -> Result<(), DatabaseError> {
+        let hurry = "UPDATE mails SET due_at_ms = $1 WHERE state = 'waiting' AND due_at_ms > $1 AND webhook IS NULL";
+        let write = self.write(token).await?;
+        let now_ms = write.now_ms;
+        write.finish(hurry, &[&now_ms]).await.map(drop)
     }
 
     /// Claims a digest that was not sent. If there is none, makes one of `mails_min` to `mails_max` due mails.

@@ -62,6 +62,7 @@ const FILES: &[Files] = &[
     files!("0024_definitions"),
     files!("0025_turns"),
     files!("0026_links"),
+    files!("0027_access"),
 ];
 
 /// Returns the migrations of SQLite or of PostgreSQL.

@@ -114,7 +114,7 @@ impl EventLoop {
         loop {
             self.check_watchdog();
             let wait = self.poll();
-            self.disk.write_if_due(self.clock.now(), self.node.role() == Role::Leader);
+            self.disk.write_if_due(self.clock.now(), self.tests_disk());
             self.tenures.observe(self.clock.now(), &self.node);
             self.update_holders();
             self.publish_status();
@@ -198,9 +198,14 @@ impl EventLoop {
         let _ = self.node.handle_command(self.clock.now(), Command::ReleaseLease);
     }
 
+    /// Returns whether this node leads others. Alone, it has nobody to hand over to, and lets its disk rest.
+    fn tests_disk(&self) -> bool {
+        self.node.role() == Role::Leader && self.node.document().members().nth(1).is_some()
+    }
+
     /// Returns the time until the disk or the watchdog must be checked.
     fn next_check(&self) -> symphony_raft::Duration {
-        let write_at = self.disk.next_write(self.node.role() == Role::Leader);
+        let write_at = self.disk.next_write(self.tests_disk());
         let watchdog_at = if let Watchdog::Fed { until } = self.watchdog { until } else { Instant::MAX };
         write_at.min(watchdog_at) - self.clock.now()
     }

@@ -94,7 +94,8 @@ impl Bearer {
     }
 
     /// Returns whether a request carries the token.
-    pub(super) fn admits(&self, headers: &HeaderMap) -> bool {
+    #[must_use]
+    pub fn admits(&self, headers: &HeaderMap) -> bool {
         let given = headers.get(header::AUTHORIZATION).and_then(|value| value.to_str().ok()).unwrap_or_default();
         let Some((scheme, token)) = given.split_once(' ') else { return false };
         self.is_token(token.trim_start_matches(' ')) && scheme.eq_ignore_ascii_case(SCHEME)

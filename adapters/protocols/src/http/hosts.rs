@@ -40,6 +40,8 @@ pub(super) struct Hosts {
     names: Arc<BTreeSet<String>>,
     identity: Option<Identity>,
     bearer: Option<Bearer>,
+    /// Whether the routes protect themselves, so that any name will do.
+    pub(super) accepts_all: bool,
 }
 
 impl Hosts {
@@ -59,7 +61,7 @@ impl Hosts {
 
     fn admit<B>(&self, request: &axum::http::Request<B>) -> Result<(), Problem> {
         let is_probe = request.method().is_safe() && PROBES.contains(&request.uri().path());
-        if is_probe || self.bearer.as_ref().is_some_and(|bearer| bearer.admits(request.headers())) {
+        if is_probe || self.accepts_all || self.bearer.as_ref().is_some_and(|bearer| bearer.admits(request.headers())) {
             return Ok(());
         }
         let Some(host) = host(request.headers())? else {

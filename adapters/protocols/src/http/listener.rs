@@ -44,6 +44,13 @@ impl Listener {
         Self { hosts: self.hosts.with_token(bearer), ..self }
     }
 
+    /// Answers under any host name. That is safe if all data need a login, whose cookie a browser binds to the name.
+    #[must_use]
+    pub fn with_any_host(mut self) -> Self {
+        self.hosts.accepts_all = true;
+        self
+    }
+
     /// Returns the address of the socket.
     pub fn local_addr(&self) -> io::Result<SocketAddr> {
         self.socket.local_addr()

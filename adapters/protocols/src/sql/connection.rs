@@ -3,7 +3,7 @@
 //! `sqlx::AnyConnection` can only be opened from a URL, which cannot express all that PostgreSQL's poolers and TLS
 //! need. This type runs the same queries on a connection of either driver.
 
-use futures_util::TryStreamExt as _;
+use futures_util::{StreamExt as _, TryStreamExt as _, stream::BoxStream};
 use sqlx::{
     Any, Either, Execute, FromRow, SqlSafeStr as _, SqlStr,
     any::{AnyArguments, AnyRow},
@@ -34,6 +34,11 @@ impl Connection {
         let arguments = query.take_arguments().map_err(sqlx::Error::Encode)?;
         let is_cached = Execute::persistent(&query);
         self.run(query.sql(), is_cached, arguments).await
+    }
+
+    /// Returns the rows of a query one by one.
+    pub fn rows(&mut self, query: SqlStr, arguments: AnyArguments) -> BoxStream<'_, sqlx::Result<AnyRow>> {
+        self.0.fetch_many(query, true, Some(arguments)).try_filter_map(|part| async { Ok(part.right()) }).boxed()
     }
 
     /// Runs statements without parameters. They leave no prepared statement on the server.

@@ -12,12 +12,19 @@ const TRY_LOCK: &str = "SELECT 1::bigint FROM set_config('idle_session_timeout',
 /// A lock on a name. It ends when it is dropped, when the process ends or when the connection is lost.
 #[must_use = "the lock ends when it is dropped"]
 pub struct Lock {
-    _session: Session,
+    session: Session,
 }
 
 impl fmt::Debug for Lock {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Lock").finish_non_exhaustive()
+    }
+}
+
+impl Lock {
+    /// Starts the timeout anew. After an error, the lock has ended.
+    pub async fn renew(&mut self) -> Result<(), DatabaseError> {
+        self.session.query(sqlx::query("SELECT 1")).await.map(drop)
     }
 }
 
@@ -28,6 +35,6 @@ impl Database {
         let mut session = self.session().await?.closing_on_drop();
         let is_taken =
             self.connector().is_sqlite() || session.query(sqlx::query(TRY_LOCK).bind(name)).await?.has_rows();
-        Ok(is_taken.then_some(Lock { _session: session }))
+        Ok(is_taken.then_some(Lock { session }))
     }
 }

@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
 use super::{Definition, Kind, State};
-use crate::run::RunResult;
+use crate::{run::RunResult, steering::work::RunProgress};
 
 /// A site, a feed or a rule.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, schemars::JsonSchema)]
@@ -28,6 +28,9 @@ pub struct DefinitionView {
     pub declared_by: Vec<DeclaredBy>,
     /// Start of a run that has not ended.
     pub running_since_ms: Option<i64>,
+    /// How far that run has come. Only the leader knows.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub progress: Option<RunProgress>,
     /// The result of the latest run that has ended.
     pub last_run: Option<RunResult>,
 }
@@ -49,6 +52,8 @@ pub struct DeclaredBy {
 pub struct DefinitionQuery {
     /// Only the sites that start on this host, with or without `www.`. A port follows unless it is the default.
     pub host: Option<String>,
+    /// Only the sites with this tag.
+    pub tag: Option<String>,
     /// `next` of the previous page.
     pub cursor: Option<String>,
     /// Rows on a page, 1 to 200. The default is 50.
@@ -72,6 +77,7 @@ impl From<Definition> for DefinitionView {
         let (declared_by, busy) = (declared_by.collect(), definition.is_busy());
         let Definition { kind, id, name, state, settings, version, .. } = definition;
         let id = Some(id).filter(|_| kind == Kind::Site);
-        Self { kind, name, id, state, busy, version, settings, declared_by, running_since_ms: None, last_run: None }
+        let (running_since_ms, progress, last_run) = Default::default();
+        Self { kind, name, id, state, busy, version, settings, declared_by, running_since_ms, progress, last_run }
     }
 }

@@ -45,7 +45,7 @@ impl World {
         poll.running.retain(|run| orders.stop.iter().all(|site| site.id != run.site));
         for Grant { site, version, .. } in &orders.start {
             let hosts = self.schedule.wishes[&site.id].hosts.clone();
-            poll.running.push(Running { site: site.id.clone(), hosts, version: Some(*version), rest_ms: 0 });
+            poll.running.push(Running { site: site.id.clone(), hosts, version: Some(*version), ..Running::default() });
         }
         let stops = orders.stop.iter().map(|site| format!("-{}", site.id));
         stops.chain(orders.start.iter().map(|grant| grant.site.id.clone())).collect::<Vec<_>>().join(" ")

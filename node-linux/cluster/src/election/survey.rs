@@ -61,8 +61,8 @@ impl<'a> Survey<'a> {
         let timeout = if has_address { ANSWER_TIMEOUT_WITH_ADDRESS } else { ANSWER_TIMEOUT };
         let asked = book.listed_others().map(|(member, url)| async move {
             let mut answer = client.without_token().get_json::<Members>(&url, "/v1/members", timeout).await;
-            // A node that does not know its host name answers only with the token.
-            if matches!(answer, Err(ClientError::Refused { status: 403, .. })) {
+            // A node that is private, or does not know its host name, answers only with the token.
+            if matches!(answer, Err(ClientError::Refused { status: 401 | 403, .. })) {
                 answer = client.get_json(&url, "/v1/members", timeout).await;
             }
             match answer {
@@ -70,7 +70,7 @@ impl<'a> Survey<'a> {
                     let counts = has_address || is_from(&answer, &book.node.cluster, member.id, Some(&member.address));
                     return counts.then_some((url, answer));
                 }
-                Err(error @ ClientError::Refused { status: 403, .. }) => {
+                Err(error @ ClientError::Refused { status: 401 | 403, .. }) => {
                     tracing::warn!(url, "cannot ask a member whether its cluster runs already: {error}");
                 }
                 Err(error) => tracing::debug!(url, %error, "a member does not answer"),

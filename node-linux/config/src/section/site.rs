@@ -16,6 +16,12 @@ pub struct Site {
     pub name: String,
     /// Start pages.
     pub start: Vec<String>,
+    /// Words by which the page Sites groups and filters.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub tags: Vec<String>,
+    /// Whether each start page is that of a product. If one shows none, the shop is not searched for others.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub products_only: bool,
     /// Links to follow: a regular expression on the absolute URL.
     pub follow: Option<String>,
     /// Selector of the link to the next page.
@@ -92,6 +98,8 @@ impl Site {
         Self {
             name,
             start,
+            tags: Vec::new(),
+            products_only: false,
             follow: None,
             next: None,
             item: None,

@@ -36,7 +36,8 @@ pub(super) fn check(check: &mut Check<'_>, config: &Config) {
             depth => Err(format!("names a subfolder, which the manager fetches only with ftp.depth = {depth}")),
         });
         if feed.path.is_empty() {
-            check.require(feed.url.is_some(), &path, "needs `path` for files on the FTP server, or `url` for a link");
+            let message = "needs `path` for files on the FTP server, `url` for a link, or `upload = true`";
+            check.require(feed.url.is_some() || feed.upload, &path, message);
         } else {
             check.accept(pattern, &path.key("path"));
         }
@@ -66,7 +67,7 @@ pub(super) fn check(check: &mut Check<'_>, config: &Config) {
 fn check_link(check: &mut Check<'_>, feed: &FeedSettings, path: &Path) {
     let Some(url) = &feed.url else {
         let message = "`every`, `user`, `password`, `headers` and `private_network` need `url`";
-        return check.require(*feed == feed.without_link(), path, message);
+        return check.require(*feed == FeedSettings { upload: feed.upload, ..feed.without_link() }, path, message);
     };
     if let Err(message) = address(url.expose()) {
         check.secret_problem(&path.key("url"), message);

@@ -31,7 +31,11 @@ fn floating(check: &mut Check<'_>, node: &Node, role: Option<Role>) {
     if node.floating.is_empty() {
         return;
     }
-    check.require(role != Some(Role::Dev), &path, "the nodes of `symphony dev` share one machine; remove the key");
+    check.require(
+        role != Some(Role::Dev),
+        &path,
+        "`symphony dev` and `symphony serve` have only one machine; remove the key",
+    );
     let members = node.members.iter().map(|member| &member.address).chain(&node.address);
     let fixed: Vec<_> = members.filter_map(|address| address.parse().ok()).chain([node.listen]).collect();
     let mut seen = BTreeSet::new();

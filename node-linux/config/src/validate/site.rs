@@ -13,6 +13,9 @@ use symphony_model::item::Item;
 use super::{Check, Path, text};
 use crate::{Field, Site};
 
+/// Longest tag, in characters.
+const TAG_LEN_MAX: usize = 60;
+
 /// Headers that the scraper or its HTTP client must set themselves.
 const OWN_HEADERS: [&str; 7] = [
     "accept-encoding",
@@ -80,6 +83,9 @@ pub(super) fn check(check: &mut Check<'_>, site: &Site, path: &Path) {
     check.require(site.items_max > 0, &path.key("items_max"), "must be above 0");
     check.require(site.concurrency > 0, &path.key("concurrency"), "must be above 0");
     check.require(site.every.is_none_or(|every| !every.is_zero()), &path.key("every"), "must be above 0");
+    let is_tag = |tag: &String| (1..=TAG_LEN_MAX).contains(&tag.chars().count()) && tag.trim() == tag;
+    let are_tags = site.tags.iter().all(|tag| is_tag(tag) && !tag.contains(|c: char| c == ',' || c.is_control()));
+    check.require(are_tags, &path.key("tags"), format!("a tag has 1 to {TAG_LEN_MAX} characters, and no comma"));
     requests(check, site, path);
     reading(check, site, path);
     for (name, settings) in site.fields.iter().flatten() {

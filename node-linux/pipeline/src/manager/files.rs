@@ -372,7 +372,8 @@ fn state(file: &RemoteFile) -> FileState {
     FileState { path: file.path.clone(), size: file.size, modified_at_ms: file.modified_at_ms }
 }
 
-fn media_type(name: &str) -> &'static str {
+/// Returns the media type of a file by its name.
+pub fn media_type(name: &str) -> &'static str {
     match name.rsplit_once('.').map(|(_, extension)| extension.to_ascii_lowercase()).as_deref() {
         Some("csv") => "text/csv",
         Some("json") => "application/json",

@@ -53,7 +53,10 @@ impl Links {
             loop {
                 match self.fetch_next().await {
                     Ok(true) => backoff.reset(),
-                    Ok(false) => sleep(EVERY).await,
+                    Ok(false) => {
+                        sleep(EVERY).await;
+                        self.database.rest().await;
+                    }
                     Err(error) => {
                         tracing::warn!(%error, "the list of a link is not stored; trying again");
                         sleep(backoff.next_wait()).await;

@@ -16,7 +16,7 @@ use axum::{
 use futures_util::{StreamExt as _, stream::FuturesUnordered};
 use symphony_protocols::{
     backoff::Backoff,
-    http::{Problem, Proxy, events::Feed},
+    http::{Bearer, Problem, Proxy, events::Feed},
 };
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
@@ -42,6 +42,8 @@ pub(super) struct LivePages {
     /// Base URLs of the web nodes.
     pub(super) web: Arc<[String]>,
     pub(super) proxy: Proxy,
+    /// The token for the events, if the web nodes are private.
+    pub(super) relay_bearer: Option<Bearer>,
 }
 
 impl LivePages {
@@ -85,11 +87,13 @@ impl LivePages {
 
     /// Passes events on until dropped. Moves to each new leader, because the old one may be frozen or cut off.
     async fn relay(self, uri: Uri, feed: Feed) {
+        let headers =
+            HeaderMap::from_iter(self.relay_bearer.iter().map(|bearer| (header::AUTHORIZATION, bearer.header())));
         let mut leaders = self.route.subscribe();
         let mut backoff = Backoff::new(RECONNECT.0, RECONNECT.1);
         loop {
             let relay = async {
-                if let Some(response) = self.get(&uri, &HeaderMap::new()).await {
+                if let Some(response) = self.get(&uri, &headers).await {
                     backoff.reset();
                     feed.relay(response.into_body()).await;
                 }

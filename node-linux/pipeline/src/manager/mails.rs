@@ -112,7 +112,7 @@ impl Mails {
             };
             tokio::select! {
                 () = shutdown.cancelled() => return,
-                () = sleep(wait) => {}
+                () = async { sleep(wait).await; self.database.rest().await } => {}
                 () = self.wake.notified(), if matches!(pause, PauseReason::Idle) => {}
             }
         }
@@ -152,6 +152,9 @@ impl Mails {
     }
 
     async fn claim(&self, token: &Token) -> Result<Claimed, DatabaseError> {
+        if !self.database.has_due_mails().await? {
+            return Ok(Claimed::Nothing);
+        }
         if let Some(digest) = self.database.claim_digest(token, BURST.0, BURST.1, CLAIM_FOR).await? {
             return Ok(Claimed::Digest(digest));
         }

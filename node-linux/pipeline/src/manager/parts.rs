@@ -24,12 +24,13 @@ use super::{
     audit::Audit,
     dead_api,
     dead_letters::{self, LetterStore},
+    errands::{Errands, Fetchers},
     files::Files,
     finder::Finder,
     leader_api,
-    links::{Download, Links},
+    links::Links,
     live::LivePages,
-    mails::Mails,
+    mail_server::MailServers,
     pipeline_api::PipelineSources,
     probe,
     pump::{Pump, Timeouts, Uploader},
@@ -41,6 +42,7 @@ use super::{
     webhooks::Webhooks,
     write_check::WriteCheck,
 };
+use crate::access;
 
 /// The manager and its dependencies. It does not close the broker and the database, because others may use them.
 pub struct ManagerRole {
@@ -48,13 +50,13 @@ pub struct ManagerRole {
     pub config: Config,
     /// Whether it fetches files from the server of `[ftp]`.
     pub fetches_files: bool,
-    /// Fetches the lists of feeds with a `url`. Without it, they are left to other managers.
-    pub download: Option<Download>,
+    /// Fetch the lists of feeds with a `url`, and previews. Without them, that is left to other managers.
+    pub fetchers: Option<Fetchers>,
     /// Message queue.
     pub broker: Arc<dyn Broker>,
     /// Database with the fence, the ledger of files and the outbox of mails.
     pub database: Store,
-    /// Sends the mails. Without one, they stay in the outbox.
+    /// Sends the mails, unless the page Settings names another server.
     pub mailer: Option<Mailer>,
     /// Token of requests that change something.
     pub bearer: Bearer,
@@ -111,7 +113,7 @@ impl ManagerRole {
         listener: Listener,
         stop: &CancellationToken,
     ) -> Result<JoinSet<Result<(), ManagerError>>, ManagerError> {
-        let Self { config, fetches_files, download, broker, database, mailer, bearer, tls, health } = self;
+        let Self { config, fetches_files, fetchers, broker, database, mailer, bearer, tls, health } = self;
         let settings = config.manager.clone();
         let client = WebClient::with_tls(&tls, Some(bearer.clone()))?;
         let route = Route::new();
@@ -167,8 +169,12 @@ impl ManagerRole {
         parts.spawn(audit.run(stop.clone()).map(Ok));
         parts.spawn(dead_letter_mails.run(database.clone(), route.clone(), stop.clone()).map(Ok));
 
-        if let Some(download) = download {
-            let (tls, database, client, route) = (tls.clone(), database.clone(), client.clone(), route.clone());
+        let mut errands = Router::new();
+        if let Some(fetchers @ Fetchers { download, .. }) = fetchers {
+            let shared = || (tls.clone(), database.clone(), client.clone(), route.clone());
+            let (tls, database, client, route) = shared();
+            errands = Errands { fetchers, config: config.clone(), tls, database, client, route }.routes();
+            let (tls, database, client, route) = shared();
             parts.spawn(Links { download, tls, database, client, route }.run(stop.clone()).map(Ok));
         }
         let mut wake = Arc::default();
@@ -181,32 +187,34 @@ impl ManagerRole {
         }
         let mailer = mailer.map(Arc::new);
         parts.spawn(
-            retention::run(letters.clone(), mailer.clone(), database.clone(), config.retention, stop.clone()).map(Ok),
+            retention::run(letters.clone(), mailer.clone(), database.clone(), config.retention.clone(), stop.clone())
+                .map(Ok),
         );
-        if let Some(mailer) = mailer {
-            let mails = Mails {
-                database: database.clone(),
-                mailer,
-                route: route.clone(),
-                health: health.side_task("mail"),
-                wake,
-            };
-            parts.spawn(mails.run(stop.clone()).map(Ok));
-        }
+        let mails = MailServers {
+            configured: mailer,
+            database: database.clone(),
+            tls: tls.clone(),
+            route: route.clone(),
+            health: health.clone(),
+            wake,
+        };
+        parts.spawn(mails.run(stop.clone()).map(Ok));
         let webhooks = Webhooks::new(database.clone(), route.clone(), tls.clone());
         parts.spawn(webhooks.run(stop.clone()).map(Ok));
         let changes = crate::change_feed::routes(database.clone());
         let inquiries = dead_api::routes(letters.clone(), database.clone(), route.clone())
-            .merge(trace_api::routes(database.clone(), letters.clone()));
+            .merge(trace_api::routes(database.clone(), letters.clone()))
+            .merge(errands);
         let reading = crate::web::reading::routes(database.clone());
-        let (broker, database) = ((broker, health.dependency("broker")), (database, health.dependency("database")));
-        parts.spawn(probe::run(broker, database, letters, stop.clone()).map(Ok));
+        let probed = ((broker, health.dependency("broker")), (database.clone(), health.dependency("database")));
+        parts.spawn(probe::run(probed.0, probed.1, letters, stop.clone()).map(Ok));
 
         let traffic =
             Traffic { route: route.clone(), way: settings.route, proxy: Proxy::with_tls(&tls, listener.scheme())? };
-        let live = LivePages { route: route.clone(), web: settings.web.into(), proxy: traffic.proxy.clone() };
-        let api =
-            require_token_to_change(leader_api::routes(route), bearer.clone()).merge(require_token(inquiries, bearer));
+        let (proxy, relay_bearer) = (traffic.proxy.clone(), config.api.private.then(|| bearer.clone()));
+        let live = LivePages { route: route.clone(), web: settings.web.into(), proxy, relay_bearer };
+        let api = require_token_to_change(leader_api::routes(route), bearer.clone())
+            .merge(require_token(inquiries, bearer.clone()));
         let router = Router::new()
             .route("/openapi.json", get(|| async { Json(&*super::OPENAPI) }))
             .merge(operations(&health))
@@ -216,6 +224,7 @@ impl ManagerRole {
             .merge(pipeline.routes())
             .merge(traffic.routes())
             .merge(live.routes(stop));
+        let (listener, router) = (access::named(listener, &config), access::protect(router, &config, database, bearer));
         let stop = stop.clone();
         parts.spawn(async move { Ok(serve(listener, router, stop).await?) });
         Ok(parts)

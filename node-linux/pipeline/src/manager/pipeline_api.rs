@@ -113,7 +113,10 @@ impl PipelineSources {
             Some(Some(reason)) => stage.failed(reason, advice),
             None => stage.unknown(
                 format!("the manager has no {name} server"),
-                &format!("To use one, fill in `[{name}]` in the manager's configuration."),
+                &match name {
+                    "mail" => "To use one, name it on the page Settings, or in `[mail]` of the manager.".to_owned(),
+                    _ => format!("To use one, fill in `[{name}]` in the manager's configuration."),
+                },
             ),
         }
     }

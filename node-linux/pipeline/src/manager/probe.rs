@@ -37,6 +37,7 @@ pub(super) async fn run(
                 Err(_) => database_health.down("no answer in time"),
             }
             sleep(EVERY).await;
+            database.rest().await;
         }
     };
     tokio::select! {

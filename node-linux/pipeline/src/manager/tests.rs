@@ -100,7 +100,7 @@ impl RunningManager {
         let manager = ManagerRole {
             config,
             fetches_files,
-            download: None,
+            fetchers: None,
             broker: with.broker.unwrap_or_else(|| Arc::new(broker.clone())),
             database: database.clone(),
             mailer: with.mail.then(|| Mailer::new(&mail).unwrap()),
@@ -181,6 +181,7 @@ async fn web_node(folder: &TempDir, term: u64, managers: Vec<String>, stop: &Can
     let url = format!("http://{}", listener.local_addr().unwrap());
     let (election, status) = watch::channel(leadership::testing::status(term, Some(1)));
     let promotion = PromotionConfig {
+        sends_mail: true,
         url: url.clone(),
         managers,
         database: database.clone(),
@@ -195,7 +196,7 @@ async fn web_node(folder: &TempDir, term: u64, managers: Vec<String>, stop: &Can
     let stop = stop.clone();
     tokio::spawn(async move {
         let _election = election;
-        web::serve(listener.into(), state, None, Router::new(), stop).await
+        web::serve([listener.into()], state, None, Router::new(), stop).await
     });
     url
 }

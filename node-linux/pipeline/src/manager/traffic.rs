@@ -1,4 +1,4 @@
-//! Leads users to the leader: redirects or forwards `/app/…`, and forwards requests about sites, feeds and rules.
+//! Leads users to the leader: redirects or forwards `/app/…`, and forwards requests that steer.
 
 use std::time::Duration;
 
@@ -34,9 +34,10 @@ pub(super) struct Traffic {
 }
 
 impl Traffic {
-    /// Returns the routes `/app/…` for any method, `/`, and those of sites, feeds and rules.
+    /// Returns the routes `/app/…` for any method, `/`, and those of sites, feeds, rules and settings.
     pub(super) fn routes(self) -> Router {
         let paths = Kind::ALL.into_iter().flat_map(|kind| [kind.path(), kind.path() + "/{*path}"]);
+        let paths = paths.chain(crate::web::steering::PATHS.map(str::to_owned));
         // After a redirect to another host, clients leave the token out.
         let definitions = paths.fold(Router::new(), |router, path| router.route(&path, any(lead)));
         let definitions = definitions.with_state(Self { way: config::RouteMode::Proxy, ..self.clone() });

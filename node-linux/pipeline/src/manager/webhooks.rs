@@ -59,6 +59,7 @@ impl Webhooks {
                 }
             }
             sleep(EVERY).await;
+            self.database.rest().await;
         }
     }
 

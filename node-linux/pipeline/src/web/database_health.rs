@@ -32,7 +32,10 @@ pub(super) async fn watch(web: WebState, dependency: Dependency) {
             web.database.ping().await.map_err(|error| error.to_string())
         };
         match checked {
-            Ok(()) => dependency.up(),
+            Ok(()) => {
+                dependency.up();
+                web.database.rest().await;
+            }
             Err(reason) => dependency.down(reason),
         }
     }
@@ -55,7 +58,9 @@ struct Pulse {
 impl Pulse {
     async fn check(&mut self, database: &Store) -> Result<(), String> {
         require_writable(database).await?;
-        if database.is_sqlite() && self.committed_at.is_some_and(|at| at.elapsed() < SQLITE_PULSE_EVERY) {
+        let is_recent = |at: Instant| database.is_sqlite() && at.elapsed() < SQLITE_PULSE_EVERY;
+        // While nobody tries to write, nothing can fail to be stored.
+        if self.committed_at.is_some_and(|at| is_recent(at) || database.is_at_rest()) {
             return Ok(());
         }
         let renewed = timeout(PULSE_TIMEOUT, database.renew_pulse()).await;

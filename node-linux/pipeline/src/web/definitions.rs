@@ -88,6 +88,7 @@ pub(super) async fn keep_declared(web: WebState) {
     let mut earlier = web.database.token_of_own_cluster().await.ok().flatten();
     loop {
         ticks.tick().await;
+        web.database.rest().await;
         let leadership = web.leadership.current();
         // The URL is known once the leader has raised the fence of this database.
         let leader = leadership.leader.filter(|_| leadership.leader_url.is_some());

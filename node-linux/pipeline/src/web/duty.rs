@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use symphony_model::records::Token;
-use symphony_store::DatabaseError;
+use symphony_store::{DatabaseError, Store};
 use tokio::time::Interval;
 
 use super::{WebState, leadership::LeadershipHandle, ticks::every};
@@ -11,6 +11,7 @@ use super::{WebState, leadership::LeadershipHandle, ticks::every};
 /// The turns of such work.
 pub(super) struct Duty {
     leadership: LeadershipHandle,
+    database: Store,
     ticks: Interval,
     /// The log line for the first of several failures.
     complaint: &'static str,
@@ -19,13 +20,15 @@ pub(super) struct Duty {
 
 impl Duty {
     pub(super) fn new(web: &WebState, interval: Duration, complaint: &'static str) -> Self {
-        Self { leadership: web.leadership.clone(), ticks: every(interval), complaint, has_failed: false }
+        let (leadership, database) = (web.leadership.clone(), web.database.clone());
+        Self { leadership, database, ticks: every(interval), complaint, has_failed: false }
     }
 
     /// Waits for the next turn in which this node leads, and returns its token.
     pub(super) async fn next(&mut self) -> Token {
         loop {
             self.ticks.tick().await;
+            self.database.rest().await;
             if let Some(token) = self.leadership.current().promoted {
                 return token;
             }

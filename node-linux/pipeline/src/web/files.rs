@@ -13,6 +13,7 @@ use axum::{
 use serde::Deserialize;
 use symphony_model::{
     api::{FORMAT_HEADER, FileResponse},
+    feed::link::feed_of_path,
     records::{Outcome, Page, StoredFile},
     run::is_report,
 };
@@ -25,11 +26,11 @@ use super::{WebState, authority::Authorized, failure, items};
 use crate::wording;
 
 /// Largest content, in bytes.
-const CONTENT_SIZE_MAX: usize = 64 * 1024 * 1024;
+pub(super) const CONTENT_SIZE_MAX: usize = 64 * 1024 * 1024;
 /// Largest body of `POST /v1/files`, in bytes: the content and the rest of the form.
 pub(super) const BODY_SIZE_MAX: usize = CONTENT_SIZE_MAX + 64 * 1024;
 /// Files held in memory at once while they are received: a container of the compose cluster has 192 MiB.
-static UPLOADS: Semaphore = Semaphore::const_new(1);
+pub(super) static UPLOADS: Semaphore = Semaphore::const_new(1);
 
 /// `POST /v1/files`: stores a file under the term of the request; 201 if it is new, 200 if not.
 pub(super) async fn store(
@@ -41,7 +42,11 @@ pub(super) async fn store(
     let file = upload::read(form, headers.contains_key(FORMAT_HEADER)).await?;
     // The mails about a price list tell what it has changed.
     let defined = web.definitions.current().await.map_err(|error| failure::of_write(&web, &token, &error))?;
-    let is_news = if is_report(&file.path) { web.config.mail.reports } else { defined.feeds.of(&file.path).is_none() };
+    let is_news = if is_report(&file.path) {
+        web.config.mail.reports
+    } else {
+        defined.feeds.of(&file.path).is_none() && feed_of_path(&file.path).is_none()
+    };
     let mail = is_news.then(|| wording::new_file(&file));
     let outcome = web.database.store_file(&token, &file, mail).await;
     if let Err(error @ DatabaseError::Invalid(_)) = &outcome {

@@ -69,6 +69,8 @@ pub struct PromotionConfig {
     pub raise: mpsc::Sender<u64>,
     /// Reports a database that belongs to another cluster.
     pub health: Health,
+    /// Whether each promotion causes a mail.
+    pub sends_mail: bool,
 }
 
 /// Returns the current [`Leadership`]. Cheap to clone.
@@ -156,8 +158,8 @@ pub fn start(
     election: watch::Receiver<Status>,
     shutdown: CancellationToken,
 ) -> (LeadershipHandle, JoinHandle<()>) {
-    let PromotionConfig { url, managers, database, client, raise, health } = config;
-    let (fence, announcer) = (DatabaseFence { database, cluster }, Announcer { managers, client });
+    let PromotionConfig { url, managers, database, client, raise, health, sends_mail } = config;
+    let (fence, announcer) = (DatabaseFence { database, cluster, sends_mail }, Announcer { managers, client });
     let promoter = Promoter { url, fence, announcer, raise, ownership: health.dependency("fence") };
     promotion::start(promoter, election, shutdown)
 }

@@ -1,15 +1,24 @@
-//! The managers, as a web node sees them, and `GET /v1/pipeline`.
+//! The managers, as a web node sees them, `GET /v1/pipeline`, and the requests that it passes on to them.
 
 use std::{sync::Arc, time::Duration};
 
-use axum::{Json, Router, routing::get};
+use axum::{
+    Json, Router,
+    body::{Body, Bytes},
+    extract::{DefaultBodyLimit, Request, State},
+    http::request::Parts,
+    response::Response,
+    routing::{get, post},
+};
 use futures_util::future::select_ok;
 use symphony_client::WebClient;
 use symphony_model::pipeline::{PipelineReport, Stage, StageName};
+use symphony_protocols::http::{Problem, Proxy, ProxyError};
 
-use super::WebState;
+use super::{WebState, definitions::routes::SETTINGS_SIZE_MAX};
 use crate::{
     cached::Cached,
+    manager::errands,
     stages::{LEADER_ADVICE, StoredStages, ask_process},
 };
 
@@ -25,17 +34,24 @@ pub(super) struct Managers {
     /// Base URLs.
     pub(super) urls: Arc<[String]>,
     pub(super) client: WebClient,
+    pub(super) proxy: Proxy,
     web: WebState,
     latest: Cached<PipelineReport>,
 }
 
 impl Managers {
-    pub(super) fn new(urls: &[String], client: WebClient, web: WebState) -> Self {
-        Self { urls: urls.into(), client, web, latest: Cached::default() }
+    pub(super) fn new(urls: &[String], client: WebClient, proxy: Proxy, web: WebState) -> Self {
+        Self { urls: urls.into(), client, proxy, web, latest: Cached::default() }
     }
 
     pub(super) fn routes(self) -> Router {
         Router::new().route("/v1/pipeline", get(move || async move { Json(self.pipeline().await) }))
+    }
+
+    /// Returns the routes that a manager answers. The caller must protect them.
+    pub(super) fn errands(self) -> Router {
+        let router = errands::PATHS.into_iter().fold(Router::new(), |router, path| router.route(path, post(pass_on)));
+        router.layer(DefaultBodyLimit::max(SETTINGS_SIZE_MAX)).with_state(self)
     }
 
     /// Returns the report of a manager. If none answers, returns what this node knows.
@@ -78,4 +94,17 @@ impl Managers {
             .map(|stage| stage.unknown("only a manager knows the state", "Start a manager."));
         PipelineReport { stages: vec![site, scraper, queue, manager, leader, database, files, mails] }
     }
+}
+
+/// Passes a request on to the first manager that can be reached.
+async fn pass_on(State(managers): State<Managers>, head: Parts, body: Bytes) -> Result<Response, Problem> {
+    let mut reason = "this node knows none; name them in `web.managers`".to_owned();
+    for url in managers.urls.iter() {
+        match managers.proxy.forward(url, Request::from_parts(head.clone(), Body::from(body.clone()))).await {
+            Ok(response) => return Ok(response),
+            Err(error @ ProxyError::Unreachable(_)) => reason = format!("{url} {error}"),
+            Err(error) => return Err(Problem::unavailable(format!("{url}: {error}"), MANAGER_TIMEOUT)),
+        }
+    }
+    Err(Problem::unavailable(format!("this needs a manager, but {reason}"), MANAGER_TIMEOUT))
 }

@@ -14,6 +14,7 @@ pub(super) static OPENAPI: LazyLock<serde_json::Value> = LazyLock::new(|| {
         ("Items", super::reading::describe().into_iter().chain(items::describe()).collect()),
         ("Changes", [crate::change_feed::describe(), runs::describe()].into_iter().flatten().collect()),
         ("Sites, feeds and rules", super::definitions::routes::describe()),
+        ("Imports, previews and settings", super::steering::describe()),
         ("Scrapers", work::describe()),
         ("Files", files::describe()),
         ("Cluster", symphony_cluster::operate::describe()),

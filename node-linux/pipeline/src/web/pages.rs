@@ -1,13 +1,18 @@
 //! HTML pages under `/app`. They work without scripts and load nothing from other sites.
 
+mod actions;
+mod add;
 mod api;
 mod changes;
 mod chart;
 mod cluster;
 mod console;
+mod feeds;
 mod fields;
 mod files;
+mod form;
 mod history;
+mod import;
 mod item;
 mod items;
 mod layout;
@@ -15,13 +20,16 @@ mod list;
 mod live;
 mod login;
 mod offer;
+mod operator;
 mod overview;
 mod pipeline;
 mod price_list;
 mod prices;
 mod problems;
+mod rules;
 mod same_product;
-mod session;
+mod settings;
+mod site;
 mod sites;
 mod time;
 mod timeline;
@@ -32,17 +40,19 @@ use std::sync::LazyLock;
 
 use axum::{
     Extension, Router,
+    extract::DefaultBodyLimit,
     http::{HeaderMap, HeaderValue, StatusCode, Uri, header},
     response::{IntoResponse, Redirect, Response},
     routing::{get, post},
 };
 use maud::{Markup, html};
 use sha2::{Digest, Sha256};
+use symphony_protocols::http::Problem;
 use symphony_store::DatabaseError;
 use tokio_util::sync::CancellationToken;
 
 pub use self::console::DevControl;
-pub(super) use self::{console::Console, layout::Frames};
+pub(super) use self::{console::Console, layout::Frames, time::in_own_zone};
 use self::{
     layout::{Frame, Section},
     live::LivePage,
@@ -52,9 +62,13 @@ use super::WebState;
 
 /// Allows our own style sheet and icon, and nothing else. Each page adds what it needs.
 const CONTENT_SECURITY_POLICY: &str =
-    "default-src 'none'; style-src 'self'; img-src 'self'; base-uri 'none'; frame-ancestors 'none'";
-const STYLE: &str =
-    concat!(include_str!("pages/style.css"), include_str!("pages/console.css"), include_str!("pages/offers.css"));
+    "default-src 'none'; style-src 'self'; base-uri 'none'; frame-ancestors 'none'; img-src 'self'";
+const STYLE: &str = concat!(
+    include_str!("pages/style.css"),
+    include_str!("pages/console.css"),
+    include_str!("pages/offers.css"),
+    include_str!("pages/forms.css")
+);
 static STYLE_URL: LazyLock<String> = LazyLock::new(|| versioned("/app/style.css", STYLE));
 const SCRIPT: &str = include_str!("pages/live.js");
 static SCRIPT_URL: LazyLock<String> = LazyLock::new(|| versioned("/app/live.js", SCRIPT));
@@ -87,6 +101,7 @@ pub(super) fn routes(frames: Frames) -> Router<WebState> {
 
 /// Returns the routes of the pages for operators. Their event streams end with `stop`.
 pub(super) fn console_routes(console: Console, stop: &CancellationToken) -> Router {
+    let with_file = DefaultBodyLimit::max(super::files::BODY_SIZE_MAX);
     Router::new()
         .merge(LivePage::Cluster.routes(&console, stop))
         .merge(LivePage::Pipeline.routes(&console, stop))
@@ -95,6 +110,20 @@ pub(super) fn console_routes(console: Console, stop: &CancellationToken) -> Rout
         .route("/app/problems/lists", post(price_list::decide))
         .route("/app/login", get(login::page).post(login::log_in))
         .route("/app/logout", post(login::log_out))
+        .route("/app/password", get(login::invitation).post(login::set_password))
+        .route("/app/actions", post(actions::run))
+        .route("/app/add", get(add::page).post(add::submit))
+        .route("/app/import", get(import::page).post(import::submit).layer(with_file))
+        .route("/app/sites/{name}", get(site::page))
+        .route("/app/sites/{name}/edit", get(site::edit).post(site::save))
+        .route("/app/sites/{name}/price", get(add::correction).post(add::correct))
+        .route("/app/lists", get(feeds::page).post(feeds::begin).layer(with_file))
+        .route("/app/lists/{name}", get(feeds::edit).post(feeds::upload).layer(with_file))
+        .route("/app/list", post(feeds::submit))
+        .route("/app/rules", get(rules::page))
+        .route("/app/rules/{name}", get(rules::edit))
+        .route("/app/rule", get(rules::new).post(rules::submit))
+        .route("/app/settings", get(settings::page).post(settings::submit))
         .with_state(console)
 }
 
@@ -104,11 +133,25 @@ struct Page {
     markup: Markup,
     /// Only a live page may run a script. These are the other origins that it may call, separated by spaces.
     live_origins: Option<String>,
+    /// Whether it has pictures from shops. They are a part of the page, so the browser asks nobody for them.
+    shows_pictures: bool,
+    /// Whether it may show secrets or addresses, so that nothing must store it.
+    is_personal: bool,
+    /// Whether the browser loads it again in a moment.
+    reloads: bool,
 }
 
 impl Page {
     fn ok(markup: Markup) -> Self {
-        Self { status: StatusCode::OK, markup, live_origins: None }
+        let (live_origins, shows_pictures, is_personal, reloads) = Default::default();
+        Self { status: StatusCode::OK, markup, live_origins, shows_pictures, is_personal, reloads }
+    }
+
+    /// Returns the page with the status of a refusal.
+    fn refused(self, problem: &Problem) -> Response {
+        let wait = problem.retry_after.map(|wait| [(header::RETRY_AFTER, wait.as_secs() + 1)]);
+        (wait, Self { status: StatusCode::from_u16(problem.status).unwrap_or(StatusCode::FORBIDDEN), ..self })
+            .into_response()
     }
 
     /// Builds an error page with a link to all items.
@@ -148,12 +191,19 @@ impl IntoResponse for Page {
     fn into_response(self) -> Response {
         let mut headers = HeaderMap::new();
         headers.insert(header::CONTENT_TYPE, HeaderValue::from_static("text/html; charset=utf-8"));
-        headers.insert(header::CACHE_CONTROL, HeaderValue::from_static("no-cache"));
+        headers.insert(
+            header::CACHE_CONTROL,
+            HeaderValue::from_static(if self.is_personal { "no-store" } else { "no-cache" }),
+        );
+        if self.reloads {
+            headers.insert(header::REFRESH, HeaderValue::from_static("2"));
+        }
+        let pictures = if self.shows_pictures { " data:" } else { "" };
         let allowed = match self.live_origins {
             Some(origins) => format!("script-src 'self'; connect-src 'self' {origins}; form-action 'self' {origins}"),
             None => "form-action 'self'".to_owned(),
         };
-        let policy = HeaderValue::try_from(format!("{CONTENT_SECURITY_POLICY}; {allowed}"));
+        let policy = HeaderValue::try_from(format!("{CONTENT_SECURITY_POLICY}{pictures}; {allowed}"));
         headers.insert(
             header::CONTENT_SECURITY_POLICY,
             policy.unwrap_or(HeaderValue::from_static(CONTENT_SECURITY_POLICY)),

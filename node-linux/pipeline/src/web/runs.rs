@@ -22,7 +22,7 @@ pub(super) async fn store(
     }
     let defined = web.definitions.current().await.map_err(|error| failure::of_write(&web, &token, &error))?;
     let site = defined.present_name(&message.site);
-    let turned = message.result.as_ref().map(|result| web.alerting.notices.of_site(site, result));
+    let turned = message.result.as_ref().map(|result| web.alerting.notices().of_site(site, result));
     let gone = web.database.store_run(&token, &message, &defined.rules, turned).await;
     let gone = gone.map_err(|error| failure::of_write(&web, &token, &error))?;
     if message.result.is_some() {

@@ -8,8 +8,10 @@ use std::{io, sync::Arc, time::Duration};
 use axum::{
     Json, Router,
     extract::DefaultBodyLimit,
+    middleware,
     routing::{get, post},
 };
+use futures_util::future::try_join_all;
 use symphony_model::steering::work::BODY_SIZE_MAX;
 use symphony_protocols::{
     broker::Broker,
@@ -24,18 +26,18 @@ use super::{
     openapi::OPENAPI,
     outbox,
     pages::{self, Frames},
-    retention, runs,
+    retention, runs, settings, steering,
     ticks::every,
     work,
 };
-use crate::{change_feed, gauge::as_gauge};
+use crate::{access, change_feed, gauge::as_gauge};
 
 /// Time between counts of items and files.
 const COUNT_EVERY: Duration = Duration::from_secs(5);
 
 /// Serves the routes of the web role and those of `others` until `shutdown`. Then it finishes the requests in flight.
 pub async fn serve(
-    listener: Listener,
+    listeners: impl IntoIterator<Item = Listener>,
     web: WebState,
     own_queue: Option<Arc<dyn Broker>>,
     others: Router,
@@ -51,8 +53,15 @@ pub async fn serve(
         task::spawn(definitions::settle(web.clone())),
         task::spawn(feeds::run(web.clone())),
         task::spawn(outbox::run(web.clone())),
+        task::spawn(settings::follow(web.clone())),
     ];
-    let served = http::serve(listener, router(web, own_queue).merge(others), shutdown).await;
+    let routes = router(web.clone(), own_queue)
+        .merge(others)
+        .layer(middleware::from_fn_with_state(web.clone(), pages::in_own_zone));
+    let routes = access::protect(routes, &web.config, web.database.clone(), web.bearer.clone());
+    let serve = |listener| http::serve(access::named(listener, &web.config), routes.clone(), shutdown.clone());
+    let servers: Vec<_> = listeners.into_iter().map(serve).collect();
+    let served = try_join_all(servers).await.map(drop);
     watching.iter().for_each(JoinHandle::abort);
     served
 }
@@ -79,6 +88,7 @@ pub fn router(web: WebState, own_queue: Option<Arc<dyn Broker>>) -> Router {
         .route("/leader/events", get(cluster::events))
         .route("/follower", get(cluster::follower).options(cluster::follower));
     http::require_token_to_change(machines, web.bearer.clone())
+        .merge(http::require_token(steering::routes(), web.bearer.clone()))
         .merge(pages::routes(Frames { web: web.clone(), own_queue }))
         .with_state(web)
         .merge(operations)
@@ -96,5 +106,6 @@ async fn count_rows(web: WebState) {
             items.set(as_gauge(counts.items));
             files.set(as_gauge(counts.files));
         }
+        web.database.rest().await;
     }
 }

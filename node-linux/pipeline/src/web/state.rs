@@ -5,9 +5,10 @@ use std::sync::Arc;
 use symphony_config::Config;
 use symphony_protocols::http::{Bearer, Health};
 use symphony_store::Store;
+use tokio::sync::watch;
 
 use super::{definitions::Definitions, leadership::LeadershipHandle, work::Work};
-use crate::alerts::Alerting;
+use crate::{access::password::Passwords, alerts::Alerting, preferences::General};
 
 /// Shared by all requests. Cheap to clone.
 #[derive(Clone)]
@@ -24,6 +25,11 @@ pub struct WebState {
     pub(crate) alerting: Arc<Alerting>,
     pub(super) definitions: Definitions,
     pub(super) work: Arc<Work>,
+    /// This node's copy of the general settings.
+    pub(super) general: watch::Sender<General>,
+    pub(super) passwords: Passwords,
+    /// Whether this is the only node of `symphony serve`.
+    pub(super) is_standalone: bool,
 }
 
 impl WebState {
@@ -36,7 +42,8 @@ impl WebState {
         bearer: Bearer,
         health: Health,
     ) -> Self {
-        let alerting = Arc::new(Alerting::new(&config, url));
+        let general = watch::Sender::default();
+        let alerting = Arc::new(Alerting::new(&config, url, general.subscribe()));
         let definitions = Definitions::new(&config, database.clone(), leadership.clone());
         Self {
             database,
@@ -47,6 +54,9 @@ impl WebState {
             alerting,
             definitions,
             work: Arc::default(),
+            general,
+            passwords: Passwords::default(),
+            is_standalone: false,
         }
     }
 }

@@ -9,7 +9,7 @@ use symphony_config::{Role, Setting};
 use super::exec;
 use crate::{
     dev::options::DevOptions,
-    options::{Options, setting},
+    options::{DataOptions, Options, setting},
 };
 
 const NODE_HELP: &str = "\
@@ -33,6 +33,8 @@ SYMPHONY_LEADER and SYMPHONY_VALUE.";
 /// A role with its options.
 #[derive(Debug, Subcommand)]
 pub(crate) enum RoleCommand {
+    /// Track prices on this machine, and steer it in the browser; needs no configuration
+    Serve(ServeOptions),
     /// Web node: serves the shared database; the leader among the nodes writes to it
     Web(WebOptions),
     /// Manager: delivers items and files to the leader, and leads users there
@@ -49,8 +51,23 @@ pub(crate) enum RoleCommand {
     /// Node of the election that runs a program only while it leads
     #[command(after_long_help = format!("{}\n\n{}", exec::FIRST_CLUSTER, exec::DETAILS))]
     Exec(ExecOptions),
-    /// Everything in one process, with three web nodes; needs no configuration
+    /// Demonstration: a shop, the pipeline and three web nodes in one process; needs no configuration
     Dev(DevOptions),
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct ServeOptions {
+    #[command(flatten)]
+    pub(crate) data: DataOptions,
+    /// HTTP address to listen on [default: port 8080 of all addresses] (web.listen)
+    #[arg(long, value_name = "ADDRESS:PORT")]
+    listen: Option<String>,
+    /// Address at which users reach it through a reverse proxy, such as `https://example.org/prices` (web.public_url)
+    #[arg(long, value_name = "URL")]
+    public_url: Option<String>,
+    /// Also track shops on this machine and in its own network (api.private_network)
+    #[arg(long)]
+    private_network: bool,
 }
 
 #[derive(Debug, Args)]
@@ -174,8 +191,14 @@ impl RoleCommand {
             Self::Shop(_) => Role::Shop,
             Self::Ftp(_) => Role::Ftp,
             Self::Node(_) | Self::Exec(_) => Role::Node,
-            Self::Dev(_) => Role::Dev,
+            // Both make their own members and token, so the same checks of the configuration fit.
+            Self::Dev(_) | Self::Serve(_) => Role::Dev,
         }
+    }
+
+    /// Returns the name in the log.
+    pub(crate) fn name(&self) -> String {
+        if matches!(self, Self::Serve(_)) { "serve".to_owned() } else { self.role().to_string() }
     }
 
     pub(super) fn options(&self) -> &Options {
@@ -187,6 +210,7 @@ impl RoleCommand {
             Self::Ftp(ftp) => &ftp.options,
             Self::Node(node) | Self::Exec(ExecOptions { node, .. }) => &node.options,
             Self::Dev(dev) => &dev.options,
+            Self::Serve(serve) => &serve.data.options,
         }
     }
 
@@ -232,6 +256,14 @@ impl RoleCommand {
                 setting("--hook", "node.hook", node.hook.as_ref()),
             ],
             Self::Dev(_) => Vec::new(),
+            Self::Serve(serve) => {
+                let private_network = serve.private_network.then(|| "true".to_owned());
+                vec![
+                    setting("--listen", "web.listen", serve.listen.as_ref()),
+                    setting("--public-url", "web.public_url", serve.public_url.as_ref()),
+                    setting("--private-network", "api.private_network", private_network.as_ref()),
+                ]
+            }
         };
         settings.into_iter().flatten().collect()
     }

@@ -1,7 +1,5 @@
 //! `symphony alerts test`: shows which of the latest changes each rule would have reported.
 
-mod sample;
-
 use std::{
     collections::{HashMap, hash_map::Entry},
     fmt::Write as _,
@@ -12,15 +10,13 @@ use std::{
 use clap::{Args, Subcommand};
 use serde::{Deserialize as _, Serialize};
 use symphony_client::WebClient;
-use symphony_config::{AlertSettings, Sources};
+use symphony_config::{AlertSettings, Config, Sources, mail_client};
 use symphony_model::{
-    alert::{Alert, Channel, Examined, Rule},
+    alert::{Alert, Channel, Rule},
     change::{Change, ChangeFeed},
-    item::Item,
-    steering::definition::Kind,
-    text,
+    steering::definition::{Kind, PLACEHOLDER},
 };
-use symphony_pipeline::alerts::{self, Line, encoded, many};
+use symphony_pipeline::alerts::{self, Line, Notices, encoded, many, sample, trial};
 use symphony_protocols::http::ClientError;
 
 use super::{
@@ -105,7 +101,7 @@ impl AlertsCommand {
         let request = async |client: &WebClient, url: &str| {
             let mut trial = try_rules(client, url, &rules, options.last).await?;
             for (rule, tried) in rules.iter().zip(&mut trial.rules).filter(|_| options.send) {
-                let sent = sample::send(&loaded.config, url, &rule.channel, tried.alerts.last()).await;
+                let sent = send_sample(&loaded.config, url, rule, tried.alerts.last()).await;
                 has_failed |= sent.is_err();
                 tried.sample = Some(sent.unwrap_or_else(|error| format!("not sent: {error}")));
             }
@@ -133,34 +129,33 @@ fn chosen(mut rules: Vec<Rule>, name: Option<&str>) -> Result<Vec<Rule>, String>
     Ok(rules)
 }
 
+/// Sends a sample from this machine, and returns where it went.
+async fn send_sample(config: &Config, manager_url: &str, rule: &Rule, alert: Option<&Alert>) -> Result<String, String> {
+    if rule.channel.webhook.as_deref() == Some(PLACEHOLDER) {
+        return Err(
+            "the database shows no webhook; put the rule with its URL into a file, and name it with --config".into()
+        );
+    }
+    let tls = config.tls.client().map_err(|error| error.to_string())?;
+    let mail = mail_client(&config.mail).ok_or("set mail.url and mail.to in this configuration");
+    let notices = Notices::new(config.web.public_url.as_deref().unwrap_or(manager_url));
+    sample::send((mail, &tls), &notices, &rule.channel, alert).await.map_err(|error| error.to_string())
+}
+
 async fn try_rules(client: &WebClient, url: &str, rules: &[Rule], last: u32) -> Result<Trial, ClientError> {
-    let changes = latest(client, url, last).await?;
-    let new = |rule: &Rule| RuleTrial { rule: rule.channel.rule.clone(), alerts: Vec::new(), sample: None };
-    let mut trial = Trial { changes: changes.len(), rules: rules.iter().map(new).collect() };
-    let mut items = HashMap::new();
-    for change in &changes {
-        let examined = Examined::new(change);
-        for (rule, tried) in rules.iter().zip(&mut trial.rules) {
-            let events: Vec<_> = rule.events(&examined).collect();
-            if events.is_empty() {
-                continue;
-            }
-            if rule.field.is_some() || !rule.words.is_empty() {
-                let item: &Item = match items.entry(&change.item_id) {
-                    Entry::Occupied(known) => known.into_mut(),
-                    Entry::Vacant(place) => place.insert(
-                        client.get_json(url, &format!("/v1/items/{}", encoded(&change.item_id)), TIMEOUT).await?,
-                    ),
-                };
-                let item = after(change, item, &changes);
-                if !rule.chooses(&item, &text::of_item(&item)) {
-                    continue;
-                }
-            }
-            tried.alerts.push(Alert { events, change: change.clone() });
+    let (changes, mut items) = (latest(client, url, last).await?, HashMap::new());
+    for id in rules.iter().flat_map(|rule| trial::needed_items(rule, &changes)) {
+        if let Entry::Vacant(place) = items.entry(id) {
+            let path = format!("/v1/items/{}", encoded(place.key()));
+            place.insert(client.get_json(url, &path, TIMEOUT).await?);
         }
     }
-    Ok(trial)
+    let tried = |rule: &Rule| RuleTrial {
+        rule: rule.channel.rule.clone(),
+        alerts: trial::alerts(rule, &changes, &items),
+        sample: None,
+    };
+    Ok(Trial { changes: changes.len(), rules: rules.iter().map(tried).collect() })
 }
 
 /// Returns the `last` changes, the oldest first.
@@ -176,19 +171,6 @@ async fn latest(client: &WebClient, url: &str, last: u32) -> Result<Vec<Change>,
         }
         cursor = next;
     }
-}
-
-/// Returns an item as it was after one of the `changes`, by undoing the later ones.
-fn after(change: &Change, item: &Item, changes: &[Change]) -> Item {
-    let mut item = Item { title: change.values.title.clone(), ..item.clone() };
-    let later = changes.iter().rev().take_while(|later| later.id > change.id);
-    for (name, field) in later.filter(|later| later.item_id == change.item_id).flat_map(|later| &later.values.fields) {
-        match &field.old {
-            Some(old) => item.fields.insert(name.clone(), old.clone()),
-            None => item.fields.remove(name),
-        };
-    }
-    item
 }
 
 fn describe(trial: &Trial) -> String {

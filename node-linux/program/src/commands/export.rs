@@ -44,7 +44,7 @@ pub(crate) struct ExportOptions {
     /// The format [default: the ending of FILE, or csv]
     #[arg(long, value_parser = PossibleValuesParser::new(ExportFormat::ALL.map(ExportFormat::extension)))]
     format: Option<String>,
-    /// Base URL or HOST:PORT of the manager or a web node [default: `symphony dev` in this folder, or this machine at
+    /// Base URL or HOST:PORT of the manager or a web node [default: `serve` or `dev` in this folder, or this machine at
     /// manager.listen]
     #[arg(long, value_name = "URL")]
     url: Option<ServerUrl>,

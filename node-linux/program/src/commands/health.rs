@@ -126,7 +126,7 @@ fn address(config: &Config, role: Role) -> Option<SocketAddr> {
 }
 
 fn parse_target(text: &str) -> Result<HealthTarget, String> {
-    if let Ok(role) = Role::from_str(text, false) {
+    if let Ok(role) = Role::from_str(if text == "serve" { "web" } else { text }, false) {
         return Ok(HealthTarget::Role(role));
     }
     match Url::parse(text) {

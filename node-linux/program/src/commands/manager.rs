@@ -14,7 +14,7 @@ use tokio::runtime;
 
 use super::server_url::{ServerUrl, usual_scheme};
 use crate::{
-    dev::running::RunningDev,
+    data_folder::running::Running,
     options::Options,
     output::{self, one_line},
 };
@@ -24,7 +24,7 @@ use crate::{
 pub(crate) struct ManagerTarget {
     #[command(flatten)]
     pub(crate) options: Options,
-    /// Base URL or HOST:PORT of the manager [default: `symphony dev` in this folder, or this machine at manager.listen]
+    /// Base URL or HOST:PORT of the manager [default: `serve` or `dev` in this folder, or this machine at manager.listen]
     #[arg(long, value_name = "URL")]
     pub(super) url: Option<ServerUrl>,
     /// Print the answer as JSON
@@ -72,12 +72,12 @@ pub(super) fn run<T: Serialize>(
 
 /// Returns a client for the manager, and its base URL.
 pub(super) fn client(url: Option<&ServerUrl>, config: &Config) -> Result<(WebClient, String), RequestError> {
-    let dev = RunningDev::find(config);
+    let dev = Running::find(config);
     let url = url.map(|url| url.base(usual_scheme(config), config.manager.listen.port()));
     let url = url.or_else(|| dev.as_ref()?.manager.clone());
     let url = url.unwrap_or_else(|| config.local_url(config.manager.listen));
     // Without a token, the manager answers that it needs one.
-    Ok((WebClient::with_tls(&config.tls.client()?, RunningDev::bearer_for(&url, dev, config))?, url))
+    Ok((WebClient::with_tls(&config.tls.client()?, Running::bearer_for(&url, dev, config))?, url))
 }
 
 /// Loads the configuration, runs a command, and prints its error.

@@ -17,7 +17,7 @@ use super::{
     server_url::{ServerUrl, usual_scheme},
 };
 use crate::{
-    dev::running::RunningDev,
+    data_folder::running::Running,
     options::Options,
     output::{complain, one_line},
 };
@@ -76,13 +76,13 @@ impl NodeTarget {
         config: &'a Config,
     ) -> LocalBoxFuture<'a, Result<(WebClient, String), RequestError>> {
         Box::pin(async move {
-            let (tls, dev) = (config.tls.client()?, RunningDev::find(config));
+            let (tls, dev) = (config.tls.client()?, Running::find(config));
             let dev_urls = dev.as_ref().map(|dev| dev.nodes.as_slice()).unwrap_or_default();
             let url = match &self.url {
                 Some(url) => complete(&WebClient::with_tls(&tls, None)?, config, url).await?,
                 None => find_node(&WebClient::with_tls(&tls, None)?, config, dev_urls).await?,
             };
-            Ok((WebClient::with_tls(&tls, RunningDev::bearer_for(&url, dev, config))?, url))
+            Ok((WebClient::with_tls(&tls, Running::bearer_for(&url, dev, config))?, url))
         })
     }
 }
@@ -93,7 +93,8 @@ pub(super) async fn first_that_answers(client: &WebClient, urls: &[String]) -> R
     let (mut probes, mut errors) = (probes.collect::<FuturesUnordered<_>>(), Vec::new());
     while let Some((url, answer)) = probes.next().await {
         match answer {
-            Ok(IgnoredAny) => return Ok(url.clone()),
+            // A private node tells nothing without the token.
+            Ok(IgnoredAny) | Err(ClientError::Refused { status: 401, .. }) => return Ok(url.clone()),
             Err(error) => errors.push(RequestError::at(url)(error).to_string()),
         }
     }

@@ -7,7 +7,7 @@ use std::{
     time::Duration,
 };
 
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Serialize, de::IgnoredAny};
 use serde_json::json;
 use symphony_client::WebClient;
 use symphony_cluster::{
@@ -60,6 +60,9 @@ struct WebStatus {
 
 pub(super) fn run(node: &NodeTarget, is_watching: bool, sources: &Sources) -> ExitCode {
     node.session(sources, async |client, url| {
+        // The token goes to other members only if they need it.
+        let open = client.without_token().get_json::<IgnoredAny>(url, "/v1/node", TIMEOUT).await;
+        let client = &client.clone().private_if(matches!(open, Err(ClientError::Refused { status: 401, .. })));
         let report = fetch(client, url).await.map_err(RequestError::at(url))?;
         if is_watching {
             return watch(client, url, report, node.json).await;
@@ -83,7 +86,7 @@ async fn fetch(client: &WebClient, url: &str) -> Result<StatusReport, ClientErro
 
 /// Returns where files disagree. Only the leader knows which scrapers are away, so its answer is preferred.
 async fn disagreements(client: &WebClient, url: &str) -> Vec<String> {
-    let client = client.without_token();
+    let client = client.for_reading();
     let ask = async |url: &str| client.get_json::<WebStatus>(url, "/v1/status", WEB_TIMEOUT).await;
     let own = ask(url).await.unwrap_or_default();
     match own.leader_url.filter(|_| !own.promoted && !own.disagreements.is_empty()) {
@@ -94,7 +97,7 @@ async fn disagreements(client: &WebClient, url: &str) -> Vec<String> {
 
 /// Prints reports until the output is closed. When the node fails, another member takes its place.
 async fn watch(client: &WebClient, start: &str, first: StatusReport, json: bool) -> Result<ExitCode, RequestError> {
-    let client = client.without_token();
+    let client = client.for_reading();
     let (mut url, mut urls, mut latest) = (start.to_owned(), Vec::new(), Ok::<_, RequestError>(first));
     loop {
         let head = format!(

@@ -1,6 +1,6 @@
 //! Errors of `dev`.
 
-use std::{io, path::PathBuf};
+use std::path::PathBuf;
 
 use symphony_cluster::election::ElectionError;
 use symphony_pipeline::PipelineError;
@@ -10,19 +10,21 @@ use symphony_service::ServiceError;
 use symphony_store::DatabaseError;
 use thiserror::Error;
 
+use crate::data_folder::FolderError;
+
 /// An error that ended `dev`.
 #[derive(Debug, Error)]
 pub(crate) enum DevError {
-    #[error("cannot keep data in {} (--data chooses another folder)", .folder.display())]
-    Data { folder: PathBuf, source: io::Error },
-    #[error("{} was deleted or replaced while in use: what it held is lost; start again", .0.display())]
-    DataLost(PathBuf),
+    #[error("{} has the data of `symphony serve`: give the demonstration another folder, such as --data demo", .0.display())]
+    FolderOfServe(PathBuf),
     #[error("not everything arrived within {seconds} s: {missing}")]
     Incomplete { seconds: u64, missing: String },
     #[error("--use mail needs mail.url and mail.to: set them in symphony.toml")]
     NoMailServer,
     #[error("this is no full pass: {0}")]
     Partial(String),
+    #[error(transparent)]
+    Folder(#[from] FolderError),
     #[error(transparent)]
     Service(#[from] ServiceError),
     #[error(transparent)]

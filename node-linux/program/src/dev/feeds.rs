@@ -6,6 +6,7 @@ use symphony_config::{Config, Shop};
 use symphony_model::feed::FeedSettings;
 
 use super::{DevError, options::DevOptions};
+use crate::data_folder;
 
 /// The name of the demonstration's feed, and the start of the names of its files.
 const DEMONSTRATION: &str = "demo-supplier";
@@ -27,7 +28,7 @@ pub(super) fn choose(config: &mut Config, options: &DevOptions) -> Result<String
         let write = || -> io::Result<()> {
             if path.try_exists()? { Ok(()) } else { fs::write(&path, symphony_shop::SUPPLIER_LIST) }
         };
-        write().map_err(|source| DevError::Data { folder: folder.clone(), source })?;
+        write().map_err(data_folder::unusable(folder))?;
     }
     // An earlier start may have left the file of the demonstration.
     feeds.push(feed(DEMONSTRATION, format!("{DEMONSTRATION}*")));

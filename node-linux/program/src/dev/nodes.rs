@@ -6,7 +6,7 @@ use symphony_cluster::keys::Hangups;
 use symphony_config::Config;
 use symphony_pipeline::{
     PipelineError,
-    web::{DevControl, WebNode},
+    web::{DevControl, Setup, WebNode},
 };
 use symphony_protocols::{broker::Broker, driver::Status, http::Listener, task, tls::Tls};
 use symphony_service::{ServiceError, listen};
@@ -116,7 +116,7 @@ impl Nodes {
         let stop = CancellationToken::new();
         let listener = listen::with_hosts(Listener::from(listener), &setup.config);
         // The nodes start one after the other, so the later ones could not answer a question.
-        let node = WebNode::start(&setup.config, &self.tls, listener, true, &stop).await.map_err(failed)?;
+        let node = WebNode::start(&setup.config, &self.tls, listener, Setup::Founder, &stop).await.map_err(failed)?;
         let Some(node) = node else { return Err(NodeError::Stopped(id)) };
         let node = node.with_own_queue(Arc::clone(&self.queue));
         let status = node.status();

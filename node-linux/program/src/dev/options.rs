@@ -5,10 +5,7 @@ use std::path::PathBuf;
 use clap::{Args, ValueEnum};
 use url::Url;
 
-use crate::options::Options;
-
-/// The default data folder of `dev`.
-pub(crate) const DATA_FOLDER: &str = "symphony-data";
+use crate::{data_folder, options::Options};
 
 #[derive(Debug, Args)]
 pub(crate) struct DevOptions {
@@ -18,7 +15,7 @@ pub(crate) struct DevOptions {
     #[arg(value_name = "URL", value_parser = symphony_config::page_url)]
     pub(crate) addresses: Vec<Url>,
     /// Folder of all data
-    #[arg(long, value_name = "DIR", default_value = DATA_FOLDER)]
+    #[arg(long, value_name = "DIR", default_value = data_folder::DEFAULT)]
     pub(crate) data: PathBuf,
     /// Stop after one full pass; exit code 0, or 1 if a site was not read in full or something did not arrive
     #[arg(long)]

@@ -2,25 +2,27 @@
 
 use std::{
     collections::BTreeMap,
-    fs,
-    io::{self, Write as _},
-    net::{Ipv4Addr, SocketAddr, UdpSocket},
-    os::unix::fs::OpenOptionsExt as _,
+    io,
+    net::{SocketAddr, UdpSocket},
     path::{Path, PathBuf},
     time::Duration,
 };
 
 use symphony_cluster::{election::ElectionError, keys};
 use symphony_config::{self as config, Config, Member, MemberKind, Secret};
-use symphony_pipeline::PipelineError;
+use symphony_pipeline::{PipelineError, access::random_secret};
 use symphony_protocols::ftp_server::FtpServer;
 use symphony_service::{ServiceError, listen};
 use tokio::net::{TcpListener, TcpSocket};
 
 use super::{
-    DevError, data, feeds,
+    DevError, feeds,
     options::{DevOptions, OwnServer},
     sites,
+};
+use crate::{
+    data_folder::{self, DATABASE_FILE, MANAGER_FILE, QUEUE_FILE, SERVE_STATE_FILE, TOKEN_FILE, URLS_FILE, sqlite},
+    loopback::{address, loopback, take},
 };
 
 /// Web nodes, by id.
@@ -28,13 +30,6 @@ const NODES: [u16; 3] = [1, 2, 3];
 
 /// Time between checks of the FTP server. It is short, because somebody is watching.
 const FTP_EVERY: Duration = Duration::from_secs(1);
-
-/// File in the data folder with the API token of this run.
-pub(super) const TOKEN_FILE: &str = "api.token";
-/// File in the data folder with the URLs of the web nodes, one on each line, for commands such as `symphony status`.
-pub(super) const URLS_FILE: &str = "node-urls";
-/// File in the data folder with the base URL of the manager.
-pub(super) const MANAGER_FILE: &str = "manager-url";
 
 /// Default time between price changes, which is short for the demonstration.
 const PRICE_CHANGE_EVERY: Duration = Duration::from_secs(20);
@@ -94,15 +89,18 @@ impl Plan {
         if servers.contains(&OwnServer::Mail) && config.mail.url.is_none() {
             return Err(DevError::NoMailServer);
         }
-        data::prepare(data)?;
+        if data.join(SERVE_STATE_FILE).exists() {
+            return Err(DevError::FolderOfServe(data.clone()));
+        }
+        data_folder::prepare(data)?;
         let shop = take(8093).await?;
         let manager = take(8000).await?;
         let control = take(8099).await?;
         let web = [hold_web(8081).await?, hold_web(8082).await?, hold_web(8083).await?];
 
-        config.broker.url = Secret::from(sqlite(data, "queue.db"));
+        config.broker.url = sqlite(data, QUEUE_FILE);
         if !servers.contains(&OwnServer::Database) {
-            config.database.url = Secret::from(sqlite(data, "symphony.db"));
+            config.database.url = sqlite(data, DATABASE_FILE);
         }
         if !servers.contains(&OwnServer::Mail) {
             config.mail.url = Some(Secret::from(format!("file:{}", data.join("mail").display())));
@@ -157,11 +155,10 @@ impl Plan {
 
     /// Writes the secrets and the URLs of this run. Call it when it is certain that no other process uses the data.
     pub(super) fn write_token(&self) -> Result<(), DevError> {
-        let unusable = |source| DevError::Data { folder: self.data.clone(), source };
-        write_secret(&self.data.join(URLS_FILE), &self.config.manager.web.join("\n")).map_err(unusable)?;
-        write_secret(&self.data.join(MANAGER_FILE), &format!("http://{}", self.addresses.manager)).map_err(unusable)?;
-        write_secret(&self.data.join("ftp.password"), self.config.ftp.password.expose()).map_err(unusable)?;
-        write_secret(&self.token_file, self.config.api.token.expose()).map_err(unusable)
+        data_folder::write(&self.data, URLS_FILE, &self.config.manager.web.join("\n"))?;
+        data_folder::write(&self.data, MANAGER_FILE, &format!("http://{}", self.addresses.manager))?;
+        data_folder::write(&self.data, "ftp.password", self.config.ftp.password.expose())?;
+        Ok(data_folder::write(&self.data, TOKEN_FILE, self.config.api.token.expose())?)
     }
 }
 
@@ -204,14 +201,6 @@ fn plan_nodes(
     Ok(nodes)
 }
 
-/// Returns the default port, or any free one.
-async fn take(port: u16) -> Result<TcpListener, ServiceError> {
-    match listen::bind(loopback(port)).await {
-        Ok(listener) => Ok(listener),
-        Err(_) => listen::bind(loopback(0)).await,
-    }
-}
-
 async fn bind_ftp(config: &mut Config) -> Result<FtpServer, PipelineError> {
     config.ftp_server.listen = loopback(2121);
     if let Ok(server) = FtpServer::bind(config::ftp_server(&config.ftp_server)).await {
@@ -249,33 +238,4 @@ fn hold_election(usual: u16) -> io::Result<(SocketAddr, TcpSocket)> {
     };
     (1..PORTS_TRIED_MAX)
         .fold(hold(usual), |held, number| held.or_else(|_: io::Error| hold(usual + number * PORTS_APART)))
-}
-
-fn address(listener: &TcpListener) -> Result<SocketAddr, ServiceError> {
-    listener.local_addr().map_err(ServiceError::system("learn its own address"))
-}
-
-fn loopback(port: u16) -> SocketAddr {
-    SocketAddr::from((Ipv4Addr::LOCALHOST, port))
-}
-
-fn sqlite(data: &Path, name: &str) -> String {
-    format!("sqlite:{}", data.join(name).display())
-}
-
-/// Writes a file that only its owner can read.
-fn write_secret(path: &Path, secret: &str) -> io::Result<()> {
-    // Delete it first: an existing file would keep its mode.
-    match fs::remove_file(path) {
-        Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
-        _ => {}
-    }
-    let mut file = fs::OpenOptions::new().write(true).create_new(true).mode(0o600).open(path)?;
-    file.write_all(secret.as_bytes())
-}
-
-fn random_secret() -> io::Result<String> {
-    let mut bytes = [0; 16];
-    getrandom::fill(&mut bytes).map_err(io::Error::other)?;
-    Ok(hex::encode(bytes))
 }

@@ -49,7 +49,7 @@ impl Languages {
 /// Returns the pages of the product's variants, if the crawl follows them.
 pub(super) fn variant_pages(request: &Request<'_>, products: &Products) -> Option<Vec<Url>> {
     let plan = request.plan;
-    let pages = products.variant_pages.as_ref().filter(|_| plan.explores() && !plan.only_named_variants)?;
+    let pages = products.variant_pages.as_ref().filter(|_| plan.finds_variants() && !plan.only_named_variants)?;
     Some(pages.iter().filter_map(|url| on_site(request, url)).collect())
 }
 
@@ -69,7 +69,7 @@ pub(super) fn drafts(request: &Request<'_>, products: Products) -> Vec<Draft> {
             ..draft_of(request.plan, product)
         }
     });
-    let listed = products.listed.iter().filter_map(|product| {
+    let listed = products.listed.iter().filter(|_| !request.plan.products_only).filter_map(|product| {
         let page = on_site(request, product.url.as_ref()?)?;
         Some(Draft { page: Some(page), ..draft_of(request.plan, product) })
     });

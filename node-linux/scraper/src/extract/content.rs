@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use symphony_model::item::Item;
+use symphony_model::{item::Item, steering::preview::ShownAmount};
 use url::Url;
 
 use crate::hash::{Hash128, Place};
@@ -41,6 +41,9 @@ pub(crate) struct PageContent {
     pub(crate) doubts: BTreeSet<String>,
     /// Why the page has no item, if it shows a reason.
     pub(crate) obstacle: Option<Obstacle>,
+    /// The amounts that it shows, if a preview wants them.
+    #[serde(skip)]
+    pub(crate) amounts: Vec<ShownAmount>,
 }
 
 impl PageContent {

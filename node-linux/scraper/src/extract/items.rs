@@ -62,6 +62,9 @@ pub(super) fn take(request: &Request<'_>, document: &Document, content: &mut Pag
         Some(html) if plan.is_automatic() => product::read(html, request.url, &locale, document.deadline)?,
         _ => Products::default(),
     };
+    if let Some(html) = document.html.as_ref().filter(|_| plan.lists_amounts) {
+        content.amounts = product::shown_amounts(html, request.url, &locale, document.deadline)?;
+    }
     content.doubts.extend(products.omissions.iter().cloned());
     content.variants = automatic::variant_pages(request, &products);
     let (canonical, languages) = (canonical(request, document), Languages::of(request, &products));

@@ -56,6 +56,9 @@ const BACKOFF_LONGEST: Duration = Duration::from_secs(30);
 /// Default time between requests to a public host whose pages are found automatically.
 const POLITE_DELAY: Duration = Duration::from_secs(1);
 
+/// Largest picture in a preview, in bytes.
+const PICTURE_SIZE_MAX: usize = 1 << 20;
+
 const ACCEPT_HTML: &str = "text/html,application/xhtml+xml;q=0.9,*/*;q=0.1";
 const ACCEPT_ANY: &str = "*/*";
 const ACCEPT_JSON: &str = "application/json,text/html;q=0.9,*/*;q=0.1";
@@ -94,6 +97,8 @@ pub(crate) enum Wanted {
     Sitemap,
     /// A supplier's price list.
     List,
+    /// The picture of a product, for a preview.
+    Picture,
 }
 
 impl Wanted {
@@ -103,6 +108,7 @@ impl Wanted {
             Self::Robots => robots::SIZE_MAX,
             Self::Sitemap => sitemap::SIZE_MAX,
             Self::List => LIST_SIZE_MAX,
+            Self::Picture => PICTURE_SIZE_MAX,
         }
     }
 }
@@ -290,7 +296,7 @@ impl Fetcher {
     }
 
     fn request(&self, client: &Client, url: &Url, validators: &Validators, wanted: Wanted) -> RequestBuilder {
-        let accept = if wanted == Wanted::List { ACCEPT_ANY } else { self.accept };
+        let accept = if matches!(wanted, Wanted::List | Wanted::Picture) { ACCEPT_ANY } else { self.accept };
         let mut request = client.get(url.clone()).header(ACCEPT, accept);
         if let Some(etag) = &validators.etag {
             request = request.header(IF_NONE_MATCH, etag);

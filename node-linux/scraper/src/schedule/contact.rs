@@ -205,7 +205,7 @@ impl Contact {
             scraper: self.id.clone(),
             process: self.process,
             number: self.polls,
-            running: slots.all().map(Slot::running).collect(),
+            running: slots.running(),
             ended: ended.collect(),
             slots: free,
             large_slots: slots.free_for_large(),

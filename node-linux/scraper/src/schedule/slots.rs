@@ -7,7 +7,7 @@ use std::{
 };
 
 use symphony_config::Site;
-use symphony_model::steering::work::{Ended, Grant, Running, SiteRef};
+use symphony_model::steering::work::{Ended, Grant, RunProgress, Running, SiteRef};
 use tokio::{
     sync::Semaphore,
     task::{Id, JoinSet},
@@ -16,7 +16,7 @@ use tokio::{
 use tokio_util::sync::CancellationToken;
 
 use crate::{
-    ScrapeError,
+    ScrapeError, SiteProgress,
     fetch::{pace::Pace, room::Room},
     remember::folder,
     run::{self, Comparison, Job, Surroundings},
@@ -69,6 +69,17 @@ impl Slots {
 
     pub(super) fn all(&self) -> impl Iterator<Item = &Slot> {
         self.slots.values()
+    }
+
+    /// Describes the runs to the leader.
+    pub(super) fn running(&self) -> Vec<Running> {
+        let current = &self.around.progress.borrow().current;
+        let describe = |slot: &Slot| {
+            let SiteProgress { pages_visited, pages_waiting, items_seen, .. } =
+                current.get(&slot.job.name).copied().unwrap_or_default();
+            Running { progress: RunProgress { pages_visited, pages_waiting, items_seen }, ..slot.running() }
+        };
+        self.all().map(describe).collect()
     }
 
     /// Returns how many more runs may start.
@@ -129,10 +140,16 @@ impl Slots {
 }
 
 impl Slot {
-    /// Describes the run to the leader.
-    pub(super) fn running(&self) -> Running {
+    /// Describes the run to the leader, without its progress.
+    fn running(&self) -> Running {
         let (version, rest_ms) = (self.grant.as_ref().map(|grant| grant.version), millis(self.job.pace.rest_left()));
-        Running { site: self.site.id.clone(), hosts: self.hosts.clone(), version, rest_ms }
+        Running {
+            site: self.site.id.clone(),
+            hosts: self.hosts.clone(),
+            version,
+            rest_ms,
+            progress: RunProgress::default(),
+        }
     }
 
     /// Describes the run to the leader, at its end.

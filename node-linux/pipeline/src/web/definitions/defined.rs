@@ -43,6 +43,7 @@ pub(crate) struct DefinedSite {
     pub(crate) name: String,
     /// See [`Site::hosts`].
     pub(crate) hosts: Vec<String>,
+    pub(crate) tags: Vec<String>,
     /// Those of a site from the API have their secrets.
     pub(crate) settings: Value,
     pub(crate) is_paused: bool,
@@ -101,6 +102,24 @@ impl Defined {
     /// Returns the present name of a site that may have been renamed.
     pub(crate) fn present_name<'a>(&'a self, name: &'a str) -> &'a str {
         self.present_names.get(name).map_or(name, String::as_str)
+    }
+
+    /// Gives the sites that a rule names their present names.
+    pub(crate) fn follow_renames(&self, rule: &mut Rule) {
+        for site in [&mut rule.site, &mut rule.cheaper_than].into_iter().flatten() {
+            *site = self.present_name(site).to_owned();
+        }
+    }
+
+    /// Returns the names of all sites, feeds and rules.
+    pub(crate) fn names(&self) -> impl Iterator<Item = &str> {
+        self.sites().map(|site| site.name.as_str()).chain(self.rows.values().map(|row| row.name.as_str()))
+    }
+
+    /// Returns the rules that choose only the items of this site.
+    pub(crate) fn rules_of<'a>(&'a self, site: &'a str) -> impl Iterator<Item = &'a Definition> {
+        let chosen = move |row: &Definition| Some(self.present_name(row.settings.get("site")?.as_str()?) == site);
+        self.rows_of(Kind::Rule).filter(move |row| chosen(row) == Some(true))
     }
 
     /// Returns whether there is a rule, even a paused one.
@@ -176,6 +195,7 @@ impl Defined {
             id: row.id.clone(),
             name: row.name.clone(),
             hosts: Site::new(String::new(), start).hosts(),
+            tags: row.settings.get("tags").and_then(|tags| Vec::deserialize(tags).ok()).unwrap_or_default(),
             settings: row.settings.clone(),
             is_paused: row.state == State::Paused,
             is_busy: row.is_busy(),
@@ -198,9 +218,7 @@ impl Defined {
         if row.settings.get("name").is_none() {
             rule.channel.rule.clone_from(&row.name);
         }
-        for site in [&mut rule.site, &mut rule.cheaper_than].into_iter().flatten() {
-            *site = self.present_name(site).to_owned();
-        }
+        self.follow_renames(&mut rule);
         Ok(rule)
     }
 }

@@ -24,12 +24,12 @@ use symphony_store::DatabaseError;
 use crate::web::{WebState, authority, failure, items::link_to_next};
 
 /// Largest settings in a request, in bytes.
-const SETTINGS_SIZE_MAX: usize = 256 * 1024;
+pub(crate) const SETTINGS_SIZE_MAX: usize = 256 * 1024;
 
 /// Size of the settings on a page, in bytes, after which the next page follows.
 const PAGE_SIZE_FULL: usize = 1 << 20;
 
-/// Most sites of one host in an answer.
+/// Most sites of one host or tag in an answer.
 const OF_HOST_MAX: usize = 200;
 
 /// `Retry-After` while a rename is being carried out.
@@ -88,10 +88,12 @@ async fn list(
     headers: HeaderMap,
     Query(query): Query<DefinitionQuery>,
 ) -> Result<(HeaderMap, Json<Page<DefinitionView>>), Problem> {
-    let page = match &query.host {
-        Some(_) if kind != Kind::Site => return Err(Problem::bad_request("only sites have a host")),
-        Some(host) => of_host(&web, host).await,
-        None => web.database.definitions(kind, &query).await,
+    let page = match (&query.host, &query.tag) {
+        (None, None) => web.database.definitions(kind, &query).await,
+        _ if kind != Kind::Site => return Err(Problem::bad_request("only sites have a host and tags")),
+        (Some(_), Some(_)) => return Err(Problem::bad_request("give either a host or a tag")),
+        (Some(host), None) => of_host(&web, host).await,
+        (None, Some(tag)) => with_tag(&web, tag, query.cursor.as_deref(), query.limit).await,
     };
     let mut page = page.map_err(|error| failure::of_read(&error))?;
     let mut size = 0;
@@ -104,7 +106,9 @@ async fn list(
         page.next = page.rows.last().map(|row| row.name.clone());
     }
     page.rows.iter_mut().for_each(|row| hide(row, has_token(&web, &headers)));
+    web.work.add_progress(&mut page.rows).await;
     let link = link_to_next(&kind.path(), page.next.as_deref(), |link| {
+        link.extend_pairs(query.tag.iter().map(|tag| ("tag", tag)));
         link.extend_pairs(query.limit.map(|limit| ("limit", limit.to_string())));
     });
     Ok((link, Json(page)))
@@ -115,9 +119,33 @@ async fn of_host(web: &WebState, host: &str) -> Result<Page<DefinitionView>, Dat
     let is_same = |own: &String| own.eq_ignore_ascii_case(host.trim_start_matches("www."));
     let sites = defined.sites().filter(|site| site.hosts.iter().any(is_same));
     let names: Vec<_> = sites.map(|site| site.name.as_str()).take(OF_HOST_MAX).collect();
-    let catalog = web.database.catalog(Kind::Site, &names).await?;
+    Ok(Page { rows: views(web, &names).await?, next: None })
+}
+
+/// Returns a page of the sites with a tag, by name.
+pub(in crate::web) async fn with_tag(
+    web: &WebState,
+    tag: &str,
+    after: Option<&str>,
+    limit: Option<u32>,
+) -> Result<Page<DefinitionView>, DatabaseError> {
+    let limit = limit.unwrap_or(50) as usize;
+    if !(1..=OF_HOST_MAX).contains(&limit) {
+        return Err(DatabaseError::Invalid(format!("the limit must be 1 to {OF_HOST_MAX}")));
+    }
+    let defined = web.definitions.current().await?;
+    let sites = defined.sites().filter(|site| site.tags.iter().any(|own| own == tag));
+    let mut names: Vec<_> = sites.map(|site| site.name.as_str()).filter(|name| Some(*name) > after).collect();
+    names.sort_unstable();
+    let next = names.get(limit - 1).filter(|_| names.len() > limit).map(|name| (*name).to_owned());
+    names.truncate(limit);
+    Ok(Page { rows: views(web, &names).await?, next })
+}
+
+async fn views(web: &WebState, names: &[&str]) -> Result<Vec<DefinitionView>, DatabaseError> {
+    let catalog = web.database.catalog(Kind::Site, names).await?;
     let found = names.iter().filter_map(|name| catalog.get(Kind::Site, name).cloned()).collect();
-    Ok(Page { rows: web.database.with_runs(found).await?, next: None })
+    web.database.with_runs(found).await
 }
 
 async fn one(
@@ -199,6 +227,7 @@ async fn answer(web: &WebState, definition: Definition, has_token: bool) -> Resu
     let with_run = web.database.with_runs(vec![definition.clone()]).await.ok().and_then(|mut views| views.pop());
     let mut view = with_run.unwrap_or_else(|| definition.into());
     hide(&mut view, has_token);
+    web.work.add_progress(std::slice::from_mut(&mut view)).await;
     let headers = [(header::ETAG, format!("\"{}\"", view.version)), (header::CACHE_CONTROL, "no-store".into())];
     Ok((headers, Json(view)).into_response())
 }

@@ -159,7 +159,7 @@ impl Import<'_> {
 
     async fn set_aside(&self, mut list: PriceList, state: ListState) -> Result<(), DatabaseError> {
         list.state = state;
-        let mail = self.alerting.notices.of_list(&list, self.last.as_ref());
+        let mail = self.alerting.notices().of_list(&list, self.last.as_ref());
         self.database.set_list_aside(self.token, &mut list, mail).await?;
         log(&list);
         Ok(())
@@ -190,7 +190,7 @@ impl Import<'_> {
                 let (step, begun) = (ListStep { rows, gone, end }, Instant::now());
                 let defined = definitions.current().await?;
                 let how = (&*defined.rules, fields.as_ref());
-                let mail = |list: &PriceList| alerting.notices.of_list(list, last.as_ref());
+                let mail = |list: &PriceList| alerting.notices().of_list(list, last.as_ref());
                 database.store_list_step(token, &mut list, step, how, mail).await?;
                 // SQLite does not queue its writers. They try again at intervals, and need a gap.
                 if database.is_sqlite() {

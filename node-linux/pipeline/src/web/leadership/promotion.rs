@@ -45,6 +45,7 @@ pub(super) struct DatabaseFence {
     pub(super) database: Store,
     /// The cluster whose history knows why a leader was elected. Other programs have none.
     pub(super) cluster: watch::Receiver<Option<Cluster>>,
+    pub(super) sends_mail: bool,
 }
 
 impl DatabaseFence {
@@ -59,7 +60,7 @@ impl DatabaseFence {
 impl Fence for DatabaseFence {
     async fn promote(&self, leader: &Leader) -> Result<(), DatabaseError> {
         let reason = timeout(REASON_TIMEOUT, self.reason(leader.token.term)).await.ok().flatten();
-        self.database.take_over(leader, wording::new_leader(leader, reason.as_deref())).await
+        self.database.take_over(leader, self.sends_mail.then(|| wording::new_leader(leader, reason.as_deref()))).await
     }
 
     async fn leader(&self) -> Result<Option<Leader>, DatabaseError> {

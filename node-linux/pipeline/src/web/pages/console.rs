@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use axum::Router;
 use maud::{Markup, html};
 use symphony_cluster::operate::Cluster;
 use symphony_protocols::driver::Status;
@@ -17,6 +18,8 @@ pub(in crate::web) struct Console {
     pub(crate) frames: Frames,
     pub(crate) cluster: Cluster,
     pub(crate) managers: Managers,
+    /// The routes that forms call.
+    pub(crate) api: Router,
     /// Stops and starts nodes. Only the role `dev` has it.
     pub(crate) dev: Option<DevControl>,
     /// Scheme of this node's URL.

@@ -1,8 +1,12 @@
 //! The page `/app/`, a list of items with search, filters and sorting.
 
+use std::sync::Arc;
+
 use axum::{
     Extension,
     extract::{Query, State},
+    http::HeaderMap,
+    response::{IntoResponse as _, Redirect, Response},
 };
 use maud::{Markup, html};
 use serde::Deserialize;
@@ -21,7 +25,10 @@ use super::{
     overview::{Overview, Overviews},
     time, value,
 };
-use crate::web::WebState;
+use crate::{
+    access::session::Session,
+    web::{WebState, definitions::Defined},
+};
 
 /// Most fields shown below a title.
 const FACTS_MAX: usize = 3;
@@ -45,19 +52,30 @@ pub(super) async fn page(
     State(web): State<WebState>,
     Extension(frames): Extension<Frames>,
     Extension(overviews): Extension<Overviews>,
+    headers: HeaderMap,
     Query(query): Query<ItemsQuery>,
-) -> Page {
+) -> Response {
     let frame = frames.read(Section::Items).await;
     let ItemsQuery { search, site, field, value, gone, sort, cursor } = query;
     let selection = ItemSelection { search, site, field, value, hide_gone: !gone, sort }.without_blanks();
     let cursor = list::filled(cursor);
     let items = web.database.items(&selection, cursor.as_deref(), None);
     match tokio::try_join!(items, overviews.latest(&web.database)) {
+        Ok((page, overview)) if page.rows.is_empty() && overview.items == 0 && is_new_user(&web, &headers).await => {
+            Redirect::to("/app/add").into_response()
+        }
         Ok((page, overview)) => {
             Page::ok(layout::page(&frame, "Items", &render(&selection, cursor.is_none(), &page, &overview)))
+                .into_response()
         }
-        Err(error) => Page::database_error(&frame, &error),
+        Err(error) => Page::database_error(&frame, &error).into_response(),
     }
+}
+
+/// Returns whether the user is logged in, and nothing is tracked yet.
+async fn is_new_user(web: &WebState, headers: &HeaderMap) -> bool {
+    let is_empty = |defined: Arc<Defined>| defined.sites().next().is_none() && defined.feeds.active().next().is_none();
+    Session::of(&web.bearer, headers).is_some() && web.definitions.current().await.is_ok_and(is_empty)
 }
 
 /// Returns the selection of the page without a query.
@@ -103,6 +121,7 @@ fn render(selection: &ItemSelection, is_first: bool, page: &Rows<ListedItem>, ov
         div.heading {
             h1 { "Items" }
             p.muted { (value::count(overview.items)) " stored" }
+            a.button href="/app/add" { "Add a product" }
         }
         (search_form(selection, &overview.sites))
         (chips(selection))
@@ -216,7 +235,7 @@ fn nothing(selection: &ItemSelection, is_first: bool, overview: &Overview) -> Ma
     }
 }
 
-fn table(rows: &[ListedItem], shows_site: bool, now_ms: i64) -> Markup {
+pub(super) fn table(rows: &[ListedItem], shows_site: bool, now_ms: i64) -> Markup {
     let shows_price = rows.iter().any(|row| row.stored.item.price().is_some());
     let shows_change = rows.iter().any(|row| row.old_price.is_some());
     let shows_stock = rows.iter().any(|row| row.stock.is_some() || row.gone_at_ms.is_some());

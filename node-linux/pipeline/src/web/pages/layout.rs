@@ -20,10 +20,13 @@ pub(super) enum Section {
     Items,
     Changes,
     Sites,
+    Lists,
+    Rules,
     Files,
     Cluster,
     Pipeline,
     Problems,
+    Settings,
     Api,
     Other,
 }
@@ -31,11 +34,10 @@ pub(super) enum Section {
 /// Content of the header.
 #[derive(Clone, Debug)]
 pub(super) struct Frame {
-    section: Section,
-    me: u16,
-    term: u64,
-    leader: Option<u16>,
-    leads: bool,
+    /// None for somebody who may not see the pages.
+    section: Option<Section>,
+    /// None if there is no cluster to tell of.
+    leadership: Option<Leadership>,
     /// Entries of the page Problems, as far as they are known.
     problems: u64,
 }
@@ -56,21 +58,16 @@ impl Frames {
         let (stored, in_queue) = tokio::join!(stored, in_queue);
         Frame {
             problems: stored.map_or(0, Result::unwrap_or_default) + in_queue.map_or(0, |depth| depth.dead),
-            ..Frame::new(&self.web.leadership.current(), section)
+            section: Some(section),
+            leadership: Some(self.web.leadership.current()).filter(|_| !self.web.is_standalone),
         }
     }
 }
 
 impl Frame {
-    pub(super) fn new(leadership: &Leadership, section: Section) -> Self {
-        Self {
-            section,
-            me: leadership.me,
-            term: leadership.term,
-            leader: leadership.leader,
-            leads: leadership.promoted.is_some(),
-            problems: 0,
-        }
+    /// Returns a header that tells nothing.
+    pub(super) fn without_menu() -> Self {
+        Self { section: None, leadership: None, problems: 0 }
     }
 }
 
@@ -92,21 +89,30 @@ pub(super) fn page(frame: &Frame, title: &str, main: &Markup) -> Markup {
                 header.site {
                     div.bar {
                         a.brand href="/app/" { img src="/app/icon.svg" alt="" width="22" height="22"; "Symphony" }
-                        nav aria-label="Main" {
-                            (link(frame, Section::Items, "/app/", "Items"))
-                            (link(frame, Section::Changes, "/app/changes", "Changes"))
-                            (link(frame, Section::Sites, "/app/sites", "Sites"))
-                            (link(frame, Section::Files, "/app/files", "Files"))
-                            (link(frame, Section::Cluster, "/app/cluster", "Cluster"))
-                            (link(frame, Section::Pipeline, "/app/pipeline", "Pipeline"))
-                            (link(frame, Section::Problems, "/app/problems", "Problems"))
-                            (link(frame, Section::Api, "/app/api", "API"))
-                        }
-                        (cluster(frame))
+                        @if frame.section.is_some() { (menu(frame)) }
+                        @if let Some(leadership) = &frame.leadership { (cluster(leadership)) }
                     }
                 }
                 main #main { (main) }
             }
+        }
+    }
+}
+
+fn menu(frame: &Frame) -> Markup {
+    html! {
+        nav aria-label="Main" {
+            (link(frame, Section::Items, "/app/", "Items"))
+            (link(frame, Section::Changes, "/app/changes", "Changes"))
+            (link(frame, Section::Sites, "/app/sites", "Sites"))
+            (link(frame, Section::Lists, "/app/lists", "Lists"))
+            (link(frame, Section::Rules, "/app/rules", "Rules"))
+            (link(frame, Section::Files, "/app/files", "Files"))
+            @if frame.leadership.is_some() { (link(frame, Section::Cluster, "/app/cluster", "Cluster")) }
+            (link(frame, Section::Pipeline, "/app/pipeline", "Pipeline"))
+            (link(frame, Section::Problems, "/app/problems", "Problems"))
+            (link(frame, Section::Settings, "/app/settings", "Settings"))
+            (link(frame, Section::Api, "/app/api", "API"))
         }
     }
 }
@@ -123,7 +129,7 @@ pub(super) fn without_marks(markup: Markup) -> String {
 }
 
 fn link(frame: &Frame, section: Section, target: &str, text: &str) -> Markup {
-    let current = (frame.section == section).then_some("page");
+    let current = (frame.section == Some(section)).then_some("page");
     html! {
         a href=(target) aria-current=[current] {
             (text)
@@ -135,18 +141,18 @@ fn link(frame: &Frame, section: Section, target: &str, text: &str) -> Markup {
 }
 
 /// Returns this node, the leader and the term.
-pub(super) fn cluster(frame: &Frame) -> Markup {
-    let (class, text) = match frame.leader {
-        _ if frame.leads => ("leads", "leads".to_owned()),
-        Some(leader) if leader == frame.me => ("pending", "is becoming the leader".to_owned()),
+pub(super) fn cluster(leadership: &Leadership) -> Markup {
+    let (class, text) = match leadership.leader {
+        _ if leadership.promoted.is_some() => ("leads", "leads".to_owned()),
+        Some(leader) if leader == leadership.me => ("pending", "is becoming the leader".to_owned()),
         Some(leader) => ("follows", format!("follows node {leader}")),
         None => ("pending", "knows no leader".to_owned()),
     };
     html! {
         p.cluster #served-by title="The node that served this page" {
             span.dot.(class) aria-hidden="true" {}
-            span { b { "Node " (frame.me) } " " (text) }
-            span.term { "term " (frame.term) }
+            span { b { "Node " (leadership.me) } " " (text) }
+            span.term { "term " (leadership.term) }
         }
     }
 }

@@ -1,10 +1,17 @@
 //! The parts that all lists have: filters, links to further pages, and links to exports.
 
 use maud::{Markup, html};
+use serde::Deserialize;
 use url::form_urlencoded::Serializer;
 
 use super::overview::MANY_SITES;
 use crate::web::ExportFormat;
+
+/// The query of a list that has only pages.
+#[derive(Deserialize)]
+pub(super) struct Cursor {
+    pub(super) cursor: Option<String>,
+}
 
 /// Returns a path with a query.
 pub(super) fn url<'a>(path: &str, parameters: impl IntoIterator<Item = (&'a str, &'a str)>) -> String {

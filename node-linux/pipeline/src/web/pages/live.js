@@ -9,6 +9,8 @@ const connection = document.getElementById("connection");
 const refusal = document.getElementById("refusal");
 // If the node that served the page dies, a manager passes on the events of another node.
 const origins = [location.origin, ...(connection.dataset.managers ?? "").split(" ").filter(Boolean)];
+// A reverse proxy may have put the pages below a path, of which events know nothing.
+const basePath = connection.dataset.events.split("/app/")[0];
 let source, timer;
 let retryMs = RETRY_MIN_MS;
 let updatedAt = new Date();
@@ -22,7 +24,7 @@ function connect() {
 
 function reconnect() {
   source.close();
-  showConnection("lost", `Not live since ${updatedAt.toISOString().slice(11, 19)} UTC. Reconnecting…`);
+  showConnection("lost", `Not live since ${updatedAt.toLocaleTimeString()}. Reconnecting…`);
   origins.push(origins.shift());
   schedule(connect, retryMs * (1 + Math.random()));
   retryMs = Math.min(2 * retryMs, RETRY_MAX_MS);
@@ -35,7 +37,7 @@ function schedule(action, delayMs) {
 
 function update(event) {
   const template = document.createElement("template");
-  template.innerHTML = event.data;
+  template.innerHTML = event.data.replaceAll(' href="/app/', ` href="${basePath}/app/`);
   for (const element of [...template.content.children]) patch(document.getElementById(element.id), element);
   // Links must not lead to a dead node.
   for (const link of document.querySelectorAll('a[href*="/app/"]')) link.href = origins[0] + link.pathname + link.hash;

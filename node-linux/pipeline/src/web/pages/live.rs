@@ -13,8 +13,8 @@ use tokio_util::sync::CancellationToken;
 
 use super::{
     Console, DevControl, Page, SCRIPT_URL, cluster,
-    layout::{self, Frame, Section},
-    pipeline,
+    layout::{self, Section},
+    pipeline, time,
 };
 use crate::origin::origin;
 
@@ -52,8 +52,10 @@ impl LivePage {
     async fn page(self, console: Console, headers: HeaderMap) -> Page {
         let (section, title, path) = self.place();
         let mut origins: Vec<_> = console.managers.urls.iter().filter_map(|url| origin(url)).collect();
-        // A browser that comes through a proxy stays there. It may not even reach the managers' own URLs.
-        let managers = (!headers.contains_key("x-forwarded-host")).then(|| origins.join(" "));
+        // A browser that comes through a proxy stays there. It may not even reach the managers' own URLs. The login
+        // of a private server holds for one origin.
+        let is_direct = !headers.contains_key("x-forwarded-host") && !console.web.config.api.private;
+        let managers = is_direct.then(|| origins.join(" "));
         origins.extend(console.dev.as_ref().map(|dev| dev.url.clone()));
         let content = self.content(&console).await;
         let main = html! {
@@ -99,9 +101,9 @@ impl LivePage {
     async fn publish_regularly(self, console: &Console, feed: &Feed) {
         let mut pause = SETTLED_AFTER;
         loop {
-            let content = self.content(console).await;
-            let frame = Frame::new(&console.web.leadership.current(), Section::Other);
-            let content = html! { (layout::cluster(&frame)) (content) };
+            let content = time::in_zone_of(&console.web, self.content(console)).await;
+            let leadership = console.web.leadership.current();
+            let content = html! { @if !console.web.is_standalone { (layout::cluster(&leadership)) } (content) };
             feed.publish(&layout::without_marks(content));
             sleep(pause).await;
             pause = feed.interval();

@@ -23,9 +23,13 @@ pub(super) fn availability(row: &ListedItem) -> Markup {
         @if row.gone_at_ms.is_some() {
             span.badge.bad { "Gone" }
         } @else if let Some(stock) = row.stock {
-            span.badge.(tone(stock)) { (value::capitalized(stock.words())) }
+            (self::stock(stock))
         }
     }
+}
+
+pub(super) fn stock(stock: Stock) -> Markup {
+    html! { span.badge.(tone(stock)) { (value::capitalized(stock.words())) } }
 }
 
 fn share(change: Option<i64>) -> Markup {

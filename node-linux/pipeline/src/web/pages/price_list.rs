@@ -20,11 +20,10 @@ use tokio::sync::Semaphore;
 use super::{
     Console, Page, items,
     layout::{self, Frames, Section},
-    list, problems,
-    session::Session,
-    time, value,
+    list, problems, time, value,
 };
 use crate::{
+    access::session::Session,
     alerts::{list_page, many, standing},
     web::{WebState, feeds},
 };
@@ -43,13 +42,14 @@ pub(super) async fn page(
 ) -> Page {
     let frame = frames.read(Section::Files).await;
     match content(&web, &sha256).await {
-        Ok(Some((name, content))) => Page::ok(layout::page(&frame, &name, &content)),
+        Ok(Some((name, content, reloads))) => Page { reloads, ..Page::ok(layout::page(&frame, &name, &content)) },
         Ok(None) => Page::error(&frame, StatusCode::NOT_FOUND, "File not found", "Retention may have deleted it."),
         Err(error) => Page::database_error(&frame, &error),
     }
 }
 
-async fn content(web: &WebState, sha256: &str) -> Result<Option<(String, Markup)>, DatabaseError> {
+/// Returns the name of the file, the page, and whether a list is about to change.
+async fn content(web: &WebState, sha256: &str) -> Result<Option<(String, Markup, bool)>, DatabaseError> {
     let Some(file) = web.database.file(sha256).await? else { return Ok(None) };
     let lists = web.database.price_lists_of_file(sha256).await?;
     let name = lists.first().map_or(&file.path, |list| &list.path).rsplit('/').next().unwrap_or_default().to_owned();
@@ -75,11 +75,13 @@ async fn content(web: &WebState, sha256: &str) -> Result<Option<(String, Markup)
             }
         }
         @if lists.is_empty() {
-            p.banner { (value::prose("No feed has this file, so it has made no items. `symphony preview FILE` prints the settings of a feed.")) }
+            p.banner { (value::prose("No feed has this file, so it has made no items. Add it on the page Lists, or run `symphony preview FILE` for the settings of a feed.")) }
         }
         (rows)
     };
-    Ok(Some((name, content)))
+    let is_pending =
+        |list: &PriceList| matches!(list.state, ListState::Waiting | ListState::Accepted | ListState::Storing);
+    Ok(Some((name, content, lists.iter().any(is_pending))))
 }
 
 /// Returns the first rows of a file that the leader has not read.
@@ -106,7 +108,7 @@ async fn glance(web: &WebState, file: &StoredFile, list: Option<&PriceList>) -> 
 }
 
 /// Returns how a file was read. Rows link to their items if these `are_stored`.
-fn rows(report: &ListReport, are_stored: bool) -> Markup {
+pub(super) fn rows(report: &ListReport, are_stored: bool) -> Markup {
     let width = report.first_rows.iter().map(|row| row.cells.len()).max().unwrap_or_default();
     html! {
         @if !report.first_rows.is_empty() {

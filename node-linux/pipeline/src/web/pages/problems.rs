@@ -21,10 +21,9 @@ use symphony_protocols::http::ClientError;
 use super::{
     Console, Page,
     layout::{self, Section},
-    login, price_list,
-    session::Session,
-    time, value,
+    login, price_list, time, value,
 };
+use crate::access::session::Session;
 
 /// Most entries of each kind on the page.
 const ENTRIES_MAX: usize = 50;

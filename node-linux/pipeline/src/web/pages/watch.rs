@@ -18,8 +18,11 @@ use symphony_model::{
 use symphony_protocols::smtp;
 use symphony_store::DatabaseError;
 
-use super::{item, items, layout::Frames, list, session::Session, value};
-use crate::web::{WebState, leadership::Leadership};
+use super::{item, items, layout::Frames, list, rules, value};
+use crate::{
+    access::session::Session,
+    web::{WebState, leadership::Leadership},
+};
 
 /// The fields of the form, as they were typed.
 #[derive(Default, Deserialize)]
@@ -94,7 +97,9 @@ impl WatchSection<'_> {
         let content = match Session::of(&self.web.bearer, self.headers) {
             Some(session) => {
                 let watches = self.web.database.watches(&self.item.stored.item.id).await?;
+                let defined = self.web.definitions.current().await?;
                 html! {
+                    @for rule in defined.rules_of(&self.item.stored.item.site) { p.action { (rules::link(rule)) } }
                     (self.watches(&watches, &session, &path))
                     @if elsewhere.is_none() || self.refusal.is_some() { (self.form(&session, &path)) }
                 }
@@ -191,7 +196,7 @@ impl WatchSection<'_> {
                     button { "Set alert" }
                 }
                 p.legend #recipient-hint {
-                    (value::prose("Without an address, the mail goes to the usual recipients, `mail.to`. A new alert replaces \
+                    (value::prose("Without an address, the mail goes to the usual recipients. A new alert replaces \
                                    the earlier one for the same address."))
                 }
             }

@@ -5,7 +5,7 @@ use std::{collections::BTreeSet, sync::Arc, time::Duration};
 use symphony_model::{
     records::Token,
     steering::{
-        definition::Source,
+        definition::{DefinitionView, Source},
         schedule::{Schedule, Wish},
         work::{Orders, Poll, SiteRef},
     },
@@ -13,7 +13,7 @@ use symphony_model::{
 use symphony_store::DatabaseError;
 use tokio::{
     sync::{MappedMutexGuard, Mutex, MutexGuard, watch},
-    time::Instant,
+    time::{Instant, timeout},
 };
 
 use crate::web::{
@@ -24,6 +24,9 @@ use crate::web::{
 /// Time without any poll after which the managers must have been away. That says nothing about a single scraper, so the
 /// schedule begins again, as under a new leader.
 const OUTAGE_AFTER: Duration = Duration::from_secs(10);
+
+/// Longest wait of a page for the progress of runs.
+const PROGRESS_WAIT_MAX: Duration = Duration::from_millis(20);
 
 /// The schedule of this node, while it leads.
 #[derive(Default)]
@@ -96,6 +99,17 @@ impl Work {
             grant.settings = site.filter(|site| site.declared_by.is_empty()).map(|site| site.settings.clone());
         }
         Ok(Some(Orders { private_network: web.config.api.private_network, ..orders }))
+    }
+
+    /// Tells how far the runs of some sites have come. It does not wait long for a poll that is being stored.
+    pub(in crate::web) async fn add_progress(&self, sites: &mut [DefinitionView]) {
+        if sites.iter().any(|site| site.running_since_ms.is_some())
+            && let Ok(loaded) = timeout(PROGRESS_WAIT_MAX, self.loaded.lock()).await
+            && let Some(Loaded { schedule, .. }) = &*loaded
+        {
+            let running = sites.iter_mut().filter(|site| site.running_since_ms.is_some());
+            running.for_each(|site| site.progress = site.id.as_ref().and_then(|id| schedule.progress(id)));
+        }
     }
 
     /// Drops the schedule, so that it is read again and every scraper declares its sites again.

@@ -2,6 +2,7 @@
 
 use std::collections::{HashSet, VecDeque};
 
+use symphony_model::steering::preview::ShownAmount;
 use symphony_protocols::task;
 use tokio::sync::SemaphorePermit;
 use url::Url;
@@ -42,6 +43,8 @@ pub(super) struct Exploration {
     reserved: HashSet<Place>,
     /// The first reason that a page has shown for having no item.
     pub(super) obstacle: Option<Obstacle>,
+    /// The amounts of the first page that shows any, for a preview.
+    amounts: Vec<ShownAmount>,
 }
 
 impl Crawl<'_> {
@@ -53,6 +56,11 @@ impl Crawl<'_> {
         (sitemaps.front().map(|(url, _)| url), links)
     }
 
+    /// Returns what may help a user with a page whose product or price was not found.
+    pub(crate) fn clues(&mut self) -> (Option<Obstacle>, Vec<ShownAmount>) {
+        (self.exploration.obstacle, std::mem::take(&mut self.exploration.amounts))
+    }
+
     /// Returns whether all links of a page are wanted.
     pub(super) fn explores(&self, stop: &Stop) -> bool {
         self.tools.plan.explores() && (stop.way == Way::Start || !self.exploration.has_products)
@@ -61,6 +69,9 @@ impl Crawl<'_> {
     /// Removes the links from a page that are not followed now. Returns whether the search goes on from this page.
     pub(super) fn exploration_takes_links(&mut self, stop: &Stop, content: &mut PageContent) -> bool {
         self.exploration.obstacle = self.exploration.obstacle.or(content.obstacle);
+        if self.exploration.amounts.is_empty() {
+            self.exploration.amounts = std::mem::take(&mut content.amounts);
+        }
         if !self.tools.plan.explores() {
             return false;
         }

@@ -1,0 +1,43 @@
+//! What a scraper reads at an address, before anything is stored.
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use crate::item::{Item, Money};
+
+/// What the first pages of a site yield.
+#[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(default)]
+pub struct SitePreview {
+    /// The first items.
+    pub items: Vec<Item>,
+    /// The picture of the first item, as a `data:` URL.
+    pub picture: Option<String>,
+    /// The amounts on the first page, the nearest to its heading first.
+    pub amounts: Vec<ShownAmount>,
+    /// Why values may be wrong or missing, in sentences.
+    pub warnings: Vec<String>,
+    /// Why there is no item, if there is none.
+    pub failure: Option<String>,
+    /// Whether no page could be fetched.
+    pub is_unreachable: bool,
+    /// Whether the address answers with a file, such as a price list.
+    pub is_file: bool,
+    /// Whether the page is empty until its scripts run.
+    pub needs_browser: bool,
+}
+
+/// An amount of money that a page shows.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct ShownAmount {
+    /// The amount.
+    pub price: Money,
+    /// The text around it.
+    pub context: String,
+    /// A value for `fields.price.selector` that matches only its element.
+    pub selector: String,
+    /// Whether the selector counts elements, so that a small change of the page may break it.
+    pub is_positional: bool,
+    /// Whether it is crossed out.
+    pub is_crossed_out: bool,
+}

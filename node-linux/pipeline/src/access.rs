@@ -1,0 +1,150 @@
+//! Decides who gets in. Web nodes and managers put all their routes behind this gate.
+//!
+//! The routes know two proofs: `api.token`, and the cookie of a session. The gate exchanges the token of a program for
+//! the first. With `api.private`, it also drops a cookie whose login has ended, and refuses requests without a proof.
+
+mod base_path;
+pub(crate) mod password;
+pub(crate) mod session;
+
+use std::{io, net::SocketAddr, time::Duration};
+
+use axum::{
+    Router,
+    extract::{ConnectInfo, Request, State},
+    http::{Extensions, HeaderMap, HeaderValue, Method, StatusCode, Uri, header},
+    middleware::{self, Next},
+    response::{IntoResponse as _, Redirect, Response},
+};
+use symphony_config::Config;
+use symphony_protocols::http::{Bearer, Listener, Problem};
+use symphony_store::{CredentialKind, DatabaseError, Store};
+
+use self::session::{COOKIE_PREFIX, Session};
+use crate::{alerts::encoded, web::failure};
+
+/// The start of a program's token.
+pub(crate) const TOKEN_PREFIX: &str = "symphony_";
+
+/// Time for which the link that sets the password works.
+const INVITATION_LIFETIME: Duration = Duration::from_secs(24 * 3600);
+
+/// What a private server answers to everybody: health checks, and what a login needs.
+const OPEN_PATHS: [&str; 9] = [
+    "/healthz",
+    "/readyz",
+    "/leader",
+    "/leader/events",
+    "/follower",
+    "/app/login",
+    "/app/password",
+    "/app/style.css",
+    "/app/icon.svg",
+];
+
+/// With these, the token of a program could outlast its own revocation.
+const OWNER_PATHS: [&str; 2] = ["/v1/tokens", "/v1/password"];
+
+#[derive(Clone)]
+struct Gate {
+    database: Store,
+    bearer: Bearer,
+    is_private: bool,
+}
+
+/// Puts the routes of a server behind the gate.
+pub(crate) fn protect(router: Router, config: &Config, database: Store, bearer: Bearer) -> Router {
+    let gate = Gate { database, bearer, is_private: config.api.private };
+    base_path::serve_below(router.layer(middleware::from_fn_with_state(gate, admit)), config.base_path())
+}
+
+/// Lets the listener of such routes answer under any host name, if they are private.
+pub(crate) fn named(listener: Listener, config: &Config) -> Listener {
+    if config.api.private { listener.with_any_host() } else { listener }
+}
+
+/// Deletes the password, and ends all logins. Returns the path of a link that sets a new one, once.
+pub async fn reset_password(database: &Store) -> Result<String, DatabaseError> {
+    let code = random_secret().map_err(|error| DatabaseError::Unavailable(error.to_string()))?;
+    database.reset_password(&code, INVITATION_LIFETIME).await?;
+    Ok(format!("/app/password?code={code}"))
+}
+
+/// Returns 128 random bits in hexadecimal.
+pub fn random_secret() -> io::Result<String> {
+    let mut bytes = [0; 16];
+    getrandom::fill(&mut bytes).map_err(io::Error::other)?;
+    Ok(hex::encode(bytes))
+}
+
+async fn admit(State(gate): State<Gate>, mut request: Request, next: Next) -> Result<Response, Problem> {
+    let path = request.uri().path().to_owned();
+    gate.exchange_token(&path, request.headers_mut()).await?;
+    if gate.is_private {
+        let is_logged_in = gate.check_login(request.headers_mut()).await.map_err(|error| failure::of_read(&error))?;
+        if !is_logged_in && !gate.bearer.admits(request.headers()) && !OPEN_PATHS.contains(&path.as_str()) {
+            return Ok(refuse(&request));
+        }
+    }
+    Ok(next.run(request).await)
+}
+
+impl Gate {
+    /// Replaces the valid token of a program by `api.token`.
+    async fn exchange_token(&self, path: &str, headers: &mut HeaderMap) -> Result<(), Problem> {
+        let given = headers.get(header::AUTHORIZATION).and_then(|value| value.to_str().ok()?.rsplit(' ').next());
+        let Some(token) = given.filter(|token| token.starts_with(TOKEN_PREFIX) && !self.bearer.is_token(token)) else {
+            return Ok(());
+        };
+        let is_valid = self.database.is_credential(CredentialKind::Token, token).await;
+        if is_valid.map_err(|error| failure::of_read(&error))? {
+            if OWNER_PATHS.iter().any(|start| path.starts_with(start)) {
+                return Err(Problem::new(StatusCode::FORBIDDEN).with_detail("this request needs api.token itself"));
+            }
+            headers.insert(header::AUTHORIZATION, self.bearer.header());
+        }
+        Ok(())
+    }
+
+    /// Leaves only a cookie whose login the database knows. Returns whether there is one.
+    async fn check_login(&self, headers: &mut HeaderMap) -> Result<bool, DatabaseError> {
+        let cookies: Vec<_> = Session::all(&self.bearer, headers).map(|session| session.cookie_value()).collect();
+        headers.remove(header::COOKIE);
+        for value in cookies {
+            if self.database.is_credential(CredentialKind::Login, &value).await?
+                && let Ok(cookie) = HeaderValue::try_from(format!("{COOKIE_PREFIX}{value}"))
+            {
+                headers.insert(header::COOKIE, cookie);
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+}
+
+/// Leads a browser to the login, and tells a program what it lacks.
+fn refuse(request: &Request) -> Response {
+    let path = request.uri().path();
+    if matches!(path, "/" | "/app") || path.starts_with("/app/") {
+        return to_login(request.method(), request.uri());
+    }
+    metrics::counter!("symphony_unauthorized_requests_total").increment(1);
+    let detail = "this server is private: send a token in the header Authorization: Bearer …";
+    ([(header::WWW_AUTHENTICATE, "Bearer")], Problem::new(StatusCode::UNAUTHORIZED).with_detail(detail)).into_response()
+}
+
+/// Returns the extension of a request that has the address of its client.
+pub(crate) fn client_of(extensions: &Extensions) -> Extensions {
+    let mut client = Extensions::new();
+    if let Some(address) = extensions.get::<ConnectInfo<SocketAddr>>() {
+        client.insert(*address);
+    }
+    client
+}
+
+/// Redirects to the login, which then leads back to the page. A form is not sent again.
+pub(crate) fn to_login(method: &Method, page: &Uri) -> Response {
+    let next = page.path_and_query().filter(|_| method.is_safe());
+    let query = next.map_or("form_refused=true".to_owned(), |next| format!("next={}", encoded(next.as_str())));
+    Redirect::to(&format!("/app/login?{query}")).into_response()
+}

@@ -1,0 +1,50 @@
+//! Tells which past changes a rule would have reported.
+
+use std::collections::HashMap;
+
+use symphony_model::{
+    alert::{Alert, Examined, Rule},
+    change::Change,
+    item::Item,
+    text,
+};
+
+/// Returns the ids of the items that [`alerts`] needs, each once.
+pub fn needed_items(rule: &Rule, changes: &[Change]) -> Vec<String> {
+    let has_event = |change: &&Change| looks_at_items(rule) && rule.events(&Examined::new(change)).next().is_some();
+    let mut ids: Vec<_> = changes.iter().filter(has_event).map(|change| change.item_id.clone()).collect();
+    ids.sort_unstable();
+    ids.dedup();
+    ids
+}
+
+/// Returns the alerts about the latest `changes`, which come the oldest first. `items` are as they are now.
+pub fn alerts(rule: &Rule, changes: &[Change], items: &HashMap<String, Item>) -> Vec<Alert> {
+    let is_chosen = |change: &Change| {
+        let item = items.get(&change.item_id).map(|item| after(change, item, changes));
+        item.is_some_and(|item| rule.chooses(&item, &text::of_item(&item)))
+    };
+    let alert = |change: &Change| {
+        let events: Vec<_> = rule.events(&Examined::new(change)).collect();
+        let is_reported = !events.is_empty() && (!looks_at_items(rule) || is_chosen(change));
+        is_reported.then(|| Alert { events, change: change.clone() })
+    };
+    changes.iter().filter_map(alert).collect()
+}
+
+fn looks_at_items(rule: &Rule) -> bool {
+    rule.field.is_some() || !rule.words.is_empty()
+}
+
+/// Returns an item as it was after one of the `changes`, by undoing the later ones.
+fn after(change: &Change, item: &Item, changes: &[Change]) -> Item {
+    let mut item = Item { title: change.values.title.clone(), ..item.clone() };
+    let later = changes.iter().rev().take_while(|later| later.id > change.id);
+    for (name, field) in later.filter(|later| later.item_id == change.item_id).flat_map(|later| &later.values.fields) {
+        match &field.old {
+            Some(old) => item.fields.insert(name.clone(), old.clone()),
+            None => item.fields.remove(name),
+        };
+    }
+    item
+}

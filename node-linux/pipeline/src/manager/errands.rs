@@ -1,0 +1,191 @@
+//! Requests for which a user waits, and which need the way out that only managers have: previews and samples.
+
+use std::{sync::Arc, time::Duration};
+
+use axum::{
+    Json, Router,
+    extract::{DefaultBodyLimit, State},
+    http::StatusCode,
+    routing::post,
+};
+use futures_util::future::BoxFuture;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+use symphony_client::WebClient;
+use symphony_config::{AlertSettings, Config, Site, definition::checked, list_link, mail_client};
+use symphony_model::{
+    alert::Channel,
+    feed::{
+        FeedSettings,
+        link::{LinkValidators, ListLink, file_name, upload_path},
+    },
+    records::FileState,
+    steering::{
+        definition::{Kind, SettingsRequest},
+        preview::SitePreview,
+    },
+};
+use symphony_protocols::{http::Problem, smtp::MailSettings, task, tls::Tls, unix_time::now_ms};
+use symphony_service::{format::request::JsonBody, openapi::Operation};
+use symphony_store::Store;
+use tokio::{sync::Semaphore, time::timeout};
+
+use super::{
+    files::{Delivery, upload, with_sha256},
+    links::Download,
+    route::Route,
+    unavailable::unavailable,
+};
+use crate::{
+    alerts::{Notices, sample},
+    preferences::{General, MailServer},
+    web::{definitions::routes::SETTINGS_SIZE_MAX, failure, uploads::Upload},
+};
+
+/// The paths, which web nodes pass on.
+pub(crate) const PATHS: [&str; 3] = ["/v1/previews/site", "/v1/previews/link", "/v1/samples"];
+
+/// Previews of sites at once.
+static SITES: Semaphore = Semaphore::const_new(4);
+
+/// Lists that are in memory at once.
+static LINKS: Semaphore = Semaphore::const_new(1);
+
+/// Longest time for a link and for a sample. The request itself ends after a minute.
+const LINK_TIMEOUT: Duration = Duration::from_secs(40);
+const SAMPLE_TIMEOUT: Duration = Duration::from_secs(20);
+
+/// Reads the first pages of a site. The last argument is `scraper.browser`.
+pub type Preview = for<'a> fn(&'a Site, &'a Tls, Option<&'a str>) -> BoxFuture<'a, Result<SitePreview, String>>;
+
+/// The scraper's client, so that the same rules hold for all requests to shops and suppliers.
+#[derive(Clone, Copy)]
+pub struct Fetchers {
+    /// Fetches the list of a feed with a `url`.
+    pub download: Download,
+    /// Reads a site before it is saved.
+    pub preview: Preview,
+}
+
+pub(super) struct Errands {
+    pub(super) fetchers: Fetchers,
+    pub(super) config: Config,
+    pub(super) tls: Tls,
+    pub(super) database: Store,
+    pub(super) client: WebClient,
+    pub(super) route: Route,
+}
+
+/// Whom a sample goes to.
+#[derive(Deserialize, JsonSchema)]
+struct SampleRequest {
+    /// Name of a rule; none for the usual recipients.
+    rule: Option<String>,
+}
+
+/// A sample that was accepted.
+#[derive(Serialize, Deserialize, JsonSchema)]
+pub(crate) struct SentSample {
+    /// Where it went, in words.
+    pub(crate) outcome: String,
+}
+
+impl Errands {
+    pub(super) fn routes(self) -> Router {
+        let [of_site, of_link, samples] = PATHS;
+        let router = Router::new().route(of_site, post(site)).route(of_link, post(link)).route(samples, post(send));
+        router.layer(DefaultBodyLimit::max(SETTINGS_SIZE_MAX)).with_state(Arc::new(self))
+    }
+
+    /// Checks settings as if they were saved. `[secret]` stands for a secret of the definition with their name.
+    async fn checked(&self, kind: Kind, SettingsRequest(mut keys): SettingsRequest) -> Result<Value, Problem> {
+        let name = keys.entry("name").or_insert_with(|| "preview".into()).as_str().unwrap_or_default().to_owned();
+        let (before, config) = (self.stored(kind, &name).await?.unwrap_or_default(), self.config.clone());
+        let settings = task::blocking(move || checked(kind, keys, &before, &config)).await;
+        settings.map_err(|error| error.to_string()).flatten().map_err(Problem::unprocessable)
+    }
+
+    async fn stored(&self, kind: Kind, name: &str) -> Result<Option<Value>, Problem> {
+        let catalog = self.database.catalog(kind, &[name]).await.map_err(|error| failure::of_read(&error))?;
+        Ok(catalog.get(kind, name).map(|definition| definition.settings.clone()))
+    }
+}
+
+/// Describes the routes for OpenAPI.
+pub(crate) fn describe() -> Vec<Operation> {
+    let [of_site, of_link, samples] = PATHS;
+    vec![
+        Operation::change::<SitePreview>("post", of_site, "Read a site with these settings, and store nothing")
+            .takes::<SettingsRequest>(),
+        Operation::change::<Upload>(
+            "post",
+            of_link,
+            "Fetch and store the list of a feed's `url`, without making items",
+        )
+        .takes::<SettingsRequest>(),
+        Operation::change::<SentSample>("post", samples, "Send an invented alert")
+            .takes::<SampleRequest>()
+            .fails(404, "There is no such rule.")
+            .fails(424, "There is no mail server, or the receiver does not take it."),
+    ]
+}
+
+async fn site(
+    State(errands): State<Arc<Errands>>,
+    JsonBody(keys): JsonBody<SettingsRequest>,
+) -> Result<Json<SitePreview>, Problem> {
+    let Errands { fetchers, config, tls, .. } = &*errands;
+    let mut site = Site::of_settings(&errands.checked(Kind::Site, keys).await?).map_err(Problem::unprocessable)?;
+    site.is_public_only = !config.api.private_network;
+    let _turn = SITES.acquire().await;
+    (fetchers.preview)(&site, tls, config.scraper.browser.as_deref()).await.map(Json).map_err(Problem::unprocessable)
+}
+
+async fn link(
+    State(errands): State<Arc<Errands>>,
+    JsonBody(keys): JsonBody<SettingsRequest>,
+) -> Result<Json<Upload>, Problem> {
+    let Errands { fetchers, config, tls, database, client, route } = &*errands;
+    let feed = FeedSettings::deserialize(errands.checked(Kind::Feed, keys).await?).ok();
+    let link = feed.as_ref().and_then(list_link).ok_or_else(|| Problem::unprocessable("url: give the address"))?;
+    let link = ListLink { is_public_only: !config.api.private_network, ..link };
+    let failed = |reason: &str| Problem::unprocessable(format!("url: the list cannot be fetched: {reason}"));
+    let _turn = LINKS.acquire().await;
+    let fetched = timeout(LINK_TIMEOUT, (fetchers.download)(&link, &LinkValidators::default(), tls)).await;
+    let fetched = fetched.map_err(|_| failed("it takes too long"))?.map_err(|failure| failed(&failure.reason))?;
+    let content = fetched.ok_or_else(|| failed("the answer is empty"))?.content;
+    let (content, sha256) = with_sha256(content).await.map_err(|error| unavailable(error.to_string()))?;
+    let path = upload_path("", &file_name(&link.url));
+    let file = FileState { path, size: content.len() as u64, modified_at_ms: now_ms() };
+    match upload((client, route), &file, &sha256, content).await.map_err(|error| unavailable(error.to_string()))? {
+        Delivery::Stored(token) => drop(database.mark_gone(&token, std::slice::from_ref(&file)).await),
+        Delivery::Refused(reason) => return Err(failed(&reason)),
+    }
+    Ok(Json(Upload { sha256, path: file.path }))
+}
+
+async fn send(
+    State(errands): State<Arc<Errands>>,
+    JsonBody(SampleRequest { rule }): JsonBody<SampleRequest>,
+) -> Result<Json<SentSample>, Problem> {
+    let Errands { config, tls, database, .. } = &*errands;
+    let channel = match rule {
+        Some(name) => {
+            let stored = errands.stored(Kind::Rule, &name).await?.and_then(|it| AlertSettings::deserialize(it).ok());
+            let rule = stored.ok_or_else(|| Problem::not_found(format!("there is no rule {name:?}")))?.rule(0);
+            Channel { rule: name, ..rule.channel }
+        }
+        None => Channel { rule: "test".to_owned(), ..Channel::default() },
+    };
+    let stored = tokio::try_join!(database.preference(MailServer::NAME), database.preference(General::NAME));
+    let (server, general): (Option<MailServer>, Option<General>) = stored.map_err(|error| failure::of_read(&error))?;
+    let mail = server.map(|server| server.settings()).or_else(|| mail_client(&config.mail));
+    let mail = mail.map(|mail| MailSettings { timeout: SAMPLE_TIMEOUT, ..mail });
+    let mail = mail.ok_or("there is no mail server; name one on the page Settings");
+    let pages = config.web.public_url.clone().or(general.and_then(|general| general.public_url));
+    match sample::send((mail, tls), &Notices::new(&pages.unwrap_or_default()), &channel, None).await {
+        Ok(outcome) => Ok(Json(SentSample { outcome })),
+        Err(error) => Err(Problem::new(StatusCode::FAILED_DEPENDENCY).with_detail(error.to_string())),
+    }
+}

@@ -1,0 +1,185 @@
+//! The data folder of `dev` and `serve`. Only its owner can read it, one process uses it, and that ends if it is deleted.
+
+pub(crate) mod running;
+
+use std::{
+    fs::{self, File},
+    io::{self, Write as _},
+    os::unix::fs::{MetadataExt as _, OpenOptionsExt as _, PermissionsExt as _},
+    path::{Path, PathBuf},
+    time::Duration,
+};
+
+use rustix::fs::{FlockOperation, flock};
+use symphony_config::Secret;
+use thiserror::Error;
+
+/// The folder unless `--data` names another.
+pub(crate) const DEFAULT: &str = "symphony-data";
+
+pub(crate) const DATABASE_FILE: &str = "symphony.db";
+pub(crate) const QUEUE_FILE: &str = "queue.db";
+pub(crate) const TOKEN_FILE: &str = "api.token";
+/// The base URLs of the web nodes, one on each line, for commands such as `symphony status`.
+pub(crate) const URLS_FILE: &str = "node-urls";
+/// The base URL of the manager.
+pub(crate) const MANAGER_FILE: &str = "manager-url";
+/// The state of the node of `serve`. It marks the folder as one that `dev` must leave alone.
+pub(crate) const SERVE_STATE_FILE: &str = "serve.state";
+
+/// Prefixes of the names that are used in the folder.
+const OWN_NAMES: [&str; 10] =
+    [TOKEN_FILE, "cluster.keys", "ftp", "mail", MANAGER_FILE, "node-", QUEUE_FILE, "scraper", "serve", DATABASE_FILE];
+/// Time between checks.
+const LOOK_INTERVAL: Duration = Duration::from_secs(1);
+
+#[derive(Debug, Error)]
+pub(crate) enum FolderError {
+    #[error("cannot keep data in {} (--data chooses another folder)", .folder.display())]
+    Unusable { folder: PathBuf, source: io::Error },
+    #[error("{} was deleted or replaced while in use: what it held is lost; start again", .0.display())]
+    Lost(PathBuf),
+    #[error("another process of Symphony uses {}: stop it first, or choose another folder with --data", .0.display())]
+    InUse(PathBuf),
+}
+
+/// Returns a function that turns an error of the system into one about this folder.
+pub(crate) fn unusable(folder: &Path) -> impl Fn(io::Error) -> FolderError + Copy {
+    move |source| FolderError::Unusable { folder: folder.to_owned(), source }
+}
+
+/// Returns the URL of a SQLite file in the folder.
+pub(crate) fn sqlite(folder: &Path, name: &str) -> Secret {
+    Secret::from(format!("sqlite:{}", folder.join(name).display()))
+}
+
+/// Reserves the folder until the result is dropped.
+pub(crate) fn lock(folder: &Path) -> Result<File, FolderError> {
+    let opened = File::open(folder).map_err(unusable(folder))?;
+    match flock(&opened, FlockOperation::NonBlockingLockExclusive) {
+        Err(rustix::io::Errno::WOULDBLOCK) => Err(FolderError::InUse(folder.to_owned())),
+        // NFS cannot lock a folder. The state file of the node still refuses a second process.
+        Ok(()) | Err(_) => Ok(opened),
+    }
+}
+
+/// Replaces a file in the folder by one that only its owner can read.
+pub(crate) fn write(folder: &Path, name: &str, content: &str) -> Result<(), FolderError> {
+    let part = folder.join(format!("{name}.part"));
+    let write = || {
+        let mut file = fs::OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(&part)?;
+        file.write_all(content.as_bytes())?;
+        file.sync_all()?;
+        fs::rename(&part, folder.join(name))
+    };
+    write().map_err(unusable(folder))
+}
+
+/// Creates the folder, and makes existing files in it private.
+pub(crate) fn prepare(folder: &Path) -> Result<(), FolderError> {
+    let unusable = unusable(folder);
+    fs::create_dir_all(folder).map_err(unusable)?;
+    let mut is_ours_alone = true;
+    for entry in fs::read_dir(folder).map_err(unusable)? {
+        let entry = entry.map_err(unusable)?;
+        let name = entry.file_name();
+        let is_ours = OWN_NAMES.iter().any(|own| name.as_encoded_bytes().starts_with(own.as_bytes()));
+        if is_ours && !entry.file_type().map_err(unusable)?.is_symlink() {
+            close_to_others(&entry.path());
+        }
+        is_ours_alone &= is_ours;
+    }
+    // A folder with other things in it, such as a home or /tmp, keeps its rights.
+    if is_ours_alone {
+        close_to_others(folder);
+    }
+    Ok(())
+}
+
+fn close_to_others(path: &Path) {
+    let close = || {
+        let mode = fs::metadata(path)?.mode();
+        if mode & 0o077 == 0 { Ok(()) } else { fs::set_permissions(path, fs::Permissions::from_mode(mode & 0o700)) }
+    };
+    if let Err(error) = close() {
+        tracing::warn!(path = %path.display(), %error, "others may read what is in here");
+    }
+}
+
+/// Detects that the folder or a database in it was deleted or replaced.
+#[derive(Debug)]
+pub(crate) struct Watch {
+    /// Paths with device and inode.
+    watched: Vec<(PathBuf, (u64, u64))>,
+}
+
+impl Watch {
+    /// Remembers the folder, and those of the databases with these URLs that are files in it.
+    pub(crate) fn start(folder: &Path, urls: [&Secret; 2]) -> Result<Self, FolderError> {
+        let own = [DATABASE_FILE, QUEUE_FILE].into_iter().filter(|name| urls.contains(&&sqlite(folder, name)));
+        let paths = [folder.to_owned()].into_iter().chain(own.map(|name| folder.join(name)));
+        let watched = paths.map(|path| identity(&path).map(|identity| (path, identity))).collect::<io::Result<_>>();
+        Ok(Self { watched: watched.map_err(unusable(folder))? })
+    }
+
+    /// Returns when one of them is gone.
+    pub(crate) async fn until_lost(&self) {
+        while self.check().is_ok() {
+            tokio::time::sleep(LOOK_INTERVAL).await;
+        }
+    }
+
+    /// Checks that all of them still exist.
+    pub(crate) fn check(&self) -> Result<(), FolderError> {
+        let is_lost = |path: &Path, before| match identity(path) {
+            Ok(now) => now != before,
+            Err(error) => error.kind() == io::ErrorKind::NotFound,
+        };
+        match self.watched.iter().find(|(path, before)| is_lost(path, *before)) {
+            Some((path, _)) => Err(FolderError::Lost(path.clone())),
+            None => Ok(()),
+        }
+    }
+}
+
+fn identity(path: &Path) -> io::Result<(u64, u64)> {
+    let metadata = fs::metadata(path)?;
+    Ok((metadata.dev(), metadata.ino()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn mode(path: &Path) -> u32 {
+        fs::metadata(path).unwrap().mode() & 0o777
+    }
+
+    fn readable(path: &Path) {
+        fs::set_permissions(path, fs::Permissions::from_mode(0o755)).unwrap();
+    }
+
+    #[test]
+    fn a_folder_of_an_earlier_version_becomes_private() {
+        let folder = tempfile::tempdir().unwrap();
+        let database = folder.path().join("symphony.db");
+        fs::write(&database, "").unwrap();
+        readable(&database);
+        readable(folder.path());
+        prepare(folder.path()).unwrap();
+        assert_eq!((mode(folder.path()), mode(&database)), (0o700, 0o700));
+    }
+
+    #[test]
+    fn a_folder_with_other_things_in_it_keeps_its_rights() {
+        let folder = tempfile::tempdir().unwrap();
+        let (ours, other) = (folder.path().join("mail"), folder.path().join("letters"));
+        for path in [&ours, &other] {
+            fs::create_dir(path).unwrap();
+            readable(path);
+        }
+        readable(folder.path());
+        prepare(folder.path()).unwrap();
+        assert_eq!((mode(folder.path()), mode(&ours), mode(&other)), (0o755, 0o700, 0o755));
+    }
+}

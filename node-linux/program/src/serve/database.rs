@@ -1,0 +1,108 @@
+//! Makes sure that the database is the right one and that `serve` has it alone, and takes over what `dev` has left.
+
+use std::{path::Path, time::Duration};
+
+use symphony_config::{Config, Site};
+use symphony_model::steering::definition::{Definition, Kind, PLACEHOLDER};
+use symphony_store::{DatabaseError, Lock, Store};
+use tokio::time::sleep;
+
+use super::{ServeError, settings::CLUSTER};
+use crate::data_folder::{self, DATABASE_FILE};
+
+/// What `symphony move` leaves of the database.
+pub(crate) const MOVED_FILE: &str = "symphony.db.moved";
+
+const LOCK: &str = "symphony.serve";
+
+/// Time between uses of the lock's connection, which PostgreSQL would otherwise close.
+const LOCK_RENEWAL: Duration = Duration::from_secs(60);
+
+/// Refuses to begin an empty database in a folder whose data have moved to PostgreSQL.
+pub(super) fn check_not_moved(config: &Config, folder: &Path) -> Result<(), ServeError> {
+    let is_own = config.database.url == data_folder::sqlite(folder, DATABASE_FILE);
+    if is_own && !folder.join(DATABASE_FILE).exists() && folder.join(MOVED_FILE).exists() {
+        return Err(ServeError::Moved(folder.join(MOVED_FILE)));
+    }
+    Ok(())
+}
+
+/// Takes the database, and returns the names of the sites that it has paused.
+pub(super) async fn claim(database: &Store, config: &Config, folder: &Path) -> Result<Vec<String>, ServeError> {
+    let own_file = folder.join(DATABASE_FILE);
+    if !database.is_sqlite() && own_file.exists() && database.leader().await?.is_none() {
+        return Err(ServeError::NotMoved(own_file));
+    }
+    match database.owner().await?.as_deref() {
+        Some(CLUSTER) => Ok(Vec::new()),
+        None | Some("dev") => {
+            let paused = adopt(database, config).await?;
+            database.disown().await?;
+            Ok(paused)
+        }
+        Some(other) => Err(ServeError::Foreign(other.to_owned())),
+    }
+}
+
+/// Keeps the sites, feeds and rules that came from a file or a command line which `serve` lacks. They would otherwise
+/// count as removed. Sites that cannot be read any more are paused.
+async fn adopt(database: &Store, config: &Config) -> Result<Vec<String>, DatabaseError> {
+    let Some(leader) = database.leader().await? else { return Ok(Vec::new()) };
+    let mut own = config.node_entries();
+    own.extend(config.scraper.sites.iter().map(Site::entry));
+    let is_orphan = |found: &Definition| {
+        let is_own = own.iter().any(|entry| (entry.kind, &entry.name) == (found.kind, &found.name));
+        found.exists() && !found.declarations.is_empty() && !is_own
+    };
+    let (last, mut after, mut paused) = (database.definition_head().await?.revision, 0, Vec::new());
+    loop {
+        let page = database.revised_definitions(after, last).await?;
+        let Some(end) = page.last() else { return Ok(paused) };
+        after = end.revision;
+        for found in page.into_iter().map(|revised| revised.definition).filter(is_orphan) {
+            let pauses = found.kind == Kind::Site && cannot_run(&found);
+            let names = [found.name.as_str()];
+            let adopted = database.edit_definitions(&leader.token, found.kind, &names, |catalog| {
+                catalog.rows.iter_mut().filter(|row| row.id == found.id).for_each(Definition::disown);
+                if pauses { catalog.set_paused(found.kind, &found.name, true).map(drop) } else { Ok(()) }
+            });
+            adopted.await?.map_err(|refusal| DatabaseError::Invalid(refusal.to_string()))?;
+            paused.extend(pauses.then_some(found.name));
+        }
+    }
+}
+
+/// Returns whether a site is the demonstration shop, or has a secret that only its file knew.
+fn cannot_run(site: &Definition) -> bool {
+    let is_demonstration = Site::of_settings(&site.settings).is_ok_and(|site| {
+        let own = site.start.first().filter(|start| start.starts_with("http://127.0.0.1:"));
+        own.map(|start| symphony_shop::site(start))
+            .is_some_and(|shop| (shop.name, shop.follow) == (site.name, site.follow))
+    });
+    is_demonstration || site.settings.to_string().contains(PLACEHOLDER)
+}
+
+/// Keeps a second `serve` away from a database in PostgreSQL. Both would be node 1, which the fence cannot tell apart.
+pub(super) async fn lock(database: &Store) -> Result<Option<Lock>, ServeError> {
+    if database.is_sqlite() {
+        return Ok(None);
+    }
+    database.try_lock(LOCK).await?.map(Some).ok_or(ServeError::Shared)
+}
+
+/// Holds the lock through outages of the database. Returns if another process has taken it meanwhile.
+pub(super) async fn keep_locked(database: &Store, mut held: Option<Lock>) -> ServeError {
+    loop {
+        sleep(LOCK_RENEWAL).await;
+        if let Some(lock) = &mut held
+            && lock.renew().await.is_ok()
+        {
+            continue;
+        }
+        drop(held.take());
+        held = match lock(database).await {
+            Err(ServeError::Shared) => return ServeError::Shared,
+            result => result.unwrap_or_default(),
+        };
+    }
+}

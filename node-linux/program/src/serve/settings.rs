@@ -1,0 +1,74 @@
+//! The configuration of `serve`: what the user has set, and its own defaults for the rest.
+
+use std::{fs, io, path::Path, time::Duration};
+
+use symphony_cluster::{election::ElectionError, keys};
+use symphony_config::{Config, Loaded, Node, Secret};
+use symphony_pipeline::access::random_secret;
+
+use super::ServeError;
+use crate::{
+    data_folder::{self, DATABASE_FILE, QUEUE_FILE, SERVE_STATE_FILE, TOKEN_FILE},
+    loopback::loopback,
+};
+
+/// The name of its cluster of one.
+pub(super) const CLUSTER: &str = "serve";
+
+/// Time between runs of a site that names none.
+const EVERY: Duration = Duration::from_secs(3600);
+
+/// Nobody waits for the heartbeats of a node that is alone, and each wakes the processor.
+const HEARTBEAT: Duration = Duration::from_secs(2);
+
+/// Replaces the defaults of a cluster.
+pub(crate) fn fill_defaults(loaded: &mut Loaded, folder: &Path) {
+    if !loaded.is_set("database", "url") {
+        loaded.config.database.url = data_folder::sqlite(folder, DATABASE_FILE);
+    }
+    if !loaded.is_set("broker", "url") {
+        loaded.config.broker.url = data_folder::sqlite(folder, QUEUE_FILE);
+    }
+    if !loaded.is_set("ftp", "address") {
+        loaded.config.ftp.address.clear();
+    }
+    if !loaded.is_set("log", "filter") {
+        loaded.config.log.filter = "warn".into();
+    }
+    loaded.config.api.private |= !loaded.is_set("api", "private");
+    let config = &mut loaded.config;
+    config.scraper.every.get_or_insert(EVERY);
+    config.mail.run_digest.get_or_insert(false);
+    config.scraper.state = folder.join("scraper");
+    config.node = Node {
+        cluster: CLUSTER.into(),
+        listen: loopback(0),
+        state: folder.join(SERVE_STATE_FILE),
+        keys: folder.join("cluster.keys"),
+        heartbeat: HEARTBEAT,
+        election_timeout_min: HEARTBEAT * 2,
+        election_timeout_max: HEARTBEAT * 3,
+        ..Node::default()
+    };
+}
+
+/// Reads the secrets in the folder, and makes them at the first start. The token stays the same, and so do the logins
+/// that are signed with it.
+pub(super) fn provide_secrets(config: &mut Config, folder: &Path) -> Result<(), ServeError> {
+    if !config.node.keys.exists() {
+        keys::generate(&config.node.keys).map_err(ElectionError::from)?;
+    }
+    if !config.api.token.expose().is_empty() {
+        return Ok(());
+    }
+    let token = match fs::read_to_string(folder.join(TOKEN_FILE)) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => {
+            let token = random_secret().map_err(data_folder::unusable(folder))?;
+            data_folder::write(folder, TOKEN_FILE, &token)?;
+            token
+        }
+        read => read.map_err(data_folder::unusable(folder))?,
+    };
+    config.api.token = Secret::from(token.trim().to_owned());
+    Ok(())
+}
