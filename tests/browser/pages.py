@@ -383,15 +383,15 @@ def mail_server(address):
         server.stop()
 
 
-def main():
+def main(tests):
     expect.set_options(timeout=DEADLINE * 1000)
     with sync_playwright() as playwright:
         browser = playwright.chromium.launch(executable_path=shutil.which("chromium"), args=["--disable-gpu"])
-        for name, test in list(globals().items()):
+        for name, test in list(tests.items()):
             if name.startswith("test_") and any(part in name for part in sys.argv[1:] or [""]):
                 print(name.removeprefix("test_").replace("_", " "), flush=True)
                 test(browser)
 
 
 if __name__ == "__main__":
-    main()
+    main(globals())

@@ -30,9 +30,8 @@ pub(crate) struct Alerting {
 }
 
 impl Alerting {
-    /// Reads the settings. `own_url` is the base URL of this node.
-    pub(crate) fn new(config: &Config, own_url: &str, general: watch::Receiver<General>) -> Self {
-        let usual_url = config.web.managers.first().map_or(own_url, String::as_str).to_owned();
+    /// Reads the settings. Links lead to `usual_url` unless they name another.
+    pub(crate) fn new(config: &Config, usual_url: String, general: watch::Receiver<General>) -> Self {
         Self { public_url: config.web.public_url.clone(), usual_url, general, run_ended: Notify::new() }
     }
 

@@ -171,8 +171,10 @@ impl WebNode {
         let stop = CancellationToken::new();
         let (own_cluster, cluster) = watch::channel(None);
         let (leadership, promoter) = leadership::start(promotion, cluster, status.clone(), stop.clone());
-        let state = WebState::new(config, &url, database.clone(), leadership.clone(), bearer, health);
-        let state = WebState { is_standalone: front.is_some(), ..state };
+        let mut state = WebState::new(config, &url, database.clone(), leadership.clone(), bearer, health);
+        if let Some(front) = &front {
+            state = state.standalone(format!("{scheme}://{}", config::reachable(listen::address(front)?)));
+        }
         let health = state.health.clone();
         let (cluster, routes) =
             node.operate(move || leadership.current().promoted.is_some() && database_health::is_up(&health));

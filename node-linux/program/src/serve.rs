@@ -175,6 +175,12 @@ async fn greeting(
     paused: &[String],
 ) -> Result<String, ServeError> {
     let mut text = format!("Symphony runs at {url}/ and keeps its data in {}. Ctrl-C stops it.\n", folder.display());
+    let has_broker = !config.broker.url.expose().starts_with("sqlite:");
+    let servers =
+        [(!database.is_sqlite(), "database.url"), (has_broker, "broker.url"), (has_ftp(config), "ftp.address")];
+    for (_, key) in servers.into_iter().filter(|(is_used, _)| *is_used) {
+        let _ = writeln!(text, "It uses the server of {key}.");
+    }
     if !paused.is_empty() {
         let _ =
             writeln!(text, "Paused, because it cannot be read from here: {}. See the page Sites.", paused.join(", "));

@@ -35,7 +35,7 @@ pub async fn prepare_restore(file: &Path) -> Result<(), DatabaseError> {
     let refuse = |reason: &str| DatabaseError::Invalid(format!("it is damaged, or no backup of Symphony ({reason})"));
     let url = url_of(file);
     let (_, mut connection) = Database::connect(&url, None).await.map_err(|_| refuse("SQLite cannot open it"))?;
-    let check = connection.script("SELECT quick_check FROM pragma_quick_check(1), fence").await;
+    let check = connection.script("SELECT quick_check FROM pragma_quick_check, fence LIMIT 1").await;
     connection.close().await;
     match check.and_then(Answer::one::<(String,)>) {
         Ok((verdict,)) if verdict == "ok" => {}

@@ -90,7 +90,7 @@ async fn the_current_token_lets_writes_pass_and_ends_with_its_transaction(url: S
         execute(&mut session, "DELETE FROM token").await.unwrap();
     }
     execute(&mut session, "COMMIT").await.unwrap();
-    assert_eq!(all_rows(&mut session).await, [[0; 7].as_slice(), &[1; 13], &[2]].concat());
+    assert_eq!(all_rows(&mut session).await, [[0; 7].as_slice(), &[1; 15], &[2]].concat());
     assert_refused(&mut session, WRITES[0]).await;
 }
 
@@ -202,7 +202,11 @@ async fn filled(url: &str) -> (Database, AnyConnection) {
     database.store_file(&leader.token, &file("/a", b"content")).await.unwrap();
     database.give_up_file(&leader.token, &state("/b", 1), "too large").await.unwrap();
     database.keep_letters(&[letter("m", None)]).await.unwrap();
-    (database, AnyConnection::connect(url).await.unwrap())
+    let mut session = AnyConnection::connect(url).await.unwrap();
+    let rows = "INSERT INTO preferences VALUES ('n', '1'); INSERT INTO credentials VALUES ('h', 'token', 'n', 0, NULL)";
+    let end = if is_sqlite(url) { "DELETE FROM token; COMMIT" } else { "COMMIT" };
+    execute(&mut session, &format!("BEGIN; {}; {rows}; {end}", carry(url, 5, 1))).await.unwrap();
+    (database, session)
 }
 
 pub(super) fn is_sqlite(url: &str) -> bool {
@@ -233,7 +237,12 @@ async fn all_rows(session: &mut AnyConnection) -> Vec<i64> {
     let written = ["inbox", "items", "files", "file_ledger", "dead_files", "dead_letters", "mails"];
     let others = ["changes", "change_ids", "sites", "watches", "alerts", "price_lists", "turns", "site_notes"];
     let definitions = ["definitions", "definition_sources", "definition_head", "definition_keys"];
-    for table in written.into_iter().chain(others).chain(["list_links", "last_lists"]).chain(definitions) {
+    for table in written
+        .into_iter()
+        .chain(others)
+        .chain(["list_links", "last_lists", "preferences", "credentials"])
+        .chain(definitions)
+    {
         let count = AssertSqlSafe(format!("SELECT COUNT(*) FROM {table}"));
         counts.push(sqlx::query_scalar(count).fetch_one(&mut *session).await.unwrap());
     }

@@ -33,6 +33,7 @@ mod readiness;
 mod restore;
 mod retention;
 mod secrets;
+mod serve;
 mod sqlite;
 mod tls;
 mod transfers;
@@ -90,6 +91,7 @@ fn main() -> ExitCode {
         restore::trials(),
         retention::trials(),
         secrets::trials(),
+        serve::trials(),
         sqlite::trials(),
         tls::trials(),
         transfers::trials(),

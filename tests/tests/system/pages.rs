@@ -30,7 +30,8 @@ use Runner::{Board, Here, Reads, Scripts};
 /// Page, section title (`""` for the whole page), and the runner of its commands.
 const RUNNERS: &[(&str, &str, Runner)] = &[
     ("README.md", "Install, run and test", Scripts(&[".ci/steps/install"])),
-    ("README.md", "Track prices", Here(&["curl"], reader::tries_it)),
+    ("README.md", "Track prices", Here(&["curl"], reader::serves)),
+    ("README.md", "See a failover", Here(&["curl"], reader::tries_it)),
     ("README.md", "Run a job on one machine at a time", Scripts(&["node-linux/program/src/cli/exec.rs"])),
     ("README.md", "Put the election into firmware", Scripts(&["tests/firmware/simulator.py"])),
     ("README.md", "Run the tests", Scripts(&[".ci/steps/test"])),
@@ -56,9 +57,12 @@ const RUNNERS: &[(&str, &str, Runner)] = &[
     ("docs/messages.md", "", Here(&[], reader::reads_a_report)),
     ("docs/performance.md", "", Scripts(&[".ci/steps/throughput", ".ci/steps/simulate"])),
     ("docs/scraping.md", "", Here(&["curl"], reader::tracks_prices)),
+    ("docs/serve.md", "With Docker", Scripts(&["tests/compose/serve"])),
+    ("docs/serve.md", "With Debian", Scripts(&["tests/debian/package"])),
+    ("docs/serve.md", "Backup", Here(&[], reader::backs_up)),
     ("docs/servers.md", "", Here(&[], reader::tries_servers)),
     ("docs/sites.md", "", Here(&[], reader::steers)),
-    ("docs/tracking.md", "", Here(&["curl"], reader::tracks_prices)),
+    ("docs/tracking.md", "", Here(&["curl"], reader::serves)),
     ("docs/debian.md", "", Scripts(&["tests/debian/boot", "tests/debian/package"])),
     // The test `exec` runs this example of `--help`.
     ("docs/exec.md", "", Scripts(&["node-linux/program/src/cli/exec.rs"])),

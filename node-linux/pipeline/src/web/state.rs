@@ -43,7 +43,8 @@ impl WebState {
         health: Health,
     ) -> Self {
         let general = watch::Sender::default();
-        let alerting = Arc::new(Alerting::new(&config, url, general.subscribe()));
+        let usual_url = config.web.managers.first().map_or(url, String::as_str).to_owned();
+        let alerting = Arc::new(Alerting::new(&config, usual_url, general.subscribe()));
         let definitions = Definitions::new(&config, database.clone(), leadership.clone());
         Self {
             database,
@@ -58,5 +59,11 @@ impl WebState {
             passwords: Passwords::default(),
             is_standalone: false,
         }
+    }
+
+    /// Makes it the only node of `symphony serve`, which users reach at `url`.
+    pub(super) fn standalone(self, url: String) -> Self {
+        let alerting = Arc::new(Alerting::new(&self.config, url, self.general.subscribe()));
+        Self { alerting, is_standalone: true, ..self }
     }
 }

@@ -147,8 +147,7 @@ async fn move_to_postgres(config: &Config, folder: &Path) -> Result<String, Data
 
 /// Returns the file of a SQLite database.
 fn sqlite_file(url: &str) -> Option<&Path> {
-    let path = url.strip_prefix("sqlite://").or_else(|| url.strip_prefix("sqlite:"))?;
-    path.split('?').next().map(Path::new)
+    url.strip_prefix("sqlite://").or_else(|| url.strip_prefix("sqlite:")).map(Path::new)
 }
 
 /// Refuses a SQLite file that is missing, because opening would create it.

@@ -3,7 +3,7 @@
 use std::{fs, io, path::Path, time::Duration};
 
 use symphony_cluster::{election::ElectionError, keys};
-use symphony_config::{Config, Loaded, Node, Secret};
+use symphony_config::{Config, Database, Ftp, Loaded, Node, Secret};
 use symphony_pipeline::access::random_secret;
 
 use super::ServeError;
@@ -18,22 +18,26 @@ pub(super) const CLUSTER: &str = "serve";
 /// Time between runs of a site that names none.
 const EVERY: Duration = Duration::from_secs(3600);
 
-/// Nobody waits for the heartbeats of a node that is alone, and each wakes the processor.
-const HEARTBEAT: Duration = Duration::from_secs(2);
+/// Each heartbeat wakes the processor, and the start takes three of them.
+const HEARTBEAT: Duration = Duration::from_millis(500);
+
+/// Warnings, except those about an election that this node cannot lose.
+const LOG_FILTER: &str = "warn,symphony_protocols::driver::tally=error";
 
 /// Replaces the defaults of a cluster.
 pub(crate) fn fill_defaults(loaded: &mut Loaded, folder: &Path) {
-    if !loaded.is_set("database", "url") {
+    // The output of `config example` sets every key, but configures no server by that.
+    if loaded.config.database == Database::default() {
         loaded.config.database.url = data_folder::sqlite(folder, DATABASE_FILE);
     }
     if !loaded.is_set("broker", "url") {
         loaded.config.broker.url = data_folder::sqlite(folder, QUEUE_FILE);
     }
-    if !loaded.is_set("ftp", "address") {
+    if loaded.config.ftp.address == Ftp::default().address && loaded.config.ftp.password.expose().is_empty() {
         loaded.config.ftp.address.clear();
     }
     if !loaded.is_set("log", "filter") {
-        loaded.config.log.filter = "warn".into();
+        loaded.config.log.filter = LOG_FILTER.into();
     }
     loaded.config.api.private |= !loaded.is_set("api", "private");
     let config = &mut loaded.config;

@@ -60,6 +60,14 @@ impl Place {
         shell.output()
     }
 
+    /// Starts `symphony serve`, and waits for its link.
+    fn serve(&self) -> Symphony {
+        let variables = ["WEB", "MANAGER"].map(|role| format!("SYMPHONY_{role}__LISTEN=127.0.0.1:{}", free_port()));
+        let process = self.start("serve", &format!("{} exec symphony serve", variables.join(" ")), &[]);
+        assert!(wait_until(PATIENCE, || process.output().contains("code=")), "{}", process.log());
+        process
+    }
+
     /// Starts `symphony dev`, and returns the addresses that it prints.
     fn dev(&self) -> RunningPipeline {
         self.dev_as("symphony dev")
@@ -100,11 +108,28 @@ impl RunningPipeline {
     }
 }
 
+/// Starts `serve`, and follows its link. tests/browser/steering.py goes on from there.
+pub(crate) fn serves(sections: &[Section]) {
+    assert_eq!(sections[0].commands, ["symphony serve"]);
+    let place = Place::new();
+    let serve = place.serve();
+    let link = serve.output().split_whitespace().find(|word| word.contains("code=")).unwrap().to_owned();
+    place.run(&format!("{CURL}curl '{link}' | grep 'Choose a password'"));
+}
+
+/// Saves a running `serve`, and restores it in another folder.
+pub(crate) fn backs_up(sections: &[Section]) {
+    let place = Place::new();
+    let _serve = place.serve();
+    place.run(&sections[0].blocks.concat());
+    assert!(place.path("restored/symphony.db").exists());
+}
+
 /// Starts `dev`, and checks that the cluster page has the button that stops the leader.
 pub(crate) fn tries_it(sections: &[Section]) {
-    assert_eq!(sections[0].commands, ["cargo run -- dev"]);
+    assert_eq!(sections[0].commands, ["symphony dev --data demo-data"]);
     let place = Place::new();
-    let dev = place.dev();
+    let dev = place.dev_as(&sections[0].commands[0]);
     block_on(async {
         dev.leader(None).await;
         // tests/browser/pages.py presses the button.

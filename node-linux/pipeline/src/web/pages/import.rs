@@ -70,11 +70,11 @@ pub(super) async fn report(operator: &Operator, ImportReport { added, left_out }
         @if !left_out.is_empty() {
             section.part #left-out {
                 h2 { "Left out" }
-                ul.card.entries.panel {
+                div.card.panel { ul.entries {
                     @for omission in left_out {
                         li { div { b { (omission.what) } p { (value::prose(&value::capitalized(&omission.reason))) "." } } }
                     }
-                }
+                } }
             }
         }
         @if !added.is_empty() {

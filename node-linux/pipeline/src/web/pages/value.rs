@@ -87,6 +87,9 @@ pub(super) fn count(number: u64) -> String {
 
 /// Returns a text with a capital first letter.
 pub(super) fn capitalized(text: &str) -> String {
+    if text.starts_with("http") {
+        return text.to_owned();
+    }
     let mut letters = text.chars();
     letters.next().map_or_else(String::new, |first| first.to_uppercase().chain(letters).collect())
 }

@@ -1,0 +1,296 @@
+"""Steers Symphony in Chromium: `tests/browser/python tests/browser/steering.py [PART OF A TEST'S NAME...]`.
+
+With $SCREENSHOTS, pictures of all pages are saved in that folder.
+"""
+
+import io
+import json
+import re
+import time
+import zipfile
+from quopri import decodestring
+
+import pages
+from pages import NARROW, inspect, mail_server, window
+from playwright.sync_api import expect
+from processes import get, wait_for
+from serving import HOSTILE, PORTS, PrivateCluster, Proxy, Serve, command, serving, shop
+
+PASSWORD = "a long password"
+# Chromium logs the status of a page that refuses a form.
+REFUSALS = "the server responded with a status of 4"
+
+
+def test_the_walk_of_a_new_user_without_javascript(browser):
+    began, mail_port = time.monotonic(), next(PORTS)
+    with Serve() as serve, shop() as store, mail_server(f"127.0.0.1:{mail_port}") as mailbox:
+        mailbox.is_open = True
+
+        def falls(page, price):
+            store.prices["table"] = price
+            press(page, "Check now")
+            wait_for(f"the alert about {price}", lambda: f"→ €{float(price):g}".encode() in decodestring(mailbox.received))
+
+        with window(browser, serve.link, NARROW, java_script_enabled=False) as page:
+            page.get_by_label("Time zone").select_option("Asia/Tokyo")
+            choose_password(page)
+            read(page, f"{store.url}/products/table")
+            expect(page.locator(".product")).to_contain_text(re.compile(f"{re.escape(HOSTILE)}.*€249.00.*in stock", re.I))
+            page.get_by_label("only below").fill("200")
+            press(page, "Track it")
+            site = page.url
+            expect(page.locator("main")).to_contain_text("€249.00")
+            expect(page.locator("time").first).to_have_attribute("title", re.compile("JST"))
+            page.get_by_role("link", name="name a mail server").click()
+            fill(page, {"Mail server": "127.0.0.1", "Port": str(mail_port), "Recipients": "me@localhost"})
+            page.get_by_label("Encryption").select_option("none")
+            press(page, "Save and send a test")
+            expect(page.get_by_role("status")).to_contain_text("A test was sent")
+            print(f"    from the start to a tracked product with an alert: {time.monotonic() - began:.1f} s")
+            page.goto(site)
+            falls(page, "199.00")
+            assert f"{serve.url}/app/items/".encode() in decodestring(mailbox.received)
+
+            serve.kill("serve")
+            serve.launch()
+            page.goto(site)
+            store.prices["table"] = "230.00"
+            press(page, "Check now")
+            expect(page.locator("main")).to_contain_text("€230.00")
+            falls(page, "189.00")
+            page.goto(site)
+            store.prices["table"] = "240.00"
+            press(page, "Check now")
+            expect(page.locator("main")).to_contain_text("€240.00")
+            command(serve, "backup", "prices.backup")
+
+        restored = Serve()
+        command(restored, "restore", serve.folder / "prices.backup")
+        serve.kill("serve")
+        with restored, window(browser, site.replace(serve.url, restored.url), NARROW, java_script_enabled=False) as page:
+            fill(page, {"Password": PASSWORD})
+            press(page, "Log in")
+            falls(page, "179.00")
+            page.goto(f"{restored.url}/app/changes")
+            for price in ["249", "199", "230", "189", "240", "179"]:
+                expect(page.locator("main")).to_contain_text(f"€{price}.00")
+        assert mailbox.received.count(b"\nSubject: ") == 4, mailbox.received.decode()
+
+
+def test_sites_are_added_corrected_and_steered(browser):
+    with Serve() as serve, shop() as store, window(browser, serve.link, tolerated=REFUSALS) as page:
+        inspect(page, "password")
+        choose_password(page)
+        inspect(page, "add")
+        for address, advice in [("oak table", "is no address"), (f"{store.url}/none", "404")]:
+            read(page, address)
+            expect(page.get_by_role("alert")).to_contain_text(advice)
+            expect(page.get_by_label("Address of a product")).to_have_value(address)
+
+        with page.expect_response("**/app/add") as response:
+            read(page, f"{store.url}/products/table")
+        policy = response.value.headers["content-security-policy"]
+        assert "default-src 'none'" in policy and not re.search("script-src|http|unsafe", policy), policy
+        assert page.locator(".product img").evaluate("picture => picture.naturalWidth") == 64
+        inspect(page, "add-one")
+        page.get_by_label("the whole shop").check()
+        fill(page, {"only below": "cheap", "Tags": "wood, home"})
+        press(page, "Track it")
+        expect(page.get_by_role("alert")).to_contain_text("cheap")
+        expect(page.get_by_label("Tags")).to_have_value("wood, home")
+        page.get_by_label("only below").clear()
+        press(page, "Track it")
+        expect(page.locator(".title > a")).to_have_count(3)
+        inspect(page, "site")
+
+        page.goto(f"{serve.url}/app/add")
+        read(page, f"{store.url}/bench")
+        page.get_by_label("this product").check()
+        page.locator("details").evaluate_all("all => all.forEach(details => details.open = true)")
+        page.get_by_label("120.00").check()
+        inspect(page, "add-pick")
+        press(page, "Track it")
+        expect(page.locator("main")).to_contain_text("€120.00")
+        page.get_by_role("link", name="Pick the price").click()
+        page.get_by_label("89.00").check()
+        inspect(page, "pick")
+        press(page, "Save")
+        expect(page.locator("main")).to_contain_text("€89.00")
+        page.get_by_role("link", name="Edit", exact=True).click()
+        fill(page, {"Name": "no name", "Tags": "garden"})
+        press(page, "Save")
+        expect(page.get_by_label("Tags")).to_have_value("garden")
+        inspect(page, "edit")
+        fill(page, {"Name": "bench"})
+        press(page, "Save")
+
+        page.goto(f"{serve.url}/app/add")
+        read(page, "\n".join(f"{store.url}/products/{name}" for name in ["chair", "lamp", "none"]))
+        inspect(page, "add-many")
+        page.get_by_role("button", name="Track").click()
+        expect(page.locator("h1")).to_have_text("2 sites added")
+
+        page.get_by_role("link", name="All sites").click()
+        inspect(page, "sites-steered")
+        for action, result in [("Pause", "paused"), ("Remove", None)]:
+            for name in ["chair", "lamp"]:
+                page.get_by_label(re.compile(f"Choose .*{name}")).check()
+            press(page, action)
+            if result:
+                expect(page.locator(".sites .badge", has_text=result)).to_have_count(2)
+        inspect(page, "remove")
+        press(page, "Remove")
+        expect(page.locator(".sites > li")).to_have_count(2)
+        page.get_by_role("link", name="garden").first.click()
+        expect(page.locator(".sites h2")).to_have_text(["bench"])
+        assert len(page.request.get(f"{serve.url}/v1/rules").json()["rows"]) == 2
+
+
+def test_lists_rules_imports_and_tokens(browser):
+    with Serve() as serve, shop() as store, window(browser, serve.link, tolerated=REFUSALS) as page:
+        choose_password(page)
+        follow(page, "Lists")
+        upload(page, "Upload its file", "acme-1.csv", "No;Text;Dealer;Retail\n1;Hinge;2,50;4,00\n2;Bolt;0,30;0,50\n")
+        press(page, "Show its first rows")
+        for label, column in [("Price", "Dealer"), ("Article number", "No"), ("Product name", "Text")]:
+            page.get_by_label(label, exact=True).select_option(column)
+        page.locator("details").evaluate_all("all => all.forEach(details => details.open = true)")
+        fill(page, {"Currency": "EUR"})
+        press(page, "Show the rows again")
+        expect(page.locator(".banner.good")).to_contain_text("2 items")
+        inspect(page, "list-columns")
+        press(page, "Save")
+        expect_price(page, f"{serve.url}/app/?site=acme", "€2.50")
+        page.goto(f"{serve.url}/app/lists/acme")
+        upload(page, "Upload the next list", "acme-2.csv", "No;Text;Dealer;Retail\n1;Hinge;2,00;4,00\n2;Bolt;0,30;0,50\n")
+        press(page, "Upload")
+        expect_price(page, f"{serve.url}/app/?site=acme", "€2.00")
+        follow(page, "Lists")
+        fill(page, {"Address of the list": f"{store.url}/list.csv"})
+        press(page, "Show its first rows")
+        fill(page, {"Name of the list": "linked"})
+        press(page, "Save")
+        expect_price(page, f"{serve.url}/app/?site=linked", "€7.00")
+        follow(page, "Lists")
+        inspect(page, "lists")
+
+        follow(page, "Rules")
+        page.get_by_role("link", name="New rule").click()
+        for percent, reported in [("10", 1), ("30", 0)]:
+            fill(page, {"Name": "falls", "The price falls by at least": percent})
+            press(page, "Try it on recent changes")
+            expect(page.locator("#trial")).to_contain_text(f"reported {reported} of")
+            if reported:
+                inspect(page, "rule")
+        press(page, "Save and send a test")
+        expect(page.get_by_role("alert")).to_contain_text("mail server")
+        follow(page, "Rules")
+        expect(page.locator(".sites")).to_contain_text("falls by 30% or more")
+        inspect(page, "rules")
+
+        page.goto(f"{serve.url}/app/import")
+        inspect(page, "import")
+        upload(page, "File", "shops.csv", f"url;tags\n{store.url}/products/table;wood\nsoon;\n")
+        press(page, "Import")
+        expect(page.locator("#left-out")).to_contain_text("line 3")
+        page.goto(f"{serve.url}/app/import")
+        backup = io.BytesIO()
+        with zipfile.ZipFile(backup, "w") as archive:
+            for name, more in [("table", {}), ("chair", {"paused": True}), ("lamp", {"method": "POST"})]:
+                watch = {"url": f"{store.url}/products/{name}", "processor": "restock_diff"} | more
+                archive.writestr(f"{name}/watch.json", json.dumps(watch))
+        upload(page, "File", "backup.zip", backup.getvalue())
+        press(page, "Import")
+        expect(page.locator("#added li")).to_have_text(re.compile("chair"))
+        expect(page.locator("#left-out")).to_contain_text(re.compile("another request than GET.*tracks it already"))
+        inspect(page, "imported")
+
+        follow(page, "Settings")
+        fill(page, {"Name of a new token": "script"})
+        press(page, "Make a token")
+        headers = {"Authorization": f"Bearer {page.locator('#new-token').inner_text()}"}
+        assert get(f"{serve.url}/v1/items", headers=headers).ok
+        inspect(page, "settings")
+        press(page, "Revoke script")
+        assert get(f"{serve.url}/v1/items", headers=headers).status_code == 401
+        press(page, "Log out")
+        inspect(page, "private-login")
+
+
+def test_it_works_below_the_path_of_a_reverse_proxy(browser):
+    for strips in [True, False]:
+        with shop() as store, serving(Proxy, strips=strips, strays=[]) as proxy:
+            serve = Serve(**{"web.public_url": f"{proxy.url}/prices"})
+            proxy.target = serve.port
+            with serve, window(browser, serve.link) as page:
+                choose_password(page)
+                read(page, f"{store.url}/products/table")
+                press(page, "Track it")
+                page.locator(".title > a").click()
+                for name in ["Changes", "Sites", "Lists", "Rules", "Items"]:
+                    follow(page, name)
+                    links = page.locator("[href], [action]").evaluate_all("all => all.map(it => it.href ?? it.getAttribute('action'))")
+                    assert all("/prices/" in link or link.startswith(store.url) for link in links), links
+                follow(page, "Settings")
+                press(page, "Log out")
+                assert page.url == f"{proxy.url}/prices/app/login" and not proxy.strays, proxy.strays
+
+
+def test_a_private_cluster_is_steered_through_its_manager(browser):
+    for route in ["redirect", "proxy"]:
+        steer_a_cluster(browser, route)
+
+
+def steer_a_cluster(browser, route):
+    with PrivateCluster(route) as cluster, shop() as store:
+        for server in [cluster.manager, *cluster.nodes.values()]:
+            assert wait_for("an answer", lambda url=server: [get(f"{url}/v1/items").status_code]) == [401]
+        link = command(cluster, "password", "--set", f"web.public_url={cluster.manager}").split()[-1]
+        wait_for("the manager", lambda: get(f"{cluster.manager}/readyz").ok)
+        with window(browser, link, tolerated="net::ERR_") as page:
+            choose_password(page)
+            page.goto(f"{cluster.manager}/app/add")
+            read(page, f"{store.url}/products/table")
+            expect(page.locator(".product")).to_contain_text("€249.00")
+            press(page, "Track it")
+            expect(page.locator("h1")).to_have_text("127.0.0.1-table")
+            page.goto(f"{cluster.manager}/app/cluster")
+            expect(page.locator("#connection")).to_have_text("Live")
+            expect(page.locator(".members .bad, .alarm")).to_have_count(0)
+
+
+def choose_password(page):
+    fill(page, {"Password": PASSWORD})
+    press(page, "Save and log in")
+
+
+def read(page, addresses):
+    page.get_by_label("Address of a product").fill(addresses)
+    press(page, "Read it")
+
+
+def fill(page, texts):
+    for label, text in texts.items():
+        page.get_by_label(label, exact=True).and_(page.locator("input")).fill(text)
+
+
+def press(page, name):
+    with page.expect_navigation():
+        page.get_by_role("button", name=name, exact=True).first.click()
+
+
+def follow(page, name):
+    page.locator("body > header").get_by_role("link", name=name).first.click()
+
+
+def upload(page, label, name, content):
+    content = content if isinstance(content, bytes) else content.encode()
+    page.get_by_label(label, exact=True).set_input_files({"name": name, "mimeType": "text/plain", "buffer": content})
+
+
+def expect_price(page, url, price):
+    wait_for(price, lambda: page.goto(url) and price in page.locator("main").inner_text())
+
+
+if __name__ == "__main__":
+    pages.main(globals())

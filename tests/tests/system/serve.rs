@@ -1,0 +1,132 @@
+//! `symphony serve`: who gets in, and what becomes of its data. tests/browser/steering.py uses its pages.
+
+mod access;
+mod data;
+
+use std::{path::Path, time::Duration};
+
+use libtest_mimic::Trial;
+use reqwest::{Method, RequestBuilder, Response};
+use serde_json::{Value, json};
+use symphony_tests::{
+    servers::{free_port, wait_until},
+    symphony::{PATIENCE, Symphony, Visitor, until},
+};
+
+use crate::PROGRAM;
+
+const PASSWORD: &str = "a long password";
+
+/// The products of the shop.
+const PRODUCTS: usize = 8;
+
+pub(crate) fn trials() -> Vec<Trial> {
+    [access::trials(), data::trials()].into_iter().flatten().collect()
+}
+
+/// A running `symphony serve`.
+struct Serve {
+    process: Symphony,
+    url: String,
+    /// Has the token of the data folder.
+    owner: Visitor,
+}
+
+impl Serve {
+    /// Starts it in `folder`, and waits until it has printed its address.
+    fn start(folder: &Path, options: &[&str]) -> Self {
+        let mut process = Self::launch(folder, options);
+        let has_printed = wait_until(PATIENCE, || !process.is_running() || process.output().contains("Ctrl-C"));
+        assert!(has_printed && process.is_running(), "{}", process.log());
+        let url = word_with(&process.output(), "http").trim_end_matches('/').to_owned();
+        let token = std::fs::read_to_string(folder.join("symphony-data/api.token")).unwrap();
+        Self { process, url, owner: Visitor::bearing(&token) }
+    }
+
+    fn launch(folder: &Path, options: &[&str]) -> Symphony {
+        let listen = format!("127.0.0.1:{}", free_port());
+        let usual = ["serve", "--listen", &listen, "--private-network", "--set", "manager.listen=127.0.0.1:0"];
+        Symphony::start(PROGRAM, folder, "serve", usual.iter().chain(options), &[])
+    }
+
+    /// Returns why it does not start.
+    fn refusal(folder: &Path, options: &[&str]) -> String {
+        let mut process = Self::launch(folder, options);
+        assert_eq!(process.wait(), Some(1), "{}", process.output());
+        process.log().lines().last().unwrap().to_owned()
+    }
+
+    fn stop(mut self) {
+        self.process.stop(Duration::from_secs(60));
+    }
+
+    /// Returns a request without any proof.
+    fn request(&self, method: Method, path: &str) -> RequestBuilder {
+        Visitor::new().client().request(method, format!("{}{path}", self.url))
+    }
+
+    async fn get(&self, path: &str) -> Value {
+        self.owner.json(&format!("{}{path}", self.url)).await
+    }
+
+    async fn send(&self, method: Method, path: &str, body: &Value) -> Response {
+        let response =
+            self.owner.client().request(method, format!("{}{path}", self.url)).json(body).send().await.unwrap();
+        assert!(response.status().is_success(), "{path}: {}", response.text().await.unwrap());
+        response
+    }
+
+    /// Sends a form whose values need no encoding but that of spaces.
+    async fn form(&self, path: &str, cookie: &str, fields: &str) -> Response {
+        let request = self.request(Method::POST, path).header("content-type", "application/x-www-form-urlencoded");
+        request.header("cookie", cookie).body(fields.replace(' ', "+")).send().await.unwrap()
+    }
+
+    /// Uses the link in `printed` to set the password.
+    async fn choose_password(&self, printed: &str, password: &str) -> Response {
+        let code = word_with(printed, "code=").rsplit('=').next().unwrap();
+        self.form("/app/password", "", &format!("code={code}&password={password}")).await
+    }
+
+    async fn log_in(&self, password: &str) -> Response {
+        self.form("/app/login", "", &format!("password={password}")).await
+    }
+
+    /// Adds a shop, and waits for its items and the report of its run.
+    async fn track(&self, name: &str, shop: &str) {
+        let site = json!({"sites": [{"site": {"name": name, "start": [format!("{shop}/")], "delay": "0s"}}]});
+        self.send(Method::POST, "/v1/imports", &site).await;
+        until("the items and the report", async || {
+            let is_there = self.get(&format!("/v1/items?site={name}")).await["rows"].as_array()?.len() == PRODUCTS;
+            (is_there && self.get("/v1/files").await.to_string().contains(&format!("{name}-"))).then_some(())
+        })
+        .await;
+    }
+}
+
+/// Starts the demonstration shop, and returns its address.
+async fn shop(folder: &Path) -> (Symphony, String) {
+    let (address, products) = (format!("127.0.0.1:{}", free_port()), PRODUCTS.to_string());
+    let arguments = ["shop", "--listen", &address, "--products", &products, "--set", "shop.price_change_every=1day"];
+    let (process, url) = (Symphony::start(PROGRAM, folder, "shop", arguments, &[]), format!("http://{address}"));
+    until("the shop", async || Visitor::new().try_get(&url).await).await;
+    (process, url)
+}
+
+/// Runs a command. Returns what it prints, or its error.
+fn run(folder: &Path, arguments: &[&str]) -> Result<String, String> {
+    let mut process = Symphony::start(PROGRAM, folder, "command", arguments, &[]);
+    match process.wait() {
+        Some(0) => Ok(process.output()),
+        _ => Err(process.log().lines().last().unwrap_or_default().to_owned()),
+    }
+}
+
+fn word_with<'a>(text: &'a str, part: &str) -> &'a str {
+    text.split_whitespace().find(|word| word.contains(part)).unwrap_or_else(|| panic!("no {part} in {text}"))
+}
+
+fn cookie(response: &Response) -> String {
+    assert_eq!(response.status(), 303);
+    response.headers()["set-cookie"].to_str().unwrap().split(';').next().unwrap().to_owned()
+}

@@ -1,0 +1,156 @@
+//! Backups, the data of `dev`, and the move to other servers.
+
+use std::{fs, path::Path};
+
+use libtest_mimic::Trial;
+use reqwest::Method;
+use serde_json::{Value, json};
+use symphony_tests::{
+    contract::block_on,
+    servers::{
+        files::FileServer,
+        postgres::{self, Postgres},
+        rabbitmq::{self, RabbitMq},
+        trial,
+    },
+    symphony::until,
+};
+
+use super::{PASSWORD, PRODUCTS, Serve, cookie, run, shop};
+use crate::PROGRAM;
+
+pub(super) fn trials() -> Vec<Trial> {
+    let servers = [postgres::PROGRAMS, rabbitmq::PROGRAMS].concat();
+    vec![
+        trial("serve::a_restore_overwrites_nothing_unasked", &[], || block_on(a_restore_overwrites_nothing_unasked())),
+        trial("serve::it_opens_the_data_of_dev", &[], || block_on(it_opens_the_data_of_dev())),
+        trial("serve::it_moves_to_other_servers", &servers, || block_on(it_moves_to_other_servers())),
+    ]
+}
+
+/// Fills a server with something of everything, and returns it.
+async fn fill(serve: &Serve, shop: &str) -> Vec<Value> {
+    cookie(&serve.choose_password(&serve.process.output(), PASSWORD).await);
+    serve.track("first", shop).await;
+    serve.send(Method::POST, "/v1/sites/first/pause", &Value::Null).await;
+    serve.send(Method::PUT, "/v1/rules/falls", &json!({"price_fell": 5})).await;
+    serve.send(Method::PUT, "/v1/settings/general", &json!({"time_zone": "Asia/Tokyo"})).await;
+    serve.send(Method::POST, "/v1/tokens", &json!({"name": "script"})).await;
+    until("the end of the run", async || serve.get("/v1/sites/first").await["last_run"].as_object().map(drop)).await;
+    contents(serve).await
+}
+
+async fn contents(serve: &Serve) -> Vec<Value> {
+    cookie(&serve.log_in(PASSWORD).await);
+    let mut contents = vec![serve.get("/v1/sites/first").await["settings"].take()];
+    for path in ["items", "rules", "settings/general", "tokens"] {
+        contents.push(serve.get(&format!("/v1/{path}")).await);
+    }
+    contents
+}
+
+fn names(folder: &Path) -> Vec<String> {
+    fs::read_dir(folder).unwrap().map(|file| file.unwrap().file_name().into_string().unwrap()).collect()
+}
+
+async fn a_restore_overwrites_nothing_unasked() {
+    let folder = tempfile::tempdir().unwrap();
+    let (folder, data) = (folder.path(), folder.path().join("symphony-data"));
+    let refusal = |arguments: &[&str]| run(folder, arguments).unwrap_err();
+    assert!(refusal(&["backup", "saved"]).contains("--data") && !data.exists());
+    let ((_shop, shop), mut serve) = (shop(folder).await, Serve::start(folder, &[]));
+    assert!(Serve::refusal(folder, &[]).contains("another process"));
+    let before = fill(&serve, &shop).await;
+    run(folder, &["backup", "saved"]).unwrap();
+    assert!(refusal(&["backup", "saved"]).contains("--replace"));
+    assert!(refusal(&["backup", "--replace", "symphony-data/symphony.db"]).contains("itself"));
+    assert!(refusal(&["restore", "--replace", "saved"]).contains("stop it"));
+    serve.send(Method::PUT, "/v1/rules/later", &json!({"new": true})).await;
+    serve.process.kill();
+
+    assert!(refusal(&["restore", "saved"]).contains("--replace"));
+    let whole = fs::read(folder.join("saved")).unwrap();
+    for damaged in [&whole[..whole.len() / 2], b"some text", b""] {
+        fs::write(folder.join("damaged"), damaged).unwrap();
+        assert!(refusal(&["restore", "--replace", "damaged"]).contains("no backup"));
+    }
+    run(folder, &["restore", "--replace", "saved"]).unwrap();
+    let serve = Serve::start(folder, &[]);
+    assert_eq!(contents(&serve).await, before);
+    serve.stop();
+
+    // What was replaced is whole, with the writes that were only in its log.
+    let kept = names(&data).into_iter().filter(|name| name.contains(".before-")).min().unwrap();
+    let serve = Serve::start(folder, &["--set", &format!("database.url=sqlite:symphony-data/{kept}")]);
+    serve.get("/v1/rules/later").await;
+    assert!(!names(&data).iter().chain(&names(folder)).any(|name| name.contains("part")));
+}
+
+async fn it_opens_the_data_of_dev() {
+    let (own, demonstration) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+    let (_shop, shop) = shop(own.path()).await;
+    let products = format!("shop.products={PRODUCTS}");
+    for (folder, option, state) in [(own.path(), &[&*shop][..], "active"), (demonstration.path(), &[], "paused")] {
+        let ports = crate::DEFAULT_PORTS.lock();
+        run(folder, &[&["dev", "--once", "--set", &products], option].concat()).unwrap();
+        drop(ports);
+        // The second start finds what the first has made of the declarations.
+        Serve::start(folder, &[]).stop();
+        let serve = Serve::start(folder, &[]);
+        let site = serve.get("/v1/sites").await["rows"][0].take();
+        assert_eq!((&site["state"], &site["declared_by"]), (&json!(state), &json!([])), "{site}");
+        let name = site["name"].as_str().unwrap();
+        if state == "active" {
+            serve.send(Method::POST, &format!("/v1/sites/{name}/check"), &Value::Null).await;
+            let last_run = async || serve.get(&format!("/v1/sites/{name}")).await["last_run"].take();
+            until("another run", async || (last_run().await != site["last_run"]).then_some(())).await;
+        }
+        let items = serve.owner.items(&serve.url).await;
+        assert_eq!(items.len(), PRODUCTS);
+        assert!(!serve.get("/v1/changes?cursor=0").await.to_string().contains("gone"));
+        serve.stop();
+        assert!(run(folder, &["dev", "--once"]).unwrap_err().contains("symphony serve"));
+    }
+}
+
+async fn it_moves_to_other_servers() {
+    let folders = [(); 3].map(|()| tempfile::tempdir().unwrap());
+    let [folder, second, third] = folders.each_ref().map(tempfile::TempDir::path);
+    let (postgres, broker, ftp) = (Postgres::start(), RabbitMq::started(), FileServer::own(PROGRAM));
+    let ((_shop, shop), serve) = (shop(folder).await, Serve::start(folder, &[]));
+    let before = fill(&serve, &shop).await;
+    let url = postgres.create_database();
+    assert!(run(folder, &["move", "--to", &url]).unwrap_err().contains("stop it"));
+    serve.stop();
+    let in_postgres = ["--set", &format!("database.url={url}")];
+    assert!(Serve::refusal(folder, &in_postgres).contains("symphony move"));
+    run(folder, &["move", "--to", &url]).unwrap();
+    assert!(Serve::refusal(folder, &[]).contains("database.url"));
+
+    let account = ftp.settings();
+    let servers = json!({
+        "database": {"url": url},
+        "broker": {"url": broker.url()},
+        "ftp": {"address": account.address, "user": account.user, "password": account.password},
+        "manager": {"ftp_every": "1s"},
+    });
+    fs::write(folder.join("symphony.toml"), toml::to_string(&servers).unwrap()).unwrap();
+    fs::remove_file(folder.join("symphony-data/queue.db")).unwrap();
+    let serve = Serve::start(folder, &[]);
+    assert_eq!(contents(&serve).await, before);
+    assert!(Serve::refusal(second, &in_postgres).contains("another `symphony serve`"));
+    serve.track("second", &shop.replace("127.0.0.1", "localhost")).await;
+    assert!(names(&ftp.home()).iter().any(|name| name.starts_with("second-")));
+    assert!(!folder.join("symphony-data/queue.db").exists());
+
+    // A backup of PostgreSQL opens in SQLite, and in another PostgreSQL.
+    until("the end of the run", async || serve.get("/v1/sites/second").await["last_run"].as_object().map(drop)).await;
+    let (before, saved) = (contents(&serve).await, folder.join("saved").display().to_string());
+    run(folder, &["backup", &saved]).unwrap();
+    assert!(run(second, &[&["restore", &saved], &in_postgres[..]].concat()).unwrap_err().contains("has data"));
+    let in_another = ["--set", &format!("database.url={}", postgres.create_database())];
+    for (folder, options) in [(second, &in_another[..]), (third, &[])] {
+        run(folder, &[&["restore", &saved], options].concat()).unwrap();
+        assert_eq!(contents(&Serve::start(folder, options)).await, before);
+    }
+}
