@@ -7,7 +7,7 @@ use std::{path::Path, time::Duration};
 
 use libtest_mimic::Trial;
 use reqwest::{Method, RequestBuilder, Response};
-use serde_json::{Value, json};
+use serde_json::Value;
 use symphony_tests::{
     servers::{free_port, wait_until},
     symphony::{PATIENCE, Symphony, Visitor, until},
@@ -35,7 +35,7 @@ struct Serve {
 impl Serve {
     /// Starts it in `folder`, and waits until it has printed its address.
     fn start(folder: &Path, options: &[&str]) -> Self {
-        let mut process = Self::launch(folder, options);
+        let mut process = Self::launch(folder, "serve", options);
         let has_printed = wait_until(PATIENCE, || !process.is_running() || process.output().contains("Ctrl-C"));
         assert!(has_printed && process.is_running(), "{}", process.log());
         let url = word_with(&process.output(), "http").trim_end_matches('/').to_owned();
@@ -43,15 +43,15 @@ impl Serve {
         Self { process, url, owner: Visitor::bearing(&token) }
     }
 
-    fn launch(folder: &Path, options: &[&str]) -> Symphony {
+    fn launch(folder: &Path, name: &str, options: &[&str]) -> Symphony {
         let listen = format!("127.0.0.1:{}", free_port());
         let usual = ["serve", "--listen", &listen, "--private-network", "--set", "manager.listen=127.0.0.1:0"];
-        Symphony::start(PROGRAM, folder, "serve", usual.iter().chain(options), &[])
+        Symphony::start(PROGRAM, folder, name, usual.iter().chain(options), &[])
     }
 
     /// Returns why it does not start.
     fn refusal(folder: &Path, options: &[&str]) -> String {
-        let mut process = Self::launch(folder, options);
+        let mut process = Self::launch(folder, "refused", options);
         assert_eq!(process.wait(), Some(1), "{}", process.output());
         process.log().lines().last().unwrap().to_owned()
     }
@@ -92,15 +92,20 @@ impl Serve {
         self.form("/app/login", "", &format!("password={password}")).await
     }
 
-    /// Adds a shop, and waits for its items and the report of its run.
-    async fn track(&self, name: &str, shop: &str) {
-        let site = json!({"sites": [{"site": {"name": name, "start": [format!("{shop}/")], "delay": "0s"}}]});
-        self.send(Method::POST, "/v1/imports", &site).await;
-        until("the items and the report", async || {
-            let is_there = self.get(&format!("/v1/items?site={name}")).await["rows"].as_array()?.len() == PRODUCTS;
-            (is_there && self.get("/v1/files").await.to_string().contains(&format!("{name}-"))).then_some(())
+    /// Waits for the items of a site, and for the end of its run. Returns that run.
+    async fn run_of(&self, site: &str) -> Value {
+        until("a run", async || {
+            let is_stored = self.get(&format!("/v1/items?site={site}")).await["rows"].as_array()?.len() == PRODUCTS;
+            let mut site: Value = self.owner.try_json(&format!("{}/v1/sites/{site}", self.url)).await?;
+            Some(site["last_run"].take()).filter(|run| is_stored && run.is_object())
         })
-        .await;
+        .await
+    }
+
+    /// Waits until the report of a run is among the stored files.
+    async fn expect_report(&self, run: &Value) {
+        let name = run["reports"][0].as_str().unwrap();
+        until(name, async || self.get("/v1/files").await.to_string().contains(name).then_some(())).await;
     }
 }
 

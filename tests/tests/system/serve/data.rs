@@ -11,9 +11,9 @@ use symphony_tests::{
         files::FileServer,
         postgres::{self, Postgres},
         rabbitmq::{self, RabbitMq},
-        trial,
+        trial, wait_until,
     },
-    symphony::until,
+    symphony::{PATIENCE, Symphony, until},
 };
 
 use super::{PASSWORD, PRODUCTS, Serve, cookie, run, shop};
@@ -24,6 +24,7 @@ pub(super) fn trials() -> Vec<Trial> {
     vec![
         trial("serve::a_restore_overwrites_nothing_unasked", &[], || block_on(a_restore_overwrites_nothing_unasked())),
         trial("serve::it_opens_the_data_of_dev", &[], || block_on(it_opens_the_data_of_dev())),
+        trial("serve::reports_need_no_ftp_server", &[], || block_on(reports_need_no_ftp_server())),
         trial("serve::it_moves_to_other_servers", &servers, || block_on(it_moves_to_other_servers())),
     ]
 }
@@ -31,19 +32,19 @@ pub(super) fn trials() -> Vec<Trial> {
 /// Fills a server with something of everything, and returns it.
 async fn fill(serve: &Serve, shop: &str) -> Vec<Value> {
     cookie(&serve.choose_password(&serve.process.output(), PASSWORD).await);
-    serve.track("first", shop).await;
+    serve.send(Method::PUT, "/v1/sites/first", &json!({"start": [shop]})).await;
+    serve.run_of("first").await;
     serve.send(Method::POST, "/v1/sites/first/pause", &Value::Null).await;
     serve.send(Method::PUT, "/v1/rules/falls", &json!({"price_fell": 5})).await;
     serve.send(Method::PUT, "/v1/settings/general", &json!({"time_zone": "Asia/Tokyo"})).await;
     serve.send(Method::POST, "/v1/tokens", &json!({"name": "script"})).await;
-    until("the end of the run", async || serve.get("/v1/sites/first").await["last_run"].as_object().map(drop)).await;
     contents(serve).await
 }
 
 async fn contents(serve: &Serve) -> Vec<Value> {
     cookie(&serve.log_in(PASSWORD).await);
     let mut contents = vec![serve.get("/v1/sites/first").await["settings"].take()];
-    for path in ["items", "rules", "settings/general", "tokens"] {
+    for path in ["items?site=first", "rules", "settings/general", "tokens"] {
         contents.push(serve.get(&format!("/v1/{path}")).await);
     }
     contents
@@ -90,27 +91,39 @@ async fn it_opens_the_data_of_dev() {
     let (own, demonstration) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
     let (_shop, shop) = shop(own.path()).await;
     let products = format!("shop.products={PRODUCTS}");
-    for (folder, option, state) in [(own.path(), &[&*shop][..], "active"), (demonstration.path(), &[], "paused")] {
+    let cases = [(own.path(), &[&*shop][..], "127.0.0.1", "active"), (demonstration.path(), &[], "shop", "paused")];
+    for (folder, address, name, state) in cases {
         let ports = crate::DEFAULT_PORTS.lock();
-        run(folder, &[&["dev", "--once", "--set", &products], option].concat()).unwrap();
+        let mut dev = Symphony::start(PROGRAM, folder, "dev", ["dev", "--set", &products].iter().chain(address), &[]);
+        assert!(wait_until(PATIENCE, || dev.table().is_some()));
         drop(ports);
+        let has_run = || run(folder, &["site", "show", name, "--json"]).is_ok_and(|site| site.contains("items_seen"));
+        assert!(wait_until(PATIENCE, has_run));
+        assert!(Serve::refusal(folder, &[]).contains("another process"));
+        dev.stop(PATIENCE);
+
         // The second start finds what the first has made of the declarations.
         Serve::start(folder, &[]).stop();
         let serve = Serve::start(folder, &[]);
-        let site = serve.get("/v1/sites").await["rows"][0].take();
+        let (site, last_run) = (serve.get(&format!("/v1/sites/{name}")).await, serve.run_of(name).await);
         assert_eq!((&site["state"], &site["declared_by"]), (&json!(state), &json!([])), "{site}");
-        let name = site["name"].as_str().unwrap();
         if state == "active" {
             serve.send(Method::POST, &format!("/v1/sites/{name}/check"), &Value::Null).await;
-            let last_run = async || serve.get(&format!("/v1/sites/{name}")).await["last_run"].take();
-            until("another run", async || (last_run().await != site["last_run"]).then_some(())).await;
+            let next =
+                until("another run", async || Some(serve.run_of(name).await).filter(|run| *run != last_run)).await;
+            assert_eq!((&next["items_seen"], &next["items_new"]), (&json!(PRODUCTS), &json!(0)), "{next}");
         }
-        let items = serve.owner.items(&serve.url).await;
-        assert_eq!(items.len(), PRODUCTS);
-        assert!(!serve.get("/v1/changes?cursor=0").await.to_string().contains("gone"));
+        assert_eq!(serve.get("/v1/changes?kind=gone").await["rows"], json!([]));
         serve.stop();
         assert!(run(folder, &["dev", "--once"]).unwrap_err().contains("symphony serve"));
     }
+}
+
+async fn reports_need_no_ftp_server() {
+    let folder = tempfile::tempdir().unwrap();
+    let (_shop, shop) = shop(folder.path()).await;
+    let serve = Serve::start(folder.path(), &["--set", &format!("scraper.sites=[{{name='own',start=['{shop}']}}]")]);
+    serve.expect_report(&serve.run_of("own").await).await;
 }
 
 async fn it_moves_to_other_servers() {
@@ -133,18 +146,18 @@ async fn it_moves_to_other_servers() {
         "broker": {"url": broker.url()},
         "ftp": {"address": account.address, "user": account.user, "password": account.password},
         "manager": {"ftp_every": "1s"},
+        "scraper": {"sites": [{"name": "second", "start": [shop]}]},
     });
     fs::write(folder.join("symphony.toml"), toml::to_string(&servers).unwrap()).unwrap();
     fs::remove_file(folder.join("symphony-data/queue.db")).unwrap();
     let serve = Serve::start(folder, &[]);
     assert_eq!(contents(&serve).await, before);
     assert!(Serve::refusal(second, &in_postgres).contains("another `symphony serve`"));
-    serve.track("second", &shop.replace("127.0.0.1", "localhost")).await;
+    serve.expect_report(&serve.run_of("second").await).await;
     assert!(names(&ftp.home()).iter().any(|name| name.starts_with("second-")));
     assert!(!folder.join("symphony-data/queue.db").exists());
 
     // A backup of PostgreSQL opens in SQLite, and in another PostgreSQL.
-    until("the end of the run", async || serve.get("/v1/sites/second").await["last_run"].as_object().map(drop)).await;
     let (before, saved) = (contents(&serve).await, folder.join("saved").display().to_string());
     run(folder, &["backup", &saved]).unwrap();
     assert!(run(second, &[&["restore", &saved], &in_postgres[..]].concat()).unwrap_err().contains("has data"));
