@@ -47,7 +47,7 @@ def main(program: Path, measured: int, stack: ExitStack) -> None:
         stack.callback(process.kill)
         return process.pid
 
-    start("shop", "--listen", shop, "--products", str(PRODUCTS), "--log", "error")
+    start("shop", "--listen", shop, "--products", str(PRODUCTS), "--set", "log.filter=error")
     sitemap = wait_for("the shop", lambda: fetch(f"http://{shop}/sitemap.xml"), despite=[OSError])
     products = re.findall(r"http[^<]*/product/[^<]*", sitemap)
     processes = {

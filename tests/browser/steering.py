@@ -5,7 +5,6 @@ With $SCREENSHOTS, pictures of all pages are saved in that folder.
 
 import io
 import json
-import os
 import re
 import time
 import zipfile
@@ -214,11 +213,6 @@ def test_lists_rules_imports_and_tokens(browser):
         inspect(page, "settings")
         press(page, "Revoke script")
         assert get(f"{serve.url}/v1/items", headers=headers).status_code == 401
-        for name in ["Items", "Changes", "Files", "Pipeline", "Problems"]:
-            follow(page, name)
-            if os.environ.get("SCREENSHOTS"):
-                inspect(page, f"serve-{name.lower()}")
-        follow(page, "Settings")
         press(page, "Log out")
         inspect(page, "private-login")
 

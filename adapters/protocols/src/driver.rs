@@ -182,6 +182,12 @@ impl Commander {
         let requests = self.requests.upgrade().ok_or(DriverError::Ended)?;
         requests.send(Request::Watchdog { patience }).await.map_err(|_| DriverError::Ended)
     }
+
+    /// Ends the writes by which a leader tests its disk. A node that stays alone has nobody to hand over to.
+    pub async fn rest_disk(&self) -> Result<(), DriverError> {
+        let requests = self.requests.upgrade().ok_or(DriverError::Ended)?;
+        requests.send(Request::RestDisk).await.map_err(|_| DriverError::Ended)
+    }
 }
 
 /// A request to the thread.
@@ -196,6 +202,7 @@ enum Request {
     Command { command: Command, answer: oneshot::Sender<Result<(), CommandError>> },
     Keys { keys: KeyRing, answer: oneshot::Sender<()> },
     Watchdog { patience: std::time::Duration },
+    RestDisk,
     View { answer: oneshot::Sender<ClusterView> },
     Hold { answer: oneshot::Sender<Option<LeaseHold>> },
     Change { proposal: Proposal, answer: oneshot::Sender<Result<DocumentVersion, ChangeError>> },

@@ -173,6 +173,8 @@ impl WebNode {
         let (leadership, promoter) = leadership::start(promotion, cluster, status.clone(), stop.clone());
         let mut state = WebState::new(config, &url, database.clone(), leadership.clone(), bearer, health);
         if let Some(front) = &front {
+            // If the election has ended, `run` reports why.
+            let _ = commander.rest_disk().await;
             state = state.standalone(format!("{scheme}://{}", config::reachable(listen::address(front)?)));
         }
         let health = state.health.clone();

@@ -50,6 +50,8 @@ pub(super) struct EventLoop {
     status: watch::Sender<Status>,
     requests: mpsc::Receiver<Request>,
     disk: Disk,
+    /// See [`super::Commander::rest_disk`].
+    is_disk_at_rest: bool,
     store_error: Option<String>,
     watchdog: Watchdog,
     /// What the program wants: [`Command::Pause`] or [`Command::Resume`]. It is carried out when disk and watchdog
@@ -93,6 +95,7 @@ impl EventLoop {
             status,
             requests,
             disk: Disk::new(store),
+            is_disk_at_rest: false,
             store_error: None,
             watchdog: Watchdog::Off,
             wanted: Command::Resume,
@@ -198,9 +201,8 @@ impl EventLoop {
         let _ = self.node.handle_command(self.clock.now(), Command::ReleaseLease);
     }
 
-    /// Returns whether this node leads others. Alone, it has nobody to hand over to, and lets its disk rest.
     fn tests_disk(&self) -> bool {
-        self.node.role() == Role::Leader && self.node.document().members().nth(1).is_some()
+        self.node.role() == Role::Leader && !self.is_disk_at_rest
     }
 
     /// Returns the time until the disk or the watchdog must be checked.
@@ -324,6 +326,7 @@ impl EventLoop {
                 let _ = answer.send(());
             }
             Request::Watchdog { patience } => self.feed_watchdog(patience),
+            Request::RestDisk => self.is_disk_at_rest = true,
             Request::Hold { answer } => {
                 let _ = answer.send(self.holders.as_ref().and_then(Holders::add));
             }

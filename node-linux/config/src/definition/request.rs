@@ -24,7 +24,8 @@ const SITE_NAME_SIZE_MAX: usize = 64;
 const ADDRESS_SIZE_MAX: usize = 2048;
 
 /// How a definition from a request gets to a private address.
-const REMEDY: &str = "set api.private_network = true on the web nodes to allow that";
+const REMEDY: &str = "to allow that, start `symphony serve` with --private-network, or set api.private_network = true on \
+                      web nodes and managers";
 
 /// Returns the settings of a request as the database stores them. The placeholder keeps a secret of the settings `before`.
 /// `config` is that of the leader.

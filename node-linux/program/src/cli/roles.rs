@@ -62,7 +62,7 @@ pub(crate) struct ServeOptions {
     /// HTTP address to listen on [default: port 8080 of all addresses] (web.listen)
     #[arg(long, value_name = "ADDRESS:PORT")]
     listen: Option<String>,
-    /// Address at which users reach it through a reverse proxy, such as `https://example.org/prices` (web.public_url)
+    /// Address at which users reach it through a reverse proxy, perhaps with a path (web.public_url)
     #[arg(long, value_name = "URL")]
     public_url: Option<String>,
     /// Also track shops on this machine and in its own network (api.private_network)

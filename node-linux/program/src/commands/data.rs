@@ -49,7 +49,7 @@ pub(crate) enum DataCommand {
     Move {
         #[command(flatten)]
         data: DataOptions,
-        /// The database, such as `postgres://USER:PASSWORD@HOST/NAME` (database.url)
+        /// URL of the database in PostgreSQL (database.url)
         #[arg(long, value_name = "URL")]
         to: Option<String>,
     },

@@ -49,7 +49,7 @@ fn render(shows_reports: bool, is_first: bool, page: &Rows<FileRow>, kept: &str)
     html! {
         div.heading {
             h1 { "Files" }
-            p.muted { "As fetched from the FTP server. " (kept) }
+            p.muted { "As they were fetched or uploaded. " (kept) }
         }
         div.remarks {
             nav.tabs aria-label="Kinds of files" {
