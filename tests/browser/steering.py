@@ -17,6 +17,7 @@ from processes import get, wait_for
 from serving import HOSTILE, PORTS, PrivateCluster, Proxy, Serve, command, serving, shop
 
 PASSWORD = "a long password"
+PRICE_LIST = "No;Text;Dealer;Retail\n1;Hinge;2,50;4,00\n2;Bolt;0,30;0,50\n"
 # Chromium logs the status of a page that refuses a form.
 REFUSALS = "the server responded with a status of 4"
 
@@ -29,13 +30,14 @@ def test_the_walk_of_a_new_user_without_javascript(browser):
         def falls(page, price):
             store.prices["table"] = price
             press(page, "Check now")
-            wait_for(f"the alert about {price}", lambda: f"→ €{float(price):g}".encode() in decodestring(mailbox.received))
+            fall = f"→ €{float(price):g}"
+            wait_for(f"the alert {fall}", lambda: fall.encode() in decodestring(mailbox.received))
 
         with window(browser, serve.link, NARROW, java_script_enabled=False) as page:
             page.get_by_label("Time zone").select_option("Asia/Tokyo")
             choose_password(page)
             read(page, f"{store.url}/products/table")
-            expect(page.locator(".product")).to_contain_text(re.compile(f"{re.escape(HOSTILE)}.*€249.00.*in stock", re.I))
+            expect(page.locator(".product")).to_have_text(f"Table by {HOSTILE}€249.00 In stock")
             page.get_by_label("only below").fill("200")
             press(page, "Track it")
             site = page.url
@@ -67,7 +69,8 @@ def test_the_walk_of_a_new_user_without_javascript(browser):
         restored = Serve()
         command(restored, "restore", serve.folder / "prices.backup")
         serve.kill("serve")
-        with restored, window(browser, site.replace(serve.url, restored.url), NARROW, java_script_enabled=False) as page:
+        site = site.replace(serve.url, restored.url)
+        with restored, window(browser, site, NARROW, java_script_enabled=False) as page:
             fill(page, {"Password": PASSWORD})
             press(page, "Log in")
             falls(page, "179.00")
@@ -150,7 +153,7 @@ def test_lists_rules_imports_and_tokens(browser):
     with Serve() as serve, shop() as store, window(browser, serve.link, tolerated=REFUSALS) as page:
         choose_password(page)
         follow(page, "Lists")
-        upload(page, "Upload its file", "acme-1.csv", "No;Text;Dealer;Retail\n1;Hinge;2,50;4,00\n2;Bolt;0,30;0,50\n")
+        upload(page, "Upload its file", "acme-1.csv", PRICE_LIST)
         press(page, "Show its first rows")
         for label, column in [("Price", "Dealer"), ("Article number", "No"), ("Product name", "Text")]:
             page.get_by_label(label, exact=True).select_option(column)
@@ -162,7 +165,7 @@ def test_lists_rules_imports_and_tokens(browser):
         press(page, "Save")
         expect_price(page, f"{serve.url}/app/?site=acme", "€2.50")
         page.goto(f"{serve.url}/app/lists/acme")
-        upload(page, "Upload the next list", "acme-2.csv", "No;Text;Dealer;Retail\n1;Hinge;2,00;4,00\n2;Bolt;0,30;0,50\n")
+        upload(page, "Upload the next list", "acme-2.csv", PRICE_LIST.replace("2,50", "2,00"))
         press(page, "Upload")
         expect_price(page, f"{serve.url}/app/?site=acme", "€2.00")
         follow(page, "Lists")
@@ -229,8 +232,8 @@ def test_it_works_below_the_path_of_a_reverse_proxy(browser):
                 page.locator(".title > a").click()
                 for name in ["Changes", "Sites", "Lists", "Rules", "Items"]:
                     follow(page, name)
-                    links = page.locator("[href], [action]").evaluate_all("all => all.map(it => it.href ?? it.getAttribute('action'))")
-                    assert all("/prices/" in link or link.startswith(store.url) for link in links), links
+                    links = re.findall(r'<[^>]* (?:href|action|src)="([^"#][^"]*)', page.content())
+                    assert all(link.startswith(("/prices/", store.url)) for link in links), links
                 follow(page, "Settings")
                 press(page, "Log out")
                 assert page.url == f"{proxy.url}/prices/app/login" and not proxy.strays, proxy.strays

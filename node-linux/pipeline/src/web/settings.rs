@@ -10,8 +10,12 @@ use axum::{
 };
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value};
 use symphony_protocols::http::Problem;
-use symphony_service::{format::request::JsonBody, openapi::Operation};
+use symphony_service::{
+    format::{request::JsonBody, unknown::Parsed},
+    openapi::Operation,
+};
 use symphony_store::ProgramToken;
 
 use super::{WebState, authority, failure, ticks::every};
@@ -109,9 +113,14 @@ async fn general(State(web): State<WebState>) -> Result<Json<General>, Problem> 
     Ok(Json(stored.unwrap_or_default()))
 }
 
-async fn set_general(State(web): State<WebState>, JsonBody(general): JsonBody<General>) -> Result<StatusCode, Problem> {
+async fn set_general(
+    State(web): State<WebState>,
+    JsonBody(keys): JsonBody<Map<String, Value>>,
+) -> Result<StatusCode, Problem> {
+    // By itself, serde would take a list for the struct too.
+    let general = Parsed::<General>::deserialize(keys).map_err(|error| Problem::unprocessable(error.to_string()))?;
     let token = authority::leading(&web.leadership.current())?;
-    let general = general.checked().map_err(Problem::unprocessable)?;
+    let general = general.accept("request").checked().map_err(Problem::unprocessable)?;
     let stored = web.database.set_preference(&token, General::NAME, &general).await;
     stored.map_err(|error| failure::of_write(&web, &token, &error))?;
     web.general.send_replace(general);
