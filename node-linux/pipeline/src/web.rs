@@ -175,6 +175,10 @@ impl WebNode {
         if let Some(front) = &front {
             // If the election has ended, `run` reports why.
             let _ = commander.rest_disk().await;
+            // After a restore, the fence is ahead. The first election would be in vain, and look like a fault.
+            if let Ok(Some(earlier)) = database.leader().await {
+                let _ = commander.command(Command::RaiseTerm(Term(earlier.token.term))).await;
+            }
             state = state.standalone(format!("{scheme}://{}", config::reachable(listen::address(front)?)));
         }
         let health = state.health.clone();

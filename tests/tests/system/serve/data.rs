@@ -103,7 +103,9 @@ async fn it_opens_the_data_of_dev() {
         dev.stop(PATIENCE);
 
         // The second start finds what the first has made of the declarations.
-        Serve::start(folder, &[]).stop();
+        let first = Serve::start(folder, &[]);
+        assert!(!first.process.log().contains("fence"), "{}", first.process.log());
+        first.stop();
         let serve = Serve::start(folder, &[]);
         let (site, last_run) = (serve.get(&format!("/v1/sites/{name}")).await, serve.run_of(name).await);
         assert_eq!((&site["state"], &site["declared_by"]), (&json!(state), &json!([])), "{site}");
