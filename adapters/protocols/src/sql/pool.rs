@@ -173,14 +173,16 @@ impl Pool {
     fn take_back(&self, open: Open, is_reusable: bool) {
         let mut state = self.lock();
         state.busy -= 1;
-        let is_current = open.generation == state.generation && open.opened_at.elapsed() < AGE_MAX;
+        // Connections to a file stay. Under root, SQLite sets the owner of its log for each new one, which wakes the disk.
+        let has_passed = |since: Instant, limit| !self.connector.is_sqlite() && since.elapsed() > limit;
+        let is_current = open.generation == state.generation && !has_passed(open.opened_at, AGE_MAX);
         if is_reusable && is_current && !self.closed.is_cancelled() {
             state.idle.push_back((open, Instant::now()));
             self.returned.notify_one();
         } else {
             open.close();
         }
-        while let Some((unused, _)) = state.idle.pop_front_if(|(_, since)| since.elapsed() > IDLE_TIME_MAX) {
+        while let Some((unused, _)) = state.idle.pop_front_if(|(_, since)| has_passed(*since, IDLE_TIME_MAX)) {
             unused.close();
         }
     }
