@@ -198,7 +198,7 @@ pub async fn audit(database: &str) -> sqlx::Result<Stored> {
     Ok(Stored { messages, effects, stale, files, terms })
 }
 
-/// Counts the item states that are only in the database or only in `expected`.
+/// Counts the item states that are only in the database or only in `expected`, and prints them.
 pub(super) async fn differing(database: &str, expected: &BTreeMap<String, Item>) -> sqlx::Result<u64> {
     let mut session = PgConnection::connect(database).await?;
     let rows: Vec<(String, String, String, String, String)> =
@@ -215,6 +215,8 @@ pub(super) async fn differing(database: &str, expected: &BTreeMap<String, Item>)
         .values()
         .map(|item| serde_json::to_string(&(&item.id, &item.site, &item.url, &item.title, &item.fields)).unwrap())
         .collect();
+    stored.difference(&expected).for_each(|state| eprintln!("only in the database: {state}"));
+    expected.difference(&stored).for_each(|state| eprintln!("only in the reports: {state}"));
     Ok(stored.symmetric_difference(&expected).count() as u64)
 }
 
