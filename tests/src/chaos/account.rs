@@ -198,14 +198,20 @@ pub async fn audit(database: &str) -> sqlx::Result<Stored> {
     Ok(Stored { messages, effects, stale, files, terms })
 }
 
-/// Counts the item states that are only in the database or only in `expected`, and prints them.
-pub(super) async fn differing(database: &str, expected: &BTreeMap<String, Item>) -> sqlx::Result<u64> {
+/// Counts the item states that are only in the database or only in `expected`, and prints them. It skips the items
+/// whose last state is `unknown`.
+pub(super) async fn differing(
+    database: &str,
+    expected: &BTreeMap<String, Item>,
+    unknown: &BTreeSet<String>,
+) -> sqlx::Result<u64> {
     let mut session = PgConnection::connect(database).await?;
     let rows: Vec<(String, String, String, String, String)> =
         sqlx::query_as("SELECT id, site, url, title, fields::TEXT FROM items").fetch_all(&mut session).await?;
     session.close().await?;
     let stored: BTreeSet<_> = rows
         .into_iter()
+        .filter(|(id, ..)| !unknown.contains(id))
         .map(|(id, site, url, title, fields)| {
             let fields: BTreeMap<String, Value> = serde_json::from_str(&fields).unwrap();
             serde_json::to_string(&(id, site, url, title, fields)).unwrap()
@@ -213,6 +219,7 @@ pub(super) async fn differing(database: &str, expected: &BTreeMap<String, Item>)
         .collect();
     let expected: BTreeSet<_> = expected
         .values()
+        .filter(|item| !unknown.contains(&item.id))
         .map(|item| serde_json::to_string(&(&item.id, &item.site, &item.url, &item.title, &item.fields)).unwrap())
         .collect();
     stored.difference(&expected).for_each(|state| eprintln!("only in the database: {state}"));

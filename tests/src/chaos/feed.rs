@@ -46,6 +46,8 @@ pub(super) struct Scraper {
     program: PathBuf,
     /// The item of each message that was published, by the message's id.
     published: Mutex<BTreeMap<String, String>>,
+    /// The items whose latest message is from a run that has failed, and so has written no report.
+    unreported: Mutex<BTreeSet<String>>,
     may_fail: AtomicBool,
     succeeded: AtomicU64,
     failed: AtomicU64,
@@ -61,6 +63,7 @@ impl Scraper {
             disk,
             program,
             published: Mutex::default(),
+            unreported: Mutex::default(),
             may_fail: AtomicBool::new(false),
             succeeded: AtomicU64::new(0),
             failed: AtomicU64::new(0),
@@ -80,6 +83,11 @@ impl Scraper {
         let gone = lines.filter(|line| line["sent"]["gone"] == true);
         let gone = gone.map(|line| line["sent"]["id"].as_str().expect("an id").to_owned());
         (read("run-start").trim().parse().unwrap_or_default(), gone.collect())
+    }
+
+    /// Returns those of the `gone` items whose last state is in no report: they have left right after a failed run.
+    pub(super) fn unreported(&self, gone: &BTreeSet<String>) -> BTreeSet<String> {
+        &*self.unreported.lock().unwrap_or_else(PoisonError::into_inner) & gone
     }
 
     /// Allows runs to fail, and waits until one has failed.
@@ -103,7 +111,7 @@ impl Scraper {
         let program = self.program.display().to_string();
         let scraper = self.cluster.start_by(&program, "scraper", "scraper", &["--once"], &state);
         let result = ended(scraper).await;
-        self.read_journal();
+        self.read_journal(result.is_ok());
         let is_reported = result.as_ref().is_ok_and(|log| !log.contains(END_NOT_REPORTED));
         match result {
             Ok(_) => self.succeeded.fetch_add(1, SeqCst),
@@ -115,12 +123,19 @@ impl Scraper {
 
     /// Collects the message ids from the journal. A run publishes an item once, and first sends the messages that the
     /// previous run could not. So reading the journal after each run, failed or not, finds every id.
-    fn read_journal(&self) {
+    fn read_journal(&self, has_report: bool) {
         let state = self.disk.path().join("state");
         let sites = fs::read_dir(state).into_iter().flatten().flatten();
         let mut published = self.published.lock().unwrap_or_else(PoisonError::into_inner);
-        for site in sites {
-            published.extend(messages(&site.path().join("journal.jsonl")));
+        let mut unreported = self.unreported.lock().unwrap_or_else(PoisonError::into_inner);
+        for (message, item) in sites.flat_map(|site| messages(&site.path().join("journal.jsonl"))) {
+            if published.insert(message, item.clone()).is_none() {
+                if has_report {
+                    unreported.remove(&item)
+                } else {
+                    unreported.insert(item)
+                };
+            }
         }
     }
 }

@@ -303,7 +303,9 @@ impl World {
             missing: difference.missing,
             foreign: difference.foreign,
             doubled: difference.doubled,
-            differing: differing(&self.database, &scraped.latest).await.expect("the database"),
+            differing: differing(&self.database, &scraped.latest, &self.scraper.unreported(&gone))
+                .await
+                .expect("the database"),
             gone_differing: gone.symmetric_difference(&told.gone.into_iter().collect()).count() as u64,
             alerts: self.webhook.account(&self.database, &received).await.expect("the database"),
             feed: self.reader.account(&self.database).await.expect("the database"),
