@@ -49,6 +49,9 @@ def test_the_walk_of_a_new_user_without_javascript(browser):
             press(page, "Save and send a test")
             expect(page.get_by_role("status")).to_contain_text("A test was sent")
             print(f"    from the start to a tracked product with an alert: {time.monotonic() - began:.1f} s")
+            # The invented alert of the test must not count as a real one.
+            assert mailbox.received
+            mailbox.received = b""
             page.goto(site)
             falls(page, "199.00")
             assert f"{serve.url}/app/items/".encode() in decodestring(mailbox.received)
@@ -77,7 +80,8 @@ def test_the_walk_of_a_new_user_without_javascript(browser):
             page.goto(f"{restored.url}/app/changes")
             for price in ["249", "199", "230", "189", "240", "179"]:
                 expect(page.locator("main")).to_contain_text(f"€{price}.00")
-        assert mailbox.received.count(b"\nSubject: ") == 4, mailbox.received.decode()
+        # A mail that was on its way at the kill may come twice.
+        assert len(set(re.findall(rb"Message-ID: (\S+)", mailbox.received))) == 3, mailbox.received.decode()
 
 
 def test_sites_are_added_corrected_and_steered(browser):
