@@ -1,5 +1,7 @@
 //! Which changes are worth an alert, and where it goes.
 
+mod delivery;
+pub mod destination;
 mod index;
 
 use std::{cmp::Ordering, time::Duration};
@@ -7,7 +9,11 @@ use std::{cmp::Ordering, time::Duration};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-pub use self::index::Rules;
+pub use self::{
+    delivery::{Message, MessageLine, Notice, UsualChannel},
+    destination::Destination,
+    index::Rules,
+};
 use crate::{
     change::{Change, ChangeKind},
     item::{Item, Money},
@@ -59,6 +65,18 @@ pub struct Channel {
     pub to: Vec<String>,
     /// URL that gets the alerts instead.
     pub webhook: Option<String>,
+    /// URLs of notification services, until the channel is [split](Channel::split).
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub notify: Vec<String>,
+    /// One of those, which gets the alerts instead.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub destination: Option<Destination>,
+    /// With a destination: [`Rule::digest`] in seconds, which keeps urgent alerts from taking collected ones along.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub digest_s: Option<u64>,
+    /// [`Rule::cheaper_than`], which the alerts name.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub rival: Option<String>,
 }
 
 /// Why a rule reports a change.
@@ -79,7 +97,7 @@ pub enum Event {
     Gone,
     /// One of the chosen fields has changed.
     Changed,
-    /// Another site has become cheaper than the chosen one, for the same GTIN.
+    /// Another site has become cheaper than the chosen one, for the same [product](crate::change::product).
     Cheaper,
 }
 
@@ -99,7 +117,7 @@ pub struct Envelope {
     pub to: Vec<String>,
     /// The text as HTML.
     pub html: Option<String>,
-    /// URL to which the text is posted as JSON. No mail is sent then.
+    /// URL to which the text is posted as JSON, or a [`Destination::address`]. No mail is sent then.
     pub webhook: Option<String>,
 }
 
@@ -108,7 +126,7 @@ pub struct Envelope {
 pub struct Watch {
     /// Id of the item.
     pub item_id: String,
-    /// Mail address; empty for the recipients of `mail.to`. An item has one watch for each address.
+    /// Mail address, or URL of a [`Destination`]; empty for the usual recipients. An item has one watch for each.
     pub recipient: String,
     /// Reports a price that falls below this one.
     pub price_below: Option<Money>,
@@ -141,12 +159,12 @@ impl<'a> Examined<'a> {
     /// Examines a change.
     pub fn new(change: &'a Change) -> Self {
         let values = &change.values;
-        let has_fallen = values.prices().is_some_and(|(old, new)| new.compare(old) == Some(Ordering::Less));
+        let fallen = values.prices().filter(|(old, new)| new.compare(old) == Some(Ordering::Less));
         Self {
             change,
             old_price: values.old_price.as_ref().and_then(Limit::of),
             price: values.price.as_ref().and_then(Limit::of),
-            fall: values.price_change().filter(|_| has_fallen).map(i64::saturating_neg),
+            fall: fallen.and_then(|(old, new)| new.whole_change_from(old)).map(i64::saturating_neg),
         }
     }
 
@@ -200,11 +218,27 @@ impl Rule {
     }
 }
 
+impl Watch {
+    /// Returns whether its recipient is a URL, which is a secret.
+    pub fn has_url(&self) -> bool {
+        self.recipient.contains("://")
+    }
+
+    /// Returns where its alerts go.
+    pub fn channel(&self) -> Channel {
+        let own = Some(self.recipient.clone()).filter(|recipient| !recipient.is_empty()).into_iter().collect();
+        if self.has_url() {
+            Channel { notify: own, ..Channel::default() }
+        } else {
+            Channel { to: own, ..Channel::default() }
+        }
+    }
+}
+
 impl From<&Watch> for Rule {
     fn from(watch: &Watch) -> Self {
-        let to = Some(watch.recipient.clone()).filter(|recipient| !recipient.is_empty()).into_iter().collect();
         Self {
-            channel: Channel { to, ..Channel::default() },
+            channel: watch.channel(),
             price_below: watch.price_below.as_ref().and_then(Limit::of),
             events: watch.back_in_stock.then_some(Event::BackInStock).into_iter().collect(),
             ..Self::default()
@@ -267,6 +301,7 @@ mod tests {
         };
         assert!(fires(1000, "€0.70", "€0.63") && fires(0, "€1000", "€999.99"));
         assert!(!fires(1000, "€100", "€90.01") && !fires(1000, "€100", "$1") && !fires(0, "€1000", "€1000.01"));
+        assert!(!fires(1, "€1000", "€999.99"));
     }
 
     #[test]

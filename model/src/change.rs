@@ -2,6 +2,7 @@
 
 mod offers;
 mod order;
+pub mod product;
 mod state;
 mod update;
 
@@ -11,7 +12,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 pub use self::{
-    offers::{OFFERS_MAX, Offers},
+    offers::{Candidate, OFFERS_MAX, Offers},
     order::is_ahead,
     state::{Dirty, ItemState, LastKnown, MessageKind, Notes},
     update::{Raised, Update},
@@ -106,7 +107,7 @@ pub struct ChangedValues {
     /// When the state before the change was scraped.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub old_at_ms: Option<i64>,
-    /// Offers of other sites with the same GTIN that the item has become cheaper than.
+    /// Offers of other sites for the same product that the item has become cheaper than.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub undercuts: Vec<Offer>,
     /// Those that have become cheaper than the item by this change.
@@ -191,6 +192,16 @@ impl ChangedValues {
     }
 }
 
+impl Change {
+    /// Returns a number by which the best news come first: falls of prices by their size, then returns to stock.
+    pub fn rank(&self) -> i64 {
+        let ChangedValues { stock, old_stock, .. } = self.values;
+        let has_arrived = stock == Some(Stock::InStock) && old_stock.is_some_and(|old| old != Stock::InStock);
+        let fall = self.values.price_change().unwrap_or_default().min(0);
+        fall.saturating_mul(2).saturating_sub((self.kind == ChangeKind::Back || has_arrived).into())
+    }
+}
+
 /// Returns whether two values differ at most in how a number is written. PostgreSQL rewrites the numbers that it stores.
 fn is_same(old: &Value, new: &Value) -> bool {
     match (old, new) {
@@ -219,6 +230,7 @@ pub struct ChangeQuery {
     /// `cursor` or `next` of the previous answer. `now` skips all changes so far, and `-100` all but the latest hundred.
     pub cursor: Option<String>,
     /// Rows in an answer, 1 to 200. The default is 50.
+    #[schemars(range(min = 1, max = 200))]
     pub limit: Option<u32>,
 }
 
@@ -227,7 +239,7 @@ pub struct ChangeQuery {
 pub struct ChangeSummary {
     /// Number of the changes of each kind.
     pub counts: BTreeMap<ChangeKind, u64>,
-    /// The first changes of each kind.
+    /// The first or the best changes of each kind.
     pub first: Vec<Change>,
 }
 

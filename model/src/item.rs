@@ -13,8 +13,10 @@ pub use self::doubt::{Doubt, Reason};
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct Item {
     /// Id in lower-case hexadecimal. The same item of the same site has the same id in every run.
+    #[schemars(length(min = 1, max = 512))]
     pub id: String,
     /// Configured name of the site.
+    #[schemars(length(min = 1, max = 512))]
     pub site: String,
     /// Page on which the item was found.
     pub url: String,

@@ -2,7 +2,8 @@
 //!
 //! This crate does no I/O and depends on no other crate of Symphony.
 //! Other programs may use the modules that are not hidden. Of the hidden ones, `change` decides what counts as a change,
-//! `alert` which alert fires, `feed` what becomes of a price list, and `run` what a run means for its site.
+//! `change::product` which items are one product, `alert` which alert fires, `feed` what becomes of a price list, and `run`
+//! what a run means for its site.
 
 #[doc(hidden)]
 pub mod alert;

@@ -1,5 +1,9 @@
 //! Lists of items and sites: their selection, their order and their rows.
 
+pub mod comparison;
+pub mod offer_table;
+mod quotes;
+
 use serde::{Deserialize, Serialize};
 
 use crate::{
@@ -79,13 +83,17 @@ impl ItemSort {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, schemars::JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct ItemSelection {
-    /// Words that the title or the fields must contain. Case and accents do not matter.
+    /// Words that the title or the fields must contain. Case and accents do not matter. At most 16.
+    #[schemars(length(max = 512))]
     pub search: Option<String>,
     /// Name of the site.
+    #[schemars(length(max = 512))]
     pub site: Option<String>,
     /// Name of a field that the item must have.
+    #[schemars(length(max = 512))]
     pub field: Option<String>,
-    /// Value that this field must have.
+    /// Value that this field must have. It needs `field`.
+    #[schemars(length(max = 512))]
     pub value: Option<String>,
     /// Leaves out the items that have left their site.
     pub hide_gone: bool,

@@ -40,9 +40,16 @@ impl Money {
         self == other || self.compare(other) == Some(Ordering::Equal)
     }
 
-    /// Returns the change from `old` to this price in hundredths of a percent, rounded towards zero: -2000 for a fall by
-    /// a fifth. Returns none if they cannot be compared, or `old` is not above zero.
+    /// Returns the change from `old` to this price in hundredths of a percent: -2000 for a fall by a fifth. A change
+    /// below one hundredth counts as one, so that it keeps its sign. Returns none if the prices cannot be compared, or
+    /// `old` is not above zero.
     pub fn change_from(&self, old: &Self) -> Option<i64> {
+        let (whole, order) = (self.whole_change_from(old)?, self.compare(old)?);
+        Some(if whole == 0 { order as i64 } else { whole })
+    }
+
+    /// As [`Money::change_from`], but always rounded towards zero.
+    pub(crate) fn whole_change_from(&self, old: &Self) -> Option<i64> {
         self.compare(old)?;
         let (old, new) = (i128::from(old.micros()?), i128::from(self.micros()?));
         (old > 0).then(|| i64::try_from((new - old) * 10_000 / old).ok())?
@@ -53,7 +60,10 @@ impl Money {
 pub fn percent(change: i64) -> String {
     let (sign, size) = (if change < 0 { '−' } else { '+' }, change.unsigned_abs());
     match size {
-        0..10 => format!("{sign}0.0{size}\u{a0}%"),
+        0 => "0\u{a0}%".to_owned(),
+        // The item is not free.
+        9950..10_000 if change < 0 => format!("{sign}99\u{a0}%"),
+        1..10 => format!("{sign}0.0{size}\u{a0}%"),
         10..95 => format!("{sign}0.{}\u{a0}%", (size + 5) / 10),
         _ => format!("{sign}{}\u{a0}%", size.saturating_add(50) / 100),
     }
@@ -143,6 +153,9 @@ mod tests {
         let change = |old, new| money(new, "EUR").change_from(&money(old, "EUR")).map(percent);
         let shown = [("249", "199"), ("100", "100.4"), ("100", "99.97"), ("1", "3")].map(|(old, new)| change(old, new));
         assert_eq!(shown.map(Option::unwrap), ["−20\u{a0}%", "+0.4\u{a0}%", "−0.03\u{a0}%", "+200\u{a0}%"]);
+        let shown =
+            [("290", "289.99"), ("290", "290.01"), ("290", "0.01"), ("2", "2.0")].map(|(old, new)| change(old, new));
+        assert_eq!(shown.map(Option::unwrap), ["−0.01\u{a0}%", "+0.01\u{a0}%", "−99\u{a0}%", "0\u{a0}%"]);
         assert_eq!(change("0", "1"), None);
         assert_eq!(money("1", "USD").change_from(&money("2", "EUR")), None);
     }

@@ -30,6 +30,7 @@ pub struct Leader {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct Incoming {
     /// Id of the message, which is the idempotency key.
+    #[schemars(length(min = 1, max = 512))]
     pub message_id: String,
     /// The item.
     pub item: Item,

@@ -12,6 +12,7 @@ pub use self::site::{Condition, SiteRuns};
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct RunMessage {
     /// Configured name of the site.
+    #[schemars(length(min = 1, max = 512))]
     pub site: String,
     /// When the run started.
     pub started_at_ms: i64,
@@ -56,6 +57,19 @@ pub struct RunResult {
     pub findings: Vec<RunFinding>,
     /// File names of the run's reports.
     pub reports: Vec<String>,
+    /// Known items that the run has tried to read in vain, those of start pages first.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = RunMessage::GONE_MAX))]
+    pub unread: Vec<UnreadItem>,
+}
+
+/// An item whose page has failed, or no longer shows it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct UnreadItem {
+    /// Its id.
+    pub id: String,
+    /// Whether that page is in the site's `start`, so that somebody tracks this very product.
+    pub is_start: bool,
 }
 
 impl RunResult {

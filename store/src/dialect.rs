@@ -20,8 +20,6 @@ pub(crate) struct Dialect {
     pub(crate) own_number: Option<&'static str>,
     /// Commits a transaction that has a token.
     pub(crate) commit: &'static str,
-    /// Returns up to `$2` present offers for each GTIN in the keys `$1`.
-    pub(crate) offers: &'static str,
     /// Locks and returns the oldest `$2` waiting alerts of each channel in the keys `$1`.
     pub(crate) waiting_alerts: &'static str,
     /// Estimates the rows of three tables in constant time; -1 if there is no estimate.
@@ -89,12 +87,6 @@ static POSTGRES: Dialect = Dialect {
     stop_writes: Some("SELECT 1 FROM pg_advisory_xact_lock('fence'::regclass::oid::int, 0)"),
     own_number: Some("SELECT pg_backend_pid()::bigint"),
     commit: "COMMIT",
-    offers: "
-        SELECT gtin, site, items.id, price_currency, price_micros FROM jsonb_array_elements($1::jsonb) AS wanted
-        CROSS JOIN LATERAL (
-            SELECT id FROM items WHERE gtin = wanted.value ->> 0 AND gone_at_ms IS NULL AND gtin IS NOT NULL LIMIT $2
-        ) AS found JOIN items ON items.id = found.id
-        WHERE price_micros IS NOT NULL",
     waiting_alerts: "
         SELECT channel_hash, channel, change_id, events FROM jsonb_array_elements($1::jsonb) AS wanted
         CROSS JOIN LATERAL (
@@ -135,6 +127,8 @@ static SQLITE: Dialect = Dialect {
         ("position(convert_to($1, 'UTF8') in content)", "instr(content, CAST($1 AS BLOB))"),
         ("'changes'::regclass::oid::bigint", "0"),
         ("AS BYTEA", "AS BLOB"),
+        ("json_agg(", "json_group_array("),
+        ("json_build_array(", "json_array("),
         ("OVERRIDING SYSTEM VALUE", ""),
         ("gen_random_uuid()", "hex(randomblob(16))"),
     ],
@@ -148,11 +142,6 @@ static SQLITE: Dialect = Dialect {
     own_number: None,
     commit: "DELETE FROM token; COMMIT",
     // SQLite has no LATERAL.
-    offers: "
-        SELECT gtin, site, items.id, price_currency, price_micros FROM json_each($1) AS wanted
-        CROSS JOIN items ON items.id IN (
-            SELECT id FROM items WHERE gtin = wanted.value ->> 0 AND gone_at_ms IS NULL AND gtin IS NOT NULL LIMIT $2
-        ) WHERE price_micros IS NOT NULL",
     waiting_alerts: "
         SELECT channel_hash, channel, change_id, events FROM json_each($1) AS wanted
         CROSS JOIN alerts ON channel_hash = wanted.value ->> 0 AND change_id IN (

@@ -36,8 +36,9 @@ mod schema {
     mod requirements;
 }
 
-/// The outbox of mails and webhooks.
+/// The outbox of mails, webhooks and messages to services.
 mod mails {
+    pub(crate) mod channels;
     mod claims;
     pub(crate) mod outbox;
     mod settled;
@@ -83,7 +84,9 @@ mod alerts {
 mod items {
     mod inbox;
     mod lacking;
+    pub(crate) mod matching;
     mod messages;
+    pub(crate) mod present;
     mod retirement;
     mod row;
     mod trace;
@@ -100,6 +103,12 @@ mod search {
     mod order;
     mod row;
     pub(crate) mod scan;
+}
+
+/// The items of several sites that are one product.
+mod products {
+    mod comparison;
+    pub(crate) mod matches;
 }
 
 /// Files from the FTP server.
@@ -154,6 +163,7 @@ pub use self::{
         queue::{FetchedFile, NextList},
         steps::ListStep,
     },
+    products::matches::MatchChoice,
     schema::check::check,
     search::scan::ItemScan,
     sites::summary::RunSummary,

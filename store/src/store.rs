@@ -1,11 +1,12 @@
 //! The handle of the database.
 
-use std::{fmt, time::Duration};
+use std::{fmt, sync::Arc, time::Duration};
 
 use futures_util::future::BoxFuture;
+use symphony_model::listing::offer_table::OfferTable;
 use symphony_protocols::sql::{Database, DatabaseError, Lock};
 use tokio::{
-    sync::watch,
+    sync::{Mutex, watch},
     time::{Instant, timeout},
 };
 
@@ -30,6 +31,17 @@ pub struct Store {
     pub(crate) origin: u32,
     /// When the latest write began, if no other process writes.
     pub(crate) written_at: Option<watch::Sender<Instant>>,
+    pub(crate) offers: Arc<Mutex<Option<HeldOffers>>>,
+}
+
+/// The offers of the sources that were compared last.
+pub(crate) struct HeldOffers {
+    pub(crate) table: OfferTable,
+    /// The sites of which it has all present items.
+    pub(crate) sites: Vec<String>,
+    /// The columns of `change_ids` before they were read.
+    pub(crate) last: i64,
+    pub(crate) regrouped: i64,
 }
 
 /// Omits the pool, whose URL may hold a password.
@@ -100,7 +112,7 @@ impl Store {
 
     pub(crate) fn new(database: Database) -> Self {
         let dialect = Dialect::of(database.connector());
-        Self { dialect, database, cluster: String::new(), origin: 0, written_at: None }
+        Self { dialect, database, cluster: String::new(), origin: 0, written_at: None, offers: Arc::default() }
     }
 
     pub(crate) async fn session(&self) -> Result<Session, DatabaseError> {

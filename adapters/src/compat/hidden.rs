@@ -8,7 +8,7 @@ pub(crate) mod database {
     use std::ops::Deref;
 
     use symphony_model::{
-        alert::{Envelope, Rules},
+        alert::{Envelope, Notice, Rules},
         listing::{ItemSelection, ListedItem},
         run::RunMessage,
     };
@@ -44,7 +44,6 @@ pub(crate) mod database {
     impl Database {
         forward! {
             fn store_items_with_alerts = store_items(token: &Token, batch: &[Incoming], rules: &Rules) -> Vec<Outcome>;
-            fn store_run_with_alerts = store_run(token: &Token, run: &RunMessage, rules: &Rules, turned: Option<(MailText, Envelope)>) -> u64;
             fn store_file_with_optional_mail = store_file(token: &Token, file: &NewFile, mail: Option<MailText>) -> Outcome;
             fn summarize_items = catch_up_items(token: &Token) -> usize;
             fn due_digests = due_summaries() -> Vec<RunSummary>;
@@ -52,6 +51,17 @@ pub(crate) mod database {
             fn listed_item = item(id: &str) -> Option<ListedItem>;
             fn listed_items = items(selection: &ItemSelection, cursor: Option<&str>, limit: Option<u32>) -> Page<ListedItem>;
             fn listed_files = files(reports: Option<bool>, cursor: Option<&str>, limit: Option<u32>) -> Page<(StoredFile, Option<String>)>;
+        }
+
+        pub async fn store_run_with_alerts(
+            &self,
+            token: &Token,
+            run: &RunMessage,
+            rules: &Rules,
+            turned: Option<(MailText, Envelope)>,
+        ) -> Result<u64, DatabaseError> {
+            let notice = turned.map(|(text, envelope)| Notice { html: envelope.html, ..text.into() });
+            self.0.store_run(token, run, rules, notice).await
         }
 
         pub async fn store_run(&self, token: &Token, run: &RunMessage) -> Result<u64, DatabaseError> {

@@ -145,7 +145,6 @@ impl ItemState {
         if let Some(latest) = latest.filter(|latest| latest.values.price == price) {
             self.note(&latest.values, latest.at_ms);
         }
-        self.dirty = self.dirty.max(Dirty::Notes);
     }
 
     fn is_confirmed_after(&self, at_ms: i64) -> bool {

@@ -6,7 +6,7 @@ use std::{
     time::Duration,
 };
 
-use super::{Change, ChangeKind, ItemState, MessageKind, Offers, order};
+use super::{Change, ChangeKind, Dirty, ItemState, MessageKind, Offers, order};
 use crate::{
     alert::{Channel, Event, Examined, Rule, Rules, Watch},
     item::Item,
@@ -40,6 +40,8 @@ pub struct Raised {
     pub channel: Channel,
     /// See [`Rule::digest`].
     pub digest: Duration,
+    /// See [`Change::rank`].
+    pub rank: i64,
     /// Why it is raised.
     pub events: Vec<Event>,
     /// The site, if the item is new. Such an alert waits while the site [has its first run](crate::run::SiteRuns).
@@ -131,10 +133,14 @@ impl<'a> Update<'a> {
         }
     }
 
-    /// Renews the notes of items that an earlier release has written, from their `latest` changes.
-    pub fn catch_up(&mut self, latest: &[Change]) {
-        let latest: HashMap<_, _> = latest.iter().map(|change| (&change.item_id, change)).collect();
-        self.states.iter_mut().for_each(|(id, state)| state.catch_up(latest.get(id).copied()));
+    /// Has all items written again, because an earlier release has written them. The notes of the `outdated` ones are
+    /// renewed from their `latest` changes.
+    pub fn catch_up<'i>(&mut self, outdated: impl Iterator<Item = &'i str>, latest: &[Change]) {
+        let latest: HashMap<_, _> = latest.iter().map(|change| (change.item_id.as_str(), change)).collect();
+        for id in outdated {
+            self.states.get_mut(id).into_iter().for_each(|state| state.catch_up(latest.get(id).copied()));
+        }
+        self.states.values_mut().for_each(|state| state.dirty = state.dirty.max(Dirty::Notes));
     }
 
     /// Returns the number of the changes of these kinds so far.
@@ -157,7 +163,8 @@ impl<'a> Update<'a> {
                 if rule.events(&examined).next().is_some() && rule.chooses(item, &text) {
                     self.alerts.push(Raised {
                         change_id: change.id,
-                        channel: rule.channel.clone(),
+                        channel: Channel { rival: rule.cheaper_than.clone(), ..rule.channel.clone() },
+                        rank: change.rank(),
                         digest: rule.digest,
                         events: rule.events(&examined).collect(),
                         new_on: (change.kind == ChangeKind::New).then(|| change.site.clone()),
@@ -188,7 +195,6 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::change::Dirty;
 
     const NOW_MS: i64 = 1_000_000;
 

@@ -2,7 +2,7 @@
 
 use serde::Deserialize;
 
-use super::RunResult;
+use super::{RunResult, UnreadItem};
 use crate::change::is_ahead;
 
 /// Longest wait for the end of a site's first run. Its scraper may never return.
@@ -99,6 +99,14 @@ impl SiteRuns {
             summary_due_at_ms: Some(due_at_ms),
             ..*self
         })
+    }
+
+    /// Returns the items that a result is the first to call unread. None are if the whole site is broken, which is
+    /// reported by itself.
+    pub fn newly_unread<'a>(&self, result: &'a RunResult) -> Vec<&'a UnreadItem> {
+        let known = self.result.as_ref().filter(|last| !last.is_broken()).map_or(&[][..], |last| &last.unread);
+        let is_new = |item: &&UnreadItem| !result.is_broken() && known.iter().all(|it| it.id != item.id);
+        result.unread.iter().take(super::RunMessage::GONE_MAX).filter(is_new).collect()
     }
 
     /// Returns whether the site has its first run. Alerts about new items wait for its summary.

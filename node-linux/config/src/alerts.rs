@@ -4,7 +4,7 @@ use std::{fmt, time::Duration};
 
 use serde::{
     Deserialize, Deserializer, Serialize, Serializer,
-    de::{Error, Visitor},
+    de::{Error, SeqAccess, Visitor},
 };
 use symphony_model::{
     alert::{Channel, Event, Limit, Rule},
@@ -39,6 +39,8 @@ pub struct AlertSettings {
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(crate) to: Vec<String>,
     pub(crate) webhook: Option<Secret>,
+    #[serde(deserialize_with = "urls", skip_serializing_if = "Vec::is_empty")]
+    pub(crate) notify: Vec<Secret>,
     #[serde(with = "crate::duration::option")]
     digest: Option<Duration>,
 }
@@ -57,6 +59,8 @@ impl AlertSettings {
                 rule: self.name.clone().unwrap_or_else(|| format!("alerts[{index}]")),
                 to: self.to.clone(),
                 webhook: self.webhook.as_ref().map(|url| url.expose().trim().to_owned()),
+                notify: self.notify.iter().map(|url| url.expose().trim().to_owned()).collect(),
+                ..Channel::default()
             },
             digest: self.digest.unwrap_or_default(),
             site: self.site.clone(),
@@ -70,6 +74,27 @@ impl AlertSettings {
             events: events.into_iter().filter_map(|(is_set, event)| is_set.then_some(event)).collect(),
         }
     }
+}
+
+/// Reads a list of URLs, or a text with spaces or line breaks between them. An error about a text would quote it.
+fn urls<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<Secret>, D::Error> {
+    struct Urls;
+    impl<'de> Visitor<'de> for Urls {
+        type Value = Vec<Secret>;
+
+        fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+            f.write_str("a list of URLs")
+        }
+
+        fn visit_str<E: Error>(self, text: &str) -> Result<Vec<Secret>, E> {
+            Ok(text.split_whitespace().map(|url| url.to_owned().into()).collect())
+        }
+
+        fn visit_seq<A: SeqAccess<'de>>(self, mut list: A) -> Result<Vec<Secret>, A::Error> {
+            std::iter::from_fn(|| list.next_element().transpose()).collect()
+        }
+    }
+    deserializer.deserialize_any(Urls)
 }
 
 /// A price with its currency, such as `"200 EUR"`.

@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize as _, Serialize};
 use serde_json::{Map, Value};
 use symphony_model::{
+    alert::destination,
     feed::FeedSettings,
     steering::definition::{Entry, Kind, PLACEHOLDER},
 };
@@ -64,7 +65,9 @@ impl Site {
 impl AlertSettings {
     /// Returns the keys that differ from their defaults, with their secrets.
     fn settings(&self) -> Value {
-        exposing(differing(self, &Self::default()), "webhook", self.webhook.as_ref()).into()
+        let mut keys = exposing(differing(self, &Self::default()), "webhook", self.webhook.as_ref());
+        keys.entry("notify").and_modify(|urls| *urls = self.notify.iter().map(|url| url.expose().trim()).collect());
+        keys.into()
     }
 }
 
@@ -91,7 +94,12 @@ pub fn hide_secrets(settings: &mut Value) {
     for (key, value) in settings.as_object_mut().into_iter().flatten() {
         match (key.as_str(), value) {
             ("headers", Value::Object(headers)) => headers.values_mut().for_each(|value| *value = PLACEHOLDER.into()),
-            ("headers" | "password" | "proxy" | "webhook", value) => *value = PLACEHOLDER.into(),
+            ("notify", Value::Array(urls)) => {
+                for (place, url) in (1..).zip(urls) {
+                    *url = destination::hidden(url.as_str().unwrap_or_default(), Some(place)).into();
+                }
+            }
+            ("headers" | "notify" | "password" | "proxy" | "webhook", value) => *value = PLACEHOLDER.into(),
             ("url", Value::String(address)) => *address = without_query(address),
             ("start", Value::Array(addresses)) => {
                 for address in addresses {

@@ -16,12 +16,13 @@
 //! - `validate`: the checks of values.
 //! - `load`, `tree`, `environment`, `secret_file`, `deserialize`: merge file, variables and flags into a [`Config`].
 //! - `definition`: sites, feeds and rules as JSON, for the database and the API. `public`: which hosts are private.
-//! - `link`: the request for the list of a feed with a `url`.
+//! - `link`: the request for the list of a feed with a `url`. `account`: user and password in a URL.
 //! - `error`, `origin`, `known`: messages that name the line of a mistake, and the key that was meant.
 //! - `compat`: keys, limits and names in `log.filter` of earlier releases. A module that moves needs a row there.
 //!
 //! This crate is a part of the program `symphony`. Only that is an interface: names here may change in any release.
 
+mod account;
 mod alerts;
 mod compat;
 pub mod definition;
@@ -48,6 +49,7 @@ mod text_file;
 mod tree;
 mod validate;
 
+pub use account::without_accounts;
 pub use alerts::AlertSettings;
 pub use error::ConfigError;
 pub use ftp::{ftp_client, ftp_server};

@@ -5,14 +5,14 @@ use std::{ffi::OsString, io, path::PathBuf, sync::Arc};
 use toml::de::DeTable;
 
 use crate::{
-    Config, ConfigError, Role, compat, definition, deserialize, environment,
+    Config, ConfigError, Role, Site, compat, definition, deserialize, environment,
     error::Problem,
     known,
     origin::{Origin, Place, Source},
     path::Path,
     secret_file, text_file,
     tree::{self, Table, TableEntry, Value},
-    validate,
+    validate, without_accounts,
 };
 
 /// Largest configuration file, in bytes.
@@ -76,6 +76,7 @@ impl Sources {
         config.retention.set_keys = tree::keys(&tree, "retention").cloned().collect();
         warnings.extend(compat::widen_election_timeouts(&mut config.node, &tree));
         ConfigError::check(validate::problems(&config, &tree, self.role))?;
+        warnings.extend(config.scraper.sites.iter_mut().filter_map(Site::take_account));
         warnings.extend(definition::placeholders(&config));
         Ok(Loaded { config, tree, warnings })
     }
@@ -130,7 +131,23 @@ impl Loaded {
                 origins.push((format!("{section}.{key}"), value, entry.node.origin.brief()));
             }
         }
-        origins
+        origins.into_iter().map(|(key, value, origin)| (key, without_accounts(&value), origin)).collect()
+    }
+
+    /// Returns those of some keys, each with its section, that are set to something else than their default.
+    #[must_use]
+    pub fn changed<'a>(&self, keys: impl IntoIterator<Item = &'a str>) -> Vec<&'a str> {
+        let is_changed = |name: &&str| {
+            let Some((section, key)) = name.split_once('.').filter(|(section, key)| self.is_set(section, key)) else {
+                return false;
+            };
+            let mut without = self.tree.clone();
+            if let Some(Value::Table(keys)) = without.get_mut(section).map(|entry| &mut entry.node.value) {
+                keys.remove(key);
+            }
+            convert(without).ok() != convert(self.tree.clone()).ok()
+        };
+        keys.into_iter().filter(is_changed).collect()
     }
 }
 
@@ -155,8 +172,9 @@ fn parse(source: &Arc<Source>) -> Result<Table, ConfigError> {
 
 /// Returns whether the line may have a secret. It may also continue the value of an earlier line.
 fn may_show_secret(place: &Place) -> bool {
-    let secret =
-        |line: &str| ["url", "password", "token", "headers", "proxy", "webhook"].iter().any(|word| line.contains(word));
+    let secret = |line: &str| {
+        ["url", "password", "token", "headers", "proxy", "webhook", "notify"].iter().any(|word| line.contains(word))
+    };
     let line = place.line();
     let table = place.lines_before().rev().find(|line| line.trim_start().starts_with('['));
     secret(line)

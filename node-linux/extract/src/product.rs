@@ -54,7 +54,7 @@ use crate::{
 };
 
 /// The fields that a product may have.
-pub const FIELDS: [&str; 8] = ["name", "price", "old_price", "availability", "sku", "gtin", "brand", "image"];
+pub const FIELDS: [&str; 9] = ["name", "price", "old_price", "availability", "sku", "gtin", "brand", "image", "mpn"];
 
 /// Most variants of one product.
 pub const VARIANTS_MAX: usize = 200;

@@ -264,7 +264,7 @@ fn assign_labels(headings: &Headings, sample: &Sample, settings: &FeedSettings, 
 }
 
 /// Returns whether a heading is not that of a manufacturer's number.
-fn is_article_number(headings: &Headings, column: usize) -> bool {
+pub(crate) fn is_article_number(headings: &Headings, column: usize) -> bool {
     !roles::find_all(&headings.row, "mpn herstellernummer").any(|it| it == column)
 }
 

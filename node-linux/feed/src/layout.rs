@@ -11,7 +11,7 @@ use symphony_model::{
 use crate::{
     compat,
     headings::Headings,
-    key::{Key, Roles},
+    key::{self, Key, Roles},
     lines::{self, Place},
     price::{Evidence, PriceColumn, amount_of},
     price_choice::{self, PriceChoice},
@@ -173,7 +173,9 @@ impl Layout {
         let released = compat::released_columns(&headings.row, settings);
         for (role, column) in &self.roles {
             let is_guessed = *role != ColumnRole::Price && !settings.columns.contains_key(role);
-            if !is_guessed || released.as_ref().is_none_or(|columns| columns.contains(column)) {
+            // A manufacturer's number that is the key also stays under its heading, by which products are matched.
+            let is_mpn = *role == ColumnRole::Sku && !key::is_article_number(headings, *column);
+            if !is_mpn && (!is_guessed || released.as_ref().is_none_or(|columns| columns.contains(column))) {
                 used.remove(column);
             }
         }

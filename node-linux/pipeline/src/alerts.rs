@@ -1,10 +1,13 @@
-//! Tells users about changes: the settings of the leader, and the wording of mails and of requests to webhooks.
+//! Tells users about changes: the settings of the leader, and the wording of mails and of requests to webhooks and services.
 
+mod inert;
 mod letter;
 mod line;
 mod list_notices;
 mod notices;
+mod refusal;
 pub mod sample;
+pub(crate) mod services;
 pub mod trial;
 pub mod webhook;
 

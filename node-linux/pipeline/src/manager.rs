@@ -46,6 +46,7 @@ pub(crate) static OPENAPI: LazyLock<serde_json::Value> = LazyLock::new(|| {
     let groups = vec![
         ("Items", crate::web::reading::describe()),
         ("Changes", crate::change_feed::describe()),
+        ("Comparison", crate::web::comparison::describe()),
         ("Sites, feeds and rules", crate::web::definitions::routes::describe()),
         ("Imports, previews and settings", crate::web::steering::describe()),
         ("Problems", dead_api::describe()),

@@ -22,6 +22,7 @@ pub(crate) struct General {
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub(crate) struct MailServer {
     /// Its name or address.
+    #[schemars(length(min = 1))]
     pub(crate) host: String,
     /// By default 587, 465 or 25, as the encryption suggests.
     pub(crate) port: Option<u16>,
@@ -34,6 +35,7 @@ pub(crate) struct MailServer {
     /// The sender; by default the first recipient.
     pub(crate) from: Option<String>,
     /// The recipients.
+    #[schemars(length(min = 1))]
     pub(crate) to: Vec<String>,
 }
 

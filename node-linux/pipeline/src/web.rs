@@ -1,7 +1,9 @@
 //! Role `web`: takes part in the election, and serves the items and files of the shared database.
 
 mod authority;
+mod channels;
 mod cluster;
+pub(crate) mod comparison;
 mod database_health;
 pub(crate) mod definitions;
 mod duty;

@@ -18,6 +18,7 @@ pub mod logging;
 mod loopback;
 mod options;
 mod output;
+mod overridden;
 mod roles;
 mod serve;
 
@@ -97,6 +98,7 @@ fn play(command: &RoleCommand, mut loaded: Loaded) -> ExitCode {
     }
     let is_log_set = loaded.is_set("log", "filter");
     let mut warnings = loaded.warnings().to_vec();
+    overridden::warning(command, &loaded).into_iter().for_each(output::warn);
     let mut config = loaded.config;
     if matches!(command, RoleCommand::Dev(_)) && !is_log_set {
         // `dev` reports its progress on standard output. The log shows only failures.

@@ -3,6 +3,8 @@
 //! Each module with routes has a function `describe` beside them. Schemas and their descriptions are derived from the
 //! types that the handlers read and write. `tests/browser/api.py` fails if a route is missing or behaves differently.
 
+use std::ops::RangeInclusive;
+
 use schemars::{JsonSchema, SchemaGenerator, generate::SchemaSettings};
 use serde_json::{Map, Value, json};
 use symphony_model::{
@@ -94,6 +96,19 @@ impl Operation {
         let parameter =
             json!({ "in": place, "name": name, "required": required, "description": description, "schema": schema });
         self.parameters.push(parameter);
+        self
+    }
+
+    /// Limits a parameter: the value of a number, or else the length of a text.
+    pub fn bounded(mut self, name: &str, range: RangeInclusive<usize>) -> Self {
+        for parameter in
+            self.parameters.iter_mut().filter(|parameter| parameter.get("name").is_some_and(|it| it == name))
+        {
+            let is_number = parameter.pointer("/schema/type").is_some_and(|kind| kind == "integer");
+            let (least, most) = if is_number { ("minimum", "maximum") } else { ("minLength", "maxLength") };
+            set(parameter, &["schema", least], (*range.start()).into());
+            set(parameter, &["schema", most], (*range.end()).into());
+        }
         self
     }
 

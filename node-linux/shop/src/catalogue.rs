@@ -147,9 +147,9 @@ impl Product<'_> {
         format!("{}-{:04}", self.shelf.department.code, self.index + 1)
     }
 
-    /// Returns a GTIN-13 with the prefix 20, which GS1 leaves to shops for their own use.
+    /// Returns a GTIN-13 with the prefix 952, which GS1 keeps for demonstrations.
     pub(crate) fn gtin(&self) -> String {
-        let digits = format!("20{}{:09}", self.shelf.number + 1, self.index + 1);
+        let digits = format!("952{}{:08}", self.shelf.number + 1, self.index + 1);
         let weighted = digits.bytes().zip([1, 3].into_iter().cycle());
         let sum: u32 = weighted.map(|(digit, weight)| u32::from(digit - b'0') * weight).sum();
         format!("{digits}{}", (10 - sum % 10) % 10)

@@ -27,6 +27,9 @@ pub use server::{serve, site};
 /// The price list of a supplier for some of the shop's products, as a German spreadsheet saves it.
 pub const SUPPLIER_LIST: &str = include_str!("../demo-supplier.csv");
 
+/// That of a second supplier, for most of the same products.
+pub const WHOLESALER_LIST: &str = include_str!("../demo-wholesaler.csv");
+
 /// Runs the role until `shutdown`.
 pub async fn run(config: Config, shutdown: CancellationToken) -> Result<(), ServiceError> {
     let (listener, _) = listen::open(config.shop.listen, &config).await?;

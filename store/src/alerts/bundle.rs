@@ -36,13 +36,13 @@ const DELETE: &str = "
     DELETE FROM alerts WHERE (channel_hash, change_id) IN (
         SELECT value ->> 0, CAST(value ->> 1 AS BIGINT) FROM jsonb_array_elements($1::jsonb))";
 
-/// Counts the changes of the first `$2` alerts of the channel `$1` by their kinds, and returns `$3` of each kind.
+/// Counts the changes of the first `$2` alerts of the channel `$1` by their kinds, and returns the best `$3` of each kind.
 const EXAMPLES: &str = "
     SELECT id, kind, total, last FROM (
         SELECT id, kind, COUNT(*) OVER (PARTITION BY kind) AS total, MAX(id) OVER () AS last,
-            ROW_NUMBER() OVER (PARTITION BY kind ORDER BY id) AS place
-        FROM changes WHERE id IN (
-            SELECT change_id FROM alerts WHERE channel_hash = $1 AND held_for = '' ORDER BY change_id LIMIT $2)
+            ROW_NUMBER() OVER (PARTITION BY kind ORDER BY rank, id) AS place
+        FROM (SELECT change_id, rank FROM alerts WHERE channel_hash = $1 AND held_for = '' ORDER BY change_id LIMIT $2)
+            AS waiting JOIN changes ON id = change_id
     ) AS ranked WHERE place <= $3";
 
 #[derive(Deserialize)]
@@ -64,7 +64,7 @@ struct ExampleRow {
 /// The waiting alerts of a channel.
 #[derive(Debug)]
 pub enum Bundle {
-    /// For a mail: all are counted, and the first are read.
+    /// For a mail or a service: all are counted, and the best are read.
     Mail(ChangeSummary),
     /// For a webhook: the oldest, in their order.
     Webhook(Vec<Alert>),
@@ -190,7 +190,7 @@ impl<'a> Waiting<'a> {
     }
 }
 
-/// Counts and deletes the waiting alerts of a channel, and reads the first changes of each kind. The change `known` has
+/// Counts and deletes the waiting alerts of a channel, and reads the best changes of each kind. The change `known` has
 /// one of them.
 async fn long_mail(write: &mut Write, channel_hash: &str, known: i64) -> Result<(Bundle, u64), DatabaseError> {
     let rows: Vec<ExampleRow> =

@@ -3,20 +3,22 @@
 //! Both steps are transactions under the fence, so no alert is lost and none is created twice. The second step bundles
 //! the alerts of a rule, so that a burst of changes causes few mails.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, HashMap, hash_map::Entry};
 
 use sha2::{Digest as _, Sha256};
 use symphony_model::change::Raised;
 use symphony_protocols::sql::DatabaseError;
 
+use crate::mails::channels;
 use crate::query::value::{self, batch_row};
 use crate::sites::runs;
 use crate::write::Write;
 
 const INSERT: &str = "
-    INSERT INTO alerts (channel, channel_hash, change_id, events, held_for, due_at_ms)
+    INSERT INTO alerts (channel, channel_hash, change_id, events, held_for, due_at_ms, rank)
     SELECT value ->> 0 AS channel, value ->> 1 AS channel_hash, CAST(value ->> 2 AS BIGINT) AS change_id,
-        value ->> 3 AS events, value ->> 4 AS held_for, CAST(value ->> 5 AS BIGINT) AS due_at_ms
+        value ->> 3 AS events, value ->> 4 AS held_for, CAST(value ->> 5 AS BIGINT) AS due_at_ms,
+        CAST(value ->> 6 AS BIGINT) AS rank
     FROM jsonb_array_elements($1::jsonb) WHERE true ON CONFLICT (channel_hash, change_id) DO NOTHING";
 
 batch_row! {
@@ -27,10 +29,11 @@ batch_row! {
         events: String,
         held_for: &'a str,
         due_at_ms: i64,
+        rank: i64,
     }
 }
 
-/// Stores alerts. Those about new items are held while their site has its first run.
+/// Stores alerts, once for each of their receivers. Those about new items are held while their site has its first run.
 pub(crate) async fn insert(write: &mut Write, alerts: &[Raised]) -> Result<(), DatabaseError> {
     if alerts.is_empty() {
         return Ok(());
@@ -42,17 +45,27 @@ pub(crate) async fn insert(write: &mut Write, alerts: &[Raised]) -> Result<(), D
             in_first_run.insert(site);
         }
     }
-    let mut rows = Vec::new();
+    let usual = channels::read(&mut write.session).await?;
+    let (mut rows, mut receivers) = (Vec::new(), HashMap::new());
     for alert in alerts {
-        let channel = value::json(&alert.channel)?;
-        rows.push(NewAlert {
-            channel_hash: hex::encode(Sha256::digest(&channel).get(..12).unwrap_or_default()),
-            channel,
-            change_id: alert.change_id,
-            events: value::json(&alert.events)?,
-            held_for: alert.new_on.as_deref().filter(|site| in_first_run.contains(site)).unwrap_or_default(),
-            due_at_ms: value::after(write.now_ms, alert.digest),
-        });
+        let receivers = match receivers.entry((value::json(&alert.channel)?, alert.digest)) {
+            Entry::Occupied(known) => known.into_mut(),
+            Entry::Vacant(place) => {
+                let split = alert.channel.split(usual.iter().filter(|it| it.alerts), alert.digest);
+                place.insert(split.iter().map(value::json).collect::<Result<Vec<_>, _>>()?)
+            }
+        };
+        for channel in receivers {
+            rows.push(NewAlert {
+                channel_hash: hex::encode(Sha256::digest(&channel).get(..12).unwrap_or_default()),
+                channel: channel.clone(),
+                change_id: alert.change_id,
+                events: value::json(&alert.events)?,
+                held_for: alert.new_on.as_deref().filter(|site| in_first_run.contains(site)).unwrap_or_default(),
+                due_at_ms: value::after(write.now_ms, alert.digest),
+                rank: alert.rank,
+            });
+        }
     }
     write.session.run(INSERT, &[&value::rows(&rows)?]).await.map(drop)
 }

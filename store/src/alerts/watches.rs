@@ -19,7 +19,12 @@ const SET: &str = "
 impl Store {
     /// Returns the watches of an item, in the order of their recipients.
     pub async fn watches(&self, item_id: &str) -> Result<Vec<Watch>, DatabaseError> {
-        self.read(OF_ITEMS, &[&value::keys([item_id].iter())?]).await?.all()
+        self.watches_of(&[item_id]).await
+    }
+
+    /// Returns the watches of several items.
+    pub async fn watches_of(&self, item_ids: &[&str]) -> Result<Vec<Watch>, DatabaseError> {
+        self.read(OF_ITEMS, &[&value::keys(item_ids.iter())?]).await?.all()
     }
 
     /// Adds a watch, or replaces the one with the same item and recipient.

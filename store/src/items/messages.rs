@@ -3,17 +3,17 @@
 use std::collections::BTreeMap;
 
 use symphony_model::{
-    alert::{Envelope, Rules},
+    alert::{Notice, Rules},
     change::{MessageKind, is_ahead},
     item::Item,
-    records::{Incoming, MailText, Outcome, Token},
+    records::{Incoming, Outcome, Token},
     run::RunMessage,
 };
 use symphony_protocols::sql::DatabaseError;
 
 use crate::definitions::names;
 use crate::items::inbox::{self, Message};
-use crate::items::update;
+use crate::items::{matching, update};
 use crate::query::value;
 use crate::sites::runs;
 use crate::store::Store;
@@ -40,8 +40,8 @@ impl Store {
         if !by_item.is_empty() {
             warn_of_future(by_item.values().flatten(), write.now_ms);
             let mut update = update::read(&mut write, value::keys(by_item.keys())?, rules).await?;
-            let gtins = update::gtins(by_item.values().flatten().map(|(item, _)| item));
-            update.offers = update::offers(&mut write, gtins).await?;
+            let coming: Vec<_> = by_item.values().flatten().map(|(item, _)| item).collect();
+            update.offers = matching::offers(&mut write.session, &coming, &update.states).await?;
             let sites: Vec<_> = by_item.values().flatten().map(|(item, _)| (&*item.site, item.scraped_at_ms)).collect();
             let names = names::of_messages(&mut write, &sites).await?;
             update.follow_renames(&names);
@@ -67,7 +67,7 @@ impl Store {
         token: &Token,
         message: &RunMessage,
         rules: &Rules,
-        turned: Option<(MailText, Envelope)>,
+        turned: Option<Notice>,
     ) -> Result<u64, DatabaseError> {
         value::check_key("site", &message.site)?;
         let site = value::text(&message.site);

@@ -9,7 +9,7 @@ use symphony_protocols::sql::DatabaseError;
 
 use crate::changes::history;
 use crate::definitions::{names, rows};
-use crate::items::update;
+use crate::items::{matching, update};
 use crate::query::value;
 use crate::store::Store;
 use crate::write::Write;
@@ -71,7 +71,7 @@ async fn step(write: &mut Write, definition: &mut Definition) -> Result<(), Data
     if let Some(former) = &definition.moving_from {
         for statement in MOVE {
             if write.session.run(statement, &[former, name]).await?.changed() > 0 {
-                return Ok(());
+                return write.session.run(matching::REGROUP, &[]).await.map(drop);
             }
         }
         definition.moving_from = None;

@@ -5,9 +5,10 @@ use std::collections::BTreeMap;
 use serde::Deserialize;
 use serde_json::Value;
 use symphony_model::{
-    change::{Dirty, ItemState, LastKnown, Notes},
+    change::{Dirty, ItemState, LastKnown, Notes, product},
     gtin,
     item::{Item, Money},
+    stock::Stock,
     text,
 };
 use symphony_protocols::sql::DatabaseError;
@@ -27,7 +28,7 @@ const SELECT: &str = "
 const WRITE_ALL: &str = "
     INSERT INTO items (id, site, url, title, fields, scraped_at_ms, stored_at_ms, revision, gtin, search_text, sort_title,
         price_currency, price_micros, confirmed_at_ms, gone_at_ms, old_price, price_changed_at_ms, price_change,
-        last_known, retired_at_ms, first_stored_at_ms, summarized_at_ms, term)
+        last_known, retired_at_ms, mpn, stock, first_stored_at_ms, summarized_at_ms, derived_at_ms, term)
     SELECT value ->> 0 AS id, value ->> 1 AS site, value ->> 2 AS url, value ->> 3 AS title, value -> 4 AS fields,
         CAST(value ->> 5 AS BIGINT) AS scraped_at_ms, CAST(value ->> 6 AS BIGINT) AS stored_at_ms,
         CAST(value ->> 7 AS BIGINT) AS revision, value ->> 8 AS gtin, value ->> 9 AS search_text,
@@ -35,29 +36,31 @@ const WRITE_ALL: &str = "
         CAST(value ->> 13 AS BIGINT) AS confirmed_at_ms, CAST(value ->> 14 AS BIGINT) AS gone_at_ms,
         value ->> 15 AS old_price, CAST(value ->> 16 AS BIGINT) AS price_changed_at_ms,
         CAST(value ->> 17 AS BIGINT) AS price_change, value ->> 18 AS last_known,
-        CAST(value ->> 19 AS BIGINT) AS retired_at_ms, $2, $2, $3
+        CAST(value ->> 19 AS BIGINT) AS retired_at_ms, value ->> 20 AS mpn, value ->> 21 AS stock, $2, $2, $2, $3
     FROM jsonb_array_elements($1::jsonb) WHERE true
     ON CONFLICT (id) DO UPDATE SET (site, url, title, fields, scraped_at_ms, stored_at_ms, revision, gtin, search_text,
         sort_title, price_currency, price_micros, confirmed_at_ms, gone_at_ms, old_price, price_changed_at_ms,
-        price_change, last_known, retired_at_ms, summarized_at_ms, term)
+        price_change, last_known, retired_at_ms, mpn, stock, summarized_at_ms, derived_at_ms, term)
     = (excluded.site, excluded.url, excluded.title, excluded.fields, excluded.scraped_at_ms, excluded.stored_at_ms,
         excluded.revision, excluded.gtin, excluded.search_text, excluded.sort_title, excluded.price_currency,
         excluded.price_micros, excluded.confirmed_at_ms, excluded.gone_at_ms, excluded.old_price,
         excluded.price_changed_at_ms, excluded.price_change, excluded.last_known, excluded.retired_at_ms,
-        excluded.summarized_at_ms, excluded.term)";
+        excluded.mpn, excluded.stock, excluded.summarized_at_ms, excluded.derived_at_ms, excluded.term)";
 
 const WRITE_NOTES: &str = "
     UPDATE items SET gtin = noted.gtin, search_text = noted.search_text, sort_title = noted.sort_title,
         price_currency = noted.price_currency, price_micros = noted.price_micros,
         confirmed_at_ms = noted.confirmed_at_ms, gone_at_ms = noted.gone_at_ms, old_price = noted.old_price,
         price_changed_at_ms = noted.price_changed_at_ms, price_change = noted.price_change,
-        last_known = noted.last_known, retired_at_ms = noted.retired_at_ms, summarized_at_ms = noted.stored_at_ms
+        last_known = noted.last_known, retired_at_ms = noted.retired_at_ms, mpn = noted.mpn, stock = noted.stock,
+        summarized_at_ms = noted.stored_at_ms, derived_at_ms = noted.stored_at_ms
     FROM (SELECT value ->> 0 AS id, CAST(value ->> 6 AS BIGINT) AS stored_at_ms, value ->> 8 AS gtin,
         value ->> 9 AS search_text, value ->> 10 AS sort_title, value ->> 11 AS price_currency,
         CAST(value ->> 12 AS BIGINT) AS price_micros, CAST(value ->> 13 AS BIGINT) AS confirmed_at_ms,
         CAST(value ->> 14 AS BIGINT) AS gone_at_ms, value ->> 15 AS old_price,
         CAST(value ->> 16 AS BIGINT) AS price_changed_at_ms, CAST(value ->> 17 AS BIGINT) AS price_change,
-        value ->> 18 AS last_known, CAST(value ->> 19 AS BIGINT) AS retired_at_ms
+        value ->> 18 AS last_known, CAST(value ->> 19 AS BIGINT) AS retired_at_ms, value ->> 20 AS mpn,
+        value ->> 21 AS stock
         FROM jsonb_array_elements($1::jsonb)) AS noted
     WHERE items.id = noted.id";
 
@@ -102,6 +105,8 @@ batch_row! {
         price_change: Option<i64>,
         last_known: &'a Option<LastKnown>,
         retired_at_ms: Option<i64>,
+        mpn: Option<String>,
+        stock: Option<Stock>,
     }
 }
 
@@ -158,5 +163,7 @@ fn new_state(ItemState { item, stored_at_ms, revision, notes, .. }: &ItemState) 
         price_change: notes.price_change,
         last_known: &notes.last_known,
         retired_at_ms: notes.retired_at_ms,
+        mpn: product::mpn(item),
+        stock: Stock::of(item),
     }
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 use serde::Deserialize;
 use sha2::{Digest, Sha256};
 use symphony_model::{
-    alert::Envelope,
+    alert::Channel,
     feed::{
         FeedSettings,
         link::{LinkState, ListLink},
@@ -86,7 +86,7 @@ impl Store {
             write.session.run(NOTE, &[feed, defined_at_ms, &due_at_ms, &validators, &sha256, failures, &error]).await?;
         if let Some(mail) = mail.filter(|_| noted.changed() > 0) {
             let key = format!("link-{}-{}", hex::encode(Sha256::digest(feed)), write.now_ms);
-            outbox::insert(&mut write, &mail.with_key(key), &Envelope::default()).await?;
+            outbox::report(&mut write, &key, &mail.into(), &Channel::default()).await?;
         }
         write.commit().await
     }

@@ -7,6 +7,7 @@ use symphony_model::{
 };
 use symphony_protocols::sql::DatabaseError;
 
+use crate::items::present;
 use crate::lists::versions;
 use crate::query::value;
 use crate::store::Store;
@@ -45,10 +46,6 @@ const TROUBLED: &str = "
     SELECT id, settings, path, sha256, modified_at_ms, state, attempts, started_at_ms, stored_row, effect, report, doubts
     FROM price_lists WHERE state IN ('held', 'refused') ORDER BY id DESC LIMIT 50";
 
-const PRESENT: &str = "
-    SELECT stored_at_ms, id FROM items WHERE gone_at_ms IS NULL AND site = $1 AND (stored_at_ms, id) > ($2, $3)
-    ORDER BY stored_at_ms, id LIMIT $4";
-
 /// A version of a file whose content is stored.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Deserialize)]
 pub struct FetchedFile {
@@ -71,12 +68,6 @@ pub struct NextList {
     pub is_outdated: bool,
     /// The ids of the newer lists that are stored.
     pub newer: Vec<i64>,
-}
-
-#[derive(Clone, Deserialize)]
-struct PresentRow {
-    stored_at_ms: i64,
-    id: String,
 }
 
 impl Store {
@@ -156,12 +147,10 @@ impl Store {
 
     /// Calls `visit` with the id of each item of a site that is not gone.
     pub async fn visit_present_ids(&self, site: &str, mut visit: impl FnMut(String)) -> Result<(), DatabaseError> {
-        let mut after = Some(PresentRow { stored_at_ms: i64::MIN, id: String::new() });
-        while let Some(PresentRow { stored_at_ms, id }) = after {
-            let rows: Vec<PresentRow> = self.read(PRESENT, &[&site, &stored_at_ms, &id, &PAGE_ROWS]).await?.all()?;
-            after = rows.get(PAGE_ROWS - 1).cloned();
-            rows.into_iter().for_each(|row| visit(row.id));
-        }
-        Ok(())
+        let visit = |id, []: [(); 0]| {
+            visit(id);
+            Ok(())
+        };
+        present::visit(self, site, "", visit).await
     }
 }

@@ -4,17 +4,17 @@
 //! decision to store the list, and each step notes how far it has come. Any later leader continues from there.
 
 use symphony_model::{
-    alert::{Envelope, Rules},
+    alert::{Channel, Notice, Rules},
     change::{ChangeKind, MessageKind},
     feed::{LastList, ListFields, ListState, PriceList},
     item::Item,
-    records::{MailText, Token},
+    records::Token,
 };
 use symphony_protocols::sql::DatabaseError;
 
 use crate::changes::history;
 use crate::definitions::names;
-use crate::items::update;
+use crate::items::{matching, update};
 use crate::lists::last;
 use crate::lists::versions;
 use crate::mails::outbox;
@@ -50,7 +50,7 @@ impl Store {
         list: &mut PriceList,
         ListStep { rows, gone, end }: ListStep,
         (rules, fields): (&Rules, Option<&ListFields>),
-        mail: impl FnOnce(&PriceList) -> Option<(MailText, Envelope)>,
+        mail: impl FnOnce(&PriceList) -> Option<Notice>,
     ) -> Result<(), DatabaseError> {
         let mut write = self.write(token).await?;
         history::lock(&mut write).await?;
@@ -74,7 +74,7 @@ impl Store {
             update.news(vec![item], fields.as_deref())
         };
         let news: Vec<_> = items.into_iter().flat_map(news_of).collect();
-        update.offers = update::offers(&mut write, update::gtins(news.iter())).await?;
+        update.offers = matching::offers(&mut write.session, &Vec::from_iter(&news), &update.states).await?;
         news.into_iter().for_each(|item| update.apply(item, MessageKind::New));
         list.effect.new += update.count(&[ChangeKind::New]);
         list.effect.changed += update.count(&[ChangeKind::Changed, ChangeKind::Back]);
@@ -104,7 +104,7 @@ impl Store {
         &self,
         token: &Token,
         list: &mut PriceList,
-        mail: Option<(MailText, Envelope)>,
+        mail: Option<Notice>,
     ) -> Result<(), DatabaseError> {
         let mut write = self.write(token).await?;
         let is_repeated = list.is_from_link() && versions::replace_repeated(&mut write, list).await?;
@@ -129,19 +129,15 @@ async fn start(write: &mut Write, list: &mut PriceList) -> Result<(), DatabaseEr
 }
 
 /// Ends the run, which causes its summary.
-async fn finish(write: &mut Write, list: &PriceList, mail: Option<(MailText, Envelope)>) -> Result<(), DatabaseError> {
+async fn finish(write: &mut Write, list: &PriceList, mail: Option<Notice>) -> Result<(), DatabaseError> {
     runs::finish(write, &list.settings.name, list.started_at_ms, &list.run_result(write.now_ms), None).await?;
     insert_mail(write, list, mail).await
 }
 
-async fn insert_mail(
-    write: &mut Write,
-    list: &PriceList,
-    mail: Option<(MailText, Envelope)>,
-) -> Result<(), DatabaseError> {
-    let Some((text, envelope)) = mail else { return Ok(()) };
+async fn insert_mail(write: &mut Write, list: &PriceList, mail: Option<Notice>) -> Result<(), DatabaseError> {
+    let Some(notice) = mail else { return Ok(()) };
     let key = format!("list-{}-{}-{}", list.id, list.state.name(), write.now_ms);
-    outbox::insert(write, &text.with_key(key), &envelope).await.map(drop)
+    outbox::report(write, &key, &notice, &Channel::default()).await
 }
 
 /// Writes the row. The report is large, and is written only `with_report`.

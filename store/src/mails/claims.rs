@@ -12,19 +12,38 @@ use symphony_protocols::sql::DatabaseError;
 use crate::query::value::{self, Values};
 use crate::store::Store;
 
-/// Claims up to `$3` mails, or requests to webhooks if `$4` is 1, from the time `$1` until `$2`. Without MATERIALIZED, the
-/// planner may select the rows several times and exceed the limit.
+/// Claims up to `$3` mails from the time `$1` until `$2`. Without MATERIALIZED, the planner may select the rows several
+/// times and exceed the limit.
 const CLAIM: &str = "
     WITH due AS MATERIALIZED (
         SELECT id FROM mails WHERE state = 'waiting' AND due_at_ms <= $1 AND claimed_until_ms <= $1 AND digest IS NULL
-        AND (webhook IS NOT NULL) = ($4 = 1) ORDER BY due_at_ms, id LIMIT $3 FOR UPDATE SKIP LOCKED)
+        AND webhook IS NULL ORDER BY due_at_ms, id LIMIT $3 FOR UPDATE SKIP LOCKED)
     UPDATE mails SET claimed_until_ms = $2 WHERE id IN (SELECT id FROM due)
     RETURNING id, key, subject, body, attempts, digest, claimed_until_ms";
+
+/// Claims up to `$3` requests, of receivers that are not paused. A webhook has up to 8 at once, and a service one.
+///
+/// Two processes choose the same rows. The last line gives each to one of them.
+const CLAIM_REQUESTS: &str = "
+    WITH due AS MATERIALIZED (
+        SELECT id FROM (
+            SELECT id, webhook, claimed_until_ms,
+                ROW_NUMBER() OVER (PARTITION BY webhook ORDER BY claimed_until_ms <= $1, due_at_ms, id) AS place
+            FROM mails WHERE state = 'waiting' AND due_at_ms <= $1 AND webhook IS NOT NULL
+            AND webhook NOT IN (SELECT webhook FROM mails WHERE paused_until_ms > $1)
+        ) AS ranked WHERE claimed_until_ms <= $1 AND place <= CASE WHEN webhook LIKE '{%' THEN 1 ELSE 8 END
+        ORDER BY place, id LIMIT $3)
+    UPDATE mails SET claimed_until_ms = $2 WHERE id IN (SELECT id FROM due)
+    AND claimed_until_ms <= $1 AND due_at_ms <= $1 AND state = 'waiting'
+    RETURNING id, key, subject, body, attempts, digest, claimed_until_ms";
+
+const PAUSE: &str = "UPDATE mails SET paused_until_ms = $2 WHERE id = $1 AND webhook IS NOT NULL";
 
 /// Returns a mail that can be claimed now, or a request to a webhook if `$1` is 1.
 const ANY_DUE: &str = "
     SELECT id FROM mails, (SELECT CAST(EXTRACT(EPOCH FROM clock_timestamp()) * 1000 AS BIGINT) AS now_ms) AS clock
     WHERE state = 'waiting' AND due_at_ms <= now_ms AND claimed_until_ms <= now_ms AND (webhook IS NOT NULL) = ($1 = 1)
+    AND NOT EXISTS (SELECT 1 FROM mails AS other WHERE other.paused_until_ms > now_ms AND other.webhook = mails.webhook)
     LIMIT 1";
 
 /// The outer query repeats the condition on the claim, because another process may have claimed the digest meanwhile.
@@ -83,10 +102,10 @@ impl Store {
         limit: u32,
         claim_for: Duration,
     ) -> Result<Vec<ClaimedMail>, DatabaseError> {
-        self.claim(token, false, limit, claim_for).await
+        self.claim(token, CLAIM, limit, claim_for).await
     }
 
-    /// As [`Store::claim_mails`], for the rows that go to a webhook.
+    /// As [`Store::claim_mails`], for the rows that go to a webhook or a service.
     pub async fn claim_webhooks(
         &self,
         token: &Token,
@@ -95,7 +114,12 @@ impl Store {
     ) -> Result<Vec<ClaimedMail>, DatabaseError> {
         // Most installations have no webhook, and need no write transaction for them.
         let any = self.read(ANY_DUE, &[&true]).await?;
-        if any.is_empty() { Ok(Vec::new()) } else { self.claim(token, true, limit, claim_for).await }
+        if any.is_empty() { Ok(Vec::new()) } else { self.claim(token, CLAIM_REQUESTS, limit, claim_for).await }
+    }
+
+    /// Lets no request go to the receiver of a claimed row for some time. Call it before the row is settled.
+    pub async fn pause_receiver(&self, id: i64, pause: Duration) -> Result<(), DatabaseError> {
+        self.record(PAUSE, false, |now_ms| Values::of(&[&id, &value::after(now_ms, pause)])).await.map(drop)
     }
 
     /// Returns whether there is a mail to claim. Unlike a claim, this writes nothing.
@@ -171,13 +195,13 @@ impl Store {
     async fn claim(
         &self,
         token: &Token,
-        webhooks: bool,
+        statement: &'static str,
         limit: u32,
         claim_for: Duration,
     ) -> Result<Vec<ClaimedMail>, DatabaseError> {
         let mut write = self.write(token).await?;
         let claim = value::after(write.now_ms, claim_for);
-        let rows = write.session.run(CLAIM, &[&write.now_ms, &claim, &limit, &webhooks]).await?;
+        let rows = write.session.run(statement, &[&write.now_ms, &claim, &limit]).await?;
         write.commit().await?;
         rows.all().map(claimed)
     }

@@ -1,11 +1,14 @@
 //! Adds mails to the outbox.
 
+use std::time::Duration;
+
 use symphony_model::{
-    alert::Envelope,
+    alert::{Channel, Envelope, Notice},
     records::{NewMail, Outcome, Token},
 };
 use symphony_protocols::sql::DatabaseError;
 
+use crate::mails::channels;
 use crate::query::value;
 use crate::store::Store;
 use crate::write::Write;
@@ -21,6 +24,24 @@ impl Store {
         let outcome = insert(&mut write, mail, &Envelope::default()).await?;
         write.commit().await.map(|()| outcome)
     }
+
+    /// Adds a problem to the outbox for the recipients of a channel, once for each `key`.
+    pub async fn report(&self, token: &Token, key: &str, notice: &Notice, to: &Channel) -> Result<(), DatabaseError> {
+        let mut write = self.write(token).await?;
+        report(&mut write, key, notice, to).await?;
+        write.commit().await
+    }
+}
+
+/// As [`Store::report`], as part of a write.
+pub(crate) async fn report(write: &mut Write, key: &str, notice: &Notice, to: &Channel) -> Result<(), DatabaseError> {
+    let usual = channels::read(&mut write.session).await?;
+    for (place, channel) in to.split(usual.iter().filter(|it| it.problems), Duration::ZERO).iter().enumerate() {
+        let (text, envelope) = notice.to(channel);
+        let key = if channel.destination.is_some() { format!("{key}-to-{place}") } else { key.to_owned() };
+        insert(write, &text.with_key(key), &envelope).await?;
+    }
+    Ok(())
 }
 
 /// Adds a mail to the outbox as part of a write, once for each key.

@@ -63,6 +63,7 @@ const FILES: &[Files] = &[
     files!("0025_turns"),
     files!("0026_links"),
     files!("0027_access"),
+    files!("0028_products"),
 ];
 
 /// Returns the migrations of SQLite or of PostgreSQL.

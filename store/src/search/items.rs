@@ -11,7 +11,7 @@ use crate::query::cursor;
 use crate::query::value::Values;
 use crate::search::list::ItemList;
 use crate::search::order::Order;
-use crate::search::row;
+use crate::search::{row, scan};
 use crate::store::Store;
 
 impl Store {
@@ -34,6 +34,11 @@ impl Store {
     pub async fn item(&self, id: &str) -> Result<Option<ListedItem>, DatabaseError> {
         let select = format!("{} WHERE id = $1", row::select(Order::ID));
         Ok(row::items(self.session().await?.run_composed(select, Values::of(&[&id])?).await?)?.pop())
+    }
+
+    /// Returns the items with these ids, in their order.
+    pub async fn listed_items(&self, ids: &[String]) -> Result<Vec<ListedItem>, DatabaseError> {
+        Ok(scan::by_ids(self, ids).await?.0.into_iter().map(|(item, _)| item).collect())
     }
 
     /// Returns up to [`OFFERS_MAX`] items with this [`symphony_model::gtin`] that are not gone.

@@ -100,9 +100,14 @@ impl ItemScan<'_> {
 }
 
 /// Returns items in the order of their ids in `ids`, and the size of the largest.
-async fn by_ids(store: &Store, ids: &[String]) -> Result<(Vec<(ListedItem, Position)>, usize), DatabaseError> {
-    let select =
-        format!("{} WHERE id IN (SELECT value ->> 0 FROM jsonb_array_elements($1::jsonb))", row::select(Order::ID));
+pub(crate) async fn by_ids(
+    store: &Store,
+    ids: &[String],
+) -> Result<(Vec<(ListedItem, Position)>, usize), DatabaseError> {
+    let select = format!(
+        "{} WHERE id = ANY (ARRAY(SELECT value ->> 0 FROM jsonb_array_elements($1::jsonb)))",
+        row::select(Order::ID)
+    );
     let values = Values::of(&[&value::keys(ids.iter())?])?;
     let rows: Vec<ListedRow> = store.session().await?.run_composed(select, values).await?.all()?;
     let size_max = row::size_max(&rows);

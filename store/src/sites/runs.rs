@@ -1,8 +1,7 @@
 //! Notes the start and the end of runs. The transaction must hold the lock of the changes.
 
 use symphony_model::{
-    alert::Envelope,
-    records::MailText,
+    alert::{Channel, Notice},
     run::{Condition, RunResult, SiteRuns},
 };
 use symphony_protocols::sql::DatabaseError;
@@ -49,22 +48,22 @@ pub(crate) async fn judge(write: &mut Write, site: &str, runs: &SiteRuns) -> Res
     write.session.run(JUDGE, &[&site, &condition, &overdue_at_ms]).await.map(drop)
 }
 
-/// Stores the result of a run, unless it is known or a later run has ended. Adds the mail `turned` if the site has broken
+/// Stores the result of a run, unless it is known or a later run has ended. Reports `turned` if the site has broken
 /// or recovered with it.
 pub(crate) async fn finish(
     write: &mut Write,
     site: &str,
     started_at_ms: i64,
     result: &RunResult,
-    turned: Option<(MailText, Envelope)>,
+    turned: Option<Notice>,
 ) -> Result<(), DatabaseError> {
     let before = read(&mut write.session, site).await?.unwrap_or_default();
     let Some(runs) = before.finished(started_at_ms, result, write.now_ms) else { return Ok(()) };
     let result = value::json(result)?;
     write.session.run(FINISH, &[&site, &started_at_ms, &result, &runs.stored_at_ms, &runs.summary_due_at_ms]).await?;
     judge(write, site, &runs).await?;
-    if let Some((text, envelope)) = turned.filter(|_| before.is_broken() != runs.is_broken()) {
-        outbox::insert(write, &text.with_key(format!("site-{site:.100}-{started_at_ms}")), &envelope).await?;
+    if let Some(notice) = turned.filter(|_| before.is_broken() != runs.is_broken()) {
+        outbox::report(write, &format!("site-{site:.100}-{started_at_ms}"), &notice, &Channel::default()).await?;
     }
     Ok(())
 }

@@ -203,7 +203,8 @@ async fn filled(url: &str) -> (Database, AnyConnection) {
     database.give_up_file(&leader.token, &state("/b", 1), "too large").await.unwrap();
     database.keep_letters(&[letter("m", None)]).await.unwrap();
     let mut session = AnyConnection::connect(url).await.unwrap();
-    let rows = "INSERT INTO preferences VALUES ('n', '1'); INSERT INTO credentials VALUES ('h', 'token', 'n', 0, NULL)";
+    let rows = "INSERT INTO preferences VALUES ('n', '1'); INSERT INTO credentials VALUES ('h', 'token', 'n', 0, NULL); \
+                INSERT INTO matches VALUES ('i', 'p')";
     let end = if is_sqlite(url) { "DELETE FROM token; COMMIT" } else { "COMMIT" };
     execute(&mut session, &format!("BEGIN; {}; {rows}; {end}", carry(url, 5, 1))).await.unwrap();
     (database, session)
@@ -240,7 +241,7 @@ async fn all_rows(session: &mut AnyConnection) -> Vec<i64> {
     for table in written
         .into_iter()
         .chain(others)
-        .chain(["list_links", "last_lists", "preferences", "credentials"])
+        .chain(["list_links", "last_lists", "preferences", "credentials", "matches"])
         .chain(definitions)
     {
         let count = AssertSqlSafe(format!("SELECT COUNT(*) FROM {table}"));

@@ -2,7 +2,10 @@
 
 use lettre::{
     Message,
-    message::{Mailbox, MultiPart},
+    message::{
+        Mailbox, MultiPart,
+        header::{HeaderName, HeaderValue},
+    },
 };
 use sha2::{Digest as _, Sha256};
 
@@ -56,7 +59,7 @@ pub(super) fn message(
 ) -> Result<Message, MailError> {
     let mut builder = Message::builder()
         .from(from.clone())
-        .subject(line(&mail.subject, SUBJECT_LEN_MAX))
+        .raw_header(subject(line(&mail.subject, SUBJECT_LEN_MAX)))
         .message_id(Some(message_id(from, mail)?));
     for recipient in to {
         builder = builder.to(recipient.clone());
@@ -66,6 +69,31 @@ pub(super) fn message(
     builder
         .multipart(MultiPart::alternative_plain_html(plain, html))
         .map_err(|error| MailError::Invalid(error.to_string()))
+}
+
+/// Returns the header with a subject. lettre leaves a text that looks like an encoded word (RFC 2047) as it is, and a mail
+/// program would decode it. So such a subject is encoded as a whole.
+fn subject(text: String) -> HeaderValue {
+    let name = HeaderName::new_from_ascii_str("Subject");
+    if !text.contains("=?") {
+        return HeaderValue::new(name, text);
+    }
+    let mut words = vec![String::new()];
+    for char in text.chars() {
+        let bytes = char.to_string().into_bytes();
+        let encoded = if char.is_ascii_alphanumeric() {
+            char.into()
+        } else {
+            bytes.iter().map(|it| format!("={it:02X}")).collect::<String>()
+        };
+        // A line has at most 76 characters, and a word holds whole characters.
+        match words.last_mut().filter(|word| word.len() + encoded.len() <= 54) {
+            Some(word) => word.push_str(&encoded),
+            None => words.push(encoded),
+        }
+    }
+    let words: Vec<_> = words.iter().map(|word| format!("=?utf-8?q?{word}?=")).collect();
+    HeaderValue::dangerous_new_pre_encoded(name, text, words.join("\r\n "))
 }
 
 /// Returns the text as an HTML page, with all markup escaped.
@@ -122,6 +150,14 @@ mod tests {
         let marked = mail("1", "File a\u{202e}vsc.exe", "a\u{2067}b\u{200f}");
         let message = String::from_utf8(formatted("", &marked)).unwrap();
         assert!(message.contains("Subject: File avsc.exe\r\n") && message.contains("\r\n\r\nab\r\n"), "{message}");
+    }
+
+    #[test]
+    fn a_subject_that_looks_encoded_is_encoded_itself() {
+        let message = String::from_utf8(formatted("", &mail("1", "Lamp =?utf-8?q?=E2=80=AE?= für 5 €", ""))).unwrap();
+        let subject = "Subject: =?utf-8?q?Lamp=20=3D=3Futf=2D8=3Fq=3F=3DE2=3D80=3DAE=3F=3D=20f?=\r\n \
+                       =?utf-8?q?=C3=BCr=205=20=E2=82=AC?=\r\n";
+        assert!(message.contains(subject), "{message}");
     }
 
     fn header_names(message: &[u8]) -> Vec<String> {

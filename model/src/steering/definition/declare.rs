@@ -180,11 +180,14 @@ impl Catalog {
         else {
             return Ok(());
         };
-        // A rule that was printed as TOML has the placeholder, and keeps its webhook.
+        // A rule that was printed as TOML has the placeholder, and keeps its webhook and its channels.
         if let Some(webhook) = settings.get_mut("webhook").filter(|webhook| *webhook == PLACEHOLDER)
             && let Some(kept) = row.settings.get("webhook")
         {
             webhook.clone_from(kept);
+        }
+        if let Some(urls) = settings.get_mut("notify") {
+            crate::alert::destination::reveal(urls, row.settings.get("notify"));
         }
         row.place = order;
         row.contents.retain(|known| *known != content);

@@ -57,6 +57,7 @@ pub struct DefinitionQuery {
     /// `next` of the previous page.
     pub cursor: Option<String>,
     /// Rows on a page, 1 to 200. The default is 50.
+    #[schemars(range(min = 1, max = 200))]
     pub limit: Option<u32>,
 }
 

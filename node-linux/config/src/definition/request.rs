@@ -2,6 +2,7 @@
 
 use serde_json::{Map, Value, json};
 use symphony_model::{
+    alert::destination,
     feed::FeedSettings,
     steering::definition::{Kind, PLACEHOLDER, file_name},
 };
@@ -85,6 +86,12 @@ fn keep_secrets(keys: &mut Map<String, Value>, before: &Value) -> Result<(), Str
     };
     for key in ["proxy", "webhook"] {
         keys.get_mut(key).map_or(Ok(()), |value| keep(key, value, before.get(key)))?;
+    }
+    if let Some(urls) = keys.get_mut("notify") {
+        destination::reveal(urls, before.get("notify"));
+        if urls.to_string().contains(PLACEHOLDER) {
+            return Err("notify: a hidden URL is not one of this rule; give it again".into());
+        }
     }
     if let (Some(url), Some(Value::String(kept))) = (keys.get_mut("url"), before.get("url"))
         && *url == without_query(kept)

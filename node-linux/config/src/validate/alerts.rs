@@ -2,10 +2,13 @@
 
 use std::collections::BTreeSet;
 
-use symphony_model::steering::definition::PLACEHOLDER;
+use symphony_model::{alert::Destination, steering::definition::PLACEHOLDER};
 
 use super::{Check, text};
 use crate::{AlertSettings, path::Path};
+
+/// Most channels of a rule.
+const CHANNELS_MAX: usize = 20;
 
 pub(super) fn check(check: &mut Check<'_>, alerts: &[AlertSettings]) {
     let mut names = BTreeSet::new();
@@ -41,6 +44,14 @@ pub(super) fn check(check: &mut Check<'_>, alerts: &[AlertSettings]) {
         check.require(has_event, &path, message);
         for (index, address) in settings.to.iter().enumerate() {
             check.accept(text::mail_address(address), &path.key("to").index(index));
+        }
+        let urls = (1..).zip(&rule.channel.notify).filter(|(_, url)| !url.contains(PLACEHOLDER));
+        for (place, reason) in urls.filter_map(|(place, url)| Some((place, Destination::of_url(url).err()?))) {
+            let place = if settings.notify.len() > 1 { format!("number {place}: ") } else { String::new() };
+            check.secret_problem(&path.key("notify"), place + &reason);
+        }
+        if settings.notify.len() > CHANNELS_MAX {
+            check.secret_problem(&path.key("notify"), format!("a rule has at most {CHANNELS_MAX} channels"));
         }
         if let Some(url) = &rule.channel.webhook {
             // The placeholder stands for the webhook that the database has for this rule.

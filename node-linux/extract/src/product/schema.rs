@@ -327,6 +327,7 @@ impl<'a> Graph<'a, '_> {
         entry.add("sku", sku, self.source);
         entry.detail.clone_from(&code);
         entry.add("gtin", code, self.source);
+        entry.add("mpn", self.text(node, "mpn"), self.source);
         entry.add("brand", brand.filter(|it| !it.starts_with("http")), self.source);
         entry.add("image", image.or_else(|| self.address(node, "image")), self.source);
         entry

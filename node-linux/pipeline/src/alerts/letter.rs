@@ -1,9 +1,12 @@
-//! A mail as text and as HTML.
+//! A mail as text, as HTML, and as a message for a service.
 
 use std::fmt::Write as _;
 
 use maud::{DOCTYPE, Markup, html};
-use symphony_model::{alert::Envelope, records::MailText};
+use symphony_model::{
+    alert::{Envelope, Message, MessageLine, Notice},
+    records::MailText,
+};
 use url::Url;
 
 const BODY: &str = "font: 15px/1.5 system-ui, sans-serif; max-width: 44em; margin: 0; padding: 16px";
@@ -38,6 +41,33 @@ impl Letter {
     pub(super) fn to(self, to: &[String]) -> (MailText, Envelope) {
         let envelope = Envelope { to: to.to_vec(), html: Some(self.html().into_string()), webhook: None };
         (MailText { body: self.text(), subject: self.subject }, envelope)
+    }
+
+    /// Returns the mail and the message about a problem.
+    pub(super) fn notice(self) -> Notice {
+        let paragraphs = self.paragraphs.iter().map(|text| MessageLine { text: text.clone(), url: None });
+        let links = self.notes.iter().filter(|(.., url)| url.is_some());
+        let links = links.map(|(_, label, url)| MessageLine { text: format!("{label}:"), url: url.clone() });
+        let lines = paragraphs.chain(self.entries.iter().map(Entry::line)).chain(links).collect();
+        let page = self.notes.iter().find_map(|(.., url)| url.clone());
+        let message = Message { title: self.subject.clone(), lines, unlisted: 0, page };
+        let (text, Envelope { html, .. }) = self.to(&[]);
+        Notice { text, html, message }
+    }
+
+    /// Returns the message about `total` changes. A single item gives it its title.
+    pub(super) fn message(self, total: u64) -> Message {
+        let (unlisted, page) =
+            (total.saturating_sub(self.entries.len() as u64), self.notes.into_iter().find_map(|it| it.2));
+        match self.entries.as_slice() {
+            [entry] if unlisted == 0 => {
+                let lines = vec![MessageLine { text: format!("{} ({})", entry.news, entry.site), ..entry.line() }];
+                Message { title: entry.title.clone(), lines, unlisted, page }
+            }
+            entries => {
+                Message { title: self.subject, lines: entries.iter().map(Entry::line).collect(), unlisted, page }
+            }
+        }
     }
 
     fn text(&self) -> String {
@@ -86,6 +116,12 @@ impl Entry {
     /// Returns the address if it is one of the web. Others, such as `javascript:`, are left out.
     fn shop(&self) -> Option<Url> {
         Url::parse(&self.url).ok().filter(|url| matches!(url.scheme(), "http" | "https"))
+    }
+
+    /// The row of a price list has no address, so it leads to its page.
+    fn line(&self) -> MessageLine {
+        let url = self.shop().map(String::from).or_else(|| self.page.clone());
+        MessageLine { text: format!("{}: {} ({})", self.title, self.news, self.site), url }
     }
 
     fn row(&self) -> Markup {

@@ -21,23 +21,22 @@ const PARTS_MAX: usize = 4;
 #[derive(Debug)]
 pub struct Line<'a> {
     pub(super) change: &'a Change,
+    /// The site of the rule's `cheaper_than`.
+    rival: Option<&'a str>,
 }
 
 impl<'a> Line<'a> {
-    /// Returns the line of a change.
-    pub fn new(change: &'a Change) -> Self {
-        Self { change }
+    /// Returns the line of a change, for a rule whose `cheaper_than` is `rival`.
+    pub fn new(change: &'a Change, rival: Option<&'a str>) -> Self {
+        Self { change, rival }
     }
 
     /// Returns the lines of changes, with the best news first: falls of prices by their size, then returns to stock.
-    pub(super) fn ranked(changes: &'a [Change]) -> Vec<Self> {
-        let mut lines: Vec<_> = changes.iter().map(Self::new).collect();
-        lines.sort_by_cached_key(|Self { change: Change { kind, values, id, .. } }| {
-            let price_change = values.price_change().unwrap_or_default();
-            let turn = turn(values);
-            let is_back = *kind == ChangeKind::Back || turn == Some(Stock::InStock);
-            let is_plain = *kind == ChangeKind::Changed && turn.is_none() && values.prices().is_none();
-            (price_change.min(0), !is_back, is_plain, *kind == ChangeKind::New, Reverse(price_change), *id)
+    pub(super) fn ranked(changes: &'a [Change], rival: Option<&'a str>) -> Vec<Self> {
+        let mut lines: Vec<_> = changes.iter().map(|change| Self::new(change, rival)).collect();
+        lines.sort_by_cached_key(|Self { change: change @ Change { kind, values, id, .. }, .. }| {
+            let is_plain = *kind == ChangeKind::Changed && turn(values).is_none() && values.prices().is_none();
+            (change.rank(), is_plain, *kind == ChangeKind::New, Reverse(values.price_change().unwrap_or_default()), *id)
         });
         lines
     }
@@ -70,7 +69,7 @@ impl<'a> Line<'a> {
                     .into_iter()
                     .chain(price)
                     .chain(stock)
-                    .chain(rivals(values))
+                    .chain(self.rivals())
                     .collect::<Vec<_>>()
                     .join(", ");
             }
@@ -87,13 +86,31 @@ impl<'a> Line<'a> {
         if !parts.is_empty() && values.prices().is_none() && values.stock != Some(Stock::OutOfStock) {
             parts.extend(price);
         }
-        parts.extend(rivals(values));
+        parts.extend(self.rivals());
+        let kept = parts.len().max(PARTS_MAX - 1);
         parts.extend(other_fields(values));
-        if parts.len() > PARTS_MAX {
-            let more = parts.split_off(PARTS_MAX - 1).len();
+        if parts.len() > kept + 1 {
+            let more = parts.split_off(kept).len();
             parts.push(format!("and {more} more fields"));
         }
         parts.join(", ")
+    }
+
+    /// Returns the offers that the item has passed. If the rule's site is one of the two, both are named with their prices.
+    fn rivals(&self) -> Vec<String> {
+        let Change { site, values, .. } = self.change;
+        let named = |site: &str, price: &Money| format!("{} ({})", shorten(site, VALUE_LEN_MAX), plain(price));
+        let cheapest = |offers: &[Offer], only: Option<&str>| {
+            let offers = offers.iter().filter(|offer| only.is_none_or(|site| offer.site == site));
+            offers.min_by_key(|offer| offer.price.micros()).map(|offer| named(&offer.site, &offer.price))
+        };
+        let passed = |only| cheapest(&values.undercuts, only).map(|offer| format!("cheaper than {offer}"));
+        let passed_by = cheapest(&values.undercut_by, None).map(|offer| format!("dearer than {offer}"));
+        let of_rule = self.rival.and_then(|rival| if rival == site { passed_by.clone() } else { passed(Some(rival)) });
+        match of_rule.zip(values.price.as_ref()) {
+            Some((comparison, price)) => vec![format!("{} is {comparison}", named(site, price))],
+            None => passed(None).into_iter().chain(passed_by).collect(),
+        }
     }
 }
 
@@ -106,16 +123,6 @@ impl fmt::Display for Line<'_> {
 /// Returns the new stock if it differs from the last known one.
 fn turn(values: &ChangedValues) -> Option<Stock> {
     values.stock.filter(|stock| *stock != values.old_stock.unwrap_or(Stock::InStock))
-}
-
-/// Returns the cheapest offer that the item has passed, and the cheapest that has passed it.
-fn rivals(values: &ChangedValues) -> impl Iterator<Item = String> {
-    let cheapest = |offers: &[Offer]| {
-        let offer = offers.iter().min_by_key(|offer| offer.price.micros())?;
-        Some(format!("{} ({})", shorten(&offer.site, VALUE_LEN_MAX), plain(&offer.price)))
-    };
-    let passed = cheapest(&values.undercuts).map(|offer| format!("cheaper than {offer}"));
-    passed.into_iter().chain(cheapest(&values.undercut_by).map(|offer| format!("dearer than {offer}")))
 }
 
 fn price_move(old: &Money, new: &Money) -> String {
@@ -202,7 +209,7 @@ pub(super) mod tests {
             (Gone, offer("€5", 1), offer("€5", 1), "gone, last at €5"),
             (Back, offer("€5", 1), offer("€5", 1), "back on offer, €5"),
         ] {
-            assert_eq!(Line::new(&change(kind, "Oak table", old, new)).to_string(), format!("Oak table: {news}"));
+            assert_eq!(Line::new(&change(kind, "Oak table", old, new), None).to_string(), format!("Oak table: {news}"));
         }
     }
 
@@ -212,9 +219,21 @@ pub(super) mod tests {
         new["_doubts"] =
             json!({"price": {"reason": "declared", "value": new["price"], "other": offer("€249", 1)["price"]}});
         assert_eq!(
-            Line::new(&change(ChangeKind::Changed, "Oak table", offer("€249", 1), new)).news(),
+            Line::new(&change(ChangeKind::Changed, "Oak table", offer("€249", 1), new), None).news(),
             "€249 → €199, −20 % (in doubt: the page shows €199, but its data say €249)"
         );
+    }
+
+    #[test]
+    fn an_undercut_names_the_site_of_the_rule_and_both_prices() {
+        let of =
+            |site: &str, price: &str| Offer { site: site.into(), item_id: "b".into(), price: price.parse().unwrap() };
+        let mut fall = change(ChangeKind::Back, "Mirror", offer("€54", 0), offer("€39", 1));
+        fall.values.undercuts = vec![of("other", "€42"), of("mine", "€46")];
+        assert!(Line::new(&fall, Some("mine")).news().contains("shop (€39) is cheaper than mine (€46)"));
+        let mut rise = change(ChangeKind::Changed, "Mirror", offer("€39", 1), offer("€54", 1));
+        rise.values.undercut_by = fall.values.undercuts;
+        assert!(Line::new(&rise, Some("shop")).news().ends_with("shop (€54) is dearer than other (€42)"));
     }
 
     #[test]
@@ -222,7 +241,7 @@ pub(super) mod tests {
         let changes = [("rise", "€6", 1), ("stock", "€5", 2), ("small", "€4", 1), ("large", "€1", 1)]
             .map(|(title, price, stock)| change(ChangeKind::Changed, title, offer("€5", 1), offer(price, stock)));
         assert_eq!(
-            Line::ranked(&changes).iter().map(Line::title).collect::<Vec<_>>(),
+            Line::ranked(&changes, None).iter().map(Line::title).collect::<Vec<_>>(),
             ["large", "small", "rise", "stock"]
         );
     }

@@ -1,9 +1,8 @@
 //! The wording of what became of a price list, for its mail and its page.
 
 use symphony_model::{
-    alert::Envelope,
+    alert::Notice,
     feed::{LastList, ListEffect, ListState, PriceList},
-    records::MailText,
 };
 
 use super::{Notices, letter::Letter, line::shorten, many};
@@ -58,8 +57,8 @@ fn why_held(list: &PriceList) -> String {
 }
 
 impl Notices {
-    /// Returns the mail about a list, unless all of it is stored and it has no doubt that the `last` one lacked.
-    pub(crate) fn of_list(&self, list: &PriceList, last: Option<&LastList>) -> Option<(MailText, Envelope)> {
+    /// Returns the notice about a list, unless all of it is stored and it has no doubt that the `last` one lacked.
+    pub(crate) fn of_list(&self, list: &PriceList, last: Option<&LastList>) -> Option<Notice> {
         let PriceList { report, settings, .. } = list;
         // A link may give a new file every hour, in which the supplier has not corrected the rows.
         let are_rows_known = list.is_from_link() && last.is_some_and(|last| last.had_bad_rows_of(report));
@@ -87,6 +86,6 @@ impl Notices {
         notes.extend((list.state == ListState::Held).then(|| (String::new(), "Problems", self.link("/app/problems"))));
         let subject = format!("{} {news} ({})", shorten(list.file_name(), 80), settings.name);
         let reason = format!("Symphony sent this because {} belongs to the feed \"{}\".", list.path, settings.name);
-        Some(Letter { subject, paragraphs, notes, reason, ..Letter::default() }.to(&[]))
+        Some(Letter { subject, paragraphs, notes, reason, ..Letter::default() }.notice())
     }
 }

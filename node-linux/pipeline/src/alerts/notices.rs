@@ -2,8 +2,9 @@
 
 use serde_json::json;
 use symphony_model::{
-    alert::{Alert, Channel, Envelope},
+    alert::{Alert, Channel, Envelope, Notice},
     change::{ChangeKind, ChangeSummary},
+    item::Item,
     records::MailText,
     run::RunResult,
     text::with_separators,
@@ -12,6 +13,7 @@ use symphony_store::{Bundle, RunSummary};
 use url::form_urlencoded::byte_serialize;
 
 use super::{
+    inert,
     letter::{Entry, Letter},
     line::{Line, shorten},
 };
@@ -39,23 +41,30 @@ impl Notices {
         Self { pages: pages.trim_end_matches('/').to_owned() }
     }
 
-    /// Returns the mail, or the request to a webhook, with the alerts of a channel.
+    /// Returns the mail, or the request to a webhook or a service, with the alerts of a channel.
     pub fn of_alerts(&self, channel: &Channel, bundle: Bundle) -> (MailText, Envelope) {
         let changes = match bundle {
             Bundle::Webhook(alerts) => return self.request(channel, &alerts),
             Bundle::Mail(changes) => changes,
         };
+        let letter = self.list(&changes, channel.rival.as_deref(), LISTED_MAX, "/app/changes");
+        if let Some(destination) = &channel.destination {
+            let subject =
+                format!("{}: {}", many(changes.total(), "change"), letter.entries.first().map_or("", |it| &it.title));
+            let subject = if is_all_new(&changes) { letter.subject.clone() } else { format!("{subject}, and more") };
+            return Letter { subject, ..letter }.message(changes.total()).to(destination);
+        }
         let reason = match channel.rule.as_str() {
             "" => "Symphony sent this because of a watch on the item's page, where you can also remove it.".to_owned(),
             rule => format!("Symphony sent this because of the rule \"{rule}\"."),
         };
-        Letter { reason, ..self.list(&changes, LISTED_MAX, "/app/changes") }.to(&channel.to)
+        Letter { reason, ..letter }.to(&channel.to)
     }
 
     /// Returns the mail about the changes of a run.
     pub(crate) fn of_run(&self, RunSummary { site, result, changes, .. }: &RunSummary) -> (MailText, Envelope) {
         let listed_max = if is_all_new(changes) { LISTED_NEW_MAX } else { LISTED_MAX };
-        let mut letter = self.list(changes, listed_max, &format!("/app/changes?site={}", encoded(site)));
+        let mut letter = self.list(changes, None, listed_max, &format!("/app/changes?site={}", encoded(site)));
         letter.subject = format!("{} ({site})", letter.subject);
         letter.paragraphs = vec![format!("{site}: {}.", counts(changes))];
         if let Some(result) = result {
@@ -71,8 +80,8 @@ impl Notices {
         letter.to(&[])
     }
 
-    /// Returns the mail about a site that has broken or recovered with this result.
-    pub(crate) fn of_site(&self, site: &str, result: &RunResult) -> (MailText, Envelope) {
+    /// Returns the notice about a site that has broken or recovered with this result.
+    pub(crate) fn of_site(&self, site: &str, result: &RunResult) -> Notice {
         let findings = result.findings.iter().filter(|finding| finding.broken).take(FINDINGS_MAX);
         let findings: Vec<_> = findings.map(|finding| shorten(&finding.text, FINDING_LEN_MAX)).collect();
         let (subject, intro) = match findings.first() {
@@ -92,12 +101,39 @@ impl Notices {
             reason: "Symphony sends this when a site breaks, and when it recovers.".to_owned(),
             ..Letter::default()
         };
-        letter.to(&[])
+        letter.notice()
+    }
+
+    /// Returns the notice about tracked products that a run could not read, although their site works.
+    pub(crate) fn of_unread(&self, site: &str, items: &[&Item], result: &RunResult) -> Notice {
+        let entry = |item: &&Item| Entry {
+            title: shorten(if item.title.trim().is_empty() { &item.url } else { &item.title }, 80),
+            news: "its page fails, or no longer shows it".to_owned(),
+            site: site.to_owned(),
+            url: item.url.clone(),
+            page: self.item_page(&item.id),
+        };
+        let entries: Vec<_> = items.iter().take(LISTED_MAX).map(entry).collect();
+        let what = match entries.as_slice() {
+            [entry] => entry.title.clone(),
+            _ => many(items.len() as u64, "tracked product"),
+        };
+        let findings = result.findings.iter().take(3).map(|finding| shorten(&finding.text, FINDING_LEN_MAX));
+        let intro = format!("The rest of {site} works. Until this is repaired, no alert tells of a new price.");
+        let letter = Letter {
+            subject: format!("{what} can no longer be read ({site})"),
+            paragraphs: [intro].into_iter().chain(findings).collect(),
+            entries,
+            notes: vec![(String::new(), "Sites", self.link("/app/sites"))],
+            reason: "Symphony sends this once for a product that has a watch, or whose address you have added."
+                .to_owned(),
+        };
+        letter.notice()
     }
 
     /// Returns a letter with the best news first. `all` is the page that has the others.
-    fn list(&self, changes: &ChangeSummary, listed_max: usize, all: &str) -> Letter {
-        let (total, mut lines) = (changes.total(), Line::ranked(&changes.first));
+    fn list(&self, changes: &ChangeSummary, rival: Option<&str>, listed_max: usize, all: &str) -> Letter {
+        let (total, mut lines) = (changes.total(), Line::ranked(&changes.first, rival));
         let subject = match (lines.first(), total) {
             (Some(line), 1) => line.to_string(),
             (Some(line), _) if !is_all_new(changes) => {
@@ -124,7 +160,8 @@ impl Notices {
     }
 
     fn request(&self, channel: &Channel, alerts: &[Alert]) -> (MailText, Envelope) {
-        let lines: Vec<_> = alerts.iter().map(|alert| Line::new(&alert.change).to_string()).collect();
+        let line = |alert: &Alert| inert::text(&Line::new(&alert.change, channel.rival.as_deref()).to_string());
+        let lines: Vec<_> = alerts.iter().map(line).collect();
         let entries = alerts.iter().zip(&lines).map(|(Alert { events, change }, line)| {
             json!({"events": events, "text": line, "page": self.item_page(&change.item_id), "change": change})
         });

@@ -2,6 +2,7 @@
 
 use std::error::Error;
 
+use futures_util::future::join_all;
 use serde_json::json;
 use symphony_model::{
     alert::{Alert, Channel},
@@ -16,26 +17,59 @@ use symphony_store::Bundle;
 
 use super::{Notices, webhook::WebhookClient};
 
-/// Sends `alert`, or else an invented one. Returns where it went. `mail` is the mail server, or why there is none.
+/// The mail server, or why there is none, and the certificates.
+pub type Ways<'a> = (Result<MailSettings, &'static str>, &'a Tls);
+
+/// Sends `alert`, or else an invented one, to each of the [split](Channel::split) channels. Returns where it went.
+///
+/// # Errors
+/// The reasons of all that have failed, and where it did go.
 pub async fn send(
-    (mail, tls): (Result<MailSettings, &'static str>, &Tls),
+    ways: Ways<'_>,
     notices: &Notices,
-    channel: &Channel,
+    channels: &[Channel],
     alert: Option<&Alert>,
-) -> Result<String, Box<dyn Error + Send + Sync>> {
-    let mut alert = alert.cloned().map_or_else(invented, Ok)?;
+) -> Result<String, String> {
+    let mut alert = alert.cloned().map_or_else(invented, Ok).map_err(|error| error.to_string())?;
     // A receiver must not take the sample for a change that it has to act on.
     alert.change.id = 0;
+    let (mut sent, mut failures) = (Vec::new(), Vec::new());
+    for outcome in
+        join_all(channels.iter().map(|channel| send_one(ways.clone(), notices, channel, alert.clone()))).await
+    {
+        match outcome {
+            Ok(outcome) => sent.push(outcome),
+            Err(error) => failures.push(error.to_string()),
+        }
+    }
+    sent.dedup();
+    if failures.is_empty() {
+        return Ok(sent.join(", and "));
+    }
+    failures.extend((!sent.is_empty()).then(|| format!("it was {}", sent.join(", and "))));
+    Err(failures.join("; "))
+}
+
+async fn send_one(
+    (mail, tls): Ways<'_>,
+    notices: &Notices,
+    channel: &Channel,
+    mut alert: Alert,
+) -> Result<String, Box<dyn Error + Send + Sync>> {
     let id = format!("sample-{}", now_ms());
     if let Some(url) = &channel.webhook {
         let (request, _) = notices.of_alerts(channel, Bundle::Webhook(vec![alert]));
         WebhookClient::new(tls)?.post(url, &id, request.body).await?;
         return Ok("posted to the webhook".to_owned());
     }
-    let settings = mail?;
+    alert.change.values.title.insert_str(0, if channel.destination.is_some() { "Sample: " } else { "" });
     let changes = ChangeSummary { counts: [(alert.change.kind, 1)].into(), first: vec![alert.change] };
     let (text, envelope) = notices.of_alerts(channel, Bundle::Mail(changes));
-    let mail = OutgoingMail { id, subject: format!("Sample: {}", text.subject), text: text.body };
+    if let Some(destination) = &channel.destination {
+        WebhookClient::new(tls)?.post(&destination.address(), &id, text.body).await?;
+        return Ok(format!("sent to {}", destination.service.name()));
+    }
+    let (settings, mail) = (mail?, OutgoingMail { id, subject: format!("Sample: {}", text.subject), text: text.body });
     Mailer::with_tls(&settings, tls)?
         .send_except(&mail, &envelope.to, envelope.html.as_deref(), &[])
         .await?

@@ -156,6 +156,7 @@ impl<T> Selection<T> {
 #[serde(deny_unknown_fields)]
 struct Limit {
     /// Most entries, 1 to 1000. The default is 50.
+    #[schemars(range(min = 1, max = Limit::MAX))]
     limit: Option<u16>,
 }
 

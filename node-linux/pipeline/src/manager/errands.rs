@@ -11,7 +11,7 @@ use axum::{
 use futures_util::future::BoxFuture;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
+use serde_json::{Map, Value};
 use symphony_client::WebClient;
 use symphony_config::{AlertSettings, Config, Site, definition::checked, list_link, mail_client};
 use symphony_model::{
@@ -80,8 +80,10 @@ pub(super) struct Errands {
 /// Whom a sample goes to.
 #[derive(Deserialize, JsonSchema)]
 struct SampleRequest {
-    /// Name of a rule; none for the usual recipients.
+    /// Name of a rule. Without this and `channel`, the usual recipients get a mail.
     rule: Option<String>,
+    /// Name of one of the usual channels.
+    channel: Option<String>,
 }
 
 /// A sample that was accepted.
@@ -126,7 +128,7 @@ pub(crate) fn describe() -> Vec<Operation> {
         .takes::<SettingsRequest>(),
         Operation::change::<SentSample>("post", samples, "Send an invented alert")
             .takes::<SampleRequest>()
-            .fails(404, "There is no such rule.")
+            .fails(404, "There is no such rule or channel.")
             .fails(424, "There is no mail server, or the receiver does not take it."),
     ]
 }
@@ -167,16 +169,24 @@ async fn link(
 
 async fn send(
     State(errands): State<Arc<Errands>>,
-    JsonBody(SampleRequest { rule }): JsonBody<SampleRequest>,
+    JsonBody(keys): JsonBody<Map<String, Value>>,
 ) -> Result<Json<SentSample>, Problem> {
     let Errands { config, tls, database, .. } = &*errands;
-    let channel = match rule {
-        Some(name) => {
+    // By itself, serde would take a list for the struct too.
+    let request = SampleRequest::deserialize(keys).map_err(|error| Problem::unprocessable(error.to_string()))?;
+    let usual = database.usual_channels().await.map_err(|error| failure::of_read(&error))?;
+    let channels = match (request.rule, request.channel) {
+        (Some(name), _) => {
             let stored = errands.stored(Kind::Rule, &name).await?.and_then(|it| AlertSettings::deserialize(it).ok());
             let rule = stored.ok_or_else(|| Problem::not_found(format!("there is no rule {name:?}")))?.rule(0);
-            Channel { rule: name, ..rule.channel }
+            Channel { rule: name, ..rule.channel }.split(usual.iter().filter(|it| it.alerts), Duration::ZERO)
         }
-        None => Channel { rule: "test".to_owned(), ..Channel::default() },
+        (None, Some(name)) => {
+            let url = usual.into_iter().find(|it| it.name == name).map(|it| it.url);
+            let url = url.ok_or_else(|| Problem::not_found(format!("there is no channel {name:?}")))?;
+            Channel { notify: vec![url], ..Channel::default() }.split([].into_iter(), Duration::ZERO)
+        }
+        (None, None) => vec![Channel { rule: "test".to_owned(), ..Channel::default() }],
     };
     let stored = tokio::try_join!(database.preference(MailServer::NAME), database.preference(General::NAME));
     let (server, general): (Option<MailServer>, Option<General>) = stored.map_err(|error| failure::of_read(&error))?;
@@ -184,8 +194,8 @@ async fn send(
     let mail = mail.map(|mail| MailSettings { timeout: SAMPLE_TIMEOUT, ..mail });
     let mail = mail.ok_or("there is no mail server; name one on the page Settings");
     let pages = config.web.public_url.clone().or(general.and_then(|general| general.public_url));
-    match sample::send((mail, tls), &Notices::new(&pages.unwrap_or_default()), &channel, None).await {
+    match sample::send((mail, tls), &Notices::new(&pages.unwrap_or_default()), &channels, None).await {
         Ok(outcome) => Ok(Json(SentSample { outcome })),
-        Err(error) => Err(Problem::new(StatusCode::FAILED_DEPENDENCY).with_detail(error.to_string())),
+        Err(reason) => Err(Problem::new(StatusCode::FAILED_DEPENDENCY).with_detail(reason)),
     }
 }

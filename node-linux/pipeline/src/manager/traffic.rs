@@ -21,6 +21,7 @@ use super::{
     leader_api::no_leader,
     route::{Route, SUPERSEDED},
 };
+use crate::web::{comparison, steering};
 
 /// `Retry-After` while no leader is known.
 const RETRY_AFTER: Duration = Duration::from_secs(1);
@@ -34,10 +35,10 @@ pub(super) struct Traffic {
 }
 
 impl Traffic {
-    /// Returns the routes `/app/…` for any method, `/`, and those of sites, feeds, rules and settings.
+    /// Returns the routes `/app/…` for any method, `/`, and those of sites, feeds, rules, settings and comparisons.
     pub(super) fn routes(self) -> Router {
         let paths = Kind::ALL.into_iter().flat_map(|kind| [kind.path(), kind.path() + "/{*path}"]);
-        let paths = paths.chain(crate::web::steering::PATHS.map(str::to_owned));
+        let paths = paths.chain(steering::PATHS.into_iter().chain(comparison::PATHS).map(str::to_owned));
         // After a redirect to another host, clients leave the token out.
         let definitions = paths.fold(Router::new(), |router, path| router.route(&path, any(lead)));
         let definitions = definitions.with_state(Self { way: config::RouteMode::Proxy, ..self.clone() });

@@ -1,29 +1,34 @@
-//! Posts the rows of the outbox that go to a webhook. They are claimed, retried and given up as mails are.
+//! Posts the rows of the outbox that go to a webhook or a service. They are claimed, retried and given up as mails are.
 
-use std::time::Duration;
+use std::{sync::Arc, time::Duration};
 
-use futures_util::future::join_all;
 use metrics::counter;
-use symphony_model::records::{ClaimedMail, MailOutcome};
+use symphony_model::{
+    alert::Destination,
+    records::{ClaimedMail, MailOutcome},
+};
 use symphony_protocols::tls::Tls;
 use symphony_store::{DatabaseError, Store};
-use tokio::{sync::OnceCell, time::sleep};
+use tokio::{sync::OnceCell, task::JoinSet, time::sleep};
 use tokio_util::sync::CancellationToken;
 
 use super::{
     mails::{after_temporary_failure, drained, settle},
     route::Route,
 };
-use crate::alerts::webhook::{self, WebhookClient, WebhookError};
+use crate::alerts::{
+    services,
+    webhook::{self, WebhookClient, WebhookError},
+};
 
 /// Time between checks of an empty outbox.
 const EVERY: Duration = Duration::from_secs(1);
-/// Requests at the same time, so that one slow receiver hardly delays the others.
-const AT_ONCE: u32 = 8;
+/// Requests at the same time. One receiver has only a few of them, so those that hang delay no other.
+const AT_ONCE: u32 = 128;
 /// Duration of a claim: longer than a request and storing its outcome.
 const CLAIM_FOR: Duration = webhook::TIMEOUT.saturating_mul(3);
 
-/// Posts alerts to webhooks.
+/// Posts alerts to webhooks and services.
 pub(super) struct Webhooks {
     database: Store,
     route: Route,
@@ -39,27 +44,35 @@ impl Webhooks {
 
     /// Posts until `shutdown`, and finishes the current requests.
     pub(super) async fn run(self, shutdown: CancellationToken) {
-        while let Some(claimed) = shutdown.run_until_cancelled(self.claim()).await {
-            tokio::select! {
-                _ = join_all(claimed.iter().map(|row| self.post(row))) => {}
-                () = drained(&shutdown) => return,
-            }
+        let mut requests = JoinSet::new();
+        shutdown.run_until_cancelled(Arc::new(self).claim(&mut requests)).await;
+        tokio::select! {
+            _ = requests.join_all() => {}
+            () = drained(&shutdown) => {}
         }
     }
 
-    /// Waits for rows that are due, and claims them.
-    async fn claim(&self) -> Vec<ClaimedMail> {
+    /// Claims due rows, as far as there is room for their requests. The end of a request may let the next row go.
+    async fn claim(self: Arc<Self>, requests: &mut JoinSet<()>) {
         loop {
-            if let Some(leader) = self.route.current() {
-                match self.database.claim_webhooks(&leader.token, AT_ONCE, CLAIM_FOR).await {
-                    Ok(claimed) if claimed.is_empty() => {}
-                    Ok(claimed) => return claimed,
+            while requests.try_join_next().is_some() {}
+            let limit = AT_ONCE.saturating_sub(u32::try_from(requests.len()).unwrap_or(AT_ONCE));
+            if let Some(leader) = self.route.current().filter(|_| limit > 0) {
+                match self.database.claim_webhooks(&leader.token, limit, CLAIM_FOR).await {
+                    Ok(rows) => {
+                        for row in rows {
+                            let webhooks = Arc::clone(&self);
+                            requests.spawn(async move { webhooks.post(&row).await });
+                        }
+                    }
                     Err(DatabaseError::Fenced(fence)) => self.route.follow_fence(fence),
                     Err(error) => tracing::debug!(%error, "cannot read the outbox"),
                 }
             }
-            sleep(EVERY).await;
-            self.database.rest().await;
+            tokio::select! {
+                Some(_) = requests.join_next() => {}
+                () = sleep(EVERY) => self.database.rest().await,
+            }
         }
     }
 
@@ -67,15 +80,22 @@ impl Webhooks {
         let ClaimedMail { id, mail, attempts, .. } = row;
         // Without the URL, the row is claimed again when this claim ends.
         let Ok((envelope, _)) = self.database.mail_envelope(*id).await else { return };
+        let address = envelope.webhook.unwrap_or_default();
         let posted = async {
             let client = self.client.get_or_try_init(async || WebhookClient::new(&self.tls)).await?;
-            client.post(&envelope.webhook.unwrap_or_default(), &mail.key, mail.body.clone()).await
+            client.post(&address, &mail.key, mail.body.clone()).await
         };
-        let outcome = match posted.await {
-            Ok(()) => MailOutcome::Sent,
-            Err(error @ WebhookError::Temporary(_)) => after_temporary_failure(error.to_string(), *attempts),
-            Err(error @ WebhookError::Refused(_)) => MailOutcome::Dead { error: error.to_string() },
+        let (outcome, wait) = match posted.await {
+            Ok(()) => (MailOutcome::Sent, None),
+            Err(error @ WebhookError::Temporary { wait, .. }) => {
+                (after_temporary_failure(error.to_string(), *attempts), wait)
+            }
+            Err(error @ WebhookError::Refused { .. }) => (MailOutcome::Dead { error: error.to_string() }, None),
         };
+        // The pause holds for all rows of the receiver, and for all managers.
+        if let Some(pause) = wait.max(Destination::of_address(&address).map(|it| services::gap(it.service))) {
+            settle(*id, || self.database.pause_receiver(*id, pause)).await;
+        }
         let (key, subject) = (&mail.key, &mail.subject);
         let label = match &outcome {
             MailOutcome::Sent => {
@@ -83,7 +103,7 @@ impl Webhooks {
                 "sent"
             }
             MailOutcome::Retry { delay, error } => {
-                tracing::warn!(key, subject, error, ?delay, "cannot post the alerts yet");
+                tracing::warn!(key, subject, error, delay = ?wait.unwrap_or_default().max(*delay), "cannot post the alerts yet");
                 "retried"
             }
             MailOutcome::Dead { error } => {
@@ -98,7 +118,7 @@ impl Webhooks {
 
 #[cfg(test)]
 mod tests {
-    use std::sync::{Arc, Mutex};
+    use std::sync::Mutex;
 
     use axum::{
         Router,
@@ -134,7 +154,7 @@ mod tests {
         database.promote(&leader, crate::wording::new_leader(&leader, None)).await.unwrap();
         let rules = [204, 404, 503].map(|status| {
             let webhook = Some(format!("http://{address}/secret/{status}"));
-            let channel = Channel { rule: status.to_string(), to: Vec::new(), webhook };
+            let channel = Channel { rule: status.to_string(), webhook, ..Channel::default() };
             Rule { channel, events: vec![Event::New], ..Rule::default() }
         });
         let item = json!({"id": "a", "site": "s", "url": "u", "title": "Lamp", "fields": {}, "scraped_at_ms": 1});

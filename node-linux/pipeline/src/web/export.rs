@@ -36,13 +36,18 @@ static EXPORTS: Semaphore = Semaphore::const_new(EXPORTS_MAX);
 /// Longest wait for other exports to end.
 const TURN_WAIT_MAX: Duration = Duration::from_secs(10);
 
-/// Returns the routes below a prefix.
+/// Returns the routes of the lists that managers export too, below a prefix.
 pub(super) fn routes(prefix: &str) -> Router<Store> {
     Router::new()
-        .route(&path::<ItemSelection>(prefix), get(export::<ItemSelection>))
-        .route(&path::<ChangeSelection>(prefix), get(export::<ChangeSelection>))
-        .route(&path::<SiteSelection>(prefix), get(export::<SiteSelection>))
-        .route(&path::<FileSelection>(prefix), get(export::<FileSelection>))
+        .merge(route::<ItemSelection>(prefix))
+        .merge(route::<ChangeSelection>(prefix))
+        .merge(route::<SiteSelection>(prefix))
+        .merge(route::<FileSelection>(prefix))
+}
+
+/// Returns the route of one list.
+pub(super) fn route<L: List + DeserializeOwned>(prefix: &str) -> Router<Store> {
+    Router::new().route(&path::<L>(prefix), get(export::<L>))
 }
 
 /// Describes the routes for OpenAPI.
@@ -59,8 +64,8 @@ fn path<L: List>(prefix: &str) -> String {
     format!("{prefix}/export/{}.{{format}}", L::NAME)
 }
 
-fn operation<L: List + schemars::JsonSchema>() -> Operation {
-    let operation = Operation::new("get", &path::<L>("/v1"), &format!("Export a whole list of {}", L::NAME))
+pub(super) fn operation<L: List + schemars::JsonSchema>() -> Operation {
+    let operation = Operation::new("get", &path::<L>("/v1"), &format!("Export the whole list `{}`", L::NAME))
         .parameter::<ExportFormat>("path", "format", "`csv`, `xlsx` or `jsonl`.")
         .query::<L>();
     ExportFormat::ALL.into_iter().fold(operation, |operation, format| operation.returns_media(format.media_type()))

@@ -72,6 +72,7 @@ pub(super) struct FileQuery {
     /// `next` of the previous page.
     cursor: Option<String>,
     /// Rows on a page, 1 to 200. The default is 50.
+    #[schemars(range(min = 1, max = 200))]
     limit: Option<u32>,
 }
 

@@ -13,6 +13,7 @@ pub(super) static OPENAPI: LazyLock<serde_json::Value> = LazyLock::new(|| {
     let groups = vec![
         ("Items", super::reading::describe().into_iter().chain(items::describe()).collect()),
         ("Changes", [crate::change_feed::describe(), runs::describe()].into_iter().flatten().collect()),
+        ("Comparison", super::comparison::describe()),
         ("Sites, feeds and rules", super::definitions::routes::describe()),
         ("Imports, previews and settings", super::steering::describe()),
         ("Scrapers", work::describe()),

@@ -1,24 +1,24 @@
-//! Turns ended runs and waiting alerts into mails and requests to webhooks, on the leader. Managers send them.
+//! Turns ended runs and waiting alerts into rows of the outbox, on the leader. Managers send them.
 
-use std::{collections::HashMap, time::Duration};
+mod pace;
+
+use std::time::Duration;
 
 use symphony_model::records::Token;
 use symphony_store::{Bundle, DatabaseError, Store};
 use tokio::time::Instant;
 
+use self::pace::Pace;
 use super::{WebState, duty::Duty};
 use crate::alerts::Alerting;
 
 /// Time between searches for alerts that are due.
 const EVERY: Duration = Duration::from_secs(1);
 
-/// Pause of a rule after a mail with several alerts, so that a long burst causes few mails.
-const AFTER_BURST: Duration = Duration::from_secs(15);
-
 /// Fills the outbox while this node leads, until dropped.
 pub(super) async fn run(web: WebState) {
     let mut duty = Duty::new(&web, EVERY, "cannot turn alerts into mails; trying again");
-    let mut paused = HashMap::new();
+    let mut pace = Pace::default();
     loop {
         let token = tokio::select! {
             token = duty.next() => token,
@@ -29,7 +29,7 @@ pub(super) async fn run(web: WebState) {
         };
         // One of the two may keep failing, which must not hold up the other.
         let summaries = close_summaries(&web, &token).await;
-        let has_more = bundle_alerts(&web.database, &web.alerting, &token, &mut paused).await;
+        let has_more = bundle_alerts(&web.database, &web.alerting, &token, &mut pace).await;
         if matches!(summaries, Ok(true)) || matches!(has_more, Ok(true)) {
             duty.hurry();
         }
@@ -49,17 +49,16 @@ async fn close_summaries(web: &WebState, token: &Token) -> Result<bool, Database
     Ok(!summaries.is_empty())
 }
 
-/// Bundles the alerts of each channel that is not `paused`. Returns whether a webhook may have more.
+/// Bundles the alerts of each channel that need not wait. Returns whether a webhook may have more.
 async fn bundle_alerts(
     database: &Store,
     alerting: &Alerting,
     token: &Token,
-    paused: &mut HashMap<String, Instant>,
+    pace: &mut Pace,
 ) -> Result<bool, DatabaseError> {
-    paused.retain(|_, since| since.elapsed() < AFTER_BURST);
     let mut has_more = false;
     let mut due = database.due_channels().await?;
-    due.retain(|hash| !paused.contains_key(hash));
+    pace.hold_back(&mut due, Instant::now());
     while !due.is_empty() {
         let word = |channel: &_, bundle| alerting.notices().of_alerts(channel, bundle);
         let bundled = database.bundle_alerts(token, &due, word).await?;
@@ -68,8 +67,8 @@ async fn bundle_alerts(
             metrics::counter!("symphony_alerts_total").increment(count);
             if channel.webhook.is_some() {
                 has_more |= count >= Bundle::WEBHOOK_ALERTS_MAX.into();
-            } else if count > 1 {
-                paused.insert(hash, Instant::now());
+            } else {
+                pace.note(hash, &channel, count, Instant::now());
             }
         }
     }

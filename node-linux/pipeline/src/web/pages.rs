@@ -4,8 +4,10 @@ mod actions;
 mod add;
 mod api;
 mod changes;
+mod channels;
 mod chart;
 mod cluster;
+mod compare;
 mod console;
 mod feeds;
 mod fields;
@@ -47,6 +49,7 @@ use axum::{
 };
 use maud::{Markup, html};
 use sha2::{Digest, Sha256};
+use symphony_model::listing::comparison::ComparisonSelection;
 use symphony_protocols::http::Problem;
 use symphony_store::DatabaseError;
 use tokio_util::sync::CancellationToken;
@@ -58,7 +61,7 @@ use self::{
     live::LivePage,
     overview::Overviews,
 };
-use super::WebState;
+use super::{WebState, export};
 
 /// Allows our own style sheet and icon, and nothing else. Each page adds what it needs.
 const CONTENT_SECURITY_POLICY: &str =
@@ -77,12 +80,14 @@ const ICON: &str = include_str!("pages/icon.svg");
 /// Returns the routes of the pages that need only the database, and a redirect from `/`.
 pub(super) fn routes(frames: Frames) -> Router<WebState> {
     let overviews = Extension(Overviews::default());
-    let data = super::export::routes("/app").route("/app/items/{id}/json", get(super::reading::one));
+    let exports = export::routes("/app").merge(export::route::<ComparisonSelection>("/app"));
+    let data = exports.route("/app/items/{id}/json", get(super::reading::one));
     Router::new()
         .route("/", get(|| async { Redirect::temporary("/app/") }))
         .route("/app", get(|| async { Redirect::temporary("/app/") }))
         .route("/app/", get(items::page).layer(overviews.clone()))
         .route("/app/changes", get(changes::page).layer(overviews.clone()))
+        .route("/app/compare", get(compare::page).layer(overviews.clone()))
         .route("/app/sites", get(sites::page).layer(overviews))
         .route("/app/items/{id}", get(item::page))
         .route("/app/items/{id}/watch", post(watch::set))
@@ -112,6 +117,7 @@ pub(super) fn console_routes(console: Console, stop: &CancellationToken) -> Rout
         .route("/app/logout", post(login::log_out))
         .route("/app/password", get(login::invitation).post(login::set_password))
         .route("/app/actions", post(actions::run))
+        .route("/app/items/{id}/match", get(same_product::choices).post(same_product::submit))
         .route("/app/add", get(add::page).post(add::submit))
         .route("/app/import", get(import::page).post(import::submit).layer(with_file))
         .route("/app/sites/{name}", get(site::page))

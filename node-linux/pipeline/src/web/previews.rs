@@ -29,8 +29,8 @@ const SHOWN_MAX: usize = 50;
 const PAGE_LEN: u32 = 100;
 
 /// The keys that say where lists come from, and where alerts go. A preview needs neither.
-const UNUSED_KEYS: [&str; 9] =
-    ["name", "path", "url", "every", "user", "password", "headers", "private_network", "webhook"];
+const UNUSED_KEYS: [&str; 10] =
+    ["name", "path", "url", "every", "user", "password", "headers", "private_network", "webhook", "notify"];
 
 /// A stored file, and how to read it.
 #[derive(Serialize, Deserialize, JsonSchema)]

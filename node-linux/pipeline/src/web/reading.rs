@@ -31,7 +31,8 @@ pub(crate) fn describe() -> Vec<Operation> {
         Operation::get::<Page<ListedItem>>("/v1/items", "List or search items")
             .query::<ItemSelection>()
             .parameter::<String>("query", "cursor", "`next` of the previous page.")
-            .parameter::<u32>("query", "limit", "Rows on a page, 1 to 200. The default is 50."),
+            .parameter::<u32>("query", "limit", "Rows on a page, 1 to 200. The default is 50.")
+            .bounded("limit", 1..=200),
         Operation::get::<ListedItem>("/v1/items/{id}", "Get an item").segment::<String>("id", "Id of the item."),
     ];
     operations.extend(export::describe());

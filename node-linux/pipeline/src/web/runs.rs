@@ -1,9 +1,16 @@
 //! `POST /v1/runs`: the start of a run, the items that are gone, and its result.
 
+use std::collections::BTreeMap;
+
 use axum::{Json, extract::State};
-use symphony_model::run::{RunMessage, RunResponse};
+use symphony_model::{
+    alert::Channel,
+    records::Token,
+    run::{RunMessage, RunResponse, RunResult},
+};
 use symphony_protocols::http::Problem;
 use symphony_service::{format::request::JsonBody, openapi::Operation};
+use symphony_store::DatabaseError;
 
 use super::{
     WebState,
@@ -22,6 +29,10 @@ pub(super) async fn store(
     }
     let defined = web.definitions.current().await.map_err(|error| failure::of_write(&web, &token, &error))?;
     let site = defined.present_name(&message.site);
+    if let Some(result) = message.result.as_ref().filter(|result| !result.unread.is_empty()) {
+        let reported = Box::pin(report_unread(&web, &token, site, message.started_at_ms, result)).await;
+        reported.map_err(|error| failure::of_write(&web, &token, &error))?;
+    }
     let turned = message.result.as_ref().map(|result| web.alerting.notices().of_site(site, result));
     let gone = web.database.store_run(&token, &message, &defined.rules, turned).await;
     let gone = gone.map_err(|error| failure::of_write(&web, &token, &error))?;
@@ -29,6 +40,37 @@ pub(super) async fn store(
         web.alerting.run_ended.notify_one();
     }
     Ok(Json(RunResponse { term: token.term, gone }))
+}
+
+/// Reports the tracked products that a run is the first not to read. The keys make a repeated message harmless.
+async fn report_unread(
+    WebState { database, alerting, .. }: &WebState,
+    token: &Token,
+    site: &str,
+    started_at_ms: i64,
+    result: &RunResult,
+) -> Result<(), DatabaseError> {
+    let before = database.site_runs(site).await?.unwrap_or_default();
+    if before.finished(started_at_ms, result, 0).is_none() {
+        return Ok(());
+    }
+    let unread = before.newly_unread(result);
+    let mut by_recipient: BTreeMap<String, (Channel, Vec<String>)> = BTreeMap::new();
+    for item in unread.iter().filter(|item| item.is_start) {
+        by_recipient.entry(String::new()).or_default().1.push(item.id.clone());
+    }
+    for watch in database.watches_of(&unread.iter().map(|item| item.id.as_str()).collect::<Vec<_>>()).await? {
+        by_recipient.entry(watch.recipient.clone()).or_insert((watch.channel(), Vec::new())).1.push(watch.item_id);
+    }
+    for (place, (channel, ids)) in by_recipient.values().enumerate() {
+        let items = database.items_with_ids(ids).await?;
+        let items: Vec<_> = items.iter().collect();
+        if !items.is_empty() {
+            let key = format!("unread-{site:.100}-{started_at_ms}-{place}");
+            database.report(token, &key, &alerting.notices().of_unread(site, &items, result), channel).await?;
+        }
+    }
+    Ok(())
 }
 
 /// Describes the route for OpenAPI.

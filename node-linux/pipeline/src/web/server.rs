@@ -22,7 +22,7 @@ use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 
 use super::{
-    WebState, cluster, database_health, definitions, feeds, files, items,
+    WebState, cluster, comparison, database_health, definitions, feeds, files, items,
     openapi::OPENAPI,
     outbox,
     pages::{self, Frames},
@@ -76,6 +76,7 @@ pub fn router(web: WebState, own_queue: Option<Arc<dyn Broker>>) -> Router {
             "/v1/files",
             get(files::list).merge(post(files::store).layer(DefaultBodyLimit::max(files::BODY_SIZE_MAX))),
         )
+        .merge(comparison::routes(&web))
         .route("/v1/runs", post(runs::store))
         .merge(definitions::routes::routes())
         .route("/v1/work", post(work::answer).layer(DefaultBodyLimit::max(BODY_SIZE_MAX)))

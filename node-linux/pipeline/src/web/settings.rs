@@ -27,8 +27,8 @@ use crate::{
 /// Time between checks for general settings that another node has stored.
 const FOLLOW_EVERY: Duration = Duration::from_secs(2);
 
-/// Longest name of a token, in characters.
-const TOKEN_NAME_LEN_MAX: usize = 60;
+/// Longest name of a token or a channel, in characters.
+pub(super) const NAME_LEN_MAX: usize = 60;
 
 /// The token of a program.
 #[derive(Serialize, Deserialize, JsonSchema)]
@@ -43,6 +43,7 @@ pub(super) struct TokenView {
 #[derive(Deserialize, JsonSchema)]
 struct TokenRequest {
     /// What it is for.
+    #[schemars(length(min = 1, max = NAME_LEN_MAX))]
     name: String,
 }
 
@@ -108,6 +109,13 @@ pub(super) async fn follow(web: WebState) {
     }
 }
 
+/// Checks a name that becomes a part of a path.
+pub(super) fn check_name(name: &str) -> Result<(), Problem> {
+    let is_plain = !matches!(name.trim(), "" | "." | "..") && !name.contains(char::is_control);
+    let fits = is_plain && name.chars().count() <= NAME_LEN_MAX;
+    if fits { Ok(()) } else { Err(Problem::unprocessable(format!("name: expected 1 to {NAME_LEN_MAX} characters"))) }
+}
+
 async fn general(State(web): State<WebState>) -> Result<Json<General>, Problem> {
     let stored = web.database.preference(General::NAME).await.map_err(|error| failure::of_read(&error))?;
     Ok(Json(stored.unwrap_or_default()))
@@ -158,10 +166,7 @@ async fn add_token(
     State(web): State<WebState>,
     JsonBody(TokenRequest { name }): JsonBody<TokenRequest>,
 ) -> Result<Json<NewToken>, Problem> {
-    let is_plain = !matches!(name.trim(), "" | "." | "..") && !name.contains(char::is_control);
-    if !is_plain || name.chars().count() > TOKEN_NAME_LEN_MAX {
-        return Err(Problem::unprocessable(format!("name: expected 1 to {TOKEN_NAME_LEN_MAX} characters")));
-    }
+    check_name(&name)?;
     let secret = access::random_secret().map_err(|error| Problem::unavailable(error.to_string(), FOLLOW_EVERY))?;
     let token = format!("{TOKEN_PREFIX}{secret}");
     match web.database.add_token(&token, &name).await.map_err(|error| failure::of_read(&error))? {

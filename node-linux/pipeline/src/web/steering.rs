@@ -3,29 +3,41 @@
 use axum::Router;
 use symphony_service::openapi::Operation;
 
-use super::{WebState, imports, previews, settings, uploads};
+use super::{WebState, channels, imports, previews, settings, uploads};
 use crate::manager::errands;
 
 /// The paths that a manager passes on to the leader.
-pub(crate) const PATHS: [&str; 9] = [
+pub(crate) const PATHS: [&str; 11] = [
     "/v1/imports",
     "/v1/imports/file",
     "/v1/uploads",
     "/v1/previews/list",
     "/v1/previews/rule",
     "/v1/settings/{name}",
+    "/v1/channels",
+    "/v1/channels/{name}",
     "/v1/tokens",
     "/v1/tokens/{name}",
     "/v1/password",
 ];
 
 pub(super) fn routes() -> Router<WebState> {
-    imports::routes().merge(uploads::routes()).merge(previews::routes()).merge(settings::routes())
+    imports::routes()
+        .merge(uploads::routes())
+        .merge(previews::routes())
+        .merge(settings::routes())
+        .merge(channels::routes())
 }
 
 /// Describes the routes for OpenAPI, with those that a web node passes on to a manager.
 pub(crate) fn describe() -> Vec<Operation> {
-    let groups =
-        [imports::describe(), uploads::describe(), errands::describe(), previews::describe(), settings::describe()];
+    let groups = [
+        imports::describe(),
+        uploads::describe(),
+        errands::describe(),
+        previews::describe(),
+        settings::describe(),
+        channels::describe(),
+    ];
     groups.into_iter().flatten().map(|operation| operation.fails(421, "This node does not lead.")).collect()
 }

@@ -50,7 +50,7 @@ pub(crate) struct TestOptions {
     /// Number of the latest changes to try
     #[arg(long, value_name = "NUMBER", default_value_t = 1000, value_parser = clap::value_parser!(u32).range(1..=100_000))]
     last: u32,
-    /// Send a sample to the recipients or the webhook of each rule, from this machine
+    /// Send a sample to the recipients, the webhook and the channels of each rule, from this machine
     #[arg(long)]
     send: bool,
 }
@@ -71,6 +71,8 @@ struct RuleTrial {
     /// What became of the sample.
     #[serde(skip_serializing_if = "Option::is_none")]
     sample: Option<String>,
+    #[serde(skip)]
+    cheaper_than: Option<String>,
 }
 
 impl AlertsCommand {
@@ -135,11 +137,16 @@ async fn send_sample(config: &Config, manager_url: &str, rule: &Rule, alert: Opt
         return Err(
             "the database shows no webhook; put the rule with its URL into a file, and name it with --config".into()
         );
+    } else if rule.channel.notify.iter().any(|url| url.contains(PLACEHOLDER)) {
+        return Err(
+            "the database shows no channel; send the test from the rule's page, or with POST /v1/samples".into()
+        );
     }
     let tls = config.tls.client().map_err(|error| error.to_string())?;
     let mail = mail_client(&config.mail).ok_or("set mail.url and mail.to in this configuration");
     let notices = Notices::new(config.web.public_url.as_deref().unwrap_or(manager_url));
-    sample::send((mail, &tls), &notices, &rule.channel, alert).await.map_err(|error| error.to_string())
+    let channel = Channel { rival: rule.cheaper_than.clone(), ..rule.channel.clone() };
+    sample::send((mail, &tls), &notices, &channel.split([].into_iter(), Duration::ZERO), alert).await
 }
 
 async fn try_rules(client: &WebClient, url: &str, rules: &[Rule], last: u32) -> Result<Trial, ClientError> {
@@ -154,6 +161,7 @@ async fn try_rules(client: &WebClient, url: &str, rules: &[Rule], last: u32) -> 
         rule: rule.channel.rule.clone(),
         alerts: trial::alerts(rule, &changes, &items),
         sample: None,
+        cheaper_than: rule.cheaper_than.clone(),
     };
     Ok(Trial { changes: changes.len(), rules: rules.iter().map(tried).collect() })
 }
@@ -176,7 +184,7 @@ async fn latest(client: &WebClient, url: &str, last: u32) -> Result<Vec<Change>,
 fn describe(trial: &Trial) -> String {
     let mut text = String::new();
     // Writing to a string cannot fail.
-    for RuleTrial { rule, alerts, sample } in &trial.rules {
+    for RuleTrial { rule, alerts, sample, cheaper_than } in &trial.rules {
         let _ = writeln!(
             text,
             "{}: {} of the latest {}",
@@ -185,7 +193,7 @@ fn describe(trial: &Trial) -> String {
             many(trial.changes as u64, "change")
         );
         for Alert { change, .. } in alerts.iter().rev().take(SHOWN_MAX) {
-            let line = one_line(&format!("{}  {}", change.site, Line::new(change)));
+            let line = one_line(&format!("{}  {}", change.site, Line::new(change, cheaper_than.as_deref())));
             let _ = writeln!(text, "  {}  {line}", format_time(change.at_ms));
         }
         if alerts.len() > SHOWN_MAX {

@@ -6,7 +6,7 @@ use std::{fmt::Write as _, process::ExitCode};
 
 use clap::{Args, Subcommand};
 use symphony_cluster::{executable, floating};
-use symphony_config::{Loaded, MemberKind, Role, Sources};
+use symphony_config::{Loaded, MemberKind, Role, Sources, without_accounts};
 
 use crate::{options::Options, output};
 
@@ -70,7 +70,7 @@ pub(crate) fn run(command: &ConfigCommand, sources: &Sources) -> ExitCode {
     match command {
         ConfigCommand::Show(_) => match toml::Table::try_from(&loaded.config).and_then(|shown| toml::to_string(&shown))
         {
-            Ok(text) => output::print(&text),
+            Ok(text) => output::print(&without_accounts(&text)),
             Err(error) => output::fail(error),
         },
         ConfigCommand::Check { inspect, connect: true } => {

@@ -8,10 +8,11 @@ use symphony_model::feed::FeedSettings;
 use super::{DevError, options::DevOptions};
 use crate::data_folder;
 
-/// The name of the demonstration's feed, and the start of the names of its files.
-const DEMONSTRATION: &str = "demo-supplier";
+/// The feeds of the demonstration, with their lists. The names of their files begin with theirs.
+const DEMONSTRATION: [(&str, &str); 2] =
+    [("demo-supplier", symphony_shop::SUPPLIER_LIST), ("demo-wholesaler", symphony_shop::WHOLESALER_LIST)];
 
-/// Adds a feed for all files unless some are configured, and a supplier to the usual demonstration shop. Returns the
+/// Adds a feed for all files unless some are configured, and two suppliers to the usual demonstration shop. Returns the
 /// user's files in words.
 pub(super) fn choose(config: &mut Config, options: &DevOptions) -> Result<String, DevError> {
     let feeds = &mut config.feeds;
@@ -22,16 +23,16 @@ pub(super) fn choose(config: &mut Config, options: &DevOptions) -> Result<String
     let feed = |name: &str, path: String| FeedSettings { name: name.to_owned(), path, ..FeedSettings::default() };
     let has_shop = config.scraper.sites.iter().any(|site| site.is_in_process);
     // A single pass counts the shop's items, and a shop of another size lacks the products of the list.
-    if has_shop && !options.once && config.shop.products == Shop::default().products {
+    let has_lists = has_shop && !options.once && config.shop.products == Shop::default().products;
+    for (name, list) in DEMONSTRATION {
         let folder = &config.ftp_server.root;
-        let path = folder.join(format!("{DEMONSTRATION}.csv"));
-        let write = || -> io::Result<()> {
-            if path.try_exists()? { Ok(()) } else { fs::write(&path, symphony_shop::SUPPLIER_LIST) }
-        };
+        let path = folder.join(format!("{name}.csv"));
+        let write =
+            || -> io::Result<()> { if !has_lists || path.try_exists()? { Ok(()) } else { fs::write(&path, list) } };
         write().map_err(data_folder::unusable(folder))?;
+        // An earlier start may have left the file.
+        feeds.push(feed(name, format!("{name}*")));
     }
-    // An earlier start may have left the file of the demonstration.
-    feeds.push(feed(DEMONSTRATION, format!("{DEMONSTRATION}*")));
     feeds.push(feed("my-supplier", "*".to_owned()));
     Ok("CSV, workbooks or XML".to_owned())
 }

@@ -50,5 +50,6 @@ fn by_host(addresses: &[Url]) -> Vec<Site> {
             None => sites.push(Site::new(name, vec![address.to_string()])),
         }
     }
+    sites.iter_mut().filter_map(Site::take_account).for_each(crate::output::warn);
     sites
 }

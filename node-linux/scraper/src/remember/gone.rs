@@ -2,12 +2,15 @@
 
 use std::collections::{BTreeSet, HashSet};
 
+use symphony_model::run::{RunMessage, UnreadItem};
+
 use super::{
     routes::{Absence, Past, Reading, Route, Routes, has_blank_page},
     sort::Sorted,
 };
 use crate::{
-    hash::Hash128,
+    extract::tracking::without_tracking,
+    hash::{Hash128, Place},
     plan::{FieldPlan, SitePlan},
     progress::findings::Severity,
 };
@@ -57,6 +60,38 @@ pub(crate) fn absent(sorted: &Sorted, past: &Past, routes: &Routes, may_retire: 
         };
     }
     absent
+}
+
+/// Returns the known items that a run has tried to read in vain, those of start pages first. Call it before [`mark`].
+/// If a limit `has_cut` the run, a page that is not read may not have been tried.
+pub(crate) fn unread(
+    Sorted { ledger, seen, .. }: &Sorted,
+    (plan, past, routes): (&SitePlan, &Past, &Routes),
+    absent: &Absent,
+    has_cut: bool,
+) -> Vec<UnreadItem> {
+    let trail = |id: &Hash128| ledger.published.get(id)?.trail.as_ref();
+    let with_items: HashSet<_> = seen.ids().filter_map(|id| Some(trail(&id)?.place)).collect();
+    let starts: HashSet<_> = plan.start.iter().map(|url| Place::of(&without_tracking(url))).collect();
+    // A start page that redirects or fails stands for the product that it has led to.
+    let has_no_links = |place: &Place| !matches!(routes.get(place), Some(Route { reading: Reading::Read { .. }, .. }));
+    let of_item = |id: &Hash128| {
+        let trail = trail(id).filter(|_| seen.values(*id).is_none())?;
+        let is_unread = match past.absence(routes, trail) {
+            _ if absent.gone.contains(id) => true,
+            Absence::Doubtful => !has_cut,
+            Absence::Confirmed => !trail.listed && routes.contains_key(&trail.place),
+            Absence::Dropped | Absence::Unknown => false,
+        };
+        let parent = past.way(trail.place).nth(1).filter(has_no_links);
+        let is_start = !trail.listed
+            && !with_items.contains(&trail.place)
+            && [trail.place].iter().chain(&parent).any(|place| starts.contains(place));
+        is_unread.then_some((!is_start, absent.gone.contains(id), *id))
+    };
+    let unread: BTreeSet<_> = ledger.present().filter_map(|(id, _)| of_item(id)).collect();
+    let item = |(is_linked, _, id): (bool, bool, Hash128)| UnreadItem { id: id.to_string(), is_start: !is_linked };
+    unread.into_iter().take(RunMessage::GONE_MAX).map(item).collect()
 }
 
 /// Returns the pages that a second look for the `missing` items need not visit: all but the lists, the places of those

@@ -40,6 +40,12 @@ impl SiteRunner {
         untold: Option<Untold>,
     ) -> io::Result<(Finished, Notes)> {
         let (plan, folder, complete) = (&*self.plan, &self.folder, statistics.complete && failure.is_none());
+        let has_cut = !statistics.limits_reached.is_empty();
+        let unread = if failure.is_none() {
+            gone::unread(&sorted, (plan, &past, &routes), &absent, has_cut)
+        } else {
+            Vec::new()
+        };
         let Unseen { unconfirmed: items_unconfirmed, gone } =
             gone::mark(&mut sorted, plan, &absent, complete, now_ms());
         let Sorted { ledger, seen, mut findings, statistics: items, .. } = sorted;
@@ -93,7 +99,7 @@ impl SiteRunner {
         if !reports.is_empty() {
             self.around.waiting.add(folder.clone());
         }
-        let end = RunEnd { result: RunResult { reports, ..statistics.result() }, gone };
+        let end = RunEnd { result: RunResult { reports, unread, ..statistics.result() }, gone };
         Ok((Finished { findings, failure, end }, Notes::new(plan, &ledger, ways)))
     }
 }

@@ -15,14 +15,14 @@ fn variants(url: &str, page: &str) -> Vec<String> {
 fn json_ld_alone_gives_every_field() {
     let page = script(
         r#"{"@type":"Product","name":" Salt &amp;amp;\n pepper&co ","sku":77,"gtin13":"4006381333931",
-        "brand":{"name":"Hearth"},"image":[{"url":"/a.jpg"}],"offers":{"price":19.9,"priceCurrency":"EUR",
+        "brand":{"name":"Hearth"},"mpn":"H-7","image":[{"url":"/a.jpg"}],"offers":{"price":19.9,"priceCurrency":"EUR",
         "availability":"https://schema.org/PreOrder",
         "priceSpecification":{"priceType":"https://schema.org/StrikethroughPrice","price":25}}}"#,
     );
     let product = &own(&page)[0];
     assert_eq!(
         FIELDS.map(|name| field(product, name)).join("|"),
-        "Salt & pepper&co|19.90 EUR|25.00 EUR|preorder|77|4006381333931|Hearth|https://shop.example/a.jpg"
+        "Salt & pepper&co|19.90 EUR|25.00 EUR|preorder|77|4006381333931|Hearth|https://shop.example/a.jpg|H-7"
     );
     assert!(product.fields.values().all(|(_, source)| *source == Source::JsonLd));
 }

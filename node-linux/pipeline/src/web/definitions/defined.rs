@@ -214,6 +214,8 @@ impl Defined {
         let mut rule = AlertSettings::deserialize(&row.settings).map_err(|error| error.to_string())?.rule(0);
         if rule.channel.webhook.as_deref() == Some(PLACEHOLDER) {
             return Err(format!("its webhook is {PLACEHOLDER:?}, and the database has none to keep; put the URL in"));
+        } else if rule.channel.notify.iter().any(|url| url.contains(PLACEHOLDER)) {
+            return Err(format!("a channel is {PLACEHOLDER:?}, and the database has none to keep; put the URL in"));
         }
         if row.settings.get("name").is_none() {
             rule.channel.rule.clone_from(&row.name);

@@ -13,7 +13,7 @@ use tokio::{runtime::Handle, sync::mpsc, task};
 const PART_SIZE: usize = 64 * 1024;
 
 /// The writing end of a body. It blocks while the client does not read, and fails once the client has left.
-pub(super) struct Output {
+pub(in crate::web) struct Output {
     unsent: Vec<u8>,
     client: Client,
 }

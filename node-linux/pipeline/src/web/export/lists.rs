@@ -7,7 +7,10 @@ use serde_json::{Map, Value};
 use symphony_model::{
     change::{Change, ChangeKind, ChangeQuery},
     item::Money,
-    listing::{ItemSelection, ListedItem, SiteState},
+    listing::{
+        ItemSelection, ListedItem, SiteState,
+        comparison::{ComparedProduct, ComparisonSelection},
+    },
     records::{Page, StoredFile},
     stock::Stock,
     table::{Cell, FieldColumns},
@@ -26,7 +29,7 @@ const FIELD_COLUMNS_MAX: usize = 200;
 const PAGE_LEN: Option<u32> = Some(200);
 
 /// A selection of rows.
-pub(super) trait List: Send + Sync + 'static {
+pub(in crate::web) trait List: Send + Sync + 'static {
     /// The name in the URL and in the file's name.
     const NAME: &str;
 
@@ -176,6 +179,40 @@ impl List for FileSelection {
             let [modified_at, stored_at] = [file.modified_at_ms, file.stored_at_ms].map(Cell::Time);
             let [path, content_type, sha256] = [file.path, file.content_type, file.sha256].map(Cell::Text);
             vec![path, number(file.size), content_type, modified_at, stored_at, sha256]
+        })
+    }
+}
+
+impl List for ComparisonSelection {
+    const NAME: &str = "comparison";
+
+    async fn check(&self, database: &Store) -> Result<(), DatabaseError> {
+        database.compare(self.clone(), None, Some(1)).await.map(drop)
+    }
+
+    fn export(self, database: &Store, format: ExportFormat, output: &mut Output) -> io::Result<()> {
+        let client = output.client();
+        let selection = client.wait_for(database.checked_comparison(self))?;
+        let positions = client.wait_for(database.compared_positions(&selection));
+        let (positions, failure) = positions.map_or_else(|error| (Vec::new(), Some(Err(error))), |all| (all, None));
+        let batches =
+            positions.chunks(200).map(|some| client.wait_for(database.compared_products(&selection, some.into())));
+        let own = words("title gtin cheapest difference difference_currency difference_percent");
+        let of_source = |source| ["price", "currency", "stock"].map(|column| format!("{source} {column}"));
+        let headings: Vec<_> =
+            own.into_iter().map(str::to_owned).chain(selection.sources.iter().flat_map(of_source)).collect();
+        format.write(output, &headings, rows_of(failure.into_iter().chain(batches)), |product: ComparedProduct| {
+            let ComparedProduct { title, gtin, offers, difference, difference_percent } = product;
+            let cheapest: Vec<_> = offers.iter().filter(|offer| offer.cheapest).map(|offer| &*offer.source).collect();
+            let mut cells = vec![Cell::Text(title), text(gtin), Cell::Text(cheapest.join(", "))];
+            cells.extend(Cell::money(difference.as_ref()));
+            cells.push(difference_percent.map_or(Cell::Empty, number));
+            for source in &selection.sources {
+                let offer = offers.iter().find(|offer| offer.source == *source);
+                cells.extend(Cell::money(offer.and_then(|offer| offer.price.as_ref())));
+                cells.push(text(offer.and_then(|offer| offer.stock).map(Stock::name)));
+            }
+            cells
         })
     }
 }

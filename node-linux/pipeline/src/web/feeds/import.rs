@@ -29,6 +29,9 @@ const STEP_SIZE: usize = 512 * 1024;
 /// Bytes of a file that one query reads.
 const PART_LEN: u32 = 4 << 20;
 
+/// Bytes of a file that does not fit into a node's memory beside the largest comparison.
+const LARGE_SIZE: u64 = 16 << 20;
+
 /// Attempts to read a list. One that needs more memory than the node has must not end one leader after the other.
 const READ_ATTEMPTS_MAX: i64 = 3;
 
@@ -81,8 +84,11 @@ pub(super) async fn import(
 
 /// Returns the content of a stored file; nothing if it is deleted.
 pub(in crate::web) async fn content(database: &Store, sha256: &str) -> Result<Bytes, DatabaseError> {
-    symphony_service::memory::return_freed_memory();
     let size = database.file(sha256).await?.map_or(0, |file| file.size);
+    if size > LARGE_SIZE {
+        database.forget_offers();
+    }
+    symphony_service::memory::return_freed_memory();
     let mut content = Vec::with_capacity(usize::try_from(size).unwrap_or_default());
     while (content.len() as u64) < size {
         let part = database.file_content(sha256, content.len() as u64, PART_LEN).await?;

@@ -28,18 +28,31 @@ struct Level<'a> {
     is_last: bool,
 }
 
-/// Returns a section with the prices in the latest currency; nothing if there are none.
-pub(super) fn prices(steps: &[PriceStep], now_ms: i64) -> Markup {
+/// Returns a section with the prices of a site in its latest currency; nothing if there are none. `others` are further
+/// sites with their prices, and `switch` shows or hides them.
+pub(super) fn prices(
+    (site, steps): (&str, &[PriceStep]),
+    others: &[(&str, Vec<PriceStep>)],
+    switch: &Markup,
+    now_ms: i64,
+) -> Markup {
+    let lines: Vec<_> = others.iter().map(|(_, steps)| levels(steps)).collect();
     let levels = levels(steps);
     // Of equal prices, the latest is marked.
     let (low, high) =
         (levels.iter().rev().min_by_key(|level| level.micros), levels.iter().max_by_key(|level| level.micros));
     let (Some(first), Some(low), Some(high)) = (levels.first(), low, high) else { return html! {} };
     let end_ms = steps.last().map_or(now_ms, |step| step.at_ms.max(now_ms));
-    let x =
-        |at_ms: i64| position(at_ms as f64, first.start_ms as f64, end_ms.max(first.start_ms.saturating_add(1)) as f64);
-    let y = |level: &Level<'_>| 100.0 - position(level.micros as f64, low.micros as f64, high.micros as f64);
-    let is_flat = low.micros == high.micros;
+    let all = || lines.iter().flatten().chain(&levels);
+    let start_ms = all().map(|level| level.start_ms).min().unwrap_or(first.start_ms);
+    let (bottom, top) =
+        (all().min_by_key(|it| it.micros).unwrap_or(low), all().max_by_key(|it| it.micros).unwrap_or(high));
+    let x = |at_ms: i64| position(at_ms as f64, start_ms as f64, end_ms.max(start_ms.saturating_add(1)) as f64);
+    let y = |level: &Level<'_>| 100.0 - position(level.micros as f64, bottom.micros as f64, top.micros as f64);
+    let path = |levels: &[Level<'_>]| {
+        line(levels.iter().map(|level| (x(level.start_ms), level.end_ms.map_or(100.0, x), y(level), level.is_last)))
+    };
+    let (is_flat, has_range) = (low.micros == high.micros, bottom.micros < top.micros);
     let dot = |level: &Level<'_>, is_lowest: bool| {
         html! {
             circle.lowest[is_lowest] cx=(percent(x(level.start_ms))) cy=(percent(y(level))) r=(if is_lowest { 6 } else { 4 }) {
@@ -58,21 +71,30 @@ pub(super) fn prices(steps: &[PriceStep], now_ms: i64) -> Markup {
                 b { (low.price) } @if low.end_ms.is_some() { " on " } @else { " since " } (time::full(low.start_ms))
             }
             div.chart {
-                div.scale.flat[is_flat] { span { (high.price) } @if !is_flat { span { (low.price) } } }
-                svg role="img" aria-label={ "The price over time, between " (low.price) " and " (high.price) } {
+                div.scale.flat[!has_range] { span { (top.price) } @if has_range { span { (bottom.price) } } }
+                svg role="img" aria-label={ "The price over time, between " (bottom.price) " and " (top.price) } {
                     @for (start, end) in gone.iter().filter(|(start, end)| (end - start) * COLUMNS >= 100.0) {
                         rect.gone x=(percent(*start)) width=(percent(end - start)) height="100%" { title { "Gone" } }
                     }
                     svg viewBox="0 0 100 100" preserveAspectRatio="none" {
-                        path d=(line(levels.iter().map(|level| (x(level.start_ms), level.end_ms.map_or(100.0, x), y(level), level.is_last)))) {}
+                        @for (number, levels) in (1..).zip(&lines) { path.other.{ "line-" (number) } d=(path(levels)) {} }
+                        path d=(path(&levels)) {}
                     }
                     @for level in &levels {
                         @let is_lowest = !is_flat && std::ptr::eq(level, low);
                         @if is_lowest || levels.len() <= DOTS_MAX { (dot(level, is_lowest)) }
                     }
                 }
-                p.axis { (time::clock(first.start_ms, now_ms)) span { "now" } }
+                p.axis { (time::clock(start_ms, now_ms)) span { "now" } }
             }
+            @if !others.is_empty() {
+                ul.keys aria-label="Lines" {
+                    @for (number, site) in [site].into_iter().chain(others.iter().map(|(site, _)| *site)).enumerate() {
+                        li.{ "line-" (number) } { svg aria-hidden="true" { path d="M0 4H28" {} } (site) }
+                    }
+                }
+            }
+            @if !switch.0.is_empty() { p.legend { (switch) } }
             @if !gone.is_empty() { p.legend { "The line ends where the item was gone." } }
             @if steps.iter().filter(|step| step.price.is_some()).count() > levels.len() {
                 p.legend { "The chart has only the prices in " (low.price.currency) "." }

@@ -10,7 +10,7 @@ use symphony_model::{
 use super::value;
 
 /// The fields of an item that was read automatically, the most important first.
-const AUTOMATIC: [&str; 8] = ["name", "price", "old_price", "availability", "brand", "sku", "gtin", "image"];
+const AUTOMATIC: [&str; 9] = ["name", "price", "old_price", "availability", "brand", "sku", "gtin", "mpn", "image"];
 
 /// The price that a shop shows crossed out. Beside a recorded old price, it would confuse.
 pub(super) const CROSSED_OUT_PRICE: &str = "old_price";
@@ -27,7 +27,7 @@ pub(super) fn in_order(item: &Item) -> Vec<(&str, &Value)> {
 /// Turns the name of a field into a label: `unit_price` becomes "Unit price".
 pub(super) fn label(name: &str) -> String {
     match name {
-        "sku" | "gtin" => name.to_uppercase(),
+        "sku" | "gtin" | "mpn" => name.to_uppercase(),
         name => value::capitalized(name.replace(['_', '-'], " ").trim()),
     }
 }

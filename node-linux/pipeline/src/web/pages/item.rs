@@ -4,11 +4,12 @@ use std::time::Duration;
 
 use axum::{
     Extension,
-    extract::{Path, State},
+    extract::{Path, Query, State},
     http::{HeaderMap, HeaderValue, StatusCode, header},
     response::{IntoResponse as _, Response},
 };
 use maud::{Markup, html};
+use serde::Deserialize;
 use serde_json::Value;
 use symphony_model::{
     change::{Change, ChangeQuery},
@@ -36,26 +37,38 @@ static TRACES: Semaphore = Semaphore::const_new(1);
 /// Longest wait for other traces. After that, the page has no steps.
 const TRACE_WAIT_MAX: Duration = Duration::from_secs(2);
 
+/// Most offers of other sources in the chart.
+const OTHERS_DRAWN: usize = 5;
+
+/// The query of the page.
+#[derive(Clone, Copy, Default, Deserialize)]
+#[serde(default)]
+pub(super) struct ItemView {
+    /// Whether the chart has the prices of other sources too.
+    others: bool,
+}
+
 /// `GET /app/items/{id}`.
 pub(super) async fn page(
     State(web): State<WebState>,
     Extension(frames): Extension<Frames>,
     Path(id): Path<String>,
+    Query(view): Query<ItemView>,
     headers: HeaderMap,
 ) -> Response {
-    respond(&web, &frames, &id, &headers, None).await
+    respond(&web, &frames, (&id, view), &headers, None).await
 }
 
 /// Returns the page, with the reason if its form was refused.
 pub(super) async fn respond(
     web: &WebState,
     frames: &Frames,
-    id: &str,
+    (id, view): (&str, ItemView),
     headers: &HeaderMap,
     refusal: Option<&Refusal>,
 ) -> Response {
     let frame = frames.read(Section::Items).await;
-    let page = match Box::pin(content(web, id, headers, refusal)).await {
+    let page = match Box::pin(content(web, (id, view), headers, refusal)).await {
         Ok(Some((title, content))) => {
             let status = refusal.map_or(StatusCode::OK, |refusal| refusal.status);
             Page { status, ..Page::ok(layout::page(&frame, &title, &content)) }
@@ -74,7 +87,7 @@ pub(super) async fn respond(
 /// Returns the title and the content of the page; none if there is no such item.
 async fn content(
     web: &WebState,
-    id: &str,
+    (id, view): (&str, ItemView),
     headers: &HeaderMap,
     refusal: Option<&Refusal>,
 ) -> Result<Option<(String, Markup)>, DatabaseError> {
@@ -88,7 +101,21 @@ async fn content(
     let latest = web.database.latest_changes(&query).await?;
     let alerts = WatchSection { web, headers, item: &row, price: prices::latest(&steps), refusal }.render().await?;
     let (item, now_ms) = (&row.stored.item, time::now_ms());
-    let others = same_product::section(&web.database, item, now_ms).await?;
+    let (offers, _) = same_product::read(&web.database, item).await?;
+    let currency = prices::latest(&steps).map(|price| &price.currency);
+    let is_rival = |other: &&ListedItem| {
+        let other = &other.stored.item;
+        other.id != item.id && other.price().is_some_and(|(_, price)| Some(&price.currency) == currency)
+    };
+    let mut others = Vec::new();
+    for other in offers.iter().filter(is_rival).take(if view.others { OTHERS_DRAWN } else { 0 }) {
+        others.push((other.stored.item.site.as_str(), prices::history(&web.database, other).await?));
+    }
+    let switch = html! {
+        @if view.others { a href={ (items::item_url(id)) "#prices" } { "Show only this source" } }
+        @else if offers.iter().any(|it| is_rival(&it)) { a href={ (items::item_url(id)) "?others=true#prices" } { "Show the other sources too" } }
+    };
+    let last_run = web.database.site_runs(&item.site).await?.and_then(|runs| runs.result).map(|run| run.finished_at_ms);
     let title = items::title(&item.title, &item.url);
     let content = html! {
         nav.path aria-label="Breadcrumb" { a href="/app/" { "Items" } " / " (site_link(&item.site)) }
@@ -99,19 +126,25 @@ async fn content(
             }
             div.offer { p { (value::source(&item.url)) } p { (offer::change(&row)) " " (offer::availability(&row)) } }
             @if let Some(at_ms) = row.gone_at_ms {
-                p.banner.bad { "This item has left its site. A run found it missing on " (time::full(at_ms)) ". These are its last values." }
+                p.banner.bad { "This item has left its site. It is missing since the run of " (time::full(at_ms)) ". These are its last values." }
             }
             (fields::doubts(item))
-            (chart::prices(&steps, now_ms))
-            (others)
+            (chart::prices((&item.site, &steps), &others, &switch, now_ms))
+            (same_product::section(&offers, item, now_ms))
             (alerts)
-            (details(&row, &query, &latest, trace.as_ref(), now_ms))
+            (details(&row, &query, &latest, trace.as_ref(), (last_run, now_ms)))
         }
     };
     Ok(Some((title.to_owned(), content)))
 }
 
-fn details(row: &ListedItem, query: &ChangeQuery, latest: &Rows<Change>, trace: Option<&Trace>, now_ms: i64) -> Markup {
+fn details(
+    row: &ListedItem,
+    query: &ChangeQuery,
+    latest: &Rows<Change>,
+    trace: Option<&Trace>,
+    (last_run_ms, now_ms): (Option<i64>, i64),
+) -> Markup {
     let (row, item) = (&row.stored, &row.stored.item);
     let mut shown = fields::in_order(item);
     // The heading shows the title, but not its source.
@@ -154,8 +187,9 @@ fn details(row: &ListedItem, query: &ChangeQuery, latest: &Rows<Change>, trace: 
                 dd { (time::full(row.stored_at_ms)) " (" (time::ago(row.stored_at_ms, now_ms)) ")" }
                 dt { "Revision" }
                 dd { (value::count(row.revision)) ", under term " (row.term) }
-                dt { "Last scraped" }
+                dt { "These values were found" }
                 dd { (time::full(item.scraped_at_ms)) }
+                @if let Some(at_ms) = last_run_ms { dt { "Last run of its site" } dd { (time::full(at_ms)) } }
                 dt { "Identity" }
                 dd { code { (item.id) } }
             }

@@ -19,6 +19,7 @@ const PROBLEMS_WAIT_MAX: Duration = Duration::from_millis(300);
 pub(super) enum Section {
     Items,
     Changes,
+    Compare,
     Sites,
     Lists,
     Rules,
@@ -104,6 +105,7 @@ fn menu(frame: &Frame) -> Markup {
         nav aria-label="Main" {
             (link(frame, Section::Items, "/app/", "Items"))
             (link(frame, Section::Changes, "/app/changes", "Changes"))
+            (link(frame, Section::Compare, "/app/compare", "Compare"))
             (link(frame, Section::Sites, "/app/sites", "Sites"))
             (link(frame, Section::Lists, "/app/lists", "Lists"))
             (link(frame, Section::Rules, "/app/rules", "Rules"))

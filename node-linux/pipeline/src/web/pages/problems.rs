@@ -42,8 +42,12 @@ const LETTERS: Category = Category {
     name: "letters",
     meaning: "Messages that cannot be stored",
 };
-const MAILS: Category =
-    Category { kind: DeadKind::Mails, stage: StageName::Mails, name: "mails", meaning: "Mails that cannot be sent" };
+const MAILS: Category = Category {
+    kind: DeadKind::Mails,
+    stage: StageName::Mails,
+    name: "mails",
+    meaning: "Mails and messages that cannot be sent",
+};
 const FILES: Category = Category {
     kind: DeadKind::Files,
     stage: StageName::Files,

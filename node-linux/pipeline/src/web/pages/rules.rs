@@ -7,7 +7,10 @@ use axum::{
 };
 use maud::{Markup, html};
 use serde_json::{Value, json};
-use symphony_model::steering::definition::{Definition, DefinitionView, Kind, State};
+use symphony_model::{
+    alert::destination,
+    steering::definition::{Definition, DefinitionView, Kind, PLACEHOLDER, State},
+};
 use symphony_protocols::http::Problem;
 
 use super::{
@@ -40,7 +43,7 @@ const EVENTS: [Input; 8] = [
         "cheaper_than",
         "Another site undercuts",
         Control::Text,
-        "The name of a site or list. Products match by GTIN.",
+        "The name of a site or list. Products match as on the page Compare.",
     ),
     Input::new("changed", "One of these fields changes", Control::Words, "Such as `price, title`, or `*` for all."),
     Input::new("back_in_stock", "An item is back in stock", Control::Checkbox, ""),
@@ -56,8 +59,20 @@ const CHOICES: [Input; 4] = [
     Input::new("value", "Value of that field", Control::Text, ""),
 ];
 
-const RECIPIENTS: [Input; 3] = [
-    Input::new("to", "Mail addresses", Control::Words, "Empty for those on the page Settings."),
+const CHANNELS: Input = Input::new(
+    "notify",
+    "Channels",
+    Control::Lines,
+    "A URL on each line, such as `ntfy://TOPIC` or `tgram://BOT_TOKEN/CHAT_ID`. It is hidden once it is saved.",
+);
+
+const RECIPIENTS: [Input; 4] = [
+    Input::new(
+        "to",
+        "Mail addresses",
+        Control::Words,
+        "Without any recipient here, those of the page Settings get the alerts.",
+    ),
     Input::new("webhook", "Or a webhook", Control::Secret, "A URL that gets the alerts as JSON."),
     Input::new(
         "digest",
@@ -65,6 +80,7 @@ const RECIPIENTS: [Input; 3] = [
         Control::Choice(&[("", "No, send them at once"), ("1h", "For an hour"), ("1day", "For a day")]),
         "",
     ),
+    CHANNELS,
 ];
 
 /// The events in words, with `_` for the value.
@@ -78,13 +94,14 @@ const EVENT_WORDS: [(&str, &str); 8] = [
     ("gone", "an item leaves its site"),
     ("changed", "these fields change: _"),
 ];
-const OTHER_WORDS: [(&str, &str); 6] = [
+const OTHER_WORDS: [(&str, &str); 7] = [
     ("site", "Only on _."),
     ("text", "Only with the words “_”."),
     ("field", "Only with the field _."),
     ("value", "Its value is “_”."),
     ("to", "To _."),
     ("webhook", "To a webhook."),
+    ("notify", "To _."),
 ];
 
 fn all_inputs() -> Vec<Input> {
@@ -139,7 +156,7 @@ pub(super) async fn page(
         div.heading { h1 { "Rules" } a.button href="/app/rule" { "New rule" } }
         (done.notice())
         @if rules.rows.is_empty() {
-            div.notice { h2 { "No rules yet" } p { "A rule says which changes are worth a mail, such as falls of 10 % in any shop." } }
+            div.notice { h2 { "No rules yet" } p { "A rule says which changes are worth an alert, such as falls of 10 % in any shop." } }
         } @else {
             (actions::of_list(&operator.csrf, "/app/rules", Kind::Rule, &cards))
         }
@@ -194,7 +211,14 @@ pub(super) async fn submit(Submitted(operator, mut typed): Submitted) -> Respons
     };
     match Box::pin(outcome).await.transpose() {
         None => Action::Save.redirect("/app/rules"),
-        Some(outcome) => show(&operator, &typed, stored.as_ref(), outcome).await.into_response(),
+        Some(outcome) => {
+            // A URL that is not saved must be typed again, because no page shows a token.
+            let hide =
+                |url: &str| if url.contains(PLACEHOLDER) { url.to_owned() } else { destination::hidden(url, None) };
+            typed
+                .set(CHANNELS.key, typed.get(CHANNELS.key).split_whitespace().map(hide).collect::<Vec<_>>().join("\n"));
+            show(&operator, &typed, stored.as_ref(), outcome).await.into_response()
+        }
     }
 }
 

@@ -1,4 +1,4 @@
-//! The page `/app/settings`: the mail server, the time zone, the tokens of programs, and the password.
+//! The page `/app/settings`: channels, the mail server, the time zone, the tokens of programs, and the password.
 
 use axum::{
     http::Method,
@@ -10,7 +10,7 @@ use symphony_model::pipeline::{StageName, StageState};
 use symphony_protocols::http::Problem;
 
 use super::{
-    Page,
+    Page, channels,
     form::{self, Control, Input, Typed},
     layout::Section,
     operator::{Operator, Submitted},
@@ -59,18 +59,25 @@ const PASSWORD: [Input; 2] = [
 /// The form that was sent.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Part {
+    Channels,
     Mail,
     General,
     Tokens,
     Password,
 }
 
-/// Returns a warning if no mail can be sent.
+/// Returns a warning if no alert can reach the usual recipients.
 pub(super) async fn missing_mail_server(operator: &Operator) -> Markup {
-    let stored = operator.console.web.database.preference::<MailServer>(MailServer::NAME).await;
+    let database = &operator.console.web.database;
+    let (stored, channels) =
+        tokio::join!(database.preference::<MailServer>(MailServer::NAME), database.usual_channels());
+    let has_channel = channels.is_ok_and(|channels| channels.iter().any(|channel| channel.alerts));
     html! {
-        @if matches!(stored, Ok(None)) && !has_configured_server(operator).await {
-            p.remark { "Alerts wait until you " a href="/app/settings" { "name a mail server" } "." }
+        @if matches!(stored, Ok(None)) && !has_channel && !has_configured_server(operator).await {
+            p.remark {
+                "To get alerts, " a href="/app/settings#channels" { "add a channel" } " for your phone, or "
+                a href="/app/settings#mail" { "name a mail server" } "."
+            }
         }
     }
 }
@@ -94,6 +101,7 @@ pub(super) async fn page(operator: Operator) -> Page {
 /// `POST /app/settings`.
 pub(super) async fn submit(Submitted(operator, typed): Submitted) -> Response {
     let part = match typed.get("action") {
+        _ if channels::is_own(&typed) => Part::Channels,
         "general" => Part::General,
         "add_token" | "" => Part::Tokens,
         "password" => Part::Password,
@@ -109,6 +117,7 @@ pub(super) async fn submit(Submitted(operator, typed): Submitted) -> Response {
 async fn carry_out(operator: &Operator, part: Part, typed: &Typed) -> Result<Markup, Problem> {
     let put = async |path, keys: Value| operator.send::<()>(Method::PUT, path, &keys).await;
     match (part, typed.get("action")) {
+        (Part::Channels, _) => return channels::carry_out(operator, typed).await,
         (Part::Mail, "forget_mail") => operator.ask(Method::DELETE, MAIL_PATH).await?,
         (Part::Mail, action) => {
             if action != "test_mail" || typed.has("host") {
@@ -151,9 +160,10 @@ async fn show(operator: &Operator, sent: Option<(Part, &Typed, Result<Markup, Pr
         operator.ask::<Value>(Method::GET, MAIL_PATH),
         operator.ask::<Value>(Method::GET, GENERAL_PATH),
         operator.ask::<Vec<TokenView>>(Method::GET, "/v1/tokens"),
+        channels::read(operator),
     );
     let refusal = sent.as_ref().and_then(|(.., outcome)| outcome.as_ref().err());
-    let (mail, general, tokens) = match stored {
+    let (mail, general, tokens, known) = match stored {
         Ok(stored) => stored,
         Err(_) if refusal.is_some() => Default::default(),
         Err(problem) => return operator.failure(&problem).await,
@@ -176,8 +186,11 @@ async fn show(operator: &Operator, sent: Option<(Part, &Typed, Result<Markup, Pr
         }
     };
     let usual = json!({"encryption": "starttls"});
+    let uses_configured_server = mail.is_null() && has_configured_server(operator).await;
+    let uses = json!({"alerts": true, "problems": true, "instead_of_mail": mail.is_null() && !uses_configured_server});
+    let channels_form = channels::form(&known, typed(Part::Channels, &uses, &channels::INPUTS));
     let mail_form = html! {
-        @if mail.is_null() && has_configured_server(operator).await {
+        @if uses_configured_server {
             p { (value::prose("The server of `[mail]` in the configuration is used, unless you name another one here.")) }
         }
         (form::inputs(&MAIL, &typed(Part::Mail, if mail.is_null() { &usual } else { &mail }, &MAIL)))
@@ -212,6 +225,7 @@ async fn show(operator: &Operator, sent: Option<(Part, &Typed, Result<Markup, Pr
     };
     let main = html! {
         div.heading { h1 { "Settings" } form method="post" action="/app/logout" { (operator.csrf) button.small { "Log out" } } }
+        (section(Part::Channels, "channels", "Channels", &channels::INPUTS, channels_form))
         (section(Part::Mail, "mail", "Mail", &MAIL, mail_form))
         (section(Part::General, "general", "Times and links", &GENERAL, general_form))
         (section(Part::Tokens, "tokens", "Tokens for programs", &TOKEN, tokens_form))

@@ -13,7 +13,13 @@ use axum::{
 use maud::{Markup, html};
 use serde::Deserialize;
 use symphony_model::{
-    alert::Watch, item::Money, listing::ListedItem, price::typed_amount, records::Token, stock::Stock,
+    alert::{Destination, Watch, destination},
+    item::Money,
+    listing::ListedItem,
+    price::typed_amount,
+    records::Token,
+    stock::Stock,
+    text::fnv,
 };
 use symphony_protocols::smtp;
 use symphony_store::DatabaseError;
@@ -74,8 +80,12 @@ pub(super) async fn remove(
 ) -> Response {
     let done = async {
         let token = authorize(&web, &headers, &form)?;
-        let removed = web.database.remove_watch(&token, &id, &form.recipient).await;
-        removed.map_err(|error| not_stored(&web, &token, &error))
+        let removed = async {
+            let watches = web.database.watches(&id).await?;
+            let watch = watches.iter().find(|watch| label(watch) == form.recipient);
+            web.database.remove_watch(&token, &id, watch.map_or(&form.recipient, |watch| &watch.recipient)).await
+        };
+        removed.await.map_err(|error| not_stored(&web, &token, &error))
     };
     answer(&web, &frames, &id, &headers, done.await, WatchForm::default()).await
 }
@@ -105,7 +115,7 @@ impl WatchSection<'_> {
                 }
             }
             None => html! {
-                p { "Get a mail when the price is below your limit, or when the item is back in stock." }
+                p { "Get an alert when the price is below your limit, or when the item is back in stock." }
                 @if elsewhere.is_none() {
                     p.action { a.button href=(list::url("/app/login", [("next", format!("{path}#alerts").as_str())])) { "Log in to set an alert" } }
                 }
@@ -128,17 +138,17 @@ impl WatchSection<'_> {
                     (session.csrf_field())
                     ul.entries {
                         @for watch in watches {
-                            @let who = if watch.recipient.is_empty() { "the usual recipients" } else { &watch.recipient };
+                            @let who = who(watch);
                             li {
                                 div {
-                                    "A mail goes to " b { (who) } " when "
+                                    @if watch.has_url() || watch.recipient.is_empty() { "An alert" } @else { "A mail" } " goes to " b { (who) } " when "
                                     @if let Some(limit) = &watch.price_below { "the price falls below " b { (limit) } }
                                     @if watch.price_below.is_some() && watch.back_in_stock { ", or when " }
                                     @if watch.back_in_stock { "the item is back in stock" }
                                     "."
                                     @for remark in self.remarks(watch) { p.remark { (remark) } }
                                 }
-                                button.small name="recipient" value=(watch.recipient) aria-label={ "Remove the alert for " (who) } { "Remove" }
+                                button.small name="recipient" value=(label(watch)) aria-label={ "Remove the alert for " (who) } { "Remove" }
                             }
                         }
                     }
@@ -189,15 +199,16 @@ impl WatchSection<'_> {
                 }
                 div.search {
                     div.field.grows {
-                        label for="recipient" { "Mail address (optional)" }
-                        input #recipient type="email" name="recipient" value=(typed.recipient) autocomplete="email"
-                            maxlength="254" aria-describedby="recipient-hint";
+                        label for="recipient" { "Mail address or channel (optional)" }
+                        // A URL has a token, and is not shown again.
+                        input #recipient type="text" name="recipient" value=[(!typed.recipient.contains("://")).then_some(&typed.recipient)]
+                            inputmode="email" autocomplete="off" autocapitalize="none" maxlength="512" aria-describedby="recipient-hint";
                     }
                     button { "Set alert" }
                 }
                 p.legend #recipient-hint {
-                    (value::prose("Without an address, the mail goes to the usual recipients. A new alert replaces \
-                                   the earlier one for the same address."))
+                    (value::prose("A channel is a URL such as `ntfy://TOPIC`. Without either, the alert goes to the usual \
+                                   recipients. A new alert replaces the earlier one for the same recipient."))
                 }
             }
         }
@@ -218,7 +229,9 @@ impl WatchForm {
             return Err("Enter a price, or choose “back in stock”.".to_owned());
         }
         let recipient = self.recipient.trim();
-        if !recipient.is_empty() && !smtp::is_address(recipient) {
+        if recipient.contains("://") {
+            Destination::of_url(recipient).map_err(|reason| format!("This is no channel: {reason}."))?;
+        } else if !recipient.is_empty() && !smtp::is_address(recipient) {
             return Err(format!("{recipient:?} is no mail address. Enter one, such as name@example.org."));
         }
         Ok(Watch {
@@ -228,6 +241,20 @@ impl WatchForm {
             back_in_stock: self.back_in_stock,
         })
     }
+}
+
+/// Returns the recipient of a watch in words.
+fn who(watch: &Watch) -> &str {
+    match watch.recipient.as_str() {
+        "" => "the usual recipients",
+        url if watch.has_url() => destination::service_of(url).map_or("a channel", |service| service.name()),
+        address => address,
+    }
+}
+
+/// Returns the recipient by which a form names a watch: a hash stands for a URL.
+fn label(watch: &Watch) -> String {
+    if watch.has_url() { format!("{:x}", fnv(watch.recipient.as_bytes()) >> 32) } else { watch.recipient.clone() }
 }
 
 /// Reads a limit. It may name its currency.
@@ -277,7 +304,16 @@ async fn answer(
 ) -> Response {
     match done {
         Ok(()) => Redirect::to(&format!("{}#alerts", items::item_url(id))).into_response(),
-        Err((status, reason)) => item::respond(web, frames, id, headers, Some(&Refusal { status, reason, form })).await,
+        Err((status, reason)) => {
+            item::respond(
+                web,
+                frames,
+                (id, item::ItemView::default()),
+                headers,
+                Some(&Refusal { status, reason, form }),
+            )
+            .await
+        }
     }
 }
 

@@ -65,7 +65,7 @@ pub(super) fn table(definition: &DefinitionView) -> String {
         return format!("# The site {name:?} has items, but no settings: another publisher sends them.\n");
     };
     let hidden = match kind {
-        Kind::Rule if keys.contains_key("name") => "is hidden. A rule of this name keeps its webhook.",
+        Kind::Rule if keys.contains_key("name") => "is hidden. A rule of this name keeps its webhook and its channels.",
         _ => "is hidden. An edit keeps it, but a configuration file needs the value.",
     };
     let notes = [

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use serde::{Serialize, Serializer};
-use symphony_model::item::{Item, Money};
+use symphony_model::item::{Item, Money, Source};
 
 /// The fields of a run, by name.
 #[derive(Debug, Default, Serialize)]
@@ -13,6 +13,9 @@ pub(crate) struct Summary(BTreeMap<String, FieldSummary>);
 struct FieldSummary {
     /// Number of items with the field.
     present: u64,
+    /// Whether its column comes last, so that the others stay where release 0.2 has them.
+    #[serde(skip)]
+    is_last: bool,
     #[serde(skip_serializing_if = "Option::is_none", serialize_with = "numbers")]
     numbers: Option<Tally>,
     /// Amounts by currency.
@@ -41,6 +44,7 @@ impl Summary {
         for (name, value) in item.values() {
             let field = self.0.entry(name.to_owned()).or_default();
             field.present += 1;
+            field.is_last |= name == "mpn" && item.source(name).is_some_and(|source| source != Source::Selector);
             if let Some(number) = value.as_f64() {
                 field.numbers.get_or_insert(Tally::EMPTY).add(number);
             } else if let Some(Money { amount, currency }) = Money::of(value)
@@ -53,7 +57,8 @@ impl Summary {
 
     /// Returns the name of each field, and whether it holds money.
     pub(super) fn fields(&self) -> impl Iterator<Item = (&str, bool)> {
-        self.0.iter().map(|(name, field)| (name.as_str(), !field.money.is_empty()))
+        let with = |is_last| self.0.iter().filter(move |(_, field)| field.is_last == is_last);
+        with(false).chain(with(true)).map(|(name, field)| (name.as_str(), !field.money.is_empty()))
     }
 }
 

@@ -1,0 +1,133 @@
+//! Who gets an alert or a problem: mail addresses, a webhook, or notification services.
+
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use super::{Channel, Destination, Envelope};
+use crate::records::MailText;
+
+/// A channel of the page Settings. It belongs to the usual recipients.
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct UsualChannel {
+    /// Its name for people.
+    pub name: String,
+    /// See [`Destination::of_url`].
+    pub url: String,
+    /// Whether it gets the alerts of rules and watches without recipients of their own.
+    pub alerts: bool,
+    /// Whether it hears of sites, products and lists that cannot be read.
+    pub problems: bool,
+    /// Whether what it gets is not mailed.
+    pub instead_of_mail: bool,
+}
+
+/// News for a notification service. The outbox stores this as JSON, and a manager gives it the service's form.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Message {
+    /// One line.
+    pub title: String,
+    /// The most important first.
+    pub lines: Vec<MessageLine>,
+    /// Number of the further lines that were left out.
+    pub unlisted: u64,
+    /// The page of Symphony that has all of it.
+    pub page: Option<String>,
+}
+
+/// A line of a [`Message`]. Both parts may come from a shop.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct MessageLine {
+    /// Plain text.
+    pub text: String,
+    /// Where it leads.
+    pub url: Option<String>,
+}
+
+/// A problem, worded for mails and for services.
+#[derive(Clone, Debug)]
+pub struct Notice {
+    /// The mail.
+    pub text: MailText,
+    /// Its HTML.
+    pub html: Option<String>,
+    /// The message.
+    pub message: Message,
+}
+
+impl Channel {
+    /// Returns a channel for the mail or the webhook, and one for each destination. `usual` are those that get this kind
+    /// of news.
+    ///
+    /// The channel of a destination has no name of a rule. So the alerts of all rules with the same `digest` share their
+    /// messages there, also if each product has a rule of its own.
+    pub fn split<'a>(&self, usual: impl Iterator<Item = &'a UsualChannel>, digest: Duration) -> Vec<Self> {
+        let has_address = !self.to.is_empty() || self.webhook.is_some();
+        let usual: Vec<_> = usual.filter(|_| !has_address && self.notify.is_empty()).collect();
+        let is_mailed = has_address || (self.notify.is_empty() && !usual.iter().any(|it| it.instead_of_mail));
+        let urls = self.notify.iter().chain(usual.iter().map(|channel| &channel.url));
+        let of_destination = |destination| Self {
+            destination: Some(destination),
+            digest_s: Some(digest.as_secs()),
+            rival: self.rival.clone(),
+            ..Self::default()
+        };
+        let destinations = urls.flat_map(|url| Destination::of_url(url).unwrap_or_default()).map(of_destination);
+        let mut all: Vec<_> = destinations.collect();
+        // A later release may have stored a URL that this one cannot read.
+        if is_mailed || all.is_empty() {
+            all.insert(0, Self { notify: Vec::new(), ..self.clone() });
+        }
+        all
+    }
+}
+
+impl Message {
+    /// Returns the row of the outbox that brings it to a destination.
+    pub fn to(&self, destination: &Destination) -> (MailText, Envelope) {
+        let subject = format!("{} (to {})", self.title, destination.service.name());
+        let body = serde_json::to_string(self).unwrap_or_default();
+        (MailText { subject, body }, Envelope { webhook: Some(destination.address()), ..Envelope::default() })
+    }
+}
+
+impl Notice {
+    /// Returns the row of the outbox for a channel that is [split](Channel::split).
+    pub fn to(&self, channel: &Channel) -> (MailText, Envelope) {
+        match &channel.destination {
+            Some(destination) => self.message.to(destination),
+            None => (self.text.clone(), Envelope { to: channel.to.clone(), html: self.html.clone(), webhook: None }),
+        }
+    }
+}
+
+impl From<MailText> for Notice {
+    fn from(text: MailText) -> Self {
+        let lines = text.body.lines().filter(|line| !line.is_empty());
+        let lines = lines.map(|line| MessageLine { text: line.to_owned(), url: None }).collect();
+        Self { message: Message { title: text.subject.clone(), lines, ..Message::default() }, html: None, text }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_usual_channels_get_only_what_has_no_recipient_of_its_own() {
+        let receivers = |to: &[&str], notify: &[&str], instead_of_mail| {
+            let owned = |texts: &[&str]| texts.iter().map(|text| (*text).to_owned()).collect();
+            let (name, url) = ("phone".into(), "ntfy://usual".into());
+            let usual = [UsualChannel { name, url, alerts: true, problems: true, instead_of_mail }];
+            let channel = Channel { to: owned(to), notify: owned(notify), ..Channel::default() };
+            let name = |it: Channel| it.destination.and_then(|it| it.target).unwrap_or_else(|| "mail".into());
+            channel.split(usual.iter(), Duration::ZERO).into_iter().map(name).collect::<Vec<_>>()
+        };
+        assert_eq!(receivers(&[], &[], false), ["mail", "usual"]);
+        assert_eq!(receivers(&[], &[], true), ["usual"]);
+        assert_eq!(receivers(&["a@b.example"], &[], true), ["mail"]);
+        assert_eq!(receivers(&[], &["ntfy://host/one/two"], false), ["one", "two"]);
+        assert_eq!(receivers(&["a@b.example"], &["ntfy://one"], true), ["mail", "one"]);
+    }
+}

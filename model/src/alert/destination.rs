@@ -1,0 +1,147 @@
+//! A topic, chat or room of a notification service. Users name it by a URL in the spelling of Apprise.
+
+mod spelling;
+
+use std::{collections::BTreeMap, fmt};
+
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+use crate::steering::definition::PLACEHOLDER;
+
+/// A service that brings messages to people.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Service {
+    /// ntfy.sh, or a server of one's own.
+    Ntfy,
+    /// A bot of Telegram.
+    Telegram,
+    /// A webhook of Discord.
+    Discord,
+    /// An incoming webhook or a bot of Slack.
+    Slack,
+    /// A workflow of Microsoft Teams.
+    Teams,
+    /// An application of a Gotify server.
+    Gotify,
+    /// An application of Pushover.
+    Pushover,
+    /// A room of Matrix without encryption.
+    Matrix,
+    /// An Apprise server, which passes messages on.
+    Apprise,
+}
+
+/// Where a message goes. The outbox stores this as JSON. Its `Debug` shows no secret.
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Destination {
+    /// The service.
+    pub service: Service,
+    /// The URL of the request; for Matrix, that of the server.
+    pub endpoint: String,
+    /// The topic, chat, room or user, unless the endpoint tells it.
+    pub target: Option<String>,
+    /// The account.
+    pub login: Option<Login>,
+    /// Further members of the request, by the service's own names.
+    pub options: BTreeMap<String, Value>,
+    /// The parts of the user's URL that no error may repeat.
+    pub secrets: Vec<String>,
+}
+
+/// How a sender proves who it is.
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Login {
+    /// By a token.
+    Token(String),
+    /// By a name and a password.
+    Password(String, String),
+}
+
+impl Service {
+    /// Returns its name for people.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Ntfy => "ntfy",
+            Self::Telegram => "Telegram",
+            Self::Discord => "Discord",
+            Self::Slack => "Slack",
+            Self::Teams => "Microsoft Teams",
+            Self::Gotify => "Gotify",
+            Self::Pushover => "Pushover",
+            Self::Matrix => "Matrix",
+            Self::Apprise => "Apprise",
+        }
+    }
+}
+
+impl Destination {
+    /// Reads a URL, which has a destination for each of its topics, chats or rooms.
+    ///
+    /// # Errors
+    /// What to write instead. It repeats no part of the URL.
+    pub fn of_url(url: &str) -> Result<Vec<Self>, String> {
+        spelling::read(url.trim())
+    }
+
+    /// Returns the text for [`super::Envelope::webhook`]. Unlike the URL of a webhook, it begins with `{`.
+    pub fn address(&self) -> String {
+        serde_json::to_string(self).unwrap_or_default()
+    }
+
+    /// Reads an [`Destination::address`].
+    pub fn of_address(address: &str) -> Option<Self> {
+        serde_json::from_str(address).ok()
+    }
+}
+
+impl fmt::Debug for Destination {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.service.name())
+    }
+}
+
+/// Returns the service of a URL, if it is one of a channel.
+pub fn service_of(url: &str) -> Option<Service> {
+    Some(Destination::of_url(url).ok()?.first()?.service)
+}
+
+/// Returns what stands for a URL in pages and answers, such as `ntfy://[secret]/2` at the `place` 2 of a list.
+pub fn hidden(url: &str, place: Option<usize>) -> String {
+    let scheme = url.split_once("://").map(|(scheme, _)| scheme.trim());
+    let scheme = scheme.filter(|scheme| scheme.len() < 12 && scheme.chars().all(|char| char.is_ascii_alphabetic()));
+    let (scheme, place) = (scheme.map(|it| format!("{it}://")), place.map(|place| format!("/{place}")));
+    format!("{}{PLACEHOLDER}{}", scheme.unwrap_or_default(), place.unwrap_or_default())
+}
+
+/// Replaces each [`hidden`] URL of a list by the one that it stands for in the list `before`. A bare placeholder stands
+/// for the URL at its own place.
+pub fn reveal(urls: &mut Value, before: Option<&Value>) {
+    let before: Vec<_> = before.and_then(Value::as_array).into_iter().flatten().filter_map(Value::as_str).collect();
+    for (own, url) in (1..).zip(urls.as_array_mut().into_iter().flatten()) {
+        let stands_for = |&(place, kept): &(usize, &&str)| {
+            *url == hidden(kept, Some(place)) || (*url == PLACEHOLDER && place == own)
+        };
+        if let Some((_, kept)) = (1..).zip(&before).find(stands_for) {
+            *url = (*kept).into();
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn a_hidden_url_stands_for_its_own_even_after_another_was_removed() {
+        let before = json!(["ntfy://one", "ntfy://two", "tgram://1:three/4"]);
+        let mut urls = json!([PLACEHOLDER, hidden("tgram://", Some(3)), hidden("ntfy://", Some(3)), "ntfy://new"]);
+        reveal(&mut urls, Some(&before));
+        assert_eq!(urls, json!(["ntfy://one", "tgram://1:three/4", "ntfy://[secret]/3", "ntfy://new"]));
+        assert_eq!(hidden("123:token://", None), PLACEHOLDER);
+    }
+}

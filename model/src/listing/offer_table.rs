@@ -1,0 +1,188 @@
+//! The present offers of some sources, in memory and by product.
+//!
+//! The order of a comparison depends on the sources that a user chooses, so no index of the database has it. This table
+//! has 64 bytes for each offer, and one pass over it ranks all products.
+
+use std::collections::HashMap;
+
+use super::{
+    comparison::ComparisonSelection,
+    quotes::{self, Bid, Quote},
+};
+use crate::{
+    change::{
+        Candidate,
+        product::{Marks, Matching},
+    },
+    stock::Stock,
+    text::fnv,
+};
+
+/// The place of a product in a comparison, the first one lowest: its rank, and the product.
+pub type Position = (i64, u64);
+
+/// The id of an item if that has 32 hexadecimal digits, and else a hash of it.
+type Id = [u8; 16];
+
+/// Offers.
+#[derive(Default)]
+pub struct OfferTable {
+    /// Sorted by product, unless `is_unsorted`.
+    entries: Vec<Entry>,
+    is_unsorted: bool,
+    /// The number of each site.
+    sites: HashMap<String, u32>,
+    /// The ids that are hashed.
+    long_ids: HashMap<Id, String>,
+}
+
+struct Entry {
+    product: u64,
+    marks: Marks,
+    id: Id,
+    site: u32,
+    quote: Quote,
+}
+
+/// The products of a selection.
+#[derive(Debug, Default)]
+pub struct Ranking {
+    /// Their number.
+    pub total: u64,
+    /// Number of those at which `mine` is undercut.
+    pub undercut: u64,
+    /// The first ones after a position, in their order.
+    pub positions: Vec<Position>,
+}
+
+impl OfferTable {
+    /// Returns the number of offers.
+    pub fn count(&self) -> usize {
+        self.entries.len()
+    }
+
+    /// Adds an offer. An item that is added twice does no harm.
+    pub fn add(&mut self, candidate: Candidate, stock: Option<Stock>) {
+        let entry = self.entry(candidate, stock);
+        self.entries.push(entry);
+        self.is_unsorted = true;
+    }
+
+    /// Replaces the offers of the `changed` items by those of them that are `present`.
+    pub fn replace(&mut self, changed: &[String], present: Vec<(Candidate, Option<Stock>)>) {
+        let mut changed: Vec<_> = changed.iter().map(|id| packed(id)).collect();
+        changed.sort_unstable_by_key(|id| u128::from_ne_bytes(*id));
+        let present = present.into_iter().map(|(candidate, stock)| self.entry(candidate, stock));
+        let mut present: HashMap<_, _> = present.map(|entry| (entry.id, entry)).collect();
+        let before = self.entries.len();
+        self.entries.retain_mut(|entry| {
+            if changed.binary_search_by_key(&u128::from_ne_bytes(entry.id), |id| u128::from_ne_bytes(*id)).is_err() {
+                return true;
+            }
+            // A new price keeps its place.
+            let has_same_marks = present.get(&entry.id).is_some_and(|new| new.marks == entry.marks);
+            let new = has_same_marks.then(|| present.remove(&entry.id)).flatten();
+            new.map(|new| *entry = Entry { product: entry.product, ..new }).is_some()
+        });
+        self.is_unsorted |= self.entries.len() < before || !present.is_empty();
+        self.entries.extend(present.into_values());
+    }
+
+    /// Counts the products of a checked selection, and returns up to `limit` of them.
+    pub fn rank(&mut self, selection: &ComparisonSelection, after: Option<Position>, limit: usize) -> Ranking {
+        self.sort();
+        let (places, mine) = (self.places(selection), selection.place_of_mine());
+        let (mut ranking, mut best) = (Ranking::default(), Vec::new());
+        for offers in self.entries.chunk_by(|one, other| one.product == other.product) {
+            fill(&mut best, offers, &places);
+            let (Some(first), Some(entry)) = (best.first(), offers.first()) else { continue };
+            let share = quotes::compared(&best, mine).map(|(own, rival)| share(own.0.micros, rival.0.micros));
+            let is_undercut = mine.is_some() && share > Some(0);
+            let is_matched = best.iter().any(|bid| bid.1 != first.1);
+            if (selection.undercut && !is_undercut) || !(is_matched || selection.unmatched) {
+                continue;
+            }
+            ranking.total += 1;
+            ranking.undercut += u64::from(is_undercut);
+            let position =
+                (share.map_or(i64::MAX, |share| if selection.ascending { share } else { -share }), entry.product);
+            ranking.positions.extend(Some(position).filter(|position| Some(*position) > after));
+        }
+        if ranking.positions.len() > limit {
+            ranking.positions.select_nth_unstable(limit);
+            ranking.positions.truncate(limit);
+        }
+        ranking.positions.sort_unstable();
+        ranking
+    }
+
+    /// Returns for each product the ids of the best offers of the selected sources.
+    pub fn item_ids(&mut self, selection: &ComparisonSelection, positions: &[Position]) -> Vec<Vec<String>> {
+        self.sort();
+        let (places, mut best) = (self.places(selection), Vec::new());
+        let of_product = |(_, product): &Position| {
+            let start = self.entries.partition_point(|entry| entry.product < *product);
+            let end = self.entries.partition_point(|entry| entry.product <= *product);
+            let offers = self.entries.get(start..end).unwrap_or_default();
+            fill(&mut best, offers, &places);
+            let ids = best.iter().filter_map(|(.., place)| offers.get(*place)).map(|entry| entry.id);
+            ids.map(|id| self.long_ids.get(&id).cloned().unwrap_or_else(|| format!("{:032x}", u128::from_be_bytes(id))))
+                .collect()
+        };
+        positions.iter().map(of_product).collect()
+    }
+
+    fn entry(&mut self, candidate: Candidate, stock: Option<Stock>) -> Entry {
+        let (marks, id, count) = (candidate.marks(), packed(&candidate.item_id), self.sites.len());
+        let Candidate { item_id, site, price, .. } = candidate;
+        if !is_hexadecimal(&item_id) {
+            self.long_ids.insert(id, item_id);
+        }
+        let site = *self.sites.entry(site).or_insert(count.try_into().unwrap_or(u32::MAX));
+        let quote = Quote::new(price.as_ref().and_then(|price| Some((&*price.currency, price.micros()?))), stock);
+        Entry { product: 0, marks, id, site, quote }
+    }
+
+    fn sort(&mut self) {
+        if std::mem::take(&mut self.is_unsorted) {
+            let matching: Matching = self.entries.iter().map(|entry| entry.marks).collect();
+            self.entries.iter_mut().for_each(|entry| entry.product = matching.product(entry.marks));
+            self.entries.sort_unstable_by_key(|entry| entry.product);
+        }
+    }
+
+    /// Returns the place of each site among the sources, by its number.
+    fn places(&self, selection: &ComparisonSelection) -> Vec<Option<usize>> {
+        let mut places = vec![None; self.sites.len()];
+        for (place, source) in selection.sources.iter().enumerate() {
+            self.sites
+                .get(source)
+                .and_then(|site| places.get_mut(*site as usize))
+                .into_iter()
+                .for_each(|it| *it = Some(place));
+        }
+        places
+    }
+}
+
+/// Sets `best` to the best bids among the offers of one product.
+fn fill(best: &mut Vec<Bid>, offers: &[Entry], places: &[Option<usize>]) {
+    best.clear();
+    let bid = |(place, entry): (usize, &Entry)| Some((entry.quote, (*places.get(entry.site as usize)?)?, place));
+    best.extend(offers.iter().enumerate().filter_map(bid));
+    quotes::keep_best(best);
+}
+
+/// Returns by how many billionths a price is above another, which is above zero. The least difference keeps its sign.
+fn share(own: i64, rival: i64) -> i64 {
+    (((own - rival) as f64 / rival as f64 * 1e9).min(1e18) as i64).saturating_add((own - rival).signum())
+}
+
+fn is_hexadecimal(id: &str) -> bool {
+    id.len() == 32 && id.bytes().all(|byte| matches!(byte, b'0'..=b'9' | b'a'..=b'f'))
+}
+
+fn packed(id: &str) -> Id {
+    let number = u128::from_str_radix(id, 16).ok().filter(|_| is_hexadecimal(id));
+    number.unwrap_or_else(|| u128::MAX - u128::from(fnv(id.as_bytes()))).to_be_bytes()
+}

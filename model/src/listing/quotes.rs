@@ -1,0 +1,63 @@
+//! Decides which offer of a product is the cheapest, and which two are compared.
+
+use crate::{stock::Stock, text::fnv};
+
+/// What a comparison needs of an offer.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Quote {
+    /// A hash of the currency.
+    currency: u32,
+    /// Whether it has no price, or is not in stock. An offer that tells no stock can be bought.
+    is_unavailable: bool,
+    /// 0 without a price.
+    pub(super) micros: i64,
+}
+
+/// The quote of a source, by its place among the chosen ones, and the place of the offer among others.
+pub(super) type Bid = (Quote, usize, usize);
+
+impl Quote {
+    pub(super) fn new(price: Option<(&str, i64)>, stock: Option<Stock>) -> Self {
+        // Lists write 0 for "on request".
+        let (currency, micros) = price.filter(|(_, micros)| *micros > 0).unwrap_or_default();
+        let is_unavailable = micros == 0 || stock.is_some_and(|stock| stock != Stock::InStock);
+        Self {
+            currency: u32::try_from(fnv(currency.as_bytes()) & 0xffff_ffff).unwrap_or_default(),
+            is_unavailable,
+            micros,
+        }
+    }
+}
+
+/// Keeps the best bid of each source in each currency, and sorts those of a currency with the best first.
+pub(super) fn keep_best(bids: &mut Vec<Bid>) {
+    bids.sort_unstable();
+    let (mut currency, mut seen) = (0, 0_u64);
+    bids.retain(|(quote, source, _)| {
+        if std::mem::replace(&mut currency, quote.currency) != quote.currency {
+            seen = 0;
+        }
+        let (before, bit) = (seen, 1 << source);
+        seen |= bit;
+        before & bit == 0
+    });
+}
+
+/// Returns whether a quote is the lowest available one among the best bids, and another has its currency.
+pub(super) fn is_cheapest(best: &[Bid], quote: Quote) -> bool {
+    let mut rivals = best.iter().filter(|(other, ..)| other.currency == quote.currency);
+    !quote.is_unavailable && rivals.next().is_some_and(|(first, ..)| *first == quote) && rivals.next().is_some()
+}
+
+/// Returns the bid of the source `mine`, and the cheapest available one of the others in its currency. Without `mine`, the
+/// first is the dearest available one.
+pub(super) fn compared(best: &[Bid], mine: Option<usize>) -> Option<(Bid, Bid)> {
+    let pair = |bids: &[Bid]| {
+        let mut available = bids.iter().filter(|(quote, source, _)| !quote.is_unavailable && Some(*source) != mine);
+        let cheapest = *available.next()?;
+        let own = if mine.is_some() { bids.iter().find(|bid| Some(bid.1) == mine) } else { available.next_back() };
+        Some((bids.len(), (*own?, cheapest)))
+    };
+    let pairs = best.chunk_by(|one, other| one.0.currency == other.0.currency).filter_map(pair);
+    pairs.max_by_key(|(bids, _)| *bids).map(|(_, pair)| pair)
+}

@@ -1,0 +1,139 @@
+//! Finds the present items that may be the same product as some others.
+
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+
+use serde::Deserialize;
+use symphony_model::{
+    change::{
+        Candidate, ItemState, OFFERS_MAX, Offers,
+        product::{self, Numbers},
+    },
+    item::{Item, Money},
+    stock::Stock,
+};
+use symphony_protocols::sql::DatabaseError;
+
+use crate::query::session::Session;
+use crate::query::value::{self, Values};
+
+/// The columns of a [`CandidateRow`].
+pub(crate) const COLUMNS: &str = "id, site, gtin, mpn, (SELECT product FROM matches WHERE item_id = items.id) AS joined, \
+                                  price_currency, price_micros, stock";
+
+/// Tells those who hold offers in memory that no change will tell them what is different.
+pub(crate) const REGROUP: &str = "UPDATE change_ids SET regrouped = regrouped + 1";
+
+const JOINED: &str = "
+    SELECT item_id, product FROM matches
+    WHERE item_id = ANY (ARRAY(SELECT value ->> 0 FROM jsonb_array_elements($1::jsonb)))";
+
+const WITH_JOINED_KEY: &str = "
+    FROM items WHERE gone_at_ms IS NULL AND id IN (
+        SELECT item_id FROM matches WHERE product = ANY (ARRAY(SELECT value ->> 0 FROM jsonb_array_elements($1::jsonb))))";
+
+// Up to `$2` items for each key. Those of the site `$3` count only if they may lead to others.
+const EACH_KEY: &str = "SELECT value ->> 0 AS column1 FROM jsonb_array_elements($1::jsonb)";
+const WITH_GTIN: &str = "
+    FROM items WHERE gtin = one.column1 AND gone_at_ms IS NULL AND gtin IS NOT NULL AND (site <> $3 OR mpn IS NOT NULL)
+    LIMIT $2";
+const WITH_MPN: &str = "
+    FROM items WHERE mpn = one.column1 AND gone_at_ms IS NULL AND mpn IS NOT NULL AND (site <> $3 OR gtin IS NOT NULL)
+    LIMIT $2";
+
+/// Rounds of a search: from a manufacturer's number to its GTIN, and from there to the product's other numbers.
+const ROUNDS_MAX: usize = 3;
+
+#[derive(Deserialize)]
+pub(crate) struct CandidateRow {
+    pub(crate) id: String,
+    site: String,
+    gtin: Option<String>,
+    pub(crate) mpn: Option<String>,
+    joined: Option<String>,
+    price_currency: Option<String>,
+    price_micros: Option<i64>,
+    stock: Option<Stock>,
+}
+
+/// The columns of a [`CandidateRow`] after its id.
+type Unnamed = (String, Option<String>, Option<String>, Option<String>, Option<String>, Option<i64>, Option<Stock>);
+
+impl CandidateRow {
+    pub(crate) fn of_list(id: String, (site, gtin, mpn, joined, price_currency, price_micros, stock): Unnamed) -> Self {
+        Self { id, site, gtin, mpn, joined, price_currency, price_micros, stock }
+    }
+
+    pub(crate) fn into_offer(self) -> (Candidate, Option<Stock>) {
+        let Self { id, site, gtin, mpn, joined, price_currency, price_micros, stock } = self;
+        let price = price_micros.zip(price_currency).map(|(micros, currency)| Money::of_micros(micros, currency));
+        (Candidate { item_id: id, site, price, numbers: Numbers { joined, gtin, mpn } }, stock)
+    }
+}
+
+/// Reads the offers that the `coming` items are compared with. `states` has those of them that are stored.
+pub(crate) async fn offers(
+    session: &mut Session,
+    coming: &[&Item],
+    states: &BTreeMap<String, ItemState>,
+) -> Result<Offers, DatabaseError> {
+    let Some(first) = coming.first() else { return Ok(Offers::default()) };
+    let joined = joined(session, coming.iter().map(|item| &item.id)).await?;
+    let candidate = |item: &Item| {
+        let numbers = Numbers::of(item, joined.get(&item.id).cloned());
+        let price = item.price().and_then(|(_, price)| Some(Money::of_micros(price.micros()?, price.currency)));
+        numbers.key().is_some().then(|| Candidate { item_id: item.id.clone(), site: item.site.clone(), price, numbers })
+    };
+    let own_site = Some(&first.site).filter(|site| coming.iter().all(|item| item.site == **site));
+    let coming: Vec<_> = coming.iter().filter_map(|item| candidate(item)).collect();
+    let mut found = candidates(session, coming.iter().map(|it| &it.numbers), own_site.map_or("", |site| site)).await?;
+    if own_site.is_some_and(|site| found.values().all(|other| other.site == *site)) {
+        return Ok(Offers::default());
+    }
+    let stored = coming.iter().filter_map(|it| states.get(&it.item_id)).filter(|it| it.notes.gone_at_ms.is_none());
+    found.extend(stored.filter_map(|state| candidate(&state.item)).map(|it| (it.item_id.clone(), it)));
+    Ok(Offers::new(found.into_values().collect(), &coming, joined))
+}
+
+/// Returns the keys that users have given to some items, by their ids.
+async fn joined(
+    session: &mut Session,
+    ids: impl Iterator<Item = &String>,
+) -> Result<HashMap<String, String>, DatabaseError> {
+    #[derive(Deserialize)]
+    struct JoinedRow {
+        item_id: String,
+        product: String,
+    }
+    let rows = session.run(JOINED, &[&value::keys(ids)?]).await?.all()?;
+    Ok(rows.into_iter().map(|JoinedRow { item_id, product }| (item_id, product)).collect())
+}
+
+/// Returns by their ids the items that these numbers lead to. Those of `own_site` may be left out.
+pub(crate) async fn candidates<'a>(
+    session: &mut Session,
+    numbers: impl Iterator<Item = &'a Numbers>,
+    own_site: &str,
+) -> Result<BTreeMap<String, Candidate>, DatabaseError> {
+    let keys_of = |numbers: &Numbers| [numbers.key(), numbers.link()].map(|key| key.map(str::to_owned));
+    let mut wanted: BTreeSet<_> = numbers.flat_map(keys_of).flatten().collect();
+    let (mut asked, mut found) = (BTreeSet::new(), BTreeMap::new());
+    for _ in 0..ROUNDS_MAX {
+        if wanted.is_empty() {
+            break;
+        }
+        let of_users = Values::of(&[&value::keys(wanted.iter())?])?;
+        let mut rows: Vec<CandidateRow> =
+            session.run_composed(format!("SELECT {COLUMNS} {WITH_JOINED_KEY}"), of_users).await?.all()?;
+        let (mpns, gtins): (Vec<_>, Vec<_>) = wanted.iter().partition(|key| product::is_mpn(key));
+        for (keys, some) in [(gtins, WITH_GTIN), (mpns, WITH_MPN)].into_iter().filter(|(keys, _)| !keys.is_empty()) {
+            let values = Values::of(&[&value::keys(keys.iter())?, &OFFERS_MAX, &own_site])?;
+            rows.extend(session.run_composed(session.dialect.for_each(EACH_KEY, COLUMNS, some), values).await?.all()?);
+        }
+        asked.append(&mut wanted);
+        for (candidate, _) in rows.into_iter().map(CandidateRow::into_offer) {
+            wanted.extend(keys_of(&candidate.numbers).into_iter().flatten().filter(|key| !asked.contains(key)));
+            found.insert(candidate.item_id.clone(), candidate);
+        }
+    }
+    Ok(found)
+}

@@ -1,0 +1,200 @@
+//! Compares sources. Their offers are read once, and then kept current by the changes since.
+
+use std::collections::HashMap;
+
+use serde::Deserialize;
+use symphony_model::listing::{
+    comparison::{ComparedProduct, Comparison, ComparisonSelection},
+    offer_table::{OfferTable, Position},
+};
+use symphony_protocols::{sql::DatabaseError, task};
+
+use crate::items::matching::{self, CandidateRow};
+use crate::items::present;
+use crate::query::cursor::{self, Cursor};
+use crate::query::value::{self, Values};
+use crate::store::{HeldOffers, Store};
+
+/// Most offers in memory.
+const OFFERS_MAX: usize = 1_000_000;
+
+/// Most changes whose items are read one by one. After more, all offers are read again.
+const CHANGES_MAX: i64 = 20_000;
+
+/// Offers that one query reads.
+const PAGE_LEN: usize = 5_000;
+
+/// The columns of a [`CandidateRow`] without their names. The id comes separately.
+const UNNAMED: &str =
+    "site, gtin, mpn, (SELECT product FROM matches WHERE item_id = items.id), price_currency, price_micros, stock";
+
+/// The items that lead from a manufacturer's number to a GTIN, of other sites than `$1`, after the number `$2` and the
+/// id `$3`.
+const LINKING: &str = "
+    FROM items WHERE mpn IS NOT NULL AND gone_at_ms IS NULL AND gtin IS NOT NULL AND (mpn, id) > ($2, $3)
+    AND site NOT IN (SELECT value ->> 0 FROM jsonb_array_elements($1::jsonb)) ORDER BY mpn, id LIMIT $4";
+
+const WITH_IDS: &str = "
+    FROM items WHERE gone_at_ms IS NULL AND id = ANY (ARRAY(SELECT value ->> 0 FROM jsonb_array_elements($1::jsonb)))";
+
+#[derive(Default, Deserialize)]
+struct HeadRow {
+    deleted: i64,
+    last: i64,
+    regrouped: i64,
+}
+
+impl Store {
+    /// Returns a page of a comparison, or [`DatabaseError::Invalid`] for an invalid selection, cursor or limit.
+    pub async fn compare(
+        &self,
+        selection: ComparisonSelection,
+        cursor: Option<&str>,
+        limit: Option<u32>,
+    ) -> Result<Comparison, DatabaseError> {
+        let (limit, after) = (cursor::limit(limit)? as usize, cursor.map(decode).transpose()?);
+        let selection = self.checked_comparison(selection).await?;
+        let rank = move |table: &mut OfferTable, selection: &_| {
+            let mut ranking = table.rank(selection, after, limit + 1);
+            let has_more = ranking.positions.len() > limit;
+            ranking.positions.truncate(limit);
+            let next = ranking.positions.last().filter(|_| has_more).map(encode);
+            (table.item_ids(selection, &ranking.positions), ranking, next)
+        };
+        let (ids, ranking, next) = self.with_offers(&selection, rank).await?;
+        let rows = self.products(&selection, ids).await?;
+        Ok(Comparison { sources: selection.sources, total: ranking.total, undercut: ranking.undercut, rows, next })
+    }
+
+    /// Checks a selection, and gives one without sources all of them.
+    pub async fn checked_comparison(
+        &self,
+        mut selection: ComparisonSelection,
+    ) -> Result<ComparisonSelection, DatabaseError> {
+        if selection.sources.is_empty() {
+            selection.sources = self.sites_with_items().await?;
+        }
+        selection.checked().map_err(DatabaseError::Invalid)
+    }
+
+    /// Returns all products of a checked selection, in their order.
+    pub async fn compared_positions(&self, selection: &ComparisonSelection) -> Result<Vec<Position>, DatabaseError> {
+        self.with_offers(selection, |table, selection| table.rank(selection, None, usize::MAX).positions).await
+    }
+
+    /// Returns the rows of some of those.
+    pub async fn compared_products(
+        &self,
+        selection: &ComparisonSelection,
+        positions: Vec<Position>,
+    ) -> Result<Vec<ComparedProduct>, DatabaseError> {
+        let ids = self.with_offers(selection, move |table, selection| table.item_ids(selection, &positions)).await?;
+        self.products(selection, ids).await
+    }
+
+    /// Frees the memory of the offers, unless they are in use. The next comparison reads them again.
+    pub fn forget_offers(&self) {
+        self.offers.try_lock().into_iter().for_each(|mut held| *held = None);
+    }
+
+    /// Reads the items themselves, so that a row never shows what only the memory has.
+    async fn products(
+        &self,
+        selection: &ComparisonSelection,
+        ids: Vec<Vec<String>>,
+    ) -> Result<Vec<ComparedProduct>, DatabaseError> {
+        let items = self.listed_items(&ids.concat()).await?;
+        let mut items: HashMap<_, _> = items.into_iter().map(|item| (item.stored.item.id.clone(), item)).collect();
+        let product = |ids: &Vec<String>| {
+            ComparedProduct::new(&ids.iter().filter_map(|id| items.remove(id)).collect::<Vec<_>>(), selection)
+        };
+        Ok(ids.iter().filter_map(product).collect())
+    }
+
+    /// Runs `work` on a thread that may block, with the current offers of the selected sources.
+    async fn with_offers<T: Send + 'static>(
+        &self,
+        selection: &ComparisonSelection,
+        work: impl FnOnce(&mut OfferTable, &ComparisonSelection) -> T + Send + 'static,
+    ) -> Result<T, DatabaseError> {
+        let mut place = self.offers.clone().lock_owned().await;
+        // If this future is dropped, no half-updated table stays behind.
+        let mut held = self.current_offers(place.take(), &selection.sources).await?;
+        let selection = selection.clone();
+        let work = move || {
+            let result = work(&mut held.table, &selection);
+            *place = Some(held);
+            result
+        };
+        task::blocking(work).await.map_err(|error| DatabaseError::Unavailable(error.to_string()))
+    }
+
+    async fn current_offers(&self, held: Option<HeldOffers>, sources: &[String]) -> Result<HeldOffers, DatabaseError> {
+        let HeadRow { deleted, last, regrouped } =
+            self.read("SELECT deleted, last, regrouped FROM change_ids", &[]).await?.first()?.unwrap_or_default();
+        let is_of_use = |held: &HeldOffers| {
+            let has_room = held.table.count() < OFFERS_MAX / 4 || sources.iter().all(|it| held.sites.contains(it));
+            has_room && held.regrouped == regrouped && (deleted.max(last - CHANGES_MAX)..=last).contains(&held.last)
+        };
+        let mut held = match held.filter(is_of_use) {
+            Some(held) => self.follow_changes(held, last).await?,
+            None => HeldOffers { table: self.linking_offers(sources).await?, sites: Vec::new(), last, regrouped },
+        };
+        for site in sources {
+            if !held.sites.contains(site) {
+                let add = |id, columns| add(&mut held.table, CandidateRow::of_list(id, columns));
+                present::visit(self, site, UNNAMED, add).await?;
+                held.sites.push(site.clone());
+            }
+        }
+        Ok(held)
+    }
+
+    async fn follow_changes(&self, mut held: HeldOffers, last: i64) -> Result<HeldOffers, DatabaseError> {
+        if held.last < last {
+            let changed =
+                self.read("SELECT item_id FROM changes WHERE id > $1 AND id <= $2", &[&held.last, &last]).await?;
+            let changed: Vec<String> = changed.column()?;
+            let (select, ids) = (format!("SELECT {} {WITH_IDS}", matching::COLUMNS), value::keys(changed.iter())?);
+            let rows: Vec<CandidateRow> =
+                self.session().await?.run_composed(select, Values::of(&[&ids])?).await?.all()?;
+            let offers = rows.into_iter().map(CandidateRow::into_offer);
+            let offers =
+                offers.filter(|(it, _)| held.sites.contains(&it.site) || it.numbers.link().is_some()).collect();
+            held.table.replace(&changed, offers);
+            held.last = last;
+        }
+        Ok(held)
+    }
+
+    /// Reads the offers of other sites through which those of the sources may match.
+    async fn linking_offers(&self, sources: &[String]) -> Result<OfferTable, DatabaseError> {
+        let (select, sources) = (format!("SELECT {} {LINKING}", matching::COLUMNS), value::keys(sources.iter())?);
+        let (mut table, mut after) = (OfferTable::default(), Some((String::new(), String::new())));
+        while let Some((mpn, id)) = after {
+            let values = Values::of(&[&sources, &mpn, &id, &PAGE_LEN])?;
+            let rows: Vec<CandidateRow> = self.session().await?.run_composed(select.clone(), values).await?.all()?;
+            after = rows.get(PAGE_LEN - 1).and_then(|last| Some((last.mpn.clone()?, last.id.clone())));
+            rows.into_iter().try_for_each(|row| add(&mut table, row))?;
+        }
+        Ok(table)
+    }
+}
+
+fn add(table: &mut OfferTable, row: CandidateRow) -> Result<(), DatabaseError> {
+    if table.count() >= OFFERS_MAX {
+        return Err(DatabaseError::Invalid(format!("these sources have more than {OFFERS_MAX} items: choose fewer")));
+    }
+    let (candidate, stock) = row.into_offer();
+    table.add(candidate, stock);
+    Ok(())
+}
+
+fn encode((rank, product): &Position) -> String {
+    Cursor { stored_at_ms: *rank, key: product.to_string() }.encode("comparison")
+}
+
+fn decode(cursor: &str) -> Result<Position, DatabaseError> {
+    let Cursor { stored_at_ms: rank, key } = Cursor::decode("comparison", cursor)?;
+    Ok((rank, key.parse().map_err(|_| DatabaseError::Invalid("the cursor is not one of this list".into()))?))
+}
