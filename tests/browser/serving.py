@@ -75,11 +75,16 @@ class Quiet(BaseHTTPRequestHandler):
 
 
 class Shop(Quiet):
-    """Has the products in `server.prices`, a page that hides its price among other amounts, and a price list."""
+    """Has the products in `server.prices`, a page that hides its price among other amounts, and a price list.
+
+    The page of a product whose price is None fails.
+    """
 
     def do_GET(self):
         name, kind = self.path.removeprefix("/products/"), "text/html; charset=utf-8"
-        if name in self.server.prices:
+        if self.server.prices.get(name, "") is None:
+            return self.answer(403, [], b"")
+        elif name in self.server.prices:
             body = self.product(name).encode()
         elif self.path == "/":
             body = "".join(f'<a href="/products/{name}">{name}</a>' for name in self.server.prices).encode()

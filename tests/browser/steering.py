@@ -9,11 +9,12 @@ import re
 import time
 import zipfile
 from quopri import decodestring
+from urllib.parse import urljoin
 
 import pages
 from pages import NARROW, inspect, mail_server, window
 from playwright.sync_api import expect
-from processes import get, wait_for
+from processes import Dev, get, wait_for
 from serving import HOSTILE, PORTS, PrivateCluster, Proxy, Serve, command, serving, shop
 
 PASSWORD = "a long password"
@@ -222,6 +223,43 @@ def test_lists_rules_imports_and_tokens(browser):
         assert get(f"{serve.url}/v1/items", headers=headers).status_code == 401
         press(page, "Log out")
         inspect(page, "private-login")
+
+
+class Demonstration(Dev):
+    """`symphony dev` with its usual shop, which has two suppliers."""
+
+    def spawn(self, name, role, settings):
+        super().spawn(name, role, {"shop.price_change_every": "1h"})
+
+
+def test_the_sources_of_the_demonstration_are_compared_and_joined(browser):
+    with Demonstration() as dev, window(browser, f"{dev.manager}/app/compare") as page:
+        comparison = f"{dev.manager}/v1/comparison"
+        wait_for("all offers", lambda: sum(len(it["offers"]) for it in get(comparison).json().get("rows", [])) == 34)
+        wait_for("the sources", lambda: page.reload() and page.get_by_role("checkbox", checked=True).count() == 3)
+        page.get_by_label("Mine", exact=True).select_option("shop")
+        press(page, "Compare")
+        expect(page.locator("tbody tr")).to_have_count(12)
+        inspect(page, "compare")
+        shares = [float(re.sub(r"[\s%]", "", it).replace("−", "-")) for it in page.locator(".share").all_inner_texts()]
+        assert shares == sorted(shares, reverse=True) and shares[0] > 0 > shares[-1], shares
+        page.get_by_label("Only where mine is undercut").check()
+        press(page, "Compare")
+        expect(page.locator("tbody tr")).to_have_count(sum(share > 0 for share in shares))
+        export = page.locator('a[href*="comparison.csv"]').get_attribute("href")
+        assert len(get(urljoin(page.url, export)).text.splitlines()) == 1 + page.locator("tbody tr").count()
+
+        page.locator("tbody th a", has_text="Mixing Bowl").click()
+        page.get_by_role("link", name="Show the other sources too").click()
+        expect(page.locator(".keys li")).to_have_count(3)
+        inspect(page, "other-prices")
+        page.get_by_role("link", name="Join or part offers").click()
+        page.get_by_label("API token").fill(dev.token)
+        press(page, "Log in")
+        for action, offers in [("Part", 33), ("Join", 34)]:
+            press(page, f"{action} Nordic Stoneware Mixing Bowl of demo-supplier")
+            inspect(page, "match")
+            assert sum(len(it["offers"]) for it in get(comparison).json()["rows"]) == offers
 
 
 def test_it_works_below_the_path_of_a_reverse_proxy(browser):
