@@ -1,13 +1,17 @@
 //! Items: the data that the scraper finds and the database stores.
 
 mod doubt;
+mod fingerprint;
 
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-pub use self::doubt::{Doubt, Reason};
+pub use self::{
+    doubt::{Doubt, Reason},
+    fingerprint::Fingerprint,
+};
 
 /// An item of a site, with its configured fields.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, schemars::JsonSchema)]

@@ -37,16 +37,29 @@ pub fn fold(text: &str) -> String {
     folded
 }
 
+/// Separates the words of an item from its amounts. It is white space, so no word of a search has it.
+pub const AMOUNTS_MARK: &str = "\x0b\x0c\x0b";
+
+/// Longest amount, in bytes. A GTIN is a word.
+const AMOUNT_SIZE_MAX: usize = 10;
+
+/// Returns whether a text looks like a price or a count, or like a part of one.
+pub fn is_amount(text: &str) -> bool {
+    (1..=AMOUNT_SIZE_MAX).contains(&text.len()) && text.bytes().all(|byte| byte.is_ascii_digit() || byte == b'.')
+}
+
 /// Returns the text that is searched: title and fields in lower case, one line each. Lines with accents follow once more
-/// without them.
+/// without them. Values that are [amounts](is_amount) come last, after [`AMOUNTS_MARK`], because they change often.
 pub fn of_item(item: &Item) -> String {
-    let mut text = item.title.to_lowercase();
+    let (mut text, mut amounts) = (item.title.to_lowercase(), String::new());
     for (_, value) in item.values() {
-        push_text(&mut text, value);
+        push_text((&mut text, &mut amounts), value);
     }
     let folded = |line: &str| Some(fold(line)).filter(|folded| folded != line);
     let plain: Vec<_> = text.lines().filter(|line| !line.is_ascii()).filter_map(folded).collect();
-    plain.iter().fold(text, |text, line| text + "\n" + line)
+    let words = plain.iter().fold(text, |text, line| text + "\n" + line);
+    let words = if words.contains(AMOUNTS_MARK) { words.replace('\x0b', " ") } else { words };
+    words + "\n" + AMOUNTS_MARK + &amounts + "\n"
 }
 
 /// Separates thousands by commas. A text that is no number stays as it is.
@@ -67,17 +80,15 @@ pub fn with_separators(number: &str) -> String {
     grouped
 }
 
-fn push_text(text: &mut String, value: &Value) {
-    match value {
-        Value::Null => {}
-        Value::Bool(_) | Value::Number(_) => *text += &format!("\n{value}"),
-        Value::String(string) => {
-            text.push('\n');
-            *text += &string.to_lowercase();
-        }
-        Value::Array(values) => values.iter().for_each(|value| push_text(text, value)),
-        Value::Object(map) => map.values().for_each(|value| push_text(text, value)),
-    }
+fn push_text((words, amounts): (&mut String, &mut String), value: &Value) {
+    let line = match value {
+        Value::Null => return,
+        Value::Bool(_) | Value::Number(_) => value.to_string(),
+        Value::String(string) => string.to_lowercase(),
+        Value::Array(values) => return values.iter().for_each(|value| push_text((words, amounts), value)),
+        Value::Object(map) => return map.values().for_each(|value| push_text((words, amounts), value)),
+    };
+    if is_amount(&line) { amounts } else { words }.extend(["\n", &line]);
 }
 
 #[cfg(test)]

@@ -55,6 +55,7 @@ mod fence {
 mod changes {
     mod feed;
     pub(crate) mod history;
+    mod packed;
 }
 
 /// Sites, feeds and rules.

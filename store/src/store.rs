@@ -6,7 +6,7 @@ use futures_util::future::BoxFuture;
 use symphony_model::listing::offer_table::OfferTable;
 use symphony_protocols::sql::{Database, DatabaseError, Lock};
 use tokio::{
-    sync::{Mutex, watch},
+    sync::{Mutex, Notify, watch},
     time::{Instant, timeout},
 };
 
@@ -32,6 +32,7 @@ pub struct Store {
     /// When the latest write began, if no other process writes.
     pub(crate) written_at: Option<watch::Sender<Instant>>,
     pub(crate) offers: Arc<Mutex<Option<HeldOffers>>>,
+    pub(crate) new_file: Arc<Notify>,
 }
 
 /// The offers of the sources that were compared last.
@@ -112,7 +113,15 @@ impl Store {
 
     pub(crate) fn new(database: Database) -> Self {
         let dialect = Dialect::of(database.connector());
-        Self { dialect, database, cluster: String::new(), origin: 0, written_at: None, offers: Arc::default() }
+        Self {
+            dialect,
+            database,
+            cluster: String::new(),
+            origin: 0,
+            written_at: None,
+            offers: Arc::default(),
+            new_file: Arc::default(),
+        }
     }
 
     pub(crate) async fn session(&self) -> Result<Session, DatabaseError> {

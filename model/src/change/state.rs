@@ -42,6 +42,8 @@ pub struct ItemState {
     pub notes: Notes,
     /// What differs from the stored row.
     pub dirty: Dirty,
+    /// A hash of the keys in that row, by which the store sees whether their indexes change. None without a row.
+    pub stored_keys: Option<u64>,
 }
 
 /// What earlier messages have told about an item.
@@ -73,7 +75,14 @@ pub struct LastKnown {
 impl ItemState {
     /// Returns the state of a new item, and its change.
     pub(super) fn new(item: Item, now_ms: i64) -> (Self, Change) {
-        let state = Self { item, stored_at_ms: now_ms, revision: 1, notes: Notes::default(), dirty: Dirty::All };
+        let state = Self {
+            item,
+            stored_at_ms: now_ms,
+            revision: 1,
+            notes: Notes::default(),
+            dirty: Dirty::All,
+            stored_keys: None,
+        };
         let values = ChangedValues::between(None, &state.item);
         let change = state.change(ChangeKind::New, state.item.scraped_at_ms, values, now_ms);
         (state, change)

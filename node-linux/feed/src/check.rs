@@ -12,11 +12,11 @@ use symphony_model::{
 use crate::{
     key::Id,
     layout::Layout,
-    lines::{self, Line},
+    lines,
+    news::{ListedPrice, News, StoredItems},
     refusal::{Refusal, start_of},
     remarks::{Doubt, Remarks},
     row::{Outcome, UNIT_FIELD},
-    sample::hash,
     sheets::{self, Found},
     skipped::{NOTE, Sums},
     table::{Row, Table, View},
@@ -49,6 +49,7 @@ pub struct CheckedList {
     /// The keys of all rows, good or bad.
     keys: Keys,
     has_damaged_key: bool,
+    news: News,
 }
 
 /// Reads the first list of a feed. Returns it unless the report has a refusal. This takes seconds for a large file.
@@ -63,8 +64,22 @@ pub fn check_next(
     scope: Scope,
     memory: &FeedMemory,
 ) -> (ListReport, Option<CheckedList>) {
+    report_on(|report| read(content, (settings, memory), scope, || None, report))
+}
+
+/// Reads a whole list like [`check_next`]. Its [items](CheckedList::items) are only those that differ from the `stored` ones,
+/// which are asked for as late as possible.
+pub fn check_news(
+    content: Bytes,
+    feed: (&FeedSettings, &FeedMemory),
+    stored: impl FnOnce() -> StoredItems,
+) -> (ListReport, Option<CheckedList>) {
+    report_on(|report| read(content, feed, Scope::Whole, || Some(stored()), report))
+}
+
+fn report_on(read: impl FnOnce(&mut ListReport) -> Result<CheckedList, Refusal>) -> (ListReport, Option<CheckedList>) {
     let mut report = ListReport::default();
-    let list = read(content, (settings, memory), scope, &mut report);
+    let list = read(&mut report);
     let list = list.map_err(|refusal| report.refusal = Some(refusal.0)).ok();
     (report, list)
 }
@@ -73,6 +88,7 @@ fn read(
     content: Bytes,
     feed @ (settings, memory): (&FeedSettings, &FeedMemory),
     scope: Scope,
+    stored: impl FnOnce() -> Option<StoredItems>,
     report: &mut ListReport,
 ) -> Result<CheckedList, Refusal> {
     let (size_max, rows_read) = if scope == Scope::Whole { (UNPACKED_SIZE_MAX, usize::MAX) } else { (16 << 20, 200) };
@@ -101,7 +117,8 @@ fn read(
         remarks.warn("every row has fewer cells than there are headings: check that each is below its own".to_owned());
     }
     let keys = Keys::with_capacity(layout.lines);
-    let mut list = CheckedList { table, view, layout, keys, has_damaged_key: false };
+    let news = stored().map(|stored| News::new(stored, layout.lines)).unwrap_or_default();
+    let mut list = CheckedList { table, view, layout, keys, has_damaged_key: false, news };
     list.find_faults(rows_read, report, &mut remarks)?;
     remarks.report(report);
     if list.has_damaged_key {
@@ -120,6 +137,16 @@ impl CheckedList {
         hex::decode_to_slice(item_id, &mut id).is_ok() && self.keys.contains(&id)
     }
 
+    /// Returns the number of the stored items, if it is certain that the list mentions all of them.
+    pub fn count_if_all_mentioned(&self) -> Option<u64> {
+        self.news.count_if_all(|start| self.keys.contains_start(start))
+    }
+
+    /// Returns an even sample of the prices, after [`check_news`].
+    pub fn prices(&self) -> impl Iterator<Item = &ListedPrice> {
+        self.news.sample.iter().filter(|((id, place), _)| self.keys.twin(id, *place).is_none()).map(|(_, price)| price)
+    }
+
     /// Returns whether a row may be about an item that the list does not [mention](Self::mentions).
     pub fn has_damaged_key(&self) -> bool {
         self.has_damaged_key
@@ -136,27 +163,38 @@ impl CheckedList {
 
     /// Visits the items below row `after`, each with the last row that is complete with it. They have no time.
     pub fn items(&mut self, after: u32, mut visit: impl FnMut(u32, Item) -> ControlFlow<()>) -> Result<(), Refusal> {
-        let Self { table, view, layout, keys, .. } = self;
+        let Self { table, view, layout, keys, news, .. } = self;
+        if let Some(changed) = &news.changed {
+            let used = changed.iter().filter(|((id, place), ..)| place.0 > after && keys.twin(id, *place).is_none());
+            let mut articles = used.filter_map(|((id, _), last, row)| Some((*last, layout.article(*id, row).ok()?.0)));
+            let _ = articles.try_for_each(|(last, article)| visit(last, article.into_item(&layout.feed)));
+            return Ok(());
+        }
         lines::visit(table, view, &layout.headings, |line| match (line.row.number > after).then(|| layout.read(line)) {
-            Some(Outcome::Item(id, item, _)) if keys.twin(&id, place(line)).is_none() => {
-                visit(line.row.number - u32::from(line.has_more), item)
+            Some(Outcome::Item(article, _))
+                if keys.twin(&article.id, line.origin()).is_none()
+                    && !news.is_stored(&article.id, article.fingerprint().finish(article.title)) =>
+            {
+                visit(line.complete_row(), article.into_item(&layout.feed))
             }
             _ => ControlFlow::Continue(()),
         })
     }
 
     fn find_faults(&mut self, rows_read: usize, report: &mut ListReport, remarks: &mut Remarks) -> Result<(), Refusal> {
-        let Self { table, view, layout, keys, has_damaged_key } = self;
+        let Self { table, view, layout, keys, has_damaged_key, news } = self;
         let last_shown = report.first_rows.last().map_or(0, |shown| shown.row);
         let (mut shown, mut sums, mut rows) = (Vec::new(), Sums::default(), 0);
         lines::visit(table, view, &layout.headings, |line| {
             let outcome = sums.add(layout, line.row, layout.read(line));
             match &outcome {
-                Outcome::Item(id, item, doubts) => {
+                Outcome::Item(article, doubts) => {
                     report.items += 1;
                     doubts.iter().for_each(|doubt| remarks.count(line.row.number, *doubt));
-                    let fate = if item.fields.contains_key("price") { Fate::Priced } else { Fate::Unpriced };
-                    keys.add(id, place(line), fate, hash([(&item.url, &item.fields)]));
+                    let fate = if article.price().is_some() { Fate::Priced } else { Fate::Unpriced };
+                    let fingerprint = article.fingerprint();
+                    keys.add(&article.id, line.origin(), fate, fingerprint.clone().finish(""));
+                    news.add(line, article, fingerprint.finish(article.title));
                 }
                 Outcome::Skipped(what) => {
                     report.skipped_rows += 1;
@@ -170,10 +208,12 @@ impl CheckedList {
                     report.problems.extend((report.problems.len() < LISTED_ROWS_MAX).then(|| problem.clone()));
                 }
             }
-            if let (Outcome::Skipped(_) | Outcome::Bad(..), Ok(Some(id))) = (&outcome, layout.id(line.row)) {
-                keys.add(&id, place(line), Fate::NoItem, 0);
+            if !matches!(outcome, Outcome::Item(..))
+                && let Ok(Some(id)) = layout.id(line.row)
+            {
+                keys.add(&id, line.origin(), Fate::NoItem, 0);
             }
-            shown.extend((line.row.number <= last_shown).then_some((place(line), outcome)));
+            shown.extend((line.row.number <= last_shown).then(|| (line.origin(), outcome.into_owned(&layout.feed))));
             rows += 1;
             if rows < rows_read { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
         })?;
@@ -205,14 +245,14 @@ impl CheckedList {
     }
 
     /// Notes what became of a line in one of the first rows.
-    fn explain(&self, place: (u32, usize), outcome: Outcome, shown: &mut ShownRow) {
+    fn explain(&self, place: (u32, usize), outcome: Outcome<(Id, Item)>, shown: &mut ShownRow) {
         let text = match outcome {
             Outcome::Skipped(what) => what.to_owned(),
             Outcome::Bad(problem, _) => {
                 shown.is_bad = true;
                 problem.text
             }
-            Outcome::Item(id, item, _) => match self.keys.twin(&id, place) {
+            Outcome::Item((id, item), _) => match self.keys.twin(&id, place) {
                 Some((Fate::Conflict, other)) => {
                     shown.is_bad = true;
                     self.conflict(place.0, other).text
@@ -228,10 +268,6 @@ impl CheckedList {
         };
         shown.outcome = if shown.outcome.is_empty() { text } else { format!("{}; {text}", shown.outcome) };
     }
-}
-
-fn place(line: &Line<'_>) -> (u32, usize) {
-    (line.row.number, line.offset)
 }
 
 fn shown(row: &Row) -> ShownRow {

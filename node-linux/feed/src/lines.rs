@@ -31,6 +31,18 @@ pub(crate) struct Line<'r> {
     pub(crate) width_above: usize,
 }
 
+impl Line<'_> {
+    /// Returns its row and its offset.
+    pub(crate) fn origin(&self) -> (u32, usize) {
+        (self.row.number, self.offset)
+    }
+
+    /// Returns the last row that is complete with it.
+    pub(crate) fn complete_row(&self) -> u32 {
+        self.row.number - u32::from(self.has_more)
+    }
+}
+
 /// Where in the list a line is.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Place {

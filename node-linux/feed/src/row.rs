@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use serde_json::{Value, json};
+use serde_json::Value;
 use symphony_extract::product;
 use symphony_model::{
     feed::{ColumnRole, RowProblem},
@@ -10,6 +10,7 @@ use symphony_model::{
 };
 
 use crate::{
+    article::{Article, Field},
     identifier::{gtin, intact},
     key::Id,
     layout::Layout,
@@ -33,12 +34,23 @@ pub(crate) const UNIT_FIELD: &str = "price_per";
 const ROW_SIZE_MAX: usize = 64 * 1024;
 
 /// What became of a line.
-pub(crate) enum Outcome {
-    Item(Id, Item, Vec<Doubt>),
+pub(crate) enum Outcome<T> {
+    Item(T, Vec<Doubt>),
     /// It is no item, but this.
     Skipped(&'static str),
     /// With whether it may be about any item, because its key is empty, damaged, or in another column.
     Bad(RowProblem, bool),
+}
+
+impl Outcome<Article<'_>> {
+    /// Returns the same without the borrowed cells.
+    pub(crate) fn into_owned(self, feed: &str) -> Outcome<(Id, Item)> {
+        match self {
+            Self::Item(article, doubts) => Outcome::Item((article.id, article.into_item(feed)), doubts),
+            Self::Skipped(what) => Outcome::Skipped(what),
+            Self::Bad(problem, is_key_lost) => Outcome::Bad(problem, is_key_lost),
+        }
+    }
 }
 
 /// A problem with the cell of a column.
@@ -46,7 +58,7 @@ pub(crate) type CellProblem = (usize, String);
 
 impl Layout {
     /// Reads a line below the headings.
-    pub(crate) fn read(&self, line: &Line<'_>) -> Outcome {
+    pub(crate) fn read<'r>(&'r self, line: &Line<'r>) -> Outcome<Article<'r>> {
         let row = line.row;
         let bad = |text, is_key_lost| Outcome::Bad(RowProblem { row: row.number, column: None, text }, is_key_lost);
         let bad_cell = |(column, text), is_key_lost| {
@@ -116,7 +128,10 @@ impl Layout {
                     false,
                 )
             }
-            Ok(Some(id)) => self.item(id, row).unwrap_or_else(|problem| bad_cell(problem, false)),
+            Ok(Some(id)) => match self.article(id, row) {
+                Ok((article, doubts)) => Outcome::Item(article, doubts),
+                Err(problem) => bad_cell(problem, false),
+            },
         }
     }
 
@@ -224,22 +239,23 @@ impl Layout {
         self.roles.get(&role).and_then(|column| Some((*column, row.cell(*column)?)))
     }
 
-    fn item(&self, id: Id, row: &Row) -> Result<Outcome, CellProblem> {
+    /// Reads a row that is meant as an item.
+    pub(crate) fn article<'r>(&'r self, id: Id, row: &'r Row) -> Result<(Article<'r>, Vec<Doubt>), CellProblem> {
         let (mut fields, mut doubts) = (BTreeMap::new(), Vec::new());
-        let mut add = |name: &str, value: Value| drop(fields.insert(name.to_owned(), value));
+        let mut add = |name, field| drop(fields.insert(name, field));
         let mut doubt = |doubt, applies: bool| doubts.extend(applies.then_some(doubt));
         if let Some((column, sku)) = self.located(row, ColumnRole::Sku) {
-            add("sku", intact(sku).map_err(|text| (column, text))?.into());
+            add("sku", Field::Text(intact(sku).map_err(|text| (column, text))?.into()));
         }
         if let Some((column, number)) = self.located(row, ColumnRole::Gtin)
             && let Some(number) = gtin(number).map_err(|text| (column, text))?
         {
             doubt(Doubt::CheckDigit, product::gtin(&number).is_none());
-            add("gtin", number.into());
+            add("gtin", Field::Text(number.into()));
         }
-        let text = |role| self.cell(row, role).filter(|cell| !cell.lacks_result).map(|cell| cell.text.clone());
+        let text = |role| self.cell(row, role).filter(|cell| !cell.lacks_result).map(|cell| cell.text.as_str());
         if let Some(name) = text(ColumnRole::Name) {
-            add("name", name.into());
+            add("name", Field::Text(name.into()));
         }
         let price = self.price(row)?;
         doubt(Doubt::NoPrice, price.is_none() && self.price.is_some());
@@ -249,9 +265,9 @@ impl Layout {
             doubt(Doubt::Bulk, self.has_bulk_unit(row));
             doubt(Doubt::OtherPrice, self.price.as_ref().is_some_and(|it| it.spare == Some(column)));
             if let Some((unit, 1)) = price.unit {
-                add(UNIT_FIELD, unit.into());
+                add(UNIT_FIELD, Field::Text(unit.into()));
             }
-            add("price", json!(price.money));
+            add("price", Field::Money(price.money));
         }
         // The flag comes last, because it overrules the count.
         for role in [ColumnRole::Stock, ColumnRole::Availability] {
@@ -263,22 +279,21 @@ impl Layout {
             let is_flag = role == ColumnRole::Availability
                 && (self.roles.contains_key(&ColumnRole::Stock) || stock::is_question(self.headings.text(column)));
             let is_count_given = role == ColumnRole::Availability && self.cell(row, ColumnRole::Stock).is_some();
-            stock.into_iter().for_each(|stock| add("availability", stock.name().into()));
+            stock.into_iter().for_each(|stock| add("availability", Field::Text(stock.name().into())));
             let is_told = |it: &Value| !(is_count_given || (is_flag && matches!(it.as_i64(), Some(0 | 1))));
-            detail.filter(is_told).into_iter().for_each(|detail| add("stock", detail));
+            detail.filter(is_told).into_iter().for_each(|detail| add("stock", Field::Other(detail)));
         }
         for (column, name) in &self.others {
             if let Some(cell) = row.cell(*column).filter(|cell| !cell.lacks_result) {
-                add(name, cell.text.as_str().into());
+                add(name, Field::Text(cell.text.as_str().into()));
             }
         }
         doubt(Doubt::Characters, row.cells.iter().any(|cell| cell.text.contains(char::REPLACEMENT_CHARACTER)));
         doubt(Doubt::Hidden, row.is_hidden);
-        let key = || self.key.columns_in(row).find_map(|column| Some(row.cell(column)?.text.clone()));
+        let key = || self.key.columns_in(row).find_map(|column| Some(row.cell(column)?.text.as_str()));
         let (title, url) =
             (text(ColumnRole::Name).or_else(key).unwrap_or_default(), text(ColumnRole::Url).unwrap_or_default());
-        let item = Item { id: hex::encode(id), site: self.feed.clone(), url, title, fields, scraped_at_ms: 0 };
-        Ok(Outcome::Item(id, item, doubts))
+        Ok((Article { id, title, url, fields }, doubts))
     }
 }
 

@@ -1,8 +1,9 @@
 //! Tells the rows that are not meant as items: totals, titles of sections, and notes.
 
-use symphony_model::feed::ColumnRole;
+use symphony_model::{feed::ColumnRole, item::Money};
 
 use crate::{
+    article::Article,
     layout::Layout,
     price::{amount_of, has_amount, has_digit, is_withheld},
     price_heading::Scale,
@@ -127,7 +128,12 @@ struct Sum {
 
 impl Sums {
     /// Notes what became of a row. Returns that, unless the row is a sum.
-    pub(crate) fn add(&mut self, layout: &Layout, row: &Row, mut outcome: Outcome) -> Outcome {
+    pub(crate) fn add<'r>(
+        &mut self,
+        layout: &Layout,
+        row: &Row,
+        mut outcome: Outcome<Article<'r>>,
+    ) -> Outcome<Article<'r>> {
         let own = || layout.price(row).ok().flatten().and_then(|(_, price)| price.money.micros());
         let is_sum =
             |least: u32| [self.all, self.section].iter().any(|it| it.prices >= least && own() == Some(it.micros));
@@ -144,8 +150,8 @@ impl Sums {
             _ => {}
         }
         match &outcome {
-            Outcome::Item(_, item, _) => {
-                let price = item.price().and_then(|(_, price)| price.micros()).unwrap_or_default();
+            Outcome::Item(article, _) => {
+                let price = article.price().and_then(Money::micros).unwrap_or_default();
                 for sum in [&mut self.all, &mut self.section] {
                     *sum = Sum { micros: sum.micros.saturating_add(price), prices: sum.prices + 1 };
                 }

@@ -1,6 +1,6 @@
 //! Remembers the key of each row, to find the rows that share one.
 
-use crate::key::Id;
+use crate::{key::Id, news};
 
 /// The start of an id. Among 2,000,000 rows, two share it by chance in one of 10¹¹ lists.
 type Prefix = [u8; 10];
@@ -45,8 +45,8 @@ impl Keys {
     }
 
     /// Notes a line by its row and its offset, with a hash of its values.
-    pub(crate) fn add(&mut self, id: &Id, (row, offset): (u32, usize), fate: Fate, hash: u64) {
-        let value = u32::try_from(hash >> 32).unwrap_or_default();
+    pub(crate) fn add(&mut self, id: &Id, (row, offset): (u32, usize), fate: Fate, hash: i64) {
+        let value = u32::try_from(hash.cast_unsigned() >> 32).unwrap_or_default();
         self.entries.push(Entry { id: prefix(id), row, offset: narrow(offset), fate, value });
     }
 
@@ -74,6 +74,11 @@ impl Keys {
     /// Returns whether a row has this id.
     pub(crate) fn contains(&self, id: &Id) -> bool {
         self.entries.binary_search_by_key(&prefix(id), |entry| entry.id).is_ok()
+    }
+
+    /// Returns whether a row has an id with this [`news::start`].
+    pub(crate) fn contains_start(&self, start: u64) -> bool {
+        self.entries.binary_search_by_key(&start, |entry| news::start(&entry.id)).is_ok()
     }
 
     /// Returns why the item of a line is not used, and the other row with its key.

@@ -96,7 +96,7 @@ impl Store {
             return Ok(0);
         }
         let mut write = self.write(token).await?;
-        let deleted = write.session.run("DELETE FROM changes WHERE id <= $1", &[&end]).await?.changed();
+        let deleted = write.session.run("DELETE FROM changes_packed WHERE id <= $1", &[&end]).await?.changed();
         write.finish("UPDATE change_ids SET deleted = $1 WHERE deleted < $1", &[&end]).await.map(|_| deleted)
     }
 }

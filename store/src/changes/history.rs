@@ -7,8 +7,9 @@ use serde::Deserialize;
 use symphony_model::change::{Change, ChangeKind, ChangeQuery, ChangedValues};
 use symphony_protocols::sql::DatabaseError;
 
+use crate::changes::packed;
 use crate::query::session::{Rows, Session};
-use crate::query::value::{self, Values, batch_row};
+use crate::query::value::{self, Values};
 use crate::write::Write;
 
 /// Most changes of each kind that are read for a mail.
@@ -18,15 +19,10 @@ pub(crate) const EXAMPLES_MAX: u32 = 500;
 /// fewer, so its ids are not used again.
 const RESTORE_GAP: i64 = 1_000_000;
 
-const LOCK: &str = "SELECT last, home <> 'changes'::regclass::oid::bigint AS is_restored FROM change_ids FOR UPDATE";
+const LOCK: &str =
+    "SELECT last, home <> 'changes_packed'::regclass::oid::bigint AS is_restored FROM change_ids FOR UPDATE";
 
-const ADVANCE: &str = "UPDATE change_ids SET last = $1, home = 'changes'::regclass::oid::bigint";
-
-const INSERT: &str = "
-    INSERT INTO changes (id, kind, item_id, site, at_ms, detail, stored_at_ms)
-    SELECT CAST(value ->> 0 AS BIGINT) AS id, value ->> 1 AS kind, value ->> 2 AS item_id, value ->> 3 AS site,
-        CAST(value ->> 4 AS BIGINT) AS at_ms, value ->> 5 AS detail, $2
-    FROM jsonb_array_elements($1::jsonb)";
+const ADVANCE: &str = "UPDATE change_ids SET last = $1, home = 'changes_packed'::regclass::oid::bigint";
 
 const WITH_IDS: &str = "
     SELECT id, kind, item_id, site, at_ms, stored_at_ms, detail FROM changes
@@ -60,17 +56,6 @@ const OF_ITEM: &str = "
     SELECT id, kind, item_id, site, at_ms, stored_at_ms, detail FROM changes
     WHERE item_id IN ($6, $6) AND $4 IN ('', site) AND $5 IN ('', kind) AND id > $1 AND id <= $2
     ORDER BY item_id ASC, id ASC LIMIT $3";
-
-batch_row! {
-    struct NewChange<'a> for INSERT {
-        id: i64,
-        kind: ChangeKind,
-        item_id: &'a str,
-        site: &'a str,
-        at_ms: i64,
-        detail: String,
-    }
-}
 
 #[derive(Deserialize)]
 struct ChangeRow {
@@ -124,11 +109,7 @@ pub(crate) async fn stored_at_ms(session: &mut Session, id: i64) -> Result<Optio
 /// Stores changes whose ids follow the one that [`lock`] has returned.
 pub(crate) async fn insert(write: &mut Write, changes: &[Change]) -> Result<(), DatabaseError> {
     let Some(last) = changes.last() else { return Ok(()) };
-    let mut rows = Vec::with_capacity(changes.len());
-    for &Change { id, kind, ref item_id, ref site, at_ms, ref values, .. } in changes {
-        rows.push(NewChange { id, kind, item_id, site, at_ms, detail: value::json(values)? });
-    }
-    write.session.run(INSERT, &[&value::rows(&rows)?, &write.now_ms]).await?;
+    packed::insert(write, changes).await?;
     write.session.run(ADVANCE, &[&last.id]).await.map(drop)
 }
 
@@ -141,7 +122,7 @@ pub(crate) async fn bounds(session: &mut Session) -> Result<Bounds, DatabaseErro
     Ok(session.run("SELECT deleted, last FROM change_ids", &[]).await?.first()?.unwrap_or_default())
 }
 
-/// Returns changes of a selection whose ids are above `after` and at most `last`, in constant time.
+/// Returns changes of a selection whose ids are above `after` and at most `last`.
 pub(crate) async fn between(
     session: &mut Session,
     ChangeQuery { site, kind, item, .. }: &ChangeQuery,

@@ -50,7 +50,14 @@ impl Store {
         }
         ledger::insert(&mut write, file).await?;
         // A file that was given up has been stored after all.
-        write.finish("DELETE FROM dead_files WHERE path = $1", &[&file.path]).await.map(|_| outcome)
+        write.finish("DELETE FROM dead_files WHERE path = $1", &[&file.path]).await?;
+        self.new_file.notify_one();
+        Ok(outcome)
+    }
+
+    /// Waits until this handle or a clone has stored a file since the last call. Only one task may wait.
+    pub async fn file_stored(&self) {
+        self.new_file.notified().await;
     }
 
     /// Returns a file by its SHA-256, without its content.

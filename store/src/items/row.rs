@@ -1,13 +1,16 @@
 //! Reads and writes the rows of `items`.
 
-use std::collections::BTreeMap;
+use std::{
+    collections::BTreeMap,
+    hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher},
+};
 
 use serde::Deserialize;
 use serde_json::Value;
 use symphony_model::{
     change::{Dirty, ItemState, LastKnown, Notes, product},
     gtin,
-    item::{Item, Money},
+    item::{Fingerprint, Item, Money},
     stock::Stock,
     text,
 };
@@ -21,14 +24,14 @@ const SORT_TITLE_LEN: usize = 40;
 
 const SELECT: &str = "
     SELECT id, site, url, title, CAST(fields AS TEXT) AS fields, scraped_at_ms, stored_at_ms, revision, confirmed_at_ms,
-        gone_at_ms, old_price, price_changed_at_ms, price_change, last_known, retired_at_ms
+        gone_at_ms, old_price, price_changed_at_ms, price_change, last_known, retired_at_ms, sort_title, gtin, mpn
     FROM items WHERE id = ANY (ARRAY(SELECT value ->> 0 FROM jsonb_array_elements($1::jsonb)))";
 
 /// `summarized_at_ms` equals `stored_at_ms` while the notes are current. Releases before 0.2 write no notes.
 const WRITE_ALL: &str = "
     INSERT INTO items (id, site, url, title, fields, scraped_at_ms, stored_at_ms, revision, gtin, search_text, sort_title,
         price_currency, price_micros, confirmed_at_ms, gone_at_ms, old_price, price_changed_at_ms, price_change,
-        last_known, retired_at_ms, mpn, stock, first_stored_at_ms, summarized_at_ms, derived_at_ms, term)
+        last_known, retired_at_ms, mpn, stock, fingerprint, first_stored_at_ms, summarized_at_ms, derived_at_ms, term)
     SELECT value ->> 0 AS id, value ->> 1 AS site, value ->> 2 AS url, value ->> 3 AS title, value -> 4 AS fields,
         CAST(value ->> 5 AS BIGINT) AS scraped_at_ms, CAST(value ->> 6 AS BIGINT) AS stored_at_ms,
         CAST(value ->> 7 AS BIGINT) AS revision, value ->> 8 AS gtin, value ->> 9 AS search_text,
@@ -36,16 +39,37 @@ const WRITE_ALL: &str = "
         CAST(value ->> 13 AS BIGINT) AS confirmed_at_ms, CAST(value ->> 14 AS BIGINT) AS gone_at_ms,
         value ->> 15 AS old_price, CAST(value ->> 16 AS BIGINT) AS price_changed_at_ms,
         CAST(value ->> 17 AS BIGINT) AS price_change, value ->> 18 AS last_known,
-        CAST(value ->> 19 AS BIGINT) AS retired_at_ms, value ->> 20 AS mpn, value ->> 21 AS stock, $2, $2, $2, $3
+        CAST(value ->> 19 AS BIGINT) AS retired_at_ms, value ->> 20 AS mpn, value ->> 21 AS stock,
+        CAST(value ->> 22 AS BIGINT) AS fingerprint, $2, $2, $2, $3
     FROM jsonb_array_elements($1::jsonb) WHERE true
     ON CONFLICT (id) DO UPDATE SET (site, url, title, fields, scraped_at_ms, stored_at_ms, revision, gtin, search_text,
         sort_title, price_currency, price_micros, confirmed_at_ms, gone_at_ms, old_price, price_changed_at_ms,
-        price_change, last_known, retired_at_ms, mpn, stock, summarized_at_ms, derived_at_ms, term)
+        price_change, last_known, retired_at_ms, mpn, stock, fingerprint, summarized_at_ms, derived_at_ms, term)
     = (excluded.site, excluded.url, excluded.title, excluded.fields, excluded.scraped_at_ms, excluded.stored_at_ms,
         excluded.revision, excluded.gtin, excluded.search_text, excluded.sort_title, excluded.price_currency,
         excluded.price_micros, excluded.confirmed_at_ms, excluded.gone_at_ms, excluded.old_price,
         excluded.price_changed_at_ms, excluded.price_change, excluded.last_known, excluded.retired_at_ms,
-        excluded.mpn, excluded.stock, excluded.summarized_at_ms, excluded.derived_at_ms, excluded.term)";
+        excluded.mpn, excluded.stock, excluded.fingerprint, excluded.summarized_at_ms, excluded.derived_at_ms,
+        excluded.term)";
+
+/// For items whose keys stay. SQLite rewrites each index on a column that a statement names, and it updates in the order of
+/// the table, as its text index needs.
+const WRITE_VALUES: &str = "
+    UPDATE items SET url = later.url, title = later.title, fields = later.fields, scraped_at_ms = later.scraped_at_ms,
+        revision = later.revision, search_text = later.search_text, price_currency = later.price_currency,
+        price_micros = later.price_micros, confirmed_at_ms = later.confirmed_at_ms, old_price = later.old_price,
+        price_changed_at_ms = later.price_changed_at_ms, price_change = later.price_change, last_known = later.last_known,
+        retired_at_ms = later.retired_at_ms, stock = later.stock, fingerprint = later.fingerprint, stored_at_ms = $2,
+        summarized_at_ms = $2, derived_at_ms = $2, term = $3
+    FROM (SELECT value ->> 0 AS id, value ->> 2 AS url, value ->> 3 AS title, value -> 4 AS fields,
+        CAST(value ->> 5 AS BIGINT) AS scraped_at_ms, CAST(value ->> 7 AS BIGINT) AS revision, value ->> 9 AS search_text,
+        value ->> 11 AS price_currency, CAST(value ->> 12 AS BIGINT) AS price_micros,
+        CAST(value ->> 13 AS BIGINT) AS confirmed_at_ms, value ->> 15 AS old_price,
+        CAST(value ->> 16 AS BIGINT) AS price_changed_at_ms, CAST(value ->> 17 AS BIGINT) AS price_change,
+        value ->> 18 AS last_known, CAST(value ->> 19 AS BIGINT) AS retired_at_ms, value ->> 21 AS stock,
+        CAST(value ->> 22 AS BIGINT) AS fingerprint
+        FROM jsonb_array_elements($1::jsonb)) AS later
+    WHERE items.id = later.id";
 
 const WRITE_NOTES: &str = "
     UPDATE items SET gtin = noted.gtin, search_text = noted.search_text, sort_title = noted.sort_title,
@@ -53,14 +77,14 @@ const WRITE_NOTES: &str = "
         confirmed_at_ms = noted.confirmed_at_ms, gone_at_ms = noted.gone_at_ms, old_price = noted.old_price,
         price_changed_at_ms = noted.price_changed_at_ms, price_change = noted.price_change,
         last_known = noted.last_known, retired_at_ms = noted.retired_at_ms, mpn = noted.mpn, stock = noted.stock,
-        summarized_at_ms = noted.stored_at_ms, derived_at_ms = noted.stored_at_ms
+        fingerprint = noted.fingerprint, summarized_at_ms = noted.stored_at_ms, derived_at_ms = noted.stored_at_ms
     FROM (SELECT value ->> 0 AS id, CAST(value ->> 6 AS BIGINT) AS stored_at_ms, value ->> 8 AS gtin,
         value ->> 9 AS search_text, value ->> 10 AS sort_title, value ->> 11 AS price_currency,
         CAST(value ->> 12 AS BIGINT) AS price_micros, CAST(value ->> 13 AS BIGINT) AS confirmed_at_ms,
         CAST(value ->> 14 AS BIGINT) AS gone_at_ms, value ->> 15 AS old_price,
         CAST(value ->> 16 AS BIGINT) AS price_changed_at_ms, CAST(value ->> 17 AS BIGINT) AS price_change,
         value ->> 18 AS last_known, CAST(value ->> 19 AS BIGINT) AS retired_at_ms, value ->> 20 AS mpn,
-        value ->> 21 AS stock
+        value ->> 21 AS stock, CAST(value ->> 22 AS BIGINT) AS fingerprint
         FROM jsonb_array_elements($1::jsonb)) AS noted
     WHERE items.id = noted.id";
 
@@ -81,10 +105,13 @@ struct StateRow {
     price_change: Option<i64>,
     last_known: Option<LastKnown>,
     retired_at_ms: Option<i64>,
+    sort_title: Option<String>,
+    gtin: Option<String>,
+    mpn: Option<String>,
 }
 
 batch_row! {
-    struct NewState<'a> for WRITE_ALL, WRITE_NOTES {
+    struct NewState<'a> for WRITE_ALL, WRITE_VALUES, WRITE_NOTES {
         id: &'a str,
         site: &'a str,
         url: &'a str,
@@ -107,6 +134,7 @@ batch_row! {
         retired_at_ms: Option<i64>,
         mpn: Option<String>,
         stock: Option<Stock>,
+        fingerprint: i64,
     }
 }
 
@@ -117,10 +145,20 @@ pub(crate) async fn read(write: &mut Write, ids: &str) -> Result<Vec<ItemState>,
 
 /// Writes what has changed in these items. An item whose content has changed was stored just now.
 pub(crate) async fn write(write: &mut Write, states: &BTreeMap<String, ItemState>) -> Result<(), DatabaseError> {
-    let rows = |dirty| states.values().filter(|state| state.dirty == dirty).map(new_state).collect::<Vec<_>>();
-    let (changed, noted) = (rows(Dirty::All), rows(Dirty::Notes));
-    if !changed.is_empty() {
-        write.session.run(WRITE_ALL, &[&value::rows(&changed)?, &write.now_ms, &write.term]).await?;
+    let (mut whole, mut values, mut noted) = (Vec::new(), Vec::new(), Vec::new());
+    for state in states.values().filter(|state| state.dirty != Dirty::Nothing) {
+        let row = new_state(state);
+        let keys = hash_of_keys(row.site, [Some(&row.sort_title), row.gtin.as_ref(), row.mpn.as_ref()], row.gone_at_ms);
+        match state.dirty {
+            Dirty::All if state.stored_keys == Some(keys) => values.push(row),
+            Dirty::All => whole.push(row),
+            Dirty::Notes | Dirty::Nothing => noted.push(row),
+        }
+    }
+    for (statement, rows) in [(WRITE_ALL, whole), (WRITE_VALUES, values)] {
+        if !rows.is_empty() {
+            write.session.run(statement, &[&value::rows(&rows)?, &write.now_ms, &write.term]).await?;
+        }
     }
     if !noted.is_empty() {
         write.session.run(WRITE_NOTES, &[&value::rows(&noted)?]).await?;
@@ -128,14 +166,19 @@ pub(crate) async fn write(write: &mut Write, states: &BTreeMap<String, ItemState
     Ok(())
 }
 
+fn hash_of_keys(site: &str, others: [Option<&String>; 3], gone_at_ms: Option<i64>) -> u64 {
+    BuildHasherDefault::<DefaultHasher>::default().hash_one((site, others, gone_at_ms))
+}
+
 fn state(row: StateRow) -> ItemState {
+    let keys = hash_of_keys(&row.site, [&row.sort_title, &row.gtin, &row.mpn].map(Option::as_ref), row.gone_at_ms);
     let StateRow { id, site, url, title, fields, scraped_at_ms, stored_at_ms, revision, .. } = row;
     let StateRow { confirmed_at_ms, gone_at_ms, old_price, price_changed_at_ms, price_change, last_known, .. } = row;
     let retired_at_ms = row.retired_at_ms;
     let notes =
         Notes { confirmed_at_ms, gone_at_ms, retired_at_ms, old_price, price_changed_at_ms, price_change, last_known };
     let item = Item { id, site, url, title, fields, scraped_at_ms };
-    ItemState { item, stored_at_ms, revision, notes, dirty: Dirty::Nothing }
+    ItemState { item, stored_at_ms, revision, notes, dirty: Dirty::Nothing, stored_keys: Some(keys) }
 }
 
 fn new_state(ItemState { item, stored_at_ms, revision, notes, .. }: &ItemState) -> NewState<'_> {
@@ -165,5 +208,6 @@ fn new_state(ItemState { item, stored_at_ms, revision, notes, .. }: &ItemState) 
         retired_at_ms: notes.retired_at_ms,
         mpn: product::mpn(item),
         stock: Stock::of(item),
+        fingerprint: Fingerprint::of(item),
     }
 }

@@ -145,12 +145,21 @@ impl Store {
         self.write(token).await?.finish(update, &[&id, &attempts]).await.map(drop)
     }
 
-    /// Calls `visit` with the id of each item of a site that is not gone.
-    pub async fn visit_present_ids(&self, site: &str, mut visit: impl FnMut(String)) -> Result<(), DatabaseError> {
-        let visit = |id, []: [(); 0]| {
-            visit(id);
+    /// Calls `visit` with the id of each item of a site that is not gone, and with its fingerprint if that is known.
+    pub async fn visit_fingerprints(
+        &self,
+        site: &str,
+        mut visit: impl FnMut(String, Option<i64>),
+    ) -> Result<(), DatabaseError> {
+        let visit = |id, (fingerprint,)| {
+            visit(id, fingerprint);
             Ok(())
         };
-        present::visit(self, site, "", visit).await
+        present::visit(self, site, "CASE WHEN derived_at_ms = stored_at_ms THEN fingerprint END", visit).await
+    }
+
+    /// The same without fingerprints.
+    pub async fn visit_present_ids(&self, site: &str, mut visit: impl FnMut(String)) -> Result<(), DatabaseError> {
+        self.visit_fingerprints(site, |id, _| visit(id)).await
     }
 }

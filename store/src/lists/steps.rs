@@ -59,6 +59,10 @@ impl Store {
             list.state = ListState::Outdated;
             return write.finish("DELETE FROM price_lists WHERE id = $1", &[&list.id]).await.map(drop);
         }
+        let [grow, shrink] = self.dialect.large_cache.map_or([None; 2], |both| both.map(Some));
+        if let Some(grow) = grow {
+            write.session.run(grow, &[]).await?;
+        }
         let is_first = list.state != ListState::Storing;
         if is_first {
             (list.state, list.stored_row, list.doubts) = (ListState::Storing, 0, Vec::new());
@@ -92,6 +96,9 @@ impl Store {
         save(&mut write, list, is_first).await?;
         if is_first {
             versions::outdate(&mut write, &list.settings.name).await?;
+        }
+        if let Some(shrink) = shrink {
+            write.session.run(shrink, &[]).await?;
         }
         write.commit().await
     }

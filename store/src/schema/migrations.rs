@@ -4,7 +4,7 @@
 //! migrations have changed since. A released file therefore never changes.
 //!
 //! Nodes of two consecutive releases share a database. So a new migration may only add what the earlier release can
-//! ignore: tables, indexes, and columns with a default. It is noted in `_sqlx_additions`, where a node ignores the
+//! ignore: tables, indexes, and columns with a default. A renamed table needs a view in its place. It is noted in `_sqlx_additions`, where a node ignores the
 //! migrations that it does not know. Every release refuses an unknown migration in sqlx's own table. That is the place
 //! for a change that must shut earlier releases out.
 //!
@@ -64,6 +64,7 @@ const FILES: &[Files] = &[
     files!("0026_links"),
     files!("0027_access"),
     files!("0028_products"),
+    files!("0029_prices"),
 ];
 
 /// Returns the migrations of SQLite or of PostgreSQL.
@@ -81,11 +82,11 @@ pub(crate) fn embedded(is_sqlite: bool) -> impl Iterator<Item = Migration> {
     })
 }
 
-/// Returns the names of all tables that the migrations of PostgreSQL create, and of those that note them.
+/// Returns the names of all tables that the migrations of PostgreSQL create or rename, and of those that note them.
 pub(crate) fn tables() -> impl Iterator<Item = &'static str> {
     let definitions = FILES.iter().filter_map(|files| files.2).flat_map(|text| text.split("CREATE TABLE ").skip(1));
     let names = definitions.filter_map(|text| text.trim_start_matches("IF NOT EXISTS ").split([' ', '(', '\n']).next());
-    names.chain([BASE_TABLE, ADDITIONS_TABLE])
+    names.chain(["changes_packed", BASE_TABLE, ADDITIONS_TABLE])
 }
 
 #[cfg(test)]

@@ -1,6 +1,10 @@
 //! The conditions of a search, and which of them the index covers.
 
-use symphony_model::{listing::ItemSelection, text::fold};
+use symphony_model::{
+    item::Item,
+    listing::ItemSelection,
+    text::{AMOUNTS_MARK, fold},
+};
 use symphony_protocols::sql::DatabaseError;
 
 use crate::query::value;
@@ -47,9 +51,13 @@ impl Filter {
 
     /// Returns the texts that a matching item must contain and that the index can find.
     pub(crate) fn indexed_texts(&self) -> impl Iterator<Item = String> {
-        // The text contains the values of fields, though some in another form.
-        let value = self.value.as_deref().filter(|value| has_same_form(value)).map(str::to_lowercase);
-        self.words.iter().cloned().chain(value).filter(|text| is_indexed(text))
+        self.words.iter().cloned().chain(self.value_in_text()).filter(|text| is_indexed(text))
+    }
+
+    /// Returns the value as the text of a matching item has it; none if it has another form there.
+    pub(crate) fn value_in_text(&self) -> Option<String> {
+        let is_searched = !matches!(self.field.as_deref(), Some(Item::SOURCES | Item::DOUBTS));
+        self.value.as_deref().filter(|value| is_searched && has_same_form(value)).map(str::to_lowercase)
     }
 
     /// Returns whether the index covers any condition.
@@ -67,7 +75,7 @@ pub(crate) fn is_indexed(text: &str) -> bool {
 fn has_same_form(value: &str) -> bool {
     let is_number = value.parse::<f64>().is_ok();
     let is_plain = value.len() <= NUMBER_LEN_MAX && !value.contains(['e', 'E']);
-    !value.starts_with(['[', '{']) && (!is_number || is_plain)
+    !value.starts_with(['[', '{']) && !value.contains(AMOUNTS_MARK) && (!is_number || is_plain)
 }
 
 fn term(what: &str, term: Option<&str>) -> Result<Option<String>, DatabaseError> {

@@ -1,6 +1,8 @@
-//! Searching in the index of item texts, which consists of trigrams.
+//! Searching in the indexes of item texts, which consist of trigrams.
+//!
+//! Words and [amounts](is_amount) have an index each. A text that looks like an amount may be in either.
 
-use serde_json::{Value, json};
+use symphony_model::text::is_amount;
 use symphony_protocols::sql::DatabaseError;
 
 use crate::dialect::{Dialect, TextIndex};
@@ -11,15 +13,25 @@ use crate::search::filter::{self, Filter, like_pattern};
 /// Pages of the table in a sample. They hold some hundred items.
 const SAMPLE_PAGES: i64 = 32;
 
+/// The expression of PostgreSQL's index of amounts.
+const AMOUNTS: &str = r"split_part(search_text, E'\x0b\x0c\x0b', 2)";
+
 /// How well the index narrows a search.
 #[derive(Debug)]
 pub(crate) struct Estimate {
     /// Items that the index finds: counted up to a limit, or estimated from a sample. `i64::MAX` if the index covers no
     /// condition.
     pub(crate) matches: i64,
-    /// Words that should not be searched in the index, because many items have them. Other words of the search leave
-    /// fewer.
-    pub(crate) common: Vec<String>,
+    /// What should not be searched in the index, because many items have it. Other terms of the search leave fewer.
+    pub(crate) common: Vec<Term>,
+}
+
+/// A condition that PostgreSQL's indexes cover.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) enum Term {
+    Word(String),
+    /// The field, with its value if the filter has one.
+    Field(String),
 }
 
 impl Estimate {
@@ -31,70 +43,58 @@ impl Estimate {
         match session.dialect.text_index {
             TextIndex::Trigram => sampled(session, filter).await,
             TextIndex::Fts5 => {
-                let count = "SELECT COUNT(*) FROM (SELECT 1 FROM items_text WHERE items_text MATCH $1 LIMIT $2)";
-                let matches = session.run(count, &[&expression(filter), &limit]).await?.value()?.unwrap_or_default();
+                let mut values = Values::default();
+                let count = format!("SELECT COUNT(*) FROM ({} LIMIT {limit})", numbers(&mut values, filter)?);
+                let matches = session.run_composed(count, values).await?.value()?.unwrap_or_default();
                 Ok(Self { matches, common: Vec::new() })
             }
         }
     }
 }
 
-/// Returns the conditions on words and fields. PostgreSQL must not use the index for common words.
-pub(crate) fn matching(
-    values: &mut Values,
-    dialect: &Dialect,
-    filter: &Filter,
-    common: &[String],
-) -> Result<Vec<String>, DatabaseError> {
-    let mut conditions = Vec::new();
-    for word in &filter.words {
-        let condition = has_text(values, word)?;
-        // IS TRUE does not change the result, but keeps the planner from using the index.
-        conditions.push(if common.contains(word) { format!("({condition}) IS TRUE") } else { condition });
-    }
-    if let Some(field) = &filter.field {
-        let field = values.bind(field)?;
-        conditions.push(dialect.has_field.replace("$FIELD", &field));
-        if let Some(value) = &filter.value {
-            conditions.push(dialect.field_is.replace("$FIELD", &field).replace("$VALUE", &values.bind(value)?));
-        }
-    }
-    Ok(conditions)
+/// Returns the conditions on words and fields.
+pub(crate) fn matching(values: &mut Values, dialect: &Dialect, filter: &Filter) -> Result<Vec<String>, DatabaseError> {
+    let all = filter.words.iter().cloned().map(Term::Word).chain(filter.field.clone().map(Term::Field));
+    all.map(|term| holds(values, dialect, filter, &term)).collect()
 }
 
-/// Returns conditions that follow from a filter and that make the database use the index.
-pub(crate) fn conditions(
+/// Returns a condition that follows from a filter, and that makes the database use the index.
+pub(crate) fn condition(
     index: &TextIndex,
     values: &mut Values,
     filter: &Filter,
-) -> Result<Vec<String>, DatabaseError> {
+    common: &[Term],
+) -> Result<String, DatabaseError> {
     match index {
-        TextIndex::Trigram => match (&filter.field, &filter.value) {
-            (Some(field), Some(value)) => Ok(vec![contains_field(values, field, value)?]),
-            _ => Ok(Vec::new()),
-        },
-        TextIndex::Fts5 => {
-            let expression = values.bind(&expression(filter))?;
-            Ok(vec![format!("number IN (SELECT rowid FROM items_text WHERE items_text MATCH {expression})")])
-        }
+        TextIndex::Trigram => Ok(format!("id = ANY (ARRAY({}))", ids(values, filter, common)?)),
+        TextIndex::Fts5 => Ok(format!("number IN ({})", numbers(values, filter)?)),
     }
 }
 
-/// Estimates from a sample of PostgreSQL's table. Counts the items with each word, and those with all that the index
-/// can find.
+fn holds(values: &mut Values, dialect: &Dialect, filter: &Filter, term: &Term) -> Result<String, DatabaseError> {
+    let field = match term {
+        Term::Word(word) => return Ok(format!(r"search_text LIKE {} ESCAPE '\'", values.bind(&like_pattern(word))?)),
+        Term::Field(field) => values.bind(field)?,
+    };
+    let has_field = dialect.has_field.replace("$FIELD", &field);
+    let Some(value) = &filter.value else { return Ok(has_field) };
+    Ok(format!(
+        "{has_field} AND {}",
+        dialect.field_is.replace("$FIELD", &field).replace("$VALUE", &values.bind(value)?)
+    ))
+}
+
+fn terms(filter: &Filter) -> impl Iterator<Item = Term> {
+    let words = filter.words.iter().filter(|word| filter::is_indexed(word));
+    words.cloned().map(Term::Word).chain(filter.field.clone().map(Term::Field))
+}
+
+/// Estimates from a sample of PostgreSQL's table. Counts the items with each term, and those with all.
 async fn sampled(session: &mut Session, filter: &Filter) -> Result<Estimate, DatabaseError> {
     let mut values = Values::default();
-    let mut conditions = Vec::new();
-    for word in &filter.words {
-        conditions.push(has_text(&mut values, word)?);
-    }
-    let indexed = filter.words.iter().zip(&conditions).filter(|(word, _)| filter::is_indexed(word));
-    let mut indexed: Vec<_> = indexed.map(|(_, condition)| condition.clone()).collect();
-    if let Some(field) = &filter.field {
-        indexed.push(session.dialect.has_field.replace("$FIELD", &values.bind(field)?));
-    }
-    indexed.extend(self::conditions(&session.dialect.text_index, &mut values, filter)?);
-    conditions.push(indexed.join(" AND "));
+    let conditions = terms(filter).map(|term| holds(&mut values, session.dialect, filter, &term));
+    let mut conditions = conditions.collect::<Result<Vec<_>, _>>()?;
+    conditions.push(conditions.join(" AND "));
     let counts: Vec<_> = conditions.iter().map(|condition| format!("COUNT(*) FILTER (WHERE {condition})")).collect();
     let share = format!(
         "LEAST(1, 1.0 * {SAMPLE_PAGES} * current_setting('block_size')::BIGINT / \
@@ -106,39 +106,58 @@ async fn sampled(session: &mut Session, filter: &Filter) -> Result<Estimate, Dat
     );
     let mut counts: Vec<i64> = session.run_composed(sample, values).await?.column()?;
     let matches = counts.pop().unwrap_or_default();
-    Ok(Estimate { matches, common: common(filter.words.iter().zip(counts)) })
-}
-
-/// Returns the words that are more than twice as common as the rarest one, and those that the index cannot find.
-fn common<'w>(counts: impl Iterator<Item = (&'w String, i64)>) -> Vec<String> {
-    let (indexed, others): (Vec<_>, Vec<_>) = counts.partition(|(word, _)| filter::is_indexed(word));
-    let Some(rarest) = indexed.iter().map(|(_, count)| *count).min() else { return Vec::new() };
+    let rarest = counts.iter().copied().min().unwrap_or_default();
     // In a sample, a factor of two may be chance.
-    let common = indexed.into_iter().filter(|(_, count)| *count > 2 * rarest);
-    common.chain(others).map(|(word, _)| word.clone()).collect()
+    let common = terms(filter).zip(counts).filter(|(_, count)| *count > 2 * rarest);
+    Ok(Estimate { matches, common: common.map(|(term, _)| term).collect() })
 }
 
-/// Returns the condition that an item's text contains `text`.
-fn has_text(values: &mut Values, text: &str) -> Result<String, DatabaseError> {
-    Ok(format!(r"search_text LIKE {} ESCAPE '\'", values.bind(&like_pattern(text))?))
-}
-
-/// Returns PostgreSQL's condition that a field has a value, in any JSON form that is written like `value`.
-fn contains_field(values: &mut Values, field: &str, value: &str) -> Result<String, DatabaseError> {
-    let forms = [Some(Value::from(value)), serde_json::from_str(value).ok()];
-    let mut conditions = Vec::new();
-    for form in forms.into_iter().flatten() {
-        for form in [json!({ field: form }), json!({ field: { "amount": form } })] {
-            conditions.push(format!("fields @> CAST({} AS JSONB)", values.bind(&form.to_string())?));
+/// Returns PostgreSQL's query for the ids of the candidates.
+fn ids(values: &mut Values, filter: &Filter, common: &[Term]) -> Result<String, DatabaseError> {
+    let (mut plain, mut amounts) = (vec!["true".to_owned()], Vec::new());
+    for term in terms(filter).filter(|term| !common.contains(term)) {
+        let text = match term {
+            Term::Word(word) => Some(word),
+            Term::Field(field) => {
+                plain.push(format!("names ? {}", values.bind(&field)?));
+                // The ends of its line give even a short value trigrams.
+                filter.value_in_text().map(|value| format!("\n{value}\n"))
+            }
+        };
+        if let Some(text) = text {
+            let like = format!(r"LIKE {} ESCAPE '\'", values.bind(&like_pattern(&text))?);
+            if is_amount(text.trim()) { amounts.push(like) } else { plain.push(format!("words {like}")) }
         }
     }
-    Ok(format!("({})", conditions.join(" OR ")))
+    let plain = format!("SELECT id FROM item_texts WHERE {}", plain.join(" AND "));
+    let either = |like| format!("({plain} AND words {like} UNION ALL SELECT id FROM items WHERE {AMOUNTS} {like})");
+    Ok(if amounts.is_empty() { plain } else { amounts.iter().map(either).collect::<Vec<_>>().join(" INTERSECT ") })
 }
 
-/// Returns the query for FTS5.
-fn expression(filter: &Filter) -> String {
+/// Returns SQLite's query for the numbers of the candidates. With the order, it merges its parts while it reads them.
+fn numbers(values: &mut Values, filter: &Filter) -> Result<String, DatabaseError> {
     let phrase = |column: &str, text: &str| format!("{column} : \"{}\"", text.replace('"', "\"\""));
-    let texts = filter.indexed_texts().map(|text| phrase("search_text", &text));
+    let mut select = |table: &str, expression: String| {
+        values
+            .bind(&expression)
+            .map(|it| format!("SELECT rowid FROM items_text_{table} WHERE items_text_{table} MATCH {it}"))
+    };
+    let (amounts, words): (Vec<_>, Vec<_>) = filter.indexed_texts().partition(|text| is_amount(text));
+    let mut parts = Vec::new();
+    for amount in amounts {
+        let (word, amount) =
+            (select("words", phrase("search_text", &amount))?, select("amounts", phrase("amounts", &amount))?);
+        // SQLite reads a compound from the left.
+        parts.push(if parts.is_empty() {
+            format!("{word} UNION {amount}")
+        } else {
+            format!("SELECT * FROM ({word} UNION {amount})")
+        });
+    }
     let names = filter.field.iter().map(|name| phrase("names", &format!("\n{name}\n")));
-    texts.chain(names).collect::<Vec<_>>().join(" AND ")
+    let plain: Vec<_> = words.iter().map(|word| phrase("search_text", word)).chain(names).collect();
+    if !plain.is_empty() {
+        parts.push(select("words", plain.join(" AND "))?);
+    }
+    Ok(parts.join(" INTERSECT ") + " ORDER BY 1")
 }

@@ -1,11 +1,11 @@
-//! A page of a list of items, in a time that does not depend on the number of items.
+//! A page of a list of items.
 //!
 //! If the text index finds few matches, all of them are read. Otherwise the list is read in order, along an index. A
 //! search then reads only a window of the next items. That usually fills a page. If not, the page is short, and the
 //! next one continues after the window.
 //!
-//! The indexes of the orders begin with the site, and present and gone items have one each. So a list is merged from
-//! ranges of these indexes: one or two for each of its sites.
+//! The indexes by title, price and change begin with the site, and present and gone items have one each. So such a list is
+//! merged from ranges of these indexes: one or two for each of its sites.
 
 use symphony_model::listing::{ItemSelection, ListedItem};
 use symphony_protocols::sql::DatabaseError;
@@ -13,7 +13,7 @@ use symphony_protocols::sql::DatabaseError;
 use crate::query::session::Session;
 use crate::query::value::Values;
 use crate::search::filter::Filter;
-use crate::search::index::{self, Estimate, matching};
+use crate::search::index::{self, Estimate, Term, matching};
 use crate::search::order::{Order, Position};
 use crate::search::row::{self, ListedRow};
 use crate::sites::listed;
@@ -29,7 +29,7 @@ const SITE_WINDOW_LEN_MIN: usize = 1_000;
 /// to each other.
 const MATCHES_MAX: i64 = 2_000;
 
-/// Most sites whose ranges are merged. With more, the items are read by their time, or sorted.
+/// Most sites whose ranges are merged. With more, the items are sorted.
 const SITES_MERGED_MAX: usize = 200;
 
 const IS_PRESENT: &str = "gone_at_ms IS NULL";
@@ -81,7 +81,7 @@ impl<'a> ItemList<'a> {
             if ranges.sites.as_ref().is_some_and(Vec::is_empty) {
                 return Ok(Found { rows: Vec::new(), next: None, size_max: 0 });
             }
-            let mut conditions = matching(&mut values, self.store.dialect, &self.filter, &[])?;
+            let mut conditions = matching(&mut values, self.store.dialect, &self.filter)?;
             if self.order == Order::ID {
                 conditions.extend(self.scope(&mut values)?);
             }
@@ -120,15 +120,15 @@ impl<'a> ItemList<'a> {
         &self,
         values: &mut Values,
         after: Option<&Position>,
-        common: &[String],
+        common: &[Term],
     ) -> Result<String, DatabaseError> {
         let dialect = self.store.dialect;
         let mut others = self.scope(values)?;
         others.extend(after.map(|after| self.order.is_after(values, after)).transpose()?);
         // IS TRUE keeps the planner from the indexes of the orders.
         let mut conditions: Vec<_> = others.iter().map(|condition| format!("({condition}) IS TRUE")).collect();
-        conditions.extend(matching(values, dialect, &self.filter, common)?);
-        conditions.extend(index::conditions(&dialect.text_index, values, &self.filter)?);
+        conditions.extend(matching(values, dialect, &self.filter)?);
+        conditions.push(index::condition(&dialect.text_index, values, &self.filter, common)?);
         Ok(format!("SELECT {} FROM items {}", self.order.columns(), all_of(&conditions)))
     }
 
@@ -144,6 +144,7 @@ impl<'a> ItemList<'a> {
         let states: &[&str] = match (self.order, self.hides_gone) {
             (Order::ID, _) => return Ok(Ranges { sites: None, states: &["true"] }),
             (Order::LATEST, false) => return Ok(Ranges { sites: site, states: &["true"] }),
+            (Order::LATEST, true) => return Ok(Ranges { sites: site, states: &[IS_PRESENT] }),
             (_, false) => &[IS_PRESENT, IS_GONE],
             (_, true) => &[IS_PRESENT],
         };

@@ -28,6 +28,9 @@ const BATCH_LEN: usize = 100;
 /// These tell of the database itself, and not of its data.
 const OWN_TABLES: [&str; 4] = [BASE_TABLE, ADDITIONS_TABLE, "_sqlx_pulse", "fence"];
 
+/// A view, and a table that triggers fill.
+const DERIVED: [&str; 2] = ["changes", "item_texts"];
+
 /// The fence keeps its term, and belongs to no cluster yet.
 const RAISE: &str = "INSERT INTO fence (resource, term, holder, url, raised_at_ms) VALUES ('leader', $1, $2, '', 0)";
 
@@ -70,7 +73,7 @@ pub async fn copy(from: &str, to: &str, tls: Option<&Tls>) -> Result<u64, Databa
     to.run(RAISE, Values::of(&[&term, &holder])?).await?;
     to.run(to.dialect.take_token, Values::of(&[&term, &holder])?).await?;
     let mut rows = 0;
-    for table in migrations::tables().filter(|table| !OWN_TABLES.contains(table)) {
+    for table in migrations::tables().filter(|table| !OWN_TABLES.contains(table) && !DERIVED.contains(table)) {
         rows += Box::pin(copy_table(&mut from, &mut to, table)).await?;
     }
     to.connection.script(to.dialect.commit).await?;

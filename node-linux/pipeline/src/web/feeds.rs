@@ -4,6 +4,7 @@ mod compare;
 mod import;
 mod late;
 mod missing;
+mod steps;
 
 use std::{collections::HashSet, sync::Arc, time::Duration};
 
@@ -13,7 +14,7 @@ use symphony_store::{DatabaseError, FetchedFile};
 pub(super) use self::import::content;
 use super::{WebState, definitions::Feeds, duty::Duty};
 
-/// Time between searches for lists.
+/// Time between searches for lists. A file that this node stores starts one at once.
 const EVERY: Duration = Duration::from_secs(1);
 
 /// Longest time between the time of a stored file and its commit, in milliseconds.
@@ -33,7 +34,13 @@ pub(super) async fn run(web: WebState) {
     let mut duty = Duty::new(&web, EVERY, "cannot store a price list; trying again");
     let mut search = None;
     loop {
-        let token = duty.next().await;
+        let token = tokio::select! {
+            token = duty.next() => token,
+            () = web.database.file_stored() => {
+                duty.hurry();
+                continue;
+            }
+        };
         let turn = async {
             let feeds = Arc::clone(&web.definitions.current().await?.feeds);
             find_lists(&web, &feeds, &token, &mut search).await?;

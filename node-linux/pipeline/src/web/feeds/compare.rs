@@ -1,16 +1,11 @@
 //! Compares a checked list with what its feed has stored.
 
-use symphony_feed::CheckedList;
+use symphony_feed::{CheckedList, ListedPrice};
 use symphony_model::{
     feed::{ColumnRole, FeedMemory, LastList, ListState, PriceList, PriceMoves},
     records::Token,
 };
 use symphony_store::{DatabaseError, Store};
-
-use super::import::visit_items;
-
-/// Most prices of a list that are compared with the stored ones. They are spread evenly.
-const PRICES_COMPARED_MAX: u64 = 1000;
 
 /// Returns the last stored list of a feed, and what a reading needs to know of it.
 pub(super) async fn recall(
@@ -40,36 +35,16 @@ pub(super) async fn recall(
 pub(super) async fn doubts(
     database: &Store,
     list: &PriceList,
-    checked: CheckedList,
+    checked: &mut CheckedList,
     last: &LastList,
-) -> Result<(CheckedList, Vec<String>), DatabaseError> {
-    let (checked, moves) = if checked.fields().iter().any(|field| field == ColumnRole::Price.name()) {
-        price_moves(database, checked, list.report.items).await?
-    } else {
-        (checked, PriceMoves::default())
-    };
-    Ok((checked, last.doubts(list, &moves).into_iter().chain(moves.doubt()).collect()))
-}
-
-async fn price_moves(
-    database: &Store,
-    checked: CheckedList,
-    items: u64,
-) -> Result<(CheckedList, PriceMoves), DatabaseError> {
-    let (distance, mut count) = (items.div_ceil(PRICES_COMPARED_MAX).max(1), 0_u64);
-    let (checked, sample) = visit_items(checked, Vec::new(), move |sample, item| {
-        if count.is_multiple_of(distance) {
-            sample.push((item.price().map(|(_, price)| price), format!("{:.100}", item.title), item.id));
-        }
-        count += 1;
-    })
-    .await?;
-    let stored = database.present_prices(&sample.iter().map(|(.., id)| id.as_str()).collect::<Vec<_>>()).await?;
+) -> Result<Vec<String>, DatabaseError> {
     let mut moves = PriceMoves::default();
-    for (listed, title, id) in &sample {
-        if let Some(stored) = stored.get(id) {
-            moves.add(title, stored, listed.as_ref());
+    if checked.fields().iter().any(|field| field == ColumnRole::Price.name()) {
+        let sample: Vec<_> = checked.prices().collect();
+        let stored = database.present_prices(&sample.iter().map(|it| it.item_id.as_str()).collect::<Vec<_>>()).await?;
+        for ListedPrice { item_id, title, price } in sample {
+            stored.get(item_id).into_iter().for_each(|stored| moves.add(title, stored, price.as_ref()));
         }
     }
-    Ok((checked, moves))
+    Ok(last.doubts(list, &moves).into_iter().chain(moves.doubt()).collect())
 }

@@ -3,7 +3,7 @@
 use std::ops::ControlFlow;
 
 use bytes::Bytes;
-use symphony_feed::{CheckedList, Scope};
+use symphony_feed::{CheckedList, Scope, StoredItems};
 use symphony_model::{
     feed::{FeedMemory, FeedSettings, LastList, ListEffect, ListFields, ListReport, ListState, PriceList},
     item::Item,
@@ -11,20 +11,13 @@ use symphony_model::{
 };
 use symphony_protocols::task;
 use symphony_store::{DatabaseError, ListStep, NextList, Store};
-use tokio::{
-    sync::mpsc,
-    time::{Instant, sleep},
-};
+use tokio::{sync::oneshot, time::Instant};
 
-use super::{compare, late, missing::Missing};
+use super::{compare, late, missing::Missing, steps::Steps};
 use crate::{
     alerts::Alerting,
     web::{WebState, definitions::Definitions},
 };
-
-/// Most items in one transaction, and the size of their texts at which it is full. Other writes wait that long.
-const STEP_ITEMS: usize = 500;
-const STEP_SIZE: usize = 512 * 1024;
 
 /// Bytes of a file that one query reads.
 const PART_LEN: u32 = 4 << 20;
@@ -34,6 +27,8 @@ const LARGE_SIZE: u64 = 16 << 20;
 
 /// Attempts to read a list. One that needs more memory than the node has must not end one leader after the other.
 const READ_ATTEMPTS_MAX: i64 = 3;
+
+const DAMAGED: &str = "the file is damaged: save and upload it again";
 
 /// Works on a list until it is stored or set aside. After an error, the next call continues.
 pub(super) async fn import(
@@ -59,17 +54,21 @@ pub(super) async fn import(
     (list.report, list.doubts) = (report, Vec::new());
     let Some(mut checked) = checked else { return import.set_aside(list, ListState::Refused).await };
     if let Some(last) = import.last.as_ref().filter(|_| needs_comparison) {
-        (checked, list.doubts) = compare::doubts(database, &list, checked, last).await?;
+        list.doubts = compare::doubts(database, &list, &mut checked, last).await?;
     }
     let (mut before, mut missing) = (0, Missing::default());
     if !list.settings.changes_only && !checked.has_damaged_key() {
-        let visit = |id: String| {
-            before += 1;
-            if !checked.mentions(&id) {
-                missing.add(id);
-            }
-        };
-        database.visit_present_ids(&list.settings.name, visit).await?;
+        if let Some(count) = checked.count_if_all_mentioned() {
+            before = count;
+        } else {
+            let visit = |id: String| {
+                before += 1;
+                if !checked.mentions(&id) {
+                    missing.add(id);
+                }
+            };
+            database.visit_present_ids(&list.settings.name, visit).await?;
+        }
     }
     if !is_begun {
         list.effect = ListEffect { before, missing: missing.len() as u64, ..ListEffect::default() };
@@ -107,7 +106,7 @@ pub(super) async fn check(
     memory: FeedMemory,
 ) -> (ListReport, Option<CheckedList>) {
     let checked = task::blocking(move || symphony_feed::check_next(content, &settings, Scope::Whole, &memory)).await;
-    checked.unwrap_or_else(|_| refused("the file is damaged: save and upload it again"))
+    checked.unwrap_or_else(|_| refused(DAMAGED))
 }
 
 /// Lets `visit` add each item of a list to `found`, on a thread that may block.
@@ -158,9 +157,22 @@ impl Import<'_> {
         }
         let content = content(database, &list.sha256).await?;
         database.count_list_attempts(token, list.id, list.attempts + 1).await?;
-        let checked = check(content, list.settings.clone(), memory).await;
+        let (settings, (sender, stored)) = (list.settings.clone(), oneshot::channel());
+        let stored = || stored.blocking_recv().unwrap_or_default();
+        let checking = task::blocking(move || symphony_feed::check_news(content, (&settings, &memory), stored));
+        let loading = async {
+            let mut stored = StoredItems::default();
+            // A list of changes may be much shorter than its feed.
+            if !list.settings.changes_only {
+                database.visit_fingerprints(&list.settings.name, |id, it| stored.add(&id, it)).await?;
+            }
+            // A list may be refused before it is compared.
+            let _ = sender.send(stored);
+            Ok::<_, DatabaseError>(())
+        };
+        let (checked, loaded) = tokio::join!(checking, loading);
         database.count_list_attempts(token, list.id, 0).await?;
-        Ok(checked)
+        loaded.map(|()| checked.unwrap_or_else(|_| refused(DAMAGED)))
     }
 
     async fn set_aside(&self, mut list: PriceList, state: ListState) -> Result<(), DatabaseError> {
@@ -174,59 +186,30 @@ impl Import<'_> {
     async fn store(
         &self,
         mut list: PriceList,
-        mut checked: CheckedList,
+        checked: CheckedList,
         fields: Option<ListFields>,
         mut missing: Missing,
     ) -> Result<(), DatabaseError> {
         let Self { database, alerting, definitions, token, last } = self;
-        let (batches, mut received) = mpsc::channel(1);
         // A step may end among the items of blocks side by side, which share rows. Storing one again changes nothing.
         let after = u32::try_from(list.stored_row).unwrap_or(u32::MAX).saturating_sub(2);
-        let reading = task::blocking(move || send_in_batches(&mut checked, after, &batches));
-        // This owns the receiver, so the reading ends with it.
+        let (mut steps, read) = Steps::new(checked, after);
         let storing = async move {
-            let mut has_rows = true;
             while !matches!(list.state, ListState::Stored | ListState::Outdated) {
-                let mut rows = Vec::new();
-                if has_rows {
-                    (rows, has_rows) = received.recv().await.ok_or_else(unreadable)?;
-                }
-                let gone = if has_rows { Vec::new() } else { missing.take(STEP_ITEMS) };
-                let end = (!has_rows && missing.is_empty()).then(|| LastList::of(&list, last.as_ref()));
+                let (rows, room) = (steps.next().await.ok_or_else(unreadable)?, steps.room_for_gone());
+                let gone = missing.take(room.unwrap_or_default());
+                let end = (room.is_some() && missing.is_empty()).then(|| LastList::of(&list, last.as_ref()));
                 let (step, begun) = (ListStep { rows, gone, end }, Instant::now());
                 let defined = definitions.current().await?;
                 let how = (&*defined.rules, fields.as_ref());
                 let mail = |list: &PriceList| alerting.notices().of_list(list, last.as_ref());
                 database.store_list_step(token, &mut list, step, how, mail).await?;
-                // SQLite does not queue its writers. They try again at intervals, and need a gap.
-                if database.is_sqlite() {
-                    sleep(begun.elapsed() / 2).await;
-                }
+                steps.pace(begun.elapsed(), database.is_sqlite()).await;
             }
             log(&list);
             Ok(())
         };
-        tokio::join!(reading, storing).1
-    }
-}
-
-/// Sends the items below row `after`, each batch with whether more follow.
-fn send_in_batches(checked: &mut CheckedList, after: u32, batches: &mpsc::Sender<(Vec<(u32, Item)>, bool)>) {
-    let (mut batch, mut size) = (Vec::new(), 0);
-    let read = checked.items(after, |row, item| {
-        if batch.len() >= STEP_ITEMS || size >= STEP_SIZE {
-            size = 0;
-            if batches.blocking_send((std::mem::take(&mut batch), true)).is_err() {
-                return ControlFlow::Break(());
-            }
-        }
-        size += item.fields.iter().map(|(name, value)| name.len() + value.as_str().map_or(0, str::len)).sum::<usize>();
-        batch.push((row, item));
-        ControlFlow::Continue(())
-    });
-    if read.is_ok() {
-        // Without a receiver, there is nothing more to do.
-        let _ = batches.blocking_send((batch, false));
+        tokio::join!(task::blocking(read), storing).1
     }
 }
 

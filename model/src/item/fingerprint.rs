@@ -1,0 +1,87 @@
+//! A number that tells whether two states of an item have the same content.
+
+use serde_json::Value;
+use sha2::{Digest as _, Sha256};
+
+use super::Item;
+
+/// The hash of an item's address, fields and title. Add the fields in the order of their names.
+///
+/// The database stores it. If it were computed differently, each feed would compare all its rows in full.
+#[derive(Clone)]
+pub struct Fingerprint(Sha256);
+
+impl Fingerprint {
+    /// Returns that of an item.
+    pub fn of(item: &Item) -> i64 {
+        item.fields.iter().fold(Self::new(&item.url), |hash, (name, value)| hash.value(name, value)).finish(&item.title)
+    }
+
+    /// Begins with the address.
+    pub fn new(url: &str) -> Self {
+        Self(Sha256::new()).add(&[url])
+    }
+
+    /// Adds a field that is text.
+    #[must_use]
+    pub fn text(self, name: &str, text: &str) -> Self {
+        self.add(&[name, text])
+    }
+
+    /// Adds a field that is money.
+    #[must_use]
+    pub fn money(self, name: &str, amount: &str, currency: &str) -> Self {
+        self.add(&[name, amount, currency])
+    }
+
+    /// Adds any field.
+    #[must_use]
+    pub fn value(self, name: &str, value: &Value) -> Self {
+        match (value, value.get("amount"), value.get("currency")) {
+            (Value::String(text), ..) => self.text(name, text),
+            (Value::Object(members), Some(Value::String(amount)), Some(Value::String(currency)))
+                if members.len() == 2 =>
+            {
+                self.money(name, amount, currency)
+            }
+            _ => self.add(&[name, &value.to_string(), "", ""]),
+        }
+    }
+
+    /// Ends with the title.
+    pub fn finish(self, title: &str) -> i64 {
+        i64::from_le_bytes(self.add(&[title]).0.finalize().first_chunk().copied().unwrap_or_default())
+    }
+
+    /// UTF-8 has neither of the two separators.
+    fn add(mut self, texts: &[&str]) -> Self {
+        for text in texts {
+            self.0.update(text);
+            self.0.update([0xfe]);
+        }
+        self.0.update([0xff]);
+        self
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::HashSet;
+
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn every_difference_shows() {
+        let money = json!({"amount": "1", "currency": "EUR"});
+        let values = [json!("1"), json!(1), json!(["1"]), json!(""), json!(null), json!(money.to_string()), money];
+        let mut seen = HashSet::new();
+        for (url, title, name) in [("", "", "ab"), ("a", "", "b"), ("", "a", "b"), ("", "", "b")] {
+            for value in &values {
+                let item = json!({"id": "a", "site": "s", "url": url, "title": title, "fields": {name: value}, "scraped_at_ms": 1});
+                assert!(seen.insert(Fingerprint::of(&serde_json::from_value(item.clone()).unwrap())), "{item}");
+            }
+        }
+    }
+}

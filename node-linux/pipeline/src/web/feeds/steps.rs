@@ -1,0 +1,92 @@
+//! Cuts the items of a list into transactions. Long ones are cheaper, but other writes wait for each.
+
+use std::{ops::ControlFlow, time::Duration};
+
+use symphony_feed::CheckedList;
+use symphony_model::item::Item;
+use tokio::{
+    sync::mpsc,
+    time::{Instant, sleep},
+};
+
+/// Most items of a batch, and the size of their texts at which it is full.
+const BATCH_ITEMS: usize = 500;
+const BATCH_SIZE: usize = 256 * 1024;
+
+/// Most batches in one transaction.
+const BATCHES_MAX: usize = 5;
+
+/// The time that a transaction should not exceed.
+const STEP_TIME: Duration = Duration::from_millis(400);
+
+/// SQLite does not queue the writers of other processes. They try every 100 ms, and need such a gap now and then.
+const GAP: Duration = Duration::from_millis(110);
+const GAP_EVERY: Duration = Duration::from_millis(1500);
+
+/// Items with their rows, and whether more follow.
+type Batch = (Vec<(u32, Item)>, bool);
+
+/// The items of a list on their way to the database. The reading ends when this is dropped.
+pub(super) struct Steps {
+    received: mpsc::Receiver<Batch>,
+    has_more: bool,
+    /// Batches in the next step.
+    len: usize,
+    gap_at: Instant,
+}
+
+impl Steps {
+    /// Also returns the work that reads the items below row `after`. It needs a thread that may block.
+    pub(super) fn new(mut checked: CheckedList, after: u32) -> (Self, impl FnOnce() + Send + 'static) {
+        let (batches, received) = mpsc::channel(BATCHES_MAX - 1);
+        let steps = Self { received, has_more: true, len: 1, gap_at: Instant::now() + GAP_EVERY };
+        (steps, move || send_in_batches(&mut checked, after, &batches))
+    }
+
+    /// Returns the items of the next step; none if the list cannot be read.
+    pub(super) async fn next(&mut self) -> Option<Vec<(u32, Item)>> {
+        let mut rows = Vec::new();
+        for _ in 0..self.len {
+            if self.has_more {
+                let (batch, has_more) = self.received.recv().await?;
+                rows.extend(batch);
+                self.has_more = has_more;
+            }
+        }
+        Some(rows)
+    }
+
+    /// Returns how many gone items the current step may have; none while further items follow.
+    pub(super) fn room_for_gone(&self) -> Option<usize> {
+        (!self.has_more).then_some(BATCH_ITEMS)
+    }
+
+    /// Sets the length of the next step by the time of the last one.
+    pub(super) async fn pace(&mut self, took: Duration, is_sqlite: bool) {
+        let fitting = STEP_TIME.as_micros() * self.len as u128 / took.as_micros().max(1);
+        self.len = usize::try_from(fitting).unwrap_or(BATCHES_MAX).clamp(1, BATCHES_MAX.min(2 * self.len));
+        if is_sqlite && Instant::now() >= self.gap_at {
+            sleep(GAP).await;
+            self.gap_at = Instant::now() + GAP_EVERY;
+        }
+    }
+}
+
+fn send_in_batches(checked: &mut CheckedList, after: u32, batches: &mpsc::Sender<Batch>) {
+    let (mut batch, mut size) = (Vec::new(), 0);
+    let read = checked.items(after, |row, item| {
+        if batch.len() >= BATCH_ITEMS || size >= BATCH_SIZE {
+            size = 0;
+            if batches.blocking_send((std::mem::take(&mut batch), true)).is_err() {
+                return ControlFlow::Break(());
+            }
+        }
+        size += item.fields.iter().map(|(name, value)| name.len() + value.as_str().map_or(0, str::len)).sum::<usize>();
+        batch.push((row, item));
+        ControlFlow::Continue(())
+    });
+    if read.is_ok() {
+        // Without a receiver, there is nothing more to do.
+        let _ = batches.blocking_send((batch, false));
+    }
+}
