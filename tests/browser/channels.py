@@ -2,6 +2,7 @@
 
 import json
 import os
+import re
 import secrets
 import shutil
 import ssl
@@ -9,12 +10,13 @@ import subprocess
 import sys
 import tempfile
 from pathlib import Path
+from unittest.mock import patch
 from urllib.parse import parse_qsl, unquote, urlsplit
 
 import pages
 from pages import inspect, window
 from playwright.sync_api import expect
-from processes import PROGRAM, Processes, get, wait_for
+from processes import Processes, get, http, post, wait_for
 from serving import HOSTILE, PORTS, Quiet, Serve, serving, shop
 from steering import REFUSALS, choose_password, fill, follow, press, read, upload
 
@@ -27,6 +29,7 @@ class Ntfy(Processes):
     def launch(self):
         self.host = f"127.0.0.1:{next(PORTS)}"
         settings = {"LISTEN_HTTP": self.host, "AUTH_FILE": "users.db", "AUTH_DEFAULT_ACCESS": "deny-all"}
+        settings["VISITOR_REQUEST_LIMIT_EXEMPT_HOSTS"] = "127.0.0.1"
         settings = {f"NTFY_{name}": value for name, value in settings.items()} | {"NTFY_PASSWORD": secrets.token_hex()}
         with open(self.folder / "ntfy.log", "w") as log:
             self.running["ntfy"] = subprocess.Popen([NTFY, "serve"], cwd=self.folder, env=settings, stderr=log)
@@ -69,9 +72,9 @@ def test_a_price_fall_reaches_ntfy(browser):
         shown = page.content()
 
         page.goto(site)
-        store.prices["table"] = "199.00"
+        store.prices["table"] = "150.00"
         press(page, "Check now")
-        message = ntfy.expect("phone", "€249 → €199, −20")
+        message = ntfy.expect("phone", "€249 → €150, −40")
         assert HOSTILE in message["title"] and message["click"] == f"{store.url}/products/table", message
         assert "content_type" not in message, "ntfy would read Markdown"
         wait_for("the refusal", lambda: page.goto(f"{serve.url}/app/problems") and "forbidden" in page.content())
@@ -186,37 +189,36 @@ URLS = {
     "slack://T1JJ3T3L2/A1BRTD4JD/TIiajkdnlazkcOXrIdevi7FQ/#sales": ["channel"],
     "slack://xoxb-1234-1234-abcd/sales": ["channel"],
     "workflows://a.test/w1/s-1": ["type"],
-    "https://a.test/powerautomate/automations/direct/workflows/w1/triggers/manual/paths/invoke"
+    "https://a.powerplatform.test/powerautomate/automations/direct/workflows/w1/triggers/manual/paths/invoke"
     "?api-version=1&sp=%2Ftriggers%2Fmanual%2Frun&sv=1.0&sig=s-1": ["type"],
     "gotifys://a.test/push/AbC.1?priority=high": ["priority"],
     "pover://user1@token1/phone?priority=high&sound=bike": ["token", "user", "device", "priority", "sound"],
     "matrixs://me:hush@a.test/#sales?discovery=no&e2ee=no": ["msgtype"],
-    "apprises://me:hush@a.test/prices?tags=phone&method=json": ["tag", "type", "format"],
+    "apprises://me:hush@a.test/prices?method=json&version=1": ["type"],
 }
-HOSTS = ["a.test", "ntfy.sh", "api.telegram.org", "discord.com", "slack.com", "hooks.slack.com", "api.pushover.net"]
+HOSTS = "a.test a.powerplatform.test ntfy.sh api.telegram.org discord.com slack.com hooks.slack.com api.pushover.net"
 
 
 def test_requests_go_where_those_of_apprise_go(_browser):
     with tempfile.TemporaryDirectory() as folder, serving(Services, tls=certificates(Path(folder))) as proxy:
-        environment = {"https_proxy": proxy.url, "http_proxy": proxy.url, "REQUESTS_CA_BUNDLE": f"{folder}/ca.pem"}
-
-        def last_request(*arguments):
-            proxy.requests = []
-            done = subprocess.run(arguments, cwd=folder, env=environment, capture_output=True, text=True)
-            assert done.returncode == 0 and proxy.requests, (arguments, done.stdout, done.stderr)
-            return [it for it in proxy.requests if "logout" not in it["path"]][-1]
-
-        for url, members in URLS.items():
-            rule = f'name = "a"\nnew = true\nnotify = ["{url.split("?discovery")[0]}"]'
-            Path(folder, "symphony.toml").write_text(f'tls.ca = "ca.pem"\n[[alerts]]\n{rule}')
-            ours = last_request(os.path.abspath(PROGRAM), "alerts", "test", "--send")
-            theirs = last_request(sys.executable, "-c", APPRISE, url)
-            for request in [ours, theirs]:
-                request["body"] = {member: str(request["body"][member]) for member in members}
-            if url.startswith("pover"):
-                # Apprise repeats the token as an account, which Pushover does not document.
-                theirs["login"][0] = None
-            assert ours == theirs, f"{url}\n{ours}\n{theirs}"
+        environment = {"https_proxy": proxy.url, "HTTPS_PROXY": proxy.url, "REQUESTS_CA_BUNDLE": f"{folder}/ca.pem"}
+        with patch.dict(os.environ, environment), Serve(**{"tls.ca": f"{folder}/ca.pem"}) as serve:
+            headers = {"Authorization": f"Bearer {(serve.folder / 'symphony-data/api.token').read_text().strip()}"}
+            for url, members in URLS.items():
+                proxy.requests = []
+                channel = {"url": re.sub("[?&](discovery|version).*", "", url)}
+                http.put(f"{serve.url}/v1/channels/a", json=channel, headers=headers).raise_for_status()
+                sample = post(f"{serve.url}/v1/samples", json={"channel": "a"}, headers=headers)
+                assert sample.ok, (url, sample.text)
+                ours = proxy.requests[-1]
+                subprocess.run([sys.executable, "-c", APPRISE, url], env=environment, check=True)
+                theirs = [it for it in proxy.requests if "logout" not in it["path"]][-1]
+                for request in [ours, theirs]:
+                    request["body"] = {member: str(request["body"][member]) for member in members}
+                if url.startswith("pover"):
+                    # Apprise repeats the token as an account, which Pushover does not document.
+                    theirs["login"][0] = None
+                assert ours is not theirs and ours == theirs, f"{url}\n{ours}\n{theirs}"
 
 
 APPRISE = "import apprise, sys; sys.exit(not apprise.Apprise(sys.argv[1]).notify('Oak table', 'A fall'))"
@@ -224,8 +226,8 @@ APPRISE = "import apprise, sys; sys.exit(not apprise.Apprise(sys.argv[1]).notify
 
 def certificates(folder):
     """Writes an authority to ca.pem, and returns the context of a server with its certificate."""
-    new = "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -noenc -days 1"
-    names = ",".join(f"DNS:{host}" for host in HOSTS)
+    new = "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -noenc -days 99"
+    names = ",".join(f"DNS:{host}" for host in HOSTS.split())
     for own in [
         "-subj /CN=authority -keyout ca.key -out ca.pem -addext keyUsage=keyCertSign",
         f"-subj /CN=server -keyout key.pem -out own.pem -CA ca.pem -CAkey ca.key -addext subjectAltName={names} "

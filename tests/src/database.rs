@@ -1,6 +1,7 @@
 //! Contract tests for the shared database. They run on SQLite and on PostgreSQL.
 mod alerts;
 mod changes;
+mod channels;
 mod dead_files;
 mod dead_letters;
 mod definitions;
@@ -12,6 +13,8 @@ mod lists;
 mod mails;
 mod migrations;
 mod pages;
+mod prices;
+mod products;
 mod races;
 mod retention;
 mod traces;
@@ -45,7 +48,10 @@ pub fn cases() -> Vec<Case> {
         retention::cases(),
         items::cases(),
         changes::cases(),
+        prices::cases(),
         alerts::cases(),
+        channels::cases(),
+        products::cases(),
         definitions::cases(),
         pages::cases(),
         lists::cases(),

@@ -1,7 +1,7 @@
 //! Benchmarks the pipeline from publication to committed row.
 //!
-//! It measures the rate, compared with the queue alone and the database alone; the latency; the manager's memory with a
-//! long queue; response times with long tables; the memory of an export; and the time and memory of a price list.
+//! It measures the rates of new items and changed prices, compared with the queue alone and the database alone; the latency; the manager's memory with a
+//! long queue; response times with long tables; the memory of an export; price lists; and the page Compare.
 //!
 //! RabbitMQ, PostgreSQL, the manager and the web node run as separate processes on this machine. The web node records
 //! the history of the items, and checks each against a thousand alert rules.
@@ -18,7 +18,11 @@ use std::time::{Duration, Instant};
 
 pub use report::Report;
 
+use serde_json::json;
 use stage::Stage;
+use symphony_adapters::broker::Message;
+
+use crate::{contract::message, database::item};
 
 /// Settings of the benchmark.
 #[derive(Clone, Debug)]
@@ -27,7 +31,7 @@ pub struct Settings {
     pub program: String,
     /// Number of items in each measurement of a rate.
     pub items: usize,
-    /// Number of rounds. Each round measures all three rates, and the report has the medians.
+    /// Number of rounds. Each round measures all four rates, and the report has the medians.
     pub rounds: usize,
     /// Duration of the latency measurement.
     pub latency_time: Duration,
@@ -44,7 +48,7 @@ const SMALL: (usize, usize) = (10_000, 1_000);
 /// If the servers or the roles do not start, or items do not arrive.
 pub async fn measure(settings: &Settings) -> Report {
     let mut stage = Stage::start(&settings.program).await;
-    let (mut broker, mut database, mut pipeline) = (Vec::new(), Vec::new(), Vec::new());
+    let [mut broker, mut database, mut pipeline, mut changed] = [const { Vec::new() }; 4];
     for _ in 0..settings.rounds.max(1) {
         stage.stop_manager();
         broker.push(rate(settings.items, bare::through_the_queue(&stage, settings.items)).await);
@@ -52,11 +56,13 @@ pub async fn measure(settings: &Settings) -> Report {
         database.push(rate(settings.items, bare::into_the_table(&stage, settings.items)).await);
         stage.empty().await;
         stage.start_manager().await;
-        pipeline.push(rate(settings.items, through_the_pipeline(&stage, settings.items)).await);
+        pipeline.push(rate(settings.items, through_the_pipeline(&stage, settings.items, message, 0)).await);
         stage.assert_history_and_alerts(settings.items).await;
+        changed
+            .push(rate(settings.items, through_the_pipeline(&stage, settings.items, repriced, settings.items)).await);
         stage.empty().await;
     }
-    let [broker, database, pipeline] = [broker, database, pipeline].map(median);
+    let rates @ [.., pipeline, _] = [broker, database, pipeline, changed].map(median);
     let interval = Duration::from_secs_f64(10.0 / pipeline);
     let latencies = latencies(&stage, interval, settings.latency_time).await;
     stage.empty().await;
@@ -66,11 +72,10 @@ pub async fn measure(settings: &Settings) -> Report {
         memory::with_messages_waiting(&mut stage, settings.large).await,
     ];
     stage.empty().await;
-    let list = list::measure(&stage, settings.large).await;
+    let list = list::measure(&mut stage, settings.large).await;
     let pages = [pages::with_rows(&stage, SMALL.1).await, pages::with_rows(&stage, settings.large).await];
     let export = pages::memory_of_export(&mut stage).await;
-    let report =
-        Report::new([broker, database, pipeline], &latencies, (SMALL, settings.large), memory, &pages, export, list);
+    let report = Report::new(rates, &latencies, (SMALL, settings.large), memory, &pages, export, list);
     stage.stop();
     report
 }
@@ -86,10 +91,19 @@ pub(crate) fn median(mut values: Vec<f64>) -> f64 {
     values.get(values.len() / 2).copied().unwrap_or(f64::NAN)
 }
 
-/// Publishes items, and waits until the last one is committed.
-async fn through_the_pipeline(stage: &Stage, items: usize) {
-    stage.publish(items).await;
-    stage.stored(items).await;
+/// Publishes items, and waits until their changes follow those from `before`.
+async fn through_the_pipeline(stage: &Stage, items: usize, message: fn(usize) -> Message, before: usize) {
+    stage.publish(items, message).await;
+    stage.stored(before + items).await;
+}
+
+/// Returns the next message about an item. Half of the prices fall, and half rise.
+fn repriced(number: usize) -> Message {
+    let mut item = item(number);
+    let amount = format!("{}.{:02}", 11 + number % 2 * 2, 10 + number % 89);
+    item.fields.insert("price".into(), json!({"amount": amount, "currency": "EUR"}));
+    item.scraped_at_ms += 1;
+    Message { id: format!("repriced-{number}"), body: item.to_message().expect("JSON").into(), ..message(0) }
 }
 
 /// Publishes items at a steady rate. Returns the milliseconds from publication to commit, in ascending order.

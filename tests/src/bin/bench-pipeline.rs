@@ -18,7 +18,7 @@ struct Arguments {
     /// Number of items in each measurement of a rate.
     #[arg(long, default_value_t = 20_000)]
     items: usize,
-    /// Number of rounds. Each round measures all three rates, and the report has the medians.
+    /// Number of rounds. Each round measures all four rates, and the report has the medians.
     #[arg(long, default_value_t = 3)]
     rounds: usize,
     /// Use 100,000 messages and rows instead of a million, and measure latency for 5 s instead of 10 s.

@@ -150,7 +150,7 @@ async fn every_table_of_data_has_the_guard_against_every_kind_of_change(url: Str
     assert_eq!(all_rows(&mut session).await, before);
 }
 
-/// Lists every data table with its first column. The full-text index is left out, because it is derived from the items.
+/// Lists every data table with its first column. Views and the full-text index are left out, because they are derived.
 const COLUMNS_SQLITE: &str = "SELECT tables.name, columns.name FROM sqlite_schema AS tables, \
                               pragma_table_info(tables.name) AS columns WHERE tables.type = 'table' AND columns.cid = 0 \
                               AND tables.name NOT LIKE 'sqlite_%' AND tables.name NOT LIKE '_sqlx_%' \
@@ -158,7 +158,7 @@ const COLUMNS_SQLITE: &str = "SELECT tables.name, columns.name FROM sqlite_schem
 
 const COLUMNS_POSTGRES: &str = "SELECT table_name::TEXT, column_name::TEXT FROM information_schema.columns \
                                 WHERE table_schema = 'public' AND ordinal_position = 1 \
-                                AND table_name NOT LIKE '\\_sqlx\\_%' AND table_name <> 'fence'";
+                                AND table_name NOT LIKE '\\_sqlx\\_%' AND table_name NOT IN ('fence', 'changes', 'item_texts')";
 
 /// Every kind of statement that changes rows. The values are valid, so only the guard can refuse them.
 const KINDS_SQLITE: &[&str] = &[

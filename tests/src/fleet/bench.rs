@@ -21,7 +21,7 @@ const SLOWNESS: Duration = Duration::from_secs(2);
 
 /// Identifies the latest writes to the tables about items. Every write gives its row a new transaction id.
 const WRITES: &str = "SELECT CAST(SUM(CAST(CAST(xmin AS TEXT) AS BIGINT)) AS BIGINT) FROM (SELECT xmin FROM items \
-    UNION ALL SELECT xmin FROM changes UNION ALL SELECT xmin FROM inbox UNION ALL SELECT xmin FROM site_notes) AS written";
+    UNION ALL SELECT xmin FROM changes_packed UNION ALL SELECT xmin FROM inbox UNION ALL SELECT xmin FROM site_notes) AS written";
 
 /// The results.
 #[derive(Debug, Default, Serialize)]

@@ -12,7 +12,7 @@ use lapin::{
     types::FieldTable,
 };
 use sqlx::Connection as _;
-use symphony_model::{item::Item, text};
+use symphony_model::text;
 
 use super::stage::{Stage, TAKE_TOKEN};
 use crate::{contract::message, database::item};
@@ -70,15 +70,10 @@ pub(super) async fn publish(stage: &Stage, items: usize) {
 
 /// Inserts rows into `items`, one batch per transaction. Unlike the pipeline, it stores no message ids.
 pub(super) async fn into_the_table(stage: &Stage, items: usize) {
-    rows_into_the_table(stage, items, BATCH, item).await;
-}
-
-/// The same for other items, and another number of them in a transaction.
-pub(super) async fn rows_into_the_table(stage: &Stage, items: usize, batch: usize, item: fn(usize) -> Item) {
     let mut session = stage.session().await;
-    for first in (0..items).step_by(batch) {
+    for first in (0..items).step_by(BATCH) {
         let mut columns: [Vec<String>; 6] = Default::default();
-        for item in (first..items.min(first + batch)).map(item) {
+        for item in (first..items.min(first + BATCH)).map(item) {
             let search_text = text::of_item(&item);
             let fields = serde_json::to_string(&item.fields).expect("JSON");
             for (column, value) in
@@ -92,8 +87,8 @@ pub(super) async fn rows_into_the_table(stage: &Stage, items: usize, batch: usiz
         sqlx::query(TAKE_TOKEN).execute(&mut *transaction).await.expect("the token");
         sqlx::query(
             "INSERT INTO items (id, site, url, title, fields, search_text, scraped_at_ms, first_stored_at_ms, \
-             stored_at_ms, term, revision, summarized_at_ms, sort_title, price_currency, price_micros, gtin) \
-             SELECT id, site, url, title, fields::JSONB, search_text, 1000, 1000, 1000, 1, 1, 1000, lower(title), 'EUR', \
+             stored_at_ms, term, revision, summarized_at_ms, derived_at_ms, sort_title, price_currency, price_micros, gtin) \
+             SELECT id, site, url, title, fields::JSONB, search_text, 1000, 1000, 1000, 1, 1, 1000, 1000, lower(title), 'EUR', \
              (fields::JSONB #>> '{price,amount}')::NUMERIC * 1000000, fields::JSONB ->> 'gtin' \
              FROM UNNEST($1::TEXT[], $2::TEXT[], $3::TEXT[], $4::TEXT[], $5::TEXT[], $6::TEXT[]) \
              AS rows (id, site, url, title, fields, search_text)",

@@ -37,6 +37,7 @@ pub(super) async fn with_rows(stage: &Stage, rows: usize) -> Pages {
         ("search, one in a hundred", "/v1/items?search=airship".to_owned()),
         ("search, rare", "/v1/items?search=zeppelin".to_owned()),
         ("search, rare number", format!("/v1/items?search=product+{one}")),
+        ("search, price", "/v1/items?search=777".to_owned()),
         ("search, none", "/v1/items?search=dirigible".to_owned()),
         ("search, two letters, none", "/v1/items?search=qq".to_owned()),
         ("field, common", "/v1/items?field=category&value=Lamps".to_owned()),
@@ -91,7 +92,8 @@ pub(super) async fn memory_of_export(stage: &mut Stage) -> u64 {
     most
 }
 
-async fn time(stage: &Stage, url: &str) -> f64 {
+/// Returns the median response time in milliseconds.
+pub(super) async fn time(stage: &Stage, url: &str) -> f64 {
     let mut samples = Vec::new();
     for _ in 0..LOOKS {
         let begun = Instant::now();

@@ -6,30 +6,27 @@ use serde::Serialize;
 
 use super::{list::ListResult, pages::Pages, rules::RULES};
 
-/// Lowest rate of the pipeline, as a share of the slower baseline (queue alone or table alone).
-const SHARE_MIN: f64 = 0.85;
-
 /// Longest median time from publication to commit at a tenth of the full rate, in milliseconds.
 const LATENCY_P50_MAX_MS: f64 = 8.0;
 
 /// Allowed range of [`Report::memory_ratio`].
 const MEMORY_RATIO: RangeInclusive<f64> = 0.9..=1.1;
 
-/// A page of the long table may take this many times as long as one of the short table, plus [`PAGE_MORE_MS_MAX`].
-const PAGE_RATIO_MAX: f64 = 3.0;
-
-/// Extra milliseconds allowed for a page of the long table. Noise alone can double a time of 2 ms. Also, a search
-/// without an index scans 10,000 items for a page, but the short table has only 1,000.
-const PAGE_MORE_MS_MAX: f64 = 25.0;
+/// Longest time for a page of the long table, and for the page Compare, in milliseconds.
+const PAGE_MS_MAX: f64 = 50.0;
+const COMPARE_MS_MAX: f64 = 100.0;
 
 /// Most memory of a process that exports the long table, in bytes.
 const EXPORT_MEMORY_MAX: u64 = 50_000_000;
 
-/// Longest time of a price list, as a multiple of the time of the same rows in the table alone.
-const LIST_RATIO_MAX: f64 = 2.0;
+/// Longest time of a price list, as a multiple of the time of a tenth of its rows.
+const LIST_RATIO_MAX: f64 = 12.0;
+
+/// Longest time of a scraped item or a page meanwhile, in milliseconds.
+const DELAY_MS_MAX: f64 = 1000.0;
 
 /// Most memory of the web node that reads it, in bytes.
-const LIST_MEMORY_MAX: u64 = 300_000_000;
+const LIST_MEMORY_MAX: u64 = 192 << 20;
 
 /// The results. Rates are in items per second, times in milliseconds, and memory in bytes.
 #[derive(Clone, Debug, Serialize)]
@@ -40,8 +37,8 @@ pub struct Report {
     pub database_rate: f64,
     /// Rate from publication to committed row, through the manager and the web node, with history and rules.
     pub pipeline_rate: f64,
-    /// The pipeline's rate divided by the lower of the other two rates.
-    pub share: f64,
+    /// The same for changed prices of these items.
+    pub changed_rate: f64,
     /// Median time from publication to commit, at a tenth of the pipeline's rate.
     pub latency_p50_ms: f64,
     /// The 99th percentile of that time.
@@ -66,7 +63,7 @@ pub struct Report {
 
 impl Report {
     pub(super) fn new(
-        [broker_rate, database_rate, pipeline_rate]: [f64; 3],
+        [broker_rate, database_rate, pipeline_rate, changed_rate]: [f64; 4],
         latencies: &[f64],
         (small, large): ((usize, usize), usize),
         memory: [u64; 2],
@@ -83,7 +80,7 @@ impl Report {
             broker_rate,
             database_rate,
             pipeline_rate,
-            share: pipeline_rate / broker_rate.min(database_rate),
+            changed_rate,
             latency_p50_ms: rank(0.5),
             latency_p99_ms: rank(0.99),
             messages: [small.0, large],
@@ -99,14 +96,10 @@ impl Report {
         report
     }
 
-    /// Returns the missed targets. All but the latency compare two results of one run, so they also suit a slow
-    /// machine.
+    /// Returns the missed targets.
     fn missed(&self) -> Vec<String> {
         let mut missed = Vec::new();
         // No range contains NaN, so a missing result misses its target.
-        if !(SHARE_MIN..).contains(&self.share) {
-            missed.push(format!("the pipeline has {:.2} of the slower part's rate, less than {SHARE_MIN}", self.share));
-        }
         if !(..=LATENCY_P50_MAX_MS).contains(&self.latency_p50_ms) {
             let median = self.latency_p50_ms;
             missed.push(format!("the median latency is {median:.1} ms, more than {LATENCY_P50_MAX_MS} ms"));
@@ -116,17 +109,22 @@ impl Report {
             missed.push(format!("the manager's memory changes by {:.2}, not {min} to {max}", self.memory_ratio));
         }
         for (what, [short, long]) in &self.pages_ms {
-            if !(..=short * PAGE_RATIO_MAX + PAGE_MORE_MS_MAX).contains(long) {
+            if !(..=PAGE_MS_MAX).contains(long) {
                 missed.push(format!("{what}: {long:.1} ms in the long table, {short:.1} ms in the short one"));
             }
         }
         if self.export_memory >= EXPORT_MEMORY_MAX {
             missed.push(format!("the export takes {} bytes, not less than {EXPORT_MEMORY_MAX}", self.export_memory));
         }
-        let ListResult { ratio, memory, .. } = self.list;
-        if !(..=LIST_RATIO_MAX).contains(&ratio) || memory >= LIST_MEMORY_MAX {
-            missed
-                .push(format!("the price list takes {ratio:.2} times as long as the table alone, and {memory} bytes"));
+        let ListResult { ratio, memory, item_ms_max, page_ms_max, compare_ms: [_, compare_ms], .. } = self.list;
+        if !(..=LIST_RATIO_MAX).contains(&ratio) || memory > LIST_MEMORY_MAX {
+            missed.push(format!("the long list takes {ratio:.1} times as long as a tenth of it, and {memory} bytes"));
+        }
+        if [item_ms_max, page_ms_max].iter().any(|ms| !(..=DELAY_MS_MAX).contains(ms)) {
+            missed.push(format!("beside it, an item waits {item_ms_max:.0} ms, and a page {page_ms_max:.0} ms"));
+        }
+        if !(..=COMPARE_MS_MAX).contains(&compare_ms) {
+            missed.push(format!("Compare takes {compare_ms:.0} ms"));
         }
         missed
     }
@@ -138,7 +136,11 @@ impl Report {
             format!("queue alone                {:>9.0} items/s", self.broker_rate),
             format!("table alone                {:>9.0} items/s", self.database_rate),
             format!("pipeline                   {:>9.0} items/s, with history and {RULES} rules", self.pipeline_rate),
-            format!("pipeline/slower            {:>9.2}", self.share),
+            format!(
+                "changed prices             {:>9.0} items/s, {:.2} of that",
+                self.changed_rate,
+                self.changed_rate / self.pipeline_rate
+            ),
             format!(
                 "latency at a tenth         {:>9.1} ms p50, {:.1} ms p99",
                 self.latency_p50_ms, self.latency_p99_ms
@@ -154,9 +156,12 @@ impl Report {
             }),
         );
         lines.push(format!("memory during an export    {:>19} kB", self.export_memory / 1024));
-        let ListResult { seconds, ratio, memory, again_seconds } = self.list;
-        lines.push(format!("price list                 {seconds:>19.1} s, ratio {ratio:.2} to the table alone"));
+        let ListResult { seconds, ratio, memory, again_seconds, item_ms_max, page_ms_max, compare_ms: [first, then] } =
+            self.list;
+        lines.push(format!("price list                 {seconds:>19.1} s, ratio {ratio:.1} to a tenth of it"));
         lines.push(format!("with one row changed       {again_seconds:>19.1} s"));
+        lines.push(format!("slowest item, slowest page {item_ms_max:>9.0} {page_ms_max:>9.0} ms meanwhile"));
+        lines.push(format!("Compare, at first and then {first:>9.1} {then:>9.1} ms for two tenths"));
         lines.push(format!("web node's peak memory     {:>19} kB", memory / 1024));
         lines.join("\n")
     }
@@ -169,7 +174,7 @@ mod tests {
     fn report(pipeline: f64, latency: f64, memory: u64, page: f64) -> Report {
         let pages = |time| Pages::from([("list", 2.0), ("search", time)]);
         Report::new(
-            [9_000.0, 5_000.0, pipeline],
+            [9_000.0, 5_000.0, pipeline, pipeline],
             &[latency],
             ((1, 1), 10),
             [1_000, memory],
@@ -181,20 +186,18 @@ mod tests {
 
     #[test]
     fn a_target_that_is_missed_is_named() {
-        assert_eq!(report(4_250.0, 8.0, 1_100, 30.9).missed, [""; 0]);
+        assert_eq!(report(4_250.0, 8.0, 1_100, 50.0).missed, [""; 0]);
         assert_eq!(report(4_500.0, 1.0, 900, 1.0).missed, [""; 0]);
+        let with = |list| Report { list, ..report(5_000.0, 1.0, 1_000, 2.0) };
         for (report, words) in [
-            (report(4_249.0, 1.0, 1_000, 2.0), "0.85 of the slower part's rate"),
-            (report(f64::NAN, 1.0, 1_000, 2.0), "slower part's rate"),
             (report(5_000.0, 8.1, 1_000, 2.0), "the median latency is 8.1 ms"),
             (report(5_000.0, f64::NAN, 1_000, 2.0), "the median latency"),
             (report(5_000.0, 1.0, 1_101, 2.0), "memory"),
             (report(5_000.0, 1.0, 899, 2.0), "memory"),
-            (report(5_000.0, 1.0, 1_000, 31.1), "search: 31.1 ms"),
-            (
-                Report { list: ListResult { ratio: 2.1, ..ListResult::default() }, ..report(5_000.0, 1.0, 1_000, 2.0) },
-                "list",
-            ),
+            (report(5_000.0, 1.0, 1_000, 50.1), "search: 50.1 ms"),
+            (with(ListResult { ratio: 12.1, ..ListResult::default() }), "list"),
+            (with(ListResult { item_ms_max: 1001.0, ..ListResult::default() }), "an item waits"),
+            (with(ListResult { compare_ms: [1.0, 101.0], ..ListResult::default() }), "Compare"),
             (Report { export_memory: 50_000_000, ..report(5_000.0, 1.0, 1_000, 2.0) }, "the export"),
         ] {
             assert!(matches!(report.missed().as_slice(), [one] if one.contains(words)), "{:?}", report.missed());

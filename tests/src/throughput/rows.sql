@@ -1,6 +1,6 @@
 -- Fills the tables with $ROWS items, ten changes for each, and a report for every ten items. The site `tiny` has the
 -- oldest rows, and the latest fifth of the items is gone, so that a list that lacks an index has far to read.
-TRUNCATE items, changes, sites, files, file_ledger;
+TRUNCATE items, item_texts, changes_packed, sites, files, file_ledger;
 
 CREATE TEMPORARY TABLE made ON COMMIT DROP AS
 SELECT n, left(encode(sha256(n::TEXT::BYTEA), 'hex'), 16) AS id,
@@ -12,26 +12,25 @@ SELECT n, left(encode(sha256(n::TEXT::BYTEA), 'hex'), 16) AS id,
 FROM generate_series(1, $ROWS) AS n;
 
 INSERT INTO items (id, site, url, title, fields, search_text, scraped_at_ms, first_stored_at_ms, stored_at_ms, term,
-    revision, summarized_at_ms, gone_at_ms, sort_title, price_currency, price_micros, old_price, price_changed_at_ms,
+    revision, summarized_at_ms, derived_at_ms, gone_at_ms, sort_title, price_currency, price_micros, old_price, price_changed_at_ms,
     price_change)
 SELECT id, site, 'http://shop/products/' || n, 'Product ' || n,
     jsonb_build_object('category', 'Lamps', 'serial', 'serial-' || n, 'availability', 'in_stock',
         'price', jsonb_build_object('amount', amount::TEXT, 'currency', currency))
         || CASE n WHEN $ONE THEN '{"odd one": true}'::JSONB ELSE '{}'::JSONB END,
     'product ' || n || E'\nlamps\nserial-' || n || CASE n WHEN $ONE THEN E'\nzeppelin' ELSE '' END
-        || CASE hashint4(n) % 100 WHEN 0 THEN E'\nairship' ELSE '' END,
-    n, n, n, 1, 1, n, CASE WHEN n > $ROWS * 0.8 THEN now_ms END, 'product ' || n, currency, amount * 1000000,
+        || CASE hashint4(n) % 100 WHEN 0 THEN E'\nairship' ELSE '' END || E'\n\x0b\x0c\x0b\n' || amount || E'\n',
+    n, n, n, 1, 1, n, n, CASE WHEN n > $ROWS * 0.8 THEN now_ms END, 'product ' || n, currency, amount * 1000000,
     '{"amount":"' || old_amount || '","currency":"' || currency || '"}',
     CASE WHEN old_amount IS NOT NULL THEN now_ms - n % 337 * 3600000::BIGINT END,
     (amount - old_amount) * 10000 / old_amount
 FROM made ORDER BY n;
 
-INSERT INTO changes (id, kind, item_id, site, at_ms, stored_at_ms, detail)
+INSERT INTO changes_packed (id, kind, item_id, site, at_ms, stored_at_ms, title, url, amount, old_amount, currency, detail)
 SELECT ROW_NUMBER() OVER (ORDER BY site <> 'tiny', round, id),
     CASE WHEN round = 1 THEN 'new' WHEN round = 2 AND n <= 60 THEN 'gone' ELSE 'changed' END,
     id, site, now_ms - (11 - round) * 86400000, now_ms,
-    format('{"title":"Product %s","url":"http://shop/products/%1$s","price":{"amount":"%s","currency":"%s"},'
-        '"old_price":{"amount":"%s","currency":"%3$s"}}', n, amount + 10 - round, currency, amount + 11 - round)
+    'Product ' || n, 'http://shop/products/' || n, amount + 10 - round, amount + 11 - round, currency, ''
 FROM made, generate_series(1, 10) AS round;
 UPDATE change_ids SET last = $ROWS * 10, deleted = 0;
 

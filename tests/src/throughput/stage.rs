@@ -8,7 +8,7 @@ use lapin::{
 };
 use sqlx::{Connection as _, PgConnection};
 use symphony::{config, shop};
-use symphony_adapters::broker::Broker;
+use symphony_adapters::broker::{Broker, Message};
 use tokio::task::{JoinSet, block_in_place};
 
 use super::{list, rules};
@@ -135,13 +135,13 @@ impl Stage {
     }
 
     /// Publishes items as the scraper does.
-    pub(super) async fn publish(&self, items: usize) {
+    pub(super) async fn publish(&self, items: usize, message: fn(usize) -> Message) {
         let mut publishers = JoinSet::new();
         for first in 0..PUBLISHERS {
             let broker = Arc::clone(&self.broker);
             publishers.spawn(async move {
                 for number in (first..items).step_by(PUBLISHERS) {
-                    confirmed(&*broker, number).await;
+                    confirmed(&*broker, message(number)).await;
                 }
             });
         }
@@ -153,15 +153,15 @@ impl Stage {
     /// Publishes one item, and does not wait.
     pub(super) fn publish_in_the_background(&self, number: usize) {
         let broker = Arc::clone(&self.broker);
-        tokio::spawn(async move { confirmed(&*broker, number).await });
+        tokio::spawn(async move { confirmed(&*broker, message(number)).await });
     }
 
-    /// Waits until this many items are stored.
+    /// Waits until this many changes are stored.
     pub(super) async fn stored(&self, items: usize) {
         let mut session = self.session().await;
         let deadline = tokio::time::Instant::now() + PATIENCE;
         loop {
-            // Each item has one change, and their ids have no gaps. Counting rows would take a tenth of PostgreSQL's time.
+            // Their ids have no gaps. Counting rows would take a tenth of PostgreSQL's time.
             let count = sqlx::query_scalar("SELECT COALESCE(MAX(id) - MIN(id) + 1, 0) FROM changes");
             let count: i64 = count.fetch_one(&mut session).await.expect("a count");
             if count >= items as i64 {
@@ -194,7 +194,7 @@ impl Stage {
         connection.close(200, "done".into()).await.expect("the connection should close");
         let mut session = self.session().await;
         for script in [
-            format!("BEGIN; {TAKE_TOKEN}; TRUNCATE items, inbox, changes, alerts, mails; COMMIT"),
+            format!("BEGIN; {TAKE_TOKEN}; TRUNCATE items, item_texts, inbox, changes_packed, alerts, mails; COMMIT"),
             "VACUUM ANALYZE items".to_owned(),
         ] {
             sqlx::raw_sql(sqlx::AssertSqlSafe(script)).execute(&mut session).await.expect("empty tables");
@@ -209,7 +209,6 @@ impl Stage {
 }
 
 /// Publishes an item, and retries until it is confirmed. The database recognises duplicates by their message id.
-async fn confirmed(broker: &dyn Broker, number: usize) {
-    let message = message(number);
+async fn confirmed(broker: &dyn Broker, message: Message) {
     crate::symphony::until("a confirm", async || broker.publish(&message).await.ok()).await;
 }

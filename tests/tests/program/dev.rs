@@ -64,7 +64,10 @@ async fn settings_leave_out_the_byte_order_mark_and_the_messages_about_runs() {
         let folder = tempfile::tempdir().unwrap();
         let mark = format!("--set=scraper.csv_byte_order_mark={has_mark}");
         let runs = format!("--set=scraper.run_messages={has_runs}");
-        start(folder.path(), "once", &["--once", "--set=shop.products=24", &mark, &runs]).succeed_within(PASS_TIME_MAX);
+        let unused = "--set=database.url=sqlite:other.db";
+        let mut pass = start(folder.path(), "once", &["--once", "--set=shop.products=24", &mark, &runs, unused]);
+        pass.succeed_within(PASS_TIME_MAX);
+        assert!(pass.log().contains("`dev` does not use these settings: database.url;"), "{}", pass.log());
 
         let mut files = folder.path().join("data/ftp").read_dir().unwrap().map(|entry| entry.unwrap().path());
         let is_report = |name: &str| name.starts_with("shop-") && name.ends_with(".csv");

@@ -310,7 +310,7 @@ async fn a_rare_word_costs_no_more_of_the_index_beside_a_common_one(url: String)
          INSERT INTO items SELECT 'item-' || n, 'shop', '', 'Product ' || n, '{{}}', \
          E'product ' || n || E'\\nlamps\\nserial-' || n, n, n, n, 1, 1 FROM generate_series(1, {ITEMS}) AS n; COMMIT",
     );
-    for script in [fill, "VACUUM ANALYZE items".to_owned()] {
+    for script in [fill, "VACUUM ANALYZE".to_owned()] {
         sqlx::raw_sql(sqlx::AssertSqlSafe(script)).execute(&mut session).await.unwrap();
     }
     session.close().await.unwrap();

@@ -284,6 +284,8 @@ fn matrix(parts: &mut Parts) -> Option<Vec<Destination>> {
 
 fn apprise(parts: &mut Parts) -> Option<Vec<Destination>> {
     let (tags, key) = (parts.option(&["tags", "tag"]), parts.path.pop().filter(|key| is_token(key))?);
+    // Servers of both versions take the key in the path.
+    parts.options.retain(|name, _| name != "version" && name != "v");
     let endpoint = format!("{}/notify/{key}", parts.server()?);
     Some(vec![parts.destination(endpoint, parts.account(), &[&key]).with("tag", tags)])
 }

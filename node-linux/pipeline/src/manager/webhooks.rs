@@ -141,7 +141,7 @@ mod tests {
         let log = Arc::clone(&received);
         let receive = async move |Path(status): Path<u16>, headers: HeaderMap, body: String| {
             log.lock().unwrap().push((status, headers["idempotency-key"].clone(), body));
-            StatusCode::from_u16(status).unwrap()
+            (StatusCode::from_u16(status).unwrap(), [("retry-after", if status == 429 { "3600" } else { "0" })])
         };
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap();
@@ -152,19 +152,19 @@ mod tests {
         let token = Token { term: 1, holder: 1 };
         let leader = Leader { token: token.clone(), url: String::new() };
         database.promote(&leader, crate::wording::new_leader(&leader, None)).await.unwrap();
-        let rules = [204, 404, 503].map(|status| {
+        let rules = [204, 404, 429, 503].map(|status| {
             let webhook = Some(format!("http://{address}/secret/{status}"));
             let channel = Channel { rule: status.to_string(), webhook, ..Channel::default() };
             Rule { channel, events: vec![Event::New], ..Rule::default() }
         });
-        let item = json!({"id": "a", "site": "s", "url": "u", "title": "Lamp", "fields": {}, "scraped_at_ms": 1});
+        let item = json!({"id": "a", "site": "s", "url": "u", "title": "<!here> Lamp", "fields": {}, "scraped_at_ms": 1});
         let batch = [Incoming::new("m", serde_json::from_value(item).unwrap())];
         database.store_items(&token, &batch, &rules.into_iter().collect()).await.unwrap();
         let word = |channel: &_, bundle| Notices::new("").of_alerts(channel, bundle);
         database.bundle_alerts(&token, &database.due_channels().await.unwrap(), word).await.unwrap();
 
         let webhooks = Webhooks::new(database.clone(), Route::new(), Tls::new(None).unwrap());
-        while received.lock().unwrap().len() < 4 {
+        while received.lock().unwrap().len() < 5 {
             for row in database.claim_webhooks(&token, AT_ONCE, CLAIM_FOR).await.unwrap() {
                 webhooks.post(&row).await;
             }
@@ -174,9 +174,9 @@ mod tests {
         assert!(total == 1 && dead[0].error.contains("404") && !format!("{dead:?}").contains("secret"), "{dead:?}");
         let mut received = received.lock().unwrap().clone();
         received.sort();
-        assert_eq!(received.iter().map(|request| request.0).collect::<Vec<_>>(), [204, 404, 503, 503]);
-        assert!(received[2] == received[3] && received[0].1 != received[1].1);
+        assert_eq!(received.iter().map(|request| request.0).collect::<Vec<_>>(), [204, 404, 429, 503, 503]);
+        assert!(received[3] == received[4] && received[0].1 != received[1].1);
         let body: Value = serde_json::from_str(&received[0].2).unwrap();
-        assert_eq!((&body["text"], &body["alerts"][0]["events"]), (&json!("Lamp: new"), &json!(["new"])));
+        assert_eq!((&body["text"], &body["alerts"][0]["events"]), (&json!("‹!here› Lamp: new"), &json!(["new"])));
     }
 }

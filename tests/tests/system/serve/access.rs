@@ -28,6 +28,10 @@ async fn only_health_checks_are_open() {
         let document: Value = serve.owner.json(&format!("{server}/openapi.json")).await;
         let paths = document["paths"].as_object().unwrap();
         assert!(paths.len() > 30);
+        let operations = paths.values().flat_map(|methods| methods.as_object().unwrap().values());
+        for parameter in operations.filter_map(|operation| operation["parameters"].as_array()).flatten() {
+            assert!(parameter["name"] != "limit" || parameter["schema"]["minimum"] == 1, "{parameter}");
+        }
         for (path, methods) in paths.iter().filter(|(path, _)| !open.contains(&path.as_str())) {
             for method in methods.as_object().unwrap().keys() {
                 let url = format!("{server}{}", path.replace(['{', '}'], ""));

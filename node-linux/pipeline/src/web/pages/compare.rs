@@ -152,7 +152,7 @@ fn result(selection: &ComparisonSelection, comparison: &Comparison, is_first: bo
                     tbody { @for product in rows { (row(product, sources, selection.mine.is_some())) } }
                 }
             }
-            div.remarks { p { "Only offers in stock and in one currency are compared." } (list::exports("comparison", &parameters)) }
+            div.remarks { p { "Only an offer in stock can be the cheapest. Currencies are never compared." } (list::exports("comparison", &parameters)) }
             @if !is_first || next.is_some() { (list::pages(PATH, &parameters, is_first, next.as_deref())) }
         }
     }

@@ -1,0 +1,52 @@
+//! A list that is compared with the stored items gives only those that differ.
+
+use std::ops::ControlFlow;
+
+use symphony_feed::{CheckedList, Scope, StoredItems, check, check_news};
+use symphony_model::{
+    feed::{FeedMemory, FeedSettings},
+    item::{Fingerprint, Item},
+};
+
+fn items(list: &mut CheckedList, after: u32) -> Vec<Item> {
+    let mut items = Vec::new();
+    let collect = |_, item| {
+        items.push(item);
+        ControlFlow::Continue(())
+    };
+    assert!(list.items(after, collect).is_ok());
+    items
+}
+
+#[test]
+fn only_changed_rows_become_items_whether_they_are_held_or_read_again() {
+    let settings = FeedSettings { name: "acme".into(), currency: Some("EUR".into()), ..FeedSettings::default() };
+    // 600 of these long rows are more than is held.
+    let (text, rows) = ("x".repeat(16_000), 1_200);
+    let list = |price: &dyn Fn(usize) -> &'static str, end: &str| {
+        let row = |number| format!("A{number};Lamp {number};{};{number};{text}\n", price(number));
+        format!("sku;name;price;stock;text\n{}{end}", (0..rows).map(row).collect::<String>())
+    };
+    let before = items(&mut check(list(&|_| "1,50", "").into(), &settings, Scope::Whole).1.unwrap(), 0);
+    let stored = |also: &[&str]| {
+        let mut stored = StoredItems::default();
+        before.iter().for_each(|item| stored.add(&item.id, Some(Fingerprint::of(item))));
+        also.iter().for_each(|id| stored.add(id, None));
+        stored
+    };
+    for every in [2, 400] {
+        // The last row contradicts the first, so neither is stored.
+        let next = list(&|number| if number % every == 0 { "2,50" } else { "1,50" }, "A0;Lamp 0;9,50;0;y\n");
+        let mut all = items(&mut check(next.clone().into(), &settings, Scope::Whole).1.unwrap(), 0);
+        all.retain(|item| !before.contains(item));
+        let mut news = check_news(next.into(), (&settings, &FeedMemory::New), || stored(&[])).1.unwrap();
+        assert!(all.len() == rows / every - 1 && items(&mut news, 0) == all, "{every}");
+        assert!(items(&mut news, every as u32 + 2) == all[1..], "{every}");
+        assert_eq!(news.count_if_all_mentioned(), Some(rows as u64));
+        assert!((500..=700).contains(&news.prices().count()));
+    }
+    for missing in ["0a".repeat(16), "of another program".to_owned()] {
+        let news = check_news(list(&|_| "1,50", "").into(), (&settings, &FeedMemory::New), || stored(&[&missing]));
+        assert_eq!(news.1.unwrap().count_if_all_mentioned(), None);
+    }
+}
