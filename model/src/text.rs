@@ -48,8 +48,9 @@ pub fn is_amount(text: &str) -> bool {
     (1..=AMOUNT_SIZE_MAX).contains(&text.len()) && text.bytes().all(|byte| byte.is_ascii_digit() || byte == b'.')
 }
 
-/// Returns the text that is searched: title and fields in lower case, one line each. Lines with accents follow once more
-/// without them. Values that are [amounts](is_amount) come last, after [`AMOUNTS_MARK`], because they change often.
+/// Returns the text that is searched: title and fields in lower case, one line each. The title is not repeated. Lines with
+/// accents follow once more without them. Values that are [amounts](is_amount) come last, after [`AMOUNTS_MARK`], because
+/// they change often.
 pub fn of_item(item: &Item) -> String {
     let (mut text, mut amounts) = (item.title.to_lowercase(), String::new());
     for (_, value) in item.values() {
@@ -88,7 +89,11 @@ fn push_text((words, amounts): (&mut String, &mut String), value: &Value) {
         Value::Array(values) => return values.iter().for_each(|value| push_text((words, amounts), value)),
         Value::Object(map) => return map.values().for_each(|value| push_text((words, amounts), value)),
     };
-    if is_amount(&line) { amounts } else { words }.extend(["\n", &line]);
+    if is_amount(&line) {
+        amounts.extend(["\n", &line]);
+    } else if words.split('\n').next() != Some(&line) {
+        words.extend(["\n", &line]);
+    }
 }
 
 #[cfg(test)]

@@ -119,9 +119,10 @@ static SQLITE: Dialect = Dialect {
         // One of the text keys `$1`. With IN, PostgreSQL reads all of a table that has fewer than some ten thousand rows.
         (
             "= ANY (ARRAY(SELECT value ->> 0 FROM jsonb_array_elements($1::jsonb)))",
-            "IN (SELECT value ->> 0 FROM json_each($1))",
+            "IN (SELECT value ->> 0 FROM jsonb_each($1))",
         ),
-        ("jsonb_array_elements($1::jsonb)", "json_each($1)"),
+        // `json_each` would write and parse the row again for each of its elements.
+        ("jsonb_array_elements($1::jsonb)", "jsonb_each($1)"),
         // The database's clock counts, because those of leaders differ. `now()` would be the time when the transaction
         // began, and it may have waited for the fence since.
         ("EXTRACT(EPOCH FROM clock_timestamp())", "unixepoch('subsec')"),

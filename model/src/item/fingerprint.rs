@@ -1,7 +1,9 @@
 //! A number that tells whether two states of an item have the same content.
 
+use std::hash::Hasher as _;
+
 use serde_json::Value;
-use sha2::{Digest as _, Sha256};
+use siphasher::sip::SipHasher13;
 
 use super::Item;
 
@@ -9,7 +11,7 @@ use super::Item;
 ///
 /// The database stores it. If it were computed differently, each feed would compare all its rows in full.
 #[derive(Clone)]
-pub struct Fingerprint(Sha256);
+pub struct Fingerprint(SipHasher13);
 
 impl Fingerprint {
     /// Returns that of an item.
@@ -19,7 +21,7 @@ impl Fingerprint {
 
     /// Begins with the address.
     pub fn new(url: &str) -> Self {
-        Self(Sha256::new()).add(&[url])
+        Self(SipHasher13::new()).add(&[url])
     }
 
     /// Adds a field that is text.
@@ -50,16 +52,16 @@ impl Fingerprint {
 
     /// Ends with the title.
     pub fn finish(self, title: &str) -> i64 {
-        i64::from_le_bytes(self.add(&[title]).0.finalize().first_chunk().copied().unwrap_or_default())
+        self.add(&[title]).0.finish().cast_signed()
     }
 
     /// UTF-8 has neither of the two separators.
     fn add(mut self, texts: &[&str]) -> Self {
         for text in texts {
-            self.0.update(text);
-            self.0.update([0xfe]);
+            self.0.write(text.as_bytes());
+            self.0.write(&[0xfe]);
         }
-        self.0.update([0xff]);
+        self.0.write(&[0xff]);
         self
     }
 }

@@ -11,7 +11,7 @@ CREATE TABLE item_texts (
     words TEXT NOT NULL,
     names JSONB NOT NULL
 );
-INSERT INTO item_texts SELECT id, split_part(search_text, E'\x0b\x0c\x0b', 1) || E'\n',
+INSERT INTO item_texts SELECT id, E'\n' || split_part(search_text, E'\x0b\x0c\x0b', 1) || E'\n',
     jsonb_path_query_array(fields, '$.keyvalue().key') FROM items;
 DROP INDEX items_by_text, items_by_field;
 CREATE INDEX items_by_text ON item_texts USING gin (words gin_trgm_ops);
@@ -24,7 +24,7 @@ CREATE TRIGGER guard BEFORE INSERT OR UPDATE OR DELETE OR TRUNCATE ON item_texts
 -- Triggers keep that table current, also for earlier releases. The row of a deleted item may stay: it matches nothing.
 CREATE FUNCTION add_item_texts() RETURNS trigger LANGUAGE plpgsql AS $$
 BEGIN
-    INSERT INTO item_texts SELECT id, split_part(search_text, E'\x0b\x0c\x0b', 1) || E'\n',
+    INSERT INTO item_texts SELECT id, E'\n' || split_part(search_text, E'\x0b\x0c\x0b', 1) || E'\n',
         jsonb_path_query_array(fields, '$.keyvalue().key') FROM added
     ON CONFLICT (id) DO UPDATE SET words = excluded.words, names = excluded.names;
     RETURN NULL;
@@ -34,7 +34,7 @@ CREATE TRIGGER add_texts AFTER INSERT ON items REFERENCING NEW TABLE AS added EX
 
 CREATE FUNCTION renew_item_text() RETURNS trigger LANGUAGE plpgsql AS $$
 BEGIN
-    UPDATE item_texts SET words = split_part(NEW.search_text, E'\x0b\x0c\x0b', 1) || E'\n',
+    UPDATE item_texts SET words = E'\n' || split_part(NEW.search_text, E'\x0b\x0c\x0b', 1) || E'\n',
         names = jsonb_path_query_array(NEW.fields, '$.keyvalue().key') WHERE id = NEW.id;
     RETURN NULL;
 END

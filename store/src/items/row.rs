@@ -143,27 +143,41 @@ pub(crate) async fn read(write: &mut Write, ids: &str) -> Result<Vec<ItemState>,
     Ok(write.session.run(SELECT, &[&ids]).await?.all()?.into_iter().map(state).collect())
 }
 
-/// Writes what has changed in these items. An item whose content has changed was stored just now.
-pub(crate) async fn write(write: &mut Write, states: &BTreeMap<String, ItemState>) -> Result<(), DatabaseError> {
-    let (mut whole, mut values, mut noted) = (Vec::new(), Vec::new(), Vec::new());
-    for state in states.values().filter(|state| state.dirty != Dirty::Nothing) {
-        let row = new_state(state);
-        let keys = hash_of_keys(row.site, [Some(&row.sort_title), row.gtin.as_ref(), row.mpn.as_ref()], row.gone_at_ms);
-        match state.dirty {
-            Dirty::All if state.stored_keys == Some(keys) => values.push(row),
-            Dirty::All => whole.push(row),
-            Dirty::Notes | Dirty::Nothing => noted.push(row),
+/// The [`value::rows`] of the items that have changed, by their statements.
+pub(crate) struct Batches([Option<String>; 4]);
+
+impl Batches {
+    pub(crate) fn new(states: &BTreeMap<String, ItemState>) -> Result<Self, DatabaseError> {
+        let [mut new, mut whole, mut values, mut noted] = [const { Vec::new() }; 4];
+        for state in states.values().filter(|state| state.dirty != Dirty::Nothing) {
+            let row = new_state(state);
+            let keys =
+                hash_of_keys(row.site, [Some(&row.sort_title), row.gtin.as_ref(), row.mpn.as_ref()], row.gone_at_ms);
+            match (state.dirty, state.stored_keys) {
+                (_, None) => new.push(row),
+                (Dirty::All, Some(stored)) if stored == keys => values.push(row),
+                (Dirty::All, Some(_)) => whole.push(row),
+                (Dirty::Notes | Dirty::Nothing, Some(_)) => noted.push(row),
+            }
         }
+        let json = |rows: Vec<_>| (!rows.is_empty()).then(|| value::rows(&rows)).transpose();
+        Ok(Self([json(new)?, json(whole)?, json(values)?, json(noted)?]))
     }
-    for (statement, rows) in [(WRITE_ALL, whole), (WRITE_VALUES, values)] {
-        if !rows.is_empty() {
-            write.session.run(statement, &[&value::rows(&rows)?, &write.now_ms, &write.term]).await?;
+
+    /// Writes them. An item whose content has changed was stored just now.
+    pub(crate) async fn write(self, write: &mut Write) -> Result<(), DatabaseError> {
+        let Self([new, whole, values, noted]) = self;
+        let insert = WRITE_ALL.split("ON CONFLICT").next().unwrap_or(WRITE_ALL);
+        for (statement, rows) in [(insert, new), (WRITE_ALL, whole), (WRITE_VALUES, values)] {
+            if let Some(rows) = rows {
+                write.session.run(statement, &[&rows, &write.now_ms, &write.term]).await?;
+            }
         }
+        if let Some(rows) = noted {
+            write.session.run(WRITE_NOTES, &[&rows]).await?;
+        }
+        Ok(())
     }
-    if !noted.is_empty() {
-        write.session.run(WRITE_NOTES, &[&value::rows(&noted)?]).await?;
-    }
-    Ok(())
 }
 
 fn hash_of_keys(site: &str, others: [Option<&String>; 3], gone_at_ms: Option<i64>) -> u64 {

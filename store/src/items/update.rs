@@ -1,8 +1,10 @@
 //! Reads the inputs of an [`Update`], and writes its results.
 
+use futures_util::future::join;
 use serde::Deserialize;
 use symphony_model::{alert::Rules, change::Update, records::Token};
-use symphony_protocols::sql::DatabaseError;
+use symphony_protocols::{sql::DatabaseError, task};
+use tokio::sync::oneshot;
 
 use crate::alerts::raised;
 use crate::alerts::watches;
@@ -56,7 +58,15 @@ pub(crate) async fn read<'a>(write: &mut Write, ids: String, rules: &'a Rules) -
 
 /// Writes the items, their changes and their alerts.
 pub(crate) async fn save(write: &mut Write, update: Update<'_>) -> Result<(), DatabaseError> {
-    row::write(write, &update.states).await?;
-    history::insert(write, &update.changes).await?;
-    raised::insert(write, &update.alerts).await
+    let Update { states, changes, alerts, .. } = update;
+    let (sender, batches) = oneshot::channel();
+    // While the database works, another thread prepares the items, and frees their memory.
+    let preparing = task::blocking(move || drop(sender.send(row::Batches::new(&states))));
+    let writing = async {
+        history::insert(write, &changes).await?;
+        let batches = batches.await.map_err(|_| DatabaseError::Unavailable("the items cannot be prepared".into()))?;
+        batches?.write(write).await?;
+        raised::insert(write, &alerts).await
+    };
+    join(preparing, writing).await.1
 }

@@ -157,7 +157,8 @@ mod tests {
             let channel = Channel { rule: status.to_string(), webhook, ..Channel::default() };
             Rule { channel, events: vec![Event::New], ..Rule::default() }
         });
-        let item = json!({"id": "a", "site": "s", "url": "u", "title": "<!here> Lamp", "fields": {}, "scraped_at_ms": 1});
+        let item =
+            json!({"id": "a", "site": "s", "url": "u", "title": "<!here> Lamp", "fields": {}, "scraped_at_ms": 1});
         let batch = [Incoming::new("m", serde_json::from_value(item).unwrap())];
         database.store_items(&token, &batch, &rules.into_iter().collect()).await.unwrap();
         let word = |channel: &_, bundle| Notices::new("").of_alerts(channel, bundle);
