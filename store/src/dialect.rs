@@ -20,8 +20,8 @@ pub(crate) struct Dialect {
     pub(crate) own_number: Option<&'static str>,
     /// Commits a transaction that has a token.
     pub(crate) commit: &'static str,
-    /// Give a long transaction more memory for the pages that it changes, and take that back.
-    pub(crate) large_cache: Option<[&'static str; 2]>,
+    /// Give a long transaction more memory, and take that back: for changed pages, or for the merges of the text index.
+    pub(crate) more_memory: [&'static str; 2],
     /// Locks and returns the oldest `$2` waiting alerts of each channel in the keys `$1`.
     pub(crate) waiting_alerts: &'static str,
     /// Estimates the rows of three tables in constant time; -1 if there is no estimate.
@@ -89,7 +89,7 @@ static POSTGRES: Dialect = Dialect {
     stop_writes: Some("SELECT 1 FROM pg_advisory_xact_lock('fence'::regclass::oid::int, 0)"),
     own_number: Some("SELECT pg_backend_pid()::bigint"),
     commit: "COMMIT",
-    large_cache: None,
+    more_memory: ["SET LOCAL work_mem = '32MB'", "SET LOCAL work_mem TO DEFAULT"],
     waiting_alerts: "
         SELECT channel_hash, channel, change_id, events FROM jsonb_array_elements($1::jsonb) AS wanted
         CROSS JOIN LATERAL (
@@ -145,7 +145,7 @@ static SQLITE: Dialect = Dialect {
     stop_writes: None,
     own_number: None,
     commit: "DELETE FROM token; COMMIT",
-    large_cache: Some(["PRAGMA cache_size = -24576", "PRAGMA cache_size = -2000"]),
+    more_memory: ["PRAGMA cache_size = -24576", "PRAGMA cache_size = -2000"],
     // SQLite has no LATERAL.
     waiting_alerts: "
         SELECT channel_hash, channel, change_id, events FROM json_each($1) AS wanted

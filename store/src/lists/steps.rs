@@ -59,10 +59,8 @@ impl Store {
             list.state = ListState::Outdated;
             return write.finish("DELETE FROM price_lists WHERE id = $1", &[&list.id]).await.map(drop);
         }
-        let [grow, shrink] = self.dialect.large_cache.map_or([None; 2], |both| both.map(Some));
-        if let Some(grow) = grow {
-            write.session.run(grow, &[]).await?;
-        }
+        let [grow, shrink] = self.dialect.more_memory;
+        write.session.run(grow, &[]).await?;
         let is_first = list.state != ListState::Storing;
         if is_first {
             (list.state, list.stored_row, list.doubts) = (ListState::Storing, 0, Vec::new());
@@ -97,10 +95,7 @@ impl Store {
         if is_first {
             versions::outdate(&mut write, &list.settings.name).await?;
         }
-        if let Some(shrink) = shrink {
-            write.session.run(shrink, &[]).await?;
-        }
-        write.commit().await
+        write.finish(shrink, &[]).await.map(drop)
     }
 
     /// Records that a list is held, refused or outdated, and adds the `mail` about that.

@@ -17,11 +17,11 @@ const BATCH_SIZE: usize = 256 * 1024;
 const BATCHES_MAX: usize = 5;
 
 /// The time that a transaction should not exceed.
-const STEP_TIME: Duration = Duration::from_millis(400);
+const STEP_TIME: Duration = Duration::from_millis(500);
 
 /// SQLite does not queue the writers of other processes. They try every 100 ms, and need such a gap now and then.
 const GAP: Duration = Duration::from_millis(110);
-const GAP_EVERY: Duration = Duration::from_millis(1500);
+const GAP_EVERY: Duration = Duration::from_millis(2000);
 
 /// Items with their rows, and whether more follow.
 type Batch = (Vec<(u32, Item)>, bool);
