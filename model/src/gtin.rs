@@ -47,7 +47,7 @@ mod tests {
     #[test]
     fn only_a_valid_number_of_gs1_is_global() {
         let is = |digits: &str| is_global(&format!("{digits:0>14}"));
-        for global in ["4006381333931", "036000291452", "96385074", "14006381333938", "9780306406157", "9520100000015"]
+        for global in ["4006381333931", "036000291452", "96385074", "14006381333938", "9780306406157", "9521000000018"]
         {
             assert!(is(global), "{global}");
         }

@@ -1,4 +1,4 @@
-"""Channels, with the real ntfy and beside Apprise: `tests/browser/python tests/browser/channels.py [PART OF A NAME]`."""
+"""Channels, with ntfy and beside Apprise: `tests/browser/python tests/browser/channels.py [PART OF A NAME...]`."""
 
 import json
 import os
@@ -228,10 +228,10 @@ def certificates(folder):
     """Writes an authority to ca.pem, and returns the context of a server with its certificate."""
     new = "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -noenc -days 99"
     names = ",".join(f"DNS:{host}" for host in HOSTS.split())
+    extensions = f"-addext subjectAltName={names} -addext basicConstraints=CA:FALSE"
     for own in [
         "-subj /CN=authority -keyout ca.key -out ca.pem -addext keyUsage=keyCertSign",
-        f"-subj /CN=server -keyout key.pem -out own.pem -CA ca.pem -CAkey ca.key -addext subjectAltName={names} "
-        "-addext basicConstraints=CA:FALSE",
+        f"-subj /CN=server -keyout key.pem -out own.pem -CA ca.pem -CAkey ca.key {extensions}",
     ]:
         subprocess.run(f"{new} {own}".split(), cwd=folder, check=True, capture_output=True)
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)

@@ -18,7 +18,7 @@ pub struct UsualChannel {
     pub alerts: bool,
     /// Whether it hears of sites, products and lists that cannot be read.
     pub problems: bool,
-    /// Whether what it gets is not mailed.
+    /// Whether its alerts and problems are no longer mailed.
     pub instead_of_mail: bool,
 }
 

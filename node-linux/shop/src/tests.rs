@@ -67,7 +67,7 @@ async fn the_json_ld_of_a_product_says_what_its_page_shows() {
 
         let gtin = data["gtin13"].as_str().unwrap().to_owned();
         let sum: u32 = gtin.chars().zip([1, 3].iter().cycle()).map(|(c, by)| c.to_digit(10).unwrap() * by).sum();
-        assert!(gtin.len() == 13 && gtin.starts_with('2') && sum.is_multiple_of(10), "{gtin}");
+        assert!(gtin.len() == 13 && gtin.starts_with("952") && sum.is_multiple_of(10), "{gtin}");
         assert!(gtins.insert(gtin));
 
         let image = shop.get(data["image"].as_str().unwrap()).await;

@@ -1,3 +1,6 @@
+-- Writers lock this table before the items. Another order would end in a deadlock with them.
+LOCK TABLE change_ids;
+
 -- The brand with the manufacturer's number, and whether the item can be bought.
 ALTER TABLE items ADD COLUMN mpn TEXT COLLATE "C";
 ALTER TABLE items ADD COLUMN stock TEXT;

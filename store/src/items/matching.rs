@@ -20,7 +20,7 @@ use crate::query::value::{self, Values};
 pub(crate) const COLUMNS: &str = "id, site, gtin, mpn, (SELECT product FROM matches WHERE item_id = items.id) AS joined, \
                                   price_currency, price_micros, stock";
 
-/// Tells those who hold offers in memory that no change will tell them what is different.
+/// Makes every node read its offers again, after items have moved to another product or site without a change.
 pub(crate) const REGROUP: &str = "UPDATE change_ids SET regrouped = regrouped + 1";
 
 const JOINED: &str = "

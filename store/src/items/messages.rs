@@ -13,7 +13,8 @@ use symphony_protocols::sql::DatabaseError;
 
 use crate::definitions::names;
 use crate::items::inbox::{self, Message};
-use crate::items::{matching, update};
+use crate::items::matching;
+use crate::items::update;
 use crate::query::value;
 use crate::sites::runs;
 use crate::store::Store;

@@ -9,7 +9,8 @@ use symphony_protocols::sql::DatabaseError;
 
 use crate::changes::history;
 use crate::definitions::{names, rows};
-use crate::items::{matching, update};
+use crate::items::matching;
+use crate::items::update;
 use crate::query::value;
 use crate::store::Store;
 use crate::write::Write;

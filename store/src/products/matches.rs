@@ -72,7 +72,7 @@ impl Store {
             }
             MatchChoice::Apart => drop(write.session.run(SET, &[&value::keys([item_id].iter())?, &new_key]).await?),
             MatchChoice::ByNumbers => {
-                drop(write.session.run("DELETE FROM matches WHERE item_id = $1", &[&item_id]).await?)
+                write.session.run("DELETE FROM matches WHERE item_id = $1", &[&item_id]).await?;
             }
         }
         write.finish(matching::REGROUP, &[]).await.map(|_| true)

@@ -11,7 +11,8 @@ use crate::query::cursor;
 use crate::query::value::Values;
 use crate::search::list::ItemList;
 use crate::search::order::Order;
-use crate::search::{row, scan};
+use crate::search::row;
+use crate::search::scan;
 use crate::store::Store;
 
 impl Store {
