@@ -15,6 +15,8 @@ DISRUPTIVE = r"^POST /v1/(cluster|election)"
 ENDLESS = r"^GET /leader/events"
 
 CONFIGURATION = """
+hooks = "hooks.py"
+
 [checks]
 # A schema cannot say which cursors, terms and hashes are valid.
 positive_data_acceptance.enabled = false
@@ -44,6 +46,18 @@ parameters = {{ "query.item" = "{item}", "path.id" = 1 }}
 # No running node is removed.
 include-path-regex = "^/v1/members"
 parameters = {{ "path.id" = 9 }}
+"""
+
+# The term above would replace a wrong one, and make the request valid.
+HOOKS = """
+import schemathesis
+
+@schemathesis.hook
+def before_call(context, case, kwargs):
+    if getattr(case.meta.phase.data, "parameter", None) == "symphony-term" and case.meta.generation.mode.is_negative:
+        for headers in (case.headers, kwargs.get("headers") or {}):
+            if "symphony-term" in headers:
+                headers["symphony-term"] = "wrong"
 """
 
 
@@ -79,6 +93,7 @@ def main():
         leader = dev.leader()
         configuration = CONFIGURATION.format(term=leader["term"], item=item["id"], file=file["sha256"])
         (dev.folder / "schemathesis.toml").write_text(configuration)
+        (dev.folder / "hooks.py").write_text(HOOKS)
         passed = [
             schemathesis(dev, leader["url"], "--exclude-name-regex", f"{DISRUPTIVE}|{ENDLESS}"),
             schemathesis(dev, dev.manager),

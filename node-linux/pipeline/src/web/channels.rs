@@ -58,7 +58,8 @@ impl Default for ChannelUses {
 }
 
 pub(super) fn routes() -> Router<WebState> {
-    Router::new().route("/v1/channels", get(list)).route("/v1/channels/{name}", put(set).delete(remove))
+    let one = Router::new().route("/v1/channels/{name}", put(set).delete(remove));
+    one.route("/v1/channels", get(list))
 }
 
 /// Describes the routes for OpenAPI.

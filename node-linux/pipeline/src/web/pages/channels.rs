@@ -21,7 +21,7 @@ const PATH: &str = "/v1/channels";
 
 pub(super) const INPUTS: [Input; 5] = [
     Input::new("url", "URL of a new channel", Control::Secret, "Such as `ntfy://TOPIC`. It is not shown again."),
-    Input::new("name", "Its name", Control::Text, "Empty for that of its service."),
+    Input::new("channel", "Its name", Control::Text, "Empty for that of its service."),
     Input::new("alerts", "Send it the alerts that name no recipient", Control::Checkbox, ""),
     Input::new("problems", "Tell it of sites, products and lists that cannot be read", Control::Checkbox, ""),
     Input::new("instead_of_mail", "Send no mails about these", Control::Checkbox, ""),
@@ -62,7 +62,7 @@ pub(super) async fn carry_out(operator: &Operator, typed: &Typed) -> Result<Mark
     let (service, known) = (destinations.first().map_or("", |it| it.service.name()), read(operator).await?);
     let mut names = [service.to_owned()].into_iter().chain((2..).map(|number| format!("{service} {number}")));
     let free = names.find(|name| known.iter().all(|channel| channel.name != *name)).unwrap_or_default();
-    let name = typed.filled("name").unwrap_or(&free);
+    let name = typed.filled("channel").unwrap_or(&free);
     let [alerts, problems, instead_of_mail] = ["alerts", "problems", "instead_of_mail"].map(|key| typed.has(key));
     let keys =
         json!({"url": typed.get("url"), "alerts": alerts, "problems": problems, "instead_of_mail": instead_of_mail});
