@@ -54,6 +54,10 @@ ALTER TABLE changes_packed ADD COLUMN old_at_ms BIGINT, ADD COLUMN title TEXT, A
 DROP INDEX changes_by_item;
 CREATE INDEX changes_by_item ON changes_packed (item_id);
 
+-- Most changes have this kind, so the primary key finds them soon.
+DROP INDEX changes_by_kind;
+CREATE INDEX changes_by_kind ON changes_packed (kind, id) WHERE kind <> 'changed';
+
 -- All releases read this, and earlier ones also write it.
 CREATE VIEW changes AS
 SELECT id, kind, item_id, site, at_ms, stored_at_ms, CASE WHEN title IS NULL THEN detail ELSE concat(

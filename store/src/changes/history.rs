@@ -39,6 +39,9 @@ const OF_ALL: &str = "
 const OF_KIND: &str = "
     SELECT id, kind, item_id, site, at_ms, stored_at_ms, detail FROM changes
     WHERE kind IN ($5, $5) AND id > $1 AND id <= $2 ORDER BY kind ASC, id ASC LIMIT $3";
+const CHANGED: &str = "
+    SELECT id, kind, item_id, site, at_ms, stored_at_ms, detail FROM changes
+    WHERE kind = $5 AND id > $1 AND id <= $2 ORDER BY id ASC LIMIT $3";
 const OF_SITE: &str = "
     SELECT * FROM (SELECT id, kind, item_id, site, at_ms, stored_at_ms, detail FROM changes
         WHERE site IN ($4, $4) AND kind = 'new' AND id > $1 AND id <= $2 ORDER BY site ASC, id ASC LIMIT $3) AS added
@@ -134,6 +137,7 @@ pub(crate) async fn between(
         (Some(_), ..) => OF_ITEM,
         (None, Some(_), Some(_)) => OF_SITE_AND_KIND,
         (None, Some(_), None) => OF_SITE,
+        (None, None, Some(ChangeKind::Changed)) => CHANGED,
         (None, None, Some(_)) => OF_KIND,
         (None, None, None) => OF_ALL,
     };
