@@ -1,6 +1,6 @@
 //! One price list: checks all of it, and then stores its items in steps.
 
-use std::ops::ControlFlow;
+use std::{ops::ControlFlow, sync::atomic::Ordering};
 
 use bytes::Bytes;
 use symphony_feed::{CheckedList, Scope, StoredItems};
@@ -204,7 +204,9 @@ impl Import<'_> {
                 let how = (&*defined.rules, fields.as_ref());
                 let mail = |list: &PriceList| alerting.notices().of_list(list, last.as_ref());
                 database.store_list_step(token, &mut list, step, how, mail).await?;
-                steps.pace(begun.elapsed(), database.is_sqlite()).await;
+                steps
+                    .pace(begun.elapsed(), alerting.has_items.swap(false, Ordering::Relaxed), database.is_sqlite())
+                    .await;
             }
             log(&list);
             Ok(())

@@ -19,6 +19,11 @@ const BATCHES_MAX: usize = 5;
 /// The time that a transaction should not exceed.
 const STEP_TIME: Duration = Duration::from_millis(500);
 
+/// The same for some time after scraped items have come. Each may wait for two steps, because a manager sends one batch at
+/// a time.
+const SHARED_STEP_TIME: Duration = Duration::from_millis(200);
+const SHARED_FOR: Duration = Duration::from_secs(10);
+
 /// SQLite does not queue the writers of other processes. They try every 100 ms, and need such a gap now and then.
 const GAP: Duration = Duration::from_millis(110);
 const GAP_EVERY: Duration = Duration::from_millis(2000);
@@ -33,13 +38,15 @@ pub(super) struct Steps {
     /// Batches in the next step.
     len: usize,
     gap_at: Instant,
+    shared_until: Instant,
 }
 
 impl Steps {
     /// Also returns the work that reads the items below row `after`. It needs a thread that may block.
     pub(super) fn new(mut checked: CheckedList, after: u32) -> (Self, impl FnOnce() + Send + 'static) {
         let (batches, received) = mpsc::channel(BATCHES_MAX - 1);
-        let steps = Self { received, has_more: true, len: 1, gap_at: Instant::now() + GAP_EVERY };
+        let steps =
+            Self { received, has_more: true, len: 1, gap_at: Instant::now() + GAP_EVERY, shared_until: Instant::now() };
         (steps, move || send_in_batches(&mut checked, after, &batches))
     }
 
@@ -61,9 +68,13 @@ impl Steps {
         (!self.has_more).then_some(BATCH_ITEMS)
     }
 
-    /// Sets the length of the next step by the time of the last one.
-    pub(super) async fn pace(&mut self, took: Duration, is_sqlite: bool) {
-        let fitting = STEP_TIME.as_micros() * self.len as u128 / took.as_micros().max(1);
+    /// Sets the length of the next step by the time of the last one, and by whether scraped items have come meanwhile.
+    pub(super) async fn pace(&mut self, took: Duration, has_items: bool, is_sqlite: bool) {
+        if has_items {
+            self.shared_until = Instant::now() + SHARED_FOR;
+        }
+        let time = if Instant::now() < self.shared_until { SHARED_STEP_TIME } else { STEP_TIME };
+        let fitting = time.as_micros() * self.len as u128 / took.as_micros().max(1);
         self.len = usize::try_from(fitting).unwrap_or(BATCHES_MAX).clamp(1, BATCHES_MAX.min(2 * self.len));
         if is_sqlite && Instant::now() >= self.gap_at {
             sleep(GAP).await;
