@@ -1,9 +1,6 @@
 -- See `Fingerprint`. It counts while `derived_at_ms` equals `stored_at_ms`.
 ALTER TABLE items ADD COLUMN fingerprint BIGINT;
 
--- `items_by_site` has the same order.
-DROP INDEX items_present_by_time;
-
 -- Each update of an item adds it to all indexes of its table. So the large ones are on another, which a new price leaves
 -- alone. `search_text` has the words before a mark, and the amounts after it. That of an earlier release is all words.
 CREATE TABLE item_texts (

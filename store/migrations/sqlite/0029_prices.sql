@@ -1,9 +1,6 @@
 -- See `Fingerprint`. It counts while `derived_at_ms` equals `stored_at_ms`.
 ALTER TABLE items ADD COLUMN fingerprint INTEGER;
 
--- `items_by_site` has the same order.
-DROP INDEX items_present_by_time;
-
 -- `search_text` has the words before a mark, and the amounts after it. That of an earlier release is all words. A new
 -- price changes only the small index of the amounts.
 DROP TRIGGER items_text_insert;

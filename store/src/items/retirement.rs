@@ -26,11 +26,7 @@ const MOVE: [&str; 2] = [
     "UPDATE changes_packed SET site = $2 WHERE id IN (SELECT id FROM changes WHERE site = $1 ORDER BY kind, id LIMIT 2000)",
 ];
 
-/// The first has an index without gone items. The second finds those that an earlier release has given no place in it.
-const PRESENT: [&str; 2] = [
-    "SELECT id FROM items WHERE gone_at_ms IS NULL AND site = $1 AND sort_title IS NOT NULL ORDER BY sort_title, id LIMIT $2",
-    "SELECT id FROM items WHERE gone_at_ms IS NULL AND site = $1 LIMIT $2",
-];
+const PRESENT: &str = "SELECT id FROM items WHERE gone_at_ms IS NULL AND site = $1 ORDER BY stored_at_ms, id LIMIT $2";
 
 impl Store {
     /// Marks items of a site as gone, without alerts, unless they were seen after `at_ms`. Returns how many.
@@ -85,12 +81,7 @@ async fn step(write: &mut Write, definition: &mut Definition) -> Result<(), Data
     // The files of two processes may give a site and a feed one name. The items then stay for the other.
     let namesakes = rows::with_keys(&mut write.session, &[name_key(definition.kind, name)]).await?;
     let is_shared = namesakes.iter().any(|row| row.body.exists() && row.body.name == *name);
-    let mut ids: Vec<String> = Vec::new();
-    for select in PRESENT {
-        if ids.is_empty() {
-            ids = write.session.run(select, &[name, &STEP_ITEMS]).await?.column()?;
-        }
-    }
+    let ids: Vec<String> = write.session.run(PRESENT, &[name, &STEP_ITEMS]).await?.column()?;
     if is_shared || retire(write, &Names::default(), name, &ids, None).await? == 0 {
         definition.is_retiring = false;
     }

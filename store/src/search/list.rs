@@ -4,8 +4,8 @@
 //! search then reads only a window of the next items. That usually fills a page. If not, the page is short, and the
 //! next one continues after the window.
 //!
-//! The indexes by title, price and change begin with the site, and present and gone items have one each. So such a list is
-//! merged from ranges of these indexes: one or two for each of its sites.
+//! The indexes of the orders begin with the site, and present and gone items have one each. So a list is merged from
+//! ranges of these indexes: one or two for each of its sites.
 
 use symphony_model::listing::{ItemSelection, ListedItem};
 use symphony_protocols::sql::DatabaseError;
@@ -29,7 +29,7 @@ const SITE_WINDOW_LEN_MIN: usize = 1_000;
 /// to each other.
 const MATCHES_MAX: i64 = 2_000;
 
-/// Most sites whose ranges are merged. With more, the items are sorted.
+/// Most sites whose ranges are merged. With more, the items are read by their time, or sorted.
 const SITES_MERGED_MAX: usize = 200;
 
 const IS_PRESENT: &str = "gone_at_ms IS NULL";
@@ -144,7 +144,6 @@ impl<'a> ItemList<'a> {
         let states: &[&str] = match (self.order, self.hides_gone) {
             (Order::ID, _) => return Ok(Ranges { sites: None, states: &["true"] }),
             (Order::LATEST, false) => return Ok(Ranges { sites: site, states: &["true"] }),
-            (Order::LATEST, true) => return Ok(Ranges { sites: site, states: &[IS_PRESENT] }),
             (_, false) => &[IS_PRESENT, IS_GONE],
             (_, true) => &[IS_PRESENT],
         };
