@@ -259,7 +259,8 @@ def test_the_sources_of_the_demonstration_are_compared_and_joined(browser):
         for action, offers in [("Part", 33), ("Join", 34)]:
             press(page, f"{action} Nordic Stoneware Mixing Bowl of demo-supplier")
             inspect(page, "match")
-            assert sum(len(it["offers"]) for it in get(comparison).json()["rows"]) == offers
+            found = sum(len(it["offers"]) for it in get(comparison).json()["rows"])
+            assert found == offers, (action, found)
 
 
 def test_it_works_below_the_path_of_a_reverse_proxy(browser):
