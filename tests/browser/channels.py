@@ -18,7 +18,7 @@ from pages import inspect, window
 from playwright.sync_api import expect
 from processes import Processes, get, http, post, wait_for
 from serving import HOSTILE, PORTS, Quiet, Serve, serving, shop
-from steering import REFUSALS, choose_password, fill, follow, press, read, upload
+from steering import REFUSALS, choose_password, fill, follow, press, read, upload, visit
 
 NTFY = shutil.which("ntfy") or "/opt/ntfy/bin/ntfy"
 
@@ -71,13 +71,13 @@ def test_a_price_fall_reaches_ntfy(browser):
         ntfy.expect("phone", "Sample")
         shown = page.content()
 
-        page.goto(site)
+        visit(page, site)
         store.prices["table"] = "150.00"
         press(page, "Check now")
         message = ntfy.expect("phone", "€249 → €150, −40")
         assert HOSTILE in message["title"] and message["click"] == f"{store.url}/products/table", message
         assert "content_type" not in message, "ntfy would read Markdown"
-        wait_for("the refusal", lambda: page.goto(f"{serve.url}/app/problems") and "forbidden" in page.content())
+        wait_for("the refusal", lambda: visit(page, f"{serve.url}/app/problems") and "forbidden" in page.content())
         shown += page.content() + page.request.get(f"{serve.url}/v1/channels").text()
         shown += (serve.folder / "serve.log").read_text()
         assert ntfy.token not in shown and "hidden-topic" not in shown
@@ -102,7 +102,7 @@ def test_rules_watches_and_problems_have_their_channels(browser):
         page.get_by_label("Channels").fill(ntfy.url("sale"))
         press(page, "Save")
         assert ntfy.token not in page.content() + page.request.get(f"{serve.url}/v1/rules").text()
-        page.goto(f"{serve.url}/app/lists/acme")
+        visit(page, f"{serve.url}/app/lists/acme")
         sale = prices.replace(",1000,", ",900,").replace("Hinge 777,900", "Hinge 777,600")
         upload(page, "Upload the next list", "acme-2.csv", sale)
         press(page, "Upload")
@@ -114,7 +114,7 @@ def test_rules_watches_and_problems_have_their_channels(browser):
         wait_for("all alerts", counted)
         assert len(ntfy.messages("sale")) <= 3
 
-        page.goto(f"{serve.url}/app/add")
+        visit(page, f"{serve.url}/app/add")
         read(page, f"{store.url}/products/table")
         page.get_by_label("the whole shop").check()
         press(page, "Track it")
@@ -127,12 +127,12 @@ def test_rules_watches_and_problems_have_their_channels(browser):
         assert ntfy.token not in page.content()
         for price, news in [("29.00", "€29"), (None, "can no longer be read")]:
             store.prices["lamp"] = price
-            page.goto(site)
+            visit(page, site)
             press(page, "Check now")
             ntfy.expect("lamp", news)
 
         store.prices.update(table=None, chair=None)
-        page.goto(site)
+        visit(page, site)
         press(page, "Check now")
         ntfy.expect("problems", "127.0.0.1")
         assert len(ntfy.messages("problems")) == 2 and len(ntfy.messages("lamp")) == 2

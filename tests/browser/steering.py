@@ -13,7 +13,7 @@ from urllib.parse import urljoin
 
 import pages
 from pages import NARROW, inspect, mail_server, window
-from playwright.sync_api import expect
+from playwright.sync_api import Error, expect
 from processes import Dev, get, wait_for
 from serving import HOSTILE, PORTS, PrivateCluster, Proxy, Serve, command, serving, shop
 
@@ -53,18 +53,18 @@ def test_the_walk_of_a_new_user_without_javascript(browser):
             # The invented alert of the test must not count as a real one.
             assert mailbox.received
             mailbox.received = b""
-            page.goto(site)
+            visit(page, site)
             falls(page, "199.00")
             assert f"{serve.url}/app/items/".encode() in decodestring(mailbox.received)
 
             serve.kill("serve")
             serve.launch()
-            page.goto(site)
+            visit(page, site)
             store.prices["table"] = "230.00"
             press(page, "Check now")
             expect(page.locator("main")).to_contain_text("€230.00")
             falls(page, "189.00")
-            page.goto(site)
+            visit(page, site)
             store.prices["table"] = "240.00"
             press(page, "Check now")
             expect(page.locator("main")).to_contain_text("€240.00")
@@ -78,7 +78,7 @@ def test_the_walk_of_a_new_user_without_javascript(browser):
             fill(page, {"Password": PASSWORD})
             press(page, "Log in")
             falls(page, "179.00")
-            page.goto(f"{restored.url}/app/changes")
+            visit(page, f"{restored.url}/app/changes")
             for price in ["249", "199", "230", "189", "240", "179"]:
                 expect(page.locator("main")).to_contain_text(f"€{price}.00")
         # A mail that was on its way at the kill may come twice.
@@ -111,7 +111,7 @@ def test_sites_are_added_corrected_and_steered(browser):
         expect(page.locator(".title > a")).to_have_count(3)
         inspect(page, "site")
 
-        page.goto(f"{serve.url}/app/add")
+        visit(page, f"{serve.url}/app/add")
         read(page, f"{store.url}/bench")
         page.get_by_label("this product").check()
         page.locator("details").evaluate_all("all => all.forEach(details => details.open = true)")
@@ -132,7 +132,7 @@ def test_sites_are_added_corrected_and_steered(browser):
         fill(page, {"Name": "bench"})
         press(page, "Save")
 
-        page.goto(f"{serve.url}/app/add")
+        visit(page, f"{serve.url}/app/add")
         read(page, "\n".join(f"{store.url}/products/{name}" for name in ["chair", "lamp", "none"]))
         inspect(page, "add-many")
         page.get_by_role("button", name="Track").click()
@@ -169,7 +169,7 @@ def test_lists_rules_imports_and_tokens(browser):
         inspect(page, "list-columns")
         press(page, "Save")
         expect_price(page, f"{serve.url}/app/?site=acme", "€2.50")
-        page.goto(f"{serve.url}/app/lists/acme")
+        visit(page, f"{serve.url}/app/lists/acme")
         upload(page, "Upload the next list", "acme-2.csv", PRICE_LIST.replace("2,50", "2,00"))
         press(page, "Upload")
         expect_price(page, f"{serve.url}/app/?site=acme", "€2.00")
@@ -196,12 +196,12 @@ def test_lists_rules_imports_and_tokens(browser):
         expect(page.locator(".sites")).to_contain_text("falls by 30% or more")
         inspect(page, "rules")
 
-        page.goto(f"{serve.url}/app/import")
+        visit(page, f"{serve.url}/app/import")
         inspect(page, "import")
         upload(page, "File", "shops.csv", f"url;tags\n{store.url}/products/table;wood\nsoon;\n")
         press(page, "Import")
         expect(page.locator("#left-out")).to_contain_text("line 3")
-        page.goto(f"{serve.url}/app/import")
+        visit(page, f"{serve.url}/app/import")
         backup = io.BytesIO()
         with zipfile.ZipFile(backup, "w") as archive:
             for name, more in [("table", {}), ("chair", {"paused": True}), ("lamp", {"method": "POST"})]:
@@ -295,14 +295,28 @@ def steer_a_cluster(browser, route):
         wait_for("the manager", lambda: get(f"{cluster.manager}/readyz").ok)
         with window(browser, link, tolerated="net::ERR_") as page:
             choose_password(page)
-            page.goto(f"{cluster.manager}/app/add")
+            visit(page, f"{cluster.manager}/app/add")
             read(page, f"{store.url}/products/table")
             expect(page.locator(".product")).to_contain_text("€249.00")
             press(page, "Track it")
             expect(page.locator("h1")).to_have_text("127.0.0.1-table")
-            page.goto(f"{cluster.manager}/app/cluster")
+            visit(page, f"{cluster.manager}/app/cluster")
             expect(page.locator("#connection")).to_have_text("Live")
             expect(page.locator(".members .bad, .alarm")).to_have_count(0)
+
+
+def visit(page, url):
+    """Goes to an address. The page of a site or list reloads itself during a run, which can interrupt that."""
+
+    def arrives():
+        try:
+            return page.goto(url)
+        except Error as error:
+            if not re.search("interrupted by another navigation|net::ERR_ABORTED", error.message):
+                raise
+            return None
+
+    return wait_for(url, arrives)
 
 
 def choose_password(page):
@@ -335,7 +349,7 @@ def upload(page, label, name, content):
 
 
 def expect_price(page, url, price):
-    wait_for(price, lambda: page.goto(url) and price in page.locator("main").inner_text())
+    wait_for(price, lambda: visit(page, url) and price in page.locator("main").inner_text())
 
 
 if __name__ == "__main__":
