@@ -192,8 +192,7 @@ impl WebNode {
         let managers = Managers::new(&state.config.web.managers, node.client().clone(), proxy, state.clone());
         let frames = Frames { web: state.clone(), own_queue: own_queue.clone() };
         let errands = require_token(managers.clone().errands(), state.bearer.clone());
-        let api = steering::routes().merge(definitions::routes::routes()).merge(comparison::routes(&state));
-        let api = api.with_state(state.clone()).merge(errands.clone());
+        let api = server::api(&state).with_state(state.clone()).merge(errands.clone());
         let console = Console {
             web: state.clone(),
             frames,

@@ -69,6 +69,11 @@ pub async fn serve(
 /// Returns the routes of the web role. The menu of the pages counts the dead letters of `own_queue`.
 pub fn router(web: WebState, own_queue: Option<Arc<dyn Broker>>) -> Router {
     let operations = http::operations(&web.health);
+    api(&web).merge(pages::routes(Frames { web: web.clone(), own_queue })).with_state(web).merge(operations)
+}
+
+/// Returns the routes for programs. The forms of the pages call them too.
+pub(super) fn api(web: &WebState) -> Router<WebState> {
     let machines = Router::new()
         .route("/v1/items", post(items::store).layer(DefaultBodyLimit::max(items::BODY_SIZE_MAX)))
         .merge(super::reading::routes(web.database.clone()))
@@ -76,7 +81,7 @@ pub fn router(web: WebState, own_queue: Option<Arc<dyn Broker>>) -> Router {
             "/v1/files",
             get(files::list).merge(post(files::store).layer(DefaultBodyLimit::max(files::BODY_SIZE_MAX))),
         )
-        .merge(comparison::routes(&web))
+        .merge(comparison::routes(web))
         .route("/v1/runs", post(runs::store))
         .merge(definitions::routes::routes())
         .route("/v1/work", post(work::answer).layer(DefaultBodyLimit::max(BODY_SIZE_MAX)))
@@ -90,9 +95,6 @@ pub fn router(web: WebState, own_queue: Option<Arc<dyn Broker>>) -> Router {
         .route("/follower", get(cluster::follower).options(cluster::follower));
     http::require_token_to_change(machines, web.bearer.clone())
         .merge(http::require_token(steering::routes(), web.bearer.clone()))
-        .merge(pages::routes(Frames { web: web.clone(), own_queue }))
-        .with_state(web)
-        .merge(operations)
 }
 
 /// Counts items and files for the metrics, until dropped.
