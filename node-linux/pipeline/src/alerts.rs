@@ -11,8 +11,6 @@ pub(crate) mod services;
 pub mod trial;
 pub mod webhook;
 
-use std::sync::atomic::AtomicBool;
-
 use symphony_config::Config;
 use symphony_model::alert::Rule;
 use tokio::sync::{Notify, watch};
@@ -32,20 +30,12 @@ pub(crate) struct Alerting {
     general: watch::Receiver<General>,
     /// Tells the outbox that a run has ended.
     pub(crate) run_ended: Notify,
-    /// Set when scraped items arrive. A price list then takes shorter steps.
-    pub(crate) has_items: AtomicBool,
 }
 
 impl Alerting {
     /// Reads the settings. Links lead to `usual_url` unless they name another.
     pub(crate) fn new(config: &Config, usual_url: String, general: watch::Receiver<General>) -> Self {
-        Self {
-            public_url: config.web.public_url.clone(),
-            usual_url,
-            general,
-            run_ended: Notify::new(),
-            has_items: AtomicBool::new(false),
-        }
+        Self { public_url: config.web.public_url.clone(), usual_url, general, run_ended: Notify::new() }
     }
 
     pub(crate) fn notices(&self) -> Notices {

@@ -30,7 +30,7 @@ pub(super) async fn store(
         let max = ItemsRequest::ENTRIES_MAX;
         return Err(Problem::unprocessable(format!("{entries} items in one request: 1 to {max} are taken")));
     }
-    web.alerting.has_items.store(true, Ordering::Relaxed);
+    web.has_scraped_items.store(true, Ordering::Relaxed);
     let defined = web.definitions.current().await.map_err(|error| failure::of_write(&web, &token, &error))?;
     let outcomes = web.database.store_items(&token, &request.items, &defined.rules).await;
     let outcomes = outcomes.map_err(|error| failure::of_write(&web, &token, &error))?;

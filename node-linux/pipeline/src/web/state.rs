@@ -1,6 +1,6 @@
 //! The state of the HTTP handlers of a web node.
 
-use std::sync::Arc;
+use std::sync::{Arc, atomic::AtomicBool};
 
 use symphony_config::Config;
 use symphony_protocols::http::{Bearer, Health};
@@ -25,6 +25,8 @@ pub struct WebState {
     pub(crate) alerting: Arc<Alerting>,
     pub(super) definitions: Definitions,
     pub(super) work: Arc<Work>,
+    /// Set when scraped items arrive. A price list then takes shorter steps.
+    pub(super) has_scraped_items: Arc<AtomicBool>,
     /// This node's copy of the general settings.
     pub(super) general: watch::Sender<General>,
     pub(super) passwords: Passwords,
@@ -55,6 +57,7 @@ impl WebState {
             alerting,
             definitions,
             work: Arc::default(),
+            has_scraped_items: Arc::default(),
             general,
             passwords: Passwords::default(),
             is_standalone: false,

@@ -1,19 +1,22 @@
 //! One price list: checks all of it, and then stores its items in steps.
 
-use std::{ops::ControlFlow, sync::atomic::Ordering};
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use bytes::Bytes;
-use symphony_feed::{CheckedList, Scope, StoredItems};
+use symphony_feed::{CheckedList, StoredItems};
 use symphony_model::{
-    feed::{FeedMemory, FeedSettings, LastList, ListEffect, ListFields, ListReport, ListState, PriceList},
-    item::Item,
+    feed::{FeedMemory, LastList, ListEffect, ListFields, ListReport, ListState, PriceList},
     records::Token,
 };
 use symphony_protocols::task;
 use symphony_store::{DatabaseError, ListStep, NextList, Store};
 use tokio::{sync::oneshot, time::Instant};
 
-use super::{compare, late, missing::Missing, steps::Steps};
+use super::{
+    compare, late,
+    missing::Missing,
+    steps::{BATCH_ITEMS, Steps},
+};
 use crate::{
     alerts::Alerting,
     web::{WebState, definitions::Definitions},
@@ -32,12 +35,12 @@ const DAMAGED: &str = "the file is damaged: save and upload it again";
 
 /// Works on a list until it is stored or set aside. After an error, the next call continues.
 pub(super) async fn import(
-    WebState { database, alerting, definitions, .. }: &WebState,
+    WebState { database, alerting, definitions, has_scraped_items, .. }: &WebState,
     token: &Token,
     NextList { mut list, is_outdated, newer }: NextList,
 ) -> Result<(), DatabaseError> {
     let (last, memory) = compare::recall(database, token, &list.settings.name).await?;
-    let import = Import { database, alerting, definitions, token, last };
+    let import = Import { database, alerting, definitions, has_scraped_items, token, last };
     let is_begun = list.state == ListState::Storing;
     if is_outdated && !is_begun {
         return import.set_aside(list, ListState::Outdated).await;
@@ -99,33 +102,7 @@ pub(in crate::web) async fn content(database: &Store, sha256: &str) -> Result<By
     Ok(content.into())
 }
 
-/// Reads a file on a thread that may block.
-pub(super) async fn check(
-    content: Bytes,
-    settings: FeedSettings,
-    memory: FeedMemory,
-) -> (ListReport, Option<CheckedList>) {
-    let checked = task::blocking(move || symphony_feed::check_next(content, &settings, Scope::Whole, &memory)).await;
-    checked.unwrap_or_else(|_| refused(DAMAGED))
-}
-
-/// Lets `visit` add each item of a list to `found`, on a thread that may block.
-pub(super) async fn visit_items<T: Send + 'static>(
-    mut checked: CheckedList,
-    mut found: T,
-    mut visit: impl FnMut(&mut T, Item) + Send + 'static,
-) -> Result<(CheckedList, T), DatabaseError> {
-    let reading = task::blocking(move || {
-        let read = checked.items(0, |_, item| {
-            visit(&mut found, item);
-            ControlFlow::Continue(())
-        });
-        read.ok().map(|()| (checked, found))
-    });
-    reading.await.ok().flatten().ok_or_else(unreadable)
-}
-
-fn unreadable() -> DatabaseError {
+pub(super) fn unreadable() -> DatabaseError {
     DatabaseError::Unavailable("a checked list cannot be read again".into())
 }
 
@@ -137,6 +114,7 @@ struct Import<'a> {
     database: &'a Store,
     alerting: &'a Alerting,
     definitions: &'a Definitions,
+    has_scraped_items: &'a AtomicBool,
     token: &'a Token,
     /// The list that the feed has stored before this one.
     last: Option<LastList>,
@@ -190,22 +168,22 @@ impl Import<'_> {
         fields: Option<ListFields>,
         mut missing: Missing,
     ) -> Result<(), DatabaseError> {
-        let Self { database, alerting, definitions, token, last } = self;
+        let Self { database, alerting, definitions, has_scraped_items, token, last } = self;
         // A step may end among the items of blocks side by side, which share rows. Storing one again changes nothing.
         let after = u32::try_from(list.stored_row).unwrap_or(u32::MAX).saturating_sub(2);
         let (mut steps, read) = Steps::new(checked, after);
         let storing = async move {
             while !matches!(list.state, ListState::Stored | ListState::Outdated) {
-                let (rows, room) = (steps.next().await.ok_or_else(unreadable)?, steps.room_for_gone());
-                let gone = missing.take(room.unwrap_or_default());
-                let end = (room.is_some() && missing.is_empty()).then(|| LastList::of(&list, last.as_ref()));
+                let rows = steps.next().await.ok_or_else(unreadable)?;
+                let gone = if steps.has_more() { Vec::new() } else { missing.take(BATCH_ITEMS) };
+                let end = (!steps.has_more() && missing.is_empty()).then(|| LastList::of(&list, last.as_ref()));
                 let (step, begun) = (ListStep { rows, gone, end }, Instant::now());
                 let defined = definitions.current().await?;
                 let how = (&*defined.rules, fields.as_ref());
                 let mail = |list: &PriceList| alerting.notices().of_list(list, last.as_ref());
                 database.store_list_step(token, &mut list, step, how, mail).await?;
                 steps
-                    .pace(begun.elapsed(), alerting.has_items.swap(false, Ordering::Relaxed), database.is_sqlite())
+                    .pace(begun.elapsed(), has_scraped_items.swap(false, Ordering::Relaxed), database.is_sqlite())
                     .await;
             }
             log(&list);

@@ -1,11 +1,13 @@
 //! Finds what newer lists have set, so that a late list with `changes_only` can apply the rest of its changes.
 
-use std::sync::Arc;
+use std::{ops::ControlFlow, sync::Arc};
 
+use symphony_feed::{CheckedList, Scope};
 use symphony_model::feed::{FeedMemory, ListFields};
+use symphony_protocols::task;
 use symphony_store::{DatabaseError, Store};
 
-use super::import::{check, content, visit_items};
+use super::import::{content, unreadable};
 
 /// Most rows of all newer lists together. Their ids are in memory.
 const NEWER_ROWS_MAX: u64 = 100_000;
@@ -25,12 +27,19 @@ pub(super) async fn set_by(
         }
         let memory = list.report.reading.map_or_else(|| memory.clone(), FeedMemory::Reading);
         let content = content(database, &list.sha256).await?;
-        let (_, Some(checked)) = check(content, list.settings, memory).await else { return Ok(None) };
-        let names: Arc<[String]> = checked.fields().into();
-        (_, fields) = visit_items(checked, fields, move |fields, item| {
-            fields.newer.entry(item.id).or_default().push(Arc::clone(&names));
-        })
-        .await?;
+        let checking = move || symphony_feed::check_next(content, &list.settings, Scope::Whole, &memory);
+        let Ok((_, Some(checked))) = task::blocking(checking).await else { return Ok(None) };
+        fields = task::blocking(move || with_items_of(checked, fields)).await.ok().flatten().ok_or_else(unreadable)?;
     }
     Ok(Some(fields))
+}
+
+/// Adds the fields that a list sets for each of its items. Returns none if it cannot be read.
+fn with_items_of(mut list: CheckedList, mut fields: ListFields) -> Option<ListFields> {
+    let names: Arc<[String]> = list.fields().into();
+    let read = list.items(0, |_, item| {
+        fields.newer.entry(item.id).or_default().push(Arc::clone(&names));
+        ControlFlow::Continue(())
+    });
+    read.ok().map(|()| fields)
 }

@@ -10,7 +10,7 @@ use tokio::{
 };
 
 /// Most items of a batch, and the size of their texts at which it is full.
-const BATCH_ITEMS: usize = 500;
+pub(super) const BATCH_ITEMS: usize = 500;
 const BATCH_SIZE: usize = 256 * 1024;
 
 /// Most batches in one transaction.
@@ -63,14 +63,14 @@ impl Steps {
         Some(rows)
     }
 
-    /// Returns how many gone items the current step may have; none while further items follow.
-    pub(super) fn room_for_gone(&self) -> Option<usize> {
-        (!self.has_more).then_some(BATCH_ITEMS)
+    /// Returns whether further items follow those of the current step.
+    pub(super) fn has_more(&self) -> bool {
+        self.has_more
     }
 
     /// Sets the length of the next step by the time of the last one, and by whether scraped items have come meanwhile.
-    pub(super) async fn pace(&mut self, took: Duration, has_items: bool, is_sqlite: bool) {
-        if has_items {
+    pub(super) async fn pace(&mut self, took: Duration, has_scraped_items: bool, is_sqlite: bool) {
+        if has_scraped_items {
             self.shared_until = Instant::now() + SHARED_FOR;
         }
         let time = if Instant::now() < self.shared_until { SHARED_STEP_TIME } else { STEP_TIME };
