@@ -29,7 +29,7 @@ pub struct Candidate {
     pub site: String,
     /// Its price.
     pub price: Option<Money>,
-    /// What it is matched by.
+    /// The numbers that identify its product.
     pub numbers: Numbers,
 }
 

@@ -20,7 +20,7 @@ const WITH_KEYS: &str = "
         WHERE key = ANY (ARRAY(SELECT value ->> 0 FROM jsonb_array_elements($1::jsonb))))
     ORDER BY revision";
 
-const WITH_ITEMS: &str = "
+const THOSE_WITH_ITEMS: &str = "
     SELECT value ->> 0 FROM jsonb_array_elements($1::jsonb)
     WHERE (SELECT site FROM items WHERE site >= value ->> 0 ORDER BY site LIMIT 1) = value ->> 0";
 
@@ -72,7 +72,7 @@ pub(crate) async fn with_keys(session: &mut Session, keys: &[String]) -> Result<
 
 /// Returns those of some names of sites that items have.
 pub(crate) async fn with_items(session: &mut Session, names: &[&str]) -> Result<HashSet<String>, DatabaseError> {
-    Ok(session.run(WITH_ITEMS, &[&value::keys(names.iter())?]).await?.column()?.into_iter().collect())
+    Ok(session.run(THOSE_WITH_ITEMS, &[&value::keys(names.iter())?]).await?.column()?.into_iter().collect())
 }
 
 pub(crate) fn bodies(rows: &[Row]) -> Vec<Definition> {

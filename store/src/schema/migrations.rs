@@ -4,9 +4,9 @@
 //! migrations have changed since. A released file therefore never changes.
 //!
 //! Nodes of two consecutive releases share a database. So a new migration may only add what the earlier release can
-//! ignore: tables, indexes, and columns with a default. A renamed table needs a view in its place. It is noted in `_sqlx_additions`, where a node ignores the
-//! migrations that it does not know. Every release refuses an unknown migration in sqlx's own table. That is the place
-//! for a change that must shut earlier releases out.
+//! ignore: tables, indexes, and columns with a default; a renamed table needs a view in its place. It is noted in
+//! `_sqlx_additions`, where a node ignores the migrations that it does not know. Every release refuses an unknown
+//! migration in sqlx's own table. That is the place for a change that must shut earlier releases out.
 //!
 //! `sqlx::migrate!` would embed the folders by itself, but its macros build SQLite, PostgreSQL and TLS a second time,
 //! for the compiler.

@@ -78,7 +78,7 @@ pub(crate) async fn run_uncommitted(connection: &mut Connection, connector: &Con
     for migration in &plan.missing {
         let table = if migration.version <= BASE_LAST { BASE_TABLE } else { ADDITIONS_TABLE };
         connection.migrator()?.ensure_migrations_table(table).await.map_err(requirements::on_migration)?;
-        if !connector.is_sqlite() && migration.sql.as_str().contains("gin_trgm_ops") {
+        if migration.sql.as_str().contains("gin_trgm_ops") {
             connection.script(requirements::FIND_TEXT_INDEX).await?;
         }
         connection.migrator()?.apply(table, migration).await.map_err(requirements::on_migration)?;

@@ -12,7 +12,7 @@ use symphony_protocols::sql::DatabaseError;
 use crate::store::Store;
 
 /// Returns the names of the sites that have items. The recursion jumps along the index instead of reading all items.
-const WITH_ITEMS: &str = "
+const ALL_WITH_ITEMS: &str = "
     WITH RECURSIVE names (site) AS (
         SELECT MIN(site) FROM items
         UNION ALL SELECT (SELECT MIN(items.site) FROM items WHERE items.site > names.site) FROM names
@@ -30,7 +30,7 @@ struct SiteRow {
 impl Store {
     /// Returns the names of all sites that have items, in alphabetical order.
     pub async fn sites_with_items(&self) -> Result<Vec<String>, DatabaseError> {
-        self.read(WITH_ITEMS, &[]).await?.column()
+        self.read(ALL_WITH_ITEMS, &[]).await?.column()
     }
 
     /// Returns all sites that have items or runs, by name.

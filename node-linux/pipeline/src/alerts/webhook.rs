@@ -34,7 +34,7 @@ pub enum WebhookError {
     Temporary {
         /// The service, or "the webhook".
         receiver: &'static str,
-        /// What has happened.
+        /// The error, or the status of the answer.
         reason: String,
         /// The pause that the receiver asks for.
         wait: Option<Duration>,
