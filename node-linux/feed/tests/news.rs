@@ -21,11 +21,11 @@ fn items(list: &mut CheckedList, after: u32) -> Vec<Item> {
 #[test]
 fn only_changed_rows_become_items_whether_they_are_held_or_read_again() {
     let settings = FeedSettings { name: "acme".into(), currency: Some("EUR".into()), ..FeedSettings::default() };
-    // 600 of these long rows are more than is held.
-    let (text, rows) = ("x".repeat(16_000), 1_200);
+    // 600 of these wide rows are more than is held.
+    let (gap, rows) = (";".repeat(200), 1_200);
     let list = |price: &dyn Fn(usize) -> &'static str, end: &str| {
-        let row = |number| format!("A{number};Lamp {number};{};{number};{text}\n", price(number));
-        format!("sku;name;price;stock;text\n{}{end}", (0..rows).map(row).collect::<String>())
+        let row = |number| format!("A{number};Lamp {number};{};{number};{gap}x\n", price(number));
+        format!("sku;name;price;stock;{gap}text\n{}{end}", (0..rows).map(row).collect::<String>())
     };
     let before = items(&mut check(list(&|_| "1,50", "").into(), &settings, Scope::Whole).1.unwrap(), 0);
     let stored = |also: &[&str]| {
@@ -36,7 +36,8 @@ fn only_changed_rows_become_items_whether_they_are_held_or_read_again() {
     };
     for every in [2, 400] {
         // The last row contradicts the first, so neither is stored.
-        let next = list(&|number| if number % every == 0 { "2,50" } else { "1,50" }, "A0;Lamp 0;9,50;0;y\n");
+        let next =
+            list(&|number| if number % every == 0 { "2,50" } else { "1,50" }, &format!("A0;Lamp 0;9,50;0;{gap}y\n"));
         let mut all = items(&mut check(next.clone().into(), &settings, Scope::Whole).1.unwrap(), 0);
         all.retain(|item| !before.contains(item));
         let mut news = check_news(next.into(), (&settings, &FeedMemory::New), || stored(&[])).1.unwrap();
