@@ -20,8 +20,10 @@ pub(crate) struct Dialect {
     pub(crate) own_number: Option<&'static str>,
     /// Commits a transaction that has a token.
     pub(crate) commit: &'static str,
-    /// Give a long transaction more memory, and take that back: for changed pages, or for the merges of the text index.
-    pub(crate) more_memory: [&'static str; 2],
+    /// Gives a long transaction more memory: for changed pages, or for the merges of the text index.
+    pub(crate) make_room: &'static str,
+    /// Commits such a transaction, and restores the usual settings.
+    pub(crate) commit_long: &'static str,
     /// Locks and returns the oldest `$2` waiting alerts of each channel in the keys `$1`.
     pub(crate) waiting_alerts: &'static str,
     /// Estimates the rows of three tables in constant time; -1 if there is no estimate.
@@ -89,7 +91,8 @@ static POSTGRES: Dialect = Dialect {
     stop_writes: Some("SELECT 1 FROM pg_advisory_xact_lock('fence'::regclass::oid::int, 0)"),
     own_number: Some("SELECT pg_backend_pid()::bigint"),
     commit: "COMMIT",
-    more_memory: ["SET LOCAL work_mem = '32MB'", "SET LOCAL work_mem TO DEFAULT"],
+    make_room: "SET LOCAL work_mem = '32MB'",
+    commit_long: "COMMIT",
     waiting_alerts: "
         SELECT channel_hash, channel, change_id, events FROM jsonb_array_elements($1::jsonb) AS wanted
         CROSS JOIN LATERAL (
@@ -145,7 +148,10 @@ static SQLITE: Dialect = Dialect {
     stop_writes: None,
     own_number: None,
     commit: "DELETE FROM token; COMMIT",
-    more_memory: ["PRAGMA cache_size = -24576", "PRAGMA cache_size = -2000"],
+    // With a checkpoint after 1,000 pages, each long transaction would write its pages twice. The others keep that
+    // default, because the log never shrinks.
+    make_room: "PRAGMA cache_size = -24576; PRAGMA wal_autocheckpoint = 10000",
+    commit_long: "DELETE FROM token; COMMIT; PRAGMA cache_size = -2000; PRAGMA wal_autocheckpoint = 1000",
     // SQLite has no LATERAL.
     waiting_alerts: "
         SELECT channel_hash, channel, change_id, events FROM json_each($1) AS wanted

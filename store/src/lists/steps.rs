@@ -59,8 +59,7 @@ impl Store {
             list.state = ListState::Outdated;
             return write.finish("DELETE FROM price_lists WHERE id = $1", &[&list.id]).await.map(drop);
         }
-        let [grow, shrink] = self.dialect.more_memory;
-        write.session.run(grow, &[]).await?;
+        write.session.run(self.dialect.make_room, &[]).await?;
         let is_first = list.state != ListState::Storing;
         if is_first {
             (list.state, list.stored_row, list.doubts) = (ListState::Storing, 0, Vec::new());
@@ -95,7 +94,7 @@ impl Store {
         if is_first {
             versions::outdate(&mut write, &list.settings.name).await?;
         }
-        write.finish(shrink, &[]).await.map(drop)
+        write.session.connection.end(self.dialect.commit_long).await
     }
 
     /// Records that a list is held, refused or outdated, and adds the `mail` about that.

@@ -14,9 +14,8 @@ use super::{connection::Connection, obstacle::Obstacle};
 /// The settings of each connection.
 /// - `FULL`: a commit is on disk when it returns, so acknowledged data survives a power failure.
 /// - `MEMORY`: the journal of each insert would go to a temporary file, which takes 6 % of a pass of `dev`.
-/// - With the default checkpoint after 1,000 pages, each long transaction would write its pages twice.
 const SETUP: &str = "PRAGMA busy_timeout = 5000; PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL; \
-                     PRAGMA foreign_keys = ON; PRAGMA temp_store = MEMORY; PRAGMA wal_autocheckpoint = 10000";
+                     PRAGMA foreign_keys = ON; PRAGMA temp_store = MEMORY";
 
 /// Longest wait for a connection.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
