@@ -37,7 +37,8 @@ const SAMPLE_EVERY: Duration = Duration::from_secs(1);
 const SETTINGS: [&str; 11] = [
     "scraper.every=1s",
     "shop.price_change_every=1s",
-    "retention.ftp=20s",
+    // A report leaves the FTP server only while the database has its content.
+    "retention.ftp=10s",
     "retention.files=20s",
     "retention.history=20s",
     "retention.changes=20s",
