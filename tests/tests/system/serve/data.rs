@@ -97,7 +97,8 @@ async fn it_opens_the_data_of_dev() {
         let mut dev = Symphony::start(PROGRAM, folder, "dev", ["dev", "--set", &products].iter().chain(address), &[]);
         assert!(wait_until(PATIENCE, || dev.table().is_some()));
         drop(ports);
-        let has_run = || run(folder, &["site", "show", name, "--json"]).is_ok_and(|site| site.contains("items_seen"));
+        let site = || serde_json::from_str::<Value>(&run(folder, &["site", "show", name, "--json"]).ok()?).ok();
+        let has_run = || site().is_some_and(|site| site["last_run"].is_object());
         assert!(wait_until(PATIENCE, has_run));
         assert!(Serve::refusal(folder, &[]).contains("another process"));
         dev.stop(PATIENCE);
