@@ -218,7 +218,9 @@ async fn consumer_outlives_queue(url: String) {
     let (connection, channel) = channel(&url).await;
     delete(&channel, queue).await;
     // Publishing would redeclare the queue. If that happens at once, RabbitMQ loses messages for its old consumers.
-    until("the consumer has its queue back", async || look_at(&connection, queue).await).await;
+    // A quorum queue is visible before it has started, and refuses messages until then. It has no consumer before.
+    until("the consumer has its queue back", async || look_at(&connection, queue).await.filter(|seen| seen.1 == 1))
+        .await;
     broker.publish(&message("2")).await.unwrap();
     let delivery = next(&mut consumer).await;
     assert_eq!(delivery.message, message("2"));
