@@ -1,27 +1,36 @@
 """Free ports, and waiting for a condition. The folders of the scripts that use it have a link to this file."""
 
 import contextlib
+import fcntl
 import os
 import random
 import socket
+import tempfile
 import time
+from pathlib import Path
 
 DEADLINE = 60 * int(os.environ.get("PATIENCE", "1"))
 
 
-def free_ports(low, high):
-    """Yields ports from a random one between `low` and `high` on.
+def free_port():
+    """Returns a loopback port that is free for TCP and UDP, and reserves it until this process ends.
 
-    They are below those of outgoing connections, so that a restarted process gets its port back.
+    It shares the range and the lock files with `free_port` in src/servers.rs, whose tests may run at the same time.
+    The range is below the ports of outgoing connections, so that a restarted process gets its port back.
     """
-    for port in range(random.randrange(low, high), 32768):
+    folder = Path(tempfile.gettempdir(), f"symphony-ports-{os.geteuid()}")
+    folder.mkdir(exist_ok=True)
+    while True:
+        port = random.randrange(12_000, 30_000)
+        lock = os.open(folder / str(port), os.O_CREAT | os.O_WRONLY, 0o644)
         try:
+            fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
             with socket.socket() as tcp, socket.socket(type=socket.SOCK_DGRAM) as udp:
                 tcp.bind(("127.0.0.1", port))
                 udp.bind(("127.0.0.1", port))
+            return port
         except OSError:
-            continue
-        yield port
+            os.close(lock)
 
 
 def wait_for(what, condition, despite=(), seconds=DEADLINE):

@@ -14,7 +14,7 @@ import urllib.request
 from contextlib import ExitStack
 from pathlib import Path
 
-from waiting import free_ports, wait_for
+from waiting import free_port, wait_for
 
 PRODUCTS = 30
 SETTLE_SECONDS = 45
@@ -39,8 +39,7 @@ def usage(process: int) -> tuple[float, int, int]:
 def main(program: Path, measured: int, stack: ExitStack) -> None:
     # /tmp may be in memory, where writes are not counted.
     folder = Path(stack.enter_context(tempfile.TemporaryDirectory(dir=program.parent)))
-    ports = free_ports(27000, 29500)
-    shop, serve = (f"127.0.0.1:{next(ports)}" for _ in range(2))
+    shop, serve = (f"127.0.0.1:{free_port()}" for _ in range(2))
 
     def start(*arguments: str) -> int:
         process = stack.enter_context(subprocess.Popen([program, *arguments], cwd=folder, stdout=subprocess.DEVNULL))

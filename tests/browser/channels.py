@@ -17,8 +17,9 @@ import pages
 from pages import inspect, window
 from playwright.sync_api import expect
 from processes import Processes, get, http, post, wait_for
-from serving import HOSTILE, PORTS, Quiet, Serve, serving, shop
+from serving import HOSTILE, Quiet, Serve, serving, shop
 from steering import REFUSALS, choose_password, fill, follow, press, read, upload, visit
+from waiting import free_port
 
 NTFY = shutil.which("ntfy") or "/opt/ntfy/bin/ntfy"
 
@@ -27,7 +28,7 @@ class Ntfy(Processes):
     """An ntfy server that only the holder of `token` may use."""
 
     def launch(self):
-        self.host = f"127.0.0.1:{next(PORTS)}"
+        self.host = f"127.0.0.1:{free_port()}"
         settings = {"LISTEN_HTTP": self.host, "AUTH_FILE": "users.db", "AUTH_DEFAULT_ACCESS": "deny-all"}
         settings["VISITOR_REQUEST_LIMIT_EXEMPT_HOSTS"] = "127.0.0.1"
         settings = {f"NTFY_{name}": value for name, value in settings.items()} | {"NTFY_PASSWORD": secrets.token_hex()}

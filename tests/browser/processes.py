@@ -9,7 +9,7 @@ from pathlib import Path
 
 import requests
 import waiting
-from waiting import DEADLINE, free_ports
+from waiting import DEADLINE, free_port
 
 REPOSITORY = Path(__file__).resolve().parents[2]
 PROGRAM = os.environ.get("SYMPHONY", REPOSITORY / "target/debug/symphony")
@@ -103,10 +103,9 @@ class Roles(Processes):
 
     def __init__(self, route="redirect"):
         super().__init__()
-        ports = free_ports(30200, 32500)
         self.route = route
         names = [1, 2, 3, "manager", "scraper", "site", "ftp", "ftp health", "mail"]
-        self.address = {name: f"127.0.0.1:{next(ports)}" for name in names}
+        self.address = {name: f"127.0.0.1:{free_port()}" for name in names}
         self.nodes = {node: f"http://{self.address[node]}" for node in (1, 2, 3)}
         self.manager = f"http://{self.address['manager']}"
 

@@ -12,9 +12,8 @@ from http.client import HTTPConnection
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 from processes import PROGRAM, Processes, Roles, get, wait_for
-from waiting import free_ports
+from waiting import free_port
 
-PORTS = free_ports(27000, 29500)
 HOSTILE = '<img src=x onerror="document.title=1"> & Sons'
 
 
@@ -23,7 +22,7 @@ class Serve(Processes):
 
     def __init__(self, **settings):
         super().__init__()
-        self.port = next(PORTS)
+        self.port = free_port()
         self.url = f"http://127.0.0.1:{self.port}"
         own = {"web.listen": f"127.0.0.1:{self.port}", "manager.listen": "127.0.0.1:0", "api.private_network": "true"}
         self.settings = own | settings

@@ -15,7 +15,8 @@ import pages
 from pages import NARROW, inspect, mail_server, window
 from playwright.sync_api import Error, expect
 from processes import Dev, get, wait_for
-from serving import HOSTILE, PORTS, PrivateCluster, Proxy, Serve, command, serving, shop
+from serving import HOSTILE, PrivateCluster, Proxy, Serve, command, serving, shop
+from waiting import free_port
 
 PASSWORD = "a long password"
 PRICE_LIST = "No;Text;Dealer;Retail\n1;Hinge;2,50;4,00\n2;Bolt;0,30;0,50\n"
@@ -24,7 +25,7 @@ REFUSALS = "the server responded with a status of 4"
 
 
 def test_the_walk_of_a_new_user_without_javascript(browser):
-    began, mail_port = time.monotonic(), next(PORTS)
+    began, mail_port = time.monotonic(), free_port()
     with Serve() as serve, shop() as store, mail_server(f"127.0.0.1:{mail_port}") as mailbox:
         mailbox.is_open = True
 

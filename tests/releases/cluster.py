@@ -14,12 +14,11 @@ import threading
 from contextlib import closing, contextmanager
 from pathlib import Path
 
-from waiting import DEADLINE, free_ports, wait_for
+from waiting import DEADLINE, free_port, wait_for
 
 TOKEN = "a-token-for-these-tests"
 NODES = (1, 2, 3)
 PRODUCTS = 20
-PORTS = free_ports(26000, 29000)
 
 
 def request(port, path, method="GET", body=None, term=None):
@@ -73,7 +72,7 @@ def postgres():
     initdb, server = (shutil.which(name, path=path) for name in ("initdb", "postgres"))
     assert initdb and server, "PostgreSQL is not installed"
     # PostgreSQL refuses to run as root.
-    user, port = "nobody" if os.geteuid() == 0 else None, next(PORTS)
+    user, port = "nobody" if os.geteuid() == 0 else None, free_port()
     with tempfile.TemporaryDirectory() as folder:
         if user:
             shutil.chown(folder, user)
@@ -108,7 +107,7 @@ class Cluster:
 
     def __init__(self, folder, database):
         self.folder, self.database, self.running = Path(folder), database, {}
-        self.port = {name: next(PORTS) for name in (*NODES, "manager", "scraper", "ftp", "ftp control")}
+        self.port = {name: free_port() for name in (*NODES, "manager", "scraper", "ftp", "ftp control")}
         self.shop = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Shop)
         self.shop.price = 10
         address = {name: f"127.0.0.1:{port}" for name, port in self.port.items()}

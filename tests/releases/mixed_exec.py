@@ -3,7 +3,8 @@
 import subprocess
 from contextlib import ExitStack
 
-from cluster import DEADLINE, NODES, PORTS, TOKEN, run, wait_for
+from cluster import DEADLINE, NODES, TOKEN, run, wait_for
+from waiting import free_port
 
 # It ignores SIGTERM, so it uses all the time that its node allows. It gets the lock only if no other copy runs.
 JOB = "trap '' TERM; exec 9> lock; flock -n 9 || touch overlap; echo $SYMPHONY_ID >> starts; sleep 1d"
@@ -15,7 +16,7 @@ class Nodes(ExitStack):
     def __init__(self, folder, today):
         super().__init__()
         self.folder, self.today, self.running = folder, today, {}
-        self.address = {node: f"127.0.0.1:{next(PORTS)}" for node in NODES}
+        self.address = {node: f"127.0.0.1:{free_port()}" for node in NODES}
         members = ", ".join(f'{{ id = {n}, address = "{at}", url = "http://{at}" }}' for n, at in self.address.items())
         (folder / "symphony.toml").write_text(f"""
             api.token = "{TOKEN}"
