@@ -290,9 +290,17 @@ def window(browser, url, viewport=WIDE, tolerated=None, **options):
         page.set_default_timeout(DEADLINE * 1000)
         page.on("console", lambda message: message.type == "error" and errors.append(message.text))
         page.on("pageerror", lambda error: errors.append(str(error)))
+        track_reloads(page)
         page.goto(url)
         yield page
         assert not [error for error in errors if not (tolerated and tolerated in error)], errors
+
+
+def track_reloads(page):
+    """Keeps `page.reloads` up to date: whether the page that was loaded last will load itself again."""
+    documents, page.reloads = [], False
+    page.on("response", lambda response: response.request.is_navigation_request() and documents.append(response))
+    page.on("load", lambda _: setattr(page, "reloads", any("refresh" in it.headers for it in documents[-1:])))
 
 
 @contextmanager

@@ -13,7 +13,7 @@ from urllib.parse import urljoin
 
 import pages
 from pages import NARROW, inspect, mail_server, window
-from playwright.sync_api import Error, expect
+from playwright.sync_api import expect
 from processes import Dev, get, wait_for
 from serving import HOSTILE, PrivateCluster, Proxy, Serve, command, serving, shop
 from waiting import free_port
@@ -296,28 +296,26 @@ def steer_a_cluster(browser, route):
         wait_for("the manager", lambda: get(f"{cluster.manager}/readyz").ok)
         with window(browser, link, tolerated="net::ERR_") as page:
             choose_password(page)
-            visit(page, f"{cluster.manager}/app/add")
-            read(page, f"{store.url}/products/table")
-            expect(page.locator(".product")).to_contain_text("€249.00")
-            press(page, "Track it")
-            expect(page.locator("h1")).to_have_text("127.0.0.1-table")
             visit(page, f"{cluster.manager}/app/cluster")
             expect(page.locator("#connection")).to_have_text("Live")
             expect(page.locator(".members .bad, .alarm")).to_have_count(0)
+            visit(page, f"{cluster.manager}/app/add")
+            read(page, f"{store.url}/products/table")
+            expect(page.locator(".product")).to_contain_text("€249.00")
+            # There is no scraper, so the page of the site keeps waiting for a run.
+            page.get_by_role("button", name="Track it").click()
+            expect(page.locator("h1")).to_have_text("127.0.0.1-table")
 
 
 def visit(page, url):
-    """Goes to an address. The page of a site or list reloads itself during a run, which can interrupt that."""
+    page.goto(url)
+    settle(page)
 
-    def arrives():
-        try:
-            return page.goto(url)
-        except Error as error:
-            if not re.search("interrupted by another navigation|net::ERR_ABORTED", error.message):
-                raise
-            return None
 
-    return wait_for(url, arrives)
+def settle(page):
+    """Waits until the page stands still. During a run it reloads itself, which can swallow a click or a navigation."""
+    # Playwright delivers events only while it is called.
+    wait_for("the last reload", lambda: page.wait_for_timeout(1) or not page.reloads)
 
 
 def choose_password(page):
@@ -338,6 +336,7 @@ def fill(page, texts):
 def press(page, name):
     with page.expect_navigation():
         page.get_by_role("button", name=name, exact=True).first.click()
+    settle(page)
 
 
 def follow(page, name):
@@ -350,7 +349,7 @@ def upload(page, label, name, content):
 
 
 def expect_price(page, url, price):
-    wait_for(price, lambda: visit(page, url) and price in page.locator("main").inner_text())
+    wait_for(price, lambda: visit(page, url) or price in page.locator("main").inner_text())
 
 
 if __name__ == "__main__":
