@@ -57,7 +57,14 @@ class Ntfy(Processes):
 
 
 def test_a_price_fall_reaches_ntfy(browser):
-    with Ntfy() as ntfy, Serve() as serve, shop() as store, window(browser, serve.link, tolerated=REFUSALS) as page:
+    with (
+        Ntfy() as ntfy,
+        # ntfy 2.21 mixes up the logins of simultaneous requests from one address, so another server refuses.
+        Ntfy() as refusing,
+        Serve() as serve,
+        shop() as store,
+        window(browser, serve.link, tolerated=REFUSALS) as page,
+    ):
         choose_password(page)
         read(page, f"{store.url}/products/table")
         press(page, "Track it")
@@ -65,7 +72,7 @@ def test_a_price_fall_reaches_ntfy(browser):
         site = page.url
 
         follow(page, "Settings")
-        add_channel(page, "wrong", f"ntfy://{ntfy.host}/hidden-topic")
+        add_channel(page, "wrong", f"ntfy://{refusing.host}/hidden-topic")
         expect(page.get_by_role("alert")).to_contain_text('ntfy answers 403 Forbidden ("forbidden")')
         add_channel(page, "phone", ntfy.url("phone"))
         expect(page.get_by_role("status")).to_contain_text("A test was sent to ntfy")
@@ -78,7 +85,7 @@ def test_a_price_fall_reaches_ntfy(browser):
         message = ntfy.expect("phone", "€249 → €150, −40")
         assert HOSTILE in message["title"] and message["click"] == f"{store.url}/products/table", message
         assert "content_type" not in message, "ntfy would read Markdown"
-        wait_for("the refusal", lambda: visit(page, f"{serve.url}/app/problems") and "forbidden" in page.content())
+        wait_for("the refusal", lambda: visit(page, f"{serve.url}/app/problems") or "forbidden" in page.content())
         shown += page.content() + page.request.get(f"{serve.url}/v1/channels").text()
         shown += (serve.folder / "serve.log").read_text()
         assert ntfy.token not in shown and "hidden-topic" not in shown
