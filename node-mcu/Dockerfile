@@ -22,7 +22,7 @@ RUN groupadd --gid 10001 symphony \
     && install -d -o symphony -g symphony -m 700 /var/lib/board
 COPY --from=build /out/bin/defmt-print /usr/local/bin/
 COPY --from=build /out/firmware /usr/local/lib/board/
-COPY node-mcu/run-container /usr/local/bin/
+COPY --chmod=755 node-mcu/run-container /usr/local/bin/
 USER 10001:10001
 WORKDIR /var/lib/board
 STOPSIGNAL SIGTERM

@@ -4,7 +4,7 @@ use proptest::prelude::*;
 
 use super::{known, *};
 
-const EXAMPLE: &str = include_str!("../../symphony.example.toml");
+const EXAMPLE: &str = include_str!("../../program/symphony.example.toml");
 
 fn load_text(text: &str) -> Result<Config, String> {
     let folder = tempfile::tempdir().unwrap();

@@ -11,8 +11,9 @@
 //! `sqlx::migrate!` would embed the folders by itself, but its macros build SQLite, PostgreSQL and TLS a second time,
 //! for the compiler.
 
+use sha2::{Digest as _, Sha384};
 use sqlx::{
-    SqlSafeStr as _,
+    AssertSqlSafe, SqlSafeStr as _,
     migrate::{Migration, MigrationType},
 };
 
@@ -71,7 +72,9 @@ const FILES: &[Files] = &[
 pub(crate) fn embedded(is_sqlite: bool) -> impl Iterator<Item = Migration> {
     FILES.iter().filter_map(move |&(name, sqlite, postgres)| {
         let (version, description) = name.split_once('_')?;
-        let statements = if is_sqlite { sqlite } else { postgres? }.into_sql_str();
+        // Git may have checked the file out with CRLF, which must not change its checksum.
+        let text = if is_sqlite { sqlite } else { postgres? }.replace("\r\n", "\n");
+        let statements = AssertSqlSafe(text).into_sql_str();
         Some(Migration::new(
             version.parse().ok()?,
             description.replace('_', " ").into(),
@@ -80,6 +83,13 @@ pub(crate) fn embedded(is_sqlite: bool) -> impl Iterator<Item = Migration> {
             false,
         ))
     })
+}
+
+/// Returns whether a checksum in a database is that of this migration.
+///
+/// Releases up to 0.2.1 noted the checksum of the text with CRLF if they were built from a checkout with such line ends.
+pub(crate) fn has_checksum(migration: &Migration, noted: &[u8]) -> bool {
+    *noted == *migration.checksum || *noted == *Sha384::digest(migration.sql.as_str().replace('\n', "\r\n"))
 }
 
 /// Returns the names of all tables that the migrations of PostgreSQL create or rename, and of those that note them.

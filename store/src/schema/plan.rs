@@ -38,7 +38,7 @@ impl Plan {
         let mut missing = Vec::new();
         for migration in embedded {
             match base.iter().chain(&additions).find(|applied| applied.version == migration.version) {
-                Some(applied) if applied.checksum == migration.checksum => {}
+                Some(applied) if migrations::has_checksum(&migration, &applied.checksum) => {}
                 Some(_) => return Err(MigrateError::VersionMismatch(migration.version).into()),
                 None => missing.push(migration),
             }

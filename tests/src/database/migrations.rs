@@ -2,7 +2,10 @@
 
 use std::{fs, path::Path};
 
-use sqlx::{AnyConnection, Connection as _, migrate::Migrator};
+use sqlx::{
+    AnyConnection, AssertSqlSafe, Connection as _, SqlSafeStr as _,
+    migrate::{Migration, Migrator},
+};
 use symphony_adapters::database::{Database, DatabaseError, ItemQuery, LedgerEntry};
 
 use symphony_model::change::ChangeKind;
@@ -19,6 +22,7 @@ promises![
     a_database_from_before_there_were_limits_is_brought_up_to_date,
     retention_starts_when_its_migration_came_to_an_existing_database,
     the_prices_in_the_inbox_become_changes_and_outlive_it,
+    a_database_of_a_build_with_crlf_opens_and_one_with_other_statements_does_not,
     release_0_1_finds_no_migration_that_it_does_not_know,
     a_failed_migration_leaves_the_database_of_the_earlier_release,
     what_a_later_release_has_added_is_ignored_and_what_it_has_changed_is_refused,
@@ -107,6 +111,19 @@ async fn the_prices_in_the_inbox_become_changes_and_outlive_it(url: String) {
     assert_eq!(changes, [(1, ChangeKind::New, 1, None), (2, changed, 3, Some(-2008)), (3, changed, 4, Some(-5000))]);
 }
 
+async fn a_database_of_a_build_with_crlf_opens_and_one_with_other_statements_does_not(url: String) {
+    let mut session = open_with_line_ends(RELEASE_0_1, &url, "\r\n").await;
+    let (database, token) = open_as_leader(&url).await;
+    database.store_items(&token, &[priced(4, "€99.50")]).await.unwrap();
+    assert_eq!(all(&database).await.len(), 1);
+    // That build can still open it, as during a rolling upgrade.
+    open_with_line_ends(RELEASE_0_1, &url, "\r\n").await;
+
+    let other = "UPDATE _sqlx_migrations SET checksum = (SELECT checksum FROM _sqlx_migrations WHERE version = 1)";
+    execute(&mut session, other).await.unwrap();
+    assert!(matches!(Database::open(&url).await, Err(DatabaseError::Invalid(_))));
+}
+
 async fn release_0_1_finds_no_migration_that_it_does_not_know(url: String) {
     let (database, _) = open_as_leader(&url).await;
     assert_eq!(database.retention_start_ms().await.unwrap(), None, "a new database has no older data");
@@ -139,10 +156,19 @@ async fn what_a_later_release_has_added_is_ignored_and_what_it_has_changed_is_re
 
 /// Opens the database as a release whose last migration is `last`. Panics if that release would refuse it.
 async fn open_as(last: i64, url: &str) -> AnyConnection {
+    open_with_line_ends(last, url, "\n").await
+}
+
+/// The same for a release that was built from files with these line ends.
+async fn open_with_line_ends(last: i64, url: &str, line_end: &str) -> AnyConnection {
     let kind = if is_sqlite(url) { "sqlite" } else { "postgres" };
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../store/migrations").join(kind);
     let all = Migrator::new(folder).await.unwrap();
-    let known = all.iter().filter(|migration| migration.version <= last).cloned().collect();
+    let checked_out = |migration: &Migration| {
+        let sql = AssertSqlSafe(migration.sql.as_str().replace('\n', line_end)).into_sql_str();
+        Migration::new(migration.version, migration.description.clone(), migration.migration_type, sql, migration.no_tx)
+    };
+    let known = all.iter().filter(|migration| migration.version <= last).map(checked_out).collect();
     if let Some(path) = url.strip_prefix("sqlite:").map(Path::new).filter(|path| !path.exists()) {
         fs::create_dir_all(path.parent().unwrap()).unwrap();
         fs::File::create(path).unwrap();
