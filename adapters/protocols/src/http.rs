@@ -12,6 +12,7 @@ pub mod problem;
 pub mod proxy;
 pub mod server;
 pub mod target;
+mod to_https;
 
 pub use bearer::{Bearer, BearerError, require_token, require_token_to_change};
 pub use client::ClientError;

@@ -10,7 +10,7 @@ use symphony_adapters::{
     database::Database,
     ftp::{FtpClient, FtpSettings, Security},
     ftp_server::FtpServer,
-    http::{Health, Listener, WebClient, operations, serve},
+    http::{ClientError, Health, Listener, WebClient, operations, serve},
     smtp::{MailSettings, Mailer, OutgoingMail},
     tls::Tls,
 };
@@ -192,16 +192,35 @@ async fn https() {
     let port = start(trusted.nameless()).await;
     let answer = Visitor::trusting(&trusted.ca()).get(&format!("https://localhost:{port}/healthz")).await;
     assert_eq!(answer.text().await.unwrap(), "alive\n");
-    assert!(
-        Visitor::new().try_get(&format!("http://localhost:{port}/healthz")).await.is_none(),
-        "nothing in plain text"
-    );
+    assert_plain_http_leads_to_https(port).await;
     let (localhost, address) = (format!("https://localhost:{port}"), format!("https://127.0.0.1:{port}"));
     assert_wrong_name(&attempt(address, trusted.client()).await.unwrap_err());
     assert_wrong_authority(&attempt(localhost, stranger.client()).await.unwrap_err());
     let port = start(trusted.expired()).await;
     assert_expired(&attempt(format!("https://localhost:{port}"), trusted.client()).await.unwrap_err());
     stop.cancel();
+}
+
+/// Browsers are redirected. Health checks and programs fail, and nothing is served in plain text.
+async fn assert_plain_http_leads_to_https(port: u16) {
+    let plain = format!("http://localhost:{port}");
+    let visitor = Visitor::new();
+    let answer = visitor.get(&format!("{plain}/app/?site=a%20b")).await;
+    assert_eq!(answer.status(), 307);
+    assert_eq!(answer.headers()["location"], format!("https://localhost:{port}/app/?site=a%20b"));
+
+    for request in [
+        visitor.client().get(format!("{plain}/healthz")),
+        visitor.client().get(format!("{plain}/leader")),
+        visitor.client().get(format!("{plain}/v1/items")).bearer_auth("a-token"),
+        visitor.client().post(format!("{plain}/v1/items")),
+    ] {
+        assert_eq!(request.send().await.unwrap().status(), 421);
+    }
+
+    // A manager must not give its items up because of a wrong URL.
+    let error = WebClient::anonymous().unwrap().leader(&plain).await.unwrap_err();
+    assert!(matches!(&error, ClientError::Unavailable(reason) if reason.contains("https://")), "{error}");
 }
 
 async fn own_file_server() {

@@ -3,12 +3,19 @@
 use std::{error::Error, iter};
 
 use futures_util::future::BoxFuture;
-use reqwest::{Client, ClientBuilder, RequestBuilder, Response, StatusCode, header::CONTENT_TYPE};
+use reqwest::{
+    Client, ClientBuilder, RequestBuilder, Response, StatusCode,
+    header::{CONTENT_TYPE, LOCATION},
+};
 use rustls::ClientConfig;
 use serde::de::DeserializeOwned;
 use symphony_model::api::LeaderInfo;
+use url::Url;
 
-use super::problem::{self, Problem};
+use super::{
+    problem::{self, Problem},
+    to_https,
+};
 use crate::tls::{self, Refusal, Tls};
 
 /// Largest response, in bytes. The results of a full batch take far less.
@@ -76,7 +83,24 @@ pub fn default_tls() -> Result<Tls, ClientError> {
 /// Sends a request.
 // The futures that every request awaits are boxed, or the compiler would generate their code again for each caller.
 pub fn send(request: RequestBuilder) -> BoxFuture<'static, Result<Response, ClientError>> {
-    Box::pin(async { request.send().await.map_err(|error| unavailable(&error)) })
+    Box::pin(async {
+        let response = request.send().await.map_err(|error| unavailable(&error))?;
+        if wants_https(&response) {
+            return Err(ClientError::Unavailable(to_https::ADVICE.to_owned()));
+        }
+        Ok(response)
+    })
+}
+
+/// Returns whether a server has answered plain HTTP with the URL of the same port for HTTPS.
+pub(super) fn wants_https(response: &Response) -> bool {
+    let asked = response.url();
+    let location = response.headers().get(LOCATION).and_then(|value| Url::parse(value.to_str().ok()?).ok());
+    location.is_some_and(|location| {
+        let is_same_port =
+            location.host() == asked.host() && location.port_or_known_default() == asked.port_or_known_default();
+        is_same_port && asked.scheme() == "http" && location.scheme() == "https"
+    })
 }
 
 /// Returns a successful response, and converts others to the error that tells what to do next.

@@ -233,6 +233,13 @@ impl TrackedStream {
         Self { tcp, activity }
     }
 
+    /// Waits for the next byte, and leaves it unread. Returns none if the client has closed the connection.
+    pub(super) async fn peek(&self) -> io::Result<Option<u8>> {
+        let mut byte = 0;
+        let len = self.tcp.peek(std::slice::from_mut(&mut byte)).await?;
+        Ok((len > 0).then_some(byte))
+    }
+
     /// Records whether a write has to wait for the client.
     fn written(&self, polled: Poll<io::Result<usize>>) -> Poll<io::Result<usize>> {
         self.activity.sent(polled.is_pending());

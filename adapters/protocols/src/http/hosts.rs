@@ -20,7 +20,8 @@ use super::{Bearer, Problem};
 use crate::tls::Identity;
 
 /// Paths of health checks and metrics.
-const PROBES: [&str; 7] = ["/healthz", "/readyz", "/metrics", "/leader", "/leader/events", "/follower", "/v1/election"];
+pub(super) const PROBES: [&str; 7] =
+    ["/healthz", "/readyz", "/metrics", "/leader", "/leader/events", "/follower", "/v1/election"];
 
 /// Refuses requests for hosts that are not ours.
 pub(super) async fn check(State(hosts): State<Hosts>, request: Request, next: Next) -> Response {
@@ -95,7 +96,7 @@ impl Hosts {
 }
 
 /// Returns the host in the headers of a request. Refuses several hosts, and one that is empty or invalid.
-fn host(headers: &HeaderMap) -> Result<Option<Authority>, Problem> {
+pub(super) fn host(headers: &HeaderMap) -> Result<Option<Authority>, Problem> {
     let mut hosts = headers.get_all(header::HOST).iter();
     let Some(host) = hosts.next() else { return Ok(None) };
     let host = Authority::try_from(host.as_bytes()).ok().filter(|host| !host.as_str().contains('@'));

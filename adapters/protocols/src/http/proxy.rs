@@ -110,6 +110,9 @@ impl Proxy {
                 ProxyError::Unreachable(tls::describe(&error))
             }
         })?;
+        if client::wants_https(&answer) {
+            return Err(ProxyError::Unreachable(super::to_https::ADVICE.to_owned()));
+        }
 
         let mut response = Response::new(Body::empty());
         *response.status_mut() = answer.status();

@@ -43,7 +43,7 @@ use super::{
     health::Health,
     hosts::{self, Hosts},
     listener::Listener,
-    metrics, problem,
+    metrics, problem, to_https,
 };
 
 /// Largest body of a request, in bytes: a file of 64 MiB and its form. Most routes have a lower limit.
@@ -92,7 +92,7 @@ pub fn operations(health: &Health) -> Router {
 }
 
 /// Serves requests until `shutdown`, and then waits up to ten seconds for running ones. If the listener has a
-/// certificate, serves HTTPS only.
+/// certificate, serves HTTPS only, and redirects plain HTTP there.
 ///
 /// Errors without a body or in plain text are sent as a [`problem::Problem`].
 ///
@@ -180,11 +180,14 @@ async fn serve_client(
     let serving = async {
         match tls {
             None => serve_connection(stream, remote, &activity, service, shutdown).await,
-            Some(tls) => {
-                if let Some(stream) = shake_hands(&tls, stream, remote, &shutdown).await {
-                    serve_connection(stream, remote, &activity, service, shutdown).await;
+            Some(tls) => match shake_hands(&tls, stream, remote, &shutdown).await {
+                Some(Accepted::Tls(stream)) => serve_connection(stream, remote, &activity, service, shutdown).await,
+                Some(Accepted::Plain(stream)) => {
+                    let redirect = TowerToHyperService::new(to_https::router());
+                    serve_connection(stream, remote, &activity, redirect, shutdown).await;
                 }
-            }
+                None => {}
+            },
         }
     };
     if !activity.run(serving).await {
@@ -192,14 +195,26 @@ async fn serve_client(
     }
 }
 
-/// Performs the TLS handshake. Returns none if it fails or takes too long, or on `shutdown`.
+/// A connection to a port for HTTPS.
+enum Accepted {
+    Tls(Box<TlsStream<TrackedStream>>),
+    Plain(TrackedStream),
+}
+
+/// Performs the TLS handshake, unless the client sends plain HTTP. Returns none if it fails or takes too long, or on
+/// `shutdown`.
 async fn shake_hands(
     tls: &TlsAcceptor,
     stream: TrackedStream,
     remote: SocketAddr,
     shutdown: &CancellationToken,
-) -> Option<TlsStream<TrackedStream>> {
-    let handshake = timeout(HANDSHAKE_TIMEOUT, tls.accept(stream));
+) -> Option<Accepted> {
+    let handshake = timeout(HANDSHAKE_TIMEOUT, async {
+        if stream.peek().await?.is_some_and(to_https::is_plain) {
+            return Ok(Accepted::Plain(stream));
+        }
+        tls.accept(stream).await.map(|stream| Accepted::Tls(Box::new(stream)))
+    });
     match shutdown.run_until_cancelled(handshake).await? {
         Ok(Ok(stream)) => Some(stream),
         Ok(Err(error)) => {
