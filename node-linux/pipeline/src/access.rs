@@ -1,7 +1,7 @@
 //! Decides who gets in. Web nodes and managers put all their routes behind this gate.
 //!
 //! The routes know two proofs: `api.token`, and the cookie of a session. The gate exchanges the token of a program for
-//! the first. With `api.private`, it also drops a cookie whose login has ended, and refuses requests without a proof.
+//! the first. It drops a cookie whose login has ended. With `api.private`, it also refuses requests without a proof.
 
 mod base_path;
 pub(crate) mod password;
@@ -70,6 +70,11 @@ pub async fn reset_password(database: &Store) -> Result<String, DatabaseError> {
     Ok(format!("/app/password?code={code}"))
 }
 
+/// Returns the token with which managers ask scrapers for previews. It does not reveal the API token.
+pub(crate) fn preview_token(api_token: &Bearer) -> String {
+    api_token.sign("previews")
+}
+
 /// Returns 128 random bits in hexadecimal.
 pub fn random_secret() -> io::Result<String> {
     let mut bytes = [0; 16];
@@ -85,6 +90,9 @@ async fn admit(State(gate): State<Gate>, mut request: Request, next: Next) -> Re
         if !is_logged_in && !gate.bearer.admits(request.headers()) && !OPEN_PATHS.contains(&path.as_str()) {
             return Ok(refuse(&request));
         }
+    } else if Session::all(&gate.bearer, request.headers()).any(|session| session.is_revocable) {
+        // Without the database, the request goes on without its cookie: everybody may read.
+        let _ = gate.check_login(request.headers_mut()).await;
     }
     Ok(next.run(request).await)
 }

@@ -2,7 +2,8 @@
 //!
 //! The cookie holds the end of the session, signed with the API token. Nodes store nothing, so a session survives a
 //! change of leaders, and a new token ends all sessions. Each form carries a second signature, which other sites cannot
-//! read. A private server also notes each session in the database, so that logging out ends it.
+//! read. A private server also notes each session in the database, so that logging out ends it. A public one does so
+//! for a login with the password, and marks that cookie as revocable.
 
 use std::time::Duration;
 
@@ -12,16 +13,22 @@ use symphony_protocols::{http::Bearer, unix_time::now_ms};
 
 pub(crate) const COOKIE_PREFIX: &str = "symphony_session=";
 
+/// The start of a revocable cookie's value. It is signed too.
+const REVOCABLE: &str = "r";
+
 /// The session of an operator.
 pub(crate) struct Session<'a> {
     bearer: &'a Bearer,
     ends_at_ms: i64,
+    /// Whether it counts only while the database has it, even on a public server.
+    pub(crate) is_revocable: bool,
 }
 
 impl<'a> Session<'a> {
     /// Begins a session. The caller must have checked the password or the API token.
-    pub(crate) fn begin(bearer: &'a Bearer, lifetime: Duration) -> Self {
-        Self { bearer, ends_at_ms: now_ms().saturating_add(lifetime.as_millis().try_into().unwrap_or(i64::MAX)) }
+    pub(crate) fn begin(bearer: &'a Bearer, lifetime: Duration, is_revocable: bool) -> Self {
+        let ends_at_ms = now_ms().saturating_add(lifetime.as_millis().try_into().unwrap_or(i64::MAX));
+        Self { bearer, ends_at_ms, is_revocable }
     }
 
     /// Returns the session of a request, if its cookie is authentic and has not expired.
@@ -33,8 +40,9 @@ impl<'a> Session<'a> {
     pub(crate) fn all(bearer: &'a Bearer, headers: &HeaderMap) -> impl Iterator<Item = Self> {
         let lines = headers.get_all(header::COOKIE).iter().filter_map(|line| line.to_str().ok());
         lines.flat_map(|line| line.split(';')).filter_map(move |cookie| {
-            let (ends_at_ms, signature) = cookie.trim().strip_prefix(COOKIE_PREFIX)?.split_once('.')?;
-            let session = Self { bearer, ends_at_ms: ends_at_ms.parse().ok()? };
+            let (id, signature) = cookie.trim().strip_prefix(COOKIE_PREFIX)?.split_once('.')?;
+            let ends_at_ms = id.strip_prefix(REVOCABLE).unwrap_or(id).parse().ok()?;
+            let session = Self { bearer, ends_at_ms, is_revocable: id.starts_with(REVOCABLE) };
             let is_valid = bearer.verify(&session.claim("session"), signature) && now_ms() < session.ends_at_ms;
             is_valid.then_some(session)
         })
@@ -53,7 +61,7 @@ impl<'a> Session<'a> {
 
     /// Returns the signed value of the cookie.
     pub(crate) fn cookie_value(&self) -> String {
-        format!("{}.{}", self.ends_at_ms, self.bearer.sign(&self.claim("session")))
+        format!("{}.{}", self.id(), self.bearer.sign(&self.claim("session")))
     }
 
     /// Returns the hidden field that each form needs for [`Self::check`].
@@ -62,6 +70,11 @@ impl<'a> Session<'a> {
     }
 
     fn claim(&self, purpose: &str) -> String {
-        format!("{purpose} {}", self.ends_at_ms)
+        format!("{purpose} {}", self.id())
+    }
+
+    fn id(&self) -> String {
+        let mark = if self.is_revocable { REVOCABLE } else { "" };
+        format!("{mark}{}", self.ends_at_ms)
     }
 }

@@ -4,12 +4,13 @@ mod backup;
 
 use std::{
     fs, io,
+    net::SocketAddr,
     path::{Path, PathBuf},
     process::ExitCode,
 };
 
 use clap::Subcommand;
-use symphony_config::{Config, Setting, Sources};
+use symphony_config::{Config, RouteMode, Setting, Sources};
 use symphony_pipeline::access;
 use symphony_protocols::{secret::create_private_files, tls::TlsError};
 use symphony_store::{DatabaseError, Store};
@@ -117,12 +118,18 @@ async fn reset_password(config: &Config, folder: &Path) -> Result<String, DataEr
     let link = access::reset_password(&database).await;
     database.close().await;
     let url = config.web.public_url.clone().or_else(|| fs::read_to_string(folder.join(ADDRESS_FILE)).ok());
-    let url = url.unwrap_or_else(|| config.local_url(config.web.listen));
+    let url = url.unwrap_or_else(|| config.local_url(address_of_pages(config)));
     Ok(format!(
-        "The password is deleted, and all logins have ended. Choose a new one with this link, which works once:\n\n  {}{}\n\n",
+        "The password is deleted, and its logins have ended. Choose a new one with this link, which works once:\n\n  {}{}\n\n",
         url.trim_end_matches('/'),
         link?
     ))
+}
+
+/// Returns the address at which users reach the pages on this machine: that of the manager, or else that of the web node.
+fn address_of_pages(config: &Config) -> SocketAddr {
+    let is_manager = !config.manager.web.is_empty() && config.web.url.is_none();
+    if is_manager || config.manager.route == RouteMode::Proxy { config.manager.listen } else { config.web.listen }
 }
 
 async fn move_to_postgres(config: &Config, folder: &Path) -> Result<String, DataError> {

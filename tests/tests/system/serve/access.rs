@@ -13,6 +13,7 @@ pub(super) fn trials() -> Vec<Trial> {
     vec![
         trial("serve::only_health_checks_are_open", &[], || block_on(only_health_checks_are_open())),
         trial("serve::a_login_lasts_until_it_is_ended", &[], || block_on(a_login_lasts_until_it_is_ended())),
+        trial("serve::a_public_server_has_a_password_too", &[], || block_on(a_public_server_has_a_password_too())),
         trial("serve::wrong_guesses_are_slowed_down", &[], || block_on(wrong_guesses_are_slowed_down())),
         trial("serve::a_token_works_until_it_is_revoked", &[], || block_on(a_token_works_until_it_is_revoked())),
     ]
@@ -88,6 +89,27 @@ async fn a_login_lasts_until_it_is_ended() {
     run(folder.path(), &["backup", "saved"]).unwrap();
     let saved = String::from_utf8_lossy(&fs::read(folder.path().join("saved")).unwrap()).into_owned();
     assert!(saved.contains("$argon2id$") && !saved.contains("the next password"));
+}
+
+async fn a_public_server_has_a_password_too() {
+    let folder = tempfile::tempdir().unwrap();
+    let serve = Serve::start(folder.path(), &["--set", "api.private=false"]);
+    let opens = async |path: &str, cookie: &str| {
+        serve.request(Method::GET, path).header("cookie", cookie).send().await.unwrap().status() == 200
+    };
+    assert_eq!(serve.log_in(PASSWORD).await.status(), 403);
+
+    let printed = run(folder.path(), &["password"]).unwrap();
+    let by_link = cookie(&serve.choose_password(&printed, PASSWORD).await);
+    let by_password = cookie(&serve.log_in(PASSWORD).await);
+    assert_eq!(serve.log_in("a guess").await.status(), 403);
+    assert!(opens("/app/settings", &by_link).await && opens("/app/settings", &by_password).await);
+
+    run(folder.path(), &["password"]).unwrap();
+    for ended in [&by_link, &by_password, &by_password.replace("=r", "=")] {
+        assert!(!opens("/app/settings", ended).await, "{ended}");
+        assert!(opens("/app/changes", ended).await);
+    }
 }
 
 async fn wrong_guesses_are_slowed_down() {

@@ -1,8 +1,11 @@
 //! The login, the link that sets the password, and the logout.
 //!
-//! The API token always logs in. A private server also has a password.
+//! The API token always logs in. So does the password, once a user has chosen one.
 
-use std::{net::SocketAddr, time::Duration};
+use std::{
+    net::{IpAddr, SocketAddr},
+    time::Duration,
+};
 
 use axum::{
     Extension, Form,
@@ -27,10 +30,10 @@ use crate::{
         session::{COOKIE_PREFIX, Session},
     },
     preferences::General,
-    web::failure,
+    web::{WebState, failure},
 };
 
-/// Lifetime of a session; of one that the database can end.
+/// Lifetime of a session on a public server, and on a private one.
 const LIFETIME: Duration = Duration::from_secs(8 * 3600);
 const PRIVATE_LIFETIME: Duration = Duration::from_secs(30 * 24 * 3600);
 
@@ -38,6 +41,15 @@ const PRIVATE_LIFETIME: Duration = Duration::from_secs(30 * 24 * 3600);
 const DEFAULT_PAGE: &str = "/app/problems";
 
 const FORGOTTEN: &str = "On the server, `symphony password` prints a link that sets a new password.";
+const CLUSTER_HINT: &str = "To choose a password, run `symphony password` on a manager, and open the link that it prints. With \
+                            Docker Compose: `docker compose exec manager symphony password`. The secret `api.token` logs in, too.";
+
+/// What a user has logged in with.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Proof {
+    ApiToken,
+    Password,
+}
 
 #[derive(Deserialize)]
 pub(super) struct LoginQuery {
@@ -64,12 +76,14 @@ pub(super) async fn page(
 /// Returns the form. It leads to the page `next`.
 pub(super) fn form(console: &Console, next: Option<&str>) -> Markup {
     let is_private = console.web.config.api.private;
-    let hint = match (is_private, &console.dev) {
-        (true, _) => FORGOTTEN,
-        (false, Some(_)) => "The token is in the file `api.token` of the data folder, by default `symphony-data`.",
-        (false, None) => "The token is `api.token` in the configuration of web nodes and managers.",
+    let hint = match &console.dev {
+        Some(_) if !is_private => {
+            "The token is in the file `api.token` of the data folder, by default `symphony-data`."
+        }
+        None if !console.web.is_standalone => CLUSTER_HINT,
+        _ => FORGOTTEN,
     };
-    let (name, label) = if is_private { ("password", "Password") } else { ("token", "API token") };
+    let (name, label) = if is_private { ("password", "Password") } else { ("token", "Password or API token") };
     html! {
         form.search method="post" action="/app/login" {
             @if let Some(next) = next { input type="hidden" name="next" value=(next); }
@@ -99,13 +113,8 @@ pub(super) async fn log_in(
 ) -> Response {
     let (web, next) = (&console.web, next_page(&console, form.next.as_deref()));
     let begun = async {
-        if web.config.api.private && !web.bearer.is_token(form.token.trim()) {
-            web.passwords.check(&web.database, client.map(|client| client.ip()), &form.token).await?;
-        } else if !web.bearer.is_token(form.token.trim()) {
-            metrics::counter!("symphony_unauthorized_requests_total").increment(1);
-            return Err(Problem::new(StatusCode::FORBIDDEN).with_detail("this is not the API token"));
-        }
-        begin(&console, &headers, next).await
+        let proof = check_secret(web, client.map(|client| client.ip()), &form.token).await?;
+        begin(&console, &headers, proof, next).await
     };
     match begun.await {
         Ok(response) => response,
@@ -149,7 +158,7 @@ pub(super) async fn set_password(
         {
             web.general.send_replace(general);
         }
-        begin(&console, &headers, "/app/").await
+        begin(&console, &headers, Proof::Password, "/app/").await
     };
     begun.await.unwrap_or_else(|problem| render_invitation(&console, &form, Some(&problem)).refused(&problem))
 }
@@ -167,7 +176,7 @@ pub(super) async fn log_out(
 ) -> Result<Response, Page> {
     authorize(&console, &headers, &form.csrf).await?;
     let web = &console.web;
-    if let Some(session) = Session::of(&web.bearer, &headers).filter(|_| web.config.api.private) {
+    if let Some(session) = Session::of(&web.bearer, &headers).filter(|it| web.config.api.private || it.is_revocable) {
         let ended = web.database.remove_login(&session.cookie_value()).await;
         ended.map_err(|error| Page::database_error(&Frame::without_menu(), &error))?;
     }
@@ -192,20 +201,36 @@ fn next_page<'a>(console: &Console, next: Option<&'a str>) -> &'a str {
     own_page(next.or(console.web.config.api.private.then_some("/app/")))
 }
 
+/// Accepts the API token or the password.
+async fn check_secret(web: &WebState, client: Option<IpAddr>, secret: &str) -> Result<Proof, Problem> {
+    if web.bearer.is_token(secret.trim()) {
+        return Ok(Proof::ApiToken);
+    }
+    if !web.config.api.private && matches!(web.database.password_hash().await, Ok(None)) {
+        metrics::counter!("symphony_unauthorized_requests_total").increment(1);
+        let detail = "this is not the API token, and no password is set";
+        return Err(Problem::new(StatusCode::FORBIDDEN).with_detail(detail));
+    }
+    web.passwords.check(&web.database, client, secret).await?;
+    Ok(Proof::Password)
+}
+
 async fn check_invitation(console: &Console, code: &str) -> Result<(), Problem> {
     let is_valid = console.web.database.is_credential(CredentialKind::Invitation, code).await;
-    match is_valid.map_err(|error| failure::of_read(&error))? && console.web.config.api.private {
+    match is_valid.map_err(|error| failure::of_read(&error))? {
         true => Ok(()),
         false => Err(Problem::new(StatusCode::FORBIDDEN).with_detail("this link was used already, or is out of date")),
     }
 }
 
 /// Begins a session, and leads to the page `next`.
-async fn begin(console: &Console, headers: &HeaderMap, next: &str) -> Result<Response, Problem> {
+async fn begin(console: &Console, headers: &HeaderMap, proof: Proof, next: &str) -> Result<Response, Problem> {
     let web = &console.web;
     let lifetime = if web.config.api.private { PRIVATE_LIFETIME } else { LIFETIME };
-    let value = Session::begin(&web.bearer, lifetime).cookie_value();
-    if web.config.api.private {
+    // A private server asks the database about every cookie, so these need no mark.
+    let is_revocable = proof == Proof::Password && !web.config.api.private;
+    let value = Session::begin(&web.bearer, lifetime, is_revocable).cookie_value();
+    if web.config.api.private || is_revocable {
         web.database.add_login(&value, lifetime).await.map_err(|error| failure::of_read(&error))?;
     }
     Ok(set_cookie(console, headers, &value, lifetime, next))
@@ -226,6 +251,10 @@ async fn render(console: &Console, next: &str, refusal: Option<&str>) -> Page {
 
 fn render_invitation(console: &Console, typed: &Invitation, refusal: Option<&Problem>) -> Page {
     let is_first = *console.web.general.borrow() == General::default();
+    let protection = match console.web.config.api.private {
+        true => "It protects all pages.",
+        false => "It protects all changes. Everybody who reaches this server can still read.",
+    };
     let main = html! {
         div.heading { h1 { "Choose a password" } }
         (form::refusal(refusal, &[]))
@@ -236,7 +265,7 @@ fn render_invitation(console: &Console, typed: &Invitation, refusal: Option<&Pro
                     label for="password" { "Password" }
                     input #password type="password" name="password" required minlength=(PASSWORD_LEN_MIN)
                         autocomplete="new-password" aria-describedby="hint";
-                    p.hint #hint { "At least " (PASSWORD_LEN_MIN) " characters. It protects all pages." }
+                    p.hint #hint { "At least " (PASSWORD_LEN_MIN) " characters. " (protection) }
                 }
                 @if is_first { (time::zone_choice(&typed.time_zone.clone().unwrap_or_else(time::system_zone))) }
             }

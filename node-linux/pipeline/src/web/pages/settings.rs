@@ -223,13 +223,15 @@ async fn show(operator: &Operator, sent: Option<(Part, &Typed, Result<Markup, Pr
         (form::inputs(&PASSWORD, &typed(Part::Password, &Value::Null, &PASSWORD)))
         div.toolbar { button name="action" value="password" { "Change it, and log out everywhere" } }
     };
+    let web = &operator.console.web;
+    let has_password = web.config.api.private || matches!(web.database.password_hash().await, Ok(Some(_)));
     let main = html! {
         div.heading { h1 { "Settings" } form method="post" action="/app/logout" { (operator.csrf) button.small { "Log out" } } }
         (section(Part::Channels, "channels", "Channels", &channels::INPUTS, channels_form))
         (section(Part::Mail, "mail", "Mail", &MAIL, mail_form))
         (section(Part::General, "general", "Times and links", &GENERAL, general_form))
         (section(Part::Tokens, "tokens", "Tokens for programs", &TOKEN, tokens_form))
-        @if operator.console.web.config.api.private { (section(Part::Password, "login", "Password", &PASSWORD, password_form)) }
+        @if has_password { (section(Part::Password, "login", "Password", &PASSWORD, password_form)) }
     };
     operator.page(Section::Settings, "Settings", main, refusal).await
 }
