@@ -6,6 +6,7 @@ mod definitions;
 mod download;
 mod json;
 mod members;
+mod preview;
 mod work;
 
 use std::time::Duration;

@@ -10,7 +10,14 @@ mod path;
 mod ports;
 mod session;
 
-use std::{io, net::SocketAddr, ops::RangeInclusive, path::PathBuf, sync::Arc, time::Duration};
+use std::{
+    io,
+    net::{Ipv4Addr, SocketAddr},
+    ops::RangeInclusive,
+    path::PathBuf,
+    sync::Arc,
+    time::Duration,
+};
 
 use futures_util::future::BoxFuture;
 use rustls::{ServerConfig, server::ServerSessionMemoryCache};
@@ -110,6 +117,8 @@ struct ServerContext {
     folder: Arc<Folder>,
     account: Account,
     passive_ports: PassivePorts,
+    /// The address in replies to PASV, if it is not that of the control connection.
+    passive_address: Option<Ipv4Addr>,
     idle_timeout: Duration,
     tls: Option<Acceptors>,
     guests: Arc<Guests>,
@@ -155,6 +164,7 @@ impl FtpServer {
             account: Account::new(&user, &password),
             passive_ports,
             idle_timeout,
+            passive_address: None,
             tls: None,
             guests: Arc::default(),
             logins: Arc::new(Semaphore::new(SESSIONS_MAX)),
@@ -166,6 +176,13 @@ impl FtpServer {
     #[must_use]
     pub fn with_identity(mut self, identity: Option<Identity>) -> Self {
         self.server.tls = identity.map(|identity| Acceptors::new(&identity));
+        self
+    }
+
+    /// Sets the address in replies to PASV, for a server behind NAT or in a container with published ports.
+    #[must_use]
+    pub fn with_passive_address(mut self, address: Option<Ipv4Addr>) -> Self {
+        self.server.passive_address = address;
         self
     }
 

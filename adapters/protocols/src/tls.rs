@@ -3,6 +3,7 @@
 mod expiry;
 mod identity;
 mod refusal;
+mod system;
 
 use std::{
     path::{Path, PathBuf},
@@ -20,6 +21,7 @@ pub use self::{
     expiry::Expiry,
     identity::Identity,
     refusal::{Refusal, describe},
+    system::system_authorities,
 };
 
 /// Makes *ring* the cryptography provider of this process. Call it first in `main`. Repeated calls are harmless.
@@ -95,6 +97,9 @@ pub enum TlsError {
 pub struct Tls {
     client: Arc<ClientConfig>,
     authorities: Option<Authorities>,
+    /// Whether Mozilla's list and the system's authorities are trusted beside the configured ones.
+    #[cfg_attr(not(feature = "smtp"), expect(dead_code, reason = "only STARTTLS cannot use `client`"))]
+    pub(crate) adds_public_authorities: bool,
     identity: Option<Identity>,
 }
 
@@ -116,11 +121,15 @@ impl Tls {
             Some(authorities) => authorities.store()?,
             None => RootCertStore { roots: webpki_roots::TLS_SERVER_ROOTS.to_vec() },
         };
-        let builder = ClientConfig::builder_with_provider(Arc::new(ring::default_provider()))
-            .with_safe_default_protocol_versions()
-            .map_err(TlsError::Versions)?;
-        let client = Arc::new(builder.with_root_certificates(roots).with_no_client_auth());
-        Ok(Self { client, authorities, identity: None })
+        Ok(Self { client: client_config(roots)?, authorities, adds_public_authorities: false, identity: None })
+    }
+
+    /// Returns settings that also trust Mozilla's list and the system's authorities. They are for a server outside the
+    /// cluster, such as that of a mail provider.
+    pub fn with_public_authorities(&self) -> Result<Self, TlsError> {
+        let mut roots = RootCertStore { roots: webpki_roots::TLS_SERVER_ROOTS.to_vec() };
+        roots.add_parsable_certificates(self.authorities().iter().chain(system_authorities()).cloned());
+        Ok(Self { client: client_config(roots)?, adds_public_authorities: true, ..self.clone() })
     }
 
     /// Sets the certificate of this process, for clients that connect to it.
@@ -152,6 +161,13 @@ impl Tls {
     pub fn authorities(&self) -> &[CertificateDer<'static>] {
         self.authorities.as_ref().map_or(&[], |authorities| &authorities.certificates)
     }
+}
+
+fn client_config(roots: RootCertStore) -> Result<Arc<ClientConfig>, TlsError> {
+    let builder = ClientConfig::builder_with_provider(Arc::new(ring::default_provider()))
+        .with_safe_default_protocol_versions()
+        .map_err(TlsError::Versions)?;
+    Ok(Arc::new(builder.with_root_certificates(roots).with_no_client_auth()))
 }
 
 impl Authorities {
@@ -239,6 +255,13 @@ mod tests {
             &trusting(&rcgen::generate_simple_self_signed(["ca".into()]).unwrap().cert.pem()).unwrap(),
         );
         assert_eq!(refusal, CertificateError::UnknownIssuer.into());
+    }
+
+    #[test]
+    fn public_authorities_can_be_added_to_a_file() {
+        let own = trusting(&rcgen::generate_simple_self_signed(["ca".into()]).unwrap().cert.pem()).unwrap();
+        let refusal = refusal_of_a_false_signature(&own.with_public_authorities().unwrap());
+        assert_eq!(refusal, CertificateError::BadSignature.into());
     }
 
     #[test]

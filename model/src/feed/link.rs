@@ -5,6 +5,7 @@ use std::{collections::BTreeMap, time::Duration};
 use serde::{Deserialize, Serialize};
 
 use super::FeedSettings;
+use crate::steering::work::Reach;
 
 /// The start of the path of a fetched file. A path from the FTP server starts with `/`.
 const PATH_PREFIX: &str = "url:";
@@ -37,6 +38,17 @@ pub struct ListLink {
     pub private_network: bool,
     /// Whether private addresses are refused, even in `url`.
     pub is_public_only: bool,
+    /// The exceptions to that.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub private_hosts: Vec<String>,
+}
+
+impl ListLink {
+    /// Limits a link from the API to the addresses that it may reach.
+    #[must_use]
+    pub fn limited_to(self, reach: &Reach) -> Self {
+        Self { is_public_only: !reach.private_network, private_hosts: reach.private_hosts.clone(), ..self }
+    }
 }
 
 /// The validators of the last answer (RFC 9110, 8.8). The database stores them as JSON.

@@ -5,6 +5,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::item::{Item, Money};
 
+/// The path at which web nodes, managers and scrapers take the settings of a site, and answer with its preview.
+pub const SITE_PREVIEW_PATH: &str = "/v1/previews/site";
+
 /// What the first pages of a site yield.
 #[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]

@@ -157,8 +157,21 @@ pub struct Orders {
     pub start: Vec<Grant>,
     /// Time until there may be more work, if known.
     pub next_in_ms: Option<u64>,
-    /// Whether sites from the API may reach private addresses.
+    /// The private addresses that sites from the API may reach.
+    #[serde(flatten)]
+    pub reach: Reach,
+    /// The token with which managers ask scrapers for previews. It opens nothing else.
+    pub preview_token: Option<String>,
+}
+
+/// The private addresses that sites and feeds from the API may reach.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Reach {
+    /// Whether they may reach all.
     pub private_network: bool,
+    /// The hosts that they may reach in any case.
+    #[serde(default)]
+    pub private_hosts: Vec<String>,
 }
 
 /// A run that is given to a scraper.

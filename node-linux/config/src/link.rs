@@ -19,6 +19,7 @@ pub fn list_link(feed: &FeedSettings) -> Option<ListLink> {
         headers: feed.headers.iter().map(|(name, value)| (name.clone(), exposed(value))).collect(),
         private_network: feed.private_network,
         is_public_only: false,
+        private_hosts: Vec::new(),
     })
 }
 

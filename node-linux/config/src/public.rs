@@ -21,6 +21,11 @@ pub fn is_public_host(url: &Url) -> bool {
     }
 }
 
+/// Returns whether the host of a URL is one of `api.private_hosts`.
+pub fn is_listed(url: &Url, private_hosts: &[String]) -> bool {
+    url.host_str().is_some_and(|host| private_hosts.iter().any(|listed| listed.eq_ignore_ascii_case(host)))
+}
+
 /// Returns whether a site is on the internet and has no `fields`. Its crawl may take every page, so its defaults are slow.
 pub fn is_public_without_fields(site: &Site) -> bool {
     site.fields.is_none() && site.start.iter().any(|start| Url::parse(start).is_ok_and(|url| is_public_host(&url)))

@@ -15,6 +15,7 @@ use std::{
 
 use serde::{Deserialize, Serialize};
 
+use symphony_model::steering::work::Reach;
 use symphony_model::{
     feed::{FeedSettings, link::feed_of_path},
     run::is_report,
@@ -179,11 +180,18 @@ pub struct Api {
     pub hosts: Vec<String>,
     /// Whether sites from the API may reach private addresses, and use a proxy of their own.
     pub private_network: bool,
+    /// Hosts that sites and feeds from the API may reach although their addresses are private.
+    pub private_hosts: Vec<String>,
     /// Whether reading needs a login or a token too.
     pub private: bool,
 }
 
 impl Api {
+    /// Returns the private addresses that sites and feeds from the API may reach.
+    pub fn reach(&self) -> Reach {
+        Reach { private_network: self.private_network, private_hosts: self.private_hosts.clone() }
+    }
+
     /// Returns the token.
     ///
     /// # Errors
@@ -204,6 +212,7 @@ pub struct Web {
     /// Base URLs of the managers, which are told of a new leader.
     pub managers: Vec<String>,
     /// Base URL at which users reach the pages, for the links in mails.
+    #[serde(deserialize_with = "crate::public_url::deserialize")]
     pub public_url: Option<String>,
 }
 
@@ -329,6 +338,8 @@ pub struct FtpServer {
     pub passive_port_min: u16,
     /// Last port of passive data connections.
     pub passive_port_max: u16,
+    /// Address at which clients reach those ports; by default that of their control connection.
+    pub passive_address: Option<Ipv4Addr>,
 }
 
 impl Default for FtpServer {
@@ -341,6 +352,7 @@ impl Default for FtpServer {
             password: Secret::default(),
             passive_port_min: 30000,
             passive_port_max: 30099,
+            passive_address: None,
         }
     }
 }

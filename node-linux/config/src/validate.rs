@@ -122,6 +122,9 @@ fn api(check: &mut Check<'_>, config: &Config, role: Option<Role>) {
     for (index, host) in config.api.hosts.iter().enumerate() {
         check.accept(text::host(host), &Path::new("api", "hosts").index(index));
     }
+    for (index, host) in config.api.private_hosts.iter().enumerate() {
+        check.accept(text::host_or_address(host), &Path::new("api", "private_hosts").index(index));
+    }
 }
 
 fn web_and_manager(check: &mut Check<'_>, config: &Config) {

@@ -18,6 +18,7 @@ mod pump;
 mod relay;
 mod retention;
 mod route;
+mod scraper_previews;
 #[cfg(test)]
 mod testing;
 #[cfg(test)]

@@ -15,6 +15,7 @@ pub(crate) const FETCHERS: Fetchers = Fetchers {
     preview: |site, tls, browser| {
         Box::pin(symphony_scraper::preview::for_pages(site, tls, browser).map_err(|error| error.to_string()))
     },
+    is_beside_scraper: true,
 };
 
 /// Runs the role until `shutdown` is requested and the work in flight is done.
@@ -22,7 +23,10 @@ pub(crate) async fn run(command: &RoleCommand, mut config: Config, shutdown: Shu
     let shutdown = shutdown.token().clone();
     match command {
         RoleCommand::Web(_) => Box::pin(symphony_pipeline::web::run(&config, shutdown)).await?,
-        RoleCommand::Manager(_) => symphony_pipeline::manager::run(config, FETCHERS, shutdown).await?,
+        RoleCommand::Manager(_) => {
+            let fetchers = Fetchers { is_beside_scraper: false, ..FETCHERS };
+            symphony_pipeline::manager::run(config, fetchers, shutdown).await?;
+        }
         RoleCommand::Scraper(options) => {
             config.scraper.sites.iter_mut().filter(|_| options.once).for_each(|site| site.every = None);
             symphony_scraper::role::run(config, shutdown).await?;

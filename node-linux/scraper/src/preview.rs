@@ -1,5 +1,6 @@
 //! Reads a site or a saved page as a run would, without state and without publishing.
 
+pub(crate) mod api;
 mod picture;
 
 use std::{
@@ -59,6 +60,9 @@ const ITEMS_SHOWN_MAX: usize = 20;
 const PAGES_TIME_MAX: Duration = Duration::from_secs(18);
 const PICTURE_TIME_MAX: Duration = Duration::from_secs(4);
 
+/// Such previews at once. This bounds their memory.
+static PREVIEWS: Semaphore = Semaphore::const_new(4);
+
 /// What a site yields.
 pub struct Preview {
     /// The items, in the order in which they were found.
@@ -96,6 +100,7 @@ pub async fn run(
 
 /// Visits the first pages of a site for somebody who waits in the browser, and also fetches a picture.
 pub async fn for_pages(site: &Site, tls: &Tls, browser: Option<&str>) -> Result<SitePreview, ScrapeError> {
+    let _permit = PREVIEWS.acquire().await;
     let mut site = site.clone();
     site.retries = 0;
     let plan = SitePlan { lists_amounts: site.products_only, ..SitePlan::compile(&site)? };

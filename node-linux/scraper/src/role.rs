@@ -19,8 +19,10 @@ use tokio_util::sync::CancellationToken;
 use crate::{
     Connections, Leader, Progress, ScrapeError, Upload, UploadError,
     deliver::published_api,
+    preview::api::PreviewApi,
     progress::{stages, terminal},
     remember::trace,
+    schedule::run_with_previews,
 };
 
 /// Time between checks of the broker.
@@ -48,7 +50,10 @@ pub async fn run(config: Config, shutdown: CancellationToken) -> Result<(), Role
     let probe = task::spawn(probe(broker.clone(), health.clone()));
     let stopped = CancellationToken::new();
     let (progress, seen) = watch::channel(Progress::default());
+    let (preview_policy, policy) = watch::channel(None);
+    let previews = PreviewApi { policy, tls: tls.clone(), browser: config.scraper.browser.clone() };
     let router = operations(&health)
+        .merge(previews.routes())
         .merge(trace::routes(config.scraper.state.clone()))
         .merge(stages::routes(seen.clone()))
         .merge(published_api::routes(&config.scraper.state, &config.scraper.sites, broker.clone()));
@@ -57,7 +62,7 @@ pub async fn run(config: Config, shutdown: CancellationToken) -> Result<(), Role
     let (upload, findings) = (Arc::new(FtpUpload::new(&config.ftp, &tls)), watch::Sender::default());
     let leader = Some(Leader::Queue(broker.clone()));
     let connections = Connections { tls, broker: broker.clone(), leader, upload, progress, findings, shutdown };
-    let result = crate::run(&config.scraper, connections).await;
+    let result = run_with_previews(&config.scraper, connections, preview_policy).await;
     health.set_draining();
     probe.abort();
     stopped.cancel();

@@ -29,6 +29,7 @@ use crate::{
     },
     fetch::{client::Fetcher, crawl::CrawlLimits, pace::Pace, room::Room},
     plan::SitePlan,
+    preview::api::PreviewPolicy,
     progress::{
         Meter, Progress,
         findings::{Finding, Findings, Severity},
@@ -59,6 +60,8 @@ pub(crate) struct Surroundings {
     pub(crate) run_all: Notify,
     /// How long the start of the latest run took to be stored.
     pub(crate) queue_time: watch::Sender<Duration>,
+    /// Receives what the latest orders say about previews.
+    pub(crate) preview_policy: watch::Sender<Option<PreviewPolicy>>,
 }
 
 /// Tells when the items in a folder may be published again.

@@ -29,6 +29,7 @@ use crate::{
     fetch::client::Fetcher,
     leader::Leader,
     plan::SitePlan,
+    preview::api::PreviewPolicy,
     progress::{Progress, findings::Finding},
     remember::folder::{self, Ids},
     run::Surroundings,
@@ -72,6 +73,15 @@ pub struct Connections {
 /// [`ScrapeError::Configuration`], [`ScrapeError::StateInUse`] and [`ScrapeError::LaterFormat`] at the start. Other
 /// errors end only a single run. Otherwise they are logged, and the next run tries again.
 pub async fn run(settings: &config::Scraper, connections: Connections) -> Result<(), ScrapeError> {
+    run_with_previews(settings, connections, watch::Sender::default()).await
+}
+
+/// Like [`run`], and passes on what the leader says about previews.
+pub(crate) async fn run_with_previews(
+    settings: &config::Scraper,
+    connections: Connections,
+    preview_policy: watch::Sender<Option<PreviewPolicy>>,
+) -> Result<(), ScrapeError> {
     let Connections { tls, broker, leader, upload, progress, findings, shutdown } = connections;
     let (mut settings, progress) = (settings.clone(), Arc::new(progress));
     let sites = std::mem::take(&mut settings.sites);
@@ -86,8 +96,18 @@ pub async fn run(settings: &config::Scraper, connections: Connections) -> Result
     let leader = leader.filter(|_| settings.run_messages);
     let (waiting, resting, run_all) = (Arc::clone(&delivery.waiting), watch::Sender::default(), Notify::new());
     let queue_time = watch::Sender::default();
-    let around =
-        Arc::new(Surroundings { settings, tls, broker, progress, findings, waiting, resting, run_all, queue_time });
+    let around = Arc::new(Surroundings {
+        settings,
+        tls,
+        broker,
+        progress,
+        findings,
+        waiting,
+        resting,
+        run_all,
+        queue_time,
+        preview_policy,
+    });
 
     let mut queue = QueueWatch { around: &around, sites: &folders, is_refused: false };
     let result = tokio::select! {

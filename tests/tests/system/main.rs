@@ -28,6 +28,7 @@ mod outbox;
 mod pages;
 mod pipeline;
 mod postgres;
+mod previews;
 mod rabbitmq;
 mod readiness;
 mod restore;
@@ -86,6 +87,7 @@ fn main() -> ExitCode {
         pages::trials(),
         pipeline::trials(),
         postgres::trials(),
+        previews::trials(),
         rabbitmq::trials(),
         readiness::trials(),
         restore::trials(),

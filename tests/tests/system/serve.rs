@@ -2,6 +2,7 @@
 
 mod access;
 mod data;
+mod mail;
 
 use std::{path::Path, time::Duration};
 
@@ -21,7 +22,7 @@ const PASSWORD: &str = "a long password";
 const PRODUCTS: usize = 8;
 
 pub(crate) fn trials() -> Vec<Trial> {
-    [access::trials(), data::trials()].into_iter().flatten().collect()
+    [access::trials(), data::trials(), mail::trials()].into_iter().flatten().collect()
 }
 
 /// A running `symphony serve`.
@@ -35,7 +36,11 @@ struct Serve {
 impl Serve {
     /// Starts it in `folder`, and waits until it has printed its address.
     fn start(folder: &Path, options: &[&str]) -> Self {
-        let mut process = Self::launch(folder, "serve", options);
+        Self::start_with(folder, options, &[])
+    }
+
+    fn start_with(folder: &Path, options: &[&str], variables: &[(&str, String)]) -> Self {
+        let mut process = Self::launch(folder, "serve", options, variables);
         let has_printed = wait_until(PATIENCE, || !process.is_running() || process.output().contains("Ctrl-C"));
         assert!(has_printed && process.is_running(), "{}", process.log());
         let url = word_with(&process.output(), "http").trim_end_matches('/').to_owned();
@@ -43,15 +48,15 @@ impl Serve {
         Self { process, url, owner: Visitor::bearing(&token) }
     }
 
-    fn launch(folder: &Path, name: &str, options: &[&str]) -> Symphony {
+    fn launch(folder: &Path, name: &str, options: &[&str], variables: &[(&str, String)]) -> Symphony {
         let listen = format!("127.0.0.1:{}", free_port());
         let usual = ["serve", "--listen", &listen, "--private-network", "--set", "manager.listen=127.0.0.1:0"];
-        Symphony::start(PROGRAM, folder, name, usual.iter().chain(options), &[])
+        Symphony::start(PROGRAM, folder, name, usual.iter().chain(options), variables)
     }
 
     /// Returns why it does not start.
     fn refusal(folder: &Path, options: &[&str]) -> String {
-        let mut process = Self::launch(folder, "refused", options);
+        let mut process = Self::launch(folder, "refused", options, &[]);
         assert_eq!(process.wait(), Some(1), "{}", process.output());
         process.log().lines().last().unwrap().to_owned()
     }

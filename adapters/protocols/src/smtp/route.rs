@@ -7,7 +7,7 @@ use lettre::transport::smtp::{
     extension::ClientId,
 };
 use percent_encoding::percent_decode_str;
-use rustls::pki_types::{CertificateDer, ServerName};
+use rustls::pki_types::ServerName;
 use tokio_rustls::TlsConnector;
 use tracing::warn;
 use url::Url;
@@ -16,7 +16,7 @@ use super::{
     MailSettingsError,
     server::{SmtpServer, TlsMode, is_full_domain},
 };
-use crate::tls::Tls;
+use crate::tls::{Tls, system_authorities};
 
 /// Where mails are sent or written to.
 pub(super) enum Route {
@@ -62,7 +62,7 @@ fn smtp(text: &str, tls: &Tls) -> Result<Route, MailSettingsError> {
     let (tls, default_port) = match encryption {
         Encryption::None => (TlsMode::None, 25),
         Encryption::StartTls => {
-            let parameters = parameters(&host, tls.authorities()).map_err(|error| invalid(error.to_string()))?;
+            let parameters = parameters(&host, tls).map_err(|error| invalid(error.to_string()))?;
             (TlsMode::StartTls(parameters), 587)
         }
         Encryption::Implicit => {
@@ -134,9 +134,13 @@ fn is_loopback(host: &str) -> bool {
 }
 
 /// Returns lettre's own settings for STARTTLS. They trust the same certificate authorities as [`Tls::client`].
-fn parameters(host: &str, authorities: &[CertificateDer<'_>]) -> Result<TlsParameters, SmtpError> {
+fn parameters(host: &str, tls: &Tls) -> Result<TlsParameters, SmtpError> {
     let mut builder = TlsParameters::builder(host.to_owned());
-    if !authorities.is_empty() {
+    let mut authorities = tls.authorities().to_vec();
+    // By default, lettre trusts Mozilla's list.
+    if tls.adds_public_authorities {
+        authorities.extend_from_slice(system_authorities());
+    } else if !authorities.is_empty() {
         builder = builder.certificate_store(CertificateStore::None);
     }
     for authority in authorities {

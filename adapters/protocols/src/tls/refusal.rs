@@ -90,8 +90,9 @@ impl fmt::Display for Refusal {
         let at = |at: &str| if at.is_empty() { String::new() } else { format!("{AT}{at}") };
         match self {
             Self::Authority => f.write_str(
-                "wrong authority: no trusted certificate authority has signed the server's certificate; set tls.ca to the \
-                 file of the one that has",
+                "wrong authority: no trusted certificate authority has signed the server's certificate; add the one that \
+                 has to the file of tls.ca or, for a server entered in the pages, to the system's authorities (with \
+                 Docker Compose: SYMPHONY_OUTSIDE_CA)",
             ),
             Self::Name { expected, presented } => {
                 let names = if presented.is_empty() { "other names".into() } else { presented.join(", ") };

@@ -12,7 +12,7 @@ use super::{of_feed, without_account, without_query};
 use crate::{
     AlertSettings, Config, Site, deserialize,
     error::Problem,
-    is_public_host,
+    is_listed, is_public_host,
     origin::Origin,
     path::Segment,
     tree::{self, Table, TableEntry, TreeNode},
@@ -148,8 +148,8 @@ fn check_reach(site: &Site, config: &Config) -> Result<(), String> {
         Err(format!("start: an address has at most {ADDRESS_SIZE_MAX} bytes"))
     } else if config.api.private_network {
         Ok(())
-    } else if let Some(url) = start.iter().find(|url| !is_public_host(url)) {
-        Err(format!("start: {} is in a private network; {REMEDY}", url.host_str().unwrap_or_default()))
+    } else if let Some(url) = start.iter().find(|url| !may_reach(url, config)) {
+        Err(refusal_of_host("start", url))
     } else if site.private_network {
         Err(format!("private_network: the site would reach private addresses; {REMEDY}"))
     } else if site.proxy.is_some() {
@@ -161,14 +161,24 @@ fn check_reach(site: &Site, config: &Config) -> Result<(), String> {
 
 fn check_reach_of_link(feed: &FeedSettings, config: &Config) -> Result<(), String> {
     match feed.url.as_ref().and_then(|url| Url::parse(url.expose()).ok()).filter(|_| !config.api.private_network) {
-        Some(url) if !is_public_host(&url) => {
-            Err(format!("url: {} is in a private network; {REMEDY}", url.host_str().unwrap_or_default()))
-        }
+        Some(url) if !may_reach(&url, config) => Err(refusal_of_host("url", &url)),
         Some(_) if feed.private_network => {
             Err(format!("private_network: the feed would reach private addresses; {REMEDY}"))
         }
         _ => Ok(()),
     }
+}
+
+fn may_reach(url: &Url, config: &Config) -> bool {
+    is_public_host(url) || is_listed(url, &config.api.private_hosts)
+}
+
+fn refusal_of_host(key: &str, url: &Url) -> String {
+    format!(
+        "{key}: {} is in a private network; {REMEDY}. To allow only this host, add it to api.private_hosts (with Docker \
+         Compose: SYMPHONY_PRIVATE_HOSTS)",
+        url.host_str().unwrap_or_default()
+    )
 }
 
 /// Describes problems by their keys below the `depth` of the entry.

@@ -3,6 +3,7 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use serde::{Deserialize, Serialize};
+use symphony_model::steering::work::Reach;
 use url::Url;
 
 use crate::Secret;
@@ -89,9 +90,18 @@ pub struct Site {
     /// Whether private addresses are refused, even in `start`.
     #[serde(skip)]
     pub is_public_only: bool,
+    /// The exceptions to that: `api.private_hosts`.
+    #[serde(skip)]
+    pub private_hosts: Vec<String>,
 }
 
 impl Site {
+    /// Limits a site from the API to the addresses that it may reach.
+    #[must_use]
+    pub fn limited_to(self, reach: &Reach) -> Self {
+        Self { is_public_only: !reach.private_network, private_hosts: reach.private_hosts.clone(), ..self }
+    }
+
     /// Returns a site that is read automatically, with the default limits.
     #[must_use]
     pub fn new(name: String, start: Vec<String>) -> Self {
@@ -126,6 +136,7 @@ impl Site {
             is_in_process: false,
             id: None,
             is_public_only: false,
+            private_hosts: Vec::new(),
         }
     }
 

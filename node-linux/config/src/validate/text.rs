@@ -77,6 +77,16 @@ pub(super) fn host(text: &str) -> Result<(), String> {
     }
 }
 
+/// Checks a host name or an IP address, spelled as in a URL.
+pub(super) fn host_or_address(text: &str) -> Result<(), String> {
+    match url::Host::parse(text) {
+        Ok(host) if host.to_string().eq_ignore_ascii_case(text) && !text.contains(['*', ',']) => Ok(()),
+        _ => Err(format!(
+            "expected one host without scheme and port, such as shop, 10.0.0.5 or [fd00::5]; found {text:?}"
+        )),
+    }
+}
+
 /// Checks `host:port`, with brackets around an IPv6 address.
 pub fn host_and_port(text: &str) -> Result<(), String> {
     let valid = text.rsplit_once(':').is_some_and(|(host, port)| {

@@ -18,12 +18,12 @@ use symphony_model::{
     alert::Channel,
     feed::{
         FeedSettings,
-        link::{LinkValidators, ListLink, file_name, upload_path},
+        link::{LinkValidators, file_name, upload_path},
     },
     records::FileState,
     steering::{
         definition::{Kind, SettingsRequest},
-        preview::SitePreview,
+        preview::{SITE_PREVIEW_PATH, SitePreview},
     },
 };
 use symphony_protocols::{http::Problem, smtp::MailSettings, task, tls::Tls, unix_time::now_ms};
@@ -35,6 +35,7 @@ use super::{
     files::{Delivery, upload, with_sha256},
     links::Download,
     route::Route,
+    scraper_previews::ScraperPreviews,
     unavailable::unavailable,
 };
 use crate::{
@@ -44,10 +45,7 @@ use crate::{
 };
 
 /// The paths, which web nodes pass on.
-pub(crate) const PATHS: [&str; 3] = ["/v1/previews/site", "/v1/previews/link", "/v1/samples"];
-
-/// Previews of sites at once.
-static SITES: Semaphore = Semaphore::const_new(4);
+pub(crate) const PATHS: [&str; 3] = [SITE_PREVIEW_PATH, "/v1/previews/link", "/v1/samples"];
 
 /// Lists that are in memory at once.
 static LINKS: Semaphore = Semaphore::const_new(1);
@@ -64,14 +62,19 @@ pub type Preview = for<'a> fn(&'a Site, &'a Tls, Option<&'a str>) -> BoxFuture<'
 pub struct Fetchers {
     /// Fetches the list of a feed with a `url`.
     pub download: Download,
-    /// Reads a site before it is saved.
+    /// Reads a site before it is saved, if no scraper does.
     pub preview: Preview,
+    /// Whether the scraper runs in this process, so that `preview` sees the same.
+    pub is_beside_scraper: bool,
 }
 
 pub(super) struct Errands {
     pub(super) fetchers: Fetchers,
+    pub(super) scrapers: ScraperPreviews,
     pub(super) config: Config,
     pub(super) tls: Tls,
+    /// For the mail server of the page Settings.
+    pub(super) outside_tls: Tls,
     pub(super) database: Store,
     pub(super) client: WebClient,
     pub(super) route: Route,
@@ -137,21 +140,23 @@ async fn site(
     State(errands): State<Arc<Errands>>,
     JsonBody(keys): JsonBody<SettingsRequest>,
 ) -> Result<Json<SitePreview>, Problem> {
-    let Errands { fetchers, config, tls, .. } = &*errands;
-    let mut site = Site::of_settings(&errands.checked(Kind::Site, keys).await?).map_err(Problem::unprocessable)?;
-    site.is_public_only = !config.api.private_network;
-    let _turn = SITES.acquire().await;
-    (fetchers.preview)(&site, tls, config.scraper.browser.as_deref()).await.map(Json).map_err(Problem::unprocessable)
+    let Errands { fetchers, scrapers, config, tls, .. } = &*errands;
+    let settings = errands.checked(Kind::Site, keys).await?;
+    let own = async {
+        let site = Site::of_settings(&settings).map_err(Problem::unprocessable)?.limited_to(&config.api.reach());
+        (fetchers.preview)(&site, tls, config.scraper.browser.as_deref()).await.map_err(Problem::unprocessable)
+    };
+    scrapers.read(&settings, own).await.map(Json)
 }
 
 async fn link(
     State(errands): State<Arc<Errands>>,
     JsonBody(keys): JsonBody<SettingsRequest>,
 ) -> Result<Json<Upload>, Problem> {
-    let Errands { fetchers, config, tls, database, client, route } = &*errands;
+    let Errands { fetchers, config, tls, database, client, route, .. } = &*errands;
     let feed = FeedSettings::deserialize(errands.checked(Kind::Feed, keys).await?).ok();
     let link = feed.as_ref().and_then(list_link).ok_or_else(|| Problem::unprocessable("url: give the address"))?;
-    let link = ListLink { is_public_only: !config.api.private_network, ..link };
+    let link = link.limited_to(&config.api.reach());
     let failed = |reason: &str| Problem::unprocessable(format!("url: the list cannot be fetched: {reason}"));
     let _turn = LINKS.acquire().await;
     let fetched = timeout(LINK_TIMEOUT, (fetchers.download)(&link, &LinkValidators::default(), tls)).await;
@@ -171,7 +176,7 @@ async fn send(
     State(errands): State<Arc<Errands>>,
     JsonBody(keys): JsonBody<Map<String, Value>>,
 ) -> Result<Json<SentSample>, Problem> {
-    let Errands { config, tls, database, .. } = &*errands;
+    let Errands { config, tls, outside_tls, database, .. } = &*errands;
     // By itself, serde would take a list for the struct too.
     let request = SampleRequest::deserialize(keys).map_err(|error| Problem::unprocessable(error.to_string()))?;
     let usual = database.usual_channels().await.map_err(|error| failure::of_read(&error))?;
@@ -190,6 +195,7 @@ async fn send(
     };
     let stored = tokio::try_join!(database.preference(MailServer::NAME), database.preference(General::NAME));
     let (server, general): (Option<MailServer>, Option<General>) = stored.map_err(|error| failure::of_read(&error))?;
+    let tls = if server.is_some() { outside_tls } else { tls };
     let mail = server.map(|server| server.settings()).or_else(|| mail_client(&config.mail));
     let mail = mail.map(|mail| MailSettings { timeout: SAMPLE_TIMEOUT, ..mail });
     let mail = mail.ok_or("there is no mail server; name one on the page Settings");

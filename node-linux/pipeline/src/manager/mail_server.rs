@@ -21,7 +21,8 @@ const EVERY: Duration = Duration::from_secs(1);
 pub(super) struct MailServers {
     pub(super) configured: Option<Arc<Mailer>>,
     pub(super) database: Store,
-    pub(super) tls: Tls,
+    /// For the server of the page Settings.
+    pub(super) outside_tls: Tls,
     pub(super) route: Route,
     pub(super) health: Health,
     pub(super) wake: Arc<Notify>,
@@ -36,7 +37,7 @@ impl MailServers {
         while let Some(chosen) = next {
             let stop = shutdown.child_token();
             let mailer = match &chosen {
-                Some(server) => Some(Mailer::with_tls(&server.settings(), &self.tls).map(Arc::new)),
+                Some(server) => Some(Mailer::with_tls(&server.settings(), &self.outside_tls).map(Arc::new)),
                 None => self.configured.clone().map(Ok),
             };
             let send = async {

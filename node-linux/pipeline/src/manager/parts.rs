@@ -37,6 +37,7 @@ use super::{
     relay::Relay,
     retention,
     route::Route,
+    scraper_previews::ScraperPreviews,
     trace_api,
     traffic::Traffic,
     webhooks::Webhooks,
@@ -116,6 +117,7 @@ impl ManagerRole {
         let Self { config, fetches_files, fetchers, broker, database, mailer, bearer, tls, health } = self;
         let settings = config.manager.clone();
         let client = WebClient::with_tls(&tls, Some(bearer.clone()))?;
+        let outside_tls = tls.with_public_authorities().map_err(|error| ClientError::Unavailable(error.to_string()))?;
         let route = Route::new();
         let (dead_letters, dead_letter_mails) = dead_letters::channel();
         let mut parts = JoinSet::new();
@@ -173,7 +175,11 @@ impl ManagerRole {
         if let Some(fetchers @ Fetchers { download, .. }) = fetchers {
             let shared = || (tls.clone(), database.clone(), client.clone(), route.clone());
             let (tls, database, client, route) = shared();
-            errands = Errands { fetchers, config: config.clone(), tls, database, client, route }.routes();
+            let scrapers = if fetchers.is_beside_scraper { Vec::new() } else { config.manager.scrapers.clone() };
+            let scrapers = ScraperPreviews::new(scrapers, &tls, &bearer)?;
+            let outside_tls = outside_tls.clone();
+            errands = Errands { fetchers, scrapers, config: config.clone(), tls, outside_tls, database, client, route }
+                .routes();
             let (tls, database, client, route) = shared();
             parts.spawn(Links { download, tls, database, client, route }.run(stop.clone()).map(Ok));
         }
@@ -193,7 +199,7 @@ impl ManagerRole {
         let mails = MailServers {
             configured: mailer,
             database: database.clone(),
-            tls: tls.clone(),
+            outside_tls,
             route: route.clone(),
             health: health.clone(),
             wake,

@@ -65,7 +65,7 @@ async fn find_lists(
     let search = match search {
         Some(search) if search.token == *token && Arc::ptr_eq(&search.feeds, feeds) => search,
         _ => {
-            database.define_links(token, &feeds.links(config.api.private_network)).await?;
+            database.define_links(token, &feeds.links(&config.api.reach())).await?;
             for feed in feeds.active() {
                 database.renew_price_lists(token, feed).await?;
             }

@@ -52,7 +52,7 @@ pub(crate) struct InitOptions {
     /// Group that may read a service's folder, as SERVICE=GID; may be repeated [default: only the owner]
     #[arg(long = "group", value_name = "SERVICE=GID", value_parser = parse_group)]
     groups: Vec<(String, u32)>,
-    /// Host name or address at which users reach the manager, for its certificate
+    /// Host name or address at which users reach the manager and the FTP server, for their certificates
     #[arg(long, value_name = "HOST", default_value = "localhost")]
     host: String,
 }
@@ -107,7 +107,7 @@ fn write_all(options: &InitOptions) -> Result<String, InitError> {
     let certified = SERVICES.into_iter().filter(|service| *service != BOARD);
     let names = certified.map(|service| match service {
         "web" => WEB_NAMES.to_owned(),
-        "manager" => format!("manager,{}", options.host),
+        "manager" | "ftp" => format!("{service},{}", options.host),
         _ => service.to_owned(),
     });
     let names = names.map(|name| CertName::parse(&name)).collect::<Result<Vec<_>, _>>().map_err(InitError::Name)?;

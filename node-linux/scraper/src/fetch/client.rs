@@ -8,7 +8,7 @@ mod proxy;
 
 use std::{
     error::Error,
-    sync::{Arc, LazyLock},
+    sync::Arc,
     time::{Duration, SystemTime},
 };
 
@@ -19,10 +19,13 @@ use reqwest::{
     },
     redirect,
 };
-use rustls::{RootCertStore, pki_types::CertificateDer};
 use serde::{Deserialize, Serialize};
 use symphony_config::{self as config, Site};
-use symphony_protocols::{backoff::Backoff, tls::Tls, unix_time::now_ms};
+use symphony_protocols::{
+    backoff::Backoff,
+    tls::{Tls, system_authorities},
+    unix_time::now_ms,
+};
 use url::Url;
 
 use super::{
@@ -62,18 +65,6 @@ const PICTURE_SIZE_MAX: usize = 1 << 20;
 const ACCEPT_HTML: &str = "text/html,application/xhtml+xml;q=0.9,*/*;q=0.1";
 const ACCEPT_ANY: &str = "*/*";
 const ACCEPT_JSON: &str = "application/json,text/html;q=0.9,*/*;q=0.1";
-
-/// The usable authorities of the system. Each run has a client of its own, and reading them took most of a small run's time.
-static SYSTEM_AUTHORITIES: LazyLock<Vec<CertificateDer<'static>>> = LazyLock::new(|| {
-    let mut authorities = rustls_native_certs::load_native_certs().certs;
-    authorities.retain(|authority| RootCertStore::empty().add(authority.clone()).is_ok());
-    if authorities.is_empty() {
-        tracing::warn!(
-            "the system has no certificate authorities, so public https sites fail: install ca-certificates"
-        );
-    }
-    authorities
-});
 
 /// Validators of a page (RFC 9110, 8.8).
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -180,7 +171,7 @@ impl Fetcher {
             config::header(name, value.expose()).map_err(|reason| wrong(format!("headers.{name}: {reason}")))
         });
         let destinations = Arc::new(if site.is_public_only {
-            Destinations::public()
+            Destinations::public_or_listed(&plan.start, &site.private_hosts)
         } else {
             Destinations::new(&plan.start, site.private_network)
         });
@@ -320,7 +311,7 @@ impl Fetcher {
 
 fn client(builder: ClientBuilder, site: &Site, tls: &Tls) -> Result<Client, reqwest::Error> {
     let authorities =
-        SYSTEM_AUTHORITIES.iter().chain(tls.authorities()).map(|authority| Certificate::from_der(authority));
+        system_authorities().iter().chain(tls.authorities()).map(|authority| Certificate::from_der(authority));
     builder
         .tls_certs_only(authorities.collect::<Result<Vec<_>, _>>()?)
         .user_agent(site.user_agent.clone().unwrap_or_else(|| format!("{AGENT}/{}", env!("CARGO_PKG_VERSION"))))

@@ -7,7 +7,7 @@
 use std::{collections::HashSet, net::IpAddr};
 
 use reqwest::dns::{Addrs, Name, Resolve, Resolving};
-use symphony_config::{is_local, is_public};
+use symphony_config::{is_listed, is_local, is_public};
 use thiserror::Error;
 use url::{Host, Url};
 
@@ -43,9 +43,18 @@ impl Destinations {
         Self { private_hosts, private_network, remedy: "private_network for this site or feed" }
     }
 
-    /// Allows only public addresses.
-    pub(crate) fn public() -> Self {
-        Self { private_hosts: HashSet::new(), private_network: false, remedy: "api.private_network on the web nodes" }
+    /// Allows public addresses, and the hosts of `api.private_hosts` if a start page is on one of them. So no page on the
+    /// internet can lead the scraper to these hosts.
+    pub(crate) fn public_or_listed(start: &[Url], listed: &[String]) -> Self {
+        let mut private_hosts = HashSet::new();
+        if start.iter().any(|url| is_listed(url, listed)) {
+            private_hosts.extend(listed.iter().map(|host| host.to_ascii_lowercase()));
+        }
+        Self {
+            private_hosts,
+            private_network: false,
+            remedy: "api.private_network or api.private_hosts on the web nodes",
+        }
     }
 
     /// Refuses a URL with a private address as its host. Names are checked when they are resolved.
@@ -115,6 +124,22 @@ mod tests {
             let start = [Url::parse(start).unwrap()];
             assert_eq!(Destinations::new(&start, false).may_be_private(host), expected, "{start:?} {host}");
             assert!(Destinations::new(&start, true).may_be_private(host));
+        }
+    }
+
+    #[test]
+    fn listed_hosts_are_open_only_to_a_site_that_starts_on_one() {
+        let listed = ["Shop".to_owned(), "10.0.0.1".to_owned()];
+        let cases = [
+            ("http://shop:8093/", "shop", true),
+            ("http://shop:8093/", "10.0.0.1", true),
+            ("http://shop:8093/", "rabbitmq", false),
+            ("http://rabbitmq/", "rabbitmq", false),
+            ("http://shop.example.com/", "shop", false),
+        ];
+        for (start, host, expected) in cases {
+            let destinations = Destinations::public_or_listed(&[Url::parse(start).unwrap()], &listed);
+            assert_eq!(destinations.may_be_private(host), expected, "{start} {host}");
         }
     }
 

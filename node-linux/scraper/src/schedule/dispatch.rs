@@ -8,7 +8,7 @@ use std::{
 };
 
 use symphony_config::{Site, is_public_without_fields};
-use symphony_model::steering::work::{Grant, KnownSite, Orders, SiteRef};
+use symphony_model::steering::work::{Grant, KnownSite, Orders, Reach, SiteRef};
 use symphony_protocols::task;
 use tokio::time::{Instant, sleep_until};
 use tokio_util::sync::CancellationToken;
@@ -20,6 +20,7 @@ use super::{
 use crate::{
     ScrapeError,
     leader::Leader,
+    preview::api::PreviewPolicy,
     remember::folder::Ids,
     run::{Comparison, Surroundings},
 };
@@ -183,7 +184,9 @@ impl Dispatcher {
         }
     }
 
-    fn obey(&mut self, Orders { stop, start, private_network, .. }: Orders, lease_end: Instant) {
+    fn obey(&mut self, orders: Orders, lease_end: Instant) {
+        self.around.preview_policy.send_replace(PreviewPolicy::from_orders(&orders));
+        let Orders { stop, start, reach, .. } = orders;
         self.is_alone = false;
         self.slots.all().for_each(|slot| slot.job.pace.lease(Some(lease_end)));
         for SiteRef { id, name } in stop {
@@ -195,7 +198,7 @@ impl Dispatcher {
         for mut grant in start {
             let own = self.own_site(&grant.site);
             let start = match (grant.settings.take(), own) {
-                (Some(settings), _) => self.start_from_api(&grant, &settings, private_network),
+                (Some(settings), _) => self.start_from_api(&grant, &settings, &reach),
                 (None, Some(own)) => self.start_of(own, &grant.site.id),
                 (None, None) => continue,
             };
@@ -211,10 +214,10 @@ impl Dispatcher {
         self.own.get(&site.name).filter(has_id).or_else(|| self.own.values().find(has_id))
     }
 
-    fn start_from_api(&self, grant: &Grant, settings: &serde_json::Value, private_network: bool) -> Start {
+    fn start_from_api(&self, grant: &Grant, settings: &serde_json::Value, reach: &Reach) -> Start {
         let settings = Site::of_settings(settings).map(|mut site| {
-            (site.name, site.is_public_only) = (grant.site.name.clone(), !private_network);
-            site
+            site.name.clone_from(&grant.site.name);
+            site.limited_to(reach)
         });
         let usual = self.around.settings.every.unwrap_or(API_EVERY);
         let every = match &settings {

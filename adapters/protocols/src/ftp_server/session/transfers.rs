@@ -59,7 +59,7 @@ impl ClientSession {
         self.passive = None;
         let address = match (verb, self.local) {
             ("PASV", IpAddr::V6(_)) => return reply(522, "Use EPSV over IPv6."),
-            ("PASV", IpAddr::V4(address)) => Some(address),
+            ("PASV", IpAddr::V4(address)) => Some(self.server.passive_address.unwrap_or(address)),
             _ => None,
         };
         let listening = self.server.passive_ports.listen(self.local);

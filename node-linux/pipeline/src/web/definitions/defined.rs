@@ -12,6 +12,7 @@ use symphony_model::{
     alert::{Rule, Rules},
     feed::{FeedSettings, link::ListLink},
     steering::definition::{Definition, Kind, PLACEHOLDER, State},
+    steering::work::Reach,
 };
 
 /// The sites, feeds and rules that are not removed.
@@ -80,10 +81,11 @@ impl Feeds {
         self.all.iter().filter(|feed| self.is_active(feed))
     }
 
-    /// Returns the links that are fetched. `private_network` is the setting of `[api]`.
-    pub(crate) fn links(&self, private_network: bool) -> Vec<(&FeedSettings, ListLink)> {
+    /// Returns the links that are fetched. `reach` limits those from the API.
+    pub(crate) fn links(&self, reach: &Reach) -> Vec<(&FeedSettings, ListLink)> {
         let link = |feed: &FeedSettings| {
-            Some(ListLink { is_public_only: !private_network && self.of_api.contains(&feed.name), ..list_link(feed)? })
+            let link = list_link(feed)?;
+            Some(if self.of_api.contains(&feed.name) { link.limited_to(reach) } else { link })
         };
         self.active().filter_map(|feed| Some((feed, link(feed)?))).collect()
     }

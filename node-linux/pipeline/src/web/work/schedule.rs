@@ -98,7 +98,8 @@ impl Work {
             let site = loaded.defined.as_ref().and_then(|defined| defined.site(&grant.site.id));
             grant.settings = site.filter(|site| site.declared_by.is_empty()).map(|site| site.settings.clone());
         }
-        Ok(Some(Orders { private_network: web.config.api.private_network, ..orders }))
+        let preview_token = Some(crate::access::preview_token(&web.bearer));
+        Ok(Some(Orders { reach: web.config.api.reach(), preview_token, ..orders }))
     }
 
     /// Tells how far the runs of some sites have come. It does not wait long for a poll that is being stored.

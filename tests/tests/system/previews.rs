@@ -1,0 +1,75 @@
+//! In a cluster, a scraper reads the previews, so that they show what a run will see.
+
+use axum::response::{IntoResponse as _, Redirect};
+use libtest_mimic::Trial;
+use serde_json::{Value, json};
+use symphony_tests::{
+    cluster::{Cluster, TOKEN, until_ready},
+    contract::block_on,
+    fleet::shop::Shop,
+    servers::{
+        free_port,
+        rabbitmq::{self, RabbitMq},
+        trial,
+    },
+    symphony::{Visitor, until},
+};
+
+use crate::PROGRAM;
+
+pub(crate) fn trials() -> Vec<Trial> {
+    vec![trial("previews::a_scraper_reads_them_for_managers_alone", rabbitmq::PROGRAMS, || {
+        let rabbitmq = RabbitMq::started();
+        block_on(a_scraper_reads_them(&rabbitmq.url()));
+    })]
+}
+
+async fn a_scraper_reads_them(broker: &str) {
+    let shop = Shop::start(3).await;
+    let no_ftp = format!("[ftp]\naddress = \"127.0.0.1:{}\"\n", free_port());
+    let cluster = Cluster::new(PROGRAM, 1, broker, "sqlite:symphony.db", &no_ftp, symphony::shop::site(&shop.url));
+    let shared = [
+        ("SYMPHONY_API__PRIVATE_HOSTS", r#"["127.0.0.1", "shop.test"]"#.to_owned()),
+        ("SYMPHONY_MANAGER__SCRAPERS", json!([cluster.scraper]).to_string()),
+    ];
+    let _web = cluster.start_node_by(PROGRAM, 1, &shared);
+    let _manager = cluster.start_as("manager", "manager", &[], &shared);
+    let operator = Visitor::bearing(TOKEN);
+    until_ready(&operator, [&cluster.manager]).await;
+    let preview = async |server: &str, start: &str| {
+        let mut site = shop.site("list");
+        site["start"] = json!([format!("{start}/list/1")]);
+        let answer = operator.client().post(format!("{server}/v1/previews/site")).json(&site).send().await.unwrap();
+        (answer.status().as_u16(), answer.json::<Value>().await.unwrap())
+    };
+
+    // Without a scraper, the manager reads what it can, and says so.
+    let (_, own) = preview(&cluster.manager, &shop.url).await;
+    assert_eq!(own["items"].as_array().unwrap().len(), 3);
+    assert!(own["warnings"].to_string().contains(&cluster.scraper), "{own}");
+    assert_eq!(preview(&cluster.manager, &format!("http://127.0.0.1:{}", free_port())).await.0, 503);
+
+    // Only the scraper reaches shop.test: through a proxy, which is the shop itself.
+    let of_scraper = [
+        ("HTTP_PROXY", shop.url.clone()),
+        ("NO_PROXY", "localhost,127.0.0.1".to_owned()),
+        ("SYMPHONY_SCRAPER__SITES", "[]".to_owned()),
+        ("SYMPHONY_SCRAPER__EVERY", "1h".to_owned()),
+    ];
+    let _scraper = cluster.start_as("scraper", "scraper", &[], &of_scraper);
+    until_ready(&operator, [&cluster.scraper]).await;
+    // It refuses everybody else as soon as it has its orders.
+    until("the orders", async || (preview(&cluster.scraper, &shop.url).await.0 == 403).then_some(())).await;
+    let (_, read) = preview(&cluster.manager, "http://shop.test").await;
+    assert_eq!(read["items"].as_array().map(Vec::len), Some(3), "{read}");
+
+    // A private host that is not listed stays closed, also behind a redirect.
+    let closed = Shop::start(1).await;
+    let unlisted = closed.url.replace("127.0.0.1", "localhost");
+    assert_eq!(preview(&cluster.manager, &unlisted).await.0, 422);
+    shop.lock().hook = Some(Box::new(move |_, request| {
+        (request.path == "/list/1").then(|| Redirect::temporary(&format!("{unlisted}/list/1")).into_response())
+    }));
+    assert_eq!(preview(&cluster.manager, &shop.url).await.1["items"], json!([]));
+    assert!(closed.lock().requests.is_empty());
+}
