@@ -18,6 +18,7 @@ from cluster import NODES, Cluster, Sqlite, postgres, request, run, wait_for
 from load import Load
 from mixed_exec import a_job_never_overlaps_during_an_upgrade
 from output import the_output_stays
+from serve import the_folder_and_the_backup_of_serve_open
 
 TABLES = ["items", "inbox", "files", "file_ledger", "mails"]
 
@@ -166,7 +167,9 @@ def main(old, new, *flags):
     flags = tuple(flag for flag in flags if flag not in settings)
     mixed = {(): a_rolling_upgrade_loses_nothing, ("--stop-all",): a_mixed_cluster_raises_an_alarm}[flags]
     with_job = [] if flags else [a_job_never_overlaps_during_an_upgrade]
-    for check in (settings_and_commands_stay, the_folder_of_dev_opens, *with_job):
+    has_serve = re.search(r"^ +serve ", run(old, ".", "--help"), re.MULTILINE)
+    with_serve = [the_folder_and_the_backup_of_serve_open] if has_serve else []
+    for check in (settings_and_commands_stay, the_folder_of_dev_opens, *with_serve, *with_job):
         print(check.__name__, flush=True)
         with tempfile.TemporaryDirectory() as folder:
             check(old, new, Path(folder))
