@@ -23,16 +23,34 @@ x-role: &role
   pull_policy: ${SYMPHONY_PULL:-never}
   configs: [{ source: symphony, target: /etc/symphony/symphony.toml }]
   mem_limit: ${SYMPHONY_MEMORY:-192m}
+  # The image has this check too, but Podman drops it when it builds one.
+  healthcheck:
+    test: [CMD, sh, -c, 'exec symphony health "$$SYMPHONY_HEALTH"']
+    interval: 5s
+    timeout: 4s
+    retries: 3
+    start_period: 60s
 
 x-environment: &environment
   SYMPHONY_CONFIG: /etc/symphony/symphony.toml
   SYMPHONY_LOG__FILTER: ${SYMPHONY_LOG:-info}
 
-# Roles have certificates from the deployment's own authority, and trust no other.
+# Roles have certificates from the deployment's own authority, and trust no other among themselves.
 x-tls: &tls
   SYMPHONY_TLS__CA: /run/symphony/ca.pem
   SYMPHONY_TLS__CERTIFICATE: /run/symphony/certificate.pem
   SYMPHONY_TLS__KEY: /run/symphony/certificate.key
+
+# Web nodes and managers must agree on these. An empty variable sets nothing, so the configuration file decides.
+x-access: &access
+  SYMPHONY_API__PRIVATE: ${SYMPHONY_PRIVATE:-}
+  SYMPHONY_API__PRIVATE_HOSTS: '${SYMPHONY_PRIVATE_HOSTS:-["shop"]}'
+  SYMPHONY_WEB__PUBLIC_URL: ${SYMPHONY_PUBLIC_URL:-https://${SYMPHONY_HOST:-localhost}:${SYMPHONY_PORT:-8000}}
+
+# Scrapers and managers talk to outside servers, which may have a further authority.
+x-outside-configs: &outside-configs
+  - { source: symphony, target: /etc/symphony/symphony.toml }
+  - { source: outside-ca, target: /etc/ssl/certs/outside-ca.pem }
 
 x-web: &web
   <<: *role
@@ -42,7 +60,7 @@ x-web: &web
     postgres: { condition: service_healthy }
 
 x-web-environment: &web-environment
-  <<: [*environment, *tls]
+  <<: [*environment, *tls, *access]
   # The first members. Later ones ask these for the leader and add themselves, so this list never changes. Elections stay in
   # their own network: a container has a name in each of its networks.
   SYMPHONY_NODE__MEMBERS: >-
@@ -50,12 +68,26 @@ x-web-environment: &web-environment
     {id=${WEB2_ID:-2},address="web2.election:7400",url="https://web2:8080"},
     {id=${WEB3_ID:-3},address="web3.election:7400",url="https://web3:8080"}]
   SYMPHONY_NODE__JOIN: ${SYMPHONY_JOIN:-}
-  SYMPHONY_WEB__PUBLIC_URL: ${SYMPHONY_PUBLIC_URL:-https://localhost:8000}
   SYMPHONY_HEALTH: web
   SYMPHONY_API__TOKEN_FILE: /run/symphony/api.token
   SYMPHONY_DATABASE__URL_FILE: /run/symphony/database.url
 
 services:
+  # In a clone made with a umask such as 077, containers cannot read their configuration files. This makes them readable,
+  # but only below a folder that is closed to others. So no other user of the machine gains access.
+  file-modes:
+    <<: *role
+    entrypoint:
+      - sh
+      - -c
+      - for closed in $$(find /clone/* -maxdepth 0 ! -perm -o=x); do find "$$closed" -type f -exec chmod o+r {} +; done; true
+    user: "0:0"
+    cap_add: [DAC_READ_SEARCH, FOWNER]
+    network_mode: none
+    restart: "no"
+    healthcheck: { disable: true }
+    volumes: [./deploy:/clone/deploy, ./node-linux/shop:/clone/shop]
+
   init:
     <<: *role
     build: .
@@ -80,10 +112,11 @@ services:
       - secrets-prometheus:/out/prometheus
       - secrets-grafana:/out/grafana
       - secrets-board:/out/board
+    depends_on: { file-modes: { condition: service_completed_successfully } }
 
   rabbitmq:
     <<: *container
-    image: ${RABBITMQ_IMAGE:-rabbitmq:4.0.5-management}
+    image: ${RABBITMQ_IMAGE:-rabbitmq:4.2.9-management}
     hostname: rabbitmq
     user: "999:999"
     # Erlang's distribution protocol listens on loopback only.
@@ -110,21 +143,30 @@ services:
 
   postgres:
     <<: *container
-    image: ${POSTGRES_IMAGE:-postgres:17.6}
+    image: ${POSTGRES_IMAGE:-postgres:17.11}
     user: "999:999"
+    # Through bash, the mode of the script does not matter.
+    entrypoint: [bash, /etc/postgresql/start.sh]
     command: [postgres, -c, hba_file=/etc/postgresql/pg_hba.conf, -c, listen_addresses=*, -c, ssl=on,
       -c, ssl_cert_file=/run/symphony/certificate.pem, -c, ssl_key_file=/run/symphony/certificate.key]
-    environment: { POSTGRES_PASSWORD_FILE: /run/symphony/superuser.password }
+    environment:
+      POSTGRES_PASSWORD_FILE: /run/symphony/superuser.password
+      # The images from version 18 on have another default, where they would begin with an empty database.
+      PGDATA: /var/lib/postgresql/data
     configs:
       - { source: postgres-access, target: /etc/postgresql/pg_hba.conf }
-      - { source: postgres-init, target: /docker-entrypoint-initdb.d/symphony.sh }
+      - { source: postgres-start, target: /etc/postgresql/start.sh }
     volumes: [postgres:/var/lib/postgresql/data, secrets-postgres:/run/symphony:ro]
     tmpfs: [/tmp, /var/run/postgresql]
     networks: [data]
     mem_limit: ${POSTGRES_MEMORY:-512m}
-    # Check over TCP: during initialization, PostgreSQL listens only on its Unix socket.
+    # Logs in as the roles do. pg_isready would also succeed without their account.
     healthcheck:
-      test: [CMD, pg_isready, -q, -h, 127.0.0.1, -U, symphony, -d, symphony]
+      test:
+        - CMD
+        - bash
+        - -c
+        - PGPASSWORD=$$(< /run/symphony/symphony.password) exec psql -Xqw -h 127.0.0.1 -U symphony -d symphony -c SELECT
       interval: 3s
       timeout: 3s
       retries: 3
@@ -148,13 +190,15 @@ services:
   # Catches all mails, and shows them on a password-protected page.
   mail:
     <<: *container
-    image: ${MAIL_IMAGE:-axllent/mailpit:v1.21.8}
+    image: ${MAIL_IMAGE:-axllent/mailpit:v1.34.0}
     # Root without capabilities, because root owns the volume.
     user: "0:0"
     environment:
       MP_DATABASE: /data/mail.db
       # With a limit, older mails are deleted.
       MP_MAX_MESSAGES: ${MAIL_MESSAGES_MAX:-0}
+      MP_DISABLE_VERSION_CHECK: "true"
+      MP_SMTP_DISABLE_RDNS: "true"
       MP_SMTP_AUTH_FILE: /run/symphony/smtp.accounts
       MP_SMTP_TLS_CERT: /run/symphony/certificate.pem
       MP_SMTP_TLS_KEY: /run/symphony/certificate.key
@@ -180,6 +224,7 @@ services:
       SYMPHONY_SHOP__PRODUCTS: ${SHOP_PRODUCTS:-240}
       SYMPHONY_SHOP__PRICE_CHANGE_EVERY: ${SHOP_PRICE_CHANGE_EVERY:-1min}
     networks: [sites]
+    depends_on: { init: { condition: service_completed_successfully } }
 
   scraper:
     <<: *role
@@ -201,6 +246,7 @@ services:
       SYMPHONY_FTP__PASSWORD_FILE: /run/symphony/ftp.password
       SYMPHONY_SCRAPER__EVERY: ${SCRAPE_EVERY:-1min}
       SYMPHONY_SCRAPER__BROWSER: http://browser:9222
+    configs: *outside-configs
     volumes: [scraper:/var/lib/symphony, secrets-scraper:/run/symphony:ro]
     networks: [sites, queue, files, browser]
     depends_on:
@@ -228,7 +274,7 @@ services:
     <<: *role
     command: [manager]
     environment:
-      <<: [*environment, *tls]
+      <<: [*environment, *tls, *access]
       SYMPHONY_HEALTH: manager
       SYMPHONY_API__TOKEN_FILE: /run/symphony/api.token
       SYMPHONY_BROKER__URL_FILE: /run/symphony/broker.url
@@ -238,7 +284,11 @@ services:
       SYMPHONY_MAIL__FROM: ${MAIL_FROM:-symphony@localhost}
       SYMPHONY_MAIL__TO: '["${MAIL_TO:-operator@localhost}"]'
       SYMPHONY_MANAGER__WEB: '["https://web1:8080","https://web2:8080","https://web3:8080"]'
-    volumes: [secrets-manager:/run/symphony:ro]
+      SYMPHONY_MANAGER__FTP_EVERY: ${FTP_EVERY:-}
+      # `symphony backup` and `symphony restore` need room for a copy of the database, and /tmp counts as memory.
+      TMPDIR: /var/lib/symphony
+    configs: *outside-configs
+    volumes: [manager:/var/lib/symphony, secrets-manager:/run/symphony:ro]
     # Prometheus shares two networks with the manager, and needs a name that resolves in only one.
     networks: { users: {}, web: { aliases: [manager.web] }, data: {}, queue: {}, files: {}, mail: {} }
     ports: ["${SYMPHONY_BIND:-127.0.0.1}:${SYMPHONY_PORT:-8000}:8000"]
@@ -392,10 +442,11 @@ services:
 
 configs:
   symphony: { file: "${SYMPHONY_TOML:-./deploy/compose/symphony.toml}" }
+  outside-ca: { file: "${SYMPHONY_OUTSIDE_CA:-./deploy/compose/outside-ca.pem}" }
   demo-supplier: { file: ./node-linux/shop/demo-supplier.csv }
   rabbitmq: { file: ./deploy/compose/rabbitmq.conf }
   postgres-access: { file: ./deploy/compose/pg_hba.conf }
-  postgres-init: { file: ./deploy/compose/postgres-init.sh }
+  postgres-start: { file: ./deploy/compose/postgres-start.sh }
   prometheus: { file: ./deploy/observability/prometheus.yml }
   prometheus-rules: { file: ./deploy/observability/rules.yml }
   prometheus-web: { file: ./deploy/observability/web.yml }
@@ -436,6 +487,7 @@ volumes:
   postgres:
   ftp:
   scraper:
+  manager:
   mail:
   web1:
   web2:

@@ -381,9 +381,11 @@ class Mailbox:
 
 
 @contextmanager
-def mail_server(address):
+def mail_server(address, **options):
     host, port = address.split(":")
-    server = Controller(Mailbox(), hostname=host, port=int(port), server_hostname="localhost", ready_timeout=DEADLINE)
+    server = Controller(
+        Mailbox(), hostname=host, port=int(port), server_hostname="localhost", ready_timeout=DEADLINE, **options
+    )
     server.start()
     try:
         yield server.handler

@@ -125,9 +125,9 @@ class Proxy(Quiet):
 
 
 @contextmanager
-def serving(handler, **attributes):
-    with ThreadingHTTPServer(("127.0.0.1", 0), handler) as server:
-        vars(server).update(attributes, url=f"http://127.0.0.1:{server.server_port}")
+def serving(handler, host="127.0.0.1", **attributes):
+    with ThreadingHTTPServer((host, 0), handler) as server:
+        vars(server).update(attributes, url=f"http://{host}:{server.server_port}")
         threading.Thread(target=server.serve_forever, daemon=True).start()
         try:
             yield server
