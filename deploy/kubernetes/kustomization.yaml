@@ -5,9 +5,10 @@
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: symphony
-resources: [namespace.yaml, web.yaml, manager.yaml, scraper.yaml, ftp.yaml, network.yaml]
+resources: [namespace.yaml, web.yaml, manager.yaml, scraper.yaml, ftp.yaml, browser.yaml, network.yaml]
 images:
   - { name: symphony, newName: symphony, newTag: local }
+  - { name: symphony-browser, newName: symphony-browser, newTag: local }
 configMapGenerator:
   - name: symphony
     files: [symphony.toml]

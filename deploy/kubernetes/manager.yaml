@@ -33,6 +33,8 @@ spec:
             - { name: SYMPHONY_BROKER__URL_FILE, value: /run/symphony/broker.url }
             - { name: SYMPHONY_FTP__PASSWORD_FILE, value: /run/symphony/ftp.password }
             - { name: SYMPHONY_MAIL__URL_FILE, value: /run/symphony/mail.url }
+            # `symphony backup` needs room for a copy of the database.
+            - { name: TMPDIR, value: /var/lib/symphony }
           ports: [{ name: http, containerPort: 8000 }]
           livenessProbe: { httpGet: { path: /healthz, port: http, scheme: HTTPS }, periodSeconds: 10, timeoutSeconds: 5 }
           readinessProbe: { httpGet: { path: /readyz, port: http, scheme: HTTPS }, periodSeconds: 3, timeoutSeconds: 3 }
@@ -44,9 +46,11 @@ spec:
             readOnlyRootFilesystem: true
             capabilities: { drop: [ALL] }
           volumeMounts:
+            - { name: scratch, mountPath: /var/lib/symphony }
             - { name: config, mountPath: /etc/symphony, readOnly: true }
             - { name: secrets, mountPath: /run/symphony, readOnly: true }
       volumes:
+        - { name: scratch, emptyDir: {} }
         - { name: config, configMap: { name: symphony } }
         - name: secrets
           projected:

@@ -37,7 +37,7 @@ spec:
     - from: [{ podSelector: { matchExpressions: [{ key: app, operator: In, values: [scraper, manager] }] } }]
       ports: [{ port: 2121 }, { port: 30000, endPort: 30099 }]
 ---
-# The manager asks the scraper for its part of the pipeline page.
+# The manager asks the scraper for previews, and for its part of the pipeline page.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:

@@ -35,7 +35,13 @@ x-web: &web
     - { source: symphony_web_crt, target: /run/symphony/tls.crt, gid: "10001", mode: 0440 }
     - { source: symphony_web_key, target: /run/symphony/tls.key, gid: "10001", mode: 0440 }
 
+# Web nodes and managers must agree on these. An empty variable sets nothing, so the configuration file decides.
+x-access: &access
+  SYMPHONY_API__PRIVATE: "${SYMPHONY_PRIVATE:-}"
+  SYMPHONY_WEB__PUBLIC_URL: "${SYMPHONY_PUBLIC_URL:-}"
+
 x-web-environment: &web-environment
+  <<: *access
   SYMPHONY_CONFIG: /etc/symphony/symphony.toml
   SYMPHONY_API__TOKEN_FILE: /run/symphony/api.token
   SYMPHONY_DATABASE__URL_FILE: /run/symphony/database.url
@@ -80,6 +86,7 @@ services:
     command: [manager]
     healthcheck: { <<: *check, test: [CMD, symphony, health, "https://127.0.0.1:8000/healthz"] }
     environment:
+      <<: *access
       SYMPHONY_CONFIG: /etc/symphony/symphony.toml
       SYMPHONY_API__TOKEN_FILE: /run/symphony/api.token
       SYMPHONY_DATABASE__URL_FILE: /run/symphony/database.url
@@ -87,6 +94,10 @@ services:
       SYMPHONY_FTP__PASSWORD_FILE: /run/symphony/ftp.password
       SYMPHONY_MAIL__URL_FILE: /run/symphony/mail.url
       SYMPHONY_MANAGER__WEB: '["https://web1:8080","https://web2:8080","https://web3:8080"]'
+      SYMPHONY_MANAGER__FTP_EVERY: "${FTP_EVERY:-}"
+      # `symphony backup` needs room for a copy of the database.
+      TMPDIR: /var/lib/symphony
+    volumes: [/var/lib/symphony]
     secrets:
       - { source: symphony_api_token, target: /run/symphony/api.token, gid: "10001", mode: 0440 }
       - { source: symphony_database_url, target: /run/symphony/database.url, gid: "10001", mode: 0440 }
@@ -114,7 +125,23 @@ services:
       - { source: symphony_scraper_crt, target: /run/symphony/tls.crt, gid: "10001", mode: 0440 }
       - { source: symphony_scraper_key, target: /run/symphony/tls.key, gid: "10001", mode: 0440 }
     volumes: ["scraper:/var/lib/symphony"]
-    deploy: { <<: *deploy, placement: { constraints: [node.labels.symphony.scraper == yes] } }
+    networks: [roles, browser]
+    deploy: { <<: *deploy, endpoint_mode: dnsrr, placement: { constraints: [node.labels.symphony.scraper == yes] } }
+
+  # Runs the scripts of sites with `browser = true`, as soon as a machine has its label. It reaches only the scraper.
+  browser:
+    <<: *role
+    image: ${BROWSER_IMAGE:-symphony-browser:local}
+    configs: []
+    networks: [browser]
+    init: true
+    volumes: [{ type: tmpfs, target: /tmp }]
+    deploy:
+      <<: *deploy
+      mode: global
+      endpoint_mode: dnsrr
+      placement: { constraints: [node.labels.symphony.browser == yes] }
+      resources: { limits: { memory: 2G } }
 
   ftp:
     <<: *role
@@ -133,7 +160,7 @@ services:
 
 configs:
   # Kubernetes uses the same file. Swarm configs are immutable, so increment the number in the name after each change.
-  symphony: { name: symphony-1, file: ../kubernetes/symphony.toml }
+  symphony: { name: symphony-2, file: ../kubernetes/symphony.toml }
 
 secrets:
   symphony_cluster_keys: { external: true }
@@ -154,6 +181,7 @@ secrets:
 
 networks:
   roles: { driver: overlay, attachable: true }
+  browser: { driver: overlay, internal: true }
 
 volumes:
   web1:

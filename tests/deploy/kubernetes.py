@@ -263,6 +263,19 @@ def check_changes(program, changes, workloads, config_maps):
             sys.exit(f"{pod} would add itself as {address}")
 
 
+def check_browser(browser, manifests):
+    """Checks that the browser has no secret, that only scrapers reach it, and that it reaches nothing."""
+    pod = browser["spec"]["template"]
+    policies = [item["spec"] for item in manifests if item["kind"] == "NetworkPolicy"]
+    labels = pod["metadata"]["labels"].items()
+    own = [policy for policy in policies if policy["podSelector"].get("matchLabels", {}).items() <= labels]
+    callers = [rule.get("from") for policy in own for rule in policy.get("ingress", [])]
+    assert callers == [[{"podSelector": {"matchLabels": {"app": "scraper"}}}]], callers
+    assert any("Egress" in policy["policyTypes"] for policy in own) and not any("egress" in policy for policy in own)
+    assert all("emptyDir" in volume for volume in pod["spec"]["volumes"])
+    assert pod["spec"]["automountServiceAccountToken"] is False
+
+
 def main():
     program, path = sys.argv[1:]
     manifests = list(yaml.safe_load_all(pathlib.Path(path).read_text()))
@@ -270,6 +283,9 @@ def main():
     check_schemas(manifests + objects)
     config_maps = {item["metadata"]["name"]: item["data"] for item in manifests if item["kind"] == "ConfigMap"}
     workloads = [item for item in manifests if item["kind"] in ("StatefulSet", "Deployment")]
+    browser = next(item for item in workloads if item["metadata"]["name"] == "browser")
+    workloads.remove(browser)
+    check_browser(browser, manifests)
     check_secrets(objects, pods, workloads)
     addresses = set()
     for workload in workloads:

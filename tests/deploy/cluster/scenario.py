@@ -57,10 +57,14 @@ def until(what, condition):
 
 
 def obey(section, word=""):
-    """Runs the commands below a heading of docs/operations.md; with `word`, only the lines that contain it."""
+    return run("bash", "-euo", "pipefail", "-c", commands(section, word))
+
+
+def commands(section, word):
+    """Returns the commands below a heading of docs/operations.md; with `word`, only the lines that contain it."""
     text = (ROOT / "docs/operations.md").read_text().split(f"# {section}\n")[1]
     lines = text.split("```sh\n")[1].split("```")[0].splitlines()
-    run("bash", "-euo", "pipefail", "-c", "\n".join(line for line in lines if word in line))
+    return "\n".join(line for line in lines if word in line)
 
 
 def pods():
@@ -166,6 +170,37 @@ def install():
     print(f"kubernetes: seven pods are ready after {seconds:.0f} s, and the shop's 240 items are stored")
 
 
+def first_steps(tls):
+    """Tries the link for the password, the backup, a preview with the browser, and an upload."""
+    section = "First steps in Kubernetes"
+    link = obey(section, "symphony password").split()[-1]
+    with urllib.request.urlopen(link.replace("127.0.0.1", "manager"), timeout=DEADLINE, context=tls) as page:
+        assert b"Choose a password" in page.read()
+
+    obey(section, "symphony backup")
+    run("symphony", "restore", "--data", "restored", "symphony.backup")
+
+    obey(section, "scale")
+    token = pathlib.Path("secrets/api.token").read_text().strip()
+    preview = urllib.request.Request(
+        "https://manager:8000/v1/previews/site",
+        json.dumps({"start": ["http://shop:8093/"], "browser": True}).encode(),
+        {"Authorization": f"Bearer {token}", "Content-Type": "application/json"},
+    )
+    until("a preview", lambda: json.load(urllib.request.urlopen(preview, timeout=DEADLINE, context=tls))["items"])
+
+    account = "symphony:" + pathlib.Path("secrets/ftp.password").read_text().strip()
+    upload = ["curl", "--ssl-reqd", "--cacert", "secrets/ca.pem", "--user", account, "ftp://127.0.0.1:2121/"]
+    with subprocess.Popen(["bash", "-c", "exec " + commands(section, "port-forward")], stdout=subprocess.DEVNULL) as it:
+        try:
+            until("an upload", lambda: run(*upload, "--upload-file", ROOT / "node-linux/shop/demo-supplier.csv") == "")
+        finally:
+            it.terminate()
+    until("the uploaded file", lambda: sql("SELECT 1 FROM files WHERE path LIKE '%demo-supplier.csv'"))
+    kubectl("scale", "deployment", "browser", "--replicas=0")
+    print("kubernetes: password, backup, a preview with the browser and an upload work")
+
+
 def after(what, voters, user):
     """Waits until the cluster has recovered, and reports it."""
     _, seconds = until(f"recovery after: {what}", lambda: is_healthy(voters))
@@ -186,6 +221,7 @@ def main():
     os.chdir(os.environ["WORK"])
     install()
     load, user = Load(), User()
+    first_steps(user.tls)
     after("start", 3, user)
 
     kill_leader()
