@@ -22,45 +22,59 @@ print(json.dumps([mail["Subject"], *(mail.get_body(kind).get_content() for kind 
 END"#;
 
 pub(super) fn on_sqlite(sections: &[Section]) {
-    let [dev, test, sample] = sections[0].commands.as_slice() else { panic!("{:?}", sections[0].commands) };
-    follow(dev, "", |place, server| {
-        assert!(place.run(test).contains('→'));
-        assert!(place.run(sample).contains("sent to you@example.org"));
-        let has_sample = |mail: &String| read(place, mail)[0].starts_with("Sample: ");
-        assert!(server.received().iter().any(has_sample));
-    });
+    let [serve, test, sample] = sections[0].commands.as_slice() else { panic!("{:?}", sections[0].commands) };
+    assert_eq!(serve, "symphony serve");
+    let place = Place::new();
+    let server = SmtpServer::start();
+    let (_shop, shop) = place.shop("--products 40 --set shop.price_change_every=500ms");
+    configure(&place, &server, &format!("[[scraper.sites]]\nname = 'shop'\nstart = ['{shop}']\n"));
+    let serve = place.serve();
+
+    let printed = serve.output();
+    let address = printed.split("http://").nth(1).and_then(|url| url.split(['/', '\n']).next()).expect(&printed);
+    let token = fs::read_to_string(place.path("symphony-data/api.token")).unwrap();
+    check_mail(&place, &server, address, &Visitor::bearing(&token));
+
+    assert!(place.run(test).contains('→'));
+    assert!(place.run(sample).contains("sent to you@example.org"));
+    let has_sample = |mail: &String| read(&place, mail)[0].starts_with("Sample: ");
+    assert!(server.received().iter().any(has_sample));
 }
 
 pub(super) fn on_postgresql(sections: &[Section]) {
     let postgres = Postgres::start();
-    follow(&sections[0].commands[0], &format!("[database]\nurl = {:?}\n", postgres.create_database()), |place, _| {
-        assert!(!place.path("symphony-data/symphony.db").exists());
-    });
+    let place = Place::new();
+    let server = SmtpServer::start();
+    configure(&place, &server, &format!("[database]\nurl = {:?}\n", postgres.create_database()));
+    let dev = place.dev_as(&sections[0].commands[0]);
+
+    check_mail(&place, &server, &dev.manager, &Visitor::new());
+    assert!(!place.path("demo-data/symphony.db").exists());
 }
 
-/// Starts `dev` with the page's settings and `more`, and checks the mail. `then` runs before `dev` ends.
-fn follow(dev: &str, more: &str, then: impl FnOnce(&Place, &SmtpServer)) {
-    let (place, server) = (Place::new(), SmtpServer::start());
+/// Writes the page's settings and `more`.
+fn configure(place: &Place, server: &SmtpServer, more: &str) {
     let page = Page::read("docs/alerts.md");
     let settings = page.block("toml").replace("USER:PASSWORD@mail.example.org:587", &server.address().to_string());
     let haste = "[shop]\nproducts = 40\nprice_change_every = '500ms'\n[scraper]\nevery = '2s'\n";
-    fs::write(place.path("symphony.toml"), [&settings, more, haste].concat()).unwrap();
-    let running = place.dev_as(dev);
+    fs::write(place.path("symphony.toml"), [&settings, haste, more].concat()).unwrap();
+}
 
+/// Waits for an alert, and compares it with the history that the server at `address` has.
+fn check_mail(place: &Place, server: &SmtpServer, address: &str, visitor: &Visitor) {
     let alert = || server.received().into_iter().find(|mail| mail.contains("/app/items/"));
     assert!(wait_until(2 * PATIENCE, || alert().is_some()), "{:?}", server.received());
     let mail = alert().unwrap();
     assert!(mail.starts_with("symphony@example.org -> you@example.org"), "{mail}");
-    let [subject, text, html] = read(&place, &mail);
+    let [subject, text, html] = read(place, &mail);
     assert!([": €", " → €", ", −", " %"].iter().all(|part| subject.contains(part)), "{subject}");
     let link = |label| text.lines().find_map(|line| line.trim().strip_prefix(label)).expect(&text).trim().to_owned();
     let (shop, history) = (link("Shop:"), link("History:"));
     assert!(html.contains(&format!("href=\"{shop}\"")) && html.contains(&format!("href=\"{history}\"")), "{html}");
-    let id = history.strip_prefix(&format!("http://{}/app/items/", running.manager)).expect(&history);
-    let feed = format!("http://{}/v1/changes?item={id}&kind=changed", running.manager);
-    let feed: Value = block_on(Visitor::new().json(&feed));
+    let id = history.strip_prefix(&format!("http://{address}/app/items/")).expect(&history);
+    let feed = format!("http://{address}/v1/changes?item={id}&kind=changed");
+    let feed: Value = block_on(visitor.json(&feed));
     assert!(subject.starts_with(feed["rows"][0]["title"].as_str().unwrap()), "{subject}: {feed}");
-    then(&place, &server);
 }
 
 fn read(place: &Place, mail: &str) -> [String; 3] {

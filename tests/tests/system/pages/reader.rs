@@ -61,11 +61,20 @@ impl Place {
     }
 
     /// Starts `symphony serve`, and waits for its link.
-    fn serve(&self) -> Symphony {
+    pub(super) fn serve(&self) -> Symphony {
         let variables = ["WEB", "MANAGER"].map(|role| format!("SYMPHONY_{role}__LISTEN=127.0.0.1:{}", free_port()));
         let process = self.start("serve", &format!("{} exec symphony serve", variables.join(" ")), &[]);
         assert!(wait_until(PATIENCE, || process.output().contains("code=")), "{}", process.log());
         process
+    }
+
+    /// Starts the demonstration shop with these options, and returns its URL when it answers.
+    pub(super) fn shop(&self, options: &str) -> (Symphony, String) {
+        let address = format!("127.0.0.1:{}", free_port());
+        let process = self.start("shop", &format!("exec symphony shop --listen {address} {options}"), &[]);
+        let url = format!("http://{address}");
+        block_on(until("the shop", async || Visitor::new().try_get(&url).await));
+        (process, url)
     }
 
     /// Starts `symphony dev`, and returns the addresses that it prints.
@@ -127,9 +136,9 @@ pub(crate) fn backs_up(sections: &[Section]) {
 
 /// Starts `dev`, and checks that the cluster page has the button that stops the leader.
 pub(crate) fn tries_it(sections: &[Section]) {
-    assert_eq!(sections[0].commands, ["symphony dev --data demo-data"]);
+    assert_eq!(sections[0].commands, ["cargo run -- dev", "cargo test --workspace"]);
     let place = Place::new();
-    let dev = place.dev_as(&sections[0].commands[0]);
+    let dev = place.dev();
     block_on(async {
         dev.leader(None).await;
         // tests/browser/pages.py presses the button.
@@ -150,11 +159,10 @@ pub(crate) fn tries_servers(sections: &[Section]) {
     assert!(!printed.contains("[ftp]") && !place.path("data").exists(), "{printed}");
 }
 
-/// Runs the commands with the demonstration shop in the place of `shop.example`. Each `dev` must store a price.
+/// Runs the commands with the demonstration shop in the place of `shop.example`. `serve` must store a price.
 pub(crate) fn tracks_prices(sections: &[Section]) {
-    let (place, port) = (Place::new(), free_port());
-    let shop = format!("http://127.0.0.1:{port}");
-    let _shop = place.start("shop", &format!("exec symphony shop --products 8 --listen 127.0.0.1:{port}"), &[]);
+    let place = Place::new();
+    let (_shop, shop) = place.shop("--products 8");
     let product = place.run(&format!("{CURL}curl {shop}/sitemap.xml | grep -o 'http[^<]*/product/[^<]*' | tail -n 1"));
     let fill = |text: &str| {
         let text = text.replace("https://shop.example/product/oak-table", product.trim());
@@ -163,11 +171,9 @@ pub(crate) fn tracks_prices(sections: &[Section]) {
     place.run(&format!("{CURL}curl {} > saved.html", product.trim()));
     fs::write(place.path("symphony.toml"), fill(Page::read("docs/scraping.md").block("toml"))).unwrap();
     for command in sections.iter().flat_map(|section| &section.commands).map(|command| fill(command)) {
-        if command.starts_with("symphony dev") {
-            let _ports = crate::DEFAULT_PORTS.lock();
-            let figures = place.run(&format!("rm -rf symphony-data; {command} --once --json"));
-            let figures: serde_json::Value = serde_json::from_str(&figures).unwrap();
-            assert!(figures["items_stored"].as_u64() > Some(0), "{command}: {figures}");
+        if command == "symphony serve" {
+            let _serve = place.serve();
+            assert!(wait_until(PATIENCE, || place.run("symphony export").contains("EUR")));
         } else {
             assert!(place.run(&command).contains("EUR"), "{command}");
         }
@@ -239,7 +245,7 @@ pub(crate) fn reads_a_report(sections: &[Section]) {
     let place = Place::new();
     let _ports = crate::DEFAULT_PORTS.lock();
     place.run(&sections[0].blocks.concat());
-    let report: serde_json::Value = serde_json::from_str(&place.run("cat symphony-data/ftp/*.json")).unwrap();
+    let report: serde_json::Value = serde_json::from_str(&place.run("cat demo-data/ftp/*.json")).unwrap();
     let names = |object: &serde_json::Value| object.as_object().unwrap().keys().cloned().collect::<Vec<_>>();
     let page = Page::read("docs/messages.md");
     for name in [&report, &report["statistics"], &report["items"][0]].into_iter().flat_map(names) {
