@@ -8,6 +8,9 @@ use symphony_raft::{ClusterId, Duration, KEY_SIZE, Key, KeyRing, Member, NodeId,
 
 use crate::{Medium, Settings, Setup, Wifi};
 
+/// `printf %s symphony | sha256sum | cut -c1-32`, where `symphony` is the servers' `node.cluster`.
+pub(crate) const CLUSTER: ClusterId = ClusterId(0x0c87_3ecb_d3c5_7a01_16ca_9190_d67c_9d72_u128.to_be_bytes());
+
 /// The id of this board.
 const ID: u16 = 3;
 
@@ -48,8 +51,7 @@ pub fn settings(timing: Timing) -> Settings {
         defmt::warn!("this firmware has the example key, which is no secret: build it with BOARD_KEY set");
     }
     Settings {
-        // `printf %s symphony | sha256sum | cut -c1-32`, where `symphony` is the servers' `node.cluster`.
-        cluster: ClusterId(0x0c87_3ecb_d3c5_7a01_16ca_9190_d67c_9d72_u128.to_be_bytes()),
+        cluster: CLUSTER,
         id: NodeId(ID),
         members: Vec::from_array(MEMBERS),
         // Set this to add the board to a cluster that already runs.

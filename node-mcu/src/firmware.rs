@@ -32,13 +32,18 @@ const SAVE_CHECK_INTERVAL: Duration = Duration::from_millis(5);
 #[derive(Clone, Copy, Debug)]
 pub struct Random {
     salt: u64,
-    seed: u64,
+    pub(crate) seed: u64,
 }
 
 impl Random {
     /// Draws them from the board's generator. A counter in flash is not good enough: see [`crate::run`].
     pub fn draw(mut generator: impl FnMut() -> u64) -> Self {
         Self { salt: generator(), seed: generator() }
+    }
+
+    /// Returns the state of a node that has never run.
+    pub(crate) fn first_state(self) -> State {
+        State::with_value(self.salt.to_le_bytes())
     }
 }
 
@@ -85,7 +90,7 @@ where
         let saver = Saver::new();
         let node = async {
             let state = flash.state.load().await.map_err(|error| problem_of_state(&error))?;
-            let state = state.unwrap_or_else(|| State::with_value(random.salt.to_le_bytes()));
+            let state = state.unwrap_or_else(|| random.first_state());
             let mut board = Reporting { board, report };
             let Err(error) =
                 run_with(&setup.settings, driver, &mut flash.state, &saver, state, random.seed, &mut board).await;

@@ -1,22 +1,24 @@
-//! The part of the firmware that all boards share: the loop around a node of `symphony-raft`, its sockets, its state
-//! and settings in flash, and the serial console that asks for the settings.
+//! A node of `symphony-raft` on embassy: its loop, its datagrams, its state and settings in flash, and a serial console
+//! that asks for the settings. It needs no heap.
 //!
-//! A board adds drivers for network, time, flash and a serial port, and passes them to [`Firmware`]. A program that
+//! **If your firmware has its own network stack, use [`driver`].**
+//!
+//! Otherwise, pass drivers for network, flash and a serial port to [`Firmware`], which builds a stack. A program that
 //! gets its settings in another way calls [`run`]. `rp2040` and `stm32f429` are complete programs for boards that can
 //! be bought; QEMU emulates the board of `lm3s6965`.
 
 #![no_std]
 #![forbid(unsafe_code)]
 
-mod arp;
 mod board;
 mod button;
 mod capacity;
 mod compat;
 mod console;
+pub mod driver;
 pub mod example;
 mod firmware;
-mod node;
+mod network;
 mod pages;
 mod report;
 mod ring;
@@ -24,7 +26,6 @@ mod saver;
 mod serial;
 mod setup;
 mod setup_storage;
-mod sockets;
 mod start;
 mod storage;
 #[cfg(feature = "w5500")]

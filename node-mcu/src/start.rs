@@ -1,25 +1,25 @@
-//! Builds a node from its settings, network and flash, and runs it.
+//! Runs a node on a network stack of its own.
 
 #![allow(deprecated, reason = "the derived `Format` names a deprecated variant")]
 
 use core::{convert::Infallible, net::SocketAddrV4};
 
-use embassy_futures::join::join3;
-use embassy_net::{IpEndpoint, Ipv4Address, Ipv4Cidr, StackResources, StaticConfigV4, driver::Driver, udp::BindError};
-use embassy_time::Instant;
+use embassy_futures::join::join;
+use embassy_net::{Ipv4Address, Ipv4Cidr, StackResources, StaticConfigV4, driver::Driver, udp::BindError};
 use embedded_storage_async::nor_flash::NorFlash;
 use heapless::Vec;
-use symphony_raft::{ClusterId, Config, ConfigError, KeyRing, Member, Node, NodeId, PersistentState, Timing};
+use symphony_raft::{ClusterId, ConfigError, KeyRing, Member, NodeId, PersistentState, Timing};
 
 use crate::{
-    arp::{Requests, Resolving},
     board::Board,
     capacity::{MEMBERS_MAX, PEERS_MAX, State, VALUE_MAX},
-    node,
+    driver::{Config, EventLoop, Resources, wrap},
     saver::Saver,
-    sockets::{Buffers, SOCKETS_MAX, Sockets},
     storage::Storage,
 };
+
+/// The node's socket, and the one that the stack takes if any crate enables embassy-net's feature `dns`.
+const SOCKETS: usize = 2;
 
 /// The settings of a board.
 #[derive(Clone, Debug)]
@@ -57,11 +57,16 @@ impl Settings {
         [0x02, 0x53, a, b, c, d]
     }
 
-    pub(crate) fn config(&self, seed: u64) -> Result<Config<PEERS_MAX>, ConfigError> {
-        let members = self.members.iter().map(|(member, _)| *member);
-        let members: Vec<Member, MEMBERS_MAX> = members.filter(|member| !self.join || member.id != self.id).collect();
-        let configure = if self.join { Config::join } else { Config::new };
-        configure(self.cluster, self.id, &members, self.timing, self.keys.clone(), seed)
+    pub(crate) fn config(&self) -> Config<'_> {
+        Config {
+            id: self.id,
+            members: &self.members,
+            keys: self.keys.clone(),
+            cluster: self.cluster,
+            timing: self.timing,
+            join: self.join,
+            has_exclusive_leases: false,
+        }
     }
 }
 
@@ -107,29 +112,19 @@ pub(crate) async fn run_with<D: Driver, F: NorFlash<Error: defmt::Format>>(
     seed: u64,
     board: &mut impl Board,
 ) -> Result<Infallible, StartError> {
-    defmt::info!("{} starts in {} after {}", settings.id, state.term(), state.boot());
-    let config = settings.config(seed).map_err(StartError::Config)?;
+    let config = settings.config();
+    let own = config.own_address().map_err(StartError::Config)?;
+    let network = embassy_net::Config::ipv4_static(StaticConfigV4 {
+        address: Ipv4Cidr::new(*own.ip(), settings.prefix_length),
+        gateway: settings.gateway,
+        dns_servers: Default::default(),
+    });
 
-    let own = settings.address().ok_or(StartError::Config(ConfigError::OwnIdMissing))?;
-    let (address, gateway) = (Ipv4Cidr::new(*own.ip(), settings.prefix_length), settings.gateway);
-    let network =
-        embassy_net::Config::ipv4_static(StaticConfigV4 { address, gateway, dns_servers: Default::default() });
-    let requests = Requests::new(address, gateway);
-    let driver = Resolving::new(driver, &requests);
-    let mut resources = StackResources::<SOCKETS_MAX>::new();
-    let (stack, mut network) = embassy_net::new(driver, network, &mut resources, seed);
+    let mut resources = Resources::new();
+    let (device, link) = wrap(driver, &mut resources);
+    let mut sockets = StackResources::<SOCKETS>::new();
+    let (stack, mut network) = embassy_net::new(device, network, &mut sockets, seed);
 
-    let peers = settings.members.iter().filter(|(member, _)| member.id != settings.id);
-    let peers: Vec<(NodeId, IpEndpoint), PEERS_MAX> =
-        peers.map(|(peer, address)| (peer.id, (*address).into())).collect();
-    let mut buffers = Buffers::new();
-    let sockets = Sockets::open(stack, &mut buffers, &requests, own.port(), &peers).map_err(StartError::Port)?;
-    let node = Node::new(config, state, Instant::now().into());
-    for (member, _) in settings.members.iter().filter(|_| !settings.join) {
-        if !node.document().members().any(|saved| saved == *member) {
-            defmt::warn!("the settings have {}, but the cluster's list, which counts, does not", member);
-        }
-    }
-    // The stack comes first, so that it has run whenever the node returns from a yield.
-    join3(network.run(), node::run(node, sockets, saver, board), saver.run(storage)).await.0
+    let mut event_loop = EventLoop::new(stack, link, &config, state, seed)?;
+    join(network.run(), event_loop.run(storage, saver, board)).await.0
 }

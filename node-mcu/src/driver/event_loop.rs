@@ -1,0 +1,166 @@
+//! The loop around a node. The ready images and the firmware of users both run it.
+
+use core::net::SocketAddrV4;
+
+use embassy_futures::{
+    join::join,
+    select::{Either4, select, select4},
+    yield_now,
+};
+use embassy_net::Stack;
+use embassy_time::Timer;
+use embedded_storage_async::nor_flash::NorFlash;
+use symphony_raft::{DatagramError, Duration, Event, Instant, Node, Output, secure::Envelope};
+
+use super::{Config, Handle, Link, shared::Shared};
+use crate::{
+    StartError, Storage,
+    board::{Board, FEED_INTERVAL_MAX, now},
+    capacity::{DATAGRAM_SIZE, PEERS_MAX, State, VALUE_MAX},
+    network::transport::{Evidence, Transport},
+    saver::Saver,
+};
+
+/// The shortest time between two log lines about refused datagrams.
+const REFUSALS_INTERVAL: Duration = Duration::from_secs(1);
+
+pub(crate) struct EventLoop<'d> {
+    shared: &'d Shared,
+    transport: Transport<'d>,
+    refusals: Refusals,
+}
+
+impl<'d> EventLoop<'d> {
+    pub(crate) fn new(
+        stack: Stack<'d>,
+        link: Link<'d>,
+        config: &Config<'_>,
+        state: State,
+        seed: u64,
+    ) -> Result<Self, StartError> {
+        defmt::info!("{} starts in {} after {}", config.id, state.term(), state.boot());
+        let election = config.for_election(seed).map_err(StartError::Config)?;
+        let own = config.own_address().map_err(StartError::Config)?;
+        let transport =
+            Transport::open(stack, link.buffers, link.outbox, own, config.peers()).map_err(StartError::Port)?;
+
+        let shared = link.shared.insert(Shared::new(Node::new(election, state, now())));
+        for (member, _) in config.members.iter().filter(|_| !config.join) {
+            if !shared.node.borrow().document().members().any(|saved| saved == *member) {
+                defmt::warn!("the settings have {}, but the cluster's list, which counts, does not", member);
+            }
+        }
+        Ok(Self { shared, transport, refusals: Refusals { count: 0, log_at: Instant::MIN } })
+    }
+
+    pub(super) const fn handle(&self) -> Handle<'d> {
+        Handle::new(self.shared)
+    }
+
+    /// Runs the node for ever, saves its states, and logs its events.
+    pub(crate) async fn run<F: NorFlash<Error: defmt::Format>>(
+        &mut self,
+        storage: &mut Storage<F>,
+        saver: &Saver,
+        board: &mut impl Board,
+    ) -> ! {
+        join(self.run_node(saver, board), saver.run(storage)).await.0
+    }
+
+    async fn run_node(&mut self, saver: &Saver, board: &mut impl Board) -> ! {
+        let mut buffer = [0; DATAGRAM_SIZE];
+        loop {
+            // A flash driver that hangs must restart the board too.
+            if !saver.is_busy() {
+                board.feed_watchdog();
+            }
+            self.transport.update_interface();
+            self.shared.failed_saves.set(saver.failures());
+            self.shared.release_unused_lease();
+
+            let output = self.shared.node.borrow_mut().poll(now(), &mut buffer);
+            self.handle().with_status(|status| board.on_status(status));
+            match output {
+                Output::Save(state) => saver.request(state),
+                Output::Send { to, datagram } => {
+                    self.transport.send(to, datagram, self.shared.node.borrow().state().peers());
+                    // Lets the stack empty the outbox.
+                    yield_now().await;
+                }
+                Output::Event(event) => {
+                    self.shared.handle_event(&event);
+                    self.log(&event);
+                    board.on_event(&event);
+                }
+                Output::Wait(time) => self.wait(time, &mut buffer, saver, board).await,
+            }
+        }
+    }
+
+    /// Waits for an input, but no longer than `time`, and passes it to the node.
+    async fn wait(&mut self, time: Duration, buffer: &mut [u8; DATAGRAM_SIZE], saver: &Saver, board: &mut impl Board) {
+        let timer = Timer::after_micros(time.min(FEED_INTERVAL_MAX).as_micros());
+        let next_poll = select(timer, self.shared.needs_poll.wait());
+        match select4(saver.saved(), self.transport.receive(buffer), next_poll, board.command()).await {
+            Either4::First(state) => self.shared.node.borrow_mut().handle_saved(now(), &state),
+            Either4::Second((datagram, source)) => self.handle_datagram(datagram, source),
+            Either4::Third(_) => {}
+            Either4::Fourth(command) => {
+                if let Err(error) = self.shared.handle_command(command) {
+                    defmt::warn!("{} refused: {}", command, error);
+                }
+            }
+        }
+    }
+
+    fn handle_datagram(&mut self, datagram: &mut [u8], source: SocketAddrV4) {
+        let mut node = self.shared.node.borrow_mut();
+        let result = node.handle_datagram(now(), datagram);
+        let evidence = match result.inspect_err(|error| self.refusals.log(*error)) {
+            Ok(()) => Evidence::AuthenticDatagram,
+            // Only a datagram in the name of a peer gets this error.
+            Err(DatagramError::Session) => Evidence::RefusedDatagram,
+            Err(_) => return,
+        };
+        if let Ok(envelope) = Envelope::read(datagram) {
+            self.transport.learn(envelope.header.from, source, evidence, node.state().peers());
+        }
+    }
+
+    fn log(&self, event: &Event) {
+        match event {
+            Event::Alarm(alarm) => defmt::error!("{}", alarm),
+            Event::DocumentChanged { .. } => log_membership(&self.shared.node.borrow()),
+            event => defmt::info!("{}", event),
+        }
+    }
+}
+
+fn log_membership(node: &Node<PEERS_MAX, VALUE_MAX>) {
+    let document = node.document();
+    let (number, count) = (document.version().number, document.members().count());
+    match document.members().find(|member| member.id == node.id()) {
+        Some(own) => defmt::info!("document {}: this board is a {} among {} members", number, own.kind, count),
+        None => defmt::warn!("document {}: this board is not a member", number),
+    }
+}
+
+/// Counts refused datagrams, and logs them at most once in [`REFUSALS_INTERVAL`]. Anybody can send such datagrams, and
+/// a slow serial line would keep the node from its work.
+struct Refusals {
+    count: u32,
+    log_at: Instant,
+}
+
+impl Refusals {
+    fn log(&mut self, latest: DatagramError) {
+        self.count = self.count.saturating_add(1);
+        if now() >= self.log_at {
+            defmt::debug!("datagrams refused: {}, the latest: {}", self.count, latest);
+            if latest == DatagramError::DocumentTooLarge {
+                defmt::error!("the cluster has outgrown this firmware: raise MEMBERS_MAX or VALUE_MAX");
+            }
+            *self = Self { count: 0, log_at: now() + REFUSALS_INTERVAL };
+        }
+    }
+}

@@ -1,0 +1,57 @@
+//! The application's side of a node.
+
+use embassy_futures::{select::select, yield_now};
+use symphony_raft::{Command, CommandError};
+
+use super::{Lease, shared::Shared};
+use crate::Status;
+
+/// The application's access to a node. Copy it into every task that needs it.
+#[derive(Clone, Copy)]
+pub struct Handle<'d> {
+    shared: &'d Shared,
+}
+
+impl<'d> Handle<'d> {
+    pub(super) const fn new(shared: &'d Shared) -> Self {
+        Self { shared }
+    }
+
+    /// Runs `work` once in every lease of this node.
+    ///
+    /// The work is never polled after its lease has ended: it is dropped at the `await` where it stands. A hand-over
+    /// waits until the work has returned, so the work must watch [`Lease::handover_wanted`]. If it returns earlier, the
+    /// node leads on. Up to eight tasks can call this at once, and a hand-over waits for all of them.
+    ///
+    /// It cannot stop code that blocks, tasks that the work has spawned, or hardware such as a pin or a DMA transfer.
+    /// Fence those with [`Lease::token`], or give [`Lease::remaining`] to a hardware timer.
+    pub async fn while_leading(&self, mut work: impl AsyncFnMut(Lease<'d>)) -> ! {
+        let mut previous = None;
+        loop {
+            let lease = Lease::next(self.shared, previous).await;
+            previous = Some(lease);
+
+            let _hold = self.shared.hold();
+            // `select` polls in this order. The block also puts the call of `work` behind the first check.
+            select(lease.ended(), async { work(lease).await }).await;
+        }
+    }
+
+    /// Gives the node a command, such as [`Command::Transfer`] or [`Command::Pause`].
+    ///
+    /// [`Command::ReleaseLease`] asks running work to finish, as a hand-over does, and takes effect afterwards.
+    ///
+    /// # Errors
+    /// [`CommandError`]: nothing has changed.
+    pub async fn command(&self, command: Command) -> Result<(), CommandError> {
+        let result = self.shared.handle_command(command);
+        // A caller that retries in a loop must not block the runner.
+        yield_now().await;
+        result
+    }
+
+    /// Reads the status: `handle.with_status(|status| status.node.leader())`.
+    pub fn with_status<T>(&self, read: impl FnOnce(&Status<'_>) -> T) -> T {
+        read(&Status { node: &self.shared.node.borrow(), failed_saves: self.shared.failed_saves.get() })
+    }
+}
