@@ -118,7 +118,7 @@ fn a_member_that_is_not_in_the_settings_is_reached_while_another_is_off() {
     });
 }
 
-/// The gateway's address expires every minute, and the dead member takes the stack's own requests.
+/// The hardware addresses of the gateway and of the dead member must both be requested again.
 #[test]
 fn a_leader_keeps_its_lease_and_floods_nobody_while_a_member_is_off() {
     for remote in LAYOUTS {

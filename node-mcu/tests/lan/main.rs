@@ -8,9 +8,12 @@
 mod chip;
 mod clock;
 mod console;
+mod dhcp;
+mod driver;
 mod elections;
 mod migration;
 mod network;
+mod own_stack;
 mod storage;
 mod w5500;
 mod world;

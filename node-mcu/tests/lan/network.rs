@@ -1,4 +1,4 @@
-//! Two Ethernet switches, for 10.0.0.0/24 and 10.0.1.0/24, and a gateway between them.
+//! Two Ethernet switches, for 10.0.0.0/24 and 10.0.1.0/24, and a gateway between them, which also serves DHCP.
 
 use std::{
     cell::RefCell,
@@ -9,11 +9,14 @@ use std::{
 };
 
 use embassy_net::driver::{Capabilities, Driver, HardwareAddress, LinkState, RxToken, TxToken};
+use embassy_time::{Duration, Instant};
+use smoltcp::wire::{IpProtocol, Ipv4Packet, Ipv4Repr};
 
-use crate::Dice;
+use crate::{Dice, dhcp};
 
+pub(crate) const IPV4: [u8; 2] = [0x08, 0x00];
 const ARP: [u8; 2] = [0x08, 0x06];
-const GATEWAY: [u8; 6] = [2, 9, 9, 9, 9, 9];
+pub(crate) const GATEWAY: [u8; 6] = [2, 9, 9, 9, 9, 9];
 
 pub(crate) type Shared = Rc<RefCell<Network>>;
 
@@ -22,6 +25,9 @@ pub(crate) struct Network {
     /// The chance in a thousand that a frame is lost.
     pub(crate) loss: u64,
     pub(crate) arp_requests: usize,
+    /// The time for which a frame keeps its sender's device busy.
+    pub(crate) frame_time: Duration,
+    pub(crate) dhcp: dhcp::Server,
     dice: Dice,
 }
 
@@ -31,6 +37,7 @@ pub(crate) struct Socket {
     pub(crate) frames: VecDeque<Vec<u8>>,
     pub(crate) hardware: [u8; 6],
     is_unplugged: bool,
+    sent_at: Option<Instant>,
     waker: Option<Waker>,
 }
 
@@ -40,7 +47,14 @@ pub(crate) fn gateway_of(host: Ipv4Addr) -> Ipv4Addr {
 
 impl Network {
     pub(crate) fn new(seed: u64) -> Shared {
-        Rc::new(RefCell::new(Self { sockets: BTreeMap::new(), loss: 0, arp_requests: 0, dice: Dice(seed) }))
+        Rc::new(RefCell::new(Self {
+            sockets: BTreeMap::new(),
+            loss: 0,
+            arp_requests: 0,
+            frame_time: Duration::MIN,
+            dhcp: dhcp::Server::default(),
+            dice: Dice(seed),
+        }))
     }
 
     pub(crate) fn set_plugged(&mut self, host: Ipv4Addr, is_plugged: bool) {
@@ -59,6 +73,8 @@ impl Network {
         if is_request && address(38) == gateway_of(from) {
             let reply = [&frame[6..12], &GATEWAY, &frame[12..21], &[2], &GATEWAY, &frame[38..42], &frame[22..32]];
             self.deliver(from, &reply.concat());
+        } else if let Some(reply) = self.dhcp.answer(from, frame) {
+            self.deliver(from, &reply);
         } else if frame[..6] == GATEWAY {
             let Some(hardware) = self.sockets.get(&address(30)).map(|socket| socket.hardware) else { return };
             self.deliver(address(30), &[&hardware, &GATEWAY, &frame[12..]].concat());
@@ -109,7 +125,14 @@ impl Driver for Port {
         self.with_socket(context, |socket| socket.frames.pop_front()).map(|frame| (Frame(frame), self.clone()))
     }
 
-    fn transmit(&mut self, _: &mut Context<'_>) -> Option<Self> {
+    fn transmit(&mut self, context: &mut Context<'_>) -> Option<Self> {
+        let frame_time = self.network.borrow().frame_time;
+        if let Some(sent_at) = self.with_socket(context, |socket| socket.sent_at)
+            && sent_at.elapsed() < frame_time
+        {
+            embassy_time_driver::schedule_wake((sent_at + frame_time).as_ticks(), context.waker());
+            return None;
+        }
         Some(self.clone())
     }
 
@@ -140,15 +163,23 @@ impl TxToken for Port {
     fn consume<R, F: FnOnce(&mut [u8]) -> R>(self, size: usize, write: F) -> R {
         let mut frame = vec![0; size];
         let result = write(&mut frame);
-        self.network.borrow_mut().send(self.host, &frame);
+        let mut network = self.network.borrow_mut();
+        network.sockets.get_mut(&self.host).unwrap().sent_at = Some(Instant::now());
+        network.send(self.host, &frame);
         result
     }
 }
 
 /// Returns the frame of a ping that has come through the gateway.
 pub(crate) fn ping(from: Ipv4Addr, to: Ipv4Addr) -> Vec<u8> {
-    let mut header = [&[0x45, 0, 0, 28, 0, 0, 0, 0, 64, 1, 0, 0][..], &from.octets(), &to.octets()].concat();
-    let sum: u32 = header.chunks(2).map(|pair| u32::from(pair[0]) << 8 | u32::from(pair[1])).sum();
-    header[10..12].copy_from_slice(&(!((sum + (sum >> 16)) as u16)).to_be_bytes());
-    [&GATEWAY[..], &[0; 6], &[0x08, 0x00], &header, &[8, 0, 0xf7, 0xff, 0, 0, 0, 0]].concat()
+    let request = [8, 0, 0xf7, 0xff, 0, 0, 0, 0];
+    [&GATEWAY[..], &[0; 6], &IPV4, &ip_packet(from, to, IpProtocol::Icmp, &request)].concat()
+}
+
+pub(crate) fn ip_packet(src_addr: Ipv4Addr, dst_addr: Ipv4Addr, next_header: IpProtocol, payload: &[u8]) -> Vec<u8> {
+    let header = Ipv4Repr { src_addr, dst_addr, next_header, payload_len: payload.len(), hop_limit: 64 };
+    let mut packet = vec![0; header.buffer_len()];
+    header.emit(&mut Ipv4Packet::new_unchecked(&mut packet), &Default::default());
+    packet.extend(payload);
+    packet
 }

@@ -4,7 +4,7 @@ use std::{
     cell::RefCell,
     collections::{BTreeMap, VecDeque},
     convert::Infallible,
-    future::poll_fn,
+    future::{pending, poll_fn},
     net::Ipv4Addr,
     rc::Rc,
     task::{Poll, Waker},
@@ -42,7 +42,7 @@ pub(crate) struct Host {
     pub(crate) state: Lm3s,
     pub(crate) settings: Lm3s,
     pub(crate) seen: Rc<RefCell<Seen>>,
-    task: Option<Task>,
+    tasks: Vec<Task>,
 }
 
 /// What can be seen of a board since its start, and what is typed at it.
@@ -67,7 +67,7 @@ impl World {
             state: Lm3s::erased(3),
             settings: Lm3s::erased(2),
             seen: Rc::default(),
-            task: None,
+            tasks: Vec::new(),
         };
         let boards = members.iter().map(|member| (member.id.0, host(member.id.0))).collect();
         let network = Network::new(seed);
@@ -109,21 +109,30 @@ impl World {
         let settings = SetupStorage::new(host.settings.clone(), host.settings.range()).unwrap();
         let mut firmware = Firmware::new(host.medium, panel.clone(), host.state.storage(), settings, panel);
         let address = host.address;
-        host.task = Some(Task::new(async move {
+        host.tasks.push(Task::new(async move {
             let setup = firmware.wait_for_setup().await;
             firmware.run(&setup, Port::new(&network, address, setup.settings.hardware_address()), random).await;
         }));
     }
 
+    /// Adds a task to a board that runs another firmware.
+    pub(crate) fn spawn(&mut self, id: u16, future: impl Future + 'static) {
+        self.boards.get_mut(&id).unwrap().tasks.push(Task::new(async {
+            future.await;
+            pending().await
+        }));
+    }
+
     pub(crate) fn switch_off(&mut self, id: u16) {
         let host = self.boards.get_mut(&id).unwrap();
-        (host.task, host.seen) = (None, Rc::default());
+        host.tasks.clear();
+        host.seen = Rc::default();
         host.state.power_on();
         host.settings.power_on();
     }
 
     pub(crate) fn is_on(&self, id: u16) -> bool {
-        self.boards[&id].task.is_some()
+        !self.boards[&id].tasks.is_empty()
     }
 
     pub(crate) fn set_plugged(&mut self, id: u16, is_plugged: bool) {
@@ -179,7 +188,7 @@ impl World {
             for (id, term) in leases {
                 assert_eq!(*self.leaders.entry(term).or_insert(id), id, "{term:?}");
             }
-            let due = self.boards.values().filter_map(|host| host.task.as_ref()).map(Task::due_at).min();
+            let due = self.boards.values().flat_map(|host| &host.tasks).map(Task::due_at).min();
             // A poll takes some time.
             clock::advance_to(due.unwrap_or(end).min(end) + Duration::from_micros(self.dice.within(10..=100)));
         }
@@ -189,7 +198,9 @@ impl World {
     /// A board restarts when its firmware returns, and after a loss of power in its flash.
     fn step(&mut self, id: u16) {
         let host = self.boards.get_mut(&id).unwrap();
-        if host.task.as_mut().is_some_and(Task::step) || host.state.cells().is_off || host.settings.cells().is_off {
+        // An executor promises no order.
+        host.tasks.reverse();
+        if host.tasks.iter_mut().any(Task::step) || host.state.cells().is_off || host.settings.cells().is_off {
             self.switch_on(id);
         }
     }
@@ -201,7 +212,7 @@ impl World {
 }
 
 #[derive(Clone)]
-struct Panel(Rc<RefCell<Seen>>);
+pub(crate) struct Panel(pub(crate) Rc<RefCell<Seen>>);
 
 impl Board for Panel {
     fn on_event(&mut self, event: &Event) {
