@@ -44,7 +44,7 @@ pub enum Alarm {
         node: NodeId,
     },
     /// This node has no room for a peer's newer document, so it confirms no change. The alarm ends with a document that
-    /// fits, or ten of the longest election timeouts after the last one that does not.
+    /// fits, or when this node has had a leader for ten of the longest election timeouts without one that does not.
     DocumentTooLarge {
         /// The peer.
         peer: NodeId,
@@ -181,9 +181,15 @@ impl RecurringAlarm {
     /// Raises or prolongs the alarm. It keeps naming the first node, so that several do not flood the program.
     pub(crate) fn raise(&mut self, node: NodeId, now: Instant, timing: &Timing) {
         if !self.state.exists() || self.node == node {
-            (self.node, self.until) = (node, now + timing.election_timeout_max * Self::TIMEOUTS);
+            self.node = node;
+            self.prolong(now, timing);
             self.state.set(true);
         }
+    }
+
+    /// Prolongs the alarm, if it is raised.
+    pub(crate) fn prolong(&mut self, now: Instant, timing: &Timing) {
+        self.until = now + timing.election_timeout_max * Self::TIMEOUTS;
     }
 
     pub(crate) fn expire(&mut self, now: Instant) {

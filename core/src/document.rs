@@ -106,6 +106,11 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Document<PEERS_MAX, VALUE_M
         self.count(MemberKind::Voter) + self.count(MemberKind::Witness)
     }
 
+    /// Returns whether this document has more members or a longer value than `other`.
+    pub(crate) fn outgrows(&self, other: &Self) -> bool {
+        self.members().count() > other.members().count() || self.value.len() > other.value.len()
+    }
+
     /// Adds, changes or removes a member. After an error, the document must not be used.
     pub(crate) fn set_member(&mut self, member: Member) -> Result<(), ChangeError> {
         if member.kind == MemberKind::NonMember && self.member(member.id).kind == MemberKind::NonMember {

@@ -21,8 +21,8 @@
 //! compare logs, these voters compare the versions of their documents. The submodule `document` has those rules.
 //!
 //! This file has what all roles share. The submodules have the transitions of each role, the order in which followers
-//! campaign (`succession`), leases that a hand-over waits for (`exclusive`), and promises from before a restart
-//! (`earlier_promise`).
+//! campaign (`succession`), leases that a hand-over waits for (`exclusive`), promises from before a restart
+//! (`earlier_promise`), and members that are too small for a document (`room`).
 
 mod candidate;
 #[cfg(feature = "record")]
@@ -36,6 +36,7 @@ mod incarnation;
 mod leader;
 mod outgoing;
 mod peer;
+mod room;
 mod saving;
 #[cfg(feature = "messages")]
 mod snapshot;

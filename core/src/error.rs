@@ -247,6 +247,7 @@ pub enum ChangeError {
     },
     /// The previous change is not committed yet, or this leader has just been elected. Try again after the next
     /// [`crate::Event::Committed`]. With exclusive leases, a change of the voters may have to wait up to one lease more.
+    /// A leader that leaves just after the document has grown may have to wait for one more confirmation.
     InProgress {
         /// A member that has not confirmed it yet; none if this node itself is saving it.
         waiting_for: Option<NodeId>,
@@ -263,6 +264,12 @@ pub enum ChangeError {
     UnknownMember(NodeId),
     /// The value is longer than `VALUE_MAX`.
     ValueTooLong,
+    /// A leader that is no voter after the change cannot add a member or lengthen the value: if the voters had no room
+    /// for that, nobody could lead. Make that part of the change before, or at the next leader.
+    GrowsWhileLeaving,
+    /// The leader would be no voter after the change, and the majority would need this member. The member answers, but
+    /// does not confirm the present document. It has no room for it, or cannot save it.
+    MayLackRoom(NodeId),
 }
 
 impl ChangeError {
@@ -279,6 +286,8 @@ impl ChangeError {
             Self::NoQuorum => 66,
             Self::UnknownMember(_) => 67,
             Self::ValueTooLong => 68,
+            Self::GrowsWhileLeaving => 69,
+            Self::MayLackRoom(_) => 70,
         }
     }
 }
@@ -298,6 +307,16 @@ impl fmt::Display for ChangeError {
             Self::NoQuorum => f.write_str("too few of the remaining voters answer, so there would be no leader"),
             Self::UnknownMember(id) => write!(f, "node {} is not a member", id.0),
             Self::ValueTooLong => f.write_str("the value is too long"),
+            Self::GrowsWhileLeaving => f.write_str(
+                "a leader that is leaving cannot add a member or lengthen the value, because its successor may have no \
+                 room for that",
+            ),
+            Self::MayLackRoom(id) => write!(
+                f,
+                "node {} has not saved the members and the value, so there might be no leader; if it has no room for \
+                 them, first remove another member or shorten the value",
+                id.0
+            ),
         }
     }
 }

@@ -106,6 +106,10 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Node<PEERS_MAX, VALUE_MAX> 
     pub(crate) fn handle_timers(&mut self, now: Instant) -> Instant {
         let now = self.advance(now);
         self.election.handle_timers(now);
+        if self.leader().is_none() {
+            // Only a leader repeats its document, so silence does not show that the document is gone.
+            self.channels.too_large_alarm.prolong(now, &self.election.settings().timing);
+        }
         self.channels.expire_alarms(now);
         if self.channels.is_exhausted() {
             self.election.count_boot();
@@ -162,10 +166,11 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Node<PEERS_MAX, VALUE_MAX> 
     /// The first change of a new leader is refused with [`ChangeError::InProgress`], until the members have confirmed
     /// the present document. That takes one round trip. Try again after [`Event::Committed`].
     ///
-    /// The leader checks only its own `PEERS_MAX` and `VALUE_MAX`. A member with less room refuses a document that is
+    /// The leader knows only its own `PEERS_MAX` and `VALUE_MAX`. A member with less room refuses a document that is
     /// too large, and raises [`Alarm::DocumentTooLarge`]. If the document is not committed within the longest election
     /// timeout, the leader accepts a change that undoes it: a shorter value, or the removal of a member without a vote.
-    /// A leader should give up its own vote only in a document that another voter has room for, or nobody can lead.
+    /// A leader that is no voter afterwards could not undo the change. So it writes only a document that a majority is
+    /// known to have room for: see [`ChangeError::GrowsWhileLeaving`] and [`ChangeError::MayLackRoom`].
     ///
     /// A new leader may inherit a change that was never committed. To be certain of its value, propose
     /// `Change::default()` and wait for [`Event::Committed`]. Keep a removed node running until its removal is

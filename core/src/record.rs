@@ -6,7 +6,7 @@
 //! A recording is a copy of the election and its checksum, followed by entries. An entry has a time, an [`Input`], and a
 //! checksum of the result. All of it is encoded with postcard. It begins with the text `symphony recording ` and the
 //! number of its format in one byte: see [`format_of`]. Format 1 has no such mark, and is replayed by the rules of release
-//! 0.1. Format 2 is replayed by those of release 0.2.
+//! 0.1. Format 2 is replayed by those of release 0.2, and format 3 by those of release 0.2.1.
 
 mod replay;
 
@@ -30,7 +30,7 @@ use crate::{
 pub use replay::{Replay, ReplayError, Step};
 
 /// The format of the recordings that this version writes. It also replays earlier ones.
-pub const FORMAT: u8 = 3;
+pub const FORMAT: u8 = 4;
 
 /// The first bytes of a recording of a format above 1.
 const MARK: &[u8] = b"symphony recording ";

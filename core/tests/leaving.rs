@@ -1,8 +1,8 @@
 //! Leaders that are removed, or lose the right to lead.
 
-use symphony_raft::{Change, Command, Config, Event, Member};
+use symphony_raft::{Change, ChangeError, Command, Config, Event, Member};
 
-use crate::common::{Cluster, HEARTBEAT, SECOND, ms, remove, set, voters};
+use crate::common::{Cluster, HEARTBEAT, SECOND, ms, remove, set, value, voters};
 
 /// The changes after which a node may not lead.
 const DEMOTIONS: [fn(u16) -> Change<'static>; 3] =
@@ -63,4 +63,28 @@ fn it_steps_down_if_all_others_are_paused() {
     let (mut cluster, leader) = cluster_with_followers([Command::Pause; 2]);
     leave(&mut cluster, leader, remove(leader));
     cluster.run_until(|cluster| cluster.leaders().is_empty());
+}
+
+#[test]
+fn it_writes_no_larger_document_while_its_program_stops() {
+    let (mut cluster, leader) = cluster_with_followers([Command::Resume; 2]);
+    cluster.change(leader, value(b"note"));
+    cluster.change(leader, remove(leader));
+    for change in [value(b"longer"), set(Member::observer(4))] {
+        assert_eq!(cluster.propose(leader, change), Err(ChangeError::GrowsWhileLeaving));
+    }
+    cluster.change(leader, value(b"last"));
+}
+
+#[test]
+fn it_waits_for_a_slow_voter_only_if_the_document_has_grown() {
+    for (written, must_wait) in [(value(b""), false), (value(b"longer"), true)] {
+        let (mut cluster, leader) = cluster_with_followers([Command::Resume; 2]);
+        let slow = cluster.hosts.get_mut(&(leader % 3 + 1)).unwrap();
+        slow.save_time = ms(100);
+        let refusal = ChangeError::InProgress { waiting_for: Some(slow.node.id()) };
+
+        cluster.change(leader, written);
+        assert_eq!(cluster.propose(leader, remove(leader)).err(), must_wait.then_some(refusal));
+    }
 }

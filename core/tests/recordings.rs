@@ -5,7 +5,7 @@ use symphony_raft::{
     record::{FORMAT, Replay, ReplayError, Step, format_of},
 };
 
-use crate::common::{Cluster, SECRET, VALUE_MAX, ms, voters};
+use crate::common::{Cluster, SECRET, VALUE_MAX, ms, remove, voters};
 
 fn replay(recording: &[u8]) -> Result<Vec<Step<6, VALUE_MAX>>, ReplayError> {
     Replay::new(recording)?.collect()
@@ -40,6 +40,15 @@ fn a_replay_reports_the_same_events_wherever_the_recording_begins() {
             assert!(steps.iter().filter_map(|step| step.event).eq(events), "seed {seed}");
         }
     }
+}
+
+#[test]
+fn a_replay_knows_which_peers_have_room() {
+    let (mut cluster, leader) = Cluster::elected(3);
+    cluster.change(leader, Change::default());
+    cluster.node(leader).begin_recording();
+    cluster.change(leader, remove(leader));
+    assert_eq!(replay(cluster.node(leader).recording()).err(), None);
 }
 
 #[test]
@@ -78,8 +87,8 @@ fn a_later_recording_is_told_from_a_damaged_one() {
     let mut cluster = Cluster::voters(3);
     cluster.node(1).begin_recording();
     let recording = cluster.node(1).recording();
-    let later = [b"symphony recording \x04", recording].concat();
-    assert_eq!([recording, &recording[1..], &later].map(format_of), [FORMAT, 1, 4]);
+    let later = [b"symphony recording \x05", recording].concat();
+    assert_eq!([recording, &recording[1..], &later].map(format_of), [FORMAT, 1, 5]);
     assert_eq!(replay(&later), Err(ReplayError::Unreadable));
 }
 

@@ -6,7 +6,7 @@ use symphony_raft::{
 
 use crate::common::{Cluster, SECOND, config, ms, remove, set, value, voters};
 
-/// A cluster whose node 1 has room for `PEERS_MAX` peers and a value of 4 bytes, and never leads.
+/// A cluster whose node 1 has room for `PEERS_MAX` peers and a value of 4 bytes. It begins as a witness.
 struct Mixed<const PEERS_MAX: usize> {
     cluster: Cluster,
     small: Node<PEERS_MAX, 4>,
@@ -104,4 +104,59 @@ fn a_node_without_a_spare_place_learns_of_a_new_member_and_elects_it() {
     cluster.undelivered.clear();
     mixed.is_connected = true;
     mixed.run_until(|mixed| mixed.cluster.hosts[&4].node.role() == Role::Leader);
+}
+
+#[test]
+fn a_leader_does_not_leave_with_a_longer_value() {
+    let mut mixed = Mixed::<1>::new(2);
+    assert!(mixed.change(set(Member::voter(1))));
+    for leaving in [remove(2), set(Member::witness(2)), set(Member::observer(2))] {
+        let change = Change { value: Some(b"too long"), ..leaving };
+        assert_eq!(mixed.cluster.propose(2, change), Err(ChangeError::GrowsWhileLeaving));
+    }
+}
+
+#[test]
+fn a_leader_leaves_only_when_the_remaining_majority_has_room() {
+    let mut mixed = Mixed::<2>::new(3);
+    let leader = mixed.cluster.leaders()[0];
+    assert!(mixed.change(value(b"too long")));
+    assert_eq!(mixed.cluster.propose(leader, remove(leader)), Err(ChangeError::MayLackRoom(NodeId(1))));
+
+    assert!(mixed.change(value(b"fits")));
+    assert!(mixed.change(remove(leader)));
+    assert_eq!(mixed.cluster.lease_holders(), [5 - leader]);
+}
+
+#[test]
+fn the_alarm_lasts_while_nobody_leads() {
+    let mut mixed = Mixed::<1>::new(2);
+    assert!(!mixed.change(value(b"too long")));
+    mixed.is_connected = false;
+    mixed.run(10_000);
+    assert!(mixed.small.alarms().eq([Alarm::DocumentTooLarge { peer: NodeId(2) }]));
+}
+
+#[test]
+fn the_alarm_lasts_under_the_next_leader() {
+    let mut mixed = Mixed::<2>::new(3);
+    let leader = mixed.cluster.leaders()[0];
+    assert!(mixed.change(value(b"too long")));
+    mixed.cluster.stop(leader);
+    mixed.run(10_000);
+    assert_eq!(mixed.small.leader(), Some(NodeId(5 - leader)));
+    assert!(mixed.small.alarms().eq([Alarm::DocumentTooLarge { peer: NodeId(leader) }]));
+}
+
+#[test]
+fn the_alarm_ends_if_the_document_is_lost_with_its_leader() {
+    let mut mixed = Mixed::<2>::new(3);
+    let leader = mixed.cluster.leaders()[0];
+    assert!(mixed.change(value(b"fits")));
+    mixed.cluster.cut(2, 3);
+    assert!(!mixed.change(value(b"too long")));
+    assert_eq!(mixed.small.alarms().count(), 1);
+
+    mixed.cluster.stop(leader);
+    mixed.run_until(|mixed| mixed.small.alarms().count() == 0);
 }

@@ -18,9 +18,16 @@ use crate::{
     types::{NodeId, Term},
 };
 
-/// What follows an [`Election`] in a recording of format 3. Its own encoding is that of format 2.
+/// What follows an [`Election`] in a recording of format 4. Its own encoding is that of format 2.
 #[derive(Serialize, Deserialize)]
 pub(crate) struct Supplement<const PEERS_MAX: usize> {
+    of_format_3: SupplementOfFormat3<PEERS_MAX>,
+    has_room: Vec<bool, PEERS_MAX>,
+}
+
+/// What follows an [`Election`] in a recording of format 3.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct SupplementOfFormat3<const PEERS_MAX: usize> {
     promise: u32,
     has_timed_out: Vec<bool, PEERS_MAX>,
 }
@@ -115,15 +122,25 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
         Self { replayed_format: Some(2), ..self }
     }
 
-    pub(crate) fn supplement(&self) -> Supplement<PEERS_MAX> {
-        let has_timed_out = self.peers.iter().map(|peer| peer.has_timed_out).collect();
-        Supplement { promise: self.state().promise.0, has_timed_out }
+    /// Returns the election with the rules of release 0.2.1, whose recordings have format 3.
+    pub(crate) fn of_format_3(self, of_format_3: SupplementOfFormat3<PEERS_MAX>) -> Self {
+        let supplement = Supplement { of_format_3, has_room: Vec::new() };
+        Self { replayed_format: Some(3), ..self.with_supplement(supplement) }
     }
 
-    pub(crate) fn with_supplement(mut self, Supplement { promise, has_timed_out }: Supplement<PEERS_MAX>) -> Self {
-        self.persistence.restore_promise(Promise(promise));
-        for (peer, has_timed_out) in self.peers.iter_mut().zip(has_timed_out) {
+    pub(crate) fn supplement(&self) -> Supplement<PEERS_MAX> {
+        let has_timed_out = self.peers.iter().map(|peer| peer.has_timed_out).collect();
+        let has_room = self.peers.iter().map(|peer| peer.has_room).collect();
+        Supplement { of_format_3: SupplementOfFormat3 { promise: self.state().promise.0, has_timed_out }, has_room }
+    }
+
+    pub(crate) fn with_supplement(mut self, Supplement { of_format_3, has_room }: Supplement<PEERS_MAX>) -> Self {
+        self.persistence.restore_promise(Promise(of_format_3.promise));
+        for (peer, has_timed_out) in self.peers.iter_mut().zip(of_format_3.has_timed_out) {
             peer.has_timed_out = has_timed_out;
+        }
+        for (peer, has_room) in self.peers.iter_mut().zip(has_room) {
+            peer.has_room = has_room;
         }
         self
     }

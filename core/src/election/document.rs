@@ -74,6 +74,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
         if member.is_some() && !self.hears_majority_of(&next) {
             return Err(ChangeError::NoQuorum);
         }
+        self.check_room(&next)?;
         if !keeps_votes && !self.may_change_votes() {
             return Err(ChangeError::InProgress { waiting_for: None });
         }
@@ -88,11 +89,17 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
     /// That document may be too large for a voter. Then only a smaller one can ever be committed. It is safe without a
     /// committed predecessor if it has the same voters, because it has the same majorities.
     fn shrinks_stuck_document(&self, next: &Document<PEERS_MAX, VALUE_MAX>) -> bool {
-        let (stuck, timing) = (self.document(), &self.settings.timing);
+        let stuck = self.document();
         stuck.version.term == self.term()
-            && timing.heartbeat_interval * self.document_age >= timing.election_timeout_max
+            && self.is_confirmation_overdue()
             && (next.members().count(), next.value.len()) < (stuck.members().count(), stuck.value.len())
             && !self.has_rules_of_release_0_1()
+    }
+
+    /// Returns whether this leader's document is an election timeout old, so that every healthy peer has confirmed it.
+    pub(super) fn is_confirmation_overdue(&self) -> bool {
+        let timing = &self.settings.timing;
+        timing.heartbeat_interval * self.document_age >= timing.election_timeout_max
     }
 
     /// Returns whether this leader could keep its quorum with the voters of `document`.
@@ -104,13 +111,16 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
     fn answering_voters(&self, document: &Document<PEERS_MAX, VALUE_MAX>) -> u32 {
         let mut heard = 0;
         for peer in &self.peers {
-            // `answered_heartbeat_at` starts at the time of the election, so it alone does not prove an answer.
-            let has_answered = peer.has_document || peer.promised_until > Instant::MIN;
-            let answers =
-                has_answered && self.now - peer.answered_heartbeat_at < self.settings.timing.election_timeout_max;
-            heard += u32::from(answers && document.member(peer.member.id).kind.has_vote());
+            heard += u32::from(self.answers(peer) && document.member(peer.member.id).kind.has_vote());
         }
         heard
+    }
+
+    /// Returns whether a peer has answered this leader within the last election timeout.
+    pub(super) fn answers(&self, peer: &Peer) -> bool {
+        // `answered_heartbeat_at` starts at the time of the election, so it alone does not prove an answer.
+        let has_answered = peer.has_document || peer.promised_until > Instant::MIN;
+        has_answered && self.now - peer.answered_heartbeat_at < self.settings.timing.election_timeout_max
     }
 
     /// Publishes the inherited document again under this leader's term, once per leadership.
@@ -126,12 +136,14 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
 
     /// Stores a document under this leader's term and sends it to the peers.
     fn publish(&mut self, mut document: Document<PEERS_MAX, VALUE_MAX>) {
+        let grows = document.outgrows(self.document());
         document.version.term = self.term();
         self.document_age = 0;
         self.persistence.set_document(document);
         self.update_peers();
         for peer in &mut self.peers {
             peer.has_document = false;
+            peer.has_room &= !grows;
             peer.send(Pending::Document);
         }
         // The timer was set for the previous voters, so check the quorum again at once.
@@ -264,6 +276,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
         if theirs == self.document().version {
             if let Some(peer) = self.peers.get_mut(from) {
                 (peer.document, peer.lag) = (theirs, 0);
+                peer.has_room = true;
             }
             return;
         }

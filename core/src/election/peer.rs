@@ -76,6 +76,9 @@ pub(super) struct Peer {
     /// The peer's election timer has ended during this run, so it relies on no promise of an earlier one.
     #[cfg_attr(feature = "record", serde(skip))]
     pub(super) has_timed_out: bool,
+    /// The peer has shown in this leadership that it has room for a document as large as the present one.
+    #[cfg_attr(feature = "record", serde(skip))]
+    pub(super) has_room: bool,
 }
 
 impl Peer {
@@ -98,6 +101,7 @@ impl Peer {
             got_extra_heartbeat: false,
             lease_kind: LeaseKind::Unknown,
             has_timed_out: false,
+            has_room: false,
         }
     }
 
@@ -130,6 +134,7 @@ impl Peer {
         self.healthy_since = now;
         self.available = false;
         self.has_document = false;
+        self.has_room = false;
         self.lag = u16::MAX;
         self.got_extra_heartbeat = false;
     }

@@ -45,6 +45,8 @@ pub struct FullSnapshot<const PEERS_MAX: usize> {
     pub promise: Option<Duration>,
     /// Whether the election timer of each peer has ended during this run. It counts only if the promise is unknown.
     pub has_timed_out: [bool; PEERS_MAX],
+    /// Whether each peer is known to have room for the document. It counts only in a leader.
+    pub has_room: [bool; PEERS_MAX],
 }
 
 /// The larger part of a [`FullSnapshot`].
@@ -245,6 +247,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
             }),
             promise: persistence.state().promise(),
             has_timed_out: core::array::from_fn(|index| peers.get(index).is_some_and(|peer| peer.has_timed_out)),
+            has_room: core::array::from_fn(|index| peers.get(index).is_some_and(|peer| peer.has_room)),
         }
     }
 }
@@ -284,6 +287,7 @@ impl Peer {
             lag: _,
             lease_kind: _,
             has_timed_out: _,
+            has_room: _,
         } = *self;
         PeerSnapshot {
             member,

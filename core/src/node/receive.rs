@@ -82,7 +82,10 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Node<PEERS_MAX, VALUE_MAX> 
             postcard::from_bytes(bytes).is_ok_and(|theirs: DocumentVersion| theirs > self.document().version);
         let Some(document) = Document::decode_for(self.id(), bytes) else {
             if is_newer {
-                self.channels.too_large_alarm.raise(from, now, &self.election.settings().timing);
+                let timing = &self.election.settings().timing;
+                self.channels.too_large_alarm.raise(from, now, timing);
+                // The alarm may name an earlier leader.
+                self.channels.too_large_alarm.prolong(now, timing);
             }
             return Err(DatagramError::DocumentTooLarge);
         };

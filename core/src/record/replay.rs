@@ -69,6 +69,8 @@ impl<'a, const PEERS_MAX: usize, const VALUE_MAX: usize> Replay<'a, PEERS_MAX, V
             1 => postcard::take_from_bytes::<ElectionOfFormat1<PEERS_MAX, VALUE_MAX>>(recording)
                 .map(|(election, rest)| (election.into(), rest)),
             2 => postcard::take_from_bytes(body).map(|(election, rest)| (Election::of_format_2(election), rest)),
+            3 => postcard::take_from_bytes(body)
+                .map(|((election, supplement), rest)| (Election::of_format_3(election, supplement), rest)),
             FORMAT => postcard::take_from_bytes(body)
                 .map(|((election, supplement), rest)| (Election::with_supplement(election, supplement), rest)),
             _ => return Err(ReplayError::Unreadable),

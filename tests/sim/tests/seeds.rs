@@ -36,6 +36,16 @@ fn seeds_that_once_failed_do_not_fail_again() {
 }
 
 #[test]
+fn seeds_with_changes_that_once_failed_do_not_fail_again() {
+    let no_voter_had_room = [3787, 100_722, 100_873, 101_147];
+    let alarm_lapsed = 101_452;
+    let lease_was_late = 32_622;
+    for seed in no_voter_had_room.into_iter().chain([alarm_lapsed, lease_was_late]) {
+        assert_eq!(symphony_sim::changes::run(seed, false).err(), None, "seed {seed}");
+    }
+}
+
+#[test]
 fn the_same_seed_gives_the_same_run() {
     for seed in 1_000..1_003 {
         let (first, second) = (run(seed, (1, 7), false), run(seed, (1, 7), true));

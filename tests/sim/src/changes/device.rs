@@ -28,8 +28,10 @@ impl Capacity {
         }
     }
 
-    pub(super) fn value_max(self) -> usize {
-        if self == Self::ShortValue { 2 } else { 4 }
+    /// Returns whether a member has room for a document.
+    pub(super) fn holds(self, members: usize, value_size: usize) -> bool {
+        let value_max = if self == Self::ShortValue { 2 } else { 4 };
+        members <= self.members_max() && value_size <= value_max
     }
 
     pub(super) fn start(self, setup: &Setup<'_>) -> Box<dyn Device> {

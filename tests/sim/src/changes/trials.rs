@@ -26,7 +26,7 @@ impl Cluster {
             _ => {}
         }
         if !self.recover()? {
-            return if self.is_stuck_with_alarm() { Ok(()) } else { self.fail("a healthy cluster accepts changes") };
+            return self.fail("a healthy cluster accepts changes");
         }
         match self.rng.below(8) {
             0 => self.promote_slow_joiner()?,
@@ -77,12 +77,26 @@ impl Cluster {
         }
     }
 
-    /// Expects a lease. Only the alarm of a node that has less room than another one excuses its absence.
+    /// Expects a lease while some members are down. A member without room for the newest document is as good as down.
+    /// If the others are no majority, it must say so until they are back: see [`Self::recover`].
     fn expect_leader_or_lack_of_room(&mut self) -> Checked {
-        let capacities_differ = self.hosts.iter().any(|host| host.capacity != self.hosts[0].capacity);
-        let has_lease = self.run_until(self.recovery_us(), |cluster| cluster.holder().is_some())?;
-        let lacks_room = capacities_differ && (0..NODES).any(|node| self.says_too_large(node));
-        if has_lease || lacks_room { Ok(()) } else { self.fail("a majority elects a leader") }
+        if self.run_until(self.recovery_us(), |cluster| cluster.holder().is_some())? {
+            return Ok(());
+        }
+        let (_, newest) = self.running().max_by_key(|(_, device)| device.version()).expect("a majority runs");
+        let members = newest.members();
+        let has_room = |node: usize| self.hosts[node].capacity.holds(members.len(), newest.value().len());
+
+        let voters: Vec<_> = members.iter().filter(|member| has_vote(member)).map(|member| index(member.id)).collect();
+        let running: Vec<_> = voters.iter().copied().filter(|voter| self.node(*voter).is_some()).collect();
+        let with_room = running.iter().filter(|voter| has_room(**voter)).count();
+        if running.len() == voters.len() || 2 * with_room > voters.len() {
+            return self.fail("a majority elects a leader");
+        }
+        if !running.iter().any(|voter| self.says_too_large(*voter)) {
+            return self.fail("a majority has a leader or an alarm");
+        }
+        Ok(())
     }
 
     /// Starts all nodes. Returns whether a change is committed and reaches all members. Like an operator, it
@@ -110,20 +124,6 @@ impl Cluster {
             }
         }
         Ok(false)
-    }
-
-    /// Returns whether no voter has room for the newest document, and one of them says so. Its author has given up its
-    /// own vote and then lost the leadership, so only more room helps.
-    fn is_stuck_with_alarm(&self) -> bool {
-        let Some((_, newest)) = self.running().max_by_key(|(_, device)| device.version()) else { return false };
-        let members = newest.members();
-        let mut voters =
-            members.iter().filter(|member| member.kind == MemberKind::Voter).map(|member| index(member.id));
-        let lacks_room = |voter: usize| {
-            let capacity = self.hosts[voter].capacity;
-            capacity.members_max() < members.len() || capacity.value_max() < newest.value().len()
-        };
-        self.leader().is_none() && voters.clone().all(lacks_room) && voters.any(|voter| self.says_too_large(voter))
     }
 
     fn says_too_large(&self, node: usize) -> bool {
@@ -239,7 +239,9 @@ impl Cluster {
 
     fn expect_lease_after_election(&mut self) -> Checked {
         let has_lease = |cluster: &Self| cluster.holder().is_some();
-        if self.leases == Leases::Mixed {
+        // A node without a spare place for peers can miss that a new member has exclusive leases. It then waits.
+        let is_small = self.leader().is_some_and(|leader| self.hosts[leader].capacity.members_max() < NODES);
+        if self.leases == Leases::Mixed || is_small {
             self.expect("a leader gets a lease", self.timeout_us(), has_lease)
         } else {
             self.expect("no lease is waited for", HANDOVER_US, has_lease)

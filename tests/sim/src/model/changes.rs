@@ -24,8 +24,8 @@ use std::{
 
 use stateright::{Checker as _, HasDiscoveries, Model, Property};
 use symphony_raft::{
-    Body, Change, Config, Document, DocumentVersion, Duration, Election, ElectionOutput, Event, Instant, Member,
-    MemberChange, MemberKind, Message, NodeId, PersistentState, Role, RoleSnapshot, Term, Timing,
+    Body, Change, Config, Document, DocumentVersion, Duration, Election, ElectionOutput, Event, FullSnapshot, Instant,
+    Member, MemberChange, MemberKind, Message, NodeId, PersistentState, Role, RoleSnapshot, Term, Timing,
 };
 
 use super::node::{id, index};
@@ -305,13 +305,14 @@ impl Hash for Moment {
     fn hash<H: Hasher>(&self, hasher: &mut H) {
         (&self.history, &self.violation).hash(hasher);
         for host in &self.hosts {
-            let node = host.election.snapshot();
+            let FullSnapshot { basic: node, has_room, .. } = host.election.full_snapshot();
             // Votes are left out, because an election ends within its step.
             (node.term, node.document, node.saved_document, host.election.role() == Role::Leader).hash(hasher);
             if let RoleSnapshot::Leader { successor, .. } = node.role {
                 (successor.is_some(), node.committed == node.document).hash(hasher);
-                for peer in node.peers.iter().flatten().filter(|peer| peer.member.kind == MemberKind::Voter) {
-                    (peer.promised_until > Instant::MIN).hash(hasher);
+                let peers = node.peers.iter().flatten().zip(has_room);
+                for (peer, has_room) in peers.filter(|(peer, _)| peer.member.kind == MemberKind::Voter) {
+                    (peer.promised_until > Instant::MIN, has_room).hash(hasher);
                 }
                 // Once the document is committed, confirmations matter only for giving a member its vote.
                 let matters = |kind| {

@@ -263,6 +263,8 @@ impl Hash for LeaseState {
         (self.ticks, self.disturbances, self.overlap.is_some()).hash(hasher);
         for Participant { election, program } in &self.hosts {
             let mut snapshot = election.full_snapshot();
+            // The members never change here.
+            snapshot.has_room.fill(false);
             // A random timeout ends at the next tick.
             let timer = &mut snapshot.basic.election_timer;
             *timer = Instant::from_micros(timer.as_micros().div_ceil(TICK_US));

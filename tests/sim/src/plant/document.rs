@@ -123,6 +123,18 @@ pub(super) const PLANTS: &[Plant] = &[
     )
     .found_by(Finder::Scenario("stuck-document-shrinks")),
     plant(
+        "leaving-leader-grows-document",
+        "A leader that has given up its vote writes a document that no voter has room for.",
+        &[body("election/room.rs", "check_room", "Ok(())")],
+    )
+    .found_by(Finder::Changes { skip: 100_722 }),
+    plant(
+        "room-alarm-lapses",
+        "The alarm about a document that is too large ends although the node has no leader.",
+        &[part("node.rs", "handle_timers", "self.leader().is_none()", "false")],
+    )
+    .found_by(Finder::Changes { skip: 101_452 }),
+    plant(
         "visitor-refused",
         "A node without a spare place for peers ignores members that it does not know.",
         &[body("secure/stranger.rs", "begin_visit", "")],
