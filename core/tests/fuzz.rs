@@ -1,37 +1,65 @@
 //! Whatever happens, no node panics or breaks a promise: random events, and the kept inputs of the fuzz targets in
 //! `tests/fuzz`.
+//!
+//! With `FUZZ_SECONDS`, each random test goes on with new inputs for that long.
 
-use std::{fs, path::Path};
+use std::{
+    env, fs,
+    path::Path,
+    time::{Duration, Instant},
+};
 
-use crate::common::fuzz::{STAGES, Subject, contents, forgeries, messages, operations};
 use proptest::prelude::*;
+use symphony_raft::{DATAGRAM_SIZE_MAX, MEMBERS_MAX, Node};
 
-fn bytes(max: usize) -> impl Strategy<Value = Vec<u8>> {
-    prop::collection::vec(any::<u8>(), 0..max)
+use crate::common::fuzz::{
+    STAGES, Subject, contents, forgeries,
+    lengths::{Random, lengths},
+    messages, operations,
+};
+
+/// The room of the largest possible node, whose document can fill a datagram.
+const PEERS_MAX: usize = MEMBERS_MAX - 1;
+const VALUE_MAX: usize = DATAGRAM_SIZE_MAX - Node::<PEERS_MAX>::BUFFER_SIZE_MIN;
+
+#[test]
+fn forgeries_of_every_length_are_refused() {
+    with_every_length::<PEERS_MAX, VALUE_MAX>(Subject::refuse_forgeries);
 }
 
-proptest! {
-    #![proptest_config(ProptestConfig { cases: 100, ..ProptestConfig::default() })]
+#[test]
+fn sealed_noise_of_every_length_does_no_harm() {
+    with_every_length::<PEERS_MAX, VALUE_MAX>(Subject::receive_sealed_noise);
+}
 
-    #[test]
-    fn forged_datagrams_are_refused(bytes in bytes(100)) {
-        forgeries(&bytes);
-    }
+#[test]
+fn documents_of_every_length_are_taken_if_they_fit() {
+    with_every_length::<PEERS_MAX, VALUE_MAX>(Subject::receive_sealed_document);
+}
 
-    #[test]
-    fn any_authentic_content_does_no_harm(bytes in bytes(60)) {
-        contents(&bytes);
-    }
+#[test]
+fn a_small_node_takes_only_the_documents_that_fit() {
+    with_every_length::<6, 16>(Subject::receive_sealed_document);
+}
 
-    #[test]
-    fn any_messages_do_no_harm(bytes in bytes(1200)) {
-        messages(&bytes);
-    }
+#[test]
+fn forged_datagrams_are_refused() {
+    with_random_bytes(100, forgeries);
+}
 
-    #[test]
-    fn any_order_of_events_does_no_harm(bytes in bytes(1200)) {
-        operations(&bytes);
-    }
+#[test]
+fn any_authentic_content_does_no_harm() {
+    with_random_bytes(60, contents);
+}
+
+#[test]
+fn any_messages_do_no_harm() {
+    with_random_bytes(1200, messages);
+}
+
+#[test]
+fn any_order_of_events_does_no_harm() {
+    with_random_bytes(1200, operations);
 }
 
 #[test]
@@ -56,5 +84,39 @@ fn a_node_reaches_every_stage() {
         let subject = Subject::at(1, 0, stage);
         assert_eq!(subject.node.role(), role, "{name}");
         assert_eq!(subject.node.lease(subject.now).is_some(), name == "has a lease");
+    }
+}
+
+fn with_random_bytes(size_max: usize, test: fn(&[u8])) {
+    let inputs = prop::collection::vec(any::<u8>(), 0..size_max);
+    repeat(|| proptest!(ProptestConfig::with_cases(100), |(bytes in &inputs)| test(&bytes)));
+}
+
+/// Runs `test` for every length in every role.
+fn with_every_length<const PEERS: usize, const VALUE: usize>(test: fn(&Subject<PEERS, VALUE>, usize, Random<'_>)) {
+    let subjects = Subject::full_in_every_role();
+    let sweep = |mut state: u64| {
+        // Marsaglia's xorshift. One number then describes a failure.
+        let mut random = || {
+            state ^= state << 13;
+            state ^= state >> 7;
+            state ^= state << 17;
+            state as usize
+        };
+        for length in lengths() {
+            subjects.iter().for_each(|subject| test(subject, length, &mut random));
+        }
+    };
+    repeat(|| proptest!(ProptestConfig::with_cases(1), |(seed in (1..u64::MAX).no_shrink())| sweep(seed)));
+}
+
+/// Runs `round` once, and again until `FUZZ_SECONDS` have passed.
+fn repeat(round: impl Fn()) {
+    let seconds = env::var("FUZZ_SECONDS").map_or(Ok(0), |text| text.parse());
+    let seconds = seconds.unwrap_or_else(|error| panic!("FUZZ_SECONDS: {error}"));
+    let end = Instant::now() + Duration::from_secs(seconds);
+    round();
+    while Instant::now() < end {
+        round();
     }
 }

@@ -3,17 +3,18 @@
 
 mod changes;
 mod checks;
+pub mod lengths;
 
 use std::{cell::RefCell, collections::BTreeMap, sync::LazyLock};
 
 use arbitrary::{Arbitrary, Result, Unstructured};
 use symphony_raft::{
-    Body, Command, DATAGRAM_SIZE_MAX, Duration, Incarnation, Instant, KnownPeer, Member, Message, Node, NodeId, Role,
-    Term, Timing, Verdict, encode, secure::Handshake,
+    Body, Command, DATAGRAM_SIZE_MAX, DatagramError, Document, Duration, Incarnation, Instant, KnownPeer, Member,
+    Message, Node, NodeId, PersistentState, Role, Term, Timing, Verdict, encode, secure::Handshake,
 };
 
 use super::{
-    State, TIMEOUT_MIN, VALUE_MAX, config, message, ms,
+    TIMEOUT_MIN, VALUE_MAX, config, message, ms,
     peer::{DOCUMENT, MESSAGE, Peer, REPLY, REQUEST, handshake},
 };
 
@@ -30,16 +31,16 @@ fn members() -> [Member; 5] {
 
 /// A node, its storage, and what it has told its peers.
 #[derive(Clone)]
-pub struct Subject {
-    pub node: Node<6, VALUE_MAX>,
+pub struct Subject<const PEERS: usize = 6, const VALUE: usize = VALUE_MAX> {
+    pub node: Node<PEERS, VALUE>,
     pub now: Instant,
     id: NodeId,
     wake_at: Instant,
     /// The state after the latest event.
-    before: State,
-    saved: State,
+    before: PersistentState<PEERS, VALUE>,
+    saved: PersistentState<PEERS, VALUE>,
     /// States that the node wanted saved in this run.
-    offered: Vec<State>,
+    offered: Vec<PersistentState<PEERS, VALUE>>,
     peers: BTreeMap<NodeId, Peer>,
     /// The latest time on the node's clock that each peer has received.
     told: BTreeMap<NodeId, Instant>,
@@ -137,12 +138,20 @@ pub fn forgeries(bytes: &[u8]) {
 impl Subject {
     /// Starts a node that knows its peers, and leads it to a stage, if it may go that far.
     pub fn at(id: u16, start: u64, stage: usize) -> Self {
+        Self::with_document(id, start, stage, &members(), &[])
+    }
+}
+
+impl<const PEERS: usize, const VALUE: usize> Subject<PEERS, VALUE> {
+    /// Like [`Subject::at`], with these members and this value. Only the first five members run.
+    fn with_document(id: u16, start: u64, stage: usize, members: &[Member], value: &[u8]) -> Self {
         let peers: BTreeMap<_, _> =
             (1..=5).filter(|peer| *peer != id).map(|peer| (NodeId(peer), peer_of(id, peer))).collect();
         let known = peers.values().map(|peer| KnownPeer { id: peer.id, incarnation: peer.incarnation });
-        let saved = State::with_value([1; 8]).with_peers(known);
         let now = Instant::from_micros(start).min(TIME_MAX);
-        let node = Node::new(config(id, &members(), Timing::LOCAL, 5), saved.clone(), now);
+        let document = first_document(id, members, value);
+        let saved = PersistentState::with_value([1; 8]).with_peers(known).with_document(document);
+        let node = Node::new(config(id, members, Timing::LOCAL, 5), saved.clone(), now);
         let before = node.state().clone();
         let mut subject = Self {
             node,
@@ -192,7 +201,7 @@ impl Subject {
 
     /// Returns a node that knows its peers, with genuine datagrams of each kind from node 2.
     fn with_genuine_datagrams() -> (Self, [Vec<u8>; 3]) {
-        let mut subject = Self::at(1, 0, 0);
+        let mut subject = Self::with_document(1, 0, 0, &members(), &[]);
         subject.save();
         let (mut two, own) = (subject.peers[&NodeId(2)].clone(), subject.node.incarnation());
         let content = handshake(&Handshake::default());
@@ -285,24 +294,27 @@ impl Subject {
         self.receive_content(from, MESSAGE, &buffer[..size]);
     }
 
-    /// Passes in an authentic datagram, if the sender is a peer.
-    fn receive_content(&mut self, from: NodeId, kind: u8, content: &[u8]) {
-        let own = self.node.incarnation();
-        let answers = if kind == REPLY { self.requests.get(&from).copied().unwrap_or(0) } else { 0 };
-        if let Some(peer) = self.peers.get_mut(&from) {
-            let receiver = if kind == REQUEST { Incarnation::default() } else { own };
-            let mut datagram = peer.encrypt(kind, receiver, answers, content);
-            let (state, refused) = (self.node.state().clone(), self.node.stats().datagrams_refused);
-            let mut again = datagram.clone();
-            let result = self.node.handle_datagram(self.now, &mut datagram);
-            assert!(result.is_ok() || *self.node.state() == state, "a refused datagram has changed something");
-            assert_eq!(self.node.stats().datagrams_refused - refused, u32::from(result.is_err()));
-            if kind == MESSAGE {
-                let result = self.node.clone().handle_datagram(self.now, &mut again);
-                assert!(result.is_err(), "a message counts twice");
-            }
+    /// Passes in an authentic datagram, and returns the result; none if the sender is no peer.
+    fn receive_content(&mut self, from: NodeId, kind: u8, content: &[u8]) -> Option<Result<(), DatagramError>> {
+        let mut datagram = self.seal(from, kind, content)?;
+        let (state, refused) = (self.node.state().clone(), self.node.stats().datagrams_refused);
+        let mut again = datagram.clone();
+        let result = self.node.handle_datagram(self.now, &mut datagram);
+        assert!(result.is_ok() || *self.node.state() == state, "a refused datagram has changed something");
+        assert_eq!(self.node.stats().datagrams_refused - refused, u32::from(result.is_err()));
+        if kind == MESSAGE {
+            let result = self.node.clone().handle_datagram(self.now, &mut again);
+            assert!(result.is_err(), "a message counts twice");
         }
         self.check();
+        Some(result)
+    }
+
+    /// Returns an authentic datagram to the node; none if the sender is no peer.
+    fn seal(&mut self, from: NodeId, kind: u8, content: &[u8]) -> Option<Vec<u8>> {
+        let answers = if kind == REPLY { self.requests.get(&from).copied().unwrap_or(0) } else { 0 };
+        let receiver = if kind == REQUEST { Incarnation::default() } else { self.node.incarnation() };
+        Some(self.peers.get_mut(&from)?.encrypt(kind, receiver, answers, content))
     }
 
     /// Replies to the latest handshake request to a peer.
@@ -381,6 +393,17 @@ impl Subject {
         self.requests.clear();
         self.check();
     }
+}
+
+/// Returns the document that node `id` begins with, but with a value.
+fn first_document<const PEERS: usize, const VALUE: usize>(
+    id: u16,
+    members: &[Member],
+    value: &[u8],
+) -> Document<PEERS, VALUE> {
+    let node = Node::<PEERS>::new(config(id, members, Timing::LOCAL, 5), PersistentState::new([1; 8]), Instant::MIN);
+    let (own, others): (Vec<_>, Vec<_>) = members.iter().partition(|member| member.id.0 == id);
+    Document::with(node.document().version(), node.document().origin(), own[0], &others, value).unwrap()
 }
 
 fn peer_of(node: u16, id: u16) -> Peer {

@@ -4,6 +4,7 @@
 //! so a single build serves all plants. The core itself has no trace of them.
 
 mod build;
+mod datagrams;
 mod document;
 mod edit;
 mod election;
@@ -51,6 +52,8 @@ pub enum Finder {
     LeaseModel,
     /// The model checker for changes of members.
     Model,
+    /// The test with this name in `core/tests`.
+    CoreTest(&'static str),
 }
 
 const CHANGES: Finder = Finder::Changes { skip: 0 };
@@ -89,7 +92,9 @@ impl Plant {
 
 /// Returns all plants.
 pub fn plants() -> impl Iterator<Item = &'static Plant> {
-    [election::PLANTS, document::PLANTS, leases::PLANTS, succession::PLANTS, secure::PLANTS].into_iter().flatten()
+    [election::PLANTS, document::PLANTS, leases::PLANTS, succession::PLANTS, secure::PLANTS, datagrams::PLANTS]
+        .into_iter()
+        .flatten()
 }
 
 /// Looks for one plant by name, or for all, and prints what found each. Fails if one is not found.

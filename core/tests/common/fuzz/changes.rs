@@ -5,12 +5,12 @@ use symphony_raft::{
     Body, Change, DATAGRAM_SIZE_MAX, Document, DocumentVersion, Member, MemberChange, MemberKind, Message, NodeId, Role,
 };
 
-use super::{DOCUMENT, Subject, TIMEOUT_MIN, VALUE_MAX, any_member, any_term, ms};
+use super::{DOCUMENT, Subject, TIMEOUT_MIN, any_member, any_term, ms};
 
-impl Subject {
+impl<const PEERS: usize, const VALUE: usize> Subject<PEERS, VALUE> {
     /// Proposes any change. Only a leader accepts one, and it gives or takes one vote at most.
     pub(super) fn propose(&mut self, u: &mut Unstructured<'_>) -> Result<()> {
-        let (id, length) = (any_member(u)?, u.int_in_range(0..=VALUE_MAX + 1)?);
+        let (id, length) = (any_member(u)?, u.int_in_range(0..=VALUE + 1)?);
         let members = [None, Some(MemberChange::Remove(id)), Some(MemberChange::Set(any_entry(u, id)?))];
         let change = Change { member: *u.choose(&members)?, value: u.arbitrary::<bool>()?.then_some(u.bytes(length)?) };
         let old = self.node.document().clone();

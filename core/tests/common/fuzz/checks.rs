@@ -1,13 +1,15 @@
 //! What must hold after every event.
 
-use symphony_raft::{Body, DATAGRAM_SIZE_MAX, Duration, Event, Message, NodeId, Output, Role, Verdict};
+use symphony_raft::{
+    Body, DATAGRAM_SIZE_MAX, Duration, Event, Message, NodeId, Output, PersistentState, Role, Verdict,
+};
 
-use super::{super::TICK, DOCUMENT, MESSAGE, State, Subject, TIMEOUT_MIN, ms};
+use super::{super::TICK, DOCUMENT, MESSAGE, Subject, TIMEOUT_MIN, ms};
 
 /// Datagrams that a node sends to one peer at one moment: eight kinds of message, a document, and two handshakes.
 const DATAGRAMS_MAX: usize = 11;
 
-impl Subject {
+impl<const PEERS: usize, const VALUE: usize> Subject<PEERS, VALUE> {
     /// Polls until the node waits, and checks everything that it does.
     pub(super) fn check(&mut self) {
         let mut buffer = [0; DATAGRAM_SIZE_MAX];
@@ -36,7 +38,7 @@ impl Subject {
                     break;
                 }
             }
-            assert!(outputs[0] <= 8 && outputs[2] <= 4 * DATAGRAMS_MAX, "it never waits: {outputs:?}");
+            assert!(outputs[0] <= 8 && outputs[2] <= PEERS * DATAGRAMS_MAX, "it never waits: {outputs:?}");
         }
         assert!(matches!(self.node.poll(self.now, &mut buffer), Output::Wait(_)), "more to do at the same time");
         self.check_state();
@@ -60,7 +62,8 @@ impl Subject {
 
     /// Whether all is saved that a node must not forget once it has sent something.
     fn is_saved(&self) -> bool {
-        let part = |state: &State| (state.boot(), state.term(), state.vote(), state.is_retired());
+        let part =
+            |state: &PersistentState<PEERS, VALUE>| (state.boot(), state.term(), state.vote(), state.is_retired());
         part(&self.saved) == part(self.node.state())
     }
 

@@ -37,6 +37,9 @@ mod plant {
 /// The simulator, built with the planted core.
 pub(super) struct Simulator {
     program: PathBuf,
+    workspace: PathBuf,
+    /// The planted core.
+    copy: PathBuf,
 }
 
 /// What has found a plant.
@@ -63,12 +66,8 @@ impl Simulator {
         let target = env::var_os("CARGO_TARGET_DIR").map_or_else(|| workspace.join("target"), PathBuf::from);
         let copy = target.join("plants/core");
         write_copy(workspace, &copy).map_err(|error| format!("{}: {error}", copy.display()))?;
-        let cargo = env::var_os("CARGO").unwrap_or_else(|| "cargo".into());
-        let output = Command::new(cargo)
-            .args(["build", "--release", "--quiet", "--package", "symphony-sim", "--bin", "symphony-sim"])
-            // The copy takes the place of the core for this build.
-            .args(["--config", &format!("paths = [{:?}]", copy.to_string_lossy())])
-            .current_dir(workspace)
+        let output = cargo("build", workspace, &copy)
+            .args(["--release", "--package", "symphony-sim", "--bin", "symphony-sim"])
             .output()
             .map_err(|error| format!("cargo: {error}"))?;
         if !output.status.success() {
@@ -78,7 +77,7 @@ impl Simulator {
         // Another build may replace the program meanwhile.
         let program = target.join("plants/symphony-sim");
         fs::copy(target.join("release/symphony-sim"), &program).map_err(|error| format!("{error}"))?;
-        let simulator = Self { program };
+        let simulator = Self { program, workspace: workspace.to_owned(), copy };
         simulator.compare_with_core()?;
         Ok(simulator)
     }
@@ -116,9 +115,24 @@ impl Simulator {
             Finder::LeaseModel => first_failure(&self.run(number, &["--lease-model"])?),
             Finder::Attack(name) => (None, fails("--attack", name)?),
             Finder::Scenario(name) => (None, fails("--scenario", name)?),
+            Finder::CoreTest(name) => (None, self.fails_core_test(number, name)?.then(|| name.to_owned())),
         };
         let found_by = found_by.ok_or("not found")?;
         Ok(Finding { plant: plant.name, seed, found_by, seconds: start.elapsed().as_secs_f64() })
+    }
+
+    /// Returns whether a test of the core fails with a plant.
+    fn fails_core_test(&self, plant: Option<usize>, name: &str) -> Result<bool, String> {
+        let output = cargo("test", &self.workspace, &self.copy)
+            .args(["--package", "symphony-raft", "--test", "core", "--", "--exact", name])
+            .envs(plant.map(|plant| (ACTIVE, plant.to_string())))
+            .env("PROPTEST_DISABLE_FAILURE_PERSISTENCE", "1")
+            .output()
+            .map_err(|error| format!("cargo: {error}"))?;
+        if !String::from_utf8_lossy(&output.stdout).contains("running 1 test") {
+            return Err(format!("{name} has not run\n{}", String::from_utf8_lossy(&output.stderr)));
+        }
+        Ok(!output.status.success())
     }
 
     fn run(&self, plant: Option<usize>, arguments: &[&str]) -> Result<Output, String> {
@@ -129,6 +143,15 @@ impl Simulator {
         }
         command.output().map_err(|error| format!("{}: {error}", self.program.display()))
     }
+}
+
+/// Returns a command of cargo in which the copy takes the place of the core.
+fn cargo(subcommand: &str, workspace: &Path, copy: &Path) -> Command {
+    let mut command = Command::new(env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
+    command.args([subcommand, "--locked", "--quiet"]);
+    command.args(["--config", &format!("paths = [{:?}]", copy.to_string_lossy())]);
+    command.current_dir(workspace);
+    command
 }
 
 /// Returns the plants whose code does not compile, from the places in the compiler's errors.
@@ -173,6 +196,8 @@ fn write_copy(workspace: &Path, copy: &Path) -> io::Result<()> {
         write_if_changed(&copy.join("src").join(path), &format(source))?;
     }
     let manifest = fs::read_to_string(workspace.join("core/Cargo.toml"))?;
+    let tests = workspace.join("core/tests/main.rs").canonicalize()?;
+    let manifest = manifest.replace(r#""tests/main.rs""#, &format!("{:?}", tests.to_string_lossy()));
     write_if_changed(&copy.join("Cargo.toml"), &manifest)
 }
 
