@@ -42,6 +42,16 @@
 //!
 //! `examples/udp.rs` is a complete program with three nodes, and `examples/memory.rs` runs a cluster without a network.
 //!
+//! # Before you write this loop
+//!
+//! **A datagram to a dead member must not hold back those to the others.** On a UDP socket of embassy-net or smoltcp it
+//! does: 60 s after a member has lost its power, its ARP entry expires, the socket blocks, and the cluster loses its
+//! leader. Drop a datagram instead of waiting, and test with a member that stays off for ten minutes.
+//!
+//! Two drivers have the loop, the storage and `while_leading`, which runs your work while the node has the lease:
+//! `symphony_node_mcu::driver` for your own embassy stack, and `symphony-adapters` for tokio. The repository's
+//! `docs/own-firmware.md` and `docs/library.md` show them.
+//!
 //! # What to bring
 //!
 //! | | |
