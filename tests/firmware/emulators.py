@@ -8,6 +8,7 @@ from pathlib import Path
 from programs import PATIENCE, Programs
 
 MONITOR_PORT = 4444
+PROMPT = r"\((qemu|monitor|machine-\d)\) "
 RENODE = Path("/opt/renode")
 REPOSITORY = Path(__file__).resolve().parents[2]
 
@@ -32,7 +33,7 @@ class Emulator:
             self.monitor.sendall(f"{line.strip()}\n".encode())
             # The monitor repeats the line, and ends its output with a prompt.
             answer = ""
-            while not re.search(re.escape(line.strip()) + r".*\n.*\((qemu|machine-0)\) ", answer, re.DOTALL):
+            while not re.search(re.escape(line.strip()) + r".*\n.*" + PROMPT, answer, re.DOTALL):
                 part = self.monitor.recv(4096)
                 assert part, f"the emulator has ended: {answer}"
                 answer += part.decode(errors="replace")
@@ -68,12 +69,11 @@ class Qemu(Emulator):
         self.ask("system_reset\nstop\ncont")
 
 
-class Renode(Emulator):
-    """The STM32F429, with the image for the real board."""
+class RenodeNetwork(Emulator):
+    """A switch for STM32F429 boards. The command `start` runs them."""
 
     def __init__(self, programs: Programs) -> None:
-        folder, firmware = programs.folder, image("symphony-stm32f429")
-        (folder / "erased").write_bytes(b"\xff" * 1024 * 1024)
+        folder = programs.folder
         # Conda's script finds its files by these variables. Renode writes its own below the last two.
         variables = {"CONDA_PREFIX": RENODE, "DOTNET_ROOT": RENODE / "lib/dotnet"}
         variables |= {"XDG_CONFIG_HOME": folder, "TMPDIR": folder}
@@ -82,23 +82,37 @@ class Renode(Emulator):
         environment += [f"{name}={value}" for name, value in variables.items()]
         options = ["--disable-gui", "--plain", "--port", str(MONITOR_PORT)]
         super().__init__(programs, "env", *environment, RENODE / "bin/renode", *options)
+        self.ask("""emulation CreateSwitch "switch"
+            emulation CreateTap "board" "tap"
+            connector Connect host.tap switch
+            emulation SetGlobalQuantum "0.001" """)
+
+    def add_board(self, number: int, firmware: str | Path, data: bytes = b"") -> None:
+        """Adds and selects a board. Its second bank of flash begins with `data`, and the rest is erased."""
+        bank = self.programs.folder / f"bank-{number}"
+        bank.write_bytes(data.ljust(1024 * 1024, b"\xff"))
         # Renode 1.16 takes the address of the receive ring for the start of the transmit ring. So the former gets the
         # latter's address first. The driver sets the right one afterwards.
         ring_start = '"self.WriteDoubleWord(0x100C, value)" <0x1010 4>'
-        self.ask(f"""mach create
+        self.ask(f"""mach create "machine-{number}"
             machine LoadPlatformDescription @{Path(__file__).resolve().with_name("stm32f429.repl")}
             logLevel 3
             sysbus SetHookBeforePeripheralWrite ethernet {ring_start}
-            sysbus LoadBinary @{folder}/erased 0x08100000
+            sysbus LoadBinary @{bank} 0x08100000
             sysbus LoadELF @{firmware}
-            emulation CreateUartPtyTerminal "terminal" "{folder}/console"
+            connector Connect ethernet switch""")
+
+
+class Renode(RenodeNetwork):
+    """The STM32F429, with the image for the real board."""
+
+    def __init__(self, programs: Programs) -> None:
+        folder, firmware = programs.folder, image("symphony-stm32f429")
+        super().__init__(programs)
+        self.add_board(0, firmware)
+        self.ask(f"""emulation CreateUartPtyTerminal "terminal" "{folder}/console"
             connector Connect console terminal
             console CreateFileBackend @{folder}/console.out true
-            emulation CreateSwitch "switch"
-            emulation CreateTap "board" "tap"
-            connector Connect host.tap switch
-            connector Connect ethernet switch
-            emulation SetGlobalQuantum "0.001"
             start""")
 
     def read_word(self, address: int) -> int:
