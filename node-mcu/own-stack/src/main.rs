@@ -3,6 +3,9 @@
 //!
 //! All boards get the same image. Each has 33 bytes of its own at 0x0811_0000: its id, then the cluster's secret. Its
 //! Ethernet address is 02:53:00:00:00:ID, for which the DHCP server must reserve the address in `election.rs`.
+//!
+//! To build it: `DEFMT_LOG=info cargo build --release --target thumbv7em-none-eabi`. To flash it:
+//! `probe-rs run --chip STM32F429ZITx IMAGE`.
 
 #![no_std]
 #![no_main]

@@ -196,9 +196,9 @@ fn work_is_not_polled_after_a_stall_that_outlasts_the_lease() {
         poll_fn(|context| {
             polled_at.set(Instant::now());
             context.waker().wake_by_ref();
-            Poll::Pending
+            Poll::<()>::Pending
         })
-        .await
+        .await;
     });
     world.run(ELECTION + TIMEOUT / 10);
     let before = polled_at.get();

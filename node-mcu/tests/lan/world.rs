@@ -119,7 +119,7 @@ impl World {
     pub(crate) fn spawn(&mut self, id: u16, future: impl Future + 'static) {
         self.boards.get_mut(&id).unwrap().tasks.push(Task::new(async {
             future.await;
-            pending().await
+            pending::<()>().await;
         }));
     }
 
