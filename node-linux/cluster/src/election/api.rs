@@ -218,6 +218,26 @@ mod tests {
         }
     }
 
+    /// The first change makes the value longer, which a leader must not do as it leaves.
+    #[tokio::test(flavor = "multi_thread")]
+    async fn the_first_change_can_remove_the_leader() {
+        let folder = tempfile::tempdir().unwrap();
+        let nodes = cluster(folder.path()).await;
+        let first = leader(&nodes, |_| true).await;
+
+        let mut status = nodes[&(first % 3 + 1)].driver.status();
+        let deadline = Instant::now() + PATIENCE;
+        while status.borrow().members.len() == 3 {
+            assert!(Instant::now() < deadline, "the leader is not removed");
+            for node in nodes.values() {
+                node.client.delete(format!("{}/v1/members/{first}", node.url)).bearer_auth(TOKEN).send().await.unwrap();
+            }
+        }
+
+        let has_successor = status.wait_for(|status| status.leader.is_some_and(|id| u64::from(id.0) != first));
+        assert!(!tokio::time::timeout(PATIENCE, has_successor).await.unwrap().unwrap().value.is_empty());
+    }
+
     #[tokio::test(flavor = "multi_thread")]
     async fn an_operator_moves_the_leadership_with_the_token_alone() {
         let folder = tempfile::tempdir().unwrap();

@@ -53,14 +53,14 @@ enum Purpose {
     SetMember,
     /// Changes only the members.
     RemoveMember,
-    /// Replaces a damaged value, and refuses a later one.
-    SetValue,
+    /// Replaces a damaged value, and refuses a later one. A fenced value is only for the present term.
+    SetValue { is_fenced: bool },
 }
 
 impl Purpose {
     /// Returns whether the request may be meant to undo a change that is too large for a member.
     const fn may_undo(self) -> bool {
-        matches!(self, Self::RemoveMember | Self::SetValue)
+        matches!(self, Self::RemoveMember | Self::SetValue { .. })
     }
 }
 
@@ -156,7 +156,7 @@ pub(super) async fn set_value(
         let detail = format!("the value has {} bytes; at most {USER_VALUE_MAX} fit, and none may be zero", value.len());
         return Err(Problem::unprocessable(detail));
     }
-    let view = commit(&election, Purpose::SetValue, |members, directory| {
+    let view = commit(&election, Purpose::SetValue { is_fenced: term.is_some() }, |members, directory| {
         if let Some(term) = term.filter(|term| *term != members.term) {
             return Err(format!("the term is {}, not {term}", members.term));
         }
@@ -236,8 +236,8 @@ async fn commit(
             let writes_value = match (Directory::decode(&view.status.value), purpose) {
                 (Ok(_), _) => member.is_some() || after != before,
                 (Err(_), Purpose::Read | Purpose::RemoveMember) => false,
-                (Err(ValueError::Damaged), Purpose::SetValue) => true,
-                (Err(error), Purpose::SetMember | Purpose::SetValue) => return Err(unreadable(error)),
+                (Err(ValueError::Damaged), Purpose::SetValue { .. }) => true,
+                (Err(error), Purpose::SetMember | Purpose::SetValue { .. }) => return Err(unreadable(error)),
             };
             let is_late = Instant::now() + CHANGE_TIME_MAX / 2 >= deadline;
             let clears_value = purpose.may_undo()
@@ -252,13 +252,26 @@ async fn commit(
             // An empty change makes a new leader commit the document that it has inherited.
             if is_change || version.term.0 < view.status.term {
                 let value = if writes_value { encode(&after, member)? } else { clears_value.then(Vec::new) };
-                match election.commander.change(version, member, value).await {
+                match election.commander.change(version, member, value.clone()).await {
                     Ok(version) => written = is_change.then_some(version),
                     Err(DriverError::Change(
                         error @ (ChangeError::InProgress { .. }
                         | ChangeError::HandingOver { .. }
                         | ChangeError::NotLeader),
                     )) => obstacle = Some(error.to_string()),
+                    // The first change writes all addresses. If it takes the leader's vote, they go ahead of it.
+                    Err(DriverError::Change(ChangeError::GrowsWhileLeaving)) if is_voter(&view) => {
+                        let result = election.commander.change(version, None, value).await;
+                        obstacle = result.err().map(|error| error.to_string());
+                    }
+                    // The next leader can make the change, unless it is only for this term.
+                    Err(DriverError::Change(error @ ChangeError::GrowsWhileLeaving))
+                        if !matches!(purpose, Purpose::SetValue { is_fenced: true }) =>
+                    {
+                        obstacle = Some(error.to_string());
+                    }
+                    // The member may only have a slow disk.
+                    Err(DriverError::Change(ChangeError::MayLackRoom(_))) if Instant::now() < deadline => {}
                     // A new leader has not heard from all voters yet.
                     Err(DriverError::Change(ChangeError::NoQuorum))
                         if Instant::now() + CHANGE_TIME_MAX / 2 < deadline => {}
@@ -276,6 +289,10 @@ async fn commit(
         }
         sleep(CHANGE_INTERVAL).await;
     }
+}
+
+fn is_voter(view: &ClusterView) -> bool {
+    view.status.members.iter().any(|member| member.id == view.status.id && member.kind == MemberKind::Voter)
 }
 
 /// Returns whether the document is not committed, and its value says nothing that `node.members` does not.
