@@ -55,8 +55,8 @@ pub mod descriptors {
 #[cfg(feature = "udp")]
 pub mod driver {
     pub use symphony_protocols::driver::{
-        ClusterView, Commander, Driver, DriverError, EndCode, Inspection, Lease, LeaseHold, PEERS_MAX, PeerContact,
-        Recording, Status, Takeover, Tenure, TenureEnd, TenureReport, VALUE_MAX,
+        ClusterView, Commander, Driver, DriverError, EndCode, Inspection, Leadership, Lease, LeaseHold, OpenError,
+        PEERS_MAX, PeerContact, Recording, Settings, Status, Takeover, Tenure, TenureEnd, TenureReport, VALUE_MAX,
     };
 }
 
@@ -72,6 +72,12 @@ pub mod ftp {
 #[cfg(feature = "ftp")]
 pub mod ftp_server {
     pub use symphony_protocols::ftp_server::{FtpServer, FtpServerError, FtpServerSettings};
+}
+
+/// The file of a cluster's keys.
+#[cfg(feature = "udp")]
+pub mod keys {
+    pub use symphony_protocols::key_file::{KeyFileError, generate, load};
 }
 
 /// The time for which a leader is certain that there is no other.

@@ -235,6 +235,12 @@ impl<const PEERS_MAX: usize> Config<PEERS_MAX> {
         self
     }
 
+    /// Returns whether the node has [exclusive leases](Self::with_exclusive_leases).
+    #[must_use]
+    pub const fn has_exclusive_leases(&self) -> bool {
+        self.has_exclusive_leases
+    }
+
     /// Returns the id of this node.
     #[must_use]
     pub const fn id(&self) -> NodeId {

@@ -8,6 +8,8 @@ mod disk;
 mod end_code;
 mod event_loop;
 mod hold;
+mod leadership;
+mod open;
 mod operator;
 mod recording;
 mod routes;
@@ -39,6 +41,8 @@ use clock::Clock;
 pub use end_code::EndCode;
 use event_loop::EventLoop;
 pub use hold::{Holders, LeaseHold};
+pub use leadership::Leadership;
+pub use open::{OpenError, Settings, cluster_id};
 pub use operator::{Inspection, PeerContact, Recording};
 use routes::Addresses;
 pub use tenure::{Takeover, Tenure, TenureEnd, TenureReport};
@@ -134,6 +138,9 @@ pub enum DriverError {
     /// The driver has ended.
     #[error("the election has ended")]
     Ended,
+    /// [`Driver::while_leading`] was called for a node whose hand-over would not wait for the work.
+    #[error("this node has no exclusive leases: start it with `Driver::open` or `Config::with_exclusive_leases`")]
+    PlainLeases,
 }
 
 /// A running node. If it is dropped, the node stops at once; use [`Self::resign`] before to hand the leadership over.
@@ -142,6 +149,7 @@ pub struct Driver {
     requests: mpsc::Sender<Request>,
     status: watch::Receiver<Status>,
     thread: thread::JoinHandle<()>,
+    has_exclusive_leases: bool,
     pause_file: Arc<Mutex<PathBuf>>,
 }
 
@@ -149,6 +157,8 @@ pub struct Driver {
 #[derive(Clone, Debug)]
 pub struct Commander {
     requests: mpsc::WeakSender<Request>,
+    status: watch::Receiver<Status>,
+    has_exclusive_leases: bool,
     pause_file: Arc<Mutex<PathBuf>>,
 }
 
@@ -248,6 +258,7 @@ impl Driver {
         let clock = Clock::start();
         let socket = socket.into_std().map_err(DriverError::Start)?;
         let id = config.id();
+        let has_exclusive_leases = config.has_exclusive_leases();
         let (pause_file, is_paused) = operator::load_pause(&store, &state)?;
         let node = Node::new(config, state, clock.now());
         let status = Status {
@@ -276,7 +287,7 @@ impl Driver {
             .name(format!("election-{}", id.0))
             .spawn(move || runtime.block_on(Box::pin(event_loop.run(is_paused))))
             .map_err(DriverError::Start)?;
-        Ok(Self { requests, status, thread, pause_file: Arc::new(Mutex::new(pause_file)) })
+        Ok(Self { requests, status, thread, has_exclusive_leases, pause_file: Arc::new(Mutex::new(pause_file)) })
     }
 
     /// Returns the election as this node sees it. The receiver wakes up at every change.
@@ -293,7 +304,12 @@ impl Driver {
     /// Returns a handle that sends commands from other parts of the program.
     #[must_use]
     pub fn commander(&self) -> Commander {
-        Commander { requests: self.requests.downgrade(), pause_file: Arc::clone(&self.pause_file) }
+        Commander {
+            requests: self.requests.downgrade(),
+            status: self.status(),
+            has_exclusive_leases: self.has_exclusive_leases,
+            pause_file: Arc::clone(&self.pause_file),
+        }
     }
 
     /// Replaces the cluster's keys, from the next datagram on.

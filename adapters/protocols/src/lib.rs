@@ -4,7 +4,7 @@
 //!
 //! | modules | contents |
 //! |---|---|
-//! | `driver`, `udp`, `dual_stack`, `state_file`, `lease` | run a node of the election: thread, socket, state file, lease |
+//! | `driver`, `udp`, `dual_stack`, `state_file`, `key_file`, `lease` | run a node of the election: thread, socket, files, lease |
 //! | `interface` | addresses with a lifetime, through netlink; their announcement by ARP and neighbour discovery |
 //! | `sql` | connections to PostgreSQL and SQLite: libpq's URLs, the search for the primary, TLS, poolers |
 //! | `broker` | the queue: RabbitMQ, or a table in SQLite |
@@ -32,6 +32,8 @@ pub mod ftp_server;
 pub mod http;
 #[cfg(feature = "netlink")]
 pub mod interface;
+#[cfg(feature = "udp")]
+pub mod key_file;
 pub mod lease;
 #[cfg(feature = "http")]
 mod metric_help;

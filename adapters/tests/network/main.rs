@@ -17,6 +17,7 @@ mod ftp_server;
 mod http_server;
 mod mailer;
 mod web_client;
+mod while_leading;
 
 use std::{
     net::SocketAddr,

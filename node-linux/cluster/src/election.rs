@@ -13,9 +13,9 @@ mod state;
 mod survey;
 pub mod waiting;
 
-use sha2::{Digest as _, Sha256};
 use symphony_client::WebClient;
 use symphony_config as config;
+pub use symphony_protocols::driver::cluster_id;
 use symphony_protocols::{
     driver::{Driver, DriverError, Status},
     http::Health,
@@ -273,13 +273,4 @@ fn core_member(member: &config::Member) -> Member {
         config::MemberKind::Observer => MemberKind::Observer,
     };
     Member { id: NodeId(member.id), kind, priority: member.priority }
-}
-
-/// Derives the id of a cluster from its name.
-pub fn cluster_id(name: &str) -> ClusterId {
-    let mut id = [0; 16];
-    for (byte, hashed) in id.iter_mut().zip(Sha256::digest(name)) {
-        *byte = hashed;
-    }
-    ClusterId(id)
 }

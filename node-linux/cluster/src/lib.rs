@@ -6,7 +6,7 @@
 //! - `election::waiting`: `/leader?wait` and `/leader/events`.
 //! - `operate`: the node's side of `status` (`report.rs`), `history`, `switchover`, `pause` and `record`: it asks the
 //!   other members.
-//! - `keys`: the key file: format, rotation, reload on SIGHUP.
+//! - `keys`: the reload of the key file on SIGHUP.
 //! - `role`, `hook`, `check`: roles `node` and `exec`; the hook; `node.check`.
 //! - `exec`: `symphony exec`: when the program may run, and the guard process that ends it.
 //! - `floating`: keeps `node.floating` on the leader, with a lifetime within the lease.

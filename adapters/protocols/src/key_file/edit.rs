@@ -8,10 +8,10 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use symphony_protocols::state_file::folder;
 use zeroize::Zeroizing;
 
 use super::{KeyEntry, KeyFile, KeyFileError, Stage};
+use crate::state_file::folder;
 
 const HEAD: &str = "# Keys of the cluster. Whoever has them can speak for every member.\n";
 
