@@ -165,8 +165,9 @@ def the_lease_pin_falls_when_the_firmware_hangs(site: Site, board: Renode) -> No
     assert not is_high()
     # The command may not end, because a board that leads has no HTTP interface.
     site.repeat("timeout 10 symphony member add 4 10.0.0.3:7400 --kind voter --priority 9", until=is_high)
-    board.ask("cpu IsHalted true")
-    site.programs.wait_for("the pin to fall", lambda: not is_high())
+    # One lease. Without a running processor, Renode's time would race on to the watchdog's reset.
+    board.ask('pause\ncpu IsHalted true\nemulation RunFor "1"')
+    assert not is_high()
     print("ok: the pin is high during the lease, and falls when the processor hangs")
 
 
