@@ -87,6 +87,14 @@ fn a_node_reaches_every_stage() {
     }
 }
 
+#[test]
+fn a_full_node_reaches_every_stage() {
+    for (subject, (name, role)) in Subject::<PEERS_MAX, VALUE_MAX>::full_in_every_role().iter().zip(STAGES) {
+        assert_eq!(subject.node.role(), role, "{name}");
+        assert_eq!(subject.node.lease(subject.now).is_some(), name == "has a lease");
+    }
+}
+
 fn with_random_bytes(size_max: usize, test: fn(&[u8])) {
     let inputs = prop::collection::vec(any::<u8>(), 0..size_max);
     repeat(|| proptest!(ProptestConfig::with_cases(100), |(bytes in &inputs)| test(&bytes)));

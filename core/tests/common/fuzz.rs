@@ -14,7 +14,7 @@ use symphony_raft::{
 };
 
 use super::{
-    TIMEOUT_MIN, VALUE_MAX, config, message, ms,
+    TIMEOUT_MAX, TIMEOUT_MIN, VALUE_MAX, config, message, ms,
     peer::{DOCUMENT, MESSAGE, Peer, REPLY, REQUEST, handshake},
 };
 
@@ -192,7 +192,7 @@ impl<const PEERS: usize, const VALUE: usize> Subject<PEERS, VALUE> {
         }
         match stage {
             2 => self.wait(ms(TIMEOUT_MIN)),
-            3 => self.wait(self.wake_at - self.now),
+            3 => self.wait(ms(TIMEOUT_MAX)),
             7 => drop(self.node.handle_command(self.now, Command::Transfer(None))),
             _ => {}
         }
