@@ -4,7 +4,8 @@
 //! 2. Call [`new`], which returns a [`Runner`] and a [`Handle`].
 //! 3. Run the runner in a task, and pass your work to [`Handle::while_leading`].
 //!
-//! Like the stack, runner and handle stay on one executor. `node-mcu/own-stack` in the repository is a complete program.
+//! Like the stack, runner and handle stay on one executor. `node-mcu/own-stack` in the repository is a complete
+//! program.
 
 mod config;
 mod event_loop;
