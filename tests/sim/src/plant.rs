@@ -4,6 +4,7 @@
 //! so a single build serves all plants. The core itself has no trace of them.
 
 mod build;
+mod core_test;
 mod datagrams;
 mod document;
 mod edit;

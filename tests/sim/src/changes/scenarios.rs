@@ -90,8 +90,9 @@ fn plain_leader_with_slow_clock() -> Checked {
 /// Node 3 has never heard the leader, which becomes a witness, steps down, and votes for it.
 fn plain_leader_becomes_witness() -> Checked {
     let mut cluster = leader_without_third(false)?;
-    // Node 2 has no room for the value, so the leader cannot hand over to it.
-    cluster.change(Some(MemberChange::Set(Member::witness(1))), Some(b"long"))?;
+    // Node 2 does not save the change in time, so the leader cannot hand over to it.
+    cluster.hosts[1].save_us = (cluster.recovery_us(), cluster.recovery_us());
+    cluster.change_soon(MemberChange::Set(Member::witness(1)))?;
     cluster.run_for(cluster.timeout_us())?;
     cluster.command(0, Command::Pause)?;
     cluster.repair_links();
@@ -113,7 +114,6 @@ fn deposed_leader_is_asked_for_its_vote() -> Checked {
 fn leader_without_third(is_exclusive: bool) -> Checked<Cluster> {
     let mut cluster = prepare(&[1, 2, 3].map(Member::voter));
     cluster.hosts.iter_mut().for_each(|host| host.timing = stretch(TIMING, 300));
-    cluster.hosts[1].capacity = Capacity::ShortValue;
     start_paused(&mut cluster, &[is_exclusive, true, true])?;
     (cluster.cut[0][2], cluster.cut[2][0]) = (true, true);
     wait_for_first(&mut cluster, 3)?;

@@ -11,11 +11,11 @@ use std::{
 
 use serde::Serialize;
 
-use super::{Finder, Plant, edit::planted_sources, plants};
+use super::{Finder, Plant, core_test, edit::planted_sources, plants};
 use crate::{arguments::Arguments, batch::batch, invariant::Invariant, report::Report};
 
 /// The environment variable with the number of the active plant.
-const ACTIVE: &str = "SYMPHONY_PLANT";
+pub(super) const ACTIVE: &str = "SYMPHONY_PLANT";
 
 /// How many seeds must run alike with the core and with the copy that has no active plant.
 const COMPARED_SEEDS: u64 = 30;
@@ -37,9 +37,6 @@ mod plant {
 /// The simulator, built with the planted core.
 pub(super) struct Simulator {
     program: PathBuf,
-    workspace: PathBuf,
-    /// The planted core.
-    copy: PathBuf,
 }
 
 /// What has found a plant.
@@ -66,8 +63,10 @@ impl Simulator {
         let target = env::var_os("CARGO_TARGET_DIR").map_or_else(|| workspace.join("target"), PathBuf::from);
         let copy = target.join("plants/core");
         write_copy(workspace, &copy).map_err(|error| format!("{}: {error}", copy.display()))?;
-        let output = cargo("build", workspace, &copy)
-            .args(["--release", "--package", "symphony-sim", "--bin", "symphony-sim"])
+        let output = cargo(workspace)
+            .args(["build", "--release", "--locked", "--package", "symphony-sim", "--bin", "symphony-sim"])
+            // The copy takes the place of the core for this build.
+            .args(["--config", &format!("paths = [{:?}]", copy.to_string_lossy())])
             .output()
             .map_err(|error| format!("cargo: {error}"))?;
         if !output.status.success() {
@@ -77,7 +76,7 @@ impl Simulator {
         // Another build may replace the program meanwhile.
         let program = target.join("plants/symphony-sim");
         fs::copy(target.join("release/symphony-sim"), &program).map_err(|error| format!("{error}"))?;
-        let simulator = Self { program, workspace: workspace.to_owned(), copy };
+        let simulator = Self { program };
         simulator.compare_with_core()?;
         Ok(simulator)
     }
@@ -115,24 +114,13 @@ impl Simulator {
             Finder::LeaseModel => first_failure(&self.run(number, &["--lease-model"])?),
             Finder::Attack(name) => (None, fails("--attack", name)?),
             Finder::Scenario(name) => (None, fails("--scenario", name)?),
-            Finder::CoreTest(name) => (None, self.fails_core_test(number, name)?.then(|| name.to_owned())),
+            Finder::CoreTest(name) => {
+                let fails = core_test::fails(&arguments.workspace, &self.program.with_file_name("tests"), number, name);
+                (None, fails.map_err(|error| error.to_string())?.then(|| name.to_owned()))
+            }
         };
         let found_by = found_by.ok_or("not found")?;
         Ok(Finding { plant: plant.name, seed, found_by, seconds: start.elapsed().as_secs_f64() })
-    }
-
-    /// Returns whether a test of the core fails with a plant.
-    fn fails_core_test(&self, plant: Option<usize>, name: &str) -> Result<bool, String> {
-        let output = cargo("test", &self.workspace, &self.copy)
-            .args(["--package", "symphony-raft", "--test", "core", "--", "--exact", name])
-            .envs(plant.map(|plant| (ACTIVE, plant.to_string())))
-            .env("PROPTEST_DISABLE_FAILURE_PERSISTENCE", "1")
-            .output()
-            .map_err(|error| format!("cargo: {error}"))?;
-        if !String::from_utf8_lossy(&output.stdout).contains("running 1 test") {
-            return Err(format!("{name} has not run\n{}", String::from_utf8_lossy(&output.stderr)));
-        }
-        Ok(!output.status.success())
     }
 
     fn run(&self, plant: Option<usize>, arguments: &[&str]) -> Result<Output, String> {
@@ -145,12 +133,10 @@ impl Simulator {
     }
 }
 
-/// Returns a command of cargo in which the copy takes the place of the core.
-fn cargo(subcommand: &str, workspace: &Path, copy: &Path) -> Command {
+/// Returns a quiet cargo that runs in `folder`.
+pub(super) fn cargo(folder: &Path) -> Command {
     let mut command = Command::new(env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
-    command.args([subcommand, "--locked", "--quiet"]);
-    command.args(["--config", &format!("paths = [{:?}]", copy.to_string_lossy())]);
-    command.current_dir(workspace);
+    command.arg("--quiet").current_dir(folder);
     command
 }
 
@@ -187,8 +173,8 @@ fn format(source: String) -> String {
     formatted().unwrap_or(source)
 }
 
-/// Writes the planted core as a package.
-fn write_copy(workspace: &Path, copy: &Path) -> io::Result<()> {
+/// Writes the planted core as a package, with the tests of the original.
+pub(super) fn write_copy(workspace: &Path, copy: &Path) -> io::Result<()> {
     let sources = planted_sources(&workspace.join("core/src")).map_err(io::Error::other)?;
     for (path, source) in sources {
         let source =

@@ -131,7 +131,10 @@ pub(super) const PLANTS: &[Plant] = &[
     plant(
         "room-alarm-lapses",
         "The alarm about a document that is too large ends although the node has no leader.",
-        &[part("node.rs", "handle_timers", "self.leader().is_none()", "false")],
+        &[
+            part("node.rs", "handle_timers", "self.leader().is_none()", "false"),
+            part("node/receive.rs", "receive_document", "self.channels.too_large_alarm.prolong(now, timing);", ""),
+        ],
     )
     .found_by(Finder::Changes { skip: 101_452 }),
     plant(
