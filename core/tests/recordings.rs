@@ -51,6 +51,16 @@ fn a_replay_knows_which_peers_have_room() {
     assert_eq!(replay(cluster.node(leader).recording()).err(), None);
 }
 
+/// The recorded leader removes itself and lengthens the value in one change, which later releases refuse.
+#[test]
+fn a_recording_of_format_3_replays_by_its_own_rules() {
+    let recording = include_bytes!("recording-0.2.1.bin");
+    assert_eq!(format_of(recording), 3);
+
+    let steps = replay(recording).unwrap();
+    assert!(steps.iter().any(|step| matches!(step.event, Some(Event::Committed { .. }))));
+}
+
 #[test]
 fn a_recording_has_no_key_and_strangers_cannot_fill_it() {
     let mut cluster = Cluster::voters(3);
