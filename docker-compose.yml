@@ -41,16 +41,19 @@ x-tls: &tls
   SYMPHONY_TLS__CERTIFICATE: /run/symphony/certificate.pem
   SYMPHONY_TLS__KEY: /run/symphony/certificate.key
 
-# Web nodes and managers must agree on these. An empty variable sets nothing, so the configuration file decides.
+# Web nodes and managers must agree on these. A value overrides the configuration file, unless it is empty.
 x-access: &access
   SYMPHONY_API__PRIVATE: ${SYMPHONY_PRIVATE:-}
-  SYMPHONY_API__PRIVATE_HOSTS: '${SYMPHONY_PRIVATE_HOSTS:-["shop"]}'
+  SYMPHONY_API__PRIVATE_HOSTS: '${SYMPHONY_PRIVATE_HOSTS-["shop"]}'
   SYMPHONY_WEB__PUBLIC_URL: ${SYMPHONY_PUBLIC_URL:-https://${SYMPHONY_HOST:-localhost}:${SYMPHONY_PORT:-8000}}
 
-# Scrapers and managers talk to outside servers, which may have a further authority.
-x-outside-configs: &outside-configs
-  - { source: symphony, target: /etc/symphony/symphony.toml }
-  - { source: outside-ca, target: /etc/ssl/certs/outside-ca.pem }
+# Scrapers and managers talk to outside servers, which may have a further authority. Unlike a changed entry of `configs`,
+# a changed mount makes `up` replace the container.
+x-outside-ca: &outside-ca
+  type: bind
+  source: ${SYMPHONY_OUTSIDE_CA:-./deploy/compose/outside-ca.pem}
+  target: /etc/ssl/certs/outside-ca.pem
+  read_only: true
 
 x-web: &web
   <<: *role
@@ -246,8 +249,7 @@ services:
       SYMPHONY_FTP__PASSWORD_FILE: /run/symphony/ftp.password
       SYMPHONY_SCRAPER__EVERY: ${SCRAPE_EVERY:-1min}
       SYMPHONY_SCRAPER__BROWSER: http://browser:9222
-    configs: *outside-configs
-    volumes: [scraper:/var/lib/symphony, secrets-scraper:/run/symphony:ro]
+    volumes: [scraper:/var/lib/symphony, secrets-scraper:/run/symphony:ro, *outside-ca]
     networks: [sites, queue, files, browser]
     depends_on:
       init: { condition: service_completed_successfully }
@@ -287,8 +289,7 @@ services:
       SYMPHONY_MANAGER__FTP_EVERY: ${FTP_EVERY:-}
       # `symphony backup` and `symphony restore` need room for a copy of the database, and /tmp counts as memory.
       TMPDIR: /var/lib/symphony
-    configs: *outside-configs
-    volumes: [manager:/var/lib/symphony, secrets-manager:/run/symphony:ro]
+    volumes: [manager:/var/lib/symphony, secrets-manager:/run/symphony:ro, *outside-ca]
     # Prometheus shares two networks with the manager, and needs a name that resolves in only one.
     networks: { users: {}, web: { aliases: [manager.web] }, data: {}, queue: {}, files: {}, mail: {} }
     ports: ["${SYMPHONY_BIND:-127.0.0.1}:${SYMPHONY_PORT:-8000}:8000"]
@@ -442,7 +443,6 @@ services:
 
 configs:
   symphony: { file: "${SYMPHONY_TOML:-./deploy/compose/symphony.toml}" }
-  outside-ca: { file: "${SYMPHONY_OUTSIDE_CA:-./deploy/compose/outside-ca.pem}" }
   demo-supplier: { file: ./node-linux/shop/demo-supplier.csv }
   rabbitmq: { file: ./deploy/compose/rabbitmq.conf }
   postgres-access: { file: ./deploy/compose/pg_hba.conf }

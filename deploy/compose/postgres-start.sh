@@ -31,7 +31,10 @@ REVOKE ALL ON DATABASE symphony, postgres, template1 FROM PUBLIC;
 SQL
 }
 
+[[ $1 != -* ]] || set -- postgres "$@"
 if [ "$1" = postgres ]; then
+    # The first process of a container ignores signals that have no handler.
+    trap 'pg_ctl stop --mode fast; exit 1' INT TERM
     chmod 700 "$PGDATA" || true
     [ -s "$PGDATA/PG_VERSION" ] || create_files
     # This server listens only on its Unix socket. Recovery after a crash can take long.

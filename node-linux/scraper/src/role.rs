@@ -52,8 +52,10 @@ pub async fn run(config: Config, shutdown: CancellationToken) -> Result<(), Role
     let (progress, seen) = watch::channel(Progress::default());
     let (preview_policy, policy) = watch::channel(None);
     let previews = PreviewApi { policy, tls: tls.clone(), browser: config.scraper.browser.clone() };
+    // Without messages about runs, this scraper takes no orders, and never reads a site from the pages.
+    let previews = if config.scraper.run_messages { previews.routes() } else { axum::Router::new() };
     let router = operations(&health)
-        .merge(previews.routes())
+        .merge(previews)
         .merge(trace::routes(config.scraper.state.clone()))
         .merge(stages::routes(seen.clone()))
         .merge(published_api::routes(&config.scraper.state, &config.scraper.sites, broker.clone()));

@@ -40,7 +40,7 @@ impl ScraperPreviews {
             match self.ask(url, settings).await {
                 Ok(preview) => return Ok(preview),
                 Err(ClientError::Refused { status: 422, problem }) => return Err(*problem),
-                // A scraper of an earlier release.
+                // A scraper of an earlier release, or one that takes no orders.
                 Err(ClientError::Refused { status: 404, .. }) => {}
                 Err(error) => outage = Some(format!("the scraper at {url} cannot read the page ({error})")),
             }

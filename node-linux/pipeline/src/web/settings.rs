@@ -87,7 +87,7 @@ pub(super) fn describe() -> Vec<Operation> {
             .takes::<TokenRequest>()
             .fails(409, "The name is taken."),
         done("delete", "/v1/tokens/{name}", "Revoke a token").segment::<String>("name", "Name of the token."),
-        done("put", "/v1/password", "Change the password, and end all logins")
+        done("put", "/v1/password", "Change the password, and end its logins")
             .takes::<PasswordRequest>()
             .fails(429, "There were too many wrong passwords."),
     ]

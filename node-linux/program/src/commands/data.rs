@@ -54,7 +54,7 @@ pub(crate) enum DataCommand {
         #[arg(long, value_name = "URL")]
         to: Option<String>,
     },
-    /// Delete the password, end all logins, and print a link to choose a new one
+    /// Delete the password, end its logins, and print a link to choose a new one
     Password(DataOptions),
 }
 

@@ -43,8 +43,8 @@ impl Destinations {
         Self { private_hosts, private_network, remedy: "private_network for this site or feed" }
     }
 
-    /// Allows public addresses, and the hosts of `api.private_hosts` if a start page is on one of them. So no page on the
-    /// internet can lead the scraper to these hosts.
+    /// Allows public addresses, and the hosts of `api.private_hosts` if a start page is on one of them. So a site that
+    /// starts only on the internet cannot lead the scraper to these hosts.
     pub(crate) fn public_or_listed(start: &[Url], listed: &[String]) -> Self {
         let mut private_hosts = HashSet::new();
         if start.iter().any(|url| is_listed(url, listed)) {

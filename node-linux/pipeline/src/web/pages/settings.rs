@@ -219,11 +219,13 @@ async fn show(operator: &Operator, sent: Option<(Part, &Typed, Result<Markup, Pr
             }
         }
     };
+    let web = &operator.console.web;
+    // On a public server, a login with the API token outlasts the password.
+    let password_button = if web.config.api.private { "Change it, and log out everywhere" } else { "Change it" };
     let password_form = html! {
         (form::inputs(&PASSWORD, &typed(Part::Password, &Value::Null, &PASSWORD)))
-        div.toolbar { button name="action" value="password" { "Change it, and log out everywhere" } }
+        div.toolbar { button name="action" value="password" { (password_button) } }
     };
-    let web = &operator.console.web;
     let has_password = web.config.api.private || matches!(web.database.password_hash().await, Ok(Some(_)));
     let main = html! {
         div.heading { h1 { "Settings" } form method="post" action="/app/logout" { (operator.csrf) button.small { "Log out" } } }
