@@ -143,7 +143,8 @@ def log_in(clone, page, printed):
 
 
 def add_a_product_of_the_demonstration(clone, page):
-    visit(page, f"{clone.url}/app/add")
+    visit(page, f"{clone.url}/app/sites")
+    page.get_by_role("link", name="Add a product").click()
     read(page, re.search("`(http://shop:.*?)`", clone.section("README.md", "The Compose cluster"))[1])
     expect(page.locator(".product")).to_contain_text("€")
     screenshot(page, "compose-add")
