@@ -59,7 +59,8 @@ class User:
 
     def csrf(self):
         """Returns the field that forms need. Fails without a login."""
-        return re.search(r'name="csrf" value="(\w+)"', self.send("GET", "/app/settings", None, {"Cookie": self.cookie}))[1]
+        page = self.send("GET", "/app/settings", None, {"Cookie": self.cookie})
+        return re.search(r'name="csrf" value="(\w+)"', page)[1]
 
     def api(self, path, method="GET", body=None):
         headers = {"Authorization": f"Bearer {self.token}", "Content-Type": "application/json"}
