@@ -43,11 +43,14 @@ async fn a_scraper_reads_them(broker: &str) {
         (answer.status().as_u16(), answer.json::<Value>().await.unwrap())
     };
 
-    // Without a scraper, the manager reads what it can, and says so.
+    // Without a scraper, the manager reads the page, and a warning names the missing scraper.
     let (_, own) = preview(&cluster.manager, &shop.url).await;
     assert_eq!(own["items"].as_array().unwrap().len(), 3);
     assert!(own["warnings"].to_string().contains(&cluster.scraper), "{own}");
-    assert_eq!(preview(&cluster.manager, &format!("http://127.0.0.1:{}", free_port())).await.0, 503);
+    let (status, failed) = preview(&cluster.manager, &format!("http://127.0.0.1:{}", free_port())).await;
+    assert_eq!(status, 200);
+    assert_eq!(failed["is_unreachable"], true);
+    assert!(failed["failure"].to_string().contains(&cluster.scraper), "{failed}");
 
     // Only the scraper reaches shop.test: through a proxy, which is the shop itself.
     let of_scraper = [

@@ -10,7 +10,6 @@ use symphony_protocols::{
     tls::Tls,
 };
 
-use super::unavailable::unavailable;
 use crate::access;
 
 /// Longest wait for a sign of life. A frozen scraper must not use up the time of the whole preview.
@@ -48,9 +47,9 @@ impl ScraperPreviews {
 
         let mut preview = own.await?;
         if let Some(outage) = outage {
-            // The manager's failure says nothing about the shop.
-            if preview.is_unreachable && preview.items.is_empty() {
-                return Err(unavailable(format!("{outage}; check that it runs, and try again")));
+            // The shop may be out of reach only for the manager.
+            if let Some(failure) = preview.failure.as_mut().filter(|_| preview.is_unreachable) {
+                *failure = format!("{outage}, so check that it runs. The manager has failed too: {failure}");
             }
             preview.warnings.insert(0, format!("{outage}, so the manager has read it, and a run may see other values"));
         }
