@@ -168,7 +168,7 @@ class Services(Quiet):
             {
                 "method": self.command,
                 "host": self.headers["Host"].removesuffix(":443"),
-                "path": unquote(url.path).split("m.room.message")[0],
+                "path": unquote(url.path).split("m.room.message")[0].replace("/api/v10/", "/api/"),
                 "query": {name: value for name, value in parse_qsl(url.query) if name != "wait"},
                 "login": [self.headers.get(name) for name in ["Authorization", "X-Gotify-Key"]],
                 "body": dict(parse_qsl(text)) if is_form else json.loads(text or "{}"),
@@ -214,7 +214,7 @@ def test_requests_go_where_those_of_apprise_go(_browser):
             headers = {"Authorization": f"Bearer {(serve.folder / 'symphony-data/api.token').read_text().strip()}"}
             for url, members in URLS.items():
                 proxy.requests = []
-                channel = {"url": re.sub("[?&](discovery|version).*", "", url)}
+                channel = {"url": url}
                 http.put(f"{serve.url}/v1/channels/a", json=channel, headers=headers).raise_for_status()
                 sample = post(f"{serve.url}/v1/samples", json={"channel": "a"}, headers=headers)
                 assert sample.ok, (url, sample.text)

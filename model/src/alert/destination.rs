@@ -1,5 +1,6 @@
 //! A topic, chat or room of a notification service. Users name it by a URL in the spelling of Apprise.
 
+mod native;
 mod spelling;
 
 use std::{collections::BTreeMap, fmt};
@@ -78,6 +79,9 @@ impl Service {
 }
 
 impl Destination {
+    /// The option of a Matrix room whose domain is not asked for its server. It is no member of the request.
+    pub const NO_DISCOVERY: &str = "no_discovery";
+
     /// Reads a URL, which has a destination for each of its topics, chats or rooms.
     ///
     /// # Errors
@@ -106,6 +110,12 @@ impl fmt::Debug for Destination {
 /// Returns the service of a URL, if it is one of a channel.
 pub fn service_of(url: &str) -> Option<Service> {
     Some(Destination::of_url(url).ok()?.first()?.service)
+}
+
+/// Returns whether a URL is meant for a channel, even if it has a mistake.
+pub fn is_of_channel(url: &str) -> bool {
+    let has_scheme = url.split_once("://").is_some_and(|(scheme, _)| spelling::is_scheme(scheme));
+    has_scheme || native::respelt(url).is_some()
 }
 
 /// Returns what stands for a URL in pages and answers, such as `ntfy://[secret]/2` at the `place` 2 of a list.

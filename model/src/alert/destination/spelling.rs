@@ -3,26 +3,42 @@
 use std::collections::BTreeMap;
 
 use percent_encoding::percent_decode_str;
-use serde_json::Value;
+use serde_json::{Value, json};
 use url::Url;
 
-use super::{Destination, Login, Service};
+use super::{Destination, Login, Service, native};
 
 /// Longest URL, in bytes. That of a watch is a part of an index.
 const URL_SIZE_MAX: usize = 512;
 
 /// Options for the looks of Apprise's own messages. They mean nothing here.
-const LOOKS: [&str; 7] = ["avatar", "footer", "format", "image", "method", "overflow", "wrap"];
+const LOOKS: &str = "actions album avatar avatar_url blocks content emojis fields footer footer_logo format href image mdv \
+                     msgtype overflow preview timestamp tz url url_title with_components wrap";
+
+/// Options for the way in which Apprise sends. The outbox has its own.
+const SENDING: &str = "batch cto detect hsreq method optional redirect retry rto store v version wait";
+
+/// Seconds between the repetitions of an emergency in Pushover, and until they end, as Apprise has them.
+const EMERGENCY_INTERVAL: u32 = 900;
+const EMERGENCY_EXPIRY: u32 = 3600;
 
 /// The names of priorities, and their numbers.
 type Priorities = &'static [(&'static str, i64)];
-const OF_NTFY: Priorities = &[("min", 1), ("low", 2), ("default", 3), ("high", 4), ("max", 5), ("urgent", 5)];
+const OF_NTFY: Priorities = &[("min", 1), ("low", 2), ("moderate", 2), ("default", 3), ("normal", 3), ("high", 4), ("max", 5), ("urgent", 5), ("emergency", 5)];
 const OF_GOTIFY: Priorities =
     &[("silent", 0), ("low", 1), ("moderate", 3), ("normal", 5), ("high", 8), ("emergency", 10)];
-const OF_PUSHOVER: Priorities = &[("low", -2), ("moderate", -1), ("normal", 0), ("high", 1)];
+const OF_PUSHOVER: Priorities = &[("low", -2), ("moderate", -1), ("normal", 0), ("high", 1), ("emergency", 2)];
 
 /// Reads the parts of one service's URL. Returns none if one is missing or wrong.
 type Reader = fn(&mut Parts) -> Option<Vec<Destination>>;
+
+/// How the URLs of a scheme are read.
+struct Spelling {
+    service: Service,
+    reader: Reader,
+    /// What an error advises.
+    form: &'static str,
+}
 
 /// The decoded parts of a URL.
 struct Parts {
@@ -42,10 +58,15 @@ pub(super) fn read(url: &str) -> Result<Vec<Destination>, String> {
     if url.len() > URL_SIZE_MAX || url.contains(char::is_whitespace) {
         return Err(format!("expected one URL of at most {URL_SIZE_MAX} bytes, without spaces"));
     }
-    let respelt = respelt(url);
-    let (scheme, rest) = respelt.as_deref().unwrap_or(url).split_once("://").unwrap_or_default();
-    let scheme = scheme.to_ascii_lowercase();
-    let (service, reader, form): (_, Reader, _) = match scheme.as_str() {
+    read_parts(url).or_else(|error| native::workflow(url).map(|workflow| vec![workflow]).ok_or(error))
+}
+
+pub(super) fn is_scheme(scheme: &str) -> bool {
+    spelling(&scheme.to_ascii_lowercase()).is_ok()
+}
+
+fn spelling(scheme: &str) -> Result<Spelling, String> {
+    let (service, reader, form): (_, Reader, _) = match scheme {
         "ntfy" | "ntfys" => (Service::Ntfy, ntfy, "ntfy://TOPIC or ntfys://HOST/TOPIC"),
         "tgram" | "telegram" => (Service::Telegram, telegram, "tgram://BOT_TOKEN/CHAT_ID"),
         "discord" => (Service::Discord, discord, "discord://WEBHOOK_ID/WEBHOOK_TOKEN"),
@@ -66,7 +87,21 @@ pub(super) fn read(url: &str) -> Result<Vec<Destination>, String> {
             );
         }
     };
+    Ok(Spelling { service, reader, form })
+}
+
+fn read_parts(url: &str) -> Result<Vec<Destination>, String> {
+    let respelt = native::respelt(url);
+    let (scheme, rest) = respelt.as_deref().unwrap_or(url).split_once("://").unwrap_or_default();
+    let scheme = scheme.to_ascii_lowercase();
+    let Spelling { service, reader, form } = spelling(&scheme)?;
     let mut parts = Parts::new(service, scheme.ends_with('s'), rest);
+    if parts.options.remove("verify").is_some_and(|value| !is_yes(&value)) {
+        return Err("remove `verify`: certificates are always checked, so add the server's authority to tls.ca".into());
+    }
+    if parts.options.remove("e2ee").is_some_and(|value| is_yes(&value)) {
+        return Err("remove `e2ee`: only an Apprise server can encrypt messages from end to end".into());
+    }
     let is_valid = |all: &Vec<Destination>| !all.is_empty() && all.iter().all(|it| Url::parse(&it.endpoint).is_ok());
     let destinations = reader(&mut parts).filter(is_valid);
     let options = if parts.known.is_empty() { "none".to_owned() } else { parts.known.join(", ") };
@@ -76,23 +111,6 @@ pub(super) fn read(url: &str) -> Result<Vec<Destination>, String> {
             Err(format!("remove the unknown option; {} has {options}", service.name()))
         }
         Some(destinations) => Ok(destinations),
-    }
-}
-
-/// Returns the URL that a service shows to its users in Apprise's spelling.
-fn respelt(url: &str) -> Option<String> {
-    let (host, rest) = url.strip_prefix("https://")?.split_once('/')?;
-    match host {
-        "ntfy.sh" => Some(format!("ntfys://ntfy.sh/{rest}")),
-        "discord.com" | "discordapp.com" => Some(format!("discord://{}", rest.strip_prefix("api/webhooks/")?)),
-        "hooks.slack.com" => Some(format!("slack://{}", rest.strip_prefix("services/")?)),
-        _ => {
-            let (path, query) = rest.split_once("/triggers/manual/paths/invoke")?;
-            let (way, workflow) = path.rsplit_once("workflows/")?;
-            let route = way.split_once("/cu/").map(|(_, route)| format!("&route={}", route.trim_end_matches('/')));
-            let automate = if way.is_empty() { "" } else { "&pa=yes" };
-            Some(format!("workflows://{host}/{workflow}{query}{automate}{}", route.unwrap_or_default()))
-        }
     }
 }
 
@@ -106,9 +124,13 @@ impl Parts {
         let [user, password] = [user, password].map(|text| Some(decoded(text)).filter(|text| !text.is_empty()));
         let options = query.split('&').filter(|it| !it.is_empty()).map(|it| it.split_once('=').unwrap_or((it, "")));
         let options = options.map(|(name, value)| (name.to_ascii_lowercase(), decoded(value)));
-        let options = options.filter(|(name, _)| !LOOKS.contains(&name.as_str())).collect();
+        let is_ignored = |name: &str| LOOKS.split(' ').chain(SENDING.split(' ')).any(|ignored| ignored == name);
+        let mut options: BTreeMap<_, _> = options.filter(|(name, _)| !is_ignored(name)).collect();
+        let user = options.remove("user").or(user);
+        let password = options.remove("password").or(options.remove("pass")).or(password);
+        let host = decoded(host) + &options.remove("port").map(|port| format!(":{port}")).unwrap_or_default();
         let path = path.split('/').filter(|part| !part.is_empty()).map(decoded).collect();
-        Self { service, is_secure, user, password, host: decoded(host), path, options, known: Vec::new() }
+        Self { service, is_secure, user, password, host, path, options, known: Vec::new() }
     }
 
     /// Takes an option that has one of these names.
@@ -118,21 +140,23 @@ impl Parts {
     }
 
     fn is_on(&mut self, names: &[&'static str]) -> bool {
-        self.option(names).is_some_and(|value| value.starts_with(['y', 'Y', 't', 'T', '1']) || value == "on")
+        self.option(names).is_some_and(|value| is_yes(&value))
     }
 
-    /// Takes the priority, by its name or its number. Returns none for a wrong one.
+    /// Takes the priority, by its name, the start of that, or its number. Returns none for a wrong one.
     fn priority(&mut self, names: Priorities) -> Option<Option<i64>> {
         let Some(text) = self.option(&["priority"]) else { return Some(None) };
-        let named = names.iter().find(|(name, _)| text.eq_ignore_ascii_case(name)).map(|(_, number)| *number);
+        let named = names.iter().find(|(name, _)| name.starts_with(&text.to_ascii_lowercase())).map(|(_, number)| *number);
         let range = names.first()?.1..=names.last()?.1;
         named.or_else(|| text.parse().ok().filter(|number| range.contains(number))).map(Some)
     }
 
     /// Takes the rest of the path, and the option `to`.
     fn targets(&mut self) -> Vec<String> {
-        let more = self.option(&["to"]).unwrap_or_default();
-        self.path.drain(..).chain(more.split(',').filter(|it| !it.is_empty()).map(str::to_owned)).collect()
+        let more = self.option(&["to", "chat_id"]).unwrap_or_default();
+        let lists: Vec<_> = self.path.drain(..).chain([more]).collect();
+        let targets = lists.iter().flat_map(|list| list.split([',', ';', ' ']));
+        targets.filter(|target| !target.is_empty()).map(str::to_owned).collect()
     }
 
     /// Returns the server and the path that is left.
@@ -166,6 +190,11 @@ impl Destination {
     }
 }
 
+fn is_yes(value: &str) -> bool {
+    let value = value.to_ascii_lowercase();
+    ["y", "t", "1", "on", "en", "al"].iter().any(|start| value.starts_with(start))
+}
+
 /// Returns whether a text can stand in a URL as it is.
 fn is_token(text: &str) -> bool {
     !text.is_empty() && text.chars().all(|char| char.is_ascii_alphanumeric() || "-_.".contains(char))
@@ -176,7 +205,10 @@ fn ntfy(parts: &mut Parts) -> Option<Vec<Destination>> {
     let (tags, priority) = (parts.option(&["tags", "xtags"]), parts.priority(OF_NTFY)?);
     let is_token_login = auth.map_or(parts.user.as_ref().is_some_and(|it| it.starts_with("tk_")), |it| it == "token");
     let token = token.or_else(|| parts.password.clone().or(parts.user.clone()).filter(|_| is_token_login));
-    let is_cloud = mode.map_or(parts.path.is_empty() && parts.account().is_none(), |mode| mode == "cloud");
+    let has_only_topic = parts.path.is_empty() && parts.account().is_none() && !parts.host.contains(['.', ':']);
+    let is_cloud = mode.map_or(has_only_topic, |mode| mode.eq_ignore_ascii_case("cloud"));
+    let members = ["click", "email", "delay", "attach", "filename"].into_iter();
+    let members: BTreeMap<_, _> = members.filter_map(|name| Some((name.to_owned(), parts.option(&[name])?.into()))).collect();
     let mut topics = parts.targets();
     if is_cloud && parts.host != "ntfy.sh" {
         topics.insert(0, std::mem::replace(&mut parts.host, "ntfy.sh".to_owned()));
@@ -185,7 +217,7 @@ fn ntfy(parts: &mut Parts) -> Option<Vec<Destination>> {
     let (server, login) = (parts.server()?, token.map(Login::Token).or_else(|| parts.account()));
     let of_topic = |topic: &String| {
         let tags = tags.as_ref().map(|tags| tags.split(',').collect::<Vec<_>>());
-        let destination = parts.destination(server.clone(), login.clone(), &[topic]);
+        let destination = Destination { options: members.clone(), ..parts.destination(server.clone(), login.clone(), &[topic]) };
         let is_topic = is_token(topic) && topic.len() <= 64 && !topic.contains('.');
         is_topic.then(|| destination.with("tags", tags).with("priority", priority).to(topic.clone()))
     };
@@ -193,7 +225,7 @@ fn ntfy(parts: &mut Parts) -> Option<Vec<Destination>> {
 }
 
 fn telegram(parts: &mut Parts) -> Option<Vec<Destination>> {
-    let (thread, is_silent, chats) = (parts.option(&["topic", "thread"]), parts.is_on(&["silent"]), parts.targets());
+    let (thread, is_silent, chats) = (parts.option(&["topic", "thread", "message_thread_id"]), parts.is_on(&["silent"]), parts.targets());
     let (bot, key) =
         parts.host.trim_start_matches("bot").split_once(':').filter(|it| is_token(it.0) && is_token(it.1))?;
     let endpoint = format!("https://api.telegram.org/bot{bot}:{key}/sendMessage");
@@ -211,15 +243,33 @@ fn telegram(parts: &mut Parts) -> Option<Vec<Destination>> {
 
 fn discord(parts: &mut Parts) -> Option<Vec<Destination>> {
     let thread = parts.option(&["thread", "thread_id"]);
+    let name = parts.option(&["botname"]).or(parts.user.clone());
+    let is_spoken = parts.is_on(&["tts"]);
+    let flags = parts.option(&["flags"]).map(|flags| flags.parse::<u32>()).transpose().ok()?;
+    let ping = parts.option(&["ping"]);
+    // The words of a shop are in an embed, which mentions nobody.
+    let mentions = ping.as_ref().map(|_| json!({"parse": ["everyone", "roles", "users"]}));
     let (id, [token]) = (&parts.host, parts.path.as_slice()) else { return None };
     [id, token].into_iter().chain(&thread).all(|it| is_token(it)).then_some(())?;
     let thread = thread.map(|thread| format!("&thread_id={thread}")).unwrap_or_default();
     // Without `wait`, Discord does not report a message that it drops.
     let endpoint = format!("https://discord.com/api/webhooks/{id}/{token}?wait=true{thread}");
-    Some(vec![parts.destination(endpoint, None, &[token]).with("username", parts.user.clone())])
+    let destination = parts.destination(endpoint, None, &[token]).with("username", name).with("flags", flags);
+    Some(vec![destination.with("tts", is_spoken.then_some(true)).with("content", ping).with("allowed_mentions", mentions)])
 }
 
 fn slack(parts: &mut Parts) -> Option<Vec<Destination>> {
+    if let Some(token) = parts.option(&["token"]) {
+        let mut pieces = token.split(['/', ',']).filter(|piece| !piece.is_empty()).map(str::to_owned);
+        parts.host = pieces.next()?;
+        parts.path = pieces.chain(parts.path.drain(..)).collect();
+    }
+    let server = match parts.option(&["mode"]).as_deref() {
+        None | Some("hook" | "bot") => "hooks.slack.com",
+        Some("gov-hook") => "hooks.slack-gov.com",
+        Some(kind @ ("trigger" | "workflow")) => return slack_workflow(parts, kind),
+        Some(_) => return None,
+    };
     let mut targets = parts.targets().into_iter();
     let is_bot = parts.host.starts_with("xox");
     let common = if is_bot {
@@ -227,16 +277,23 @@ fn slack(parts: &mut Parts) -> Option<Vec<Destination>> {
     } else {
         let (team, hook, key) = (&parts.host, targets.next()?, targets.next()?);
         [team, &hook, &key].into_iter().all(|it| is_token(it)).then_some(())?;
-        parts.destination(format!("https://hooks.slack.com/services/{team}/{hook}/{key}"), None, &[&hook, &key])
+        parts.destination(format!("https://{server}/services/{team}/{hook}/{key}"), None, &[&hook, &key])
     };
     let common = common.with("username", parts.user.clone());
     let channel = |target: String| match target.strip_prefix('+') {
         Some(id) => id.to_owned(),
-        None if target.starts_with(['#', '@']) => target,
+        None if target.starts_with('#') || target.contains('@') => target,
         None => format!("#{target}"),
     };
     let all: Vec<_> = targets.map(|target| common.to(channel(target))).collect();
     Some(if all.is_empty() && !is_bot { vec![common] } else { all })
+}
+
+fn slack_workflow(parts: &Parts, kind: &str) -> Option<Vec<Destination>> {
+    let key = parts.path.last()?;
+    parts.path.iter().chain([&parts.host]).all(|it| is_token(it)).then_some(())?;
+    let endpoint = format!("https://hooks.slack.com/{kind}s/{}/{}", parts.host, parts.path.join("/"));
+    Some(vec![parts.destination(endpoint, None, &[key])])
 }
 
 fn teams(parts: &mut Parts) -> Option<Vec<Destination>> {
@@ -244,7 +301,8 @@ fn teams(parts: &mut Parts) -> Option<Vec<Destination>> {
     let usual = if is_automate { "2022-03-01-preview" } else { "2016-06-01" };
     let version = parts.option(&["api-version", "ver"]).unwrap_or_else(|| usual.to_owned());
     let (signature, mut path) = (parts.option(&["sig", "signature"]), std::mem::take(&mut parts.path).into_iter());
-    let (workflow, signature) = (path.next()?, signature.or_else(|| path.next())?);
+    let workflow = parts.option(&["workflow", "id"]).or_else(|| path.next())?;
+    let signature = signature.or_else(|| path.next())?;
     [&workflow, &signature, &version].into_iter().chain(&route).all(|it| is_token(it)).then_some(())?;
     // These are the same for every workflow.
     parts.options.retain(|name, _| name != "sp" && name != "sv");
@@ -265,9 +323,13 @@ fn gotify(parts: &mut Parts) -> Option<Vec<Destination>> {
 
 fn pushover(parts: &mut Parts) -> Option<Vec<Destination>> {
     let (sound, devices, priority) = (parts.option(&["sound"]), parts.targets(), parts.priority(OF_PUSHOVER)?);
+    let mut seconds = |name, usual| parts.option(&[name]).map_or(Some(usual), |text| text.parse::<u32>().ok());
+    let interval = Some(seconds("interval", EMERGENCY_INTERVAL)?).filter(|_| priority == Some(2));
+    let expiry = Some(seconds("expire", EMERGENCY_EXPIRY)?).filter(|_| priority == Some(2));
     let (user, token) = (parts.user.as_ref()?, Some(&parts.host).filter(|token| is_token(token))?);
     let destination = parts.destination("https://api.pushover.net/1/messages.json".into(), None, &[user, token]);
     let destination = destination.with("token", Some(token.clone())).with("sound", sound).with("priority", priority);
+    let destination = destination.with("retry", interval).with("expire", expiry);
     Some(vec![destination.with("device", (!devices.is_empty()).then(|| devices.join(","))).to(user.clone())])
 }
 
@@ -277,15 +339,19 @@ fn matrix(parts: &mut Parts) -> Option<Vec<Destination>> {
         (None, Some(user), Some(password)) => Login::Password(user, password),
         (token, user, password) => Login::Token(token.or(password).or(user)?),
     };
+    // Apprise's other modes are for the webhooks of bridges.
+    parts.options.retain(|name, value| name != "mode" || value != "off");
+    let is_direct = parts.option(&["discovery"]).is_some_and(|value| !is_yes(&value));
     let common = parts.destination(parts.server()?, Some(login), &[]);
-    let of_room = |room: String| common.to(if room.starts_with(['#', '!']) { room } else { format!("#{room}") });
+    let common = common.with(Destination::NO_DISCOVERY, is_direct.then_some(true));
+    let of_room = |room: String| common.to(if room.starts_with(['#', '!', '@']) { room } else { format!("#{room}") });
     Some(rooms.into_iter().map(of_room).collect())
 }
 
 fn apprise(parts: &mut Parts) -> Option<Vec<Destination>> {
-    let (tags, key) = (parts.option(&["tags", "tag"]), parts.path.pop().filter(|key| is_token(key))?);
+    let tags = parts.option(&["tags", "tag"]);
+    let key = parts.option(&["token", "to"]).or_else(|| parts.path.pop()).filter(|key| is_token(key))?;
     // Servers of both versions take the key in the path.
-    parts.options.retain(|name, _| name != "version" && name != "v");
     let endpoint = format!("{}/notify/{key}", parts.server()?);
     Some(vec![parts.destination(endpoint, parts.account(), &[&key]).with("tag", tags)])
 }
@@ -298,6 +364,9 @@ mod tests {
     fn a_url_has_a_destination_for_each_target() {
         let flow = "https://a.example/powerautomate/automations/direct/cu/7/workflows/w1/triggers/manual/paths/invoke\
                     ?api-version=1&sp=%2Ftriggers%2Fmanual%2Frun&sv=1.0&sig=s-1";
+        let of_tenant = format!("{flow}&tenantId=t");
+        let discord = "https://discord.com/api/webhooks/1/a?wait=true";
+        let telegram = "https://api.telegram.org/bot12:a/sendMessage";
         for (url, endpoint, targets) in [
             ("ntfy://deals", "https://ntfy.sh", "deals"),
             ("https://ntfy.sh/deals", "https://ntfy.sh", "deals"),
@@ -310,6 +379,20 @@ mod tests {
             ),
             ("slack://xoxb-1/#sales/+C12/all", "https://slack.com/api/chat.postMessage", "#sales C12 #all"),
             (flow, flow, ""),
+            (&of_tenant, &of_tenant, ""),
+            ("https://canary.discord.com/api/v10/webhooks/1/a?wait=true", discord, ""),
+            ("discord://1/a/?tts=no&avatar_url=https://a.example/a.png&fields=yes&retry=0&verify=yes", discord, ""),
+            ("tgram://12%3Aa/5,6/?detect=no&mdv=v1", telegram, "5 6"),
+            ("https://api.telegram.org/bot12:a/sendMessage?chat_id=5", telegram, "5"),
+            ("slack://xoxb-1/me@example.org,sales?mode=bot", "https://slack.com/api/chat.postMessage", "me@example.org #sales"),
+            ("https://hooks.slack.com/triggers/T/1/a", "https://hooks.slack.com/triggers/T/1/a", ""),
+            ("https://hooks.slack-gov.com/services/T/B/a", "https://hooks.slack-gov.com/services/T/B/a", ""),
+            ("ntfys://a.example?to=one,two&port=81&priority=e", "https://a.example:81", "one two"),
+            ("http://a.example/message?token=A.b&priority=8", "http://a.example/message", ""),
+            ("https://a.example/notify/key", "https://a.example/notify/key", ""),
+            ("apprises://a.example/in?token=key", "https://a.example/in/notify/key", ""),
+            ("pover://me@app?priority=emergency&expire=60", "https://api.pushover.net/1/messages.json", "me"),
+            ("matrixs://a.example/@you?user=me&pass=a&mode=off&e2ee=no", "https://a.example", "@you"),
             ("gotifys://a.example/push/A.b", "https://a.example/push/message", ""),
             ("matrixs://token@a.example/!r:a.example/sales", "https://a.example", "!r:a.example #sales"),
         ] {
@@ -333,6 +416,9 @@ mod tests {
             ("gotify://a%2Fb/hush", "HOST"),
             ("pover://hush", "USER_KEY"),
             ("matrixs://hush@a.example", "ROOM"),
+            ("ntfy://hush?verify=no", "tls.ca"),
+            ("matrixs://hush@a.example/sales?e2ee=yes", "encrypt"),
+            ("https://a.webhook.office.com/webhookb2/hush", "retired"),
             ("msteams://hush", "workflow"),
             ("ntfy://hush ntfy://hush", "one URL"),
         ] {

@@ -48,6 +48,15 @@ pub(crate) fn gap(service: Service) -> Duration {
     })
 }
 
+/// Returns the URL of the request. Without a version, Discord serves version 6, whose pauses are in milliseconds.
+pub(super) fn url(destination: &Destination) -> String {
+    if destination.service == Service::Discord {
+        destination.endpoint.replacen("/api/webhooks/", "/api/v10/webhooks/", 1)
+    } else {
+        destination.endpoint.clone()
+    }
+}
+
 /// Returns the body of the request. Lines that do not fit are counted.
 pub(super) fn body(destination: &Destination, message: &Message) -> Value {
     let service = destination.service;
@@ -64,7 +73,7 @@ pub(super) fn body(destination: &Destination, message: &Message) -> Value {
         let unlisted = message.unlisted + (message.lines.len() - count) as u64;
         let page = message.page.as_deref().and_then(inert::url);
         let footer = (unlisted > 0).then(|| (format!("And {} more.", with_separators(&unlisted.to_string())), page));
-        form(service, &Content { title: &title, lines: lines.get(..count).unwrap_or_default(), footer })
+        form(destination, &Content { title: &title, lines: lines.get(..count).unwrap_or_default(), footer })
     };
     let fitting = (0..=lines.len()).rev().map(with).find(|(_, fits)| *fits);
     let (mut body, _) = fitting.unwrap_or_else(|| with(0));
@@ -78,16 +87,16 @@ pub(super) fn body(destination: &Destination, message: &Message) -> Value {
     if let Some(members) = body.as_object_mut() {
         members.extend(target.zip(destination.target.as_deref()).map(|(name, it)| (name.to_owned(), it.into())));
         members.extend(destination.options.clone());
-        members.retain(|_, value| !value.is_null());
+        members.retain(|name, value| !value.is_null() && name != Destination::NO_DISCOVERY);
     }
     body
 }
 
 /// Returns the body, and whether it is within the service's limit.
-fn form(service: Service, content: &Content<'_>) -> (Value, bool) {
+fn form(destination: &Destination, content: &Content<'_>) -> (Value, bool) {
     let (title, link) = (content.title, content.link());
     let units = |text: &str| text.encode_utf16().count();
-    match service {
+    match destination.service {
         // A longer text would become an attachment.
         Service::Ntfy => {
             let message = content.plain(true);
@@ -127,6 +136,10 @@ fn form(service: Service, content: &Content<'_>) -> (Value, bool) {
             let description = content.all().map(line).collect::<Vec<_>>().join("\n");
             let embeds = [json!({"title": title, "description": description})];
             (json!({"embeds": embeds, "allowed_mentions": {"parse": []}}), units(&description) <= 4096)
+        }
+        // A workflow takes only variables with text.
+        Service::Slack if destination.login.is_none() && !destination.endpoint.contains("/services/") => {
+            within(json!({"text": format!("{title}\n{}", content.plain(true))}), 4000)
         }
         // Slack refuses blocks of about 13,000 characters.
         Service::Slack => within(slack(content), 12_000),
