@@ -7,6 +7,7 @@ pub mod check;
 mod compose;
 mod folder;
 mod receipt;
+mod mismatch;
 mod refusal;
 mod replies;
 mod route;
@@ -221,7 +222,7 @@ impl Mailer {
             };
             match &self.transport {
                 Transport::Smtp { server, timeout } => {
-                    time::timeout(*timeout, server.deliver(&envelope, &message.formatted()))
+                    time::timeout(*timeout, server.deliver(&envelope, &message.formatted(), *timeout))
                         .await
                         .unwrap_or_else(|_| Err(MailError::Transient(format!("no answer within {timeout:?}"))))
                 }

@@ -116,3 +116,33 @@ async fn a_slow_endless_reply_causes_a_timeout() {
     assert!(matches!(sent, Err(MailError::Transient(_))), "{sent:?}");
     conversation.await.unwrap();
 }
+
+#[tokio::test]
+async fn settings_that_do_not_fit_the_server_are_named() {
+    let (_, client) = tls();
+    for (url, replies, advice) in [
+        ("smtps://HOST", "", "choose STARTTLS"),
+        ("smtp://HOST?tls=required", "250 SIZE", "offers no STARTTLS"),
+        ("smtp://HOST?tls=none", "250 STARTTLS\r\n530 5.7.0 STARTTLS first", "choose STARTTLS"),
+        ("smtp://me:a@HOST?tls=none", "250 STARTTLS", "choose STARTTLS"),
+        ("smtp://me:a@HOST?tls=none", "250 AUTH XOAUTH2", "only OAuth"),
+        ("smtp://me:a@HOST?tls=none", "250 SIZE", "takes no passwords"),
+        ("smtp://me:a@HOST?tls=none", "250 AUTH PLAIN\r\n535 basic authentication is disabled", "takes no passwords"),
+    ] {
+        let (address, _conversation) = serve_once(async move |mut stream: TcpStream| {
+            stream.write_all(format!("220 ready\r\n250-hello\r\n{replies}\r\n221 bye\r\n").as_bytes()).await?;
+            stream.read_to_end(&mut Vec::new()).await
+        })
+        .await;
+        let sent = send(url.replace("HOST", &address.to_string()), &client, MailSettings::TIMEOUT).await;
+        assert!(matches!(&sent, Err(MailError::Transient(reason)) if reason.contains(advice)), "{replies}: {sent:?}");
+    }
+}
+
+#[tokio::test]
+async fn starttls_on_a_port_with_tls_is_named() {
+    let (server, client) = tls();
+    let (address, _conversation) = serve_once(async move |stream: TcpStream| server.accept(stream).await.is_ok()).await;
+    let error = send(format!("smtp://{address}?tls=required"), &client, Duration::from_secs(2)).await.unwrap_err();
+    assert!(error.to_string().contains("choose TLS"), "{error}");
+}

@@ -56,7 +56,7 @@ pub use error::ConfigError;
 pub use ftp::{ftp_client, ftp_server};
 pub use link::list_link;
 pub use load::{Loaded, Setting, Sources};
-pub use mail::mail_client;
+pub use mail::{is_sender, mail_client};
 pub use pattern::PathPattern;
 pub use public::{is_listed, is_local, is_public, is_public_host, is_public_without_fields};
 pub use role::Role;

@@ -1,15 +1,43 @@
 //! Settings of the mailer, from the configuration.
 
-use symphony_protocols::smtp::MailSettings;
+use percent_encoding::percent_decode_str;
+use symphony_protocols::smtp::{self, MailSettings};
+use url::Url;
 
 use crate::Mail;
 
 /// Returns the settings of the mailer, if `mail.url` is set.
 pub fn mail_client(mail: &Mail) -> Option<MailSettings> {
+    let url = mail.url.as_ref()?.expose();
+    let account = Url::parse(url).ok().map(|url| percent_decode_str(url.username()).decode_utf8_lossy().into_owned());
+    let account = account.filter(|account| mail.from == Mail::default().from && is_sender(account));
     Some(MailSettings {
-        url: mail.url.as_ref()?.expose().to_owned(),
-        from: mail.from.clone(),
+        url: url.to_owned(),
+        from: account.unwrap_or_else(|| mail.from.clone()),
         to: mail.to.clone(),
         timeout: MailSettings::TIMEOUT,
     })
+}
+
+/// Returns whether the name of an account is a mail address, unlike `apikey` or `me@realm`. Most providers let such an
+/// account send only under that address.
+pub fn is_sender(account: &str) -> bool {
+    smtp::is_address(account) && account.rsplit_once('@').is_some_and(|(_, domain)| domain.contains('.'))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_default_sender_is_the_account_if_that_is_an_address() {
+        for (account, from, expected) in [
+            ("me%40a.example", "symphony@localhost", "me@a.example"),
+            ("me%40a.example", "you@a.example", "you@a.example"),
+            ("apikey", "symphony@localhost", "symphony@localhost"),
+        ] {
+            let url = Some(format!("smtp://{account}:hush@a.example").into());
+            assert_eq!(mail_client(&Mail { url, from: from.into(), ..Mail::default() }).unwrap().from, expected);
+        }
+    }
 }

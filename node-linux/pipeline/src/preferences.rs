@@ -2,7 +2,7 @@
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use symphony_config::http_url;
+use symphony_config::{http_url, is_sender};
 use symphony_model::steering::definition::PLACEHOLDER;
 use symphony_protocols::smtp::{self, MailSettings};
 
@@ -32,7 +32,7 @@ pub(crate) struct MailServer {
     pub(crate) user: Option<String>,
     /// Its password. `[secret]` stands for the stored one.
     pub(crate) password: Option<String>,
-    /// The sender; by default the first recipient.
+    /// The sender; by default the account if that is an address, or else the first recipient.
     pub(crate) from: Option<String>,
     /// The recipients.
     #[schemars(length(min = 1))]
@@ -107,9 +107,10 @@ impl MailServer {
         let account = self.user.as_ref().zip(self.password.as_ref());
         let account = account.map(|(user, password)| format!("{}:{}@", encoded(user), encoded(password)));
         let port = self.port.map(|port| format!(":{port}")).unwrap_or_default();
+        let own_address = self.user.as_ref().filter(|user| is_sender(user));
         MailSettings {
             url: format!("{scheme}://{}{}{port}{query}", account.unwrap_or_default(), self.host),
-            from: self.from.as_ref().or(self.to.first()).cloned().unwrap_or_default(),
+            from: self.from.as_ref().or(own_address).or(self.to.first()).cloned().unwrap_or_default(),
             to: self.to.clone(),
             timeout: MailSettings::TIMEOUT,
         }
@@ -143,5 +144,13 @@ mod tests {
         for host in ["", "a.example?tls=none", "x@b.example", "a.example:25", "file:/tmp"] {
             assert!(server(&json!({"host": host})).checked(None).is_err(), "{host}");
         }
+    }
+
+    #[test]
+    fn the_default_sender_is_the_account_or_else_the_first_recipient() {
+        let sender = |more| server(&more).settings().from;
+        assert_eq!(sender(json!({"user": "me@b.example"})), "me@b.example");
+        assert_eq!(sender(json!({"user": "me@b.example", "from": "me@c.example"})), "me@c.example");
+        assert_eq!(sender(json!({"user": "apikey"})), "me@a.example");
     }
 }

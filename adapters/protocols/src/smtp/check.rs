@@ -45,7 +45,7 @@ async fn converse(
     findings: &mut Vec<Finding>,
 ) -> Result<(), Finding> {
     let fault = |remedy: &'static str| move |error: MailError| Finding::fault(error.reason(), remedy);
-    let (mut connection, name) = server.greet().await.map_err(fault(
+    let (mut connection, name) = server.greet(TIMEOUT).await.map_err(fault(
         "Check host, port and encryption in `mail.url`. A private certificate authority belongs into `tls.ca`.",
     ))?;
     let encryption = if matches!(server.tls, TlsMode::None) { "without" } else { "with" };

@@ -112,7 +112,7 @@ fn encryption(url: &Url, host: &str) -> Result<Encryption, MailSettingsError> {
     for (key, value) in url.query_pairs().filter(|(key, _)| key != "ehlo") {
         match (&*key, tls) {
             ("tls", None) => tls = Some(value.into_owned()),
-            _ => return Err(invalid(format!("{key:?} is unknown or set twice"))),
+            _ => return Err(invalid("an option is unknown or set twice; there are tls= and ehlo=")),
         }
     }
     match (url.scheme(), tls.as_deref()) {
@@ -124,7 +124,7 @@ fn encryption(url: &Url, host: &str) -> Result<Encryption, MailSettingsError> {
             Err(invalid("tls=opportunistic does not protect from attackers; use tls=required or tls=none"))
         }
         ("smtps", Some(_)) => Err(invalid("smtps: is always encrypted; remove tls=")),
-        (_, Some(value)) => Err(invalid(format!("tls={value:?} must be required or none"))),
+        (_, Some(_)) => Err(invalid("tls= must be required or none")),
         (scheme, None) => Err(invalid(format!("{scheme}: cannot send mails"))),
     }
 }
@@ -217,6 +217,7 @@ mod tests {
             "smtp://user:hunter2@mail.example.org?tls=maybe",
             "smtp://user:hunter2@mail.example.org?tls=none&tls=required",
             "smtp://mail.example.org?timeout=1",
+            "smtp://user:12?hunter2@mail.example.org",
             "smtp://mail.example.org?ehlo=box",
             "smtp://mail.example.org?ehlo=a.org%0D%0AQUIT",
             "smtp://user:hunter2@mail.example.org/inbox",

@@ -6,7 +6,7 @@ use lettre::{
     address::Envelope,
     transport::smtp::{
         Error as SmtpError,
-        authentication::{Credentials, DEFAULT_MECHANISMS},
+        authentication::{Credentials, DEFAULT_MECHANISMS, Mechanism},
         client::{AsyncSmtpConnection, AsyncTokioStream, TlsParameters},
         commands::{Data, Mail, Rcpt},
         extension::{ClientId, Extension, MailBodyParameter, MailParameter},
@@ -20,12 +20,12 @@ use tokio::{
 use tokio_rustls::TlsConnector;
 
 use super::{
-    MailError, explain,
+    MailError, explain, mismatch,
     receipt::{Receipt, RefusedRecipient},
     refusal::{Step, classify},
     replies::BoundedReplies,
 };
-use crate::task;
+use crate::{task, tls::Refusal};
 
 /// Longest wait for a connection to one address.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
@@ -57,10 +57,11 @@ impl SmtpServer {
     ///
     /// # Errors
     /// [`MailError`] if nobody got the mail, and the recipients are not the reason.
-    pub(super) async fn deliver(&self, envelope: &Envelope, mail: &[u8]) -> Result<Receipt, MailError> {
-        let (mut connection, _) = self.greet().await?;
+    pub(super) async fn deliver(&self, envelope: &Envelope, mail: &[u8], timeout: Duration) -> Result<Receipt, MailError> {
+        let (mut connection, _) = self.greet(timeout).await?;
         self.log_in(&mut connection).await?;
-        let receipt = Self::address(&mut connection, envelope, mail.is_ascii()).await?;
+        let receipt = Self::address(&mut connection, envelope, mail.is_ascii()).await;
+        let receipt = receipt.map_err(|error| mismatch::explained(error, self.is_encrypted()))?;
         if !receipt.accepted.is_empty() {
             // Some servers check the client only now. The reply to DATA still says nothing of the content.
             connection.command(Data).await.map_err(|error| classify(Step::Recipient, &error))?;
@@ -71,10 +72,13 @@ impl SmtpServer {
     }
 
     /// Connects and encrypts. Also returns the name that this client has given in EHLO.
-    pub(super) async fn greet(&self) -> Result<(AsyncSmtpConnection, ClientId), MailError> {
-        let unavailable = |error: io::Error| {
-            let Self { host, port, .. } = self;
-            MailError::Transient(format!("mail server {host}, port {port}: {}", explain(&error)))
+    ///
+    /// A missing greeting is reported shortly before the caller's `timeout`, which would not tell the cause.
+    pub(super) async fn greet(&self, timeout: Duration) -> Result<(AsyncSmtpConnection, ClientId), MailError> {
+        let greeting_due = time::sleep(timeout.saturating_sub(timeout / 10));
+        let unavailable = |error: io::Error| match Refusal::find(&error) {
+            Some(Refusal::Plain) => self.failure(mismatch::NO_TLS),
+            _ => self.failure(&explain(&error)),
         };
         let stream = self.connect().await.map_err(unavailable)?;
         let peer = stream.peer_addr().map_err(unavailable)?;
@@ -85,20 +89,42 @@ impl SmtpServer {
                 let encrypted = connector.connect(server.clone(), stream).await.map_err(unavailable)?;
                 Box::new(BoundedReplies::new(encrypted, peer))
             }
-            TlsMode::None | TlsMode::StartTls(_) => Box::new(BoundedReplies::new(stream, peer)),
+            TlsMode::None | TlsMode::StartTls(_) => {
+                let mut first = [0];
+                let has_greeted = tokio::select! {
+                    len = stream.peek(&mut first) => len.map_err(unavailable)? > 0,
+                    () = greeting_due => false,
+                };
+                if !has_greeted {
+                    return Err(self.failure(mismatch::NO_GREETING));
+                }
+                Box::new(BoundedReplies::new(stream, peer))
+            }
         };
         let mut connection = AsyncSmtpConnection::connect_with_transport(stream, &name).await.map_err(of_session)?;
         if let TlsMode::StartTls(parameters) = &self.tls {
+            if !connection.can_starttls() {
+                return Err(self.failure(mismatch::NO_STARTTLS));
+            }
             connection.starttls(parameters.clone(), &name).await.map_err(of_session)?;
         }
         Ok((connection, name))
     }
 
     pub(super) async fn log_in(&self, connection: &mut AsyncSmtpConnection) -> Result<(), MailError> {
-        if let Some(credentials) = &self.credentials {
-            connection.auth(DEFAULT_MECHANISMS, credentials).await.map_err(of_session)?;
+        let Some(credentials) = &self.credentials else { return Ok(()) };
+        let offers = connection.server_info();
+        if offers.get_auth_mechanism(DEFAULT_MECHANISMS).is_none() {
+            return Err(self.failure(if !self.is_encrypted() && connection.can_starttls() {
+                mismatch::NEEDS_STARTTLS
+            } else if offers.supports_auth_mechanism(Mechanism::Xoauth2) {
+                mismatch::ONLY_OAUTH
+            } else {
+                mismatch::NO_LOGIN
+            }));
         }
-        Ok(())
+        let reply = connection.auth(DEFAULT_MECHANISMS, credentials).await;
+        reply.map(drop).map_err(|error| mismatch::explained(of_session(error), self.is_encrypted()))
     }
 
     /// Names sender and recipients. lettre's own `send` gives up at the first recipient that is refused.
@@ -131,6 +157,14 @@ impl SmtpServer {
             }
         }
         Ok(receipt)
+    }
+
+    fn is_encrypted(&self) -> bool {
+        !matches!(self.tls, TlsMode::None)
+    }
+
+    fn failure(&self, reason: &str) -> MailError {
+        MailError::Transient(format!("mail server {}, port {}: {reason}", self.host, self.port))
     }
 
     /// Connects to the first address of the host that answers.
