@@ -16,6 +16,7 @@ use crate::{
     error::Problem,
     origin::Origin,
     path::{Path, Segment},
+    secrecy,
     tree::{Table, TableEntry, TreeNode, Value},
 };
 
@@ -38,6 +39,8 @@ pub(crate) struct ValueError(Box<Inner>);
 #[derive(Debug)]
 struct Inner {
     message: String,
+    /// The message without the value, if it quotes one.
+    without_value: Option<String>,
     path: Path,
     origin: Option<Origin>,
     known_keys: Option<&'static [&'static str]>,
@@ -63,6 +66,9 @@ impl ValueError {
 impl From<ValueError> for Problem {
     fn from(ValueError(inner): ValueError) -> Self {
         let origin = inner.origin.unwrap_or(Origin::Default);
+        if let Some(message) = inner.without_value.filter(|_| secrecy::covers(&inner.path)) {
+            return Self { path: inner.path, message, origin: origin.hiding_value() };
+        }
         let origin = if inner.known_keys.is_some() { origin.hiding_what_follows() } else { origin };
         Self { path: inner.path, message: inner.message, origin }
     }
@@ -83,7 +89,7 @@ impl serde::de::Error for ValueError {
         if message == "invalid socket address syntax" {
             message = "expected an IP address and a port, such as 0.0.0.0:8080 or [::1]:8080".into();
         }
-        Self(Box::new(Inner { message, path: Path::default(), origin: None, known_keys: None }))
+        Self(Box::new(Inner { message, without_value: None, path: Path::default(), origin: None, known_keys: None }))
     }
 
     fn invalid_type(unexpected: Unexpected<'_>, expected: &dyn Expected) -> Self {
@@ -92,7 +98,10 @@ impl serde::de::Error for ValueError {
             Unexpected::Map => "a table".into(),
             other => other.to_string(),
         };
-        Self::custom(format!("expected {}, found {found}", plain(expected)))
+        let kind = found.split(['"', '`']).next().unwrap_or_default().trim_end();
+        let mut error = Self::custom(format!("expected {}, found {found}", plain(expected)));
+        error.0.without_value = Some(format!("expected {}, found {kind}", plain(expected)));
+        error
     }
 
     fn invalid_value(unexpected: Unexpected<'_>, expected: &dyn Expected) -> Self {

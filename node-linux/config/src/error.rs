@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use crate::{origin::Origin, path::Path, without_accounts};
+use crate::{origin::Origin, path::Path, without_secrets};
 
 /// All problems of a configuration, with the key and the source of each.
 #[derive(Debug)]
@@ -56,6 +56,6 @@ impl fmt::Display for Problem {
         if !self.path.segments().is_empty() {
             write!(f, "{}: ", self.path)?;
         }
-        f.write_str(&without_accounts(&format!("{}\n{}", self.message, self.origin)))
+        f.write_str(&without_secrets(&format!("{}\n{}", self.message, self.origin)))
     }
 }

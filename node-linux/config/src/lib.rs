@@ -17,7 +17,7 @@
 //! - `load`, `tree`, `environment`, `secret_file`, `deserialize`: merge file, variables and flags into a [`Config`].
 //! - `definition`: sites, feeds and rules as JSON, for the database and the API. `public`: which hosts are private.
 //! - `link`: the request for the list of a feed with a `url`. `account`: user and password in a URL.
-//! - `error`, `origin`, `known`: messages that name the line of a mistake, and the key that was meant.
+//! - `error`, `origin`, `known`, `secrecy`: messages that name the line of a mistake, and the key that was meant.
 //! - `compat`: keys, limits and names in `log.filter` of earlier releases. A module that moves needs a row there.
 //!
 //! This crate is a part of the program `symphony`. Only that is an interface: names here may change in any release.
@@ -42,6 +42,7 @@ mod pattern;
 mod public;
 mod public_url;
 mod role;
+mod secrecy;
 mod secret_file;
 pub mod section;
 #[cfg(test)]
@@ -60,6 +61,7 @@ pub use mail::{is_sender, mail_client};
 pub use pattern::PathPattern;
 pub use public::{is_listed, is_local, is_public, is_public_host, is_public_without_fields};
 pub use role::Role;
+pub use secrecy::without_secrets;
 pub use section::*;
 pub use symphony_model::steering::secret::Secret;
 pub use validate::{

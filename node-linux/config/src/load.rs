@@ -10,7 +10,7 @@ use crate::{
     known,
     origin::{Origin, Place, Source},
     path::Path,
-    secret_file, text_file,
+    secrecy, secret_file, text_file,
     tree::{self, Table, TableEntry, Value},
     validate, without_accounts,
 };
@@ -172,9 +172,7 @@ fn parse(source: &Arc<Source>) -> Result<Table, ConfigError> {
 
 /// Returns whether the line may have a secret. It may also continue the value of an earlier line.
 fn may_show_secret(place: &Place) -> bool {
-    let secret = |line: &str| {
-        ["url", "password", "token", "headers", "proxy", "webhook", "notify"].iter().any(|word| line.contains(word))
-    };
+    let secret = secrecy::has_key;
     let line = place.line();
     let table = place.lines_before().rev().find(|line| line.trim_start().starts_with('['));
     secret(line)

@@ -2,6 +2,8 @@
 
 use std::{fmt, ops::Range, path::PathBuf, sync::Arc};
 
+use crate::secrecy;
+
 /// The source of a value.
 #[derive(Clone, Debug)]
 pub(crate) enum Origin {
@@ -142,6 +144,11 @@ impl Place {
             Shown::All => full,
             Shown::UpTo(end) => full.get(..end.saturating_sub(line_start).min(full.len())).unwrap_or_default(),
             Shown::Nothing => return Ok(()),
+        };
+        let shown = match secrecy::first_value(shown) {
+            Some(secret) if line_start + secret < span.start => return Ok(()),
+            Some(secret) => shown.get(..secret).unwrap_or_default(),
+            None => shown,
         };
         let ellipsis = match shown {
             _ if shown.len() == full.len() => "",

@@ -227,6 +227,46 @@ fn every_key_that_may_be_secret_has_a_name_that_hides_its_line() {
 }
 
 #[test]
+fn no_error_repeats_a_secret_of_any_type() {
+    let site = "[[scraper.sites]]\nname = 'a'\nstart = ['http://a']\n";
+    for place in [
+        "api = X",
+        "alerts = [X]",
+        "[scraper]\nsites = X",
+        "[mail]\nurl = X",
+        "[[alerts]]\nnew = true\nnotify = X",
+        "[[alerts]]\nnew = true\nnotify = [X, 1]",
+        "[[feeds]]\nname = 'a'\nheaders = X",
+        &format!("{site}headers = X"),
+        &format!("{site}headers = {{ A = X, B = 1 }}"),
+        "ftp = { password = X, depth = 'deep' }",
+        "ftp = { depth = 'deep', password = X }",
+        "ftp = { password = X, unknown = 1 }",
+        "feeds = [{ password = X }]",
+    ] {
+        for value in ["'a 7654'", "7654", "7654.5", "7654-01-01", "['7654']", "[[7654]]", "{ a = 7654 }"] {
+            let error = load_text(&place.replace('X', value)).unwrap_err();
+            assert!(!error.contains("7654"), "{error}");
+        }
+    }
+    let error = set("scraper.sites", "[{headers = {Cookie = '7654'}").load().unwrap_err();
+    assert!(!error.to_string().contains("7654"), "{error}");
+}
+
+#[test]
+fn no_error_repeats_a_secret_under_the_wrong_key() {
+    for text in [
+        "[[alerts]]\nnew = true\nto = ['tgram://1:hunter2/5']",
+        "[[alerts]]\nnew = true\nto = 'https://discord.com/api/webhooks/1/hunter2'",
+        "[web]\nmanagers = ['https://a.example/?key=hunter2']",
+        "[tls]\nkey = 'BEGIN PRIVATE KEY hunter2'",
+    ] {
+        let error = load_text(text).unwrap_err();
+        assert!(!error.contains("hunter2"), "{error}");
+    }
+}
+
+#[test]
 fn a_site_must_make_sense() {
     let text = "[[scraper.sites]]\nname = \"a\"\nstart = [\"http://a\"]\nfollow = \"(\"\nitem = \"..\"\nkey = \"x\"\n\
                 fields = {}\npages_max = 0\n";

@@ -221,6 +221,9 @@ fn shop(check: &mut Check<'_>, config: &Config) {
 fn tls(check: &mut Check<'_>, config: &Config) {
     let [certificate, key] = ["certificate", "key"].map(|key| Path::new("tls", key));
     match (&config.tls.certificate, &config.tls.key) {
+        (_, Some(path)) if path.to_string_lossy().contains("PRIVATE KEY") => {
+            check.secret_problem(&key, "expected the path of a file, not the key itself");
+        }
         (Some(_), None) => check.problem(&certificate, "needs tls.key, the file of its private key"),
         (None, Some(_)) => check.problem(&key, "needs tls.certificate, the file of its certificate"),
         _ => {}

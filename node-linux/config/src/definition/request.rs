@@ -16,7 +16,7 @@ use crate::{
     origin::Origin,
     path::Segment,
     tree::{self, Table, TableEntry, TreeNode},
-    validate,
+    validate, without_secrets,
 };
 
 /// Longest name of a rule, in bytes, and longest name of a site or address of a page, as the scraper has them.
@@ -193,7 +193,7 @@ fn words(problems: &[Problem], depth: usize) -> String {
             None => problem.message.clone(),
         }
     };
-    problems.iter().map(line).collect::<Vec<_>>().join("; ")
+    without_secrets(&problems.iter().map(line).collect::<Vec<_>>().join("; "))
 }
 
 fn table(keys: &Map<String, Value>) -> Table {
@@ -238,6 +238,7 @@ mod tests {
             (json!({"name": "--"}), "name"),
             (json!({"proxy_file": "hush"}), "proxy_file"),
             (json!({"headers": {"Cookie_file": "hush"}}), "Cookie_file"),
+            (json!({"start": "https://a.example/?key=hush"}), "start"),
             (json!({"headers": "hush"}), "headers"),
             (json!({"headers": {"Cookie": "hush\n"}}), "headers.Cookie"),
             (json!({"headers": {"Cookie": PLACEHOLDER}}), "headers.Cookie"),

@@ -26,7 +26,7 @@ impl<T: DeserializeOwned + Send, S: Send + Sync> FromRequest<S> for JsonBody<T> 
         let body = Json::<Parsed<T>>::from_request(request, state).await;
         format?;
         let Json(body) = body.map_err(|rejection| {
-            let mut detail = rejection.body_text();
+            let mut detail = without_value(&rejection.body_text());
             detail.truncate(detail.floor_char_boundary(DETAIL_SIZE_MAX));
             Problem::new(rejection.status()).with_detail(detail)
         })?;
@@ -47,4 +47,27 @@ pub fn check(headers: &HeaderMap) -> Result<(), Problem> {
 pub fn refusal(status: StatusCode, what: &str, later: LaterFormat) -> Problem {
     let problem = Problem::new(status).with_detail(format!("{what} {later}; upgrade this process"));
     Problem { kind: Problem::LATER_FORMAT.to_owned(), ..problem }.with("format_max", later.known)
+}
+
+/// Removes the value from serde's words about a wrong type. It may be a secret, as in `{"password": 1234}`.
+fn without_value(error: &str) -> String {
+    let shortened = error.split_once("invalid type: ").and_then(|(place, rest)| {
+        let (found, expected) = rest.rsplit_once(", expected ")?;
+        let kind = found.split(['"', '`']).next()?.trim_end();
+        Some(format!("{place}invalid type: {kind}, expected {expected}"))
+    });
+    shortened.unwrap_or_else(|| error.to_owned())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_value_of_the_wrong_type_is_not_repeated() {
+        for body in ["[7654]", "[7654.5]", r#""a, expected 7654""#] {
+            let error = without_value(&serde_json::from_str::<Vec<String>>(body).unwrap_err().to_string());
+            assert!(error.contains("expected a") && !error.contains("7654"), "{error}");
+        }
+    }
 }
