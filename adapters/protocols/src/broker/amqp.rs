@@ -25,6 +25,7 @@ mod reactor;
 mod reply;
 mod topology;
 mod unsettled;
+mod version;
 
 use std::{
     convert::Infallible,
@@ -160,6 +161,10 @@ impl Broker for AmqpBroker {
 impl QueueServer for AmqpBroker {
     fn occupancy(&self) -> BrokerFuture<'_, Occupancy> {
         Box::pin(in_time(consumer::sole::occupancy(self.consuming(), &self.topology, &self.publisher)))
+    }
+
+    fn return_delay(&self) -> Duration {
+        version::return_delay(self.consuming().connection().ok().and_then(|connection| connection.socket.version()))
     }
 
     fn consume_alone(&self, prefetch: u16, dead: u32) -> BrokerFuture<'_, SoleConsumer> {

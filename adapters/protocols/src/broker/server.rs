@@ -16,6 +16,11 @@ pub trait QueueServer: Send + Sync {
     /// Returns whether the queue has a consumer.
     fn occupancy(&self) -> BrokerFuture<'_, Occupancy>;
 
+    /// Returns how long the server by default keeps the messages of a consumer after it has lost the consumer's node.
+    fn return_delay(&self) -> Duration {
+        Duration::ZERO
+    }
+
     /// Subscribes once, as the only consumer. The caller makes sure that the queue has no other, except for
     /// `dead` ones.
     ///

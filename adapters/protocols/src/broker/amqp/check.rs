@@ -22,6 +22,7 @@ use super::{
     mark,
     topology::{ACCESS_REFUSED, MISMATCH_REMEDY, MISSING_REMEDY, NOT_FOUND, PRECONDITION_FAILED, Topology},
     topology::{code, count, declare_one, explain},
+    version,
 };
 use crate::{
     broker::BrokerError,
@@ -56,6 +57,14 @@ pub(in crate::broker) async fn check(
         && timeout(TIMEOUT, rights(connection, &topology, consumes, &mut findings)).await.is_err()
     {
         findings.push(Finding::fault("the broker did not answer in time", HEALTH_REMEDY));
+    }
+    let delay = attempts.iter().flatten().map(|(_, socket)| version::return_delay(socket.version())).max();
+    if let Some(delay) = delay.filter(|delay| consumes && !delay.is_zero()) {
+        findings.push(Finding::works(format!(
+            "in a cluster, the hand-over between managers keeps the order if the policy consumer-disconnected-timeout \
+             of {queue} is at most {} ms, as it is by default",
+            delay.as_millis()
+        )));
     }
     // A blocked connection would not answer. Its socket is shut down when it is dropped.
     let open = attempts.iter().flatten().filter(|(connection, _)| !connection.status().blocked());

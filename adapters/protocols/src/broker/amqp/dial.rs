@@ -8,7 +8,7 @@ use std::{
     io,
     net::Shutdown,
     os::fd::AsFd as _,
-    sync::{Mutex, PoisonError},
+    sync::{Arc, Mutex, OnceLock, PoisonError},
     time::Duration,
 };
 
@@ -25,6 +25,7 @@ use tokio_util::{compat::TokioAsyncReadCompatExt as _, either::Either};
 use super::{
     incoming::MendedStream,
     reactor::{self, BrokerStream},
+    version::Version,
 };
 use crate::tls::Tls;
 
@@ -32,12 +33,22 @@ use crate::tls::Tls;
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Shuts down the socket of a connection when it is dropped.
-pub(super) struct SocketGuard(std::net::TcpStream);
+pub(super) struct SocketGuard {
+    socket: std::net::TcpStream,
+    version: Arc<OnceLock<Version>>,
+}
+
+impl SocketGuard {
+    /// Returns the version of the server, if it has told one.
+    pub(super) fn version(&self) -> Option<Version> {
+        self.version.get().copied()
+    }
+}
 
 impl Drop for SocketGuard {
     fn drop(&mut self) {
         // It fails if the socket is closed already.
-        let _ = self.0.shutdown(Shutdown::Both);
+        let _ = self.socket.shutdown(Shutdown::Both);
     }
 }
 
@@ -61,7 +72,7 @@ async fn open(uri: &AMQPUri, tls: &Tls) -> io::Result<(BrokerStream, SocketGuard
     let host = uri.authority.host.as_str();
     let socket = TcpStream::connect((host, uri.authority.port)).await?;
     socket.set_nodelay(true)?;
-    let guard = SocketGuard(socket.as_fd().try_clone_to_owned()?.into());
+    let copy = socket.as_fd().try_clone_to_owned()?.into();
     let stream = match uri.scheme {
         AMQPScheme::AMQP => Either::Left(socket),
         AMQPScheme::AMQPS => {
@@ -69,5 +80,7 @@ async fn open(uri: &AMQPUri, tls: &Tls) -> io::Result<(BrokerStream, SocketGuard
             Either::Right(Box::new(TlsConnector::from(tls.client()).connect(name, socket).await?))
         }
     };
-    Ok((MendedStream::new(stream.compat()), guard))
+    let stream = MendedStream::new(stream.compat());
+    let guard = SocketGuard { socket: copy, version: stream.version() };
+    Ok((stream, guard))
 }

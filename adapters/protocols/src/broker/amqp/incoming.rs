@@ -7,13 +7,14 @@
 use std::{
     io,
     pin::Pin,
+    sync::{Arc, OnceLock},
     task::{Context, Poll, ready},
 };
 
 use bytes::{Buf as _, BufMut as _, BytesMut};
 use futures_util::{AsyncRead, AsyncWrite};
 
-use super::mend;
+use super::{mend, version::Version};
 
 /// Types of frames (AMQP 0-9-1, section 4.2.3).
 const METHOD: u8 = 1;
@@ -40,6 +41,11 @@ pub(super) struct MendedStream<S> {
 impl<S> MendedStream<S> {
     pub(super) fn new(stream: S) -> Self {
         Self { stream, frames: Frames::default() }
+    }
+
+    /// Returns the place where the server's version appears during the handshake.
+    pub(super) fn version(&self) -> Arc<OnceLock<Version>> {
+        Arc::clone(&self.frames.version)
     }
 }
 
@@ -85,6 +91,7 @@ struct Frames {
     to_pass: usize,
     /// Whether the server has confirmed that the connection is closed.
     is_closed: bool,
+    version: Arc<OnceLock<Version>>,
 }
 
 impl Frames {
@@ -120,6 +127,9 @@ impl Frames {
         };
         let Some(payload) = self.input.get(HEAD_LEN..HEAD_LEN + len) else { return false };
         self.is_closed |= kind == METHOD && payload == CLOSE_OK;
+        if kind == METHOD && let Some(version) = Version::from_method(payload) {
+            self.version.get_or_init(|| version);
+        }
         let payload = if kind == METHOD { mend::method(payload) } else { mend::content_header(payload) };
         self.output.put_slice(&[kind, channel_high, channel_low]);
         mend::put_long(&mut self.output, &payload);

@@ -36,7 +36,7 @@ pub(super) struct OpenConnection {
     pub(super) messages: Confirms,
     /// Separate, so that a missing or stalled queue does not affect the other.
     pub(super) dead_letters: Confirms,
-    _socket: SocketGuard,
+    pub(super) socket: SocketGuard,
 }
 
 enum LinkState {
@@ -192,7 +192,7 @@ impl Supervisor {
                     messages: Confirms::spawn(&connection),
                     dead_letters: Confirms::spawn(&connection),
                     connection,
-                    _socket: socket,
+                    socket,
                 });
             }
             Ok(Err(reason)) => reason,

@@ -4,7 +4,8 @@
 //! in the database keeps two from finding the queue vacant at once. This needs no permission in RabbitMQ beyond reading.
 //!
 //! RabbitMQ goes on counting the consumers of a crashed node. So consumers are taken for dead if they take no waiting
-//! message for a minute, and no manager claims to be one of them.
+//! message for a minute, and no manager claims to be one of them. RabbitMQ 4.3 keeps their messages for another minute,
+//! which is added to the wait. Otherwise newer messages would overtake those.
 
 use std::{convert::Infallible, mem::discriminant, time::Duration};
 
@@ -30,7 +31,7 @@ const CLAIM: &str = "queue claim";
 /// Time between its attempts at that lock, which ends with its connection.
 const CLAIM_INTERVAL: Duration = Duration::from_secs(15);
 /// Time between checks of the claim while no message is taken, and checks after which the consumers count as dead.
-/// Until then, RabbitMQ has noticed a lost connection or a silent node, and has taken their messages back.
+/// Until then, RabbitMQ has noticed a lost connection or a silent node.
 const STALL_INTERVAL: Duration = Duration::from_secs(30);
 const STALLS_MAX: u8 = 2;
 /// Time between looks at a queue that has a consumer.
@@ -161,7 +162,7 @@ impl Watch<'_> {
                     self.stalls = if self.is_claimed().await { 0 } else { self.stalls.saturating_add(1) };
                     since = Instant::now();
                 }
-                self.stalls >= STALLS_MAX
+                are_messages_back(self.stalls, self.server.return_delay())
             }
             Occupancy::Idle => since.elapsed() > IDLE_TIME,
             Occupancy::Vacant | Occupancy::Hidden => true,
@@ -177,6 +178,11 @@ impl Watch<'_> {
     }
 }
 
+/// Returns whether RabbitMQ has taken back the messages of dead consumers after so many checks.
+fn are_messages_back(stalls: u8, return_delay: Duration) -> bool {
+    stalls.checked_sub(STALLS_MAX).is_some_and(|further| STALL_INTERVAL * u32::from(further) >= return_delay)
+}
+
 /// Returns whether nothing has happened between two looks, except that messages were published.
 fn goes_on(before: Occupancy, now: Occupancy) -> bool {
     match (before, now) {
@@ -184,5 +190,16 @@ fn goes_on(before: Occupancy, now: Occupancy) -> bool {
             consumers == consumers_now && ready > 0 && ready_now >= ready
         }
         _ => before == now,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_takeover_also_waits_while_the_server_keeps_the_messages() {
+        let checks = |seconds| (0..10).find(|stalls| are_messages_back(*stalls, Duration::from_secs(seconds)));
+        assert_eq!([checks(0), checks(60)], [Some(2), Some(4)]);
     }
 }
