@@ -125,6 +125,7 @@ mod lists {
     mod last;
     pub(crate) mod links;
     pub(crate) mod queue;
+    mod resumption;
     pub(crate) mod steps;
     mod versions;
 }

@@ -133,6 +133,15 @@ impl ItemState {
         self.notes.gone_at_ms.is_none().then(|| self.mark_gone(at_ms, true, now_ms))
     }
 
+    /// Tracks a retired item again, as it was.
+    pub(super) fn resume(&mut self, now_ms: i64) -> Option<Change> {
+        self.notes.gone_at_ms.take_if(|gone_ms| Some(*gone_ms) == self.notes.retired_at_ms)?;
+        self.notes.retired_at_ms = None;
+        self.dirty = self.dirty.max(Dirty::Notes);
+        let values = ChangedValues { retired: true, ..self.compared_with(&self.item) };
+        Some(self.change(ChangeKind::Back, now_ms, values, now_ms))
+    }
+
     fn mark_gone(&mut self, at_ms: i64, retired: bool, now_ms: i64) -> Change {
         (self.notes.gone_at_ms, self.notes.retired_at_ms) = (Some(at_ms), retired.then_some(at_ms));
         self.dirty = self.dirty.max(Dirty::Notes);

@@ -114,6 +114,14 @@ impl<'a> Update<'a> {
         count
     }
 
+    /// Tracks the retired items again, without alerts.
+    pub fn resume(&mut self) {
+        let alerts = self.alerts.len();
+        let changes: Vec<_> = self.states.values_mut().filter_map(|state| state.resume(self.now_ms)).collect();
+        changes.into_iter().for_each(|change| self.record(change));
+        self.alerts.truncate(alerts);
+    }
+
     /// Applies the messages about an item of a removed site. They only complete its history.
     pub fn apply_late_messages(&mut self, messages: Vec<(Item, MessageKind)>) {
         let (id, alerts) = (messages.first().map(|(item, _)| item.id.clone()), self.alerts.len());

@@ -67,6 +67,7 @@ async fn find_lists(
         _ => {
             database.define_links(token, &feeds.links(&config.api.reach())).await?;
             for feed in feeds.active() {
+                database.resume_feed(token, feed).await?;
                 database.renew_price_lists(token, feed).await?;
             }
             search.insert(Search {
