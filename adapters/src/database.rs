@@ -101,7 +101,12 @@ impl Database {
 
     /// Deletes a limited number of expired rows, the oldest first. Call it until it deletes nothing.
     pub async fn delete_expired(&self, token: &Token, expired: &Expired) -> Result<Deleted, DatabaseError> {
-        self.0.delete_expired(token, expired, i64::MIN).await
+        self.delete_expired_since(token, expired, i64::MIN).await
+    }
+
+    /// As [`Database::delete_expired`], but keeps all rows that were written before `since_ms`.
+    pub async fn delete_expired_since(&self, token: &Token, expired: &Expired, since_ms: i64) -> Result<Deleted, DatabaseError> {
+        self.0.delete_expired(token, expired, since_ms, &[]).await
     }
 
     /// Closes all connections.
@@ -112,7 +117,6 @@ impl Database {
     forward! {
         fn promote_with_mail = promote(leader: &Leader, mail: MailText) -> ();
         fn sites = sites_with_items() -> Vec<String>;
-        fn delete_expired_since = delete_expired(token: &Token, expired: &Expired, since_ms: i64) -> Deleted;
         fn give_up_file_with_mail = give_up_file(token: &Token, file: &FileState, reason: &str, mail: MailText) -> ();
     }
 

@@ -13,13 +13,18 @@ use std::time::Duration;
 use symphony_model::records::{Deleted, Expired, Retention, Token};
 use symphony_protocols::sql::DatabaseError;
 
+use crate::lists::queue::FetchedFile;
 use crate::query::session::Parameters;
+use crate::query::value::{self, Values};
 use crate::store::Store;
 use crate::write;
 
 /// Most rows of `inbox`, and of mails that were sent or given up, unless they are kept for ever. They take some hundred
 /// megabytes each.
 const HISTORY_ROWS_MAX: u32 = 500_000;
+
+/// Most mails with alerts, and messages to channels, that wait for longer than dead mails are kept.
+const WAITING_MAILS_MAX: u32 = 1_000;
 
 // These return the time of the row after the latest `$1`.
 const MESSAGES_BEYOND: &str = "SELECT stored_at_ms FROM inbox ORDER BY stored_at_ms DESC LIMIT 1 OFFSET $1";
@@ -32,31 +37,46 @@ const FILES_BEYOND: &str = "
     FROM (SELECT stored_at_ms, SUM(size) OVER (ORDER BY stored_at_ms DESC, sha256 DESC) AS size FROM files) AS sums
     WHERE size > $1 AND stored_at_ms < (SELECT MAX(stored_at_ms) FROM files)";
 
-// These delete the oldest rows that were written since `$1` and have expired before `$2`. With both bounds, an index skips
-// the rows that stay. The outer condition repeats the inner one, because another write may have changed a row since.
+/// Returns the files from `$1` until before `$2` that no feed has taken. Reports are many, and belong to no feed unless they
+/// come from `url:` or `upload:`.
+const UNREAD: &str = "
+    SELECT path, sha256, modified_at_ms, stored_at_ms FROM file_ledger AS entry
+    WHERE stored_at_ms < $2 AND EXISTS (SELECT 1 FROM files WHERE files.sha256 = entry.sha256 AND files.stored_at_ms >= $1)
+    AND (/* is report */ = 0 OR path LIKE '%:%') AND NOT EXISTS (
+        SELECT 1 FROM price_lists AS list
+        WHERE list.sha256 = entry.sha256 AND list.path = entry.path AND list.modified_at_ms = entry.modified_at_ms)";
+
+// These delete the oldest rows that were written since `$2` and have expired before `$3`, except the contents `$1`. With both
+// bounds, an index skips the rows that stay. The outer condition repeats the inner one, because another write may have
+// changed a row since.
 
 /// A file may have 64 MB, and SQLite reads all pages that it frees.
 const FILES: &str = "
-    DELETE FROM files WHERE stored_at_ms >= $1 AND stored_at_ms < $2
+    DELETE FROM files WHERE stored_at_ms >= $2 AND stored_at_ms < $3
     AND sha256 NOT IN (SELECT sha256 FROM price_lists WHERE state IN ('waiting', 'held', 'accepted', 'storing'))
     AND sha256 IN (
-        SELECT sha256 FROM files WHERE stored_at_ms >= $1 AND stored_at_ms < $2
+        SELECT sha256 FROM files WHERE stored_at_ms >= $2 AND stored_at_ms < $3
         AND sha256 NOT IN (SELECT sha256 FROM price_lists WHERE state IN ('waiting', 'held', 'accepted', 'storing'))
+        AND sha256 NOT IN (SELECT value ->> 0 FROM jsonb_array_elements($1::jsonb))
         ORDER BY stored_at_ms LIMIT 4)";
+
+/// An entry also gives its content a name in the list of files, for as long as a file would stay: from `$4` on.
+const LEDGER: &str = "
+    DELETE FROM file_ledger WHERE gone_at_ms >= $2 AND gone_at_ms < $3 AND stored_at_ms >= $2
+    AND (stored_at_ms < $4 OR NOT EXISTS (SELECT 1 FROM files WHERE files.sha256 = file_ledger.sha256))
+    AND (path, size, modified_at_ms, sha256) IN (
+        SELECT path, size, modified_at_ms, sha256 FROM file_ledger
+        WHERE gone_at_ms >= $2 AND gone_at_ms < $3 AND stored_at_ms >= $2
+        AND (stored_at_ms < $4 OR NOT EXISTS (SELECT 1 FROM files WHERE files.sha256 = file_ledger.sha256))
+        AND sha256 NOT IN (SELECT sha256 FROM price_lists WHERE state IN ('waiting', 'held', 'accepted', 'storing'))
+        AND sha256 NOT IN (SELECT value ->> 0 FROM jsonb_array_elements($1::jsonb))
+        ORDER BY gone_at_ms LIMIT 500)";
+
+// These do the same from `$1` until before `$2`.
 
 const MESSAGES: &str = "
     DELETE FROM inbox WHERE stored_at_ms >= $1 AND stored_at_ms < $2 AND message_id IN (
         SELECT message_id FROM inbox WHERE stored_at_ms >= $1 AND stored_at_ms < $2 ORDER BY stored_at_ms LIMIT 500)";
-
-/// An entry also gives its content a name in the list of files, for as long as a file would stay: from `$3` on.
-const LEDGER: &str = "
-    DELETE FROM file_ledger WHERE gone_at_ms >= $1 AND gone_at_ms < $2 AND stored_at_ms >= $1
-    AND (stored_at_ms < $3 OR NOT EXISTS (SELECT 1 FROM files WHERE files.sha256 = file_ledger.sha256))
-    AND (path, size, modified_at_ms, sha256) IN (
-        SELECT path, size, modified_at_ms, sha256 FROM file_ledger
-        WHERE gone_at_ms >= $1 AND gone_at_ms < $2 AND stored_at_ms >= $1
-        AND (stored_at_ms < $3 OR NOT EXISTS (SELECT 1 FROM files WHERE files.sha256 = file_ledger.sha256))
-        ORDER BY gone_at_ms LIMIT 500)";
 
 const SENT_MAILS: &str = "
     DELETE FROM mails WHERE state = 'sent' AND settled_at_ms >= $1 AND settled_at_ms < $2 AND id IN (
@@ -68,12 +88,38 @@ const DEAD_MAILS: &str = "
         SELECT id FROM mails WHERE state = 'dead' AND settled_at_ms >= $1 AND settled_at_ms < $2
         AND created_at_ms >= $1 ORDER BY settled_at_ms LIMIT 500)";
 
-/// Without a mail server, mails are never tried. They expire like those that were given up.
+/// Without a mail server, mails are never tried. Those that nobody has asked for, such as one about a new leader, expire
+/// like those that were given up.
 const UNTRIED_MAILS: &str = "
     DELETE FROM mails WHERE state = 'waiting' AND attempts = 0 AND claimed_until_ms = 0
     AND due_at_ms >= $1 AND due_at_ms < $2 AND id IN (
         SELECT id FROM mails WHERE state = 'waiting' AND attempts = 0 AND claimed_until_ms = 0
-        AND due_at_ms >= $1 AND due_at_ms < $2 AND created_at_ms >= $1 ORDER BY due_at_ms LIMIT 500)";
+        AND due_at_ms >= $1 AND due_at_ms < $2 AND created_at_ms >= $1
+        AND key NOT LIKE 'alert-%' AND recipients IS NULL AND webhook IS NULL ORDER BY due_at_ms LIMIT 500)";
+
+/// The others wait. Those beyond the latest `$3` are given up, so that a person sees them before they expire.
+const SURPLUS_MAILS: &str = "
+    UPDATE mails SET state = 'dead', settled_at_ms = $4,
+        last_error = 'it was never tried, and too many mails wait: name a mail server, or check the channel'
+    WHERE state = 'waiting' AND claimed_until_ms = 0 AND id IN (
+        SELECT id FROM mails WHERE state = 'waiting' AND attempts = 0 AND claimed_until_ms = 0
+        AND due_at_ms >= $1 AND due_at_ms < $2 AND created_at_ms >= $1
+        AND (key LIKE 'alert-%' OR recipients IS NOT NULL OR webhook IS NOT NULL) AND id <= (
+            SELECT id FROM mails WHERE state = 'waiting'
+            AND (key LIKE 'alert-%' OR recipients IS NOT NULL OR webhook IS NOT NULL) ORDER BY id DESC LIMIT 1 OFFSET $3)
+        ORDER BY due_at_ms LIMIT 500)";
+
+/// A file that comes again and again never expires. Its earlier lists go with their entries in the ledger.
+const REPEATED_LISTS: &str = "
+    DELETE FROM price_lists WHERE state IN ('stored', 'outdated', 'dismissed', 'refused') AND id IN (
+        SELECT id FROM price_lists AS list WHERE state IN ('stored', 'outdated', 'dismissed', 'refused')
+        AND NOT EXISTS (
+            SELECT 1 FROM file_ledger AS entry
+            WHERE entry.sha256 = list.sha256 AND entry.path = list.path AND entry.modified_at_ms = list.modified_at_ms)
+        AND EXISTS (
+            SELECT 1 FROM price_lists AS later WHERE later.sha256 = list.sha256 AND later.feed = list.feed
+            AND later.state = list.state AND later.id > list.id AND later.modified_at_ms >= list.modified_at_ms)
+        LIMIT 500)";
 
 impl Store {
     /// Returns the total size of all stored files, in bytes.
@@ -107,23 +153,48 @@ impl Store {
         Ok(Expired { files, messages, mails, ledger: history, dead_mails: before(retention.dead) })
     }
 
-    /// Deletes a limited number of expired rows, the oldest first. Keeps all rows that were written before `since_ms`.
-    /// Call it until it deletes nothing.
+    /// Returns the expired files that no feed has taken. Some may wait for one, because it is paused or the leader is busy.
+    pub async fn unread_files(&self, expired: &Expired, since_ms: i64) -> Result<Vec<FetchedFile>, DatabaseError> {
+        let select = UNREAD.replace("/* is report */", self.dialect.is_report);
+        let values = Values::of(&[&since_ms, &expired.files])?;
+        self.session().await?.run_composed(select, values).await?.all()
+    }
+
+    /// Deletes a limited number of expired rows, the oldest first. Keeps all rows that were written before `since_ms`, and
+    /// the `awaited` files. Call it until it deletes nothing.
     pub async fn delete_expired(
         &self,
         token: &Token,
         expired: &Expired,
         since_ms: i64,
+        awaited: &[FetchedFile],
     ) -> Result<Deleted, DatabaseError> {
         let own_mail = format!("leader-{}", token.term);
-        Ok(Deleted {
-            files: self.delete_some(token, FILES, &[&since_ms, &expired.files]).await?,
+        let awaited = value::keys(awaited.iter().map(|file| &file.sha256))?;
+        let deleted = Deleted {
+            files: self.delete_some(token, FILES, &[&awaited, &since_ms, &expired.files]).await?,
             messages: self.delete_some(token, MESSAGES, &[&since_ms, &expired.messages]).await?,
             mails: self.delete_some(token, SENT_MAILS, &[&since_ms, &expired.mails, &own_mail]).await?,
-            ledger: self.delete_some(token, LEDGER, &[&since_ms, &expired.ledger, &expired.files.max(0)]).await?,
+            ledger: self.delete_some(token, LEDGER, &[&awaited, &since_ms, &expired.ledger, &expired.files.max(0)]).await?,
             dead_mails: self.delete_some(token, DEAD_MAILS, &[&since_ms, &expired.dead_mails]).await?
                 + self.delete_some(token, UNTRIED_MAILS, &[&since_ms, &expired.dead_mails]).await?,
-        })
+        };
+        if deleted.ledger > 0 {
+            while self.delete_some(token, REPEATED_LISTS, &[]).await? > 0 {}
+        }
+        self.give_up_surplus_mails(token, since_ms, expired.dead_mails).await?;
+        Ok(deleted)
+    }
+
+    async fn give_up_surplus_mails(&self, token: &Token, since_ms: i64, before_ms: i64) -> Result<(), DatabaseError> {
+        if self.read(write::query_of(SURPLUS_MAILS)?, &[&since_ms, &before_ms, &WAITING_MAILS_MAX]).await?.is_empty() {
+            return Ok(());
+        }
+        let write = self.write(token).await?;
+        let now_ms = write.now_ms;
+        let mails = write.finish(SURPLUS_MAILS, &[&since_ms, &before_ms, &WAITING_MAILS_MAX, &now_ms]).await?;
+        tracing::error!(mails, "too many alerts wait to be sent, so the oldest are given up: see the page Problems");
+        Ok(())
     }
 
     async fn delete_some(

@@ -3,9 +3,10 @@
 use std::time::Duration;
 
 use symphony_adapters::{
-    database::{Counts, Database, Deleted, Expired, FileState, MailOutcome, NewMail, Outcome, Retention, Token},
+    database::{Counts, Database, Deleted, Expired, FileState, MailOutcome, NewFile, NewMail, Outcome, Retention, Token},
     item::Item,
 };
+use symphony_model::feed::ListState;
 
 use super::{assert_fenced, dead_files::state, files::file, incoming, item, leader, message, open_as_leader, promises};
 use crate::symphony::until;
@@ -13,6 +14,9 @@ use crate::symphony::until;
 promises![
     what_is_past_its_limit_goes_and_what_is_newer_stays,
     a_waiting_mail_expires_only_if_it_was_never_attempted,
+    alerts_wait_for_a_mail_server_and_a_surplus_is_shown,
+    a_file_stays_while_a_feed_awaits_it,
+    the_lists_of_a_file_that_keeps_coming_do_not_pile_up,
     a_stale_leader_deletes_nothing,
     together_files_keep_to_their_size_and_the_newest_stays,
     a_message_that_comes_again_after_it_was_forgotten_changes_nothing,
@@ -89,6 +93,45 @@ async fn a_waiting_mail_expires_only_if_it_was_never_attempted(url: String) {
     let deleted = delete_all(&database, &token, &EVERYTHING).await;
     assert_eq!(deleted, Deleted { dead_mails: 2, ..Deleted::default() });
     assert_eq!(database.counts().await.unwrap(), Counts { mails_waiting: 2, ..Counts::default() });
+}
+
+async fn alerts_wait_for_a_mail_server_and_a_surplus_is_shown(url: String) {
+    let (database, token) = open_as_leader(&url).await;
+    for number in 0..=1_000 {
+        let mail = NewMail { key: format!("alert-{number}"), subject: "s".into(), body: "b".into() };
+        database.enqueue_mail(&token, &mail).await.unwrap();
+    }
+    delete_all(&database, &token, &Expired { dead_mails: a_moment(&database).await, ..NOTHING }).await;
+    assert_eq!(database.counts().await.unwrap(), Counts { mails_waiting: 1_000, mails_dead: 1, ..Counts::default() });
+}
+
+async fn a_file_stays_while_a_feed_awaits_it(url: String) {
+    let (database, token) = open_as_leader(&url).await;
+    for path in ["/a", "/b"] {
+        database.store_file(&token, &file(path, path.as_bytes())).await.unwrap();
+        database.mark_gone(&token, &[FileState { size: 2, ..state(path, 1_000) }]).await.unwrap();
+    }
+    let unread = database.unread_files(&EVERYTHING, 0).await.unwrap();
+    (*database).delete_expired(&token, &EVERYTHING, 0, &unread[..1]).await.unwrap();
+    assert_eq!(database.fetched_files(0).await.unwrap(), unread[..1]);
+}
+
+async fn the_lists_of_a_file_that_keeps_coming_do_not_pile_up(url: String) {
+    let (database, token) = open_as_leader(&url).await;
+    let feed = serde_json::from_str(r#"{"name": "a", "path": "a"}"#).unwrap();
+    let mut last_ms = 0;
+    for modified_at_ms in 1..=3 {
+        last_ms = a_moment(&database).await;
+        database.store_file(&token, &NewFile { modified_at_ms, ..file("/a", b"x") }).await.unwrap();
+        database.mark_gone(&token, &[FileState { size: 1, ..state("/a", modified_at_ms) }]).await.unwrap();
+        database.add_price_list(&token, &feed, &database.fetched_files(last_ms).await.unwrap()[0]).await.unwrap();
+        let mut list = database.next_price_list().await.unwrap().unwrap().list;
+        list.state = ListState::Stored;
+        database.set_list_aside(&token, &mut list, None).await.unwrap();
+    }
+    delete_all(&database, &token, &Expired { files: last_ms, ..EVERYTHING }).await;
+    let left = database.price_lists_of_file(&file("/a", b"x").sha256).await.unwrap();
+    assert_eq!(left.iter().map(|list| list.modified_at_ms).collect::<Vec<_>>(), [3]);
 }
 
 async fn a_stale_leader_deletes_nothing(url: String) {

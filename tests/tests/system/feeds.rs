@@ -4,7 +4,7 @@ use libtest_mimic::Trial;
 use reqwest::StatusCode;
 use serde_json::json;
 use sqlx::{AnyConnection, AssertSqlSafe, Connection as _};
-use symphony_adapters::database::Database;
+use symphony_adapters::database::{Database, Expired};
 use symphony_model::{
     change::{ChangeKind, ChangeQuery},
     feed::{ListState, PriceList},
@@ -48,6 +48,7 @@ pub(crate) fn trials() -> Vec<Trial> {
         .chain(with("a_list_that_means_something_else_waits", a_list_that_means_something_else_waits))
         .chain(with("a_feed_of_a_release_keeps_its_key", a_feed_of_a_release_keeps_its_key))
         .chain(with("late_changes_apply_unless_newer_ones_have_replaced_them", late_changes_apply))
+        .chain(with("a_feed_of_changes_returns_whole", a_feed_of_changes_returns_whole))
         .collect()
 }
 
@@ -85,6 +86,38 @@ fn the_next_leader_completes_a_list(url: &str) {
         assert_eq!((list.state, list.effect.new, changes(&database).await), (ListState::Stored, LONG as u64, LONG));
         read(&database, "/full.csv", 2, rows(1..=LONG).replace(";77,50", ";70,00")).await;
         assert_eq!(changes(&database).await, LONG + 1, "one row has changed");
+    });
+}
+
+fn a_feed_of_changes_returns_whole(url: &str) {
+    const ITEMS: usize = 600;
+    let cluster = Cluster::of_web_nodes(PROGRAM, 1, url, "");
+    let _node = cluster.start_node(1);
+    block_on(async {
+        let database = until("the database", async || Database::open(url).await.ok()).await;
+        let owner = Visitor::bearing(TOKEN);
+        let feed = format!("{}/v1/feeds/news", cluster.urls()[&1]);
+        let settings = json!({"path": "news*", "changes_only": true});
+        let add = async || owner.client().put(&feed).json(&settings).send().await.ok()?.error_for_status().ok();
+        let offers = async |expected| {
+            let mut count = 0;
+            database.visit_present_ids("news", |_| count += 1).await.unwrap();
+            (count == expected).then_some(())
+        };
+        until("the feed", &add).await;
+        read(&database, "/news.csv", 1, rows(1..=ITEMS)).await;
+        read(&database, "/news.csv", 2, rows(1..=1).replace("1,50", "1,40")).await;
+
+        // The second time, retention has deleted the lists.
+        for files in [0, i64::MAX] {
+            owner.client().delete(&feed).send().await.unwrap().error_for_status().unwrap();
+            until("the retirement", async || offers(0).await).await;
+            let expired = Expired { files, messages: 0, mails: 0, ledger: 0, dead_mails: 0 };
+            database.delete_expired(&database.leader().await.unwrap().unwrap().token, &expired).await.unwrap();
+            until("the feed", &add).await;
+            until("all items", async || offers(ITEMS).await).await;
+        }
+        assert_eq!(changes(&database).await, 5 * ITEMS + 1, "no old price has come back");
     });
 }
 

@@ -3,6 +3,7 @@
 mod access;
 mod data;
 mod mail;
+mod retention;
 
 use std::{path::Path, time::Duration};
 
@@ -22,7 +23,7 @@ const PASSWORD: &str = "a long password";
 const PRODUCTS: usize = 8;
 
 pub(crate) fn trials() -> Vec<Trial> {
-    [access::trials(), data::trials(), mail::trials()].into_iter().flatten().collect()
+    [access::trials(), data::trials(), mail::trials(), retention::trials()].into_iter().flatten().collect()
 }
 
 /// A running `symphony serve`.

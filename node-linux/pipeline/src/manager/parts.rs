@@ -190,6 +190,8 @@ impl ManagerRole {
             pipeline.files = Some(files.backlog.clone());
             wake = Arc::clone(&files.delivered);
             parts.spawn(files.run(stop.clone()).map(Ok));
+        } else {
+            parts.spawn(retention::end_ledger_entries(database.clone(), stop.clone()).map(Ok));
         }
         let mailer = mailer.map(Arc::new);
         parts.spawn(

@@ -1,4 +1,4 @@
-//! Deletes the old data of the manager: dead letters, and mails in files.
+//! Deletes the old data of the manager: dead letters, mails in files, and entries of the ledger.
 
 use std::{
     sync::Arc,
@@ -8,7 +8,7 @@ use std::{
 use metrics::counter;
 use symphony_config::RetentionSettings;
 use symphony_protocols::smtp::Mailer;
-use symphony_store::Store;
+use symphony_store::{DatabaseError, Store};
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
@@ -16,6 +16,9 @@ use super::dead_letters::LetterStore;
 
 /// Time between checks.
 const LOOK_EVERY: Duration = Duration::from_secs(60);
+/// Time between checks of the ledger, and the entries that one check ends.
+const LEDGER_EVERY: Duration = Duration::from_secs(10);
+const LEDGER_PAGE: u32 = 1000;
 /// Most dead letters that are kept, unless they are kept for ever. Each has up to 256 KiB, and usually far less.
 const LETTERS_MAX: u64 = 10_000;
 /// Most mails that are kept in files.
@@ -46,6 +49,28 @@ pub(super) async fn run(
         () = work => {}
         () = shutdown.cancelled() => {}
     }
+}
+
+/// Marks the entries of the ledger as gone until `shutdown`, so that they expire. Without an FTP server, no listing does that.
+pub(super) async fn end_ledger_entries(database: Store, shutdown: CancellationToken) {
+    let work = async {
+        loop {
+            sleep(LEDGER_EVERY).await;
+            database.rest().await;
+            if let Err(error) = end_oldest_entries(&database).await {
+                tracing::debug!(%error, "cannot end the entries of stored files; trying again");
+            }
+        }
+    };
+    shutdown.run_until_cancelled(work).await;
+}
+
+async fn end_oldest_entries(database: &Store) -> Result<(), DatabaseError> {
+    let files: Vec<_> = database.ledger(None, LEDGER_PAGE).await?.into_iter().map(|entry| entry.file).collect();
+    if !files.is_empty() && let Some(leader) = database.leader().await? {
+        database.mark_gone(&leader.token, &files).await?;
+    }
+    Ok(())
 }
 
 /// Deletes what was written since `since_ms` and is past its limit.

@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use metrics::{counter, gauge};
-use symphony_model::records::{Deleted, Token};
+use symphony_model::records::{Deleted, Expired, Token};
 use symphony_protocols::unix_time::now_ms;
-use symphony_store::DatabaseError;
+use symphony_store::{DatabaseError, FetchedFile};
 use tokio::time::{Instant, sleep};
 
 use super::{WebState, duty::Duty};
@@ -71,9 +71,10 @@ async fn delete_expired(web: &WebState, token: &Token) -> Result<(), DatabaseErr
     let mut total = Deleted::default();
     for (limits, since_ms) in web.config.retention.periods(web.database.retention_start_ms().await?) {
         let expired = web.database.expired(&(&limits).into()).await?;
+        let awaited = awaited_files(web, &expired, since_ms).await?;
         while web.leadership.current().promoted.as_ref() == Some(token) {
             let begun = Instant::now();
-            let deleted = web.database.delete_expired(token, &expired, since_ms).await?;
+            let deleted = web.database.delete_expired(token, &expired, since_ms, &awaited).await?;
             if deleted == Deleted::default() {
                 break;
             }
@@ -99,6 +100,16 @@ fn check_clock(database_ms: i64) -> Result<(), DatabaseError> {
         )));
     }
     Ok(())
+}
+
+/// Returns the expired files that their feeds have yet to read.
+async fn awaited_files(web: &WebState, expired: &Expired, since_ms: i64) -> Result<Vec<FetchedFile>, DatabaseError> {
+    let mut files = web.database.unread_files(expired, since_ms).await?;
+    if !files.is_empty() {
+        let defined = web.definitions.current().await?;
+        files.retain(|file| defined.feeds.of(&file.path).is_some());
+    }
+    Ok(files)
 }
 
 fn count(deleted: &Deleted) {
