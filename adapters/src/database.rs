@@ -105,7 +105,12 @@ impl Database {
     }
 
     /// As [`Database::delete_expired`], but keeps all rows that were written before `since_ms`.
-    pub async fn delete_expired_since(&self, token: &Token, expired: &Expired, since_ms: i64) -> Result<Deleted, DatabaseError> {
+    pub async fn delete_expired_since(
+        &self,
+        token: &Token,
+        expired: &Expired,
+        since_ms: i64,
+    ) -> Result<Deleted, DatabaseError> {
         self.0.delete_expired(token, expired, since_ms, &[]).await
     }
 

@@ -175,7 +175,9 @@ impl Store {
             files: self.delete_some(token, FILES, &[&awaited, &since_ms, &expired.files]).await?,
             messages: self.delete_some(token, MESSAGES, &[&since_ms, &expired.messages]).await?,
             mails: self.delete_some(token, SENT_MAILS, &[&since_ms, &expired.mails, &own_mail]).await?,
-            ledger: self.delete_some(token, LEDGER, &[&awaited, &since_ms, &expired.ledger, &expired.files.max(0)]).await?,
+            ledger: self
+                .delete_some(token, LEDGER, &[&awaited, &since_ms, &expired.ledger, &expired.files.max(0)])
+                .await?,
             dead_mails: self.delete_some(token, DEAD_MAILS, &[&since_ms, &expired.dead_mails]).await?
                 + self.delete_some(token, UNTRIED_MAILS, &[&since_ms, &expired.dead_mails]).await?,
         };

@@ -6,8 +6,8 @@
 pub mod check;
 mod compose;
 mod folder;
-mod receipt;
 mod mismatch;
+mod receipt;
 mod refusal;
 mod replies;
 mod route;

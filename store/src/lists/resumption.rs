@@ -41,7 +41,8 @@ impl Store {
         let rules = Rules::default();
         let mut after = RetiredRow { id: String::new(), stored_at_ms: i64::MIN };
         loop {
-            let rows: Vec<RetiredRow> = self.read(RETIRED, &[&name, &since_ms, &after.stored_at_ms, &after.id]).await?.all()?;
+            let rows: Vec<RetiredRow> =
+                self.read(RETIRED, &[&name, &since_ms, &after.stored_at_ms, &after.id]).await?.all()?;
             let Some(last) = rows.last() else { return Ok(()) };
             after = last.clone();
 

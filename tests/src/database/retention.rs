@@ -3,7 +3,9 @@
 use std::time::Duration;
 
 use symphony_adapters::{
-    database::{Counts, Database, Deleted, Expired, FileState, MailOutcome, NewFile, NewMail, Outcome, Retention, Token},
+    database::{
+        Counts, Database, Deleted, Expired, FileState, MailOutcome, NewFile, NewMail, Outcome, Retention, Token,
+    },
     item::Item,
 };
 use symphony_model::feed::ListState;

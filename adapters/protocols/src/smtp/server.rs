@@ -57,7 +57,12 @@ impl SmtpServer {
     ///
     /// # Errors
     /// [`MailError`] if nobody got the mail, and the recipients are not the reason.
-    pub(super) async fn deliver(&self, envelope: &Envelope, mail: &[u8], timeout: Duration) -> Result<Receipt, MailError> {
+    pub(super) async fn deliver(
+        &self,
+        envelope: &Envelope,
+        mail: &[u8],
+        timeout: Duration,
+    ) -> Result<Receipt, MailError> {
         let (mut connection, _) = self.greet(timeout).await?;
         self.log_in(&mut connection).await?;
         let receipt = Self::address(&mut connection, envelope, mail.is_ascii()).await;

@@ -24,7 +24,17 @@ const EMERGENCY_EXPIRY: u32 = 3600;
 
 /// The names of priorities, and their numbers.
 type Priorities = &'static [(&'static str, i64)];
-const OF_NTFY: Priorities = &[("min", 1), ("low", 2), ("moderate", 2), ("default", 3), ("normal", 3), ("high", 4), ("max", 5), ("urgent", 5), ("emergency", 5)];
+const OF_NTFY: Priorities = &[
+    ("min", 1),
+    ("low", 2),
+    ("moderate", 2),
+    ("default", 3),
+    ("normal", 3),
+    ("high", 4),
+    ("max", 5),
+    ("urgent", 5),
+    ("emergency", 5),
+];
 const OF_GOTIFY: Priorities =
     &[("silent", 0), ("low", 1), ("moderate", 3), ("normal", 5), ("high", 8), ("emergency", 10)];
 const OF_PUSHOVER: Priorities = &[("low", -2), ("moderate", -1), ("normal", 0), ("high", 1), ("emergency", 2)];
@@ -146,7 +156,8 @@ impl Parts {
     /// Takes the priority, by its name, the start of that, or its number. Returns none for a wrong one.
     fn priority(&mut self, names: Priorities) -> Option<Option<i64>> {
         let Some(text) = self.option(&["priority"]) else { return Some(None) };
-        let named = names.iter().find(|(name, _)| name.starts_with(&text.to_ascii_lowercase())).map(|(_, number)| *number);
+        let named =
+            names.iter().find(|(name, _)| name.starts_with(&text.to_ascii_lowercase())).map(|(_, number)| *number);
         let range = names.first()?.1..=names.last()?.1;
         named.or_else(|| text.parse().ok().filter(|number| range.contains(number))).map(Some)
     }
@@ -208,7 +219,8 @@ fn ntfy(parts: &mut Parts) -> Option<Vec<Destination>> {
     let has_only_topic = parts.path.is_empty() && parts.account().is_none() && !parts.host.contains(['.', ':']);
     let is_cloud = mode.map_or(has_only_topic, |mode| mode.eq_ignore_ascii_case("cloud"));
     let members = ["click", "email", "delay", "attach", "filename"].into_iter();
-    let members: BTreeMap<_, _> = members.filter_map(|name| Some((name.to_owned(), parts.option(&[name])?.into()))).collect();
+    let members: BTreeMap<_, _> =
+        members.filter_map(|name| Some((name.to_owned(), parts.option(&[name])?.into()))).collect();
     let mut topics = parts.targets();
     if is_cloud && parts.host != "ntfy.sh" {
         topics.insert(0, std::mem::replace(&mut parts.host, "ntfy.sh".to_owned()));
@@ -217,7 +229,8 @@ fn ntfy(parts: &mut Parts) -> Option<Vec<Destination>> {
     let (server, login) = (parts.server()?, token.map(Login::Token).or_else(|| parts.account()));
     let of_topic = |topic: &String| {
         let tags = tags.as_ref().map(|tags| tags.split(',').collect::<Vec<_>>());
-        let destination = Destination { options: members.clone(), ..parts.destination(server.clone(), login.clone(), &[topic]) };
+        let destination =
+            Destination { options: members.clone(), ..parts.destination(server.clone(), login.clone(), &[topic]) };
         let is_topic = is_token(topic) && topic.len() <= 64 && !topic.contains('.');
         is_topic.then(|| destination.with("tags", tags).with("priority", priority).to(topic.clone()))
     };
@@ -225,7 +238,8 @@ fn ntfy(parts: &mut Parts) -> Option<Vec<Destination>> {
 }
 
 fn telegram(parts: &mut Parts) -> Option<Vec<Destination>> {
-    let (thread, is_silent, chats) = (parts.option(&["topic", "thread", "message_thread_id"]), parts.is_on(&["silent"]), parts.targets());
+    let (thread, is_silent, chats) =
+        (parts.option(&["topic", "thread", "message_thread_id"]), parts.is_on(&["silent"]), parts.targets());
     let (bot, key) =
         parts.host.trim_start_matches("bot").split_once(':').filter(|it| is_token(it.0) && is_token(it.1))?;
     let endpoint = format!("https://api.telegram.org/bot{bot}:{key}/sendMessage");
@@ -255,7 +269,9 @@ fn discord(parts: &mut Parts) -> Option<Vec<Destination>> {
     // Without `wait`, Discord does not report a message that it drops.
     let endpoint = format!("https://discord.com/api/webhooks/{id}/{token}?wait=true{thread}");
     let destination = parts.destination(endpoint, None, &[token]).with("username", name).with("flags", flags);
-    Some(vec![destination.with("tts", is_spoken.then_some(true)).with("content", ping).with("allowed_mentions", mentions)])
+    Some(vec![
+        destination.with("tts", is_spoken.then_some(true)).with("content", ping).with("allowed_mentions", mentions),
+    ])
 }
 
 fn slack(parts: &mut Parts) -> Option<Vec<Destination>> {
@@ -384,7 +400,11 @@ mod tests {
             ("discord://1/a/?tts=no&avatar_url=https://a.example/a.png&fields=yes&retry=0&verify=yes", discord, ""),
             ("tgram://12%3Aa/5,6/?detect=no&mdv=v1", telegram, "5 6"),
             ("https://api.telegram.org/bot12:a/sendMessage?chat_id=5", telegram, "5"),
-            ("slack://xoxb-1/me@example.org,sales?mode=bot", "https://slack.com/api/chat.postMessage", "me@example.org #sales"),
+            (
+                "slack://xoxb-1/me@example.org,sales?mode=bot",
+                "https://slack.com/api/chat.postMessage",
+                "me@example.org #sales",
+            ),
             ("https://hooks.slack.com/triggers/T/1/a", "https://hooks.slack.com/triggers/T/1/a", ""),
             ("https://hooks.slack-gov.com/services/T/B/a", "https://hooks.slack-gov.com/services/T/B/a", ""),
             ("ntfys://a.example?to=one,two&port=81&priority=e", "https://a.example:81", "one two"),

@@ -6,7 +6,11 @@ mod tests;
 
 use std::time::Duration;
 
-use reqwest::{Certificate, Client, RequestBuilder, Response, StatusCode, header::{CONTENT_TYPE, HeaderMap}, redirect};
+use reqwest::{
+    Certificate, Client, RequestBuilder, Response, StatusCode,
+    header::{CONTENT_TYPE, HeaderMap},
+    redirect,
+};
 use serde_json::Value;
 use symphony_model::{
     alert::{
@@ -29,7 +33,8 @@ pub(crate) const TIMEOUT: Duration = Duration::from_secs(10);
 const ANSWER_SIZE_MAX: usize = 16 << 10;
 
 /// The errors of Slack's API that pass.
-const SLACK_OUTAGES: [&str; 6] = ["fatal_error", "internal_error", "rate_limited", "ratelimited", "request_timeout", "service_unavailable"];
+const SLACK_OUTAGES: [&str; 6] =
+    ["fatal_error", "internal_error", "rate_limited", "ratelimited", "request_timeout", "service_unavailable"];
 
 /// Why a receiver did not take a request. It never shows the URL, whose path is often a secret.
 #[derive(Debug, Error)]
@@ -86,8 +91,7 @@ impl WebhookClient {
     pub async fn post(&self, address: &str, key: &str, json: String) -> Result<(), WebhookError> {
         let destination = Destination::of_address(address);
         let secrets = destination.as_ref().map_or_else(|| secrets_of(address), |it| it.secrets.clone());
-        let receiver =
-            Receiver { service: destination.as_ref().map(|it| it.service), secrets: &secrets };
+        let receiver = Receiver { service: destination.as_ref().map(|it| it.service), secrets: &secrets };
         let post = async {
             match &destination {
                 Some(destination) => self.notify(receiver, destination, key, &json).await,

@@ -67,7 +67,9 @@ pub(super) async fn end_ledger_entries(database: Store, shutdown: CancellationTo
 
 async fn end_oldest_entries(database: &Store) -> Result<(), DatabaseError> {
     let files: Vec<_> = database.ledger(None, LEDGER_PAGE).await?.into_iter().map(|entry| entry.file).collect();
-    if !files.is_empty() && let Some(leader) = database.leader().await? {
+    if !files.is_empty()
+        && let Some(leader) = database.leader().await?
+    {
         database.mark_gone(&leader.token, &files).await?;
     }
     Ok(())

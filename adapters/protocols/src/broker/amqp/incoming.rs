@@ -127,7 +127,9 @@ impl Frames {
         };
         let Some(payload) = self.input.get(HEAD_LEN..HEAD_LEN + len) else { return false };
         self.is_closed |= kind == METHOD && payload == CLOSE_OK;
-        if kind == METHOD && let Some(version) = Version::from_method(payload) {
+        if kind == METHOD
+            && let Some(version) = Version::from_method(payload)
+        {
             self.version.get_or_init(|| version);
         }
         let payload = if kind == METHOD { mend::method(payload) } else { mend::content_header(payload) };

@@ -41,7 +41,9 @@ mod tests {
 
     #[test]
     fn messages_return_later_from_version_4_3_on() {
-        for (text, seconds) in [("3.10.8", 0), ("4.2.5", 0), ("4.3.0-rc.1", 60), ("4.10.1", 60), ("5.0.0", 60), ("", 60)] {
+        for (text, seconds) in
+            [("3.10.8", 0), ("4.2.5", 0), ("4.3.0-rc.1", 60), ("4.10.1", 60), ("5.0.0", 60), ("", 60)]
+        {
             let len = u32::try_from(text.len()).unwrap().to_be_bytes();
             let payload = [&START[..], b"other", PROPERTY, &len, text.as_bytes(), b"more"].concat();
             assert_eq!(return_delay(Version::from_method(&payload)).as_secs(), seconds, "{text}");

@@ -34,9 +34,19 @@ const MAIL: [Input; 7] = [
     Input::new("encryption", "Encryption", Control::Choice(ENCRYPTIONS), ""),
     Input::new("port", "Port", Control::Number, "Empty for the usual one."),
     Input::new("user", "User", Control::Text, ""),
-    Input::new("password", "Password of the account", Control::Secret, "Gmail and iCloud want an app password. Outlook takes no passwords: use another provider, or a channel."),
+    Input::new(
+        "password",
+        "Password of the account",
+        Control::Secret,
+        "Gmail and iCloud want an app password. Outlook takes no passwords: use another provider, or a channel.",
+    ),
     Input::new("to", "Recipients", Control::Words, "With commas between them."),
-    Input::new("from", "Sender", Control::Text, "Empty for the user if that is an address, or else the first recipient."),
+    Input::new(
+        "from",
+        "Sender",
+        Control::Text,
+        "Empty for the user if that is an address, or else the first recipient.",
+    ),
 ];
 
 const GENERAL: [Input; 2] = [

@@ -26,7 +26,8 @@ pub(super) async fn server(client: &Client, receiver: Receiver<'_>, to: &Destina
     match (named, own) {
         (Some(url), _) if is_as_safe(&url, host) => Ok(url.as_str().trim_end_matches('/').to_owned()),
         (Some(url), _) => {
-            Err(receiver.refused(format!("that its server is {:.100}, without TLS", url.host_str().unwrap_or_default())))
+            Err(receiver
+                .refused(format!("that its server is {:.100}, without TLS", url.host_str().unwrap_or_default())))
         }
         (None, Err(error @ WebhookError::Temporary { .. })) => Err(error),
         (None, _) => Ok(host.clone()),
