@@ -18,6 +18,11 @@ const NOTE_SOURCE: &str = "
 const FORGET_DIGESTS: &str = "
     UPDATE definition_sources SET digest = '' WHERE id = ANY (ARRAY(SELECT value ->> 0 FROM jsonb_array_elements($1::jsonb)))";
 
+/// Deletes the overruled scrapers that declare nothing any more. One in a new container may have a new id at each start.
+const FORGET_SCRAPERS: &str = "
+    DELETE FROM definition_sources WHERE digest = '' AND id LIKE 'scraper-%'
+    AND NOT EXISTS (SELECT 1 FROM definition_keys WHERE key = 'source:' || definition_sources.id)";
+
 /// These give the runs and the held alerts of the site `$1` the name `$2`. Items and changes follow in steps.
 const RENAME: [&str; 3] = [
     "DELETE FROM sites WHERE name = $2 AND name <> $1",
@@ -135,6 +140,7 @@ async fn save(write: &mut Write, before: &[Row], catalog: &Catalog) -> Result<()
     if !catalog.overruled.is_empty() {
         // An empty digest differs from every declaration, also from one without entries.
         write.session.run(FORGET_DIGESTS, &[&value::keys(catalog.overruled.iter())?]).await?;
+        write.session.run(FORGET_SCRAPERS, &[]).await?;
     }
     Ok(())
 }

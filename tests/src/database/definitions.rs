@@ -1,6 +1,7 @@
 //! Sites, feeds and rules, and what their removal or a new name does to items.
 
 use serde_json::json;
+use sqlx::{AnyConnection, Connection as _};
 use symphony_adapters::{
     database::{Database, Incoming, Outcome, Token},
     item::Item,
@@ -23,6 +24,7 @@ use super::{
 promises![
     only_the_leader_declares_and_only_a_change_is_written,
     a_source_that_was_overruled_while_it_was_silent_declares_again,
+    scrapers_that_never_return_do_not_pile_up,
     a_retired_item_is_in_the_feed_but_in_no_alert_and_no_summary,
     a_renamed_site_keeps_its_items_its_history_and_its_late_messages,
     a_removed_site_has_no_item_on_sale_even_after_late_messages,
@@ -107,6 +109,19 @@ async fn a_source_that_was_overruled_while_it_was_silent_declares_again(url: Str
     assert_eq!(listed(&database).await, []);
     database.declare(&token, &away, &[]).await.unwrap();
     assert_eq!(listed(&database).await, [("shop".into(), State::Active)]);
+}
+
+async fn scrapers_that_never_return_do_not_pile_up(url: String) {
+    let (database, token) = open_as_leader(&url).await;
+    let mut silent = Vec::new();
+    for number in 0..40 {
+        let source = scraper(number, &[site("shop", "a")]);
+        database.declare(&token, &source, &silent).await.unwrap();
+        silent.push(source.id);
+    }
+    let mut connection = AnyConnection::connect(&url).await.unwrap();
+    let sources = sqlx::query("SELECT id FROM definition_sources").fetch_all(&mut connection).await.unwrap();
+    assert!(sources.len() <= 16, "{}", sources.len());
 }
 
 async fn a_retired_item_is_in_the_feed_but_in_no_alert_and_no_summary(url: String) {

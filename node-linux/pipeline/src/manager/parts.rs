@@ -190,7 +190,8 @@ impl ManagerRole {
             pipeline.files = Some(files.backlog.clone());
             wake = Arc::clone(&files.delivered);
             parts.spawn(files.run(stop.clone()).map(Ok));
-        } else {
+        } else if fetchers.is_some_and(|fetchers| fetchers.is_beside_scraper) {
+            // This is the only manager, so no other one has an FTP server.
             parts.spawn(retention::end_ledger_entries(database.clone(), stop.clone()).map(Ok));
         }
         let mailer = mailer.map(Arc::new);
