@@ -236,6 +236,14 @@ error: shop.products: expected a whole number, 0 or more, found string \"many\"
 }
 
 #[test]
+fn a_flag_without_its_equals_sign_does_not_show_its_secret() {
+    for setting in ["api.token:hunter2", "mail.url:smtp://me:hunter2@a.example?tls=none"] {
+        let error = String::from_utf8(Place::new().run(&["--set", setting, "config", "check"]).stderr).unwrap();
+        assert!(error.contains("--set") && !error.contains("hunter2"), "{error}");
+    }
+}
+
+#[test]
 fn variables_of_others_are_left_alone() {
     let place = Place::new()
         .variable("SYMPHONY_WEB_PORT_8080_TCP", "tcp://10.0.0.1:8080")

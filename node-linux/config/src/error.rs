@@ -54,7 +54,7 @@ impl fmt::Display for Problem {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("error: ")?;
         if !self.path.segments().is_empty() {
-            write!(f, "{}: ", self.path)?;
+            write!(f, "{}: ", without_secrets(&self.path.to_string()))?;
         }
         f.write_str(&without_secrets(&format!("{}\n{}", self.message, self.origin)))
     }

@@ -1,8 +1,8 @@
 //! Options of all commands that read the configuration.
 
-use std::path::PathBuf;
+use std::{ffi::OsStr, path::PathBuf};
 
-use clap::Args;
+use clap::{Arg, Args, Command, builder::TypedValueParser, error::ErrorKind};
 use symphony_config::Setting;
 
 /// Options that may stand before or after the command. Those after it take precedence.
@@ -12,7 +12,7 @@ pub(crate) struct Options {
     #[arg(short, long, value_name = "FILE")]
     pub(crate) config: Option<PathBuf>,
     /// Set a key, such as node.id=2; lists and tables are written as in TOML
-    #[arg(long = "set", value_name = "SECTION.KEY=VALUE", value_parser = parse_setting)]
+    #[arg(long = "set", value_name = "SECTION.KEY=VALUE", value_parser = SettingParser)]
     settings: Vec<Setting>,
     /// Format of the log
     #[arg(long, value_name = "FORMAT", value_parser = ["text", "json"])]
@@ -32,9 +32,19 @@ pub(crate) fn setting(flag: &str, key: &str, value: Option<&String>) -> Option<S
     value.map(|value| Setting { flag: flag.to_owned(), key: key.to_owned(), value: value.clone() })
 }
 
-fn parse_setting(text: &str) -> Result<Setting, String> {
-    let (key, value) = text.split_once('=').ok_or("expected SECTION.KEY=VALUE")?;
-    Ok(Setting { flag: format!("--set {key}"), key: key.to_owned(), value: value.to_owned() })
+/// Reads `--set`. After the error of a plain function, clap would repeat the value, which may be a secret.
+#[derive(Clone)]
+struct SettingParser;
+
+impl TypedValueParser for SettingParser {
+    type Value = Setting;
+
+    fn parse_ref(&self, command: &Command, _: Option<&Arg>, text: &OsStr) -> Result<Setting, clap::Error> {
+        let refusal = "invalid value for '--set': expected SECTION.KEY=VALUE";
+        let parts = text.to_str().and_then(|text| text.split_once('='));
+        let (key, value) = parts.ok_or_else(|| command.clone().error(ErrorKind::ValueValidation, refusal))?;
+        Ok(Setting { flag: format!("--set {key}"), key: key.to_owned(), value: value.to_owned() })
+    }
 }
 
 /// Options of `serve`, and of the commands that work on its data.
