@@ -13,10 +13,10 @@ use serde_json::Value;
 
 pub use self::{
     offers::{Candidate, OFFERS_MAX, Offers},
-    order::is_ahead,
     state::{Dirty, ItemState, LastKnown, MessageKind, Notes},
     update::{Raised, Update},
 };
+pub use crate::clock::is_ahead;
 use crate::{
     item::{Doubt, Item, Money},
     stock::Stock,

@@ -11,6 +11,8 @@ pub mod api;
 #[doc(hidden)]
 pub mod change;
 #[doc(hidden)]
+pub mod clock;
+#[doc(hidden)]
 pub mod feed;
 #[doc(hidden)]
 pub mod gtin;

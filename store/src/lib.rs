@@ -136,6 +136,8 @@ mod work {
     mod turns;
 }
 
+mod clock;
+
 mod credentials;
 
 mod letters;

@@ -134,11 +134,8 @@ impl Store {
 
     /// Returns the times before which rows have expired.
     pub async fn expired(&self, retention: &Retention) -> Result<Expired, DatabaseError> {
-        let now_ms = self.now_ms().await?;
-        let before = |age: Option<Duration>| match age.map(|age| i64::try_from(age.as_millis())) {
-            Some(Ok(age_ms)) => now_ms.saturating_sub(age_ms),
-            _ => i64::MIN,
-        };
+        let clock = self.clock().await?;
+        let before = |age: Option<Duration>| clock.expiry_ms(age);
         let (mut files, history) = (before(retention.files), before(retention.history));
         let (mut messages, mut mails) = (history, history);
         if retention.history.is_some() {

@@ -18,16 +18,20 @@ const COUNTS: &str = "SELECT
     (SELECT COUNT(*) FROM (SELECT 1 FROM mails WHERE state = 'waiting' LIMIT $1) AS first) AS mails_waiting,
     (SELECT COUNT(*) FROM (SELECT 1 FROM mails WHERE state = 'dead' LIMIT $1) AS first) AS mails_dead";
 
-/// Counts the latest rows after the time `$1`, up to `$2` of each kind.
+/// Counts the latest rows between the times `$1` and `$3`, up to `$2` of each kind.
 const RATES: [&str; 4] = [
     "SELECT COUNT(*) AS total, MIN(stored_at_ms) AS oldest_ms
-     FROM (SELECT stored_at_ms FROM inbox WHERE stored_at_ms > $1 ORDER BY stored_at_ms DESC LIMIT $2) AS latest",
+     FROM (SELECT stored_at_ms FROM inbox WHERE stored_at_ms > $1 AND stored_at_ms <= $3
+     ORDER BY stored_at_ms DESC LIMIT $2) AS latest",
     "SELECT COUNT(*) AS total, MIN(stored_at_ms) AS oldest_ms
-     FROM (SELECT stored_at_ms FROM items WHERE stored_at_ms > $1 ORDER BY stored_at_ms DESC LIMIT $2) AS latest",
+     FROM (SELECT stored_at_ms FROM items WHERE stored_at_ms > $1 AND stored_at_ms <= $3
+     ORDER BY stored_at_ms DESC LIMIT $2) AS latest",
     "SELECT COUNT(*) AS total, MIN(stored_at_ms) AS oldest_ms
-     FROM (SELECT stored_at_ms FROM files WHERE stored_at_ms > $1 ORDER BY stored_at_ms DESC LIMIT $2) AS latest",
+     FROM (SELECT stored_at_ms FROM files WHERE stored_at_ms > $1 AND stored_at_ms <= $3
+     ORDER BY stored_at_ms DESC LIMIT $2) AS latest",
     "SELECT COUNT(*) AS total, MIN(settled_at_ms) AS oldest_ms FROM (SELECT settled_at_ms FROM mails
-     WHERE state = 'sent' AND settled_at_ms > $1 ORDER BY settled_at_ms DESC LIMIT $2) AS latest",
+     WHERE state = 'sent' AND settled_at_ms > $1 AND settled_at_ms <= $3
+     ORDER BY settled_at_ms DESC LIMIT $2) AS latest",
 ];
 
 const PROBLEMS: &str = "
@@ -64,7 +68,7 @@ impl Store {
     pub async fn rates(&self) -> Result<Rates, DatabaseError> {
         let (now_ms, mut rates) = (self.now_ms().await?, [0; 4]);
         for (select, rate) in RATES.into_iter().zip(&mut rates) {
-            let row = self.read(select, &[&(now_ms - MINUTE_MS), &COUNTED_MAX]).await?.first()?;
+            let row = self.read(select, &[&(now_ms - MINUTE_MS), &COUNTED_MAX, &now_ms]).await?.first()?;
             let RateRow { total, oldest_ms } = row.unwrap_or_default();
             let span_ms = oldest_ms.filter(|_| total >= COUNTED_MAX).map_or(MINUTE_MS, |oldest_ms| now_ms - oldest_ms);
             *rate = total * MINUTE_MS.unsigned_abs() / span_ms.max(1).unsigned_abs();

@@ -31,6 +31,8 @@ pub struct Store {
     pub(crate) origin: u32,
     /// When the latest write began, if no other process writes.
     pub(crate) written_at: Option<watch::Sender<Instant>>,
+    /// The latest reading of the clock, if no other process writes. A store at rest does not save it.
+    pub(crate) clock_read_at_ms: watch::Sender<Option<i64>>,
     pub(crate) offers: Arc<Mutex<Option<HeldOffers>>>,
     pub(crate) new_file: Arc<Notify>,
 }
@@ -119,6 +121,7 @@ impl Store {
             cluster: String::new(),
             origin: 0,
             written_at: None,
+            clock_read_at_ms: watch::Sender::default(),
             offers: Arc::default(),
             new_file: Arc::default(),
         }

@@ -55,6 +55,11 @@ impl Store {
         if let Some(written_at) = &self.written_at {
             written_at.send_replace(Instant::now());
         }
+        self.quiet_transaction().await
+    }
+
+    /// Begins a transaction that gives no task new work, so that the store may [rest](Store::rest).
+    pub(crate) async fn quiet_transaction(&self) -> Result<Session, DatabaseError> {
         self.database.refuse_if_commits_wait().await?;
         Ok(Session { connection: self.database.transaction().await?, dialect: self.dialect })
     }

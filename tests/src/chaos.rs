@@ -63,7 +63,7 @@ impl ChaosSettings {
             servers::rabbitmq::PROGRAMS,
             servers::postgres::PROGRAMS,
             servers::disk::PROGRAMS,
-            &[servers::smtp::SmtpServer::PROGRAM],
+            &[servers::smtp::SmtpServer::PROGRAM, servers::clock::FakeClock::PROGRAM, "pg_dump", "pg_restore"],
         ]
         .concat()
     }

@@ -2,6 +2,7 @@
 mod alerts;
 mod changes;
 mod channels;
+mod clock;
 mod dead_files;
 mod dead_letters;
 mod definitions;
@@ -51,6 +52,7 @@ pub fn cases() -> Vec<Case> {
         prices::cases(),
         alerts::cases(),
         channels::cases(),
+        clock::cases(),
         products::cases(),
         definitions::cases(),
         pages::cases(),

@@ -41,6 +41,8 @@ pub struct Fleet {
     pub every: &'static str,
     /// The `api.private_network` of each web node that starts from now on.
     pub private_network: bool,
+    /// Further environment variables of the processes that start from now on, by their role.
+    pub variables: BTreeMap<&'static str, Vec<(&'static str, String)>>,
     /// Sends the API token.
     pub visitor: Visitor,
     ports: BTreeMap<String, u16>,
@@ -79,6 +81,7 @@ impl Fleet {
             sites: Vec::new(),
             every: "200ms",
             private_network: true,
+            variables: BTreeMap::new(),
             visitor: Visitor::bearing(TOKEN),
             ports: BTreeMap::new(),
             starts: 0,
@@ -96,21 +99,25 @@ impl Fleet {
         let (role, id) = name.split_once('-').expect("a role and a number");
         let listen = format!("127.0.0.1:{}", self.ports.entry(name.to_owned()).or_insert_with(free_port));
         self.starts += 1;
+        let mut variables = self.variables.get(role).cloned().unwrap_or_default();
         let process = match role {
             "web" => {
-                let private = [("SYMPHONY_API__PRIVATE_NETWORK", self.private_network.to_string())];
-                self.cluster.start_node_by(self.cluster.program(), id.parse().expect("an id"), &private)
+                variables.push(("SYMPHONY_API__PRIVATE_NETWORK", self.private_network.to_string()));
+                self.cluster.start_node_by(self.cluster.program(), id.parse().expect("an id"), &variables)
             }
-            "manager" => self.cluster.start_as(name, role, &[], &[("SYMPHONY_MANAGER__LISTEN", listen)]),
+            "manager" => {
+                variables.push(("SYMPHONY_MANAGER__LISTEN", listen));
+                self.cluster.start_as(name, role, &[], &variables)
+            }
             _ => {
                 let mut sites = self.sites.clone();
                 sites.iter_mut().for_each(|site| site["user_agent"] = json!(format!("{name}/{}", self.starts)));
-                let variables = [
+                variables.extend([
                     ("SYMPHONY_SCRAPER__OPERATIONS", listen),
                     ("SYMPHONY_SCRAPER__STATE", name.to_owned()),
                     ("SYMPHONY_SCRAPER__EVERY", self.every.to_owned()),
                     ("SYMPHONY_SCRAPER__SITES", toml::Value::try_from(sites).expect("TOML").to_string()),
-                ];
+                ]);
                 self.cluster.start_as(name, role, &[], &variables)
             }
         };
@@ -131,6 +138,17 @@ impl Fleet {
     /// Stops a process, and expects it to exit successfully.
     pub fn stop(&mut self, name: &str) {
         block_in_place(|| self.processes.remove(name).expect("a process").stop(GRACE));
+    }
+
+    /// Stops all processes, calls `meanwhile`, and starts them again.
+    pub async fn restart(&mut self, meanwhile: impl FnOnce(&mut Self)) {
+        let mut names: Vec<_> = self.processes.keys().cloned().collect();
+        names.sort_by_key(|name| !name.starts_with("scraper"));
+        names.iter().for_each(|name| self.stop(name));
+        block_in_place(|| meanwhile(self));
+        fs::write(self.cluster.folder().join("database.url"), &self.database).expect("a file");
+        names.iter().for_each(|name| self.launch(name));
+        self.ready().await;
     }
 
     /// Deletes the state folder of a scraper that is not running.

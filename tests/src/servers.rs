@@ -1,6 +1,7 @@
 //! Real servers for tests, each on free loopback ports with a folder of its own, stopped when dropped.
 
 pub mod certificates;
+pub mod clock;
 pub mod disk;
 pub mod files;
 pub mod namespaces;

@@ -2,16 +2,12 @@
 //!
 //! The time of scraping decides, because messages arrive out of order. But that time comes from the scraper's clock.
 //! If it lies after the state's arrival at the database, it is certainly wrong, and the arrival counts instead.
+//! The database's clock may have been ahead too. Then the arrival itself lies in the future.
 
-use crate::item::Item;
-
-/// Clocks that differ by less agree, in milliseconds.
-const CLOCK_TOLERANCE_MS: i64 = 5_000;
-
-/// Returns whether a time is certainly wrong, because it lies after the arrival at the database.
-pub fn is_ahead(at_ms: i64, arrived_at_ms: i64) -> bool {
-    at_ms.saturating_sub(arrived_at_ms) > CLOCK_TOLERANCE_MS
-}
+use crate::{
+    clock::{follows_step_back, is_ahead},
+    item::Item,
+};
 
 /// Sorts the states of an item by their times. If one of them is wrong, they stay in the order of their arrival.
 pub(super) fn sort<T>(states: &mut [T], at_ms: impl Fn(&T) -> i64, now_ms: i64) {
@@ -22,7 +18,7 @@ pub(super) fn sort<T>(states: &mut [T], at_ms: impl Fn(&T) -> i64, now_ms: i64) 
 
 /// Returns whether a state at `at_ms` is later than one at `before_ms` that came before it in the same batch.
 pub(super) fn is_later(at_ms: i64, before_ms: i64, now_ms: i64) -> bool {
-    at_ms >= before_ms || (is_ahead(before_ms, now_ms) && is_less_ahead(at_ms, now_ms, before_ms, now_ms))
+    at_ms >= before_ms || follows_step_back(at_ms, before_ms, now_ms)
 }
 
 /// Returns whether a state at `at_ms` is later than the stored one.
@@ -32,6 +28,7 @@ pub(super) fn is_later(at_ms: i64, before_ms: i64, now_ms: i64) -> bool {
 pub(super) fn is_later_than_stored(at_ms: i64, stored: &Item, stored_at_ms: i64, now_ms: i64) -> bool {
     let before_ms = stored.scraped_at_ms;
     at_ms > before_ms
+        || (is_ahead(stored_at_ms, now_ms) && follows_step_back(at_ms, before_ms, now_ms))
         || (is_ahead(before_ms, stored_at_ms)
             && !is_ahead(stored_at_ms, at_ms)
             && is_less_ahead(at_ms, now_ms, before_ms, stored_at_ms))

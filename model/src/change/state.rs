@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{Change, ChangeKind, ChangedValues, order};
 use crate::{
+    clock::follows_step_back,
     item::{Item, Money},
     stock::Stock,
 };
@@ -97,13 +98,11 @@ impl ItemState {
         // Retention deletes old ids, so a message that looks new may have been stored before. It then has the same time
         // and content as its item.
         let is_correction = kind == MessageKind::New && differs && at_ms == *stored_ms;
-        if self.is_confirmed_after(at_ms) || !(is_correction || self.is_before(at_ms, now_ms)) {
+        if self.is_confirmed_after(at_ms, now_ms) || !(is_correction || self.is_before(at_ms, now_ms)) {
             return None;
         }
-        let has_returned = |gone_ms: &mut i64| {
-            at_ms > *gone_ms || order::is_ahead(*gone_ms, now_ms) && !order::is_ahead(at_ms, now_ms)
-        };
-        let gone_at_ms = self.notes.gone_at_ms.take_if(has_returned);
+        let has_returned = !self.is_gone_at(at_ms, now_ms);
+        let gone_at_ms = self.notes.gone_at_ms.take_if(|_| has_returned);
         let is_back = gone_at_ms.is_some();
         let retired = is_back && self.notes.retired_at_ms.take() == gone_at_ms;
         let values = ChangedValues { retired, ..self.compared_with(&item) };
@@ -113,6 +112,8 @@ impl ItemState {
             self.dirty = self.dirty.max(Dirty::Notes);
         } else {
             self.note(&values, at_ms);
+            // A confirmation from the future would refuse states again when the clock comes near it.
+            self.notes.confirmed_at_ms.take_if(|confirmed_ms| *confirmed_ms > at_ms);
             self.revision += i64::from(kind == MessageKind::New);
             (self.item, self.stored_at_ms, self.dirty) = (item, now_ms, Dirty::All);
         }
@@ -151,7 +152,7 @@ impl ItemState {
 
     /// Returns whether the item was last seen before `at_ms`.
     pub(super) fn is_unseen_since(&self, at_ms: i64, now_ms: i64) -> bool {
-        !self.is_confirmed_after(at_ms) && self.is_before(at_ms, now_ms)
+        !self.is_confirmed_after(at_ms, now_ms) && self.is_before(at_ms, now_ms)
     }
 
     /// Drops the notes that an earlier release has made untrue by replacing the item. `latest` is its latest change.
@@ -165,8 +166,22 @@ impl ItemState {
         }
     }
 
-    fn is_confirmed_after(&self, at_ms: i64) -> bool {
-        self.notes.confirmed_at_ms.is_some_and(|confirmed_ms| confirmed_ms > at_ms)
+    /// Returns a time that counts as later than all that is known of the item: `at_ms`, if that does.
+    pub fn time_after(&self, at_ms: i64, now_ms: i64) -> i64 {
+        let is_later = self.is_unseen_since(at_ms, now_ms) || at_ms == self.item.scraped_at_ms;
+        if is_later && !self.is_gone_at(at_ms, now_ms) {
+            return at_ms;
+        }
+        let noted = [self.notes.confirmed_at_ms, self.notes.gone_at_ms];
+        noted.into_iter().flatten().fold(self.item.scraped_at_ms, i64::max).saturating_add(1)
+    }
+
+    fn is_confirmed_after(&self, at_ms: i64, now_ms: i64) -> bool {
+        self.notes.confirmed_at_ms.is_some_and(|confirmed_ms| !order::is_later(at_ms, confirmed_ms, now_ms))
+    }
+
+    fn is_gone_at(&self, at_ms: i64, now_ms: i64) -> bool {
+        self.notes.gone_at_ms.is_some_and(|gone_ms| at_ms <= gone_ms && !follows_step_back(at_ms, gone_ms, now_ms))
     }
 
     fn is_before(&self, at_ms: i64, now_ms: i64) -> bool {

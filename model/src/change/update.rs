@@ -73,6 +73,8 @@ impl<'a> Update<'a> {
             if let Some(fields) = fields {
                 complete(&mut row, fields, &state.item);
             }
+            // The leader has put the lists in order, so no clock may make a row outdated.
+            row.scraped_at_ms = state.time_after(row.scraped_at_ms, self.now_ms);
             let stored = &state.item;
             let is_same = (&stored.url, &stored.title, &stored.fields) == (&row.url, &row.title, &row.fields);
             (!is_same || state.notes.gone_at_ms.is_some()).then_some(row)
@@ -229,6 +231,29 @@ mod tests {
         apply(&mut update, &[(Some("8"), 400), (Some("9"), 300), (Some("10.00"), 200), (Some("11"), 50)]);
         let changes: Vec<_> = update.changes.iter().map(|change| (change.id, change.at_ms)).collect();
         assert_eq!(changes, [(8, 300), (9, 400)]);
+    }
+
+    #[test]
+    fn an_item_follows_a_clock_that_was_ahead_on_scraper_and_database() {
+        let rules = Rules::default();
+        for lead_ms in [7_200_000, 100_000_000_000] {
+            let ahead_ms = NOW_MS + lead_ms;
+            let (mut state, _) = ItemState::new(lamp(Some("10"), ahead_ms), ahead_ms);
+            state.dirty = Dirty::Nothing;
+            state.notes.confirmed_at_ms = Some(ahead_ms + 1);
+            state.notes.gone_at_ms = Some(ahead_ms + 2);
+            let mut update = Update::new(vec![state], &[], &rules, 0, NOW_MS);
+
+            apply(&mut update, &[(Some("11"), ahead_ms - 1), (Some("9"), NOW_MS)]);
+            let changes: Vec<_> = update.changes.iter().map(|change| (change.kind, change.at_ms)).collect();
+            assert_eq!(changes, [(ChangeKind::Back, NOW_MS)]);
+        }
+    }
+
+    #[test]
+    fn a_row_of_a_list_is_never_earlier_than_its_item() {
+        let rules = Rules::default();
+        assert_eq!(stored(&rules, &[]).news(vec![lamp(Some("9"), 50)], None), [lamp(Some("9"), 101)]);
     }
 
     #[test]

@@ -3,10 +3,16 @@
 use serde::Deserialize;
 
 use super::{ListEffect, ListState, PriceList, link::feed_of_path};
-use crate::run::{RunFinding, RunResult};
+use crate::{
+    clock::is_ahead,
+    run::{RunFinding, RunResult},
+};
 
 /// A modification time that is further ahead of the list's arrival is wrong, and must not block all later lists.
 const AHEAD_MAX_MS: i64 = 24 * 3600 * 1000;
+
+/// Longest time between the modification of a file and its arrival, if it was fetched at once.
+const FRESH_AGE_MAX_MS: u64 = 10 * 60_000;
 
 /// Most newer lists that a late list with `changes_only` is compared with.
 const NEWER_LISTS_MAX: usize = 100;
@@ -25,6 +31,8 @@ pub struct ListVersion {
     pub modified_at_ms: i64,
     /// When its file was stored.
     pub arrived_at_ms: i64,
+    /// The same, but later than that of every earlier file, even if the clock was set back.
+    pub arrival_order: i64,
     /// Whether retention has kept its file.
     pub has_file: bool,
     /// Whether it has only the items that have changed, so that no other list replaces it.
@@ -34,14 +42,34 @@ pub struct ListVersion {
 impl ListVersion {
     /// Returns the stored lists of the `feed` that are newer.
     pub fn newer<'a>(&'a self, feed: &'a [Self]) -> impl Iterator<Item = &'a Self> {
-        let is_ahead = |list: &Self| list.modified_at_ms > list.arrived_at_ms.saturating_add(AHEAD_MAX_MS);
-        feed.iter().filter(|other| matches!(other.state, ListState::Storing | ListState::Stored)).filter(move |other| {
-            if is_ahead(self) || is_ahead(other) {
-                other.id > self.id
-            } else {
-                (other.modified_at_ms, other.id) > (self.modified_at_ms, self.id)
-            }
-        })
+        let stored = feed.iter().filter(|other| matches!(other.state, ListState::Storing | ListState::Stored));
+        stored.filter(|other| other.is_newer_than(self))
+    }
+
+    /// Compares two lists of a feed. Their modification times decide, unless a clock was wrong: then their arrival does.
+    pub fn is_newer_than(&self, other: &Self) -> bool {
+        let has_arrived_later = (self.arrival_order, self.id) > (other.arrival_order, other.id);
+        let is_across_step =
+            if has_arrived_later { self.follows_step_back(other) } else { other.follows_step_back(self) };
+        if is_across_step || self.is_far_ahead() || other.is_far_ahead() {
+            has_arrived_later
+        } else {
+            (self.modified_at_ms, self.id) > (other.modified_at_ms, other.id)
+        }
+    }
+
+    /// Returns whether a clock was set back between the arrival of an `earlier` list and the modification of this one.
+    fn follows_step_back(&self, earlier: &Self) -> bool {
+        let age_ms = self.modified_at_ms.abs_diff(self.arrived_at_ms);
+        let step_ms = earlier.modified_at_ms.abs_diff(self.arrived_at_ms);
+        let has_database_stepped = earlier.arrived_at_ms > self.arrived_at_ms;
+        // A server in an eastern time zone is always ahead. Its older files must not pass for corrected ones.
+        let has_server_stepped = is_ahead(earlier.modified_at_ms, self.arrived_at_ms) && age_ms < FRESH_AGE_MAX_MS;
+        (has_database_stepped || has_server_stepped) && age_ms < step_ms / 2
+    }
+
+    fn is_far_ahead(&self) -> bool {
+        self.modified_at_ms > self.arrived_at_ms.saturating_add(AHEAD_MAX_MS)
     }
 
     /// Returns whether a newer list of the `feed` is stored.
@@ -139,7 +167,15 @@ mod tests {
     use super::{ListState::*, *};
 
     fn list(id: i64, state: ListState, modified_at_ms: i64) -> ListVersion {
-        ListVersion { id, state, modified_at_ms, arrived_at_ms: 1_000, has_file: true, changes_only: false }
+        ListVersion {
+            id,
+            state,
+            modified_at_ms,
+            arrived_at_ms: 1_000,
+            arrival_order: 1_000,
+            has_file: true,
+            changes_only: false,
+        }
     }
 
     #[test]
@@ -147,6 +183,24 @@ mod tests {
         let late = list(2, Waiting, 500);
         assert!(late.has_newer(&[list(1, Stored, 600)]) && late.has_newer(&[list(3, Storing, 500)]));
         assert!(!late.has_newer(&[list(3, Stored, 400), list(4, Held, 600), list(1, Stored, 2 * AHEAD_MAX_MS)]));
+    }
+
+    #[test]
+    fn the_list_after_a_step_back_is_the_newer_one_unless_its_file_is_old() {
+        let arrived = |id: i64, modified_hour: i64, arrived_hour: i64| ListVersion {
+            arrived_at_ms: arrived_hour * 3_600_000,
+            arrival_order: -id,
+            ..list(id, Stored, modified_hour * 3_600_000)
+        };
+        for (first, second, is_newer) in [
+            (arrived(2, 2, 2), arrived(1, 0, 0), true),
+            (arrived(2, 9_000, 9_000), arrived(1, -3, 0), true),
+            (arrived(2, 2, 0), arrived(1, 0, 0), true),
+            (arrived(2, 2, 2), arrived(1, -24, 0), false),
+            (arrived(2, 8, 0), arrived(1, 3, 0), false),
+        ] {
+            assert_eq!([second.is_newer_than(&first), !first.is_newer_than(&second)], [is_newer; 2], "{second:?}");
+        }
     }
 
     #[test]

@@ -3,7 +3,7 @@
 use serde::Deserialize;
 
 use super::{RunResult, UnreadItem};
-use crate::change::is_ahead;
+use crate::clock::{follows_step_back, is_ahead, is_far_ahead};
 
 /// Longest wait for the end of a site's first run. Its scraper may never return.
 const FIRST_RUN_MS: i64 = 24 * 3600 * 1000;
@@ -71,8 +71,13 @@ impl SiteRuns {
     /// Returns the state after the start of a run; none if that run or a later one is known.
     pub fn started(before: Option<Self>, started_at_ms: i64, now_ms: i64) -> Option<Self> {
         if let Some(before) = &before {
-            // A start in the future is wrong. It yields to a run that began after it was stored.
-            let was_wrong = before.started_at_ms > now_ms && before.stored_at_ms < started_at_ms;
+            // A start in the future is wrong. It yields to a run that began after it was stored, or after the database's
+            // clock was set back.
+            let was_wrong = if is_ahead(before.stored_at_ms, now_ms) {
+                follows_step_back(started_at_ms, before.started_at_ms, now_ms) || before.stored_at_ms < started_at_ms
+            } else {
+                before.started_at_ms > now_ms && before.stored_at_ms < started_at_ms
+            };
             if before.started_at_ms == started_at_ms || (before.started_at_ms > started_at_ms && !was_wrong) {
                 return None;
             }
@@ -80,6 +85,18 @@ impl SiteRuns {
         let before = before.unwrap_or_default();
         let summary_due_at_ms = before.summary_due_at_ms.or((!before.is_known).then_some(now_ms + FIRST_RUN_MS));
         Some(Self { started_at_ms, stored_at_ms: now_ms, summary_due_at_ms, ..before })
+    }
+
+    /// Returns the start for a run that the leader itself begins now. [`Self::started`] accepts it.
+    pub fn next_start_ms(&self, now_ms: i64) -> i64 {
+        let refused_ms = if !is_far_ahead(self.started_at_ms, now_ms) {
+            self.started_at_ms
+        } else if is_ahead(self.stored_at_ms, now_ms) {
+            i64::MIN
+        } else {
+            self.stored_at_ms
+        };
+        now_ms.max(refused_ms.saturating_add(1))
     }
 
     /// Returns the time after which a run must start to count as the latest.
@@ -143,6 +160,15 @@ mod tests {
         };
         assert!(after(900, 1_900) && after(9_000, 1_900));
         assert!(!after(900, 900) && !after(900, 800) && !after(9_000, 9_000) && !after(9_000, 800));
+    }
+
+    #[test]
+    fn runs_return_to_a_clock_that_was_set_far_back() {
+        for (before_ms, expected_ms) in [(500, 1_000), (60_000, 60_001), (7_200_000, 1_000)] {
+            let before = SiteRuns::started(None, before_ms, before_ms).unwrap();
+            assert_eq!(before.next_start_ms(1_000), expected_ms);
+            assert!(SiteRuns::started(Some(before), expected_ms, 1_000).is_some());
+        }
     }
 
     #[test]

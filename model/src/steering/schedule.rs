@@ -72,6 +72,8 @@ pub struct Schedule {
     /// The sites whose turns have changed since they were stored.
     unsaved: BTreeSet<String>,
     began_at_ms: i64,
+    /// When the wishes were set. A wish with a later time comes from a clock that was ahead.
+    wishes_set_at_ms: i64,
 }
 
 #[derive(Default)]
@@ -98,7 +100,8 @@ impl Schedule {
     }
 
     /// Replaces all wishes.
-    pub fn set_wishes(&mut self, wishes: impl Iterator<Item = Wish>) {
+    pub fn set_wishes(&mut self, wishes: impl Iterator<Item = Wish>, now_ms: i64) {
+        self.wishes_set_at_ms = now_ms;
         let before = std::mem::replace(&mut self.wishes, wishes.map(|wish| (wish.site.id.clone(), wish)).collect());
         for (id, old) in before {
             let has_ended = |new: &Wish| new.version != old.version || (old.is_active && !new.is_active);
@@ -300,6 +303,7 @@ impl Schedule {
     fn due_at_ms(&self, site: &str) -> Option<i64> {
         let (wish, turn) = (self.wishes.get(site).filter(|wish| wish.is_active)?, self.turns.get(site));
         let unserved = Some(wish.wanted_at_ms).filter(|at_ms| turn.and_then(|turn| turn.served_at_ms) != Some(*at_ms));
+        let unserved = unserved.map(|at_ms| at_ms.min(self.wishes_set_at_ms));
         unserved.into_iter().chain(turn.and_then(|turn| turn.due_at_ms)).min()
     }
 

@@ -2,6 +2,7 @@
 
 mod authority;
 mod channels;
+mod clock;
 mod cluster;
 pub(crate) mod comparison;
 mod database_health;

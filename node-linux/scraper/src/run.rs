@@ -243,11 +243,35 @@ impl SiteRunner {
 
     /// Moves the start of the run to after `at_ms`, and after its start so far.
     async fn start_after(&self, at_ms: i64, opened: &mut Opened, reporter: &mut RunReporter<'_>) -> io::Result<()> {
-        let (folder, earliest_ms) = (self.folder.clone(), now_ms().max(at_ms.saturating_add(1)));
+        let folder = self.folder.clone();
+        let now_ms = now_ms().saturating_add(opened.ledger.clock_offset_ms.unwrap_or(0));
+        let earliest_ms = now_ms.max(at_ms.saturating_add(1));
         let advance = move || run_start::advance(&folder, &Ledger::default(), earliest_ms);
         opened.ledger.run_start_ms = task::blocking(advance).await??;
         reporter.restart(opened.ledger.run_start_ms);
         Ok(())
+    }
+
+    /// Starts the run again by the database's clock, if its own times are far from that. Returns whether it has.
+    async fn adopt_database_clock(
+        &self,
+        database_now_ms: i64,
+        ledger: &mut Ledger,
+        reporter: &mut RunReporter<'_>,
+    ) -> io::Result<bool> {
+        let own_now_ms = now_ms();
+        let is_needed = run_start::needs_database_clock(ledger.run_start_ms, own_now_ms, database_now_ms);
+        if !is_needed || ledger.clock_offset_ms.is_some() {
+            return Ok(false);
+        }
+
+        let start_ms = database_now_ms.saturating_add(1);
+        let folder = self.folder.clone();
+        task::blocking(move || run_start::write(&folder, start_ms)).await??;
+        ledger.run_start_ms = start_ms;
+        ledger.clock_offset_ms = Some(database_now_ms.saturating_sub(own_now_ms));
+        reporter.restart(start_ms);
+        Ok(true)
     }
 
     fn publisher<'a>(&'a self, reporter: Option<&'a RunReporter<'a>>) -> Publisher<'a> {

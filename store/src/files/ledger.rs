@@ -11,8 +11,14 @@ use crate::query::value;
 use crate::store::Store;
 use crate::write::Write;
 
+/// `arrival_order` is set only if an earlier file has a later time than `$5`, because the clock was set back.
 const INSERT: &str = "
-    INSERT INTO file_ledger (path, size, modified_at_ms, sha256, stored_at_ms, term) VALUES ($1, $2, $3, $4, $5, $6)
+    INSERT INTO file_ledger (path, size, modified_at_ms, sha256, stored_at_ms, term, arrival_order)
+    VALUES ($1, $2, $3, $4, $5, $6, (
+        SELECT MAX(latest) + 1 FROM (
+            SELECT MAX(COALESCE(arrival_order, stored_at_ms)) AS latest FROM file_ledger
+            UNION ALL SELECT MAX(COALESCE(arrival_order, arrived_at_ms)) FROM price_lists
+        ) AS earlier WHERE latest > $5))
     ON CONFLICT (path, size, modified_at_ms, sha256) DO NOTHING";
 
 const PAGE: &str = "

@@ -21,7 +21,9 @@ const FETCHED: &str = "
     ORDER BY stored_at_ms LIMIT $2";
 
 const INSERT: &str = "
-    INSERT INTO price_lists (feed, modified_at_ms, sha256, path, arrived_at_ms, settings) VALUES ($1, $2, $3, $4, $5, $6)
+    INSERT INTO price_lists (feed, modified_at_ms, sha256, path, arrived_at_ms, settings, arrival_order)
+    VALUES ($1, $2, $3, $4, $5, $6, (
+        SELECT MAX(arrival_order) FROM file_ledger WHERE sha256 = $3 AND path = $4 AND modified_at_ms = $2))
     ON CONFLICT (feed, modified_at_ms, sha256, path) DO NOTHING";
 
 const NEXT: &str = "
@@ -37,10 +39,6 @@ const BY_ID: &str = "
 const OF_FILE: &str = "
     SELECT id, settings, path, sha256, modified_at_ms, state, attempts, started_at_ms, stored_row, effect, report, doubts
     FROM price_lists WHERE sha256 = $1 ORDER BY id DESC LIMIT 10";
-
-const LATEST: &str = "
-    SELECT id, settings, path, sha256, modified_at_ms, state, attempts, started_at_ms, stored_row, effect, report, doubts
-    FROM price_lists WHERE feed = $1 ORDER BY modified_at_ms DESC, id DESC LIMIT 1";
 
 const TROUBLED: &str = "
     SELECT id, settings, path, sha256, modified_at_ms, state, attempts, started_at_ms, stored_row, effect, report, doubts
@@ -96,8 +94,16 @@ impl Store {
     /// Returns the list to work on. One that is begun comes first.
     pub async fn next_price_list(&self) -> Result<Option<NextList>, DatabaseError> {
         let mut session = self.session().await?;
-        let Some(list) = session.run(NEXT, &[]).await?.first::<PriceList>()? else { return Ok(None) };
+        let Some(mut list) = session.run(NEXT, &[]).await?.first::<PriceList>()? else { return Ok(None) };
         let feed = versions::of_feed(&mut session, &list.settings.name).await?;
+
+        // After a step of a clock, the earliest modification time is not that of the oldest list.
+        let waiting = feed.iter().filter(|version| matches!(version.state, ListState::Accepted | ListState::Waiting));
+        let oldest = waiting.reduce(|oldest, version| if oldest.is_newer_than(version) { version } else { oldest });
+        if let Some(oldest) = oldest.filter(|oldest| oldest.id != list.id && list.state != ListState::Storing) {
+            list = session.run(BY_ID, &[&oldest.id]).await?.first()?.unwrap_or(list);
+        }
+
         let own = feed.iter().find(|version| version.id == list.id);
         let is_outdated = own.is_some_and(|own| own.is_outdated(&feed));
         let newer = own.into_iter().flat_map(|own| own.newer(&feed)).map(|other| other.id).collect();
@@ -116,7 +122,12 @@ impl Store {
 
     /// Returns the newest list of a feed.
     pub async fn latest_price_list(&self, feed: &str) -> Result<Option<PriceList>, DatabaseError> {
-        self.read(LATEST, &[&feed]).await?.first()
+        let mut session = self.session().await?;
+        let lists = versions::of_feed(&mut session, feed).await?;
+        match lists.iter().reduce(|newest, list| if list.is_newer_than(newest) { list } else { newest }) {
+            Some(newest) => session.run(BY_ID, &[&newest.id]).await?.first(),
+            None => Ok(None),
+        }
     }
 
     /// Returns the latest lists that need an operator.

@@ -82,7 +82,9 @@ impl Store {
         update::save(&mut write, update).await?;
         if !gone.is_empty() {
             let mut update = update::read(&mut write, value::keys(gone.iter())?, rules).await?;
-            list.effect.gone += update.leave(&list.settings.name, list.started_at_ms);
+            let times = update.states.values().map(|state| state.time_after(list.started_at_ms, now_ms));
+            let gone_at_ms = times.fold(list.started_at_ms, i64::max);
+            list.effect.gone += update.leave(&list.settings.name, gone_at_ms);
             update::save(&mut write, update).await?;
         }
         if let Some(remembered) = end {
@@ -121,11 +123,11 @@ impl Store {
     }
 }
 
-/// Begins a run of the feed. Its time is later than that of the run before, even if the clock was set back.
+/// Begins a run of the feed.
 async fn start(write: &mut Write, list: &mut PriceList) -> Result<(), DatabaseError> {
     history::lock(write).await?;
     let before = runs::read(&mut write.session, &list.settings.name).await?.unwrap_or_default();
-    list.started_at_ms = write.now_ms.max(before.started_at_ms.saturating_add(1));
+    list.started_at_ms = before.next_start_ms(write.now_ms);
     runs::start(write, &list.settings.name, list.started_at_ms).await
 }
 

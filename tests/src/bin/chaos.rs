@@ -13,7 +13,7 @@ use symphony_tests::{
 #[derive(Parser)]
 struct Arguments {
     /// Time for all faults. A full round takes five minutes. With less time, faults strike less often. With more time,
-    /// the round repeats. The faults of the fleet follow once, and take about four minutes.
+    /// the round repeats. The faults of the fleet follow once, and take about eight minutes.
     #[arg(long, default_value_t = 5.0)]
     minutes: f64,
     /// Seed for the timing and the kinds of faults. It does not control how real processes are scheduled.

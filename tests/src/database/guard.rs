@@ -201,6 +201,7 @@ async fn filled(url: &str) -> (Database, AnyConnection) {
     database.keep_site_notes(&leader.token, "other", "hash", "{}").await.unwrap();
     database.store_file(&leader.token, &file("/a", b"content")).await.unwrap();
     database.give_up_file(&leader.token, &state("/b", 1), "too large").await.unwrap();
+    database.save_clock_reading(&leader.token, 1, None).await.unwrap();
     database.keep_letters(&[letter("m", None)]).await.unwrap();
     let mut session = AnyConnection::connect(url).await.unwrap();
     let rows = "INSERT INTO preferences VALUES ('n', '1'); INSERT INTO credentials VALUES ('h', 'token', 'n', 0, NULL); \

@@ -19,10 +19,13 @@ use super::{
     Fleet,
     shop::{Hook, Prices, Shop, words},
 };
-use crate::symphony::{PATIENCE, until};
+use crate::{
+    servers::clock::{FakeClock, HOUR, YEAR},
+    symphony::{PATIENCE, until},
+};
 
 /// The names of the faults.
-pub const FAULTS: [&str; 8] = [
+pub const FAULTS: [&str; 10] = [
     "fleet: scrapers lose their folders",
     "fleet: both managers away",
     "fleet: a manager killed",
@@ -31,6 +34,8 @@ pub const FAULTS: [&str; 8] = [
     "fleet: a scraper frozen",
     "fleet: broker killed",
     "fleet: database killed",
+    "fleet: database restored",
+    "fleet: clocks stepped",
 ];
 
 const SCRAPERS: [&str; 3] = ["scraper-1", "scraper-2", "scraper-3"];
@@ -184,8 +189,70 @@ impl Stage {
                 self.fleet.postgres.crash();
                 self.fleet.postgres.resume();
             }),
+            "database restored" => self.restore().await,
+            "clocks stepped" => self.step_clocks().await,
             other => panic!("no fault is called {other:?}"),
         }
+    }
+
+    /// Returns to a backup while the scrapers keep their folders. The states since the backup are lost, so the truth
+    /// then has one step from the backup to the present.
+    async fn restore(&mut self) {
+        let histories = self.drain().await;
+        let backup = block_in_place(|| self.fleet.postgres.copy_database(&self.fleet.database));
+        let prices: Vec<_> = self.shops.iter().map(|(_, shop)| shop.lock().prices.clone()).collect();
+        let followed = self.followed.clone();
+        let alerts = self.fleet.alerts.lock().unwrap().clone();
+
+        self.truth.lock().unwrap().is_moving = true;
+        self.moves_on(2).await;
+        self.drain().await;
+
+        self.truth.lock().unwrap().histories = histories;
+        for ((name, shop), before) in self.shops.iter().zip(prices) {
+            let present = shop.lock().prices.clone();
+            self.truth.lock().unwrap().note(name, &before, &present);
+        }
+        self.followed = followed;
+        let restore = |fleet: &mut Fleet| {
+            fleet.database = backup;
+            *fleet.alerts.lock().unwrap() = alerts;
+        };
+        self.fleet.restart(restore).await;
+        self.drain().await;
+        self.truth.lock().unwrap().is_moving = true;
+    }
+
+    /// Steps the clocks of all processes, then only that of the database, then only those of the scrapers.
+    async fn step_clocks(&mut self) {
+        let database = FakeClock::start();
+        let scrapers = FakeClock::start();
+        let others = FakeClock::start();
+        let use_clocks = |fleet: &mut Fleet| {
+            let clocks = [("scraper", &scrapers), ("web", &others), ("manager", &others)];
+            fleet.variables = clocks.map(|(role, clock)| (role, clock.variables())).into();
+            fleet.postgres.restart_with(database.variables());
+        };
+        self.fleet.restart(use_clocks).await;
+
+        for (round, clocks) in (0..).zip([&[&database, &scrapers, &others][..], &[&database], &[&scrapers]]) {
+            for seconds in [(4 - round) * HOUR, -(1 + round) * YEAR, (3 - round) * YEAR, 0] {
+                clocks.iter().for_each(|clock| clock.set_error(seconds));
+                self.moves_on(2).await;
+            }
+            // A scraper without a folder knows nothing of the times that are stored.
+            let name = self.busy_scraper();
+            self.fleet.stop(&name);
+            self.fleet.lose_folder(&name);
+            self.fleet.launch(&name);
+            self.moves_on(1).await;
+        }
+
+        let use_real_clock = |fleet: &mut Fleet| {
+            fleet.variables.clear();
+            fleet.postgres.restart_with(Vec::new());
+        };
+        self.fleet.restart(use_real_clock).await;
     }
 
     async fn frozen(&mut self, name: &str) {
@@ -214,7 +281,8 @@ impl Stage {
         until("the shops to move on", moved).await;
     }
 
-    async fn compare(&mut self, fault: &str, begun: Instant) -> FleetFigures {
+    /// Holds the shops still until database, feed and alerts have caught up. Returns the truth.
+    async fn drain(&mut self) -> Histories {
         let truth = {
             let mut truth = self.truth.lock().unwrap();
             truth.is_moving = false;
@@ -230,9 +298,14 @@ impl Stage {
         })
         .await;
         self.followed.0.extend(self.fleet.changes_after(&mut self.followed.1).await);
+        truth
+    }
+
+    async fn compare(&mut self, fault: &str, begun: Instant) -> FleetFigures {
+        let truth = self.drain().await;
         FleetFigures {
             fault: fault.to_owned(),
-            served,
+            served: truth.values().map(Vec::len).sum(),
             history: differences(&truth, &self.fleet.changes_after(&mut None).await),
             feed: differences(&truth, &self.followed.0),
             alerts: differences(&truth, &self.fleet.alerts()),

@@ -37,6 +37,7 @@ pub struct Postgres {
     account: Option<SystemUser>,
     port: u16,
     settings: Vec<String>,
+    variables: Vec<(&'static str, String)>,
     server: Option<(Child, Guard)>,
     databases: AtomicU32,
 }
@@ -150,6 +151,27 @@ impl Postgres {
         self.resume();
     }
 
+    /// Restarts the server with these environment variables.
+    pub fn restart_with(&mut self, variables: Vec<(&'static str, String)>) {
+        self.crash();
+        self.variables = variables;
+        self.resume();
+    }
+
+    /// Restores a dump of a database into a new one, and returns its URL. It needs `pg_dump` and `pg_restore`.
+    #[must_use]
+    pub fn copy_database(&self, url: &str) -> String {
+        let copy = self.create_database();
+        for (program, arguments) in [
+            ("pg_dump", ["--format=custom", "--file=dump", "--dbname", url]),
+            ("pg_restore", ["--exit-on-error", "dump", "--dbname", &copy]),
+        ] {
+            let output = self.command(program).args(arguments).output().expect("the program runs");
+            assert!(output.status.success(), "{program}: {}", String::from_utf8_lossy(&output.stderr));
+        }
+        copy
+    }
+
     /// Stops the server at once, as a crash would; the data stay.
     pub fn crash(&mut self) {
         if let Some((mut server, _guard)) = self.server.take() {
@@ -167,7 +189,10 @@ impl Postgres {
     /// Starts the server again, on the same port.
     pub fn resume(&mut self) {
         let log = fs::File::create(self.folder.path().join("log")).expect("the temporary folder is writable");
-        let mut server = self.command("postgres");
+        // libfaketime makes shared memory for the account that loads it, so the variables come after the change of accounts.
+        let mut server = unprivileged(Path::new("env"));
+        server.current_dir(self.folder.path()).env("LC_ALL", "C");
+        server.args(self.variables.iter().map(|(name, value)| format!("{name}={value}"))).arg(self.path("postgres"));
         server.arg("-D").arg(self.data()).args(["-h", "127.0.0.1", "-p", &self.port.to_string(), "-k"]);
         server.arg(self.folder.path()).args(["-c", "fsync=off", "-c", "max_connections=100"]);
         server.args(self.settings.iter().flat_map(|setting| ["-c", setting]));
@@ -190,7 +215,16 @@ impl Postgres {
             chown(folder.path(), Some(uid), Some(gid)).expect("root may give its folder away");
         }
         let settings = settings.iter().map(|setting| (*setting).to_owned()).collect();
-        Self { folder, programs, account, port: free_port(), settings, server: None, databases: AtomicU32::new(0) }
+        Self {
+            folder,
+            programs,
+            account,
+            port: free_port(),
+            settings,
+            variables: Vec::new(),
+            server: None,
+            databases: AtomicU32::new(0),
+        }
     }
 
     fn initialize(mut self) -> Self {
@@ -218,9 +252,13 @@ impl Postgres {
         self.folder.path().join("data")
     }
 
-    fn command(&self, program: &str) -> Command {
+    fn path(&self, program: &str) -> PathBuf {
         let own = self.programs.as_ref().map(|folder| folder.join(program));
-        let mut command = unprivileged(&own.or_else(|| find_program(program)).unwrap_or_else(|| program.into()));
+        own.or_else(|| find_program(program)).unwrap_or_else(|| program.into())
+    }
+
+    fn command(&self, program: &str) -> Command {
+        let mut command = unprivileged(&self.path(program));
         command.current_dir(self.folder.path()).env("LC_ALL", "C");
         command
     }

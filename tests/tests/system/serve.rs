@@ -1,6 +1,7 @@
 //! `symphony serve`: who gets in, and what becomes of its data. tests/browser/steering.py uses its pages.
 
 mod access;
+mod clock;
 mod data;
 mod mail;
 mod retention;
@@ -23,7 +24,10 @@ const PASSWORD: &str = "a long password";
 const PRODUCTS: usize = 8;
 
 pub(crate) fn trials() -> Vec<Trial> {
-    [access::trials(), data::trials(), mail::trials(), retention::trials()].into_iter().flatten().collect()
+    [access::trials(), clock::trials(), data::trials(), mail::trials(), retention::trials()]
+        .into_iter()
+        .flatten()
+        .collect()
 }
 
 /// A running `symphony serve`.

@@ -31,7 +31,7 @@ impl World {
 
     fn edit(&mut self, edit: impl FnOnce(&mut Vec<Wish>)) {
         edit(&mut self.wishes);
-        self.schedule.set_wishes(self.wishes.iter().cloned());
+        self.schedule.set_wishes(self.wishes.iter().cloned(), self.now_ms);
     }
 
     /// Returns the sites to start, and with a `-` those to stop.
@@ -183,4 +183,10 @@ fn a_large_site_waits_for_a_large_slot_and_holds_up_no_other() {
     assert_eq!(world.poll("1"), "");
     world.wait(HOUR, &["1"]);
     assert_eq!(world.poll("1"), "large1 small");
+}
+
+#[test]
+fn a_run_that_was_asked_for_by_a_clock_that_was_ahead_starts_at_once() {
+    let mut world = World::new(vec![Wish { wanted_at_ms: HOUR.cast_signed(), ..wish("a", "host") }], &["one"]);
+    assert_eq!(world.poll("one"), "a");
 }

@@ -16,6 +16,9 @@ pub(crate) const COOKIE_PREFIX: &str = "symphony_session=";
 /// The start of a revocable cookie's value. It is signed too.
 const REVOCABLE: &str = "r";
 
+/// Most time that a session can have left: twice the longest lifetime, so that it survives a clock that is days behind.
+const TIME_LEFT_MAX_MS: i64 = 60 * 24 * 3_600_000;
+
 /// The session of an operator.
 pub(crate) struct Session<'a> {
     bearer: &'a Bearer,
@@ -43,7 +46,8 @@ impl<'a> Session<'a> {
             let (id, signature) = cookie.trim().strip_prefix(COOKIE_PREFIX)?.split_once('.')?;
             let ends_at_ms = id.strip_prefix(REVOCABLE).unwrap_or(id).parse().ok()?;
             let session = Self { bearer, ends_at_ms, is_revocable: id.starts_with(REVOCABLE) };
-            let is_valid = bearer.verify(&session.claim("session"), signature) && now_ms() < session.ends_at_ms;
+            let is_valid =
+                bearer.verify(&session.claim("session"), signature) && is_current(session.ends_at_ms, now_ms());
             is_valid.then_some(session)
         })
     }
@@ -76,5 +80,21 @@ impl<'a> Session<'a> {
     fn id(&self) -> String {
         let mark = if self.is_revocable { REVOCABLE } else { "" };
         format!("{mark}{}", self.ends_at_ms)
+    }
+}
+
+/// Returns whether a session counts now. One that began while the clock was years ahead must not last for years.
+fn is_current(ends_at_ms: i64, now_ms: i64) -> bool {
+    (1..=TIME_LEFT_MAX_MS).contains(&ends_at_ms.saturating_sub(now_ms))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_session_survives_a_clock_that_is_days_behind_but_not_years() {
+        let counts = |days_left: i64| is_current(days_left * 24 * 3_600_000, 0);
+        assert_eq!([-1, 0, 30, 33, 400].map(counts), [false, false, true, true, false]);
     }
 }

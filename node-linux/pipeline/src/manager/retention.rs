@@ -7,6 +7,7 @@ use std::{
 
 use metrics::counter;
 use symphony_config::RetentionSettings;
+use symphony_model::clock::ClockLog;
 use symphony_protocols::smtp::Mailer;
 use symphony_store::{DatabaseError, Store};
 use tokio::time::sleep;
@@ -34,10 +35,10 @@ pub(super) async fn run(
 ) {
     let work = async {
         loop {
-            match database.retention_start_ms().await {
-                Ok(start_ms) => {
+            match tokio::try_join!(database.retention_start_ms(), database.clock()) {
+                Ok((start_ms, clock)) => {
                     for (limits, since_ms) in retention.periods(start_ms) {
-                        delete(&letters, mailer.as_deref(), &limits, since_ms).await;
+                        delete(&letters, mailer.as_deref(), &limits, since_ms, &clock).await;
                     }
                 }
                 Err(error) => tracing::debug!(%error, "cannot tell which data may be deleted; trying again"),
@@ -76,11 +77,17 @@ async fn end_oldest_entries(database: &Store) -> Result<(), DatabaseError> {
 }
 
 /// Deletes what was written since `since_ms` and is past its limit.
-async fn delete(letters: &LetterStore, mailer: Option<&Mailer>, limits: &RetentionSettings, since_ms: i64) {
-    if let Some(before) = before(limits.dead) {
+async fn delete(
+    letters: &LetterStore,
+    mailer: Option<&Mailer>,
+    limits: &RetentionSettings,
+    since_ms: i64,
+    clock: &ClockLog,
+) {
+    if let Some(before) = expiry(limits.dead, clock) {
         dead_letters(letters, since_ms, before).await;
     }
-    if let (Some(mailer), Some(before)) = (mailer, before(limits.history)) {
+    if let (Some(mailer), Some(before)) = (mailer, expiry(limits.history, clock)) {
         let since = UNIX_EPOCH + Duration::from_millis(u64::try_from(since_ms).unwrap_or(0));
         match mailer.expire_since(since, before, MAIL_FILES_MAX).await {
             Ok(deleted) => counter!("symphony_deleted_total", "kind" => "mail_file").increment(deleted),
@@ -102,7 +109,10 @@ async fn dead_letters(letters: &LetterStore, since_ms: i64, before: SystemTime) 
     }
 }
 
-/// Returns the time before which data are too old; none if they are kept for ever.
-fn before(age: Option<Duration>) -> Option<SystemTime> {
-    SystemTime::now().checked_sub(age?)
+/// Returns the time before which data are too old, by the clocks of both this machine and the database; none if they are
+/// kept for ever.
+fn expiry(age: Option<Duration>, clock: &ClockLog) -> Option<SystemTime> {
+    let by_machine = SystemTime::now().checked_sub(age?)?;
+    let by_database = UNIX_EPOCH + Duration::from_millis(u64::try_from(clock.expiry_ms(age)).unwrap_or(0));
+    Some(by_machine.min(by_database))
 }

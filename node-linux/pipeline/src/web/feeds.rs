@@ -6,7 +6,11 @@ mod late;
 mod missing;
 mod steps;
 
-use std::{collections::HashSet, sync::Arc, time::Duration};
+use std::{
+    collections::HashSet,
+    sync::{Arc, atomic::Ordering},
+    time::Duration,
+};
 
 use symphony_model::records::Token;
 use symphony_store::{DatabaseError, FetchedFile};
@@ -25,6 +29,8 @@ struct Search {
     token: Token,
     feeds: Arc<Feeds>,
     since_ms: i64,
+    /// The steps of the clock so far. After another one, a new file may have a time before `since_ms`.
+    clock_steps: u64,
     /// The files since then that are known.
     seen: HashSet<FetchedFile>,
 }
@@ -57,11 +63,13 @@ pub(super) async fn run(web: WebState) {
 }
 
 async fn find_lists(
-    WebState { database, config, .. }: &WebState,
+    WebState { database, config, clock_steps, .. }: &WebState,
     feeds: &Arc<Feeds>,
     token: &Token,
     search: &mut Option<Search>,
 ) -> Result<(), DatabaseError> {
+    let clock_steps = clock_steps.load(Ordering::Relaxed);
+    search.take_if(|search| search.clock_steps != clock_steps);
     let search = match search {
         Some(search) if search.token == *token && Arc::ptr_eq(&search.feeds, feeds) => search,
         _ => {
@@ -74,6 +82,7 @@ async fn find_lists(
                 token: token.clone(),
                 feeds: Arc::clone(feeds),
                 since_ms: i64::MIN,
+                clock_steps,
                 seen: HashSet::new(),
             })
         }

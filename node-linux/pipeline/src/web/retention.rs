@@ -57,11 +57,11 @@ pub(super) async fn in_steps<S: Future<Output = Result<bool, DatabaseError>>>(
 
 /// Deletes in steps, with pauses of the same length for other writes.
 async fn delete_expired(web: &WebState, token: &Token) -> Result<(), DatabaseError> {
-    let now_ms = web.database.now_ms().await?;
-    check_clock(now_ms)?;
-    if let Some(kept_ms) = web.config.retention.changes.and_then(|kept| i64::try_from(kept.as_millis()).ok()) {
+    let clock = web.database.clock().await?;
+    check_clock(clock.read_at_ms)?;
+    if let Some(age) = web.config.retention.changes {
         in_steps(|| async {
-            let deleted = web.database.delete_changes(token, now_ms - kept_ms).await?;
+            let deleted = web.database.delete_changes(token, clock.expiry_ms(Some(age))).await?;
             counter!("symphony_deleted_total", "kind" => "change").increment(deleted);
             Ok(deleted > 0)
         })

@@ -22,7 +22,7 @@ use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 
 use super::{
-    WebState, cluster, comparison, database_health, definitions, feeds, files, items,
+    WebState, clock, cluster, comparison, database_health, definitions, feeds, files, items,
     openapi::OPENAPI,
     outbox,
     pages::{self, Frames},
@@ -47,6 +47,7 @@ pub async fn serve(
     let watching = [
         task::spawn(database_health::watch(web.clone(), dependency)),
         task::spawn(count_rows(web.clone())),
+        task::spawn(clock::run(web.clone())),
         task::spawn(retention::run(web.clone())),
         task::spawn(retention::summarize(web.clone())),
         task::spawn(definitions::keep_declared(web.clone())),

@@ -1,6 +1,9 @@
 //! The state of the HTTP handlers of a web node.
 
-use std::sync::{Arc, atomic::AtomicBool};
+use std::sync::{
+    Arc,
+    atomic::{AtomicBool, AtomicU64},
+};
 
 use symphony_config::Config;
 use symphony_protocols::http::{Bearer, Health};
@@ -27,6 +30,8 @@ pub struct WebState {
     pub(super) work: Arc<Work>,
     /// Set when scraped items arrive. A price list then takes shorter steps.
     pub(super) has_scraped_items: Arc<AtomicBool>,
+    /// Number of the steps of the database's clock that this node has seen.
+    pub(super) clock_steps: Arc<AtomicU64>,
     /// This node's copy of the general settings.
     pub(super) general: watch::Sender<General>,
     pub(super) passwords: Passwords,
@@ -58,6 +63,7 @@ impl WebState {
             definitions,
             work: Arc::default(),
             has_scraped_items: Arc::default(),
+            clock_steps: Arc::default(),
             general,
             passwords: Passwords::default(),
             is_standalone: false,

@@ -15,7 +15,8 @@ use std::{
 use reqwest::{
     Certificate, Client, ClientBuilder, RequestBuilder, Response, StatusCode,
     header::{
-        ACCEPT, ACCEPT_ENCODING, COOKIE, HeaderMap, HeaderName, IF_MODIFIED_SINCE, IF_NONE_MATCH, LOCATION, RETRY_AFTER,
+        ACCEPT, ACCEPT_ENCODING, COOKIE, DATE, HeaderMap, HeaderName, IF_MODIFIED_SINCE, IF_NONE_MATCH, LOCATION,
+        RETRY_AFTER,
     },
     redirect,
 };
@@ -405,7 +406,9 @@ fn retry_after(headers: &HeaderMap) -> Option<Duration> {
         return Some(Duration::from_secs(seconds));
     }
     let date = httpdate::parse_http_date(value.trim()).ok()?;
-    Some(date.duration_since(SystemTime::now()).unwrap_or_default())
+    // The clocks of the server and of this machine may differ.
+    let sent_at = header(headers, DATE).and_then(|sent| httpdate::parse_http_date(&sent).ok());
+    Some(date.duration_since(sent_at.unwrap_or_else(SystemTime::now)).unwrap_or_default())
 }
 
 #[cfg(test)]

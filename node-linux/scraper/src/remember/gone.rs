@@ -120,6 +120,8 @@ pub(crate) fn mark(sorted: &mut Sorted, plan: &SitePlan, absent: &Absent, comple
     let Sorted { ledger, seen, findings, .. } = sorted;
     let mut unconfirmed = 0;
     for (id, published) in &mut ledger.published {
+        // A time from a clock that was ahead would pass for that of the latest run.
+        published.seen_at_ms = published.seen_at_ms.min(now_ms - 1);
         if seen.values(*id).is_some() {
             (published.seen_at_ms, published.gone) = (now_ms, false);
         } else if !published.gone {

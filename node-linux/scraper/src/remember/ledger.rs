@@ -6,7 +6,7 @@ use std::{
 };
 
 use serde::{Deserialize, Serialize};
-use symphony_model::item::Item;
+use symphony_model::{clock::is_far_ahead, item::Item};
 
 use super::foreign::ForeignLines;
 use crate::{
@@ -31,6 +31,8 @@ pub(crate) struct Ledger {
     pub(crate) forgot_at_ms: Option<i64>,
     /// When the current run started, in milliseconds since the Unix epoch. It is not in the journal.
     pub(crate) run_start_ms: i64,
+    /// How far the database's clock is ahead of this machine's, if the run goes by the former.
+    pub(crate) clock_offset_ms: Option<i64>,
     /// The lines that are not understood, or only in part.
     pub(crate) foreign: ForeignLines,
     /// The items of those lines. They are never forgotten, because such a line would bring an old state back.
@@ -128,12 +130,13 @@ impl Ledger {
     ///
     /// The message id depends on the item, its content and the previous message. A retry has the same id, while a price
     /// that rises and falls back gives three messages. So does an item that returns after it was forgotten. The time is
-    /// always later than that of the previous message, even if the clock was set back, because the database keeps the
+    /// later than that of the previous message, unless that is far ahead of the database's clock, because the database keeps the
     /// latest state. For the same reason, an item that may have been gone is later than the start of every run.
     pub(crate) fn record(&mut self, id: Hash128, mut item: Item, trail: Trail, may_move: bool) -> News {
         let content = Hash128::of_content(&item);
         let before = self.published.get(&id);
-        if before.is_none_or(|before| before.gone) {
+        item.scraped_at_ms = item.scraped_at_ms.saturating_add(self.clock_offset_ms.unwrap_or(0));
+        if self.clock_offset_ms.is_some() || before.is_none_or(|before| before.gone) {
             item.scraped_at_ms = item.scraped_at_ms.max(self.run_start_ms.saturating_add(1));
         }
         if let Some(before) = before {
@@ -142,7 +145,9 @@ impl Ledger {
                 self.insert(id, Published { content, trail: Some(trail), ..before.clone() });
                 return News::Unchanged;
             }
-            item.scraped_at_ms = item.scraped_at_ms.max(before.scraped_at_ms.saturating_add(1));
+            if self.clock_offset_ms.is_none() || !is_far_ahead(before.scraped_at_ms, item.scraped_at_ms) {
+                item.scraped_at_ms = item.scraped_at_ms.max(before.scraped_at_ms.saturating_add(1));
+            }
         }
         let predecessor = before.map(|before| before.message_id.to_string());
         let predecessor = predecessor.or_else(|| self.forgot_at_ms.map(|at| at.to_string()));

@@ -129,7 +129,10 @@ impl Baseline<'_> {
             match self.comparison.leader.ask(&request, ANSWER_TIMEOUT).await {
                 Ok(WorkAnswer::Baseline(page)) => {
                     queue_time.send_replace(waited);
-                    return Ok(page);
+                    if !self.runner.adopt_database_clock(page.now_ms, &mut opened.ledger, reporter).await? {
+                        return Ok(page);
+                    }
+                    published_at = None;
                 }
                 Ok(WorkAnswer::StartAfter(at_ms)) => {
                     self.runner.start_after(at_ms, opened, reporter).await?;

@@ -10,10 +10,7 @@ use symphony_model::{
     api::{DeadLetterInfo, DeadList},
     item::Item,
 };
-use symphony_protocols::{
-    broker::{Broker, BrokerError, DeadLetter, Delivery, Depth, Message, server::QueueServer},
-    unix_time::now_ms,
-};
+use symphony_protocols::broker::{Broker, BrokerError, DeadLetter, Delivery, Depth, Message, server::QueueServer};
 use symphony_store::{DatabaseError, LetterFilter, NewLetter, Store, StoredLetter};
 use thiserror::Error;
 use tokio::{
@@ -73,9 +70,13 @@ impl LetterStore {
     /// blocks while it is short of memory or disk.
     pub(in crate::manager) async fn reject(&self, delivery: Delivery, reason: &str) -> Result<(), BrokerError> {
         if let Some(server) = self.broker.server() {
-            let (message, rejected_at_ms) = (delivery.message.clone(), Some(now_ms()));
-            let letter = DeadLetter { message, reason: reason.to_owned(), rejected_at_ms };
-            if let Ok(Ok(())) = timeout(KEEP_TIMEOUT, self.keep(&[letter])).await {
+            let message = delivery.message.clone();
+            let keep = async {
+                // Retention goes by the database's clock.
+                let rejected_at_ms = Some(self.database.now_ms().await?);
+                self.keep(&[DeadLetter { message, reason: reason.to_owned(), rejected_at_ms }]).await
+            };
+            if let Ok(Ok(())) = timeout(KEEP_TIMEOUT, keep).await {
                 return server.ack_dead(delivery).await;
             }
         }

@@ -12,7 +12,10 @@ use std::{
 
 use metrics::counter;
 use symphony_config::RetentionSettings;
-use symphony_model::records::{FileState, LedgerEntry, Retention, StoredFile, Token};
+use symphony_model::{
+    clock::ClockLog,
+    records::{FileState, LedgerEntry, Retention, StoredFile, Token},
+};
 use symphony_protocols::{
     backoff::Backoff,
     ftp::{FtpClient, FtpError, RemoteFile},
@@ -60,7 +63,7 @@ enum Uploader {
 /// The database and its times during one run.
 struct Records<'a> {
     database: &'a Store,
-    now_ms: i64,
+    clock: &'a ClockLog,
     /// The start of retention, if any data are older.
     start_ms: Option<i64>,
 }
@@ -91,8 +94,9 @@ impl Cleanup {
             return Ok(Vec::new());
         }
         self.next_at = begun + EVERY;
-        let (now_ms, start_ms) = (database.now_ms().await?, database.retention_start_ms().await?);
-        let records = Records { database, now_ms, start_ms };
+        let clock = &database.clock().await?;
+        let start_ms = database.retention_start_ms().await?;
+        let records = Records { database, clock, start_ms };
         let by_path: HashMap<&str, &RemoteFile> = scan.files.iter().map(|file| (file.path.as_str(), file)).collect();
 
         let page = database.ledger(self.after.as_ref(), PAGE).await?;
@@ -101,7 +105,7 @@ impl Cleanup {
         let (mut gone, mut changed) = (Vec::new(), Vec::new());
         for entry in page.into_iter().take_while(|_| begun.elapsed() < ROUND_TIME) {
             let Some(listed) = find(&by_path, &entry.file) else {
-                gone.extend(is_older(entry.stored_at_ms, now_ms, Some(LISTED_WITHIN)).then_some(entry.file));
+                gone.extend(is_older(entry.stored_at_ms, clock, Some(LISTED_WITHIN)).then_some(entry.file));
                 continue;
             };
             let Some((uploader, copy)) = self.expired(&entry, scan.relative(&listed.path), &records).await? else {
@@ -129,8 +133,7 @@ impl Cleanup {
         // A dead file is the only copy of its content. Its entry stays while it is on the server.
         for dead in database.dead_files(DEAD_READ_MAX).await?.0 {
             let age = self.retention.at(dead.given_up_at_ms.min(dead.file.modified_at_ms), start_ms).dead;
-            if !is_skipped(&dead) && is_older(dead.given_up_at_ms, now_ms, age) && find(&by_path, &dead.file).is_none()
-            {
+            if !is_skipped(&dead) && is_older(dead.given_up_at_ms, clock, age) && find(&by_path, &dead.file).is_none() {
                 database.retry_files(token, Some(&dead.file.path)).await?;
             }
         }
@@ -142,13 +145,13 @@ impl Cleanup {
         &mut self,
         LedgerEntry { file, stored_at_ms }: &LedgerEntry,
         path: &str,
-        Records { database, now_ms, start_ms }: &Records<'_>,
+        Records { database, clock, start_ms }: &Records<'_>,
     ) -> Result<Option<(Uploader, StoredFile)>, DatabaseError> {
         // A file may have waited on the server during the upgrade.
         let report_age = self.retention.at(file.modified_at_ms.min(*stored_at_ms), *start_ms).ftp;
         let is_due = |uploader| match uploader {
-            Uploader::Scraper => report::has_name(path) && is_older(*stored_at_ms, *now_ms, report_age),
-            Uploader::Other => is_older(*stored_at_ms, *now_ms, self.retention.ftp_foreign),
+            Uploader::Scraper => report::has_name(path) && is_older(*stored_at_ms, clock, report_age),
+            Uploader::Other => is_older(*stored_at_ms, clock, self.retention.ftp_foreign),
         };
         let (is_report_due, is_other_due) = (is_due(Uploader::Scraper), is_due(Uploader::Other));
         if !(is_report_due || is_other_due) || self.refused_until.is_some_and(|until| Instant::now() < until) {
@@ -253,7 +256,6 @@ fn find<'a>(by_path: &HashMap<&str, &'a RemoteFile>, file: &FileState) -> Option
 }
 
 /// Returns whether a time is older than a limit, if there is one.
-fn is_older(at_ms: i64, now_ms: i64, age: Option<Duration>) -> bool {
-    let age = age.and_then(|age| i64::try_from(age.as_millis()).ok());
-    age.is_some_and(|age_ms| at_ms < now_ms.saturating_sub(age_ms))
+fn is_older(at_ms: i64, clock: &ClockLog, age: Option<Duration>) -> bool {
+    at_ms < clock.expiry_ms(age)
 }

@@ -118,6 +118,13 @@ impl Work {
         self.loaded.lock().await.take();
     }
 
+    /// Drops the schedule, and lets nobody load it until `change` has changed the stored turns.
+    pub(in crate::web) async fn reload_after<T>(&self, change: impl Future<Output = T>) -> T {
+        let mut loaded = self.loaded.lock().await;
+        loaded.take();
+        change.await
+    }
+
     /// Returns the schedule with the current wishes. `is_asked` says that a scraper asks.
     async fn load(
         &self,
@@ -152,7 +159,7 @@ impl Loaded {
 
     fn follow(&mut self, defined: Arc<Defined>) {
         if !self.defined.as_ref().is_some_and(|known| Arc::ptr_eq(known, &defined)) {
-            self.schedule.set_wishes(defined.sites().map(wish));
+            self.schedule.set_wishes(defined.sites().map(wish), self.now_ms());
             self.sources = defined.sites().flat_map(|site| &site.declared_by).map(|(id, _)| id.clone()).collect();
             self.defined = Some(defined);
         }

@@ -1,0 +1,92 @@
+//! The log of the database's clock, and the deadlines that follow its steps.
+
+use std::time::Duration;
+
+use symphony_model::{
+    clock::{ClockLog, ClockStep},
+    records::Token,
+};
+use symphony_protocols::sql::DatabaseError;
+
+use crate::changes::history;
+use crate::query::value;
+use crate::store::Store;
+use crate::write::Write;
+
+/// Time after the leader's latest reading for which the clock is trusted. It may have stepped since.
+const TRUSTED_FOR: Duration = Duration::from_secs(60);
+
+const SELECT: &str = "SELECT read_at_ms, steps FROM clock";
+
+const SAVE: &str = "
+    INSERT INTO clock (id, read_at_ms, steps) VALUES (1, $1, $2)
+    ON CONFLICT (id) DO UPDATE SET read_at_ms = $1, steps = $2";
+
+/// These follow a step back by `-$2` milliseconds to the time `$1`. A deadline that was set between the step and its
+/// discovery comes early, which loses nothing.
+const MOVE_DEADLINES: [&str; 8] = [
+    "UPDATE turns SET due_at_ms = due_at_ms + $2 WHERE due_at_ms > $1",
+    "UPDATE turns SET rest_until_ms = rest_until_ms + $2 WHERE rest_until_ms > $1",
+    "UPDATE list_links SET due_at_ms = due_at_ms + $2 WHERE due_at_ms > $1",
+    "UPDATE sites SET digest_due_at_ms = digest_due_at_ms + $2 WHERE digest_due_at_ms > $1",
+    "UPDATE alerts SET due_at_ms = due_at_ms + $2 WHERE due_at_ms > $1",
+    "UPDATE mails SET due_at_ms = due_at_ms + $2 WHERE state = 'waiting' AND due_at_ms > $1",
+    "UPDATE mails SET paused_until_ms = paused_until_ms + $2 WHERE paused_until_ms > $1",
+    // A claim that ends early sends its mail twice. So one that may be new stays: none lasts over five minutes.
+    "UPDATE mails SET claimed_until_ms = claimed_until_ms + $2 WHERE state = 'waiting' AND claimed_until_ms > $1 + 360000",
+];
+
+/// `serve` prints its link for the password at the start, often just before the network sets the clock.
+const MOVE_INVITATIONS: &str = "
+    UPDATE credentials SET created_at_ms = created_at_ms + $2, ends_at_ms = ends_at_ms + $2
+    WHERE kind = 'invitation' AND ABS(created_at_ms + $2 - $1) < ABS(created_at_ms - $1)";
+
+impl Store {
+    /// Returns the present time and the steps before it, by which the age of a row is told.
+    pub async fn clock(&self) -> Result<ClockLog, DatabaseError> {
+        let unsaved_ms = *self.clock_read_at_ms.borrow();
+        let saved: Option<ClockLog> = self.read(SELECT, &[]).await?.first()?;
+        let now_ms = self.now_ms().await?;
+
+        let earlier_ms = unsaved_ms.or(saved.as_ref().map(|log| log.read_at_ms)).unwrap_or(now_ms);
+        let mut log = saved.unwrap_or_default();
+        log.advance(now_ms, ClockStep::between(earlier_ms, now_ms, Duration::ZERO..=TRUSTED_FOR));
+        Ok(log)
+    }
+
+    /// Returns the time that the clock showed under the previous leader. Earlier releases tell it only by their runs.
+    pub async fn saved_clock_reading(&self) -> Result<Option<i64>, DatabaseError> {
+        let select = "SELECT COALESCE((SELECT read_at_ms FROM clock), (SELECT MAX(stored_at_ms) FROM sites))";
+        self.read(select, &[]).await?.value()
+    }
+
+    /// Notes a reading of the clock. If it follows a step back, every stored deadline moves with the clock.
+    ///
+    /// After a step forward, work is due early: the step may have made up for a time in which the machine was off.
+    pub async fn save_clock_reading(
+        &self,
+        token: &Token,
+        now_ms: i64,
+        step: Option<ClockStep>,
+    ) -> Result<(), DatabaseError> {
+        if step.is_some() || !self.is_at_rest() {
+            let session = if step.is_some() { self.transaction().await? } else { self.quiet_transaction().await? };
+            let mut write = Write::begin(session, token).await?;
+            if let Some(step) = step.filter(|step| step.size_ms() < 0) {
+                history::lock(&mut write).await?;
+                for statement in MOVE_DEADLINES {
+                    write.session.run(statement, &[&now_ms, &step.size_ms()]).await?;
+                }
+            }
+            if let Some(step) = step {
+                write.session.run(MOVE_INVITATIONS, &[&now_ms, &step.size_ms()]).await?;
+            }
+
+            let mut log: ClockLog = write.session.run(SELECT, &[]).await?.first()?.unwrap_or_default();
+            log.advance(now_ms, step);
+            write.finish(SAVE, &[&now_ms, &value::json(&log.steps)?]).await?;
+        }
+        self.clock_read_at_ms.send_replace(self.written_at.is_some().then_some(now_ms));
+        Ok(())
+    }
+}
