@@ -66,6 +66,7 @@ const FILES: &[Files] = &[
     files!("0027_access"),
     files!("0028_products"),
     files!("0029_prices"),
+    files!("0030_replica_identity"),
 ];
 
 /// Returns the migrations of SQLite or of PostgreSQL.

@@ -1,0 +1,2 @@
+-- Only PostgreSQL has replica identities. This keeps the versions of both schemas equal.
+SELECT 1;
