@@ -1,11 +1,12 @@
 //! The HTTP server of a role: its socket, and its health while the role starts.
 
-use std::{io, net::SocketAddr};
+use std::{io, net::SocketAddr, time::Duration};
 
+use axum::http::Uri;
 use symphony_config::Config;
 use symphony_protocols::{
     dual_stack,
-    http::{Health, Listener, operations, serve},
+    http::{Health, Listener, Problem, operations, serve},
     task,
     tls::Tls,
 };
@@ -13,6 +14,9 @@ use tokio::{net::TcpListener, task::JoinHandle};
 use tokio_util::sync::CancellationToken;
 
 use crate::{ServiceError, systemd};
+
+/// Time after which a client may ask a waiting role again.
+const RETRY_AFTER: Duration = Duration::from_secs(1);
 
 /// Loads the certificates and listens: for HTTPS if this process has a certificate, and for HTTP otherwise. Tells
 /// systemd when the server answers, and warns before a certificate expires.
@@ -51,7 +55,8 @@ pub fn with_hosts(listener: Listener, config: &Config) -> Listener {
     listener.with_hosts(config.hosts()).with_token(config.api.bearer().ok())
 }
 
-/// Serves health and metrics until `work` is done, and returns its result. Returns none if `shutdown` came first.
+/// Serves health and metrics until `work` is done, and returns its result. Other requests get 503. Returns none if
+/// `shutdown` came first.
 pub async fn serve_meanwhile<T>(
     work: impl Future<Output = T>,
     health: &Health,
@@ -71,7 +76,7 @@ pub async fn serve_routes_meanwhile<T>(
     // Both listeners share a socket, so no connection is refused when the role's own server takes over.
     let (listener, preliminary) = listener.split().map_err(ServiceError::system("share a socket"))?;
     let done = CancellationToken::new();
-    let server = task::spawn(serve(preliminary, routes, done.clone()));
+    let server = task::spawn(serve(preliminary, routes.fallback(answer_while_waiting), done.clone()));
     let result = shutdown.run_until_cancelled(work).await;
     done.cancel();
     finish(server).await?;
@@ -90,4 +95,13 @@ pub fn serve_operations(
 /// Waits until a server has stopped.
 pub async fn finish(server: JoinHandle<io::Result<()>>) -> Result<(), ServiceError> {
     server.await.map_err(ServiceError::Part)?.map_err(ServiceError::system("serve HTTP"))
+}
+
+async fn answer_while_waiting(uri: Uri) -> Problem {
+    const DETAIL: &str = "this process is still starting; /readyz says what it waits for";
+    // Released nodes that join a cluster know a starting member by 404 on these routes.
+    if uri.path() == "/v1/members" || uri.path().starts_with("/v1/members/") {
+        return Problem::not_found(DETAIL);
+    }
+    Problem::unavailable(DETAIL, RETRY_AFTER)
 }
