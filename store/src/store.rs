@@ -95,6 +95,17 @@ impl Store {
         self.database.why_unwritable().await
     }
 
+    /// See [`Database::damage`].
+    #[must_use]
+    pub fn damage(&self) -> Option<String> {
+        self.database.damage()
+    }
+
+    /// See [`Database::search_for_damage`].
+    pub async fn search_for_damage(&self) -> Result<(), DatabaseError> {
+        self.database.search_for_damage().await
+    }
+
     /// Locks a name, so that one process at a time does some work. See [`Database::try_lock`].
     pub async fn try_lock(&self, name: &'static str) -> Result<Option<Lock>, DatabaseError> {
         self.database.try_lock(name).await

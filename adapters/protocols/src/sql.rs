@@ -3,6 +3,7 @@
 pub mod check;
 mod connection;
 mod connector;
+mod damage;
 mod error;
 mod lock;
 mod obstacle;
@@ -17,7 +18,6 @@ use std::{
     sync::{Arc, atomic::AtomicBool},
 };
 
-use self::pool::Pool;
 pub use self::{
     connection::{Answer, Connection},
     connector::Connector,
@@ -28,6 +28,7 @@ pub use self::{
     session::Session,
     sqlite::SqliteFile,
 };
+use self::{damage::Damage, pool::Pool};
 
 /// A pool of connections to one database. Cheap to clone.
 #[derive(Clone)]
@@ -37,6 +38,7 @@ pub struct Database {
     write_turn: Arc<tokio::sync::Mutex<()>>,
     /// Whether commits waited for a standby at the latest health check.
     commits_wait: Arc<AtomicBool>,
+    damage: Arc<Damage>,
 }
 
 impl Database {
@@ -56,7 +58,13 @@ impl Database {
             }
         }
         let (connection, _) = Box::pin(connector.connect()).await?;
-        Ok((Self { pool: Pool::new(connector), write_turn: Arc::default(), commits_wait: Arc::default() }, connection))
+        let database = Self {
+            pool: Pool::new(connector),
+            write_turn: Arc::default(),
+            commits_wait: Arc::default(),
+            damage: Arc::default(),
+        };
+        Ok((database, connection))
     }
 
     /// Returns where the database is.

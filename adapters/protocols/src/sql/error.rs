@@ -4,8 +4,12 @@ use sqlx::{migrate::MigrateError, postgres::PgDatabaseError, sqlite::SqliteError
 use symphony_model::records::Leader;
 use thiserror::Error;
 
-use super::obstacle::Obstacle;
+use super::{damage, obstacle::Obstacle};
 use crate::tls::Refusal;
+
+/// SQLite's result codes for a damaged page, and for a damaged header.
+const CORRUPT: u32 = 11;
+const NOTADB: u32 = 26;
 
 /// An error of the database.
 #[derive(Debug, Error)]
@@ -15,7 +19,10 @@ pub enum DatabaseError {
     #[error("the leader has been replaced{}", successor(.0.as_ref()))]
     Fenced(Option<Leader>),
     /// The database belongs to another cluster.
-    #[error("the database belongs to the cluster {0:?}, which has another name or began with other members")]
+    #[error(
+        "the database belongs to the cluster {0:?}, which has another name or began with other members; \
+         to hand it over, stop that cluster for good and run `UPDATE fence SET cluster = NULL`"
+    )]
     Foreign(String),
     /// The database does not answer, is busy or full. Try again.
     #[error("the database is unavailable: {0}")]
@@ -70,6 +77,7 @@ fn on_open(error: &sqlx::Error) -> Obstacle {
         }
         Some("3D000") => Some("create the database, or correct its name in database.url"),
         Some("42501") => Some("grant this account that right"),
+        None if is_damage(error) => Some(damage::REMEDY),
         _ => None,
     };
     let is_temporary = matches!(cause(error), Cause::Temporary);
@@ -79,6 +87,18 @@ fn on_open(error: &sqlx::Error) -> Obstacle {
 /// Returns the code of an error of PostgreSQL.
 pub fn sqlstate(error: &sqlx::Error) -> Option<&str> {
     Some(error.as_database_error()?.try_downcast_ref::<PgDatabaseError>()?.code())
+}
+
+/// Returns whether the database reports that its own files are damaged.
+pub(super) fn is_damage(error: &sqlx::Error) -> bool {
+    let primary_code = error.as_database_error().and_then(sqlite_code).map(|code| code & 0xff);
+    // PostgreSQL's `data_corrupted` and `index_corrupted`.
+    matches!(sqlstate(error), Some("XX001" | "XX002")) || matches!(primary_code, Some(CORRUPT | NOTADB))
+}
+
+/// Returns the extended result code of an error of SQLite.
+fn sqlite_code(error: &(dyn sqlx::error::DatabaseError + 'static)) -> Option<u32> {
+    error.try_downcast_ref::<SqliteError>().and(error.code())?.parse().ok()
 }
 
 /// Returns the message. For a refused certificate, it says what to do.
@@ -102,10 +122,8 @@ fn cause(error: &sqlx::Error) -> Cause {
         sqlx::Error::Database(error) => {
             if let Some(error) = error.try_downcast_ref::<PgDatabaseError>() {
                 postgres(error.code())
-            } else if let Some(error) = error.try_downcast_ref::<SqliteError>() {
-                sqlite(sqlx::error::DatabaseError::code(error).and_then(|code| code.parse().ok()))
             } else {
-                Cause::Temporary
+                sqlite(sqlite_code(error.as_ref()))
             }
         }
         _ => Cause::Temporary,
@@ -130,12 +148,10 @@ fn sqlite(code: Option<u32>) -> Cause {
     const ERROR: u32 = 1;
     const PERM: u32 = 3;
     const READONLY: u32 = 8;
-    const CORRUPT: u32 = 11;
     const CANTOPEN: u32 = 14;
     const TOOBIG: u32 = 18;
     const CONSTRAINT: u32 = 19;
     const MISMATCH: u32 = 20;
-    const NOTADB: u32 = 26;
     if code == Some(CONSTRAINT_TRIGGER) {
         return Cause::Temporary;
     }

@@ -9,7 +9,7 @@ use futures_util::future::BoxFuture;
 use sqlx::{Any, any::AnyArguments, query::Query};
 use tokio::{sync::OwnedMutexGuard, time::timeout};
 
-use super::{Database, DatabaseError, connection::Answer, pool::Pooled};
+use super::{Database, DatabaseError, connection::Answer, damage::Damage, pool::Pooled};
 
 /// Longest wait for an answer. PostgreSQL's own `statement_timeout` is shorter, so this one means that the network has
 /// failed.
@@ -22,6 +22,7 @@ const TURN_TIMEOUT: Duration = Duration::from_secs(5);
 /// The database then rolls the transaction back.
 pub struct Session {
     connection: Pooled,
+    damage: Arc<Damage>,
     in_flight: bool,
     in_transaction: bool,
     closes_on_drop: bool,
@@ -34,6 +35,7 @@ impl Database {
         Box::pin(async {
             Ok(Session {
                 connection: self.pool.acquire().await?,
+                damage: Arc::clone(&self.damage),
                 in_flight: false,
                 in_transaction: false,
                 closes_on_drop: false,
@@ -79,7 +81,7 @@ impl Session {
     ) -> BoxFuture<'a, Result<Answer, DatabaseError>> {
         Box::pin(async {
             self.in_flight = true;
-            let answer = answer(self.connection.connection()?.query(query)).await?;
+            let answer = answer(self.connection.connection()?.query(query), &self.damage).await?;
             self.in_flight = false;
             Ok(answer)
         })
@@ -88,7 +90,7 @@ impl Session {
     fn raw(&mut self, statement: &'static str) -> BoxFuture<'_, Result<(), DatabaseError>> {
         Box::pin(async move {
             self.in_flight = true;
-            answer(self.connection.connection()?.script(statement)).await?;
+            answer(self.connection.connection()?.script(statement), &self.damage).await?;
             self.in_flight = false;
             Ok(())
         })
@@ -103,9 +105,9 @@ impl Drop for Session {
     }
 }
 
-async fn answer<T>(query: impl Future<Output = sqlx::Result<T>>) -> Result<T, DatabaseError> {
+async fn answer<T>(query: impl Future<Output = sqlx::Result<T>>, damage: &Damage) -> Result<T, DatabaseError> {
     match timeout(ANSWER_TIMEOUT, query).await {
-        Ok(result) => Ok(result?),
+        Ok(result) => Ok(result.inspect_err(|error| damage.note_error(error))?),
         Err(_) => Err(DatabaseError::Unavailable(format!("no answer within {ANSWER_TIMEOUT:?}"))),
     }
 }

@@ -74,6 +74,15 @@ impl SqliteFile {
         }
     }
 
+    /// Returns a connection that changes nothing, and needs no right to write.
+    ///
+    /// SQLite would create a log even for a reader. A file without one is not in use, and is read without locks instead.
+    /// Set `has_log` accordingly, and check afterwards that a file without a log has not changed.
+    pub async fn connect_read_only(&self, has_log: bool) -> Result<Connection, Obstacle> {
+        let connection = self.options().read_only(true).immutable(!has_log).connect().await;
+        Ok(Connection::new(connection.map_err(|error| Obstacle::from(error).at(self.path.display()))?))
+    }
+
     pub(super) fn options(&self) -> SqliteConnectOptions {
         SqliteConnectOptions::new().filename(&self.path)
     }

@@ -9,8 +9,11 @@ const PING_TIMEOUT: Duration = Duration::from_secs(3);
 
 impl Database {
     /// Returns why the database answers but cannot store anything: it is read-only, or commits wait for a standby.
-    /// Writes nothing.
+    /// Writes nothing. Known [damage](Database::damage) is an error.
     pub async fn why_unwritable(&self) -> Result<Option<String>, DatabaseError> {
+        if let Some(damage) = self.damage() {
+            return Err(DatabaseError::Unavailable(damage));
+        }
         match tokio::time::timeout(PING_TIMEOUT, self.inspect()).await {
             Ok(obstacle) => Ok(obstacle?.map(|obstacle| obstacle.to_string())),
             Err(_) => Err(DatabaseError::Unavailable(format!("no answer within {PING_TIMEOUT:?}"))),

@@ -20,6 +20,24 @@ const PULSE_TIMEOUT: Duration = Duration::from_secs(4);
 
 /// Checks the database, until dropped.
 pub(super) async fn watch(web: WebState, dependency: Dependency) {
+    tokio::join!(check_regularly(&web, &dependency), search_for_damage(&web, &dependency));
+}
+
+/// Reads the whole database of `serve` once, so that damage shows while there is still a good backup.
+async fn search_for_damage(web: &WebState, dependency: &Dependency) {
+    if !web.is_standalone {
+        return;
+    }
+    if let Err(error) = web.database.search_for_damage().await {
+        tracing::warn!(%error, "cannot check the database for damage");
+    }
+    if let Some(damage) = web.database.damage() {
+        tracing::error!("{damage}");
+        dependency.down(damage);
+    }
+}
+
+async fn check_regularly(web: &WebState, dependency: &Dependency) {
     let mut ticks = every(CHECK_EVERY);
     let mut pulse = Pulse::default();
     loop {

@@ -57,8 +57,9 @@ impl Frames {
         let stored = timeout(PROBLEMS_WAIT_MAX, Box::pin(self.web.database.problem_count(PROBLEMS_MAX + 1)));
         let in_queue = async { timeout(PROBLEMS_WAIT_MAX, self.own_queue.as_ref()?.depth()).await.ok()?.ok() };
         let (stored, in_queue) = tokio::join!(stored, in_queue);
+        let damaged = u64::from(self.web.database.damage().is_some());
         Frame {
-            problems: stored.map_or(0, Result::unwrap_or_default) + in_queue.map_or(0, |depth| depth.dead),
+            problems: damaged + stored.map_or(0, Result::unwrap_or_default) + in_queue.map_or(0, |depth| depth.dead),
             section: Some(section),
             leadership: Some(self.web.leadership.current()).filter(|_| !self.web.is_standalone),
         }

@@ -1,4 +1,4 @@
-//! The page `/app/problems`: dead letters, mails and files.
+//! The page `/app/problems`: damage of the database, and dead letters, mails and files.
 //!
 //! Everybody sees their numbers. The entries need a login, as they need the token in the API: a reason can quote a
 //! message or a mail address.
@@ -147,6 +147,9 @@ async fn render(console: &Console, headers: &HeaderMap, banner: Markup) -> Page 
             }
         }
         (banner)
+        @if let Some(damage) = console.web.database.damage() {
+            p.banner.bad id="damage" role="alert" { (value::capitalized(&damage)) "." }
+        }
         (price_lists)
         (content)
     };
