@@ -32,7 +32,7 @@ mod schema {
     pub(crate) mod check;
     pub(crate) mod migrations;
     mod open;
-    mod plan;
+    pub(crate) mod plan;
     mod requirements;
 }
 
@@ -47,7 +47,7 @@ mod mails {
 /// Who may write, and the proof that writes work.
 mod fence {
     mod eviction;
-    mod promotion;
+    pub(crate) mod promotion;
     mod pulse;
 }
 
@@ -148,6 +148,7 @@ mod status;
 /// Backups, and the move from SQLite to PostgreSQL.
 mod transfer {
     pub(crate) mod backup;
+    mod checksum;
     pub(crate) mod copy;
 }
 
@@ -157,6 +158,7 @@ pub use self::{
     alerts::bundle::Bundle,
     credentials::{CredentialKind, ProgramToken},
     definitions::latest::{DefinitionHead, Revised},
+    fence::promotion::SERVE_LOCK,
     files::dead::cut_reason,
     letters::{LetterFilter, NewLetter, StoredLetter},
     lists::{
@@ -170,7 +172,7 @@ pub use self::{
     sites::summary::RunSummary,
     store::Store,
     transfer::{
-        backup::{backup, prepare_restore},
+        backup::{BackupInfo, backup, prepare_restore},
         copy::copy,
     },
 };

@@ -1,6 +1,9 @@
 //! The data folder of `dev` and `serve`. Only its owner can read it, one process uses it, and that ends if it is deleted.
 
+pub(crate) mod loss;
+pub(crate) mod owner;
 pub(crate) mod running;
+pub(crate) mod scratch;
 
 use std::{
     fs::{self, File},
@@ -26,10 +29,23 @@ pub(crate) const URLS_FILE: &str = "node-urls";
 pub(crate) const MANAGER_FILE: &str = "manager-url";
 /// The state of the node of `serve`. It marks the folder as one that `dev` must leave alone.
 pub(crate) const SERVE_STATE_FILE: &str = "serve.state";
+/// Marks a folder that has had a database.
+const USED_FILE: &str = "database-used";
 
 /// Prefixes of the names that are used in the folder.
-const OWN_NAMES: [&str; 10] =
-    [TOKEN_FILE, "cluster.keys", "ftp", "mail", MANAGER_FILE, "node-", QUEUE_FILE, "scraper", "serve", DATABASE_FILE];
+const OWN_NAMES: [&str; 11] = [
+    TOKEN_FILE,
+    "cluster.keys",
+    "ftp",
+    "mail",
+    MANAGER_FILE,
+    "node-",
+    QUEUE_FILE,
+    "scraper",
+    "serve",
+    DATABASE_FILE,
+    USED_FILE,
+];
 /// Time between checks.
 const LOOK_INTERVAL: Duration = Duration::from_secs(1);
 
@@ -37,10 +53,16 @@ const LOOK_INTERVAL: Duration = Duration::from_secs(1);
 pub(crate) enum FolderError {
     #[error("cannot keep data in {} (--data chooses another folder)", .folder.display())]
     Unusable { folder: PathBuf, source: io::Error },
-    #[error("{} was deleted or replaced while in use: what it held is lost; start again", .0.display())]
+    #[error("{} was deleted or replaced while in use: what it held is lost; restore a backup, or begin anew", .0.display())]
     Lost(PathBuf),
     #[error("another process of Symphony uses {}: stop it first, or choose another folder with --data", .0.display())]
     InUse(PathBuf),
+    #[error(
+        "{database} is empty or missing, but {folder} has been in use: check database.url, or restore a backup with \
+         `symphony restore --replace --data {folder} FILE`; to begin anew, move that folder away or choose another with --data",
+        folder = .folder.display()
+    )]
+    Emptied { folder: PathBuf, database: String },
 }
 
 /// Returns a function that turns an error of the system into one about this folder.
@@ -51,6 +73,11 @@ pub(crate) fn unusable(folder: &Path) -> impl Fn(io::Error) -> FolderError + Cop
 /// Returns the URL of a SQLite file in the folder.
 pub(crate) fn sqlite(folder: &Path, name: &str) -> Secret {
     Secret::from(format!("sqlite:{}", folder.join(name).display()))
+}
+
+/// Returns the file of a SQLite database.
+pub(crate) fn sqlite_file(url: &str) -> Option<&Path> {
+    url.strip_prefix("sqlite://").or_else(|| url.strip_prefix("sqlite:")).map(Path::new)
 }
 
 /// Reserves the folder until the result is dropped.
@@ -75,10 +102,11 @@ pub(crate) fn write(folder: &Path, name: &str, content: &str) -> Result<(), Fold
     write().map_err(unusable(folder))
 }
 
-/// Creates the folder, and makes existing files in it private.
+/// Creates the folder, deletes what interrupted commands have left, and makes existing files in it private.
 pub(crate) fn prepare(folder: &Path) -> Result<(), FolderError> {
     let unusable = unusable(folder);
     fs::create_dir_all(folder).map_err(unusable)?;
+    scratch::remove_abandoned(folder);
     let mut is_ours_alone = true;
     for entry in fs::read_dir(folder).map_err(unusable)? {
         let entry = entry.map_err(unusable)?;

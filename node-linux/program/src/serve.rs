@@ -34,7 +34,7 @@ use tokio_util::sync::CancellationToken;
 
 use self::{error::ServeError, leader::OnlyNode};
 use crate::{
-    data_folder::{self, MANAGER_FILE, URLS_FILE},
+    data_folder::{self, MANAGER_FILE, URLS_FILE, loss},
     loopback::{address, take},
     output,
     roles::FETCHERS,
@@ -53,7 +53,7 @@ pub(crate) async fn run(folder: &Path, mut config: Config, shutdown: Cancellatio
     create_private_files();
     data_folder::prepare(folder)?;
     let _folder_lock = data_folder::lock(folder)?;
-    database::check_not_moved(&config, folder)?;
+    database::check_present(&config, folder)?;
     settings::provide_secrets(&mut config, folder)?;
     let (front, tls) = listen::open(config.web.listen, &config).await?;
     let own_url = config.local_url(listen::address(&front)?);
@@ -61,6 +61,9 @@ pub(crate) async fn run(folder: &Path, mut config: Config, shutdown: Cancellatio
     let Some((database, front)) = opened else { return Ok(()) };
     let database_lock = database::lock(&database).await?;
     let paused = database::claim(&database, &config, folder).await?;
+    if loss::is_damaged_state(&config.node.state) {
+        loss::set_states_aside(folder, &[&config.node.state])?;
+    }
     let database = database.of_sole_writer();
     let broker = broker::open_with_tls(config.broker.url.expose(), &config.broker.queue, &tls).await?;
     let watch = data_folder::Watch::start(folder, [&config.database.url, &config.broker.url])?;
@@ -90,6 +93,7 @@ pub(crate) async fn run(folder: &Path, mut config: Config, shutdown: Cancellatio
         while !matches!(leader.client.leader(&leader.url).await, Ok(Some(_))) {
             sleep(START_INTERVAL).await;
         }
+        loss::mark_used(folder)?;
         start_manager(&config, (&tls, &broker, &database), manager, (&mut parts, &stop))?;
         start_scraper(&config, (&tls, &broker, &leader), progress, (&mut parts, &stop));
         output::print(&greeting(&config, &database, (folder, &public_url), &paused).await?);

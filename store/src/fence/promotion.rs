@@ -14,6 +14,15 @@ use crate::query::session::Session;
 use crate::store::Store;
 use crate::write::{self, Write};
 
+/// The lock that `symphony serve` holds on a database in PostgreSQL while it runs.
+pub const SERVE_LOCK: &str = "symphony.serve";
+
+/// What `symphony serve` writes into the fence. Its cluster always has the same name and the same first member.
+const SERVE_OWNER: &str = "serve/fb69b604";
+
+/// Returns a row if no other process holds the lock `$1`, and holds it until the transaction ends.
+const TRY_LOCK: &str = "SELECT 1::bigint WHERE pg_try_advisory_xact_lock(hashtextextended($1, 0))";
+
 /// Terms from here on come from a recovery that took its term from the date, in microseconds since 1970.
 const DATED_TERM_MIN: Term = Term(1_000_000_000_000_000);
 
@@ -70,6 +79,14 @@ impl Store {
         format!("{}/{:08x}", self.cluster, self.origin)
     }
 
+    /// Returns whether the owner is a `symphony serve` that has stopped. The demonstration never takes its database.
+    async fn succeeds_serve(&self, session: &mut Session, owner: Option<&Owner>) -> Result<bool, DatabaseError> {
+        if self.is_sqlite() || self.cluster == "dev" || owner.is_none_or(|owner| owner.cluster != SERVE_OWNER) {
+            return Ok(false);
+        }
+        Ok(!session.run(TRY_LOCK, &[&SERVE_LOCK]).await?.is_empty())
+    }
+
     async fn raise_fence(
         &self,
         Leader { token, url }: &Leader,
@@ -78,8 +95,11 @@ impl Store {
     ) -> Result<(), DatabaseError> {
         let mut session = self.transaction().await?;
         let own = self.own_cluster();
-        let yields = |owner: &Owner| owner.yields_to(&self.cluster, Term(token.term));
         let predecessor = other_cluster(&mut session, &own).await?;
+        let succeeds_serve = self.succeeds_serve(&mut session, predecessor.as_ref()).await?;
+        let yields = |owner: &Owner| {
+            succeeds_serve && owner.cluster == SERVE_OWNER || owner.yields_to(&self.cluster, Term(token.term))
+        };
         let may_own = predecessor.as_ref().is_none_or(yields);
         let waiter = Waiter::of(self, &mut session, evicts && may_own).await?;
         // A promotion that will be refused must not hold the leader's writes up.

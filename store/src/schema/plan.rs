@@ -19,6 +19,8 @@ const NOTE_RETENTION_START: &str =
 /// The migrations that a database lacks.
 pub(crate) struct Plan {
     pub(crate) missing: Vec<Migration>,
+    /// Whether a later release has added migrations.
+    pub(crate) is_later: bool,
     /// The last migration in [`BASE_TABLE`].
     base_last: Option<i64>,
 }
@@ -35,6 +37,7 @@ impl Plan {
         if let Some(unknown) = base.iter().find(|applied| !is_known(applied.version)) {
             return Err(MigrateError::VersionMissing(unknown.version).into());
         }
+        let is_later = additions.iter().any(|added| embedded.iter().all(|known| known.version != added.version));
         let mut missing = Vec::new();
         for migration in embedded {
             match base.iter().chain(&additions).find(|applied| applied.version == migration.version) {
@@ -43,7 +46,7 @@ impl Plan {
                 None => missing.push(migration),
             }
         }
-        Ok(Self { missing, base_last: base.iter().map(|applied| applied.version).max() })
+        Ok(Self { missing, is_later, base_last: base.iter().map(|applied| applied.version).max() })
     }
 
     /// Checks the rights and the encoding of PostgreSQL, and reads the plan. Also returns a flaw that is no reason to
@@ -76,17 +79,22 @@ pub(crate) async fn run_uncommitted(connection: &mut Connection, connector: &Con
     // Another process may have run them meanwhile.
     let plan = Plan::read(connection, connector).await?;
     for migration in &plan.missing {
-        let table = if migration.version <= BASE_LAST { BASE_TABLE } else { ADDITIONS_TABLE };
-        connection.migrator()?.ensure_migrations_table(table).await.map_err(requirements::on_migration)?;
-        if migration.sql.as_str().contains("gin_trgm_ops") {
-            connection.script(requirements::FIND_TEXT_INDEX).await?;
-        }
-        connection.migrator()?.apply(table, migration).await.map_err(requirements::on_migration)?;
+        apply(connection, migration).await?;
     }
     if plan.base_last.is_some_and(|last| last < RETENTION) {
         connection.query(sqlx::query(AssertSqlSafe(dialect.spell(NOTE_RETENTION_START.into())))).await?;
     }
     Ok(())
+}
+
+/// Runs one migration, and notes it.
+pub(crate) async fn apply(connection: &mut Connection, migration: &Migration) -> Result<(), Obstacle> {
+    let table = if migration.version <= BASE_LAST { BASE_TABLE } else { ADDITIONS_TABLE };
+    connection.migrator()?.ensure_migrations_table(table).await.map_err(requirements::on_migration)?;
+    if migration.sql.as_str().contains("gin_trgm_ops") {
+        connection.script(requirements::FIND_TEXT_INDEX).await?;
+    }
+    connection.migrator()?.apply(table, migration).await.map(drop).map_err(requirements::on_migration)
 }
 
 /// Returns the migrations that a table notes; none if the table does not exist.

@@ -1,14 +1,16 @@
-//! A backup is a SQLite file with Symphony's tables, whichever database it is of.
+//! A backup is a SQLite file with Symphony's tables, whichever database it is of, and a [`checksum`].
 
-use std::path::Path;
+use std::{fs, io, path::Path};
 
 use symphony_protocols::{
-    sql::{Answer, Connector, Database, DatabaseError},
+    sql::{Connection, Connector, Database, DatabaseError, SqliteFile},
+    task,
     tls::Tls,
 };
 
 use crate::store::Store;
-use crate::transfer::copy::copy;
+use crate::transfer::checksum::{self, Verdict};
+use crate::transfer::copy::export;
 
 /// A backup must not bring back a login that has ended since, nor a link that was used.
 const END_LOGINS: &str = "DELETE FROM credentials WHERE kind IN ('login', 'invitation')";
@@ -16,34 +18,49 @@ const END_LOGINS: &str = "DELETE FROM credentials WHERE kind IN ('login', 'invit
 /// Makes the next change skip the ids that the lost history may have had.
 const NOTE_RESTORE: &str = "UPDATE change_ids SET home = -1";
 
-/// Writes the database at `url` as it is at one moment to a file, which must be missing or empty. Writers go on meanwhile.
-pub async fn backup(url: &str, file: &Path, tls: Option<&Tls>) -> Result<(), DatabaseError> {
-    if !Connector::new(url, None)?.is_sqlite() {
-        return copy(url, &url_of(file), tls).await.map(drop);
+/// Gives a database that never had a leader a fence, which every write needs. Each leader has a higher term.
+const ADD_FENCE: &str = "INSERT INTO fence (resource, term, holder, url, raised_at_ms) VALUES ('leader', 0, 0, '', 0)";
+
+/// What the check of a sound backup has found.
+#[derive(Debug)]
+pub struct BackupInfo {
+    /// Backups of earlier releases have none.
+    pub has_checksum: bool,
+    /// Whether a leader has ever written to the database.
+    pub has_data: bool,
+}
+
+/// Writes the database at `url` as it is at one moment to a file, which must be missing or empty, and checks that file.
+/// The database is only read, and writers go on meanwhile.
+pub async fn backup(url: &str, file: &Path, tls: Option<&Tls>) -> Result<BackupInfo, DatabaseError> {
+    match Connector::new(url, None)? {
+        Connector::Sqlite(source) => write_from_sqlite(&source, file).await?,
+        Connector::Postgres(_) => write_from_postgres(url, file, tls).await?,
     }
-    let (_, mut connection) = Database::connect(url, None).await?;
-    let written = connection.query(sqlx::query("VACUUM INTO $1").bind(file.display().to_string())).await;
-    connection.close().await;
-    Ok(written.map(drop)?)
+    on_file(file, checksum::append).await?;
+    check(file).await.map_err(|error| match error {
+        DatabaseError::Invalid(reason) => {
+            DatabaseError::Invalid(format!("nothing is saved, because the copy of the database is unusable: {reason}"))
+        }
+        other => other,
+    })
 }
 
 /// Checks the copy of a backup, and makes it a database of this version that belongs to no cluster.
 ///
 /// # Errors
 /// [`DatabaseError::Invalid`] if it is damaged, or no backup.
-pub async fn prepare_restore(file: &Path) -> Result<(), DatabaseError> {
-    let refuse = |reason: &str| DatabaseError::Invalid(format!("it is damaged, or no backup of Symphony ({reason})"));
-    let url = url_of(file);
-    let (_, mut connection) = Database::connect(&url, None).await.map_err(|_| refuse("SQLite cannot open it"))?;
-    let check = connection.script("SELECT quick_check FROM pragma_quick_check, fence LIMIT 1").await;
-    connection.close().await;
-    match check.and_then(Answer::one::<(String,)>) {
-        Ok((verdict,)) if verdict == "ok" => {}
-        Ok((verdict,)) => return Err(refuse(&verdict)),
-        Err(_) => return Err(refuse("its tables cannot be read")),
+pub async fn prepare_restore(file: &Path) -> Result<BackupInfo, DatabaseError> {
+    let info = check(file).await?;
+    if info.has_checksum {
+        on_file(file, checksum::remove).await?;
     }
-    let store = Store::open(&url, None).await?;
+
+    let store = Store::open(&url_of(file), None).await?;
     let prepared = async {
+        if !info.has_data {
+            store.read(ADD_FENCE, &[]).await?;
+        }
         let mut write = store.write_for_current_leader().await?;
         write.session.run(END_LOGINS, &[]).await?;
         write.finish(NOTE_RESTORE, &[]).await?;
@@ -53,7 +70,78 @@ pub async fn prepare_restore(file: &Path) -> Result<(), DatabaseError> {
     };
     let prepared = prepared.await;
     store.close().await;
-    prepared
+    prepared.map(|()| info)
+}
+
+async fn write_from_sqlite(source: &SqliteFile, file: &Path) -> Result<(), DatabaseError> {
+    let modified = || on_file(&source.path, |path| fs::metadata(path)?.modified());
+    let before = modified().await?;
+    let has_log = on_file(&source.path, has_log).await?;
+
+    let mut connection = source.connect_read_only(has_log).await?;
+    let written = connection.query(sqlx::query("VACUUM INTO $1").bind(file.display().to_string())).await;
+    connection.close().await;
+
+    if !has_log && modified().await? != before {
+        return Err(DatabaseError::Unavailable("a process began to use it during the backup; try again".into()));
+    }
+    written.map(drop).map_err(|error| DatabaseError::Invalid(format!("cannot save {}: {error}", source.path.display())))
+}
+
+/// Returns whether a SQLite file has a log or a journal beside it.
+fn has_log(database: &Path) -> io::Result<bool> {
+    let database = database.canonicalize()?;
+    Ok(["-wal", "-journal"].iter().any(|ending| {
+        let mut log = database.clone().into_os_string();
+        log.push(ending);
+        Path::new(&log).exists()
+    }))
+}
+
+async fn write_from_postgres(url: &str, file: &Path, tls: Option<&Tls>) -> Result<(), DatabaseError> {
+    Box::pin(export(url, &url_of(file), tls)).await?;
+    // This moves all rows from the log into the file, or fails. Closing the connection would hide a full disk.
+    let (_, mut connection) = Database::connect(&url_of(file), None).await?;
+    let merged = connection.script("PRAGMA journal_mode = DELETE").await;
+    connection.close().await;
+    Ok(merged.map(drop)?)
+}
+
+/// Checks the checksum, the pages and the indexes of a backup. Changes nothing.
+async fn check(file: &Path) -> Result<BackupInfo, DatabaseError> {
+    let has_checksum = match on_file(file, checksum::verify).await? {
+        Verdict::Intact => true,
+        Verdict::Absent => false,
+        Verdict::Later => {
+            return Err(DatabaseError::Invalid("a later version has written it; use that version".into()));
+        }
+        Verdict::Damaged => return Err(damaged("its length or its checksum is wrong")),
+    };
+    let file = SqliteFile { path: on_file(file, Path::canonicalize).await? };
+    let mut connection = file.connect_read_only(false).await.map_err(|_| damaged("SQLite cannot open it"))?;
+    let has_data = check_tables(&mut connection).await;
+    connection.close().await;
+    Ok(BackupInfo { has_checksum, has_data: has_data? })
+}
+
+/// Returns whether the fence has a leader.
+async fn check_tables(connection: &mut Connection) -> Result<bool, DatabaseError> {
+    if let Some(finding) = connection.first_damage("PRAGMA integrity_check(1)").await? {
+        return Err(damaged(&finding));
+    }
+    let fence = connection.script("SELECT 1 FROM fence").await.map_err(|_| damaged("it lacks Symphony's tables"))?;
+    Ok(fence.has_rows())
+}
+
+fn damaged(reason: &str) -> DatabaseError {
+    DatabaseError::Invalid(format!("it is damaged, or no backup of Symphony ({reason})"))
+}
+
+/// Does blocking work on a file in another thread.
+async fn on_file<T: Send + 'static>(file: &Path, work: fn(&Path) -> io::Result<T>) -> Result<T, DatabaseError> {
+    let path = file.to_owned();
+    let done = task::blocking(move || work(&path)).await.flatten();
+    done.map_err(|error| DatabaseError::Invalid(format!("{}: {error}", file.display())))
 }
 
 fn url_of(file: &Path) -> String {

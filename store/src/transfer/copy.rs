@@ -20,6 +20,7 @@ use crate::query::{
     value::{Parameter, Values},
 };
 use crate::schema::migrations::{self, ADDITIONS_TABLE, BASE_TABLE};
+use crate::schema::plan::{self, Plan};
 use crate::store::Store;
 
 /// Rows in one statement. A row with bytes has up to 64 MiB, and is copied alone.
@@ -28,8 +29,15 @@ const BATCH_LEN: usize = 100;
 /// These tell of the database itself, and not of its data.
 const OWN_TABLES: [&str; 4] = [BASE_TABLE, ADDITIONS_TABLE, "_sqlx_pulse", "fence"];
 
-/// A view, and a table that triggers fill.
-const DERIVED: [&str; 2] = ["changes", "item_texts"];
+/// A table of PostgreSQL that triggers fill.
+const DERIVED_TABLE: &str = "item_texts";
+
+/// PostgreSQL waits while the other database works. A policy that would hide rows from this account becomes an error.
+const SETUP_POSTGRES: &str = "SET idle_in_transaction_session_timeout = '10min'; SET row_security = off";
+
+/// Returns the version of each migration in PostgreSQL, and its time as SQLite writes it.
+const MIGRATION_TIMES: &str =
+    "SELECT version, to_char(installed_on AT TIME ZONE 'UTC', 'YYYY-MM-DD HH24:MI:SS') FROM _sqlx_migrations";
 
 /// The fence keeps its term, and belongs to no cluster yet.
 const RAISE: &str = "INSERT INTO fence (resource, term, holder, url, raised_at_ms) VALUES ('leader', $1, $2, '', 0)";
@@ -51,8 +59,9 @@ enum ColumnKind {
     Bytes,
 }
 
-/// One of the two databases, in a transaction.
+/// One of the two databases.
 struct End {
+    database: Database,
     connection: Connection,
     dialect: &'static Dialect,
 }
@@ -62,19 +71,61 @@ struct End {
 /// # Errors
 /// [`DatabaseError::Invalid`] if a leader has ever written to `to`, or none to `from`.
 pub async fn copy(from: &str, to: &str, tls: Option<&Tls>) -> Result<u64, DatabaseError> {
-    let (mut from, mut to) = (End::open(from, tls, true).await?, End::open(to, tls, false).await?);
+    Store::open(from, tls).await?.close().await;
+    Store::open(to, tls).await?.close().await;
+
+    let mut from = End::connect(from, tls).await?;
+    from.begin_snapshot().await?;
+    let mut to = End::connect(to, tls).await?;
+    to.plan().await?;
+    copy_rows(from, to).await
+}
+
+/// Copies a database in PostgreSQL into a new SQLite file, and only reads the former. The file gets the same version of
+/// the schema, so the release that runs on the database can restore it too.
+pub(crate) async fn export(from: &str, to: &str, tls: Option<&Tls>) -> Result<(), DatabaseError> {
+    let mut from = End::connect(from, tls).await?;
+    let source = from.begin_snapshot().await?;
+    if source.is_new() {
+        return Err(no_data());
+    }
+
+    let mut to = End::connect(to, None).await?;
+    to.connection.begin("BEGIN").await?;
+    for migration in migrations::embedded(true) {
+        if source.missing.iter().all(|missing| missing.version != migration.version) {
+            plan::apply(&mut to.connection, &migration).await?;
+        }
+    }
+    // Migration 15 derives the start of retention from these times.
+    for (version, time) in from.connection.script(MIGRATION_TIMES).await?.all::<(i64, String)>()? {
+        let update = "UPDATE _sqlx_migrations SET installed_on = $2 WHERE version = $1";
+        to.run(update, Values::of(&[&version, &time])?).await?;
+    }
+    to.connection.commit().await?;
+
+    copy_rows(from, to).await.map(drop)
+}
+
+fn no_data() -> DatabaseError {
+    DatabaseError::Invalid("there are no data yet".into())
+}
+
+/// Copies the snapshot `from` into a database with the same version of the schema.
+async fn copy_rows(mut from: End, mut to: End) -> Result<u64, DatabaseError> {
+    to.connection.script(to.database.connector().begin()).await?;
     if to.fence().await?.is_some() {
         return Err(DatabaseError::Invalid("the target has data already; create an empty database".into()));
     }
-    if from.version().await? != to.version().await? {
-        return Err(DatabaseError::Invalid("a later version has written the data; use that version".into()));
-    }
-    let (term, holder) = from.fence().await?.ok_or_else(|| DatabaseError::Invalid("there are no data yet".into()))?;
+    let (term, holder) = from.fence().await?.ok_or_else(no_data)?;
     to.run(RAISE, Values::of(&[&term, &holder])?).await?;
     to.run(to.dialect.take_token, Values::of(&[&term, &holder])?).await?;
     let mut rows = 0;
-    for table in migrations::tables().filter(|table| !OWN_TABLES.contains(table) && !DERIVED.contains(table)) {
-        rows += Box::pin(copy_table(&mut from, &mut to, table)).await?;
+    for table in migrations::tables().filter(|table| !OWN_TABLES.contains(table) && *table != DERIVED_TABLE) {
+        // The schema of an earlier release lacks some tables, and a renamed table has left a view.
+        if !to.run(to.dialect.has_table, Values::of(&[&table])?).await?.is_empty() {
+            rows += Box::pin(copy_table(&mut from, &mut to, table)).await?;
+        }
     }
     to.connection.script(to.dialect.commit).await?;
     to.connection.close().await;
@@ -119,13 +170,29 @@ async fn copy_table(from: &mut End, to: &mut End, table: &str) -> Result<u64, Da
 }
 
 impl End {
-    async fn open(url: &str, tls: Option<&Tls>, only_reads: bool) -> Result<Self, DatabaseError> {
-        Store::open(url, tls).await?.close().await;
+    async fn connect(url: &str, tls: Option<&Tls>) -> Result<Self, DatabaseError> {
         let (database, mut connection) = Database::connect(url, tls.and_then(Tls::ca)).await?;
         let dialect = Dialect::of(database.connector());
         connection.script(dialect.migration_setup).await?;
-        connection.script(if only_reads { dialect.snapshot } else { database.connector().begin() }).await?;
-        Ok(Self { connection, dialect })
+        if !database.connector().is_sqlite() {
+            connection.script(SETUP_POSTGRES).await?;
+        }
+        Ok(Self { database, connection, dialect })
+    }
+
+    /// Begins to read the database as it is now. Returns the migrations that it lacks.
+    async fn begin_snapshot(&mut self) -> Result<Plan, DatabaseError> {
+        self.connection.script(self.dialect.snapshot).await?;
+        self.plan().await
+    }
+
+    /// Returns the migrations that the database lacks. Refuses a later schema, whose additions would be lost.
+    async fn plan(&mut self) -> Result<Plan, DatabaseError> {
+        let plan = Plan::read(&mut self.connection, self.database.connector()).await?;
+        if plan.is_later {
+            return Err(DatabaseError::Invalid("a later version has written the data; use that version".into()));
+        }
+        Ok(plan)
     }
 
     async fn run(&mut self, statement: &str, values: Values) -> Result<Vec<AnyRow>, DatabaseError> {
@@ -136,10 +203,6 @@ impl End {
     /// Returns term and holder.
     async fn fence(&mut self) -> Result<Option<(i64, i64)>, DatabaseError> {
         Ok(self.connection.script("SELECT term, holder FROM fence WHERE resource = 'leader'").await?.all()?.pop())
-    }
-
-    async fn version(&mut self) -> Result<(i64,), DatabaseError> {
-        Ok(self.connection.script("SELECT MAX(version) FROM _sqlx_additions").await?.one()?)
     }
 
     async fn insert(&mut self, table: &str, columns: &[Column], rows: &[AnyRow]) -> Result<u64, DatabaseError> {

@@ -1,6 +1,7 @@
 //! Commands that work on the database itself: `backup`, `restore`, `move` and `password`.
 
 mod backup;
+mod interrupt;
 
 use std::{
     fs, io,
@@ -15,10 +16,9 @@ use symphony_pipeline::access;
 use symphony_protocols::{secret::create_private_files, tls::TlsError};
 use symphony_store::{DatabaseError, Store};
 use thiserror::Error;
-use tokio::runtime;
 
 use crate::{
-    data_folder::{self, DATABASE_FILE, FolderError},
+    data_folder::{self, DATABASE_FILE, FolderError, loss, sqlite_file},
     options::{DataOptions, setting},
     output,
     serve::{self, ADDRESS_FILE, database::MOVED_FILE},
@@ -105,10 +105,8 @@ impl DataCommand {
                 Self::Password(_) => reset_password(config, folder).await,
             }
         };
-        match runtime::Builder::new_current_thread().enable_all().build() {
-            Ok(runtime) => runtime.block_on(Box::pin(work)).map_or_else(output::fail, |text| output::print(&text)),
-            Err(error) => output::fail(error),
-        }
+        let work = async { work.await.map_or_else(output::fail, |text| output::print(&text)) };
+        interrupt::run(Box::pin(work)).unwrap_or_else(output::fail)
     }
 }
 
@@ -117,6 +115,11 @@ async fn reset_password(config: &Config, folder: &Path) -> Result<String, DataEr
     let database = Store::open(config.database.url.expose(), Some(&config.tls.client()?)).await?;
     let link = access::reset_password(&database).await;
     database.close().await;
+    if matches!(link, Err(DatabaseError::Fenced(None))) {
+        return Err(DataError::Refused(
+            "the database has no password yet: start `symphony serve` or the web nodes first, or check --data and database.url".into(),
+        ));
+    }
     let url = config.web.public_url.clone().or_else(|| fs::read_to_string(folder.join(ADDRESS_FILE)).ok());
     let url = url.unwrap_or_else(|| config.local_url(address_of_pages(config)));
     Ok(format!(
@@ -138,9 +141,7 @@ async fn move_to_postgres(config: &Config, folder: &Path) -> Result<String, Data
         return Err(DataError::Refused("name the database with --to postgres://…, or set database.url".into()));
     }
     let file = folder.join(DATABASE_FILE);
-    if !file.exists() {
-        return Err(missing(&file));
-    }
+    check_exists(from.expose())?;
     let _lock = data_folder::lock(folder)?;
     let rows = symphony_store::copy(from.expose(), to, Some(&config.tls.client()?)).await?;
     let kept = folder.join(MOVED_FILE);
@@ -152,15 +153,14 @@ async fn move_to_postgres(config: &Config, folder: &Path) -> Result<String, Data
     ))
 }
 
-/// Returns the file of a SQLite database.
-fn sqlite_file(url: &str) -> Option<&Path> {
-    url.strip_prefix("sqlite://").or_else(|| url.strip_prefix("sqlite:")).map(Path::new)
-}
-
-/// Refuses a SQLite file that is missing, because opening would create it.
+/// Refuses a SQLite file that is missing or empty, because opening would make a new database of it.
 fn check_exists(url: &str) -> Result<(), DataError> {
     match sqlite_file(url) {
         Some(file) if !file.try_exists().map_err(at(file))? => Err(missing(file)),
+        Some(file) if loss::is_empty(file) => Err(DataError::Refused(format!(
+            "{} is empty: restore a backup with `symphony restore FILE`",
+            file.display()
+        ))),
         _ => Ok(()),
     }
 }

@@ -4,25 +4,26 @@ use std::{path::Path, time::Duration};
 
 use symphony_config::{Config, Site};
 use symphony_model::steering::definition::{Definition, Kind, PLACEHOLDER};
-use symphony_store::{DatabaseError, Lock, Store};
+use symphony_store::{DatabaseError, Lock, SERVE_LOCK, Store};
 use tokio::time::sleep;
 
 use super::{ServeError, settings::CLUSTER};
-use crate::data_folder::{self, DATABASE_FILE};
+use crate::data_folder::{self, DATABASE_FILE, FolderError, loss};
 
 /// What `symphony move` leaves of the database.
 pub(crate) const MOVED_FILE: &str = "symphony.db.moved";
 
-const LOCK: &str = "symphony.serve";
-
 /// Time between uses of the lock's connection, which PostgreSQL would otherwise close.
 const LOCK_RENEWAL: Duration = Duration::from_secs(60);
 
-/// Refuses to begin an empty database in a folder whose data have moved to PostgreSQL.
-pub(super) fn check_not_moved(config: &Config, folder: &Path) -> Result<(), ServeError> {
+/// Refuses to begin an empty database in a folder whose data have moved to PostgreSQL, or are lost.
+pub(super) fn check_present(config: &Config, folder: &Path) -> Result<(), ServeError> {
     let is_own = config.database.url == data_folder::sqlite(folder, DATABASE_FILE);
     if is_own && !folder.join(DATABASE_FILE).exists() && folder.join(MOVED_FILE).exists() {
         return Err(ServeError::Moved(folder.join(MOVED_FILE)));
+    }
+    if let Some(file) = data_folder::sqlite_file(config.database.url.expose()) {
+        loss::check_database_file(folder, file)?;
     }
     Ok(())
 }
@@ -30,8 +31,12 @@ pub(super) fn check_not_moved(config: &Config, folder: &Path) -> Result<(), Serv
 /// Takes the database, and returns the names of the sites that it has paused.
 pub(super) async fn claim(database: &Store, config: &Config, folder: &Path) -> Result<Vec<String>, ServeError> {
     let own_file = folder.join(DATABASE_FILE);
-    if !database.is_sqlite() && own_file.exists() && database.leader().await?.is_none() {
+    let is_new = database.leader().await?.is_none();
+    if is_new && !database.is_sqlite() && own_file.exists() {
         return Err(ServeError::NotMoved(own_file));
+    }
+    if is_new && loss::has_served(folder) {
+        return Err(FolderError::Emptied { folder: folder.to_owned(), database: "the database".into() }.into());
     }
     match database.owner().await?.as_deref() {
         Some(CLUSTER) => Ok(Vec::new()),
@@ -87,7 +92,7 @@ pub(super) async fn lock(database: &Store) -> Result<Option<Lock>, ServeError> {
     if database.is_sqlite() {
         return Ok(None);
     }
-    database.try_lock(LOCK).await?.map(Some).ok_or(ServeError::Shared)
+    database.try_lock(SERVE_LOCK).await?.map(Some).ok_or(ServeError::Shared)
 }
 
 /// Holds the lock through outages of the database. Returns if another process has taken it meanwhile.

@@ -15,7 +15,7 @@ use crate::data_folder::FolderError;
 /// An error that ended `serve`.
 #[derive(Debug, Error)]
 pub(crate) enum ServeError {
-    #[error("the data have moved to PostgreSQL: set database.url, or delete {} to begin without them", .0.display())]
+    #[error("the data have moved to PostgreSQL: set database.url, or choose another folder with --data to begin without them; the old data are in {}", .0.display())]
     Moved(PathBuf),
     #[error("the database of database.url is empty, and {} is not: run `symphony move` first, or choose another folder with --data", .0.display())]
     NotMoved(PathBuf),

@@ -3,18 +3,24 @@
 use std::{
     env,
     fs::{self, File},
-    io::{self, IsTerminal as _},
-    os::unix::fs::{MetadataExt as _, chown},
+    io::{self, IsTerminal as _, Write as _},
     path::{Path, PathBuf},
 };
 
 use symphony_config::Config;
-use symphony_protocols::unix_time::now_ms;
+use symphony_protocols::{task, unix_time::now_ms};
 use symphony_store::DatabaseError;
-use tempfile::TempDir;
 
-use super::{DataError, at, check_exists, rename_database, sqlite_file};
-use crate::data_folder;
+use super::{DataError, at, check_exists, rename_database};
+use crate::{
+    data_folder::{
+        self, SERVE_STATE_FILE, loss,
+        owner::{NewFolders, Owner},
+        scratch::Scratch,
+        sqlite_file,
+    },
+    output,
+};
 
 /// The name of standard input and output.
 const STANDARD: &str = "-";
@@ -36,10 +42,20 @@ pub(super) async fn write(config: &Config, file: &Path, replaces: bool) -> Resul
             return refuse("exists: choose another name, or add --replace");
         }
     }
-    let (_scratch, part) = scratch_beside(if is_piped { sqlite_file(url) } else { Some(file) })?;
-    symphony_store::backup(url, &part, Some(&config.tls.client()?)).await?;
+
+    let scratch = if is_piped { scratch_for_pipe(url)? } else { scratch_in(parent(file))? };
+    let part = scratch.file();
+    let info = symphony_store::backup(url, &part, Some(&config.tls.client()?)).await?;
+    if !info.has_data {
+        if !is_piped && file.exists() {
+            return refuse("stays as it is, because the database has no data: check --data and database.url");
+        }
+        output::warn("the database has no data yet");
+    }
+
     if is_piped {
-        File::open(&part).and_then(|mut part| io::copy(&mut part, &mut io::stdout())).map_err(at(file))?;
+        let send = move || io::copy(&mut File::open(part)?, &mut io::stdout()).and_then(|_| io::stdout().flush());
+        task::blocking(send).await.flatten().map_err(at(file))?;
         return Ok(String::new());
     }
     put_in_place(&part, file)?;
@@ -51,31 +67,41 @@ pub(super) async fn write(config: &Config, file: &Path, replaces: bool) -> Resul
 }
 
 pub(super) async fn restore(config: &Config, folder: &Path, file: &Path, replaces: bool) -> Result<String, DataError> {
-    let mut backup: Box<dyn io::Read> =
-        if file == Path::new(STANDARD) { Box::new(io::stdin()) } else { Box::new(File::open(file).map_err(at(file))?) };
-    data_folder::prepare(folder)?;
-    let _lock = data_folder::lock(folder)?;
     let url = config.database.url.expose();
     let target = sqlite_file(url);
-    let old = target.filter(|target| target.exists());
+    let target_folder = target.map_or(folder, parent);
+    let mut new_folders = NewFolders::default();
+    for needed in [folder, target_folder] {
+        new_folders.create(needed).map_err(data_folder::unusable(needed))?;
+    }
+    let _lock = data_folder::lock(folder)?;
+    let old = target.filter(|target| !loss::is_empty(target));
     if let Some(old) = old.filter(|_| !replaces) {
         let advice = "choose an empty folder with --data, or add --replace, which keeps them under another name";
         return Err(DataError::Refused(format!("{} has data: {advice}", old.display())));
     }
-    let (_scratch, part) = scratch_beside(Some(target.unwrap_or(&folder.join(data_folder::DATABASE_FILE))))?;
-    File::create(&part).and_then(|mut part| io::copy(&mut backup, &mut part)).map_err(at(file))?;
-    symphony_store::prepare_restore(&part).await.map_err(|error| match error {
+
+    let scratch = scratch_in(target_folder)?;
+    let part = scratch.file();
+    let copy = File::create_new(&part).map_err(at(&part))?;
+    if let Some(owner) = Owner::find(&[target_folder, target.unwrap_or(folder), &folder.join(SERVE_STATE_FILE)]) {
+        owner.take(&copy);
+        scratch.give_to(owner);
+    }
+    read_backup(file.to_owned(), copy).await.map_err(at(file))?;
+    let info = symphony_store::prepare_restore(&part).await.map_err(|error| match error {
         DatabaseError::Invalid(reason) => DataError::Refused(format!("{}: {reason}", file.display())),
         other => other.into(),
     })?;
+    if !info.has_checksum {
+        output::warn("this backup has no checksum, like those of earlier releases; only its structure is checked");
+    }
+
     let Some(target) = target else {
         let rows =
             symphony_store::copy(&format!("sqlite:{}", part.display()), url, Some(&config.tls.client()?)).await?;
         return Ok(format!("Restored {rows} rows into the database of database.url.\n"));
     };
-    // A service has its own user, and this command is often run by root. Anybody else may not change the owner.
-    let owner = fs::metadata(parent(target)).map_err(at(target))?;
-    let _ = chown(&part, Some(owner.uid()), Some(owner.gid()));
     // This also takes a log away that has lost its database.
     let kept = PathBuf::from(format!("{}.before-{}", target.display(), now_ms()));
     rename_database(target, &kept)?;
@@ -84,12 +110,25 @@ pub(super) async fn restore(config: &Config, folder: &Path, file: &Path, replace
     Ok(format!("Restored into {}.{kept}\n", target.display()))
 }
 
-/// Returns a temporary folder on the same file system as `file`, and a path in it.
-fn scratch_beside(file: Option<&Path>) -> Result<(TempDir, PathBuf), DataError> {
-    let folder = file.map_or_else(env::temp_dir, |file| parent(file).to_owned());
-    let scratch = TempDir::with_prefix_in("symphony.db.part-", &folder).map_err(at(&folder))?;
-    let part = scratch.path().join("part");
-    Ok((scratch, part))
+/// Copies a file or standard input to the disk. Another thread does that, so that a stalled pipe delays no signal.
+async fn read_backup(file: PathBuf, mut copy: File) -> io::Result<()> {
+    let read = move || {
+        let mut backup: Box<dyn io::Read> =
+            if file == Path::new(STANDARD) { Box::new(io::stdin()) } else { Box::new(File::open(file)?) };
+        io::copy(&mut backup, &mut copy)?;
+        copy.sync_all()
+    };
+    task::blocking(read).await?
+}
+
+fn scratch_in(folder: &Path) -> Result<Scratch, DataError> {
+    Scratch::new(folder).map_err(at(folder))
+}
+
+/// Returns a temporary folder beside the database if this user may write there, because `/tmp` is often small.
+fn scratch_for_pipe(url: &str) -> Result<Scratch, DataError> {
+    let beside = sqlite_file(url).and_then(|database| Scratch::new(parent(database)).ok());
+    beside.map_or_else(|| scratch_in(&env::temp_dir()), Ok)
 }
 
 /// Renames a file, so that it survives a loss of power.
