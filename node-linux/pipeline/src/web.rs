@@ -55,7 +55,7 @@ use managers::Managers;
 pub use pages::DevControl;
 use pages::{Console, Frames};
 pub use server::{router, serve};
-pub use state::WebState;
+pub use state::{ListsRead, WebState};
 
 /// A web node that takes part in the election, but does not answer requests yet.
 pub struct WebNode {
@@ -70,6 +70,7 @@ pub struct WebNode {
     health: Health,
     proxy: Proxy,
     own_queue: Option<Arc<dyn Broker>>,
+    lists_read: ListsRead,
     /// The listener for users, if this is the only node of `symphony serve`.
     front: Option<Listener>,
 }
@@ -141,6 +142,7 @@ impl WebNode {
             health,
             proxy,
             own_queue: None,
+            lists_read: ListsRead::default(),
             front,
         }))
     }
@@ -149,6 +151,12 @@ impl WebNode {
     #[must_use]
     pub fn with_own_queue(self, queue: Arc<dyn Broker>) -> Self {
         Self { own_queue: Some(queue), ..self }
+    }
+
+    /// Lets this node report when it has read all price lists.
+    #[must_use]
+    pub fn with_lists_read(self, lists_read: ListsRead) -> Self {
+        Self { lists_read, ..self }
     }
 
     /// Returns the election as this node sees it.
@@ -163,8 +171,20 @@ impl WebNode {
         dev: Option<DevControl>,
         shutdown: CancellationToken,
     ) -> Result<(), PipelineError> {
-        let Self { config, listener, database, mut node, promotion, raises, bearer, health, proxy, own_queue, front } =
-            self;
+        let Self {
+            config,
+            listener,
+            database,
+            mut node,
+            promotion,
+            raises,
+            bearer,
+            health,
+            proxy,
+            own_queue,
+            lists_read,
+            front,
+        } = self;
         let (mut status, commander) = (node.driver().status(), node.driver().commander());
         let scheme = listener.scheme();
         let own_url = format!("{scheme}://{}", config::reachable(listen::address(&listener)?));
@@ -174,6 +194,7 @@ impl WebNode {
         let (own_cluster, cluster) = watch::channel(None);
         let (leadership, promoter) = leadership::start(promotion, cluster, status.clone(), stop.clone());
         let mut state = WebState::new(config, &url, database.clone(), leadership.clone(), bearer, health);
+        state.lists_read = lists_read;
         if let Some(front) = &front {
             // If the election has ended, `run` reports why.
             let _ = commander.rest_disk().await;

@@ -5,6 +5,7 @@ mod control;
 mod error;
 mod feeds;
 mod leader;
+mod lists;
 mod nodes;
 mod once;
 pub(crate) mod options;
@@ -35,9 +36,10 @@ use symphony_store::Store;
 use tokio::{net::TcpListener, sync::watch, task::JoinSet};
 use tokio_util::sync::CancellationToken;
 
-use crate::data_folder;
+use crate::data_folder::{self, DATABASE_FILE, loss};
 use error::DevError;
 use leader::OwnLeader;
+use lists::ListSources;
 use nodes::Nodes;
 use options::DevOptions;
 use plan::Plan;
@@ -59,13 +61,13 @@ pub(crate) async fn run(options: &DevOptions, config: Config, shutdown: Cancella
     let urls = [plan.config.database.url.clone(), plan.config.broker.url.clone()];
     let stop = CancellationToken::new();
     let mut parts = JoinSet::new();
-    let pipeline = Arc::new(start(plan, &mut parts, &stop).await?);
+    let pipeline = Arc::new(Box::pin(start(plan, &mut parts, &stop)).await?);
     if !options.json {
         spawn(&mut parts, report::print_events(pipeline.clone(), !options.once, stop.clone()));
     }
     let watch = data_folder::Watch::start(&options.data, urls.each_ref())?;
     let result = tokio::select! {
-        () = shutdown.cancelled() => Ok(()),
+        () = shutdown.cancelled() => if options.once { Err(DevError::Partial("it was stopped".into())) } else { Ok(()) },
         () = watch.until_lost() => Ok(()),
         passed = once::pass(&pipeline, started, options) => passed,
         ended = parts.join_next() => ended.map_or(Ok(()), |ended| ended.unwrap_or_else(|error| Err(part_failed(error)))),
@@ -94,6 +96,7 @@ struct Pipeline {
     scraped: CancellationToken,
     /// Health of the manager.
     health: Health,
+    lists: ListSources,
     _lock: File,
 }
 
@@ -108,14 +111,23 @@ async fn start(
     listen::watch_certificates(&tls);
     // Opening the queue and the database migrates them, so the checks that could refuse the start come first.
     let mailer = mailer(&plan.config.mail, &tls)?;
+    let has_own_database = plan.config.database.url == data_folder::sqlite(&plan.data, DATABASE_FILE);
+    if has_own_database {
+        loss::check_database_file(&plan.data, &plan.data.join(DATABASE_FILE))?;
+    }
+    renew_damaged_states(&plan)?;
     for node in plan.nodes.values() {
         election::prepare(&node.config.node).await?;
     }
     let lock = data_folder::lock(&plan.data)?;
     let broker = Arc::new(EmbeddedBroker::open(plan.config.broker.url.expose(), &plan.config.broker.queue).await?);
     plan.write_token()?;
-    let Plan { config, nodes, shop, ftp, manager, control, addresses, .. } = plan;
+    let Plan { data, config, nodes, shop, ftp, manager, control, addresses, .. } = plan;
     let database = Store::open(config.database.url.expose(), Some(&tls)).await?;
+    if has_own_database {
+        loss::mark_used(&data)?;
+    }
+    let earlier_failures = lists::final_failures(&database).await?;
 
     let called = |socket: TcpListener| listen::with_hosts(Listener::from(socket), &config);
     let manager = called(manager);
@@ -144,6 +156,8 @@ async fn start(
 
     let client =
         WebClient::with_tls(&tls, Some(bearer.clone())).map_err(ManagerError::from).map_err(PipelineError::from)?;
+    let manager_url = format!("http://{}", addresses.manager);
+    let lists = ListSources { client: client.clone(), manager_url, earlier_failures };
     let leader = Some(Leader::InProcess(Arc::new(OwnLeader { nodes: nodes.clone(), client })));
     let health = Health::new();
     let role = ManagerRole {
@@ -175,7 +189,17 @@ async fn start(
         stop.cancelled().await;
         Ok(())
     });
-    Ok(Pipeline { nodes, broker, database, progress: seen, findings: told, scraped, health, _lock: lock })
+    Ok(Pipeline { nodes, broker, database, progress: seen, findings: told, scraped, health, lists, _lock: lock })
+}
+
+/// Lets all nodes begin with new states if one is damaged. Here, a node cannot join under a new id.
+fn renew_damaged_states(plan: &Plan) -> Result<(), DevError> {
+    let states: Vec<_> = plan.nodes.values().map(|node| node.config.node.state.as_path()).collect();
+    if states.iter().any(|state| loss::is_damaged_state(state)) {
+        let _lock = data_folder::lock(&plan.data)?;
+        loss::set_states_aside(&plan.data, &states)?;
+    }
+    Ok(())
 }
 
 fn spawn<E: Into<DevError> + 'static>(

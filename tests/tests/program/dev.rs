@@ -1,5 +1,7 @@
 //! `symphony dev`: the whole pipeline in one process, from one command, without any server.
 
+mod once;
+
 use std::{
     collections::{BTreeMap, BTreeSet},
     fmt::Display,

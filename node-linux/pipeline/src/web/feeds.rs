@@ -47,7 +47,11 @@ pub(super) async fn run(web: WebState) {
             let Some(next) = web.database.next_price_list().await? else { return Ok(false) };
             Box::pin(import::import(&web, &token, next)).await.map(|()| true)
         };
+        let begun = std::time::Instant::now();
         let has_worked = turn.await;
+        if matches!(has_worked, Ok(false)) {
+            web.lists_read.send_replace(Some(begun));
+        }
         if matches!(has_worked, Ok(true)) {
             web.alerting.run_ended.notify_one();
             duty.hurry();

@@ -1,6 +1,9 @@
 //! The state of the HTTP handlers of a web node.
 
-use std::sync::{Arc, atomic::AtomicBool};
+use std::{
+    sync::{Arc, atomic::AtomicBool},
+    time::Instant,
+};
 
 use symphony_config::Config;
 use symphony_protocols::http::{Bearer, Health};
@@ -9,6 +12,9 @@ use tokio::sync::watch;
 
 use super::{definitions::Definitions, leadership::LeadershipHandle, work::Work};
 use crate::{access::password::Passwords, alerts::Alerting, preferences::General};
+
+/// Tells when the leader began its latest search for price lists that found none left to read.
+pub type ListsRead = watch::Sender<Option<Instant>>;
 
 /// Shared by all requests. Cheap to clone.
 #[derive(Clone)]
@@ -30,6 +36,7 @@ pub struct WebState {
     /// This node's copy of the general settings.
     pub(super) general: watch::Sender<General>,
     pub(super) passwords: Passwords,
+    pub(super) lists_read: ListsRead,
     /// Whether this is the only node of `symphony serve`.
     pub(super) is_standalone: bool,
 }
@@ -60,6 +67,7 @@ impl WebState {
             has_scraped_items: Arc::default(),
             general,
             passwords: Passwords::default(),
+            lists_read: ListsRead::default(),
             is_standalone: false,
         }
     }

@@ -6,7 +6,7 @@ use symphony_cluster::keys::Hangups;
 use symphony_config::Config;
 use symphony_pipeline::{
     PipelineError,
-    web::{DevControl, Setup, WebNode},
+    web::{DevControl, ListsRead, Setup, WebNode},
 };
 use symphony_protocols::{broker::Broker, driver::Status, http::Listener, task, tls::Tls};
 use symphony_service::{ServiceError, listen};
@@ -37,6 +37,7 @@ pub(super) struct Nodes {
     tls: Tls,
     queue: Arc<dyn Broker>,
     control: DevControl,
+    pub(super) lists_read: ListsRead,
     setups: BTreeMap<u16, NodeSetup>,
     states: Mutex<BTreeMap<u16, NodeState>>,
     /// Status of each node; none while it is stopped.
@@ -77,7 +78,7 @@ impl Nodes {
             states.insert(id, NodeState::Bound(listener));
         }
         let control = DevControl { url: control_url, csrf, nodes: seen.subscribe() };
-        Self { tls, queue, control, setups, states: Mutex::new(states), seen }
+        Self { tls, queue, control, lists_read: ListsRead::default(), setups, states: Mutex::new(states), seen }
     }
 
     pub(super) async fn start_all(&self) -> Result<(), PipelineError> {
@@ -118,7 +119,7 @@ impl Nodes {
         // The nodes start one after the other, so the later ones could not answer a question.
         let node = WebNode::start(&setup.config, &self.tls, listener, Setup::Founder, &stop).await.map_err(failed)?;
         let Some(node) = node else { return Err(NodeError::Stopped(id)) };
-        let node = node.with_own_queue(Arc::clone(&self.queue));
+        let node = node.with_own_queue(Arc::clone(&self.queue)).with_lists_read(self.lists_read.clone());
         let status = node.status();
         let task = task::spawn(node.serve(Hangups::none(), Some(self.control.clone()), stop.clone()));
         *state = NodeState::Running(RunningNode { stop, task });

@@ -10,7 +10,11 @@ use symphony_model::records::Counts;
 use symphony_protocols::{driver::Status, unix_time::now_ms};
 use symphony_scraper::Severity;
 
-use super::{Pipeline, report};
+use super::{
+    Pipeline,
+    lists::{self, ListProgress},
+    report,
+};
 use crate::{
     dev::{DevError, options::DevOptions},
     output,
@@ -31,7 +35,7 @@ pub(super) const LISTING_INTERVAL: Duration = Duration::from_millis(100);
 /// Figures of a full pass.
 #[derive(Debug, Serialize)]
 struct Pass {
-    /// Whether every page was read.
+    /// Whether every page was read, and every price list stored.
     complete: bool,
     leader: u16,
     term: u64,
@@ -43,8 +47,8 @@ struct Pass {
     peak_rss_mb: u64,
 }
 
-/// Returns when the site is scraped, every item stored, the file delivered and the mails written; never without
-/// `--once`.
+/// Returns when the site is scraped, every item and price list stored, the file delivered and the mails written; never
+/// without `--once`.
 pub(super) async fn pass(pipeline: &Pipeline, started: Instant, options: &DevOptions) -> Result<(), DevError> {
     if !options.once {
         return std::future::pending().await;
@@ -54,14 +58,15 @@ pub(super) async fn pass(pipeline: &Pipeline, started: Instant, options: &DevOpt
     for warning in report::findings(pipeline, |severity| severity == Severity::Warning) {
         output::complain(format_args!("warning: {warning}"));
     }
-    let fault = fault(pipeline);
-    if let (Some(fault), 0) = (&fault, pipeline.progress.borrow().totals.items_seen) {
-        return Err(DevError::Partial(fault.clone()));
+    let mut faults = report::findings(pipeline, |severity| severity != Severity::Warning);
+    if !faults.is_empty() && pipeline.progress.borrow().totals.items_seen == 0 {
+        return Err(DevError::Partial(faults.join("; ")));
     }
+    let mut list_progress = ListProgress::default();
     let mut last = (Vec::new(), Instant::now());
     let (leader, counts) = loop {
         let leader = pipeline.nodes.leader();
-        let (mut missing, counts) = match look(pipeline, started_at_ms).await {
+        let (mut missing, counts) = match look(pipeline, &mut list_progress, started_at_ms).await {
             Ok((missing, counts)) => (missing, Some(counts)),
             Err(error) => (vec![format!("the answer of queue or database ({error})")], None),
         };
@@ -78,20 +83,20 @@ pub(super) async fn pass(pipeline: &Pipeline, started: Instant, options: &DevOpt
         }
         tokio::time::sleep(LOOK_INTERVAL).await;
     };
-    print(&figures(pipeline, &leader, &counts, started), options.json);
-    fault.map_or(Ok(()), |fault| Err(DevError::Partial(fault)))
-}
-
-/// Returns why a site is broken or was not read in full, if one is.
-fn fault(pipeline: &Pipeline) -> Option<String> {
-    let faults = report::findings(pipeline, |severity| severity != Severity::Warning);
-    (!faults.is_empty()).then(|| faults.join("; "))
+    faults.extend(lists::faults(pipeline).await?);
+    print(&figures(pipeline, &leader, &counts, &faults, started), options.json);
+    if faults.is_empty() { Ok(()) } else { Err(DevError::Partial(faults.join("; "))) }
 }
 
 /// Returns what has not arrived yet, for people, and the counts. Those include what earlier passes have stored.
-async fn look(pipeline: &Pipeline, started_at_ms: i64) -> Result<(Vec<String>, Counts), DevError> {
+async fn look(
+    pipeline: &Pipeline,
+    list_progress: &mut ListProgress,
+    started_at_ms: i64,
+) -> Result<(Vec<String>, Counts), DevError> {
     let totals = pipeline.progress.borrow().totals;
     // Each step is read after the one that feeds it.
+    let lists = list_progress.missing(pipeline).await?;
     let unsettled = pipeline.broker.unsettled().await?;
     let uploaded = totals.files_uploaded.min(FILES_CHECKED_MAX.into());
     let latest = pipeline.database.files(None, None, Some(FILES_CHECKED_MAX)).await?.rows;
@@ -105,13 +110,13 @@ async fn look(pipeline: &Pipeline, started_at_ms: i64) -> Result<(Vec<String>, C
         ("mails", (counts.mails_waiting + unwritten as u64).max(u64::from(counts.mails_sent == 0))),
     ];
     let missing = missing.into_iter().filter(|(_, count)| *count > 0).map(|(what, count)| format!("{count} {what}"));
-    Ok((missing.collect(), counts))
+    Ok((missing.chain(lists).collect(), counts))
 }
 
-fn figures(pipeline: &Pipeline, leader: &Status, counts: &Counts, started: Instant) -> Pass {
+fn figures(pipeline: &Pipeline, leader: &Status, counts: &Counts, faults: &[String], started: Instant) -> Pass {
     let totals = pipeline.progress.borrow().totals;
     Pass {
-        complete: totals.errors == 0 && fault(pipeline).is_none(),
+        complete: totals.errors == 0 && faults.is_empty(),
         leader: leader.id.0,
         term: leader.term,
         items_scraped: totals.items_seen,
