@@ -1,10 +1,12 @@
 //! PostgreSQL as other people set it up.
 
 mod accounts;
+mod backup;
 mod check;
 mod hosts;
 mod nodes;
 mod pooler;
+mod replication;
 mod tls;
 
 use std::{
@@ -48,10 +50,13 @@ pub(crate) fn trials() -> Vec<Trial> {
         accounts::a_forbidden_pg_trgm_is_named_at_the_start,
         accounts::a_new_database_must_hold_every_character_and_an_old_one_still_opens,
         accounts::a_search_works_without_standard_conforming_strings,
+        backup::a_read_only_account_saves_every_version_of_the_schema,
+        backup::damage_that_a_statement_meets_fails_the_health_check,
         check::the_check_of_a_new_database_leaves_no_table,
         check::the_check_finds_what_would_refuse_the_start,
         hosts::sockets_and_lists_of_hosts_connect,
         hosts::a_silent_host_does_not_hide_the_next_one,
+        replication::every_table_works_in_a_publication,
     ];
     on_shared_server![&[PROGRAMS, &[PgBouncer::PROGRAM]].concat();
         pooler::pgbouncer_works_with_its_default_settings,

@@ -1,14 +1,17 @@
 //! `symphony serve`: who gets in, and what becomes of its data. tests/browser/steering.py uses its pages.
 
 mod access;
+mod backup;
 mod data;
 mod mail;
+mod start;
 
-use std::{path::Path, time::Duration};
+use std::{fs, os::unix::fs::FileExt as _, path::Path, time::Duration};
 
 use libtest_mimic::Trial;
 use reqwest::{Method, RequestBuilder, Response};
 use serde_json::Value;
+use sqlx::{Connection as _, SqliteConnection};
 use symphony_tests::{
     servers::{free_port, wait_until},
     symphony::{PATIENCE, Symphony, Visitor, until},
@@ -18,11 +21,16 @@ use crate::PROGRAM;
 
 const PASSWORD: &str = "a long password";
 
+const DATABASE: &str = "symphony-data/symphony.db";
+
 /// The products of the shop.
 const PRODUCTS: usize = 8;
 
 pub(crate) fn trials() -> Vec<Trial> {
-    [access::trials(), data::trials(), mail::trials()].into_iter().flatten().collect()
+    [access::trials(), backup::trials(), data::trials(), mail::trials(), start::trials()]
+        .into_iter()
+        .flatten()
+        .collect()
 }
 
 /// A running `symphony serve`.
@@ -44,7 +52,7 @@ impl Serve {
         let has_printed = wait_until(PATIENCE, || !process.is_running() || process.output().contains("Ctrl-C"));
         assert!(has_printed && process.is_running(), "{}", process.log());
         let url = word_with(&process.output(), "http").trim_end_matches('/').to_owned();
-        let token = std::fs::read_to_string(folder.join("symphony-data/api.token")).unwrap();
+        let token = fs::read_to_string(folder.join("symphony-data/api.token")).unwrap();
         Self { process, url, owner: Visitor::bearing(&token) }
     }
 
@@ -130,6 +138,15 @@ fn run(folder: &Path, arguments: &[&str]) -> Result<String, String> {
         Some(0) => Ok(process.output()),
         _ => Err(process.log().lines().last().unwrap_or_default().to_owned()),
     }
+}
+
+/// Overwrites the first page of a table that an idle server does not read.
+async fn damage(database: &Path) {
+    let mut session = SqliteConnection::connect(&format!("sqlite:{}", database.display())).await.unwrap();
+    let select = "SELECT (rootpage - 1) * page_size FROM sqlite_schema, pragma_page_size WHERE name = 'site_notes'";
+    let offset = sqlx::query_scalar(select).fetch_one(&mut session).await.unwrap();
+    session.close().await.unwrap();
+    fs::File::options().write(true).open(database).unwrap().write_all_at(&[0; 512], offset).unwrap();
 }
 
 fn word_with<'a>(text: &'a str, part: &str) -> &'a str {
