@@ -9,7 +9,7 @@ use tokio::time::Instant;
 
 use super::{Connection, Database, DatabaseError, error::is_damage};
 
-pub(super) const REMEDY: &str = "stop Symphony, and restore a backup with `symphony restore --replace FILE`";
+const REMEDY_SQLITE: &str = "stop Symphony, and restore a backup with `symphony restore --replace FILE`";
 
 const REMEDY_POSTGRES: &str = "repair it, or restore a backup into an empty database with `symphony restore FILE`";
 
@@ -44,7 +44,7 @@ impl Database {
         let is_sqlite = self.connector().is_sqlite();
         let latest = self.damage.0.lock().unwrap_or_else(PoisonError::into_inner);
         let report = latest.as_ref().filter(|report| is_sqlite || report.at.elapsed() < REPORT_LIFETIME)?;
-        let remedy = if is_sqlite { REMEDY } else { REMEDY_POSTGRES };
+        let remedy = if is_sqlite { REMEDY_SQLITE } else { REMEDY_POSTGRES };
         Some(format!("the database is damaged ({}); {remedy}", report.text))
     }
 

@@ -4,7 +4,7 @@ use sqlx::{migrate::MigrateError, postgres::PgDatabaseError, sqlite::SqliteError
 use symphony_model::records::Leader;
 use thiserror::Error;
 
-use super::{damage, obstacle::Obstacle};
+use super::obstacle::Obstacle;
 use crate::tls::Refusal;
 
 /// SQLite's result codes for a damaged page, and for a damaged header.
@@ -77,7 +77,9 @@ fn on_open(error: &sqlx::Error) -> Obstacle {
         }
         Some("3D000") => Some("create the database, or correct its name in database.url"),
         Some("42501") => Some("grant this account that right"),
-        None if is_damage(error) => Some(damage::REMEDY),
+        None if is_damage(error) => {
+            Some("check database.url; if it is right, restore a backup with `symphony restore --replace FILE`")
+        }
         _ => None,
     };
     let is_temporary = matches!(cause(error), Cause::Temporary);
