@@ -66,7 +66,8 @@ const FILES: &[Files] = &[
     files!("0027_access"),
     files!("0028_products"),
     files!("0029_prices"),
-    files!("0030_clock"),
+    files!("0030_replica_identity"),
+    files!("0031_clock"),
 ];
 
 /// Returns the migrations of SQLite or of PostgreSQL.

@@ -1,8 +1,11 @@
 //! The state of the HTTP handlers of a web node.
 
-use std::sync::{
-    Arc,
-    atomic::{AtomicBool, AtomicU64},
+use std::{
+    sync::{
+        Arc,
+        atomic::{AtomicBool, AtomicU64},
+    },
+    time::Instant,
 };
 
 use symphony_config::Config;
@@ -12,6 +15,9 @@ use tokio::sync::watch;
 
 use super::{definitions::Definitions, leadership::LeadershipHandle, work::Work};
 use crate::{access::password::Passwords, alerts::Alerting, preferences::General};
+
+/// Tells when the leader began its latest search for price lists that found none left to read.
+pub type ListsRead = watch::Sender<Option<Instant>>;
 
 /// Shared by all requests. Cheap to clone.
 #[derive(Clone)]
@@ -35,6 +41,7 @@ pub struct WebState {
     /// This node's copy of the general settings.
     pub(super) general: watch::Sender<General>,
     pub(super) passwords: Passwords,
+    pub(super) lists_read: ListsRead,
     /// Whether this is the only node of `symphony serve`.
     pub(super) is_standalone: bool,
 }
@@ -66,6 +73,7 @@ impl WebState {
             clock_steps: Arc::default(),
             general,
             passwords: Passwords::default(),
+            lists_read: ListsRead::default(),
             is_standalone: false,
         }
     }
