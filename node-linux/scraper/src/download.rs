@@ -28,11 +28,12 @@ pub async fn download(link: &ListLink, known: &LinkValidators, tls: &Tls) -> Res
     let fetcher = Fetcher::new(&site, &plan, tls, Arc::default()).map_err(|error| error.to_string())?;
     let mut url = plan.start.first().cloned().ok_or_else(no_address)?;
     for _ in 0..=REDIRECTS_MAX {
-        // A redirect may lead to another file each time, and the date of one file says nothing about another.
-        let last_modified = known.last_modified.clone().filter(|_| known.url == url.as_str());
-        let validators = Validators { etag: known.etag.clone(), last_modified };
+        let validators = validators_for(url.as_str(), known);
         match fetcher.get(&url, &validators, Wanted::List).await.answer {
             FetchOutcome::Page(page) => return Ok(Some(file(url.into(), page)?)),
+            FetchOutcome::NotModified if validators.is_empty() => {
+                return Err("304 without having been asked".to_owned().into());
+            }
             FetchOutcome::NotModified => return Ok(None),
             FetchOutcome::Redirect(redirect) => url = redirect.to,
             FetchOutcome::Refused(status) => return Err(refusal(status).into()),
@@ -41,6 +42,16 @@ pub async fn download(link: &ListLink, known: &LinkValidators, tls: &Tls) -> Res
         }
     }
     Err(format!("it redirects more than {REDIRECTS_MAX} times").into())
+}
+
+/// Returns the validators that say something about the file at `url`. A redirect may lead to another file each time. A
+/// signed address has another query each time, so an `ETag` holds for its whole path.
+fn validators_for(url: &str, known: &LinkValidators) -> Validators {
+    let has_same_path = url.split('?').next() == known.url.split('?').next();
+    Validators {
+        etag: known.etag.clone().filter(|_| has_same_path),
+        last_modified: known.last_modified.clone().filter(|_| known.url == url),
+    }
 }
 
 fn site(link: &ListLink) -> Site {
@@ -72,5 +83,20 @@ fn refusal(status: StatusCode) -> String {
             format!("{status}: check `user` and `password`, `headers`, or the key in `url`")
         }
         _ => format!("{status}: check `url`"),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_validators_of_one_file_say_nothing_about_another() {
+        let url = "https://a.example/may.csv?signature=1";
+        let known = LinkValidators { url: url.into(), etag: Some("1".into()), last_modified: Some("May".into()) };
+        assert!(validators_for(url, &known).last_modified.is_some());
+        assert!(validators_for("https://a.example/june.csv?signature=1", &known).is_empty());
+        let signed_again = validators_for("https://a.example/may.csv?signature=2", &known);
+        assert_eq!(signed_again, Validators { etag: known.etag, last_modified: None });
     }
 }

@@ -104,6 +104,10 @@ impl Links {
         let (content, sha256) = with_sha256(content).await?;
         let is_new = state.sha256.as_ref() != Some(&sha256);
         if is_new {
+            // If this manager ends after the upload, the former file must not count as the stored one.
+            let unknown = LinkState { sha256: None, validators: LinkValidators::default(), ..state.clone() };
+            self.database.note_link(&unknown, Duration::ZERO, None).await?;
+
             // The last file that was fetched is the newest, also if the supplier has gone back to an earlier one.
             let modified_at_ms = self.database.now_ms().await?;
             let file = FileState { path: state.path(), size: content.len() as u64, modified_at_ms };
