@@ -111,6 +111,20 @@ impl WebClient {
         token_term: u64,
         request: &ItemsRequest,
     ) -> Result<ItemsResponse, ClientError> {
+        self.store_batch(base_url, token_term, request).await
+    }
+
+    /// Works like [`Self::store_items`], for a body with further members.
+    ///
+    /// # Errors
+    /// Any [`ClientError`].
+    #[doc(hidden)]
+    pub async fn store_batch(
+        &self,
+        base_url: &str,
+        token_term: u64,
+        request: &(impl serde::Serialize + Sync),
+    ) -> Result<ItemsResponse, ClientError> {
         let post = self.authorized(self.client.post(join(base_url, "/v1/items"))).timeout(ITEMS_TIMEOUT);
         read(check(send(post.header(TERM_HEADER, token_term).json(request)).await?).await?).await
     }

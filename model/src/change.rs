@@ -1,8 +1,10 @@
 //! The history of items: changes with their old and new values.
 
+mod former_list;
 mod offers;
 mod order;
 pub mod product;
+pub mod reading;
 mod state;
 mod update;
 
@@ -12,10 +14,11 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 pub use self::{
+    former_list::{FormerList, FormerRow, FormerRows},
     offers::{Candidate, OFFERS_MAX, Offers},
     order::is_ahead,
     state::{Dirty, ItemState, LastKnown, MessageKind, Notes},
-    update::{Raised, Update},
+    update::{Arrival, Raised, Update},
 };
 use crate::{
     item::{Doubt, Item, Money},
@@ -116,6 +119,12 @@ pub struct ChangedValues {
     /// Why values after the change may be wrong, by the names of their fields.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub doubts: BTreeMap<String, Doubt>,
+    /// Another version of Symphony has read the state before, so the source may not have changed.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub reading_changed: bool,
+    /// Only the reading has changed, with the version of Symphony. A correction raises no alert.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub correction: bool,
     /// With `gone`: the item is no longer tracked, and may still be on sale. With `back`: it is tracked again.
     // The database finds this at the end of the JSON.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -172,6 +181,8 @@ impl ChangedValues {
             undercuts: Vec::new(),
             undercut_by: Vec::new(),
             doubts: new.doubts(),
+            reading_changed: false,
+            correction: false,
             retired: false,
         }
     }

@@ -96,8 +96,8 @@ impl ItemState {
         let differs = (site, url, title, fields) != (&item.site, &item.url, &item.title, &item.fields);
         // Retention deletes old ids, so a message that looks new may have been stored before. It then has the same time
         // and content as its item.
-        let is_correction = kind == MessageKind::New && differs && at_ms == *stored_ms;
-        if self.is_confirmed_after(at_ms) || !(is_correction || self.is_before(at_ms, now_ms)) {
+        let is_amendment = kind == MessageKind::New && differs && at_ms == *stored_ms;
+        if self.is_confirmed_after(at_ms) || !(is_amendment || self.is_before(at_ms, now_ms)) {
             return None;
         }
         let has_returned = |gone_ms: &mut i64| {
@@ -143,6 +143,13 @@ impl ItemState {
     /// Returns whether the item was last seen before `at_ms`.
     pub(super) fn is_unseen_since(&self, at_ms: i64, now_ms: i64) -> bool {
         !self.is_confirmed_after(at_ms) && self.is_before(at_ms, now_ms)
+    }
+
+    /// Drops the notes about the latest change of the price. A misread price is nothing to compare with.
+    pub(super) fn forget_old_price(&mut self) {
+        self.notes.old_price = None;
+        self.notes.price_changed_at_ms = None;
+        self.notes.price_change = None;
     }
 
     /// Drops the notes that an earlier release has made untrue by replacing the item. `latest` is its latest change.

@@ -6,7 +6,10 @@ use std::{
     time::Duration,
 };
 
-use super::{Change, ChangeKind, Dirty, ItemState, MessageKind, Offers, order};
+use super::{
+    Change, ChangeKind, Dirty, ItemState, MessageKind, Offers, order,
+    reading::{self, Cause, ItemReading},
+};
 use crate::{
     alert::{Channel, Event, Examined, Rule, Rules, Watch},
     item::Item,
@@ -29,6 +32,16 @@ pub struct Update<'a> {
     watches: HashMap<String, Vec<Rule>>,
     last_id: i64,
     now_ms: i64,
+}
+
+/// A state of an item, from a message or from a row of a price list.
+pub struct Arrival {
+    /// The state.
+    pub item: Item,
+    /// Whether it was received before.
+    pub kind: MessageKind,
+    /// How it was read.
+    pub reading: ItemReading,
 }
 
 /// An alert that a change has raised.
@@ -61,27 +74,30 @@ impl<'a> Update<'a> {
     }
 
     /// Applies the messages about one item in the order in which they were scraped.
-    pub fn apply_messages(&mut self, mut messages: Vec<(Item, MessageKind)>) {
-        order::sort(&mut messages, |(item, _)| item.scraped_at_ms, self.now_ms);
-        messages.into_iter().for_each(|(item, kind)| self.apply(item, kind));
+    pub fn apply_messages(&mut self, mut messages: Vec<Arrival>) {
+        order::sort(&mut messages, |message| message.item.scraped_at_ms, self.now_ms);
+        messages.into_iter().for_each(|message| self.receive(message));
     }
 
-    /// Returns the rows of a price list that say something new. If `fields` are given, an item keeps its other fields.
-    pub fn news(&self, rows: Vec<Item>, fields: Option<&[String]>) -> Vec<Item> {
-        let news = rows.into_iter().filter_map(|mut row| {
-            let Some(state) = self.states.get(&row.id) else { return Some(row) };
-            if let Some(fields) = fields {
-                complete(&mut row, fields, &state.item);
-            }
-            let stored = &state.item;
-            let is_same = (&stored.url, &stored.title, &stored.fields) == (&row.url, &row.title, &row.fields);
-            (!is_same || state.notes.gone_at_ms.is_some()).then_some(row)
-        });
-        news.collect()
+    /// Returns whether a row of a price list says something new. If `fields` are given, the row first gets the other
+    /// fields of its item.
+    pub fn complete_row(&self, row: &mut Item, fields: Option<&[String]>) -> bool {
+        let Some(state) = self.states.get(&row.id) else { return true };
+        let stored = &state.item;
+        if let Some(fields) = fields {
+            complete(row, fields, stored);
+        }
+        let is_same = (&stored.url, &stored.title, &stored.fields) == (&row.url, &row.title, &row.fields);
+        !is_same || state.notes.gone_at_ms.is_some()
+    }
+
+    /// Applies a state of whose reading nothing is known.
+    pub fn apply(&mut self, item: Item, kind: MessageKind) {
+        self.receive(Arrival { item, kind, reading: ItemReading::default() });
     }
 
     /// Applies one message, or one row of a price list.
-    pub fn apply(&mut self, item: Item, kind: MessageKind) {
+    pub fn receive(&mut self, Arrival { item, kind, reading }: Arrival) {
         let change = match self.states.entry(item.id.clone()) {
             Entry::Occupied(state) => state.into_mut().apply(item, kind, self.now_ms),
             Entry::Vacant(place) => {
@@ -90,13 +106,24 @@ impl<'a> Update<'a> {
                 Some(change)
             }
         };
-        change.into_iter().for_each(|change| self.record(change));
+        let Some(change) = change.and_then(|change| reading.judge(change)) else { return };
+        if change.values.correction && change.values.prices().is_some() {
+            self.states.get_mut(&change.item_id).into_iter().for_each(ItemState::forget_old_price);
+        }
+        self.record(change);
     }
 
     /// Marks the items of a site as gone, except those that were seen after `at_ms`. Returns how many.
     pub fn leave(&mut self, site: &str, at_ms: i64) -> u64 {
+        self.leave_because(site, at_ms, |_| None)
+    }
+
+    /// Works like [`Update::leave`] after another version has read the source. `cause` gets the id of each item.
+    pub fn leave_because(&mut self, site: &str, at_ms: i64, cause: impl Fn(&str) -> Option<Cause>) -> u64 {
+        let judge =
+            |change: Change| ItemReading { cause: cause(&change.item_id), ..ItemReading::default() }.judge(change);
         let of_site = self.states.values_mut().filter(|state| state.item.site == site);
-        let changes: Vec<_> = of_site.filter_map(|state| state.leave(at_ms, self.now_ms)).collect();
+        let changes: Vec<_> = of_site.filter_map(|state| judge(state.leave(at_ms, self.now_ms)?)).collect();
         let count = changes.len() as u64;
         changes.into_iter().for_each(|change| self.record(change));
         count
@@ -115,8 +142,8 @@ impl<'a> Update<'a> {
     }
 
     /// Applies the messages about an item of a removed site. They only complete its history.
-    pub fn apply_late_messages(&mut self, messages: Vec<(Item, MessageKind)>) {
-        let (id, alerts) = (messages.first().map(|(item, _)| item.id.clone()), self.alerts.len());
+    pub fn apply_late_messages(&mut self, messages: Vec<Arrival>) {
+        let (id, alerts) = (messages.first().map(|message| message.item.id.clone()), self.alerts.len());
         self.apply_messages(messages);
         self.alerts.truncate(alerts);
         let state = id.and_then(|id| self.states.get_mut(&id));
@@ -154,11 +181,13 @@ impl<'a> Update<'a> {
         let mut change = Change { id: self.last_id, ..change };
         if let Some(ItemState { item, .. }) = self.states.get(&change.item_id) {
             self.offers.compare(item, &mut change);
-            if change.kind == ChangeKind::Gone && change.values.retired {
+            if change.values.correction || (change.kind == ChangeKind::Gone && change.values.retired) {
                 return self.changes.push(change);
             }
             let watches = self.watches.get(&change.item_id).into_iter().flatten();
-            let (examined, text) = (LazyCell::new(|| Examined::new(&change)), LazyCell::new(|| text::of_item(item)));
+            let reported = change.values.reading_changed.then(|| reading::without_recognised(&change));
+            let examined = LazyCell::new(|| Examined::new(reported.as_ref().unwrap_or(&change)));
+            let text = LazyCell::new(|| text::of_item(item));
             for rule in self.rules.candidates(item, || &text).chain(watches) {
                 if rule.events(&examined).next().is_some() && rule.chooses(item, &text) {
                     self.alerts.push(Raised {
@@ -210,8 +239,12 @@ mod tests {
         Update::new(vec![ItemState { dirty: Dirty::Nothing, ..state }], watches, rules, 7, NOW_MS)
     }
 
+    fn arrival(item: Item) -> Arrival {
+        Arrival { item, kind: MessageKind::New, reading: ItemReading::default() }
+    }
+
     fn apply(update: &mut Update<'_>, states: &[(Option<&str>, i64)]) {
-        update.apply_messages(states.iter().map(|(price, at_ms)| (lamp(*price, *at_ms), MessageKind::New)).collect());
+        update.apply_messages(states.iter().map(|(price, at_ms)| arrival(lamp(*price, *at_ms))).collect());
     }
 
     #[test]
@@ -257,7 +290,7 @@ mod tests {
     fn a_row_without_a_column_keeps_its_value_only_in_a_list_of_changes() {
         let rules = Rules::default();
         let update = stored(&rules, &[]);
-        assert_eq!(update.news(vec![lamp(None, 200)], Some(&["name".into()])), []);
-        assert_eq!(update.news(vec![lamp(None, 200)], None), [lamp(None, 200)]);
+        assert!(!update.complete_row(&mut lamp(None, 200), Some(&["name".into()])));
+        assert!(update.complete_row(&mut lamp(None, 200), None));
     }
 }

@@ -24,6 +24,12 @@ pub struct LastList {
     pub bad_rows: u64,
     /// The first of their problems, without the numbers of the rows.
     pub problems: Vec<String>,
+    /// SHA-256 of its file.
+    pub sha256: Option<String>,
+    /// The [version](crate::change::reading) that has read it; none up to release 0.2.1.
+    pub reader: Option<u32>,
+    /// In a feed of changes: another version has read the items from before this time.
+    pub reader_since_ms: Option<i64>,
 }
 
 impl LastList {
@@ -38,7 +44,14 @@ impl LastList {
                 reading.headings = before.headings.clone().into_iter().chain(reading.headings).collect();
             }
         }
-        Self { reading, bad_rows: list.report.bad_rows, problems: first_problems(&list.report).cloned().collect() }
+        Self {
+            reading,
+            bad_rows: list.report.bad_rows,
+            problems: first_problems(&list.report).cloned().collect(),
+            sha256: Some(list.sha256.clone()),
+            reader: None,
+            reader_since_ms: None,
+        }
     }
 
     /// Returns whether the next list has no bad rows but those that this one had.

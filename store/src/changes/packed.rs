@@ -67,7 +67,11 @@ struct Rest<'a> {
     undercut_by: &'a [Offer],
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     doubts: &'a BTreeMap<String, Doubt>,
-    /// Summaries find this at the end of the JSON.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    reading_changed: bool,
+    /// Summaries find this or `retired` at the end of the JSON. No change has both.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    correction: bool,
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     retired: bool,
 }
@@ -94,6 +98,8 @@ fn pack(
         undercuts,
         undercut_by,
         doubts,
+        reading_changed,
+        correction,
         retired,
     } = values;
     let (price, same_stock) = (price.as_ref(), stock.filter(|_| stock == old_stock));
@@ -104,8 +110,19 @@ fn pack(
     let others: BTreeMap<_, _> = fields.iter().filter(|(name, _)| Some(name.as_str()) != price_field).collect();
     let [stock, old_stock] = [stock, old_stock].map(|stock| stock.filter(|_| same_stock.is_none()));
     let old_price = old_price.as_ref().filter(|_| old.is_none());
-    let rest =
-        Rest { old_title, old_url, old_price, stock, old_stock, undercuts, undercut_by, doubts, retired: *retired };
+    let rest = Rest {
+        old_title,
+        old_url,
+        old_price,
+        stock,
+        old_stock,
+        undercuts,
+        undercut_by,
+        doubts,
+        reading_changed: *reading_changed,
+        correction: *correction,
+        retired: *retired,
+    };
     Ok(PackedChange {
         id: *id,
         kind: *kind,

@@ -5,7 +5,10 @@
 
 use symphony_model::{
     alert::{Channel, Notice, Rules},
-    change::{ChangeKind, MessageKind},
+    change::{
+        Arrival, ChangeKind, FormerList, MessageKind,
+        reading::{Cause, ItemReading, LIST_READER},
+    },
     feed::{LastList, ListFields, ListState, PriceList},
     item::Item,
     records::Token,
@@ -30,13 +33,17 @@ const SAVE: &str = "
 
 /// The work of one transaction.
 #[derive(Debug, Default)]
-pub struct ListStep {
+pub struct ListStep<'a> {
     /// Items, each with the number of its row.
     pub rows: Vec<(u32, Item)>,
     /// Ids of items that the list lacks.
     pub gone: Vec<String>,
     /// What the feed remembers of the list, if that is complete after this.
     pub end: Option<LastList>,
+    /// The list before this one, if another version has read it.
+    pub former: Option<&'a FormerList>,
+    /// [`LastList::reader_since_ms`] of the list before this one.
+    pub reader_since_ms: Option<i64>,
 }
 
 impl Store {
@@ -48,7 +55,7 @@ impl Store {
         &self,
         token: &Token,
         list: &mut PriceList,
-        ListStep { rows, gone, end }: ListStep,
+        ListStep { rows, gone, end, former, reader_since_ms }: ListStep<'_>,
         (rules, fields): (&Rules, Option<&ListFields>),
         mail: impl FnOnce(&PriceList) -> Option<Notice>,
     ) -> Result<(), DatabaseError> {
@@ -70,23 +77,38 @@ impl Store {
             rows.into_iter().map(|(_, item)| Item { scraped_at_ms: list.started_at_ms, ..item }).collect();
         let ids = value::keys(items.iter().map(|item| &item.id))?;
         let mut update = update::read(&mut write, ids, rules).await?;
+        // A list of changes leaves most items as the other version has read them.
+        let reader_since_ms =
+            former.map(|_| list.started_at_ms).or(reader_since_ms).filter(|_| list.settings.changes_only);
         let news_of = |mut item: Item| {
+            let stored = update.states.get(&item.id);
+            let has_other_reader = stored.is_some_and(|stored| Some(stored.item.scraped_at_ms) < reader_since_ms);
+            let cause = match former {
+                Some(former) => former.cause_of_row(&item, stored.is_some()),
+                None => has_other_reader.then_some(Cause::Unknown),
+            };
             let fields = fields.map(|fields| fields.trim(&mut item));
-            update.news(vec![item], fields.as_deref())
+            let is_news = update.complete_row(&mut item, fields.as_deref());
+            let reading = ItemReading { cause, ..ItemReading::default() };
+            // The time of an unchanged row records that this version has read it.
+            (is_news || has_other_reader).then_some(Arrival { item, kind: MessageKind::New, reading })
         };
-        let news: Vec<_> = items.into_iter().flat_map(news_of).collect();
-        update.offers = matching::offers(&mut write.session, &Vec::from_iter(&news), &update.states).await?;
-        news.into_iter().for_each(|item| update.apply(item, MessageKind::New));
+        let news: Vec<_> = items.into_iter().filter_map(news_of).collect();
+        let coming: Vec<_> = news.iter().map(|row| &row.item).collect();
+        update.offers = matching::offers(&mut write.session, &coming, &update.states).await?;
+        news.into_iter().for_each(|row| update.receive(row));
         list.effect.new += update.count(&[ChangeKind::New]);
         list.effect.changed += update.count(&[ChangeKind::Changed, ChangeKind::Back]);
         update::save(&mut write, update).await?;
         if !gone.is_empty() {
             let mut update = update::read(&mut write, value::keys(gone.iter())?, rules).await?;
-            list.effect.gone += update.leave(&list.settings.name, list.started_at_ms);
+            let cause = |id: &str| former?.cause_of_absence(id);
+            list.effect.gone += update.leave_because(&list.settings.name, list.started_at_ms, cause);
             update::save(&mut write, update).await?;
         }
         if let Some(remembered) = end {
             list.state = ListState::Stored;
+            let remembered = LastList { reader: Some(LIST_READER), reader_since_ms, ..remembered };
             last::keep(&mut write, &list.settings.name, &remembered).await?;
             finish(&mut write, list, mail(list)).await?;
         }

@@ -3,13 +3,13 @@
 use serde::Deserialize;
 use symphony_model::{
     alert::Envelope,
-    change::{ChangeKind, ChangeQuery, ChangeSummary},
+    change::{ChangeKind, ChangeSummary},
     records::{MailText, Token},
     run::{RunResult, SiteRuns},
 };
 use symphony_protocols::sql::DatabaseError;
 
-use crate::changes::history::{self, EXAMPLES_MAX, First};
+use crate::changes::history::{self, EXAMPLES_MAX};
 use crate::mails::outbox;
 use crate::store::Store;
 
@@ -22,14 +22,21 @@ const DUE: &str = "
 
 const COUNT: &str = "SELECT COUNT(*) FROM changes WHERE site = $1 AND kind = $2 AND id > $3 AND id <= $4";
 
-// These leave out the retired items, which have not left their site.
-const COUNT_GONE: &str = r#"
+// These leave out corrections, and the retired items, which have not left their site.
+const COUNT_NEWS: &str = r#"
     SELECT COUNT(*) FROM changes
-    WHERE site = $1 AND kind = $2 AND id > $3 AND id <= $4 AND detail NOT LIKE '%,"retired":true}'"#;
-const FIRST_GONE: &str = r#"
+    WHERE site = $1 AND kind = $2 AND id > $3 AND id <= $4
+    AND detail NOT LIKE '%,"correction":true}' AND (kind <> 'gone' OR detail NOT LIKE '%,"retired":true}')"#;
+const FIRST_NEWS: &str = r#"
     SELECT id, kind, item_id, site, at_ms, stored_at_ms, detail FROM changes
-    WHERE site IN ($1, $1) AND kind = 'gone' AND id > $2 AND id <= $3 AND detail NOT LIKE '%,"retired":true}'
-    ORDER BY site, id LIMIT $4"#;
+    WHERE site IN ($1, $1) AND kind = $2 AND id > $3 AND id <= $4
+    AND detail NOT LIKE '%,"correction":true}' AND (kind <> 'gone' OR detail NOT LIKE '%,"retired":true}')
+    ORDER BY site, id LIMIT $5"#;
+
+/// Putting the JSON of each change together is slow, so this tells whether that is needed.
+const ANY_CORRECTION: &str = r#"
+    SELECT id FROM changes_packed
+    WHERE site = $1 AND kind = $2 AND id > $3 AND id <= $4 AND detail LIKE '%,"correction":true' LIMIT 1"#;
 
 const CLOSE: &str = "
     UPDATE sites SET digested = $3, digest_due_at_ms = NULL, is_known = is_known | $4
@@ -70,7 +77,7 @@ impl Store {
             let ids = (digested, history::bounds(&mut session).await?.last);
             let mut changes = ChangeSummary::default();
             for kind in ChangeKind::ALL {
-                let select = if kind == ChangeKind::Gone { COUNT_GONE } else { COUNT };
+                let select = if kind == ChangeKind::Gone { COUNT_NEWS } else { COUNT };
                 if let Some(count @ 1..) = session.run(select, &[&site, &kind.name(), &ids.0, &ids.1]).await?.value()? {
                     changes.counts.insert(kind, count);
                 }
@@ -78,14 +85,16 @@ impl Store {
             if may_wait && changes.total() < result.as_ref().map_or(0, RunResult::changes) {
                 continue;
             }
-            for kind in changes.counts.keys() {
-                let query = ChangeQuery { site: Some(site.clone()), kind: Some(*kind), ..ChangeQuery::default() };
-                changes.first.extend(if *kind == ChangeKind::Gone {
-                    history::changes(session.run(FIRST_GONE, &[&site, &ids.0, &ids.1, &EXAMPLES_MAX]).await?)?
-                } else {
-                    history::between(&mut session, &query, ids, First::Oldest, EXAMPLES_MAX).await?
-                });
+            for (kind, count) in &mut changes.counts {
+                let kind = kind.name();
+                if !session.run(ANY_CORRECTION, &[&site, &kind, &ids.0, &ids.1]).await?.is_empty() {
+                    *count =
+                        session.run(COUNT_NEWS, &[&site, &kind, &ids.0, &ids.1]).await?.value()?.unwrap_or_default();
+                }
+                let first = session.run(FIRST_NEWS, &[&site, &kind, &ids.0, &ids.1, &EXAMPLES_MAX]).await?;
+                changes.first.extend(history::changes(first)?);
             }
+            changes.counts.retain(|_, count| *count > 0);
             summaries.push(RunSummary { site, result, changes, ids, run });
             // The changes of many sites would take much memory.
             if summaries.iter().map(|summary| summary.changes.first.len()).sum::<usize>() > EXAMPLES_MAX as usize {

@@ -1,24 +1,30 @@
 //! The history of items, and its feed.
 
+use std::collections::{BTreeMap, HashMap};
+
 use serde_json::{Value, json};
 use symphony_adapters::{
     database::{Database, Incoming, Token},
     item::{Item, Money},
 };
 use symphony_model::{
+    alert::Rules,
     change::{
         Change,
         ChangeKind::{self, Back, Changed, Gone, New},
         ChangeQuery,
+        reading::{Cause, ItemReading},
     },
     run::{RunMessage, RunResult},
 };
+use symphony_store::Store;
 
 use super::{assert_fenced, assert_invalid, incoming, item, leader, message, open_as_leader, promises};
 
 promises![
     every_state_in_a_batch_is_a_change_with_its_old_and_new_values,
     repeated_late_and_equal_states_are_no_changes,
+    a_correction_is_in_the_history_but_in_no_summary,
     an_item_is_gone_once_and_comes_back,
     a_scraper_that_has_lost_its_state_brings_an_item_back,
     a_price_is_compared_with_the_last_one_that_was_shown,
@@ -87,6 +93,21 @@ async fn repeated_late_and_equal_states_are_no_changes(url: String) {
     assert_fenced(database.store_items(&token, &[priced(7, "€1")]).await, Some(&next));
     assert_fenced(database.store_run(&token, &run(8, &[1], None)).await, Some(&next));
     assert_eq!(kinds(&database).await, [(New, 5)]);
+}
+
+async fn a_correction_is_in_the_history_but_in_no_summary(url: String) {
+    let (database, token) = open_as_leader(&url).await;
+    let batch = [priced(1_000, "10 EUR"), priced(2_000, "8 EUR"), incoming(2)];
+    let reading = ItemReading { cause: Some(Cause::Reader), ..ItemReading::default() };
+    let readings = batch[1..].iter().map(|message| (message.message_id.clone(), reading)).collect();
+    let store = Store::from(database.clone());
+    store.store_read_items(&token, &batch, &readings, &HashMap::new(), &Rules::default()).await.unwrap();
+    assert_eq!(all(&database).await.iter().filter(|change| change.values.correction).count(), 2);
+
+    database.store_run(&token, &run(3_000, &[], Some(RunResult::default()))).await.unwrap();
+    let summary = database.due_summaries().await.unwrap().pop().unwrap().changes;
+    assert_eq!(summary.counts, BTreeMap::from([(New, 1)]));
+    assert_eq!(summary.first.len(), 1);
 }
 
 async fn an_item_is_gone_once_and_comes_back(url: String) {

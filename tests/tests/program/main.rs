@@ -8,6 +8,7 @@ mod layers;
 mod members;
 mod metrics;
 mod operate;
+mod readers;
 mod recordings;
 mod roles;
 mod upgrade;

@@ -55,7 +55,9 @@ impl<'a> Line<'a> {
         };
         let doubts = values.doubts.values().filter(|_| *kind != ChangeKind::Gone).take(PARTS_MAX);
         let doubts: Vec<_> = doubts.map(|doubt| doubt.explain(words)).collect();
-        if doubts.is_empty() { self.facts() } else { format!("{} (in doubt: {})", self.facts(), doubts.join("; ")) }
+        let facts =
+            self.facts() + if values.reading_changed { " (the reading has changed with an upgrade)" } else { "" };
+        if doubts.is_empty() { facts } else { format!("{facts} (in doubt: {})", doubts.join("; ")) }
     }
 
     /// Returns what has happened, the most important first.

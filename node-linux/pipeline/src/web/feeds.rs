@@ -1,6 +1,7 @@
 //! Turns the files of feeds into items, on the leader.
 
 mod compare;
+mod former;
 mod import;
 mod late;
 mod missing;

@@ -20,6 +20,7 @@ pub(super) struct Batch {
 }
 
 /// A message that ends a batch.
+#[allow(clippy::large_enum_variant, reason = "a batch has only one")]
 pub(super) enum BatchEnd {
     Run(Entry<RunMessage>),
     /// With the reason for its dead letter.
@@ -70,7 +71,7 @@ impl Reader {
         let delivery = self.consumer.next().await;
         self.batch.size += delivery.message.body.len();
         match Content::of(&delivery.message) {
-            Ok(Content::Item(item)) => self.batch.items.push(Entry::new(delivery, item)),
+            Ok(Content::Item(item, reading)) => self.batch.items.push(Entry { reading, ..Entry::new(delivery, item) }),
             Ok(Content::Run(run)) => self.batch.end = Some(BatchEnd::Run(Entry::new(delivery, run))),
             Err(reason) => self.batch.end = Some(BatchEnd::Unreadable(delivery, reason)),
         }

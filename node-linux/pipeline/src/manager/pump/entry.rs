@@ -1,6 +1,7 @@
 //! An item or a message about a run on its way from the queue to the leader, with the delivery that brought it.
 
-use symphony_model::{item::Item, run::RunMessage};
+use serde::Deserialize;
+use symphony_model::{change::reading::ItemReading, item::Item, run::RunMessage};
 use symphony_protocols::{
     broker::{Delivery, Message},
     unix_time::now_ms,
@@ -12,6 +13,7 @@ use tokio::time::Instant;
 pub(super) struct Entry<T = Item> {
     pub(super) delivery: Delivery,
     pub(super) content: T,
+    pub(super) reading: ItemReading,
     pub(super) arrived: Instant,
     /// Milliseconds since the Unix epoch.
     pub(super) delivered_at_ms: i64,
@@ -19,13 +21,13 @@ pub(super) struct Entry<T = Item> {
 
 /// The content of a message.
 pub(super) enum Content {
-    Item(Item),
+    Item(Item, ItemReading),
     Run(RunMessage),
 }
 
 impl<T> Entry<T> {
     pub(super) fn new(delivery: Delivery, content: T) -> Self {
-        Self { delivery, content, arrived: Instant::now(), delivered_at_ms: now_ms() }
+        Self { delivery, content, reading: ItemReading::default(), arrived: Instant::now(), delivered_at_ms: now_ms() }
     }
 
     pub(super) fn message_id(&self) -> &str {
@@ -55,11 +57,12 @@ impl Content {
             return Ok(Self::Run(run.accept("message about a run")));
         }
         let json = Item::json_of(&message.content_type, &message.body)?;
-        if let Ok(item) = serde_json::from_slice::<Parsed<Item>>(json) {
-            return Ok(Self::Item(item.accept("message in the queue")));
+        if let Ok(mut item) = serde_json::from_slice::<Parsed<Item>>(json) {
+            let reading = if item.unknown.remove("reading") { reading(json) } else { ItemReading::default() };
+            return Ok(Self::Item(item.accept("message in the queue"), reading));
         }
         // This explains why it is no item of this version.
-        Item::from_message(&message.content_type, &message.body).map(Self::Item)
+        Item::from_message(&message.content_type, &message.body).map(|item| Self::Item(item, ItemReading::default()))
     }
 }
 
@@ -67,4 +70,13 @@ impl Content {
 pub(in crate::manager) fn is_about_run(message: &Message) -> bool {
     let media_type = message.content_type.split(';').next().unwrap_or_default();
     media_type.trim().eq_ignore_ascii_case(RunMessage::CONTENT_TYPE)
+}
+
+/// Returns the member `reading` of an item's message. Another program may mean something else by it.
+fn reading(json: &[u8]) -> ItemReading {
+    #[derive(Deserialize)]
+    struct Body {
+        reading: ItemReading,
+    }
+    serde_json::from_slice(json).map(|body: Body| body.reading).unwrap_or_default()
 }

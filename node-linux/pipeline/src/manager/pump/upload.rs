@@ -12,7 +12,8 @@ use std::{
 use futures_util::{StreamExt as _, stream};
 use symphony_client::WebClient;
 use symphony_model::{
-    api::{ItemResult, ItemsRequest},
+    api::ItemResult,
+    change::reading::ItemBatch,
     records::{Incoming, Leader, Outcome},
     run::RunMessage,
 };
@@ -80,7 +81,7 @@ pub(super) enum Uploaded {
 
 /// Content of one request.
 pub(super) enum Request<'a> {
-    Items(ItemsRequest),
+    Items(ItemBatch),
     Run(&'a RunMessage),
 }
 
@@ -246,7 +247,7 @@ impl Uploader {
     async fn send(&self, leader: &Leader, request: &Request<'_>) -> Result<Vec<ItemResult>, ClientError> {
         let (url, term) = (&leader.url, leader.token.term);
         match request {
-            Request::Items(items) => results_of(items, self.client.store_items(url, term, items).await?.results),
+            Request::Items(items) => results_of(items, self.client.store_batch(url, term, items).await?.results),
             Request::Run(run) => self.client.store_run(url, term, run).await.map(|_| Vec::new()),
         }
     }
@@ -284,7 +285,9 @@ impl Request<'_> {
             delivered_at_ms: Some(entry.delivered_at_ms),
             ..Incoming::new(entry.message_id(), entry.content.clone())
         };
-        Self::Items(ItemsRequest { items: entries.iter().map(incoming).collect() })
+        let told = entries.iter().filter(|entry| !entry.reading.is_plain());
+        let readings = told.map(|entry| (entry.message_id().to_owned(), entry.reading)).collect();
+        Self::Items(ItemBatch { items: entries.iter().map(incoming).collect(), readings })
     }
 
     /// Returns what the log calls the content.
@@ -304,7 +307,7 @@ impl Request<'_> {
 }
 
 /// Returns the results if there is one for each item, in order.
-fn results_of(request: &ItemsRequest, results: Vec<ItemResult>) -> Result<Vec<ItemResult>, ClientError> {
+fn results_of(request: &ItemBatch, results: Vec<ItemResult>) -> Result<Vec<ItemResult>, ClientError> {
     let ids = request.items.iter().map(|incoming| incoming.message_id.as_str());
     if ids.eq(results.iter().map(|result| result.message_id.as_str())) {
         Ok(results)

@@ -117,7 +117,7 @@ impl List for ChangeSelection {
 
     fn export(self, database: &Store, format: ExportFormat, output: &mut Output) -> io::Result<()> {
         let headings = "id at kind site item_id title url old_price old_price_currency price price_currency \
-                        price_change_percent old_stock stock old_title old_url fields";
+                        price_change_percent old_stock stock old_title old_url fields reading";
         let page = async |cursor| database.latest_changes(&self.query(cursor, PAGE_LEN)).await;
         let rows = all_pages(output.client(), page);
         format.write(output, &words(headings), rows, |Change { id, kind, item_id, site, at_ms, values, .. }| {
@@ -128,6 +128,7 @@ impl List for ChangeSelection {
             cells.extend([values.old_stock, values.stock].map(|stock| text(stock.map(Stock::name))));
             let fields = serde_json::to_string(&values.fields).ok().filter(|_| !values.fields.is_empty());
             cells.extend([values.old_title, values.old_url, fields].map(text));
+            cells.push(text(values.correction.then_some("correction").or(values.reading_changed.then_some("changed"))));
             cells
         })
     }

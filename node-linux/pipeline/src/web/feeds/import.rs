@@ -5,6 +5,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use bytes::Bytes;
 use symphony_feed::{CheckedList, StoredItems};
 use symphony_model::{
+    change::FormerList,
     feed::{FeedMemory, LastList, ListEffect, ListFields, ListReport, ListState, PriceList},
     records::Token,
 };
@@ -13,7 +14,7 @@ use symphony_store::{DatabaseError, ListStep, NextList, Store};
 use tokio::{sync::oneshot, time::Instant};
 
 use super::{
-    compare, late,
+    compare, former, late,
     missing::Missing,
     steps::{BATCH_ITEMS, Steps},
 };
@@ -52,6 +53,7 @@ pub(super) async fn import(
             return import.set_aside(list, ListState::Outdated).await;
         }
     }
+    let former = former::read(database, token, &list, import.last.as_ref()).await?;
     let needs_comparison = list.needs_comparison();
     let (report, checked) = import.read(&list, memory).await?;
     (list.report, list.doubts) = (report, Vec::new());
@@ -81,7 +83,7 @@ pub(super) async fn import(
         return import.set_aside(list, ListState::Held).await;
     }
     let fields = fields.map(|fields| ListFields { own: checked.fields(), ..fields });
-    import.store(list, checked, fields, missing).await
+    import.store(list, checked, fields, missing, former.as_ref()).await
 }
 
 /// Returns the content of a stored file; nothing if it is deleted.
@@ -167,6 +169,7 @@ impl Import<'_> {
         checked: CheckedList,
         fields: Option<ListFields>,
         mut missing: Missing,
+        former: Option<&FormerList>,
     ) -> Result<(), DatabaseError> {
         let Self { database, alerting, definitions, has_scraped_items, token, last } = self;
         // A step may end among the items of blocks side by side, which share rows. Storing one again changes nothing.
@@ -177,7 +180,9 @@ impl Import<'_> {
                 let rows = steps.next().await.ok_or_else(unreadable)?;
                 let gone = if steps.has_more() { Vec::new() } else { missing.take(BATCH_ITEMS) };
                 let end = (!steps.has_more() && missing.is_empty()).then(|| LastList::of(&list, last.as_ref()));
-                let (step, begun) = (ListStep { rows, gone, end }, Instant::now());
+                let reader_since_ms = last.as_ref().and_then(|last| last.reader_since_ms);
+                let step = ListStep { rows, gone, end, former, reader_since_ms };
+                let begun = Instant::now();
                 let defined = definitions.current().await?;
                 let how = (&*defined.rules, fields.as_ref());
                 let mail = |list: &PriceList| alerting.notices().of_list(list, last.as_ref());

@@ -86,6 +86,7 @@ pub(super) fn table(changes: &[Change], shows_item: bool, shows_site: bool, now_
                         td.title {
                             @if shows_item { a href=(items::item_url(item_id)) { (items::title(&values.title, &values.url)) } }
                             @if *kind != ChangeKind::New { (differences(values)) }
+                            @if let Some(note) = reading_note(*kind, values) { ul.facts { li.muted { (note) } } }
                         }
                         td.number {
                             @match (values.prices(), &values.price) {
@@ -94,7 +95,8 @@ pub(super) fn table(changes: &[Change], shows_item: bool, shows_site: bool, now_
                                 (None, None) => {}
                             }
                         }
-                        td.state { span.badge.(look(*kind).0) { (look(*kind).1) } }
+                        @let (class, word) = if values.correction { ("plain", "Correction") } else { look(*kind) };
+                        td.state { span.badge.(class) { (word) } }
                         @if shows_site { td.site { (site) } }
                         td.moment { (time::ago(*at_ms, now_ms)) }
                     }
@@ -212,6 +214,18 @@ fn look(kind: ChangeKind) -> (&'static str, &'static str) {
         ChangeKind::Gone => ("bad", "Gone"),
         ChangeKind::Back => ("good", "Back"),
     }
+}
+
+/// Returns what an upgrade has to do with a change.
+fn reading_note(kind: ChangeKind, values: &ChangedValues) -> Option<&'static str> {
+    if values.reading_changed {
+        return Some("The reading has changed with an upgrade");
+    }
+    values.correction.then_some(match kind {
+        ChangeKind::New | ChangeKind::Back => "Recognised since an upgrade",
+        ChangeKind::Changed => "Read differently since an upgrade",
+        ChangeKind::Gone => "No longer an item since an upgrade",
+    })
 }
 
 /// Returns the old and new values, apart from those in the column of the price.

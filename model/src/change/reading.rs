@@ -1,0 +1,222 @@
+//! Tells a change of a source from a change in how it is read.
+//!
+//! A reader is the code that turns pages or price lists into items. Its version is a checksum of that code: a test in
+//! `tests/tests/program/readers.rs` fails after each edit, and names the new value.
+
+use std::collections::{BTreeMap, HashMap};
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::{Change, ChangeKind};
+use crate::{api::ItemsRequest, item::Money, records::Incoming, stock};
+
+/// Version of the reader of pages.
+pub const PAGE_READER: u32 = 0xb84a_aaea;
+
+/// Version of the reader of price lists.
+pub const LIST_READER: u32 = 0x6a3e_4dba;
+
+/// How a state of an item was read. It is the optional member `reading` of a message.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(default)]
+pub struct ItemReading {
+    /// Set if another version has read the source before.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub cause: Option<Cause>,
+    /// Whether the scraper could not compare the item with the database.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub uncompared: bool,
+    /// Whether the same values on another page are no change, as in a list.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub may_move: bool,
+}
+
+/// Why an item differs from the state that another version has read.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+#[schemars(rename = "ReadingCause")]
+pub enum Cause {
+    /// The source is the same, or the item is a newly recognised variant.
+    Reader,
+    /// The source may have changed, too.
+    #[serde(other)]
+    Unknown,
+}
+
+/// Body of `POST /v1/items`.
+// `ItemsRequest` is the same without `readings`. It is released, and cannot get a field.
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "ItemsRequest")]
+pub struct ItemBatch {
+    /// 1 to 500 items, each with an idempotency key.
+    #[schemars(length(min = 1, max = ItemsRequest::ENTRIES_MAX))]
+    pub items: Vec<Incoming>,
+    /// The member `reading` of the messages that have one, by their ids.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub readings: BTreeMap<String, ItemReading>,
+}
+
+impl ItemReading {
+    /// Returns whether there is nothing to tell.
+    pub fn is_plain(&self) -> bool {
+        *self == Self::default()
+    }
+
+    /// Marks a change that this reading has made. Returns none if it is no change.
+    pub(super) fn judge(self, mut change: Change) -> Option<Change> {
+        let is_changed = change.kind == ChangeKind::Changed;
+        if self.may_move && is_changed && change.values.old_url.is_some() && change.values.fields.is_empty() {
+            return None;
+        }
+
+        let Some(cause) = self.cause else { return Some(change) };
+        // An item that is tracked again returns because a user wants it.
+        let is_by_reader = cause == Cause::Reader && !change.values.retired;
+        change.values.correction = is_by_reader || (is_changed && !without_recognised(&change).values.differ());
+        change.values.reading_changed = !change.values.correction;
+        Some(change)
+    }
+}
+
+/// Reads from a scraper's notes about a site under which ids its moved items are stored, by the ids of their new addresses.
+pub fn stored_ids(notes: &str) -> HashMap<String, String> {
+    #[derive(Default, Deserialize)]
+    struct SiteNotes {
+        items: HashMap<String, Hint>,
+    }
+    #[derive(Deserialize)]
+    struct Hint {
+        alias: Option<String>,
+    }
+    let notes: SiteNotes = serde_json::from_str(notes).unwrap_or_default();
+    notes.items.into_iter().filter_map(|(id, hint)| Some((hint.alias?, id))).collect()
+}
+
+/// Returns a change of a known item without the values that the earlier version has not recognised.
+pub(super) fn without_recognised(change: &Change) -> Change {
+    let mut change = change.clone();
+    if change.kind != ChangeKind::Changed {
+        return change;
+    }
+
+    let values = &mut change.values;
+    let has_other_stock = values.old_stock.zip(values.stock).is_some_and(|(old, new)| old != new);
+    // Many shops show a price only while the item is in stock.
+    let has_other_price = values.prices().is_some() || (has_other_stock && values.old_price.is_none());
+    values.fields.retain(|name, field| {
+        let is_stock = stock::FIELDS.contains(&name.as_str());
+        match (&field.old, &field.new) {
+            (None, Some(_)) if is_stock => has_other_stock,
+            (None, Some(new)) => has_other_price && values.price.is_some() && Money::of(new) == values.price,
+            // A phrase that is now understood moves from `stock` to `availability`.
+            (Some(_), None) if is_stock => has_other_stock || values.stock.is_none(),
+            _ => true,
+        }
+    });
+    values.old_stock = values.old_stock.or(values.stock);
+    if !has_other_price {
+        values.old_price.clone_from(&values.price);
+        values.undercuts.clear();
+        values.undercut_by.clear();
+    }
+    change
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::*;
+    use crate::{
+        alert::{Event, Limit, Rule, Rules},
+        change::{Arrival, ItemState, MessageKind, Update},
+        item::Item,
+    };
+
+    #[derive(Debug, PartialEq)]
+    enum Verdict {
+        Nothing,
+        Correction,
+        ReadingChanged(Vec<Event>),
+        Plain(Vec<Event>),
+    }
+
+    fn lamp(fields: Value) -> Item {
+        let item = json!({"id": "a", "site": "s", "url": "u", "title": "Lamp", "fields": fields, "scraped_at_ms": 1});
+        serde_json::from_value(item).unwrap()
+    }
+
+    fn euros(amount: &str) -> Value {
+        json!({"amount": amount, "currency": "EUR"})
+    }
+
+    /// Applies a state under a rule that reports everything, and prices below 9 EUR.
+    fn verdict(old: Option<Item>, new: Item, reading: ItemReading) -> Verdict {
+        let rule = Rule {
+            price_below: Limit::of(&"9 EUR".parse().unwrap()),
+            price_fell: Some(0),
+            changed: vec!["*".into()],
+            events: vec![Event::New, Event::OutOfStock, Event::BackInStock],
+            ..Rule::default()
+        };
+        let rules = Rules::from_iter([rule]);
+        let states = old.into_iter().map(|old| ItemState::new(old, 10).0).collect();
+        let mut update = Update::new(states, &[], &rules, 0, 10);
+        update.receive(Arrival { item: Item { scraped_at_ms: 2, ..new.clone() }, kind: MessageKind::New, reading });
+        assert_eq!(update.states["a"].item.fields, new.fields);
+
+        let events: Vec<_> = update.alerts.into_iter().flat_map(|alert| alert.events).collect();
+        match update.changes.first().map(|change| &change.values) {
+            None => Verdict::Nothing,
+            Some(values) if values.correction => {
+                assert_eq!(events, []);
+                assert_eq!(update.states["a"].notes.price_change, None);
+                Verdict::Correction
+            }
+            Some(values) if values.reading_changed => Verdict::ReadingChanged(events),
+            Some(_) => Verdict::Plain(events),
+        }
+    }
+
+    fn reread(old: Value, new: Value, cause: Cause) -> Verdict {
+        let old = old.is_object().then(|| lamp(old));
+        verdict(old, lamp(new), ItemReading { cause: Some(cause), ..ItemReading::default() })
+    }
+
+    #[test]
+    fn a_difference_is_a_correction_only_if_the_source_is_known_to_be_the_same() {
+        for (old, new, events) in [
+            (json!({"price": euros("20")}), json!({"price": euros("10")}), vec![Event::PriceFell, Event::Changed]),
+            (json!({"stock": 1}), json!({"availability": "out_of_stock"}), vec![Event::Changed, Event::OutOfStock]),
+            (Value::Null, json!({}), vec![Event::New]),
+        ] {
+            assert_eq!(reread(old.clone(), new.clone(), Cause::Reader), Verdict::Correction);
+            assert_eq!(reread(old, new, Cause::Unknown), Verdict::ReadingChanged(events));
+        }
+    }
+
+    #[test]
+    fn newly_recognised_fields_raise_no_alert_even_beside_a_change() {
+        let new = json!({"price": euros("5"), "availability": "out_of_stock", "mpn": "A100", "rating": 4});
+        assert_eq!(reread(json!({"stock": "?", "rating": 4}), new.clone(), Cause::Unknown), Verdict::Correction);
+        assert_eq!(reread(json!({"rating": 3}), new, Cause::Unknown), Verdict::ReadingChanged(vec![Event::Changed]));
+    }
+
+    #[test]
+    fn a_price_that_comes_with_the_stock_is_news() {
+        let verdict = reread(json!({"stock": 0}), json!({"stock": 3, "price": euros("5")}), Cause::Unknown);
+        assert_eq!(verdict, Verdict::ReadingChanged(vec![Event::PriceBelow, Event::Changed, Event::BackInStock]));
+    }
+
+    #[test]
+    fn another_page_of_a_list_is_no_change() {
+        let moved = |fields, may_move| {
+            let reading = ItemReading { may_move, ..ItemReading::default() };
+            verdict(Some(lamp(json!({}))), Item { url: "2".into(), ..lamp(fields) }, reading)
+        };
+        assert_eq!(moved(json!({}), true), Verdict::Nothing);
+        assert_eq!(moved(json!({}), false), Verdict::Plain(vec![Event::Changed]));
+        assert_eq!(moved(json!({"rating": 4}), true), Verdict::Plain(vec![Event::Changed]));
+    }
+}

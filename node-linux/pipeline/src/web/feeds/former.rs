@@ -1,0 +1,65 @@
+//! Reads the list again that another version has stored last. That tells the supplier's changes from corrections.
+
+use std::ops::ControlFlow;
+
+use symphony_feed::Scope;
+use symphony_model::{
+    change::{FormerList, FormerRow, reading::LIST_READER},
+    feed::{FeedMemory, LastList, ListState, PriceList},
+    records::Token,
+};
+use symphony_protocols::task;
+use symphony_store::{DatabaseError, Store};
+
+use super::import::content;
+
+/// Attempts after which a list is read without the former one, which may be what ends the leaders.
+const ATTEMPTS_MAX: i64 = 2;
+
+/// Returns what is known of the `last` list before `list`; none if this version has read it.
+pub(super) async fn read(
+    database: &Store,
+    token: &Token,
+    list: &PriceList,
+    last: Option<&LastList>,
+) -> Result<Option<FormerList>, DatabaseError> {
+    let Some(last) = last.filter(|last| last.reader != Some(LIST_READER)) else { return Ok(None) };
+    let sha256 = match sha256(database, token, list, last).await? {
+        Some(sha256) if sha256 == list.sha256 => return Ok(Some(FormerList::Same)),
+        Some(sha256) if list.attempts < ATTEMPTS_MAX => sha256,
+        _ => return Ok(Some(FormerList::Unknown)),
+    };
+
+    let content = content(database, &sha256).await?;
+    database.count_list_attempts(token, list.id, list.attempts + 1).await?;
+    let settings = list.settings.clone();
+    let memory = FeedMemory::Reading(last.reading.clone());
+    let read = move || {
+        let (report, checked) = symphony_feed::check_next(content, &settings, Scope::Whole, &memory);
+        let mut rows = Vec::new();
+        let read = checked?.items(0, |_, item| {
+            rows.push(FormerRow::new(&item));
+            ControlFlow::Continue(())
+        });
+        read.ok().map(|()| FormerList::from_rows(rows, report.bad_rows == 0))
+    };
+    Ok(Some(task::blocking(read).await.ok().flatten().unwrap_or(FormerList::Unknown)))
+}
+
+/// Returns the hash of the last list's file. Releases up to 0.2.1 have not noted it, and it can be looked up only until
+/// the next list is begun. So it is kept for a leader that continues that list.
+async fn sha256(
+    database: &Store,
+    token: &Token,
+    list: &PriceList,
+    last: &LastList,
+) -> Result<Option<String>, DatabaseError> {
+    if last.sha256.is_some() || list.state == ListState::Storing {
+        return Ok(last.sha256.clone());
+    }
+    let feed = &list.settings.name;
+    let sha256 = database.last_stored_list(feed).await?.map(|stored| stored.sha256);
+    let last = LastList { sha256, ..last.clone() };
+    database.keep_last_list(token, feed, &last).await?;
+    Ok(last.sha256)
+}
