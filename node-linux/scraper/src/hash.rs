@@ -23,7 +23,12 @@ impl Hash128 {
 
     /// Returns a hash of an item without the time of scraping.
     pub(crate) fn of_content(item: &Item) -> Self {
-        Self::of(&(&item.id, &item.title, &item.url, &item.fields))
+        Self::of_content_under(&item.id, item)
+    }
+
+    /// Returns the same for an item that is published under another id.
+    pub(crate) fn of_content_under(id: &str, item: &Item) -> Self {
+        Self::of(&(id, &item.title, &item.url, &item.fields))
     }
 
     /// Returns the hash of a JSON list or object, given its brackets and members, without building the text.

@@ -9,6 +9,7 @@
 //!   and retries requests, and `browser.rs` runs the scripts of a page.
 //! - `extract`: items and links from a page, by the site's selectors or through `symphony-extract`.
 //! - `remember`: the state of a site, which `folder.rs` lists; `sort.rs`, `layout.rs` and `gone.rs` compare a run with the journal.
+//!   `agreement.rs` decides whether a cached page may be used, and `rereading.rs` what an upgrade has changed.
 //! - `deliver`: `publish.rs` sends items to the queue, `again.rs` those that it has lost, and `runs.rs` the
 //!   start, gone items and result of a run; `report.rs` writes CSV and JSON, and `upload.rs` sends them by FTP.
 //! - `progress`: what users see of a run: figures, findings, terminal.

@@ -3,13 +3,11 @@
 use regex::Regex;
 use symphony_config::{self as config, Field, FieldKind, Matcher, Site};
 use symphony_extract::{locale, product};
+use symphony_model::change::reading::PAGE_READER;
 use symphony_model::steering::definition::file_name;
 use url::Url;
 
 use crate::{ScrapeError, extract::json_path::Outline, fetch::address::normalize, hash::Hash128};
-
-/// Version of the extraction. Raise it when pages are read differently, so that cached pages are read again.
-const READING: u32 = 4;
 
 /// How to find pages, items and fields of a site.
 pub(crate) struct SitePlan {
@@ -218,7 +216,7 @@ fn fingerprint(site: &Site) -> Hash128 {
     // Headers and the proxy can select another language or currency.
     let headers: Vec<_> = site.headers.iter().map(|(name, value)| (name, value.expose())).collect();
     let requests = (headers, &site.user_agent, site.proxy.as_ref().map(config::Secret::expose), site.browser);
-    Hash128::of(&(READING, links, items, fields, requests))
+    Hash128::of(&(PAGE_READER, links, items, fields, requests))
 }
 
 #[cfg(test)]

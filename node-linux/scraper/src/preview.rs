@@ -43,6 +43,7 @@ use crate::{
         findings::{Finding, Severity},
     },
     remember::{
+        agreement::Agreement,
         identity::{Identities, Whereabouts},
         routes::Past,
     },
@@ -134,7 +135,16 @@ async fn look(
     let fetcher = Arc::new(Fetcher::new(site, &plan, tls, Arc::default())?);
     let browser = site.browser.then(|| Browser::new(browser, &fetcher, site.concurrency));
     let (sitemap_is_stale, room) = (AtomicBool::new(false), Arc::new(Room::new(Arc::new(Semaphore::new(1)))));
-    let tools = Tools { plan: Arc::clone(&plan), fetcher, pages: None, falls: None, browser, sitemap_is_stale, room };
+    let tools = Tools {
+        plan: Arc::clone(&plan),
+        fetcher,
+        pages: None,
+        agreement: Agreement::default(),
+        falls: None,
+        browser,
+        sitemap_is_stale,
+        room,
+    };
     let (past, shutdown) = (Past::default(), CancellationToken::new());
     let meter = Meter::new(&site.name, &site.name, Arc::new(watch::Sender::new(Progress::default())));
     let mut crawl = Crawl::new(Arc::new(tools), &past, CrawlLimits::of(site), &meter, &shutdown);

@@ -37,7 +37,7 @@ use crate::{
     remember::{
         journal::{self, Journal},
         ledger::Ledger,
-        pages::Pages,
+        rereading::Rereading,
         routes::Past,
         run_start, untold,
     },
@@ -105,7 +105,7 @@ struct SiteRunner {
 struct Opened {
     journal: Journal,
     ledger: Ledger,
-    pages: Pages,
+    rereading: Rereading,
     past: Past,
 }
 
@@ -215,7 +215,7 @@ impl SiteRunner {
             compared = adopted?;
         }
         let (reporter, started_at_ms) = (reporter.as_deref(), opened.ledger.run_start_ms);
-        let Some(crawled) = self.crawl(opened, &self.publisher(reporter), baseline.is_some()).await? else {
+        let Some(crawled) = self.crawl(opened, &self.publisher(reporter), compared.is_some()).await? else {
             return Ok(None);
         };
         let (runner, dropped) = (Arc::clone(&self), crawled.absent.dropped.clone());
@@ -235,8 +235,9 @@ impl SiteRunner {
             // The journal comes first, because it refuses a folder of a later format.
             let (journal, mut ledger) = Journal::open(&folder)?;
             ledger.run_start_ms = run_start::advance(&folder, &ledger, now_ms())?;
-            let (pages, past) = (Pages::open(&folder.join("pages"), fingerprint)?, Past::read(&folder)?);
-            Ok((Opened { journal, ledger, pages, past }, untold::read(&folder)?))
+            let rereading = Rereading::open(folder.join("pages"), fingerprint, &ledger)?;
+            let past = Past::read(&folder)?;
+            Ok((Opened { journal, ledger, rereading, past }, untold::read(&folder)?))
         })
         .await?
     }

@@ -15,7 +15,7 @@ pub(crate) fn product(name: &str, price: &str) -> String {
     format!("<title>{name}</title><h1>{name}</h1><script type='application/ld+json'>{data}</script>")
 }
 
-fn sitemap(pages: &[(&str, &str)]) -> String {
+pub(crate) fn sitemap(pages: &[(&str, &str)]) -> String {
     let entry = |(path, time): &(&str, &str)| format!("<url><loc>{path}</loc><lastmod>{time}</lastmod></url>");
     format!("<urlset>{}</urlset>", pages.iter().map(entry).collect::<String>())
 }

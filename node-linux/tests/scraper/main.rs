@@ -5,6 +5,7 @@
 mod alone;
 mod automatic;
 mod browser;
+mod cache;
 mod crash;
 mod falls;
 mod formats;
@@ -24,6 +25,7 @@ mod runs;
 mod shop;
 mod site;
 mod tracked;
+mod upgrade;
 mod walk;
 
 use std::{path::Path, sync::Arc, time::Duration};

@@ -31,6 +31,7 @@ mod postgres;
 mod previews;
 mod rabbitmq;
 mod readiness;
+mod readings;
 mod restore;
 mod retention;
 mod secrets;
@@ -90,6 +91,7 @@ fn main() -> ExitCode {
         previews::trials(),
         rabbitmq::trials(),
         readiness::trials(),
+        readings::trials(),
         restore::trials(),
         retention::trials(),
         secrets::trials(),

@@ -12,14 +12,14 @@ use std::{
 use bytes::Bytes;
 use futures_util::future::try_join_all;
 use symphony_config::Site;
-use symphony_model::item::Item;
+use symphony_model::{change::reading::ItemReading, item::Item};
 use symphony_protocols::{
     broker::{Broker, BrokerError, Message},
     task,
 };
 use thiserror::Error;
 
-use super::publish::QUEUE_MAX;
+use super::publish::{QUEUE_MAX, body};
 use crate::{
     hash::Hash128,
     remember::{
@@ -84,10 +84,11 @@ fn message(seen: &Earlier, id: Hash128, last: &Published) -> Option<Message> {
     if last.scraped_at_ms != 0 {
         item.scraped_at_ms = last.scraped_at_ms;
     }
+    let may_move = last.trail.as_ref().is_some_and(|trail| trail.listed);
     let message = Message {
         id: format!("{}-{}", last.message_id, last.content),
         content_type: Item::CONTENT_TYPE.to_owned(),
-        body: Bytes::from(item.to_message().ok()?),
+        body: Bytes::from(body(&item, ItemReading { may_move, ..ItemReading::default() }).ok()?),
     };
     (message.body.len() <= Message::BODY_LEN_MAX).then_some(message)
 }

@@ -10,7 +10,8 @@ use std::{
 
 use bytes::Bytes;
 use futures_util::{StreamExt as _, stream::FuturesUnordered};
-use symphony_model::item::Item;
+use serde::Serialize;
+use symphony_model::{change::reading::ItemReading, item::Item};
 use symphony_protocols::{
     backoff::Backoff,
     broker::{Broker, BrokerError, Message},
@@ -128,7 +129,7 @@ impl Publisher<'_> {
         let message = Message {
             id: publication.message_id.to_string(),
             content_type: Item::CONTENT_TYPE.to_owned(),
-            body: Bytes::from(publication.item.to_message().unwrap_or_default()),
+            body: Bytes::from(body(&publication.item, publication.reading).unwrap_or_default()),
         };
         loop {
             let reason = match timeout(CONFIRM_TIMEOUT, self.publish_or_bury(&message)).await {
@@ -168,4 +169,16 @@ impl Publisher<'_> {
             Err(error) => Err(error),
         }
     }
+}
+
+/// Returns the body of an item's message.
+pub(super) fn body(item: &Item, reading: ItemReading) -> serde_json::Result<Vec<u8>> {
+    #[derive(Serialize)]
+    struct Body<'a> {
+        #[serde(flatten)]
+        item: &'a Item,
+        #[serde(skip_serializing_if = "ItemReading::is_plain")]
+        reading: ItemReading,
+    }
+    serde_json::to_vec(&Body { item, reading })
 }

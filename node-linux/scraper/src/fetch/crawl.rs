@@ -54,6 +54,8 @@ pub(crate) struct Harvest {
     pub(crate) items: Vec<Found>,
     /// Ids of the items that lack a required field, or are withheld.
     pub(crate) incomplete: Vec<Hash128>,
+    /// The pages of the variants of its product.
+    pub(crate) variant_pages: Vec<Place>,
 }
 
 /// A running crawl. Dropping it cancels its requests.
@@ -75,6 +77,7 @@ pub(crate) struct Crawl<'a> {
     items_size: usize,
     /// Whether a limit or a pause forbids more requests.
     is_cut: bool,
+    uses_cache: bool,
     start_failure: Option<String>,
     /// Whether a start page has answered with something else than HTML.
     pub(crate) starts_at_file: bool,
@@ -108,6 +111,7 @@ impl<'a> Crawl<'a> {
             items_taken: 0,
             items_size: 0,
             is_cut: false,
+            uses_cache: true,
             start_failure: None,
             starts_at_file: false,
             matched: BTreeSet::new(),
@@ -117,9 +121,11 @@ impl<'a> Crawl<'a> {
         }
     }
 
-    /// Returns a second crawl of the same run, which does not visit the `settled` pages.
+    /// Returns a second crawl of the same run, which does not visit the `settled` pages. It decides that items are gone,
+    /// so it takes no page from the cache.
     pub(crate) fn again(&self, settled: Routes) -> Self {
         let mut again = Self::new(Arc::clone(&self.tools), self.past, self.limits, self.meter, self.shutdown);
+        again.uses_cache = false;
         again.frontier.settled = settled;
         again.exploration.has_products = self.exploration.has_products;
         again
@@ -232,7 +238,8 @@ impl<'a> Crawl<'a> {
                 self.frontier.pop();
                 self.pages_started += usize::from(stop.hops == 0);
                 let (address, explore) = (self.frontier.address(&self.tools.plan, &stop.url), self.explores(&stop));
-                self.visiting.spawn(visit(Arc::clone(&self.tools), Errand { stop, address, explore }));
+                let errand = Errand { stop, address, explore, uses_cache: self.uses_cache };
+                self.visiting.spawn(visit(Arc::clone(&self.tools), errand));
             }
         }
         let joined = self.visiting.join_next().await;

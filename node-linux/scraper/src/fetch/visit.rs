@@ -28,7 +28,11 @@ use crate::{
     },
     hash::Values,
     plan::SitePlan,
-    remember::pages::{Pages, Remembered},
+    remember::{
+        agreement::Agreement,
+        pages::{Pages, Remembered},
+        rereading::Evidence,
+    },
 };
 
 /// Shortest and longest time for which an unchanged `lastmod` replaces a request, in minutes. Each page has a time of
@@ -39,7 +43,8 @@ const TRUST_MINUTES: (u32, u32) = (10, 24 * 60);
 pub(crate) struct Tools {
     pub(crate) plan: Arc<SitePlan>,
     pub(crate) fetcher: Arc<Fetcher>,
-    pub(crate) pages: Option<Pages>,
+    pub(crate) pages: Option<Arc<Pages>>,
+    pub(crate) agreement: Agreement,
     pub(crate) falls: Option<Falls>,
     /// None unless the site needs it.
     pub(crate) browser: Option<Browser>,
@@ -56,6 +61,8 @@ pub(crate) struct Errand {
     pub(crate) address: Url,
     /// Whether all links are wanted that may lead to products.
     pub(crate) explore: bool,
+    /// Whether a cached page may replace the answer.
+    pub(crate) uses_cache: bool,
 }
 
 /// A completed visit.
@@ -85,7 +92,10 @@ type Look = ControlFlow<VisitOutcome, PageContent>;
 
 /// What is known of a page before it is requested.
 enum Known {
-    Cached(Option<Remembered>),
+    Nothing,
+    Cached(Remembered),
+    /// A cached page that must not replace the answer. It only shows whether the sitemap tells the truth.
+    Doubted(Remembered),
     /// An answer of this visit, in which a price has fallen by more than half.
     Fallen(PageContent),
 }
@@ -101,11 +111,11 @@ struct Cost {
 /// once more, and the second answer counts.
 pub(crate) async fn visit(tools: Arc<Tools>, errand: Errand) -> Visit {
     let stop = errand.stop.clone();
-    let mut known = match recall(&tools, &errand).await {
-        Some(page) if is_vouched_for(&stop, &page) && is_trusted(&tools, &stop, &page) => {
+    let mut known = match recall(&tools, &errand).await.unwrap_or(Known::Nothing) {
+        Known::Cached(page) if is_vouched_for(&stop, &page) && is_trusted(&tools, &stop, &page) => {
             return Visit { stop, outcome: unchanged(page.content, now_ms()), retries: 0, bytes: 0 };
         }
-        other => Known::Cached(other),
+        other => other,
     };
     let mut cost = Cost::default();
     loop {
@@ -120,7 +130,7 @@ pub(crate) async fn visit(tools: Arc<Tools>, errand: Errand) -> Visit {
 async fn look(tools: &Arc<Tools>, errand: Errand, known: Known, cost: &mut Cost) -> Look {
     let stop = errand.stop.clone();
     let validators = match &known {
-        Known::Cached(Some(page)) => page.validators.clone(),
+        Known::Cached(page) => page.validators.clone(),
         _ => Validators::default(),
     };
     let tab = match &tools.browser {
@@ -131,10 +141,10 @@ async fn look(tools: &Arc<Tools>, errand: Errand, known: Known, cost: &mut Cost)
     (cost.retries, cost.bytes) = (cost.retries + reply.retries, cost.bytes + reply.bytes);
     let asked_at_ms = reply.asked_at_ms;
     Break(match (reply.answer, known) {
-        (FetchOutcome::NotModified, Known::Cached(Some(page))) if modified_at_ms(&stop).is_none() => {
+        (FetchOutcome::NotModified, Known::Cached(page)) if modified_at_ms(&stop).is_none() => {
             unchanged(page.content, asked_at_ms)
         }
-        (FetchOutcome::NotModified, Known::Cached(Some(page))) => {
+        (FetchOutcome::NotModified, Known::Cached(page)) => {
             let page = Remembered { modified_at_ms: modified_at_ms(&stop), fetched_at_ms: asked_at_ms, ..page };
             let tools = Arc::clone(tools);
             return in_background(move || Break(unchanged(remember(&tools, &errand.stop, page), asked_at_ms))).await;
@@ -178,16 +188,23 @@ async fn render(tab: Turn<'_>, url: &Url, page: FetchedPage) -> ControlFlow<Visi
     }
 }
 
-async fn recall(tools: &Arc<Tools>, errand: &Errand) -> Option<Remembered> {
-    let (place, shared) = (errand.stop.place, Arc::clone(tools));
+async fn recall(tools: &Arc<Tools>, errand: &Errand) -> Option<Known> {
+    let &Errand { stop: Stop { place, .. }, explore, uses_cache, .. } = errand;
     let line = tools.pages.as_ref()?.find(place)?;
-    let page = task::blocking(move || shared.pages.as_ref()?.recall(place, line)).await.ok()??;
-    (page.content.explored || !errand.explore).then_some(page)
+    let tools = Arc::clone(tools);
+    let read = move || {
+        let page: Remembered = tools.pages.as_ref()?.recall(place, line)?;
+        let has_links = page.content.explored || !explore;
+        let is_usable = uses_cache && has_links && tools.agreement.holds_for(place, &page.content);
+        Some(if is_usable { Known::Cached(page) } else { Known::Doubted(page) })
+    };
+    task::blocking(read).await.ok()?
 }
 
 /// Extracts the content of a page, and caches it. Blocks.
 fn read(tools: &Tools, errand: &Errand, rendered: Rendered, known: Known, at_ms: i64) -> Look {
-    let (Errand { stop, address, explore }, Rendered { page, mut warnings, .. }) = (errand, rendered);
+    let Errand { stop, address, explore, .. } = errand;
+    let Rendered { page, mut warnings, .. } = rendered;
     let request = Request { plan: &tools.plan, url: &stop.url, address, explore: *explore, scraped_at_ms: at_ms };
     let mut content = match extract(&request, &page) {
         Ok(content) => content,
@@ -197,22 +214,26 @@ fn read(tools: &Tools, errand: &Errand, rendered: Rendered, known: Known, at_ms:
     content.doubts.append(&mut warnings);
     content.obstacle = content.obstacle.filter(|obstacle| *obstacle != Obstacle::Script || tools.browser.is_none());
     let values = |content: &PageContent| content.items.iter().map(|found| Values::of(&found.item)).collect::<Vec<_>>();
-    if let Known::Cached(Some(before)) = &known
+    if let Known::Cached(before) | Known::Doubted(before) = &known
         && is_vouched_for(stop, before)
         && values(&before.content) != values(&content)
     {
         tools.sitemap_is_stale.store(true, Ordering::Relaxed);
     }
     match (&tools.falls, known) {
-        (Some(falls), Known::Cached(_)) if falls.any(&content) => return Continue(content),
+        (Some(falls), Known::Nothing | Known::Cached(_) | Known::Doubted(_)) if falls.any(&content) => {
+            return Continue(content);
+        }
         (Some(falls), Known::Fallen(first)) if falls.withhold(&first, &mut content) => {
+            tools.pages.iter().for_each(|pages| pages.forget(stop.place));
             return Break(VisitOutcome::Fetched(content));
         }
         _ => {}
     }
     // A page without items may be a notice of maintenance, for which the sitemap's time says nothing.
     let modified_at_ms = modified_at_ms(stop).filter(|_| content.has_items());
-    let page = Remembered { validators: page.validators, modified_at_ms, fetched_at_ms: at_ms, content };
+    let evidence = Evidence::new(&page.body, &content);
+    let page = Remembered { validators: page.validators, modified_at_ms, fetched_at_ms: at_ms, content, evidence };
     Break(VisitOutcome::Fetched(remember(tools, stop, page)))
 }
 

@@ -1,7 +1,7 @@
 //! The folder `scraper.state`. All functions block.
 //!
 //! Each site of the file has a folder that is named after its id, and those from the API have theirs below `.api`:
-//! - `pages/`: validators and content of each page;
+//! - `pages/`: validators and content of each page, and the version that has read them;
 //! - `journal.jsonl`: published items. An item is written here before it is published, and marked when the broker has
 //!   confirmed it. After a crash, it is published again with the same message id. Its first line names the format of
 //!   the folder;

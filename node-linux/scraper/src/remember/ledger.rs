@@ -6,7 +6,7 @@ use std::{
 };
 
 use serde::{Deserialize, Serialize};
-use symphony_model::item::Item;
+use symphony_model::{change::reading::ItemReading, item::Item};
 
 use super::foreign::ForeignLines;
 use crate::{
@@ -87,6 +87,8 @@ pub(crate) struct Publication {
     pub(crate) item: Item,
     #[serde(default)]
     pub(crate) trail: Option<Trail>,
+    #[serde(default, skip_serializing_if = "ItemReading::is_plain")]
+    pub(crate) reading: ItemReading,
 }
 
 /// The broker's answer to a publication.
@@ -148,7 +150,8 @@ impl Ledger {
         let predecessor = predecessor.or_else(|| self.forgot_at_ms.map(|at| at.to_string()));
         let news = if before.is_some() { News::Changed } else { News::New };
         let message_id = Hash128::of(&(id, content, predecessor));
-        let publication = Publication { content, message_id, item, trail: Some(trail) };
+        let publication =
+            Publication { content, message_id, item, trail: Some(trail), reading: ItemReading::default() };
         self.insert(id, Published::of(&publication));
         news(publication)
     }

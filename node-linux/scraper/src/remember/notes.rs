@@ -7,6 +7,7 @@ use symphony_model::item::Item;
 
 use super::{
     ledger::{Ledger, Trail},
+    rereading::ReaderRecord,
     routes::Ways,
 };
 use crate::{
@@ -23,6 +24,8 @@ pub(crate) struct Notes {
     /// The items whose hint is not the usual one. Of those that are gone, only the ones with an alias.
     pub(crate) items: BTreeMap<Hash128, Hint>,
     pub(crate) ways: Ways,
+    #[serde(default)]
+    pub(crate) reader: ReaderRecord,
 }
 
 /// The part of a [`Trail`] that its item does not show.
@@ -32,17 +35,18 @@ pub(crate) struct Hint {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     place: Option<Place>,
     listed: bool,
+    /// The leader reads this, too: see [`symphony_model::change::reading::stored_ids`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) alias: Option<Hash128>,
 }
 
 impl Notes {
-    pub(crate) fn new(plan: &SitePlan, ledger: &Ledger, ways: Ways) -> Self {
+    pub(crate) fn new(plan: &SitePlan, ledger: &Ledger, ways: Ways, reader: ReaderRecord) -> Self {
         let hints = ledger.published.iter().filter_map(|(id, published)| {
             let hint = Hint::of(published.trail.as_ref()?);
             (hint != Hint::usual(plan) && (!published.gone || hint.alias.is_some())).then_some((*id, hint))
         });
-        Self { format: FORMAT, items: hints.collect(), ways }
+        Self { format: FORMAT, items: hints.collect(), ways, reader }
     }
 
     /// Reads notes. Those of another format count as none, which only makes a run more careful.
@@ -52,7 +56,8 @@ impl Notes {
 
     /// Returns a hash without the parents of pages, which vary with the order of a site's answers.
     pub(crate) fn hash(&self) -> String {
-        Hash128::of(&(&self.items, self.ways.pages.keys().collect::<Vec<_>>(), self.ways.sitemap_is_stale)).to_string()
+        let pages: Vec<_> = self.ways.pages.keys().collect();
+        Hash128::of(&(&self.items, pages, self.ways.sitemap_is_stale, &self.reader)).to_string()
     }
 }
 

@@ -12,9 +12,12 @@ use std::{
     sync::{Mutex, MutexGuard, PoisonError},
 };
 
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Serialize, de::DeserializeOwned};
 
-use super::spool::{self, Span, Spool};
+use super::{
+    rereading::{self, Evidence},
+    spool::{self, Span, Spool},
+};
 use crate::{
     extract::content::PageContent,
     fetch::client::Validators,
@@ -32,6 +35,13 @@ pub(crate) struct Remembered {
     pub(crate) modified_at_ms: Option<i64>,
     pub(crate) fetched_at_ms: i64,
     pub(crate) content: PageContent,
+    pub(crate) evidence: Evidence,
+}
+
+/// The line of a page that must be fetched in every run.
+#[derive(Serialize)]
+struct Uncached<'a> {
+    evidence: &'a Evidence,
 }
 
 /// The cache of a site, during one run.
@@ -56,10 +66,15 @@ impl Pages {
         let path = folder.join(format!("{fingerprint}.jsonl"));
         for entry in fs::read_dir(folder)? {
             let other = entry?.path();
-            if other != path {
+            if other != path && !rereading::FILES.iter().any(|name| other.ends_with(name)) {
                 spool::remove(&other)?;
             }
         }
+        Self::open_file(path)
+    }
+
+    /// Opens one file of pages.
+    pub(super) fn open_file(path: PathBuf) -> io::Result<Self> {
         let file = File::options().read(true).write(true).create(true).truncate(false).open(&path)?;
         let mut index = Index { size: file.metadata()?.len(), ..Index::default() };
         spool::scan(&path, |span, line| {
@@ -75,21 +90,31 @@ impl Pages {
         self.lock().lines.get(&place).copied()
     }
 
-    pub(crate) fn recall(&self, place: Place, line: Span) -> Option<Remembered> {
+    /// Reads a line, if it has all that `T` needs.
+    pub(crate) fn recall<T: DeserializeOwned>(&self, place: Place, line: Span) -> Option<T> {
         let (stored, page): (Place, _) = serde_json::from_slice(&line.read(&self.file).ok()?).ok()?;
         (stored == place).then_some(page)
     }
 
-    /// Adds a page, unless the cache is full or nothing could tell that the page is unchanged.
+    /// Ignores the line of a page for the rest of this run.
+    pub(crate) fn forget(&self, place: Place) {
+        self.lock().lines.remove(&place);
+    }
+
+    /// Adds a page, unless the cache is full. If no request could tell that it is unchanged, only its evidence is kept.
     pub(crate) fn remember(&self, place: Place, page: &Remembered) -> io::Result<()> {
-        if (page.validators.is_empty() && page.modified_at_ms.is_none()) || self.lock().size > 2 * SIZE_MAX {
-            self.lock().lines.remove(&place);
+        if self.lock().size > 2 * SIZE_MAX {
+            self.forget(place);
             return Ok(());
         }
         // The newline comes first, so that a torn line spoils no other.
         let mut line = Vec::with_capacity(4096);
         line.push(b'\n');
-        serde_json::to_writer(&mut line, &(place, page))?;
+        if page.validators.is_empty() && page.modified_at_ms.is_none() {
+            serde_json::to_writer(&mut line, &(place, Uncached { evidence: &page.evidence }))?;
+        } else {
+            serde_json::to_writer(&mut line, &(place, page))?;
+        }
         let mut index = self.lock();
         let offset = index.size;
         index.size += line.len() as u64;
@@ -139,7 +164,13 @@ mod tests {
 
     fn page(etag: &str) -> Remembered {
         let validators = Validators { etag: Some(etag.to_owned()), last_modified: None };
-        Remembered { validators, modified_at_ms: None, fetched_at_ms: 0, content: PageContent::default() }
+        Remembered {
+            validators,
+            modified_at_ms: None,
+            fetched_at_ms: 0,
+            content: PageContent::default(),
+            evidence: Evidence::default(),
+        }
     }
 
     fn recall(pages: &Pages, name: &str) -> Option<Remembered> {
@@ -155,6 +186,15 @@ mod tests {
         assert_eq!(recall(&open(1), "a"), Some(page("new")));
         assert_eq!(recall(&open(2), "a"), None);
         assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 1);
+    }
+
+    #[test]
+    fn an_answer_without_validators_replaces_the_cached_one_for_good() {
+        let folder = tempfile::tempdir().unwrap();
+        let open = || Pages::open(folder.path(), Hash128::of(&1)).unwrap();
+        open().remember(place("a"), &page("old")).unwrap();
+        open().remember(place("a"), &Remembered { validators: Validators::default(), ..page("") }).unwrap();
+        assert_eq!(recall(&open(), "a"), None);
     }
 
     #[test]

@@ -11,6 +11,7 @@ use std::{
 };
 
 use serde::{Deserialize, Serialize};
+use symphony_model::change::reading::ItemReading;
 use tokio::sync::mpsc;
 use url::Url;
 
@@ -18,6 +19,7 @@ use super::{
     identity::{Identities, Whereabouts},
     layout::Losses,
     ledger::{Ledger, News, Publication, Trail},
+    rereading::Rereading,
     seen::Seen,
     spool::{self, Span, Spool},
 };
@@ -45,6 +47,8 @@ pub(crate) struct Sorter {
     item_pages: HashSet<Place>,
     /// The items that a second look is for. It ignores all others.
     pub(crate) only: Option<HashSet<Hash128>>,
+    /// Whether messages tell the leader that the ledger may differ from the database.
+    pub(crate) is_uncompared: bool,
     pub(crate) sorted: Sorted,
 }
 
@@ -52,6 +56,7 @@ pub(crate) struct Sorter {
 pub(crate) struct Sorted {
     pub(crate) ledger: Ledger,
     pub(crate) seen: Seen,
+    pub(crate) rereading: Rereading,
     /// Known items that their page shows, but not so that they can be read.
     pub(crate) unreadable: HashSet<Hash128>,
     /// Only the figures about items are set.
@@ -95,7 +100,14 @@ struct Sighting {
 type Queue = mpsc::Sender<Publication>;
 
 impl Sorter {
-    pub(crate) fn new(folder: &Path, plan: Arc<SitePlan>, ledger: Ledger, meter: Meter) -> io::Result<Self> {
+    pub(crate) fn new(
+        folder: &Path,
+        plan: Arc<SitePlan>,
+        ledger: Ledger,
+        mut rereading: Rereading,
+        meter: Meter,
+    ) -> io::Result<Self> {
+        rereading.begin(&ledger);
         let held = folder.join("held.part");
         let spool = Spool::create(&held)?;
         // The open file stays usable, and its space is freed however the run ends.
@@ -111,9 +123,11 @@ impl Sorter {
             twins: HashMap::new(),
             item_pages: HashSet::new(),
             only: None,
+            is_uncompared: false,
             sorted: Sorted {
                 ledger,
                 seen: Seen::create(folder)?,
+                rereading,
                 unreadable: HashSet::new(),
                 statistics: Statistics::default(),
                 findings: Findings::default(),
@@ -123,7 +137,8 @@ impl Sorter {
 
     /// Sorts the items of a page, and sends those that must be published.
     pub(crate) fn offer(&mut self, harvest: Harvest, queue: &Queue) -> io::Result<()> {
-        let Harvest { place, is_paged, items, incomplete } = harvest;
+        let Harvest { place, is_paged, items, incomplete, variant_pages } = harvest;
+        self.sorted.rereading.note_variants(place, &variant_pages);
         let ledger = &self.sorted.ledger;
         self.sorted.unreadable.extend(incomplete.into_iter().filter(|id| ledger.published.contains_key(id)));
         for mut found in items {
@@ -151,7 +166,7 @@ impl Sorter {
         held.sort_by_key(|(hold, _)| *hold);
         for (hold, span) in held {
             let mut sighting: Sighting = serde_json::from_slice(&span.read(self.spool.flush()?)?)?;
-            let Sorted { ledger, seen, findings, unreadable, statistics } = &mut self.sorted;
+            let Sorted { ledger, seen, findings, unreadable, statistics, .. } = &mut self.sorted;
             let found = &mut sighting.found;
             let known = ledger.find(found);
             let mut id = None;
@@ -236,9 +251,10 @@ impl Sorter {
     /// Records an item unless its id was seen, and sends it if it is news. `id` replaces its own.
     fn accept(&mut self, sighting: Sighting, id: Option<Hash128>, queue: &Queue) -> io::Result<()> {
         let Sighting { mut found, place, is_paged } = sighting;
-        let Sorted { ledger, seen, statistics, findings, .. } = &mut self.sorted;
+        let Sorted { ledger, seen, rereading, statistics, findings, .. } = &mut self.sorted;
         let own_id = found.id;
         let id = id.or_else(|| Some(ledger.find(&found)?.0)).unwrap_or(own_id);
+        let cause = rereading.cause(id, &found, place, ledger);
         found.rename(id);
         self.identities.note(&found, place);
         let Found { item, standing, canonical, .. } = found;
@@ -267,7 +283,8 @@ impl Sorter {
                 !it.gone && it.trail.as_ref().is_some_and(|old| (old.place, old.values) == (place, trail.values))
             })
             && (self.plan.title.is_some() || item.fields.contains_key("name"));
-        let publication = match ledger.record(id, item, trail, listed || was_listed || canonical.is_some()) {
+        let may_move = listed || was_listed || canonical.is_some();
+        let mut publication = match ledger.record(id, item, trail, may_move) {
             News::Unchanged => {
                 statistics.items_unchanged += 1;
                 return Ok(());
@@ -290,6 +307,8 @@ impl Sorter {
                 publication
             }
         };
+        let uncompared = self.is_uncompared;
+        publication.reading = ItemReading { cause, uncompared, may_move: may_move && uncompared };
         self.meter.waiting(1);
         // The publisher has ended, and reports why.
         queue.blocking_send(publication).map_err(|_| io::ErrorKind::Interrupted.into())

@@ -83,11 +83,14 @@ impl Baseline<'_> {
             let Some(WorkAnswer::Baseline(page)) = self.ask(&request).await else { return Ok(None) };
             (items, next) = (page.items, page.next);
         }
+        // Another scraper of this version may have read the outdated items.
+        let mut is_current = differing.is_empty() && !opened.rereading.has_outdated_items();
         let lacking = opened.ledger.published.iter_mut().filter(|(id, it)| !it.gone && !offered.contains(*id));
         for (_, published) in lacking.filter(|(_, published)| published.refused.is_none()) {
             (published.gone, published.message_id) = (true, self.predecessor(None));
+            is_current = false;
         }
-        let is_adopted = differing.is_empty() || self.adopt_items(opened, differing, now_ms).await?;
+        let is_adopted = is_current || self.adopt_items(opened, differing, now_ms).await?;
         Ok(is_adopted.then_some(Compared { notes }))
     }
 
@@ -140,14 +143,18 @@ impl Baseline<'_> {
         }
     }
 
-    /// Reads the items with these ids into the ledger. Returns false if the leader has not answered in time.
+    /// Takes over the notes, and the items with these ids. Returns false if the leader has not answered in time.
     async fn adopt_items(&self, opened: &mut Opened, mut ids: Vec<String>, now_ms: i64) -> io::Result<bool> {
         let Some(WorkAnswer::Notes(notes)) = self.ask(&WorkRequest::Notes { site: self.site() }).await else {
             return Ok(false);
         };
-        let (Opened { ledger, past, .. }, plan) = (opened, &self.runner.plan);
-        let Notes { items: mut hints, ways, .. } = notes.as_deref().and_then(Notes::parse).unwrap_or_default();
+        let Opened { ledger, past, rereading, .. } = opened;
+        let plan = &self.runner.plan;
+        let Notes { items: mut hints, ways, reader, .. } = notes.as_deref().and_then(Notes::parse).unwrap_or_default();
         past.adopt(ways);
+        // Without notes, the folder knows better which version has read the items that agree.
+        let agreeing = ledger.present().map(|(id, _)| *id).filter(|_| notes.is_some());
+        rereading.adopt(&reader, ids.iter().filter_map(|id| id.parse().ok()).chain(agreeing));
         ids.sort_unstable();
         let mut rest = ids.as_slice();
         while !rest.is_empty() {
@@ -162,6 +169,12 @@ impl Baseline<'_> {
                 let hint = hints.remove(&id).or_else(|| own?.trail.as_ref().map(Hint::of));
                 let trail = hint.unwrap_or_else(|| Hint::usual(plan)).trail(&item);
                 if self.comparison.owns_site || own.is_some() || past.leads_to(trail.place, &plan.start) {
+                    // A run without a leader has taken this item for a new one, and the leader has known better.
+                    if let Some(alias) = trail.alias.as_deref()
+                        && ledger.published.get(alias).is_some_and(|published| published.gone)
+                    {
+                        ledger.published.remove(alias);
+                    }
                     ledger.insert(id, Published { trail: Some(trail), ..self.published(&item, now_ms) });
                     adopted.push(item);
                 }

@@ -20,6 +20,8 @@ use crate::{
         statistics::Statistics,
     },
     remember::{
+        agreement::Agreement,
+        folder::Ids,
         gone::{self, Absent},
         identity::Whereabouts,
         journal::Journal,
@@ -43,15 +45,28 @@ pub(super) struct Crawled {
     pub(super) failure: Option<ScrapeError>,
 }
 
+impl Crawled {
+    /// Has the items retired that only another version finds. They have not left the site. Blocks.
+    fn with_misread_items_dropped(mut self) -> Self {
+        let Sorted { ledger, rereading, .. } = &mut self.sorted;
+        let misread = self.absent.gone.extract_if(|id| rereading.has_dropped(*id, ledger, &self.routes));
+        self.absent.dropped.extend(misread);
+        self
+    }
+}
+
 impl SiteRunner {
     /// Returns none if the run was stopped. Items that the start pages no longer lead to are gone, unless the run
-    /// `may_retire` them.
+    /// has a leader that retires them. The ledger `is_compared` if it agrees with the database.
     pub(super) async fn crawl(
         &self,
-        Opened { mut journal, ledger, pages, mut past, .. }: Opened,
+        Opened { mut journal, ledger, rereading, mut past }: Opened,
         publisher: &Publisher<'_>,
-        may_retire: bool,
+        is_compared: bool,
     ) -> io::Result<Option<Crawled>> {
+        let may_retire = self.job.comparison.is_some();
+        let agreement = Agreement::new(&ledger, !is_compared && self.has_had_leader().await?);
+        let pages = rereading.pages();
         past.learn(&ledger);
         let falls = Some(Falls::new(self.folder.clone(), &ledger));
         let (folder, plan, meter) = (self.folder.clone(), Arc::clone(&self.plan), self.meter.clone());
@@ -59,13 +74,15 @@ impl SiteRunner {
             if plan.explores() {
                 past.find_children(&folder, &ledger)?;
             }
-            io::Result::Ok((Sorter::new(&folder, plan, ledger, meter)?, past))
+            io::Result::Ok((Sorter::new(&folder, plan, ledger, rereading, meter)?, past))
         };
-        let (sorter, past) = task::blocking(prepare).await??;
+        let (mut sorter, past) = task::blocking(prepare).await??;
+        sorter.is_uncompared = !is_compared && self.around.settings.run_messages;
         let tools = Arc::new(Tools {
             plan: Arc::clone(&self.plan),
             fetcher: Arc::clone(&self.fetcher),
             pages: Some(pages),
+            agreement,
             falls,
             browser: self
                 .plan
@@ -94,7 +111,17 @@ impl SiteRunner {
         }
         let (Crawl { frontier, statistics, findings, .. }, mut sorted) = (crawl, sorter.sorted);
         sorted.findings.append(findings);
-        Ok(Some(Crawled { sorted, tools, routes: frontier.routes, past, statistics, absent, failure }))
+        let crawled = Crawled { sorted, tools, routes: frontier.routes, past, statistics, absent, failure };
+        if may_retire && !crawled.absent.gone.is_empty() {
+            return task::blocking(move || Some(crawled.with_misread_items_dropped())).await;
+        }
+        Ok(Some(crawled))
+    }
+
+    /// Returns whether a leader has ever answered this scraper, so that others may have had its sites.
+    async fn has_had_leader(&self) -> io::Result<bool> {
+        let state = self.around.settings.state.clone();
+        task::blocking(move || Ids::read(&state).scraper.is_some()).await
     }
 
     /// Sorts and publishes the items of a crawl. Returns none if the run was stopped.

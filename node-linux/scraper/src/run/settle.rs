@@ -48,7 +48,7 @@ impl SiteRunner {
         };
         let Unseen { unconfirmed: items_unconfirmed, gone } =
             gone::mark(&mut sorted, plan, &absent, complete, now_ms());
-        let Sorted { ledger, seen, mut findings, statistics: items, .. } = sorted;
+        let Sorted { ledger, seen, rereading, mut findings, statistics: items, .. } = sorted;
         let published = || seen.ids().filter_map(|id| ledger.published.get(&id));
         statistics = Statistics {
             complete: complete && items_unconfirmed == 0,
@@ -78,6 +78,7 @@ impl SiteRunner {
             untold.extend((!absent.gone.is_empty()).then(|| (ledger.run_start_ms, absent.gone.into_iter().collect())));
             untold::write(folder, &untold)?;
         }
+        let reader = rereading.finish(&ledger, &seen)?;
         tools.pages.iter().try_for_each(|pages| pages.tidy(|place| routes.contains_key(&place), complete))?;
 
         let data = Hash128::of_members(["[", "]"], published().map(|published| format!("\"{}\"", published.content)));
@@ -100,6 +101,6 @@ impl SiteRunner {
             self.around.waiting.add(folder.clone());
         }
         let end = RunEnd { result: RunResult { reports, unread, ..statistics.result() }, gone };
-        Ok((Finished { findings, failure, end }, Notes::new(plan, &ledger, ways)))
+        Ok((Finished { findings, failure, end }, Notes::new(plan, &ledger, ways, reader)))
     }
 }

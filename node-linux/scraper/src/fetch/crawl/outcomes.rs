@@ -118,6 +118,7 @@ impl Crawl<'_> {
         let next = content.next.into_iter().map(|url| (url, Way::Next));
         let has_links =
             self.follow(next.chain(content.links.into_iter().map(|url| (url, Way::Link))), stop.place) || has_links;
+        let variant_pages = content.variants.iter().flatten().map(Place::of).collect();
         // A shop may link only the variants that it has in stock, so the known ones are visited too.
         if let Some(variants) = content.variants {
             let known = self.past.children.get(&stop.place).into_iter().flatten().cloned();
@@ -130,7 +131,13 @@ impl Crawl<'_> {
         let items = self.take(content.items);
         content.incomplete.append(&mut content.withheld);
         let is_empty = items.is_empty() && content.incomplete.is_empty();
-        (!is_empty).then_some(Harvest { place: stop.place, is_paged, items, incomplete: content.incomplete })
+        (!is_empty).then_some(Harvest {
+            place: stop.place,
+            is_paged,
+            items,
+            incomplete: content.incomplete,
+            variant_pages,
+        })
     }
 
     /// Accepts the items of a page, up to the limits.
