@@ -18,6 +18,7 @@ from cluster import NODES, Cluster, Sqlite, postgres, request, run, wait_for
 from load import Load
 from mixed_exec import a_job_never_overlaps_during_an_upgrade
 from output import the_output_stays
+from readings import an_upgrade_is_no_price_change
 from serve import the_folder_and_the_backup_of_serve_open
 
 TABLES = ["items", "inbox", "files", "file_ledger", "mails"]
@@ -169,7 +170,9 @@ def main(old, new, *flags):
     with_job = [] if flags else [a_job_never_overlaps_during_an_upgrade]
     has_serve = re.search(r"^ +serve ", run(old, ".", "--help"), re.MULTILINE)
     with_serve = [the_folder_and_the_backup_of_serve_open] if has_serve else []
-    for check in (settings_and_commands_stay, the_folder_of_dev_opens, *with_serve, *with_job):
+    has_alerts = re.search(r"^ +alerts? ", run(old, ".", "--help"), re.MULTILINE)
+    with_alerts = [an_upgrade_is_no_price_change] if has_alerts else []
+    for check in (settings_and_commands_stay, the_folder_of_dev_opens, *with_serve, *with_alerts, *with_job):
         print(check.__name__, flush=True)
         with tempfile.TemporaryDirectory() as folder:
             check(old, new, Path(folder))
