@@ -2,7 +2,7 @@
 
 use std::time::{Duration, SystemTime};
 
-use reqwest::header::{HeaderMap, RETRY_AFTER};
+use reqwest::header::{DATE, HeaderMap, RETRY_AFTER};
 use serde_json::Value;
 use symphony_model::steering::definition::PLACEHOLDER;
 
@@ -38,7 +38,10 @@ pub(super) fn reason(body: &str, secrets: &[String]) -> Option<String> {
 /// Returns the pause of `Retry-After` (RFC 9110, 10.2.3), or the one in the body of Discord, Telegram or Matrix.
 pub(super) fn wait(headers: &HeaderMap, body: &str) -> Option<Duration> {
     let header = headers.get(RETRY_AFTER).and_then(|value| value.to_str().ok()).map(str::trim);
-    let until = |date| httpdate::parse_http_date(date).ok()?.duration_since(SystemTime::now()).ok();
+    // The clocks of the server and of this machine may differ.
+    let sent_at = headers.get(DATE).and_then(|date| httpdate::parse_http_date(date.to_str().ok()?).ok());
+    let sent_at = sent_at.unwrap_or_else(SystemTime::now);
+    let until = |date| httpdate::parse_http_date(date).ok()?.duration_since(sent_at).ok();
     let header = header.and_then(|text| text.parse().ok().or_else(|| Some(until(text)?.as_secs_f64())));
     let json: Value = serde_json::from_str(body).unwrap_or_default();
     let places = [("/retry_after", 1.0), ("/parameters/retry_after", 1.0), ("/retry_after_ms", 1000.0)];
@@ -50,6 +53,13 @@ pub(super) fn wait(headers: &HeaderMap, body: &str) -> Option<Duration> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_date_counts_by_the_clock_of_the_server() {
+        let headers = [(DATE, "Sat, 01 Jan 2000 10:00:00 GMT"), (RETRY_AFTER, "Sat, 01 Jan 2000 10:02:00 GMT")];
+        let headers = headers.into_iter().map(|(name, value)| (name, value.parse().unwrap())).collect();
+        assert_eq!(wait(&headers, ""), Some(Duration::from_secs(120)));
+    }
 
     #[test]
     fn the_reason_is_the_services_own_without_a_secret() {
