@@ -11,8 +11,8 @@ COPY core/compat/Cargo.toml core/compat/
 COPY model/Cargo.toml model/
 COPY adapters/Cargo.toml adapters/
 COPY adapters/protocols/Cargo.toml adapters/protocols/
-COPY client/Cargo.toml client/
-COPY store/Cargo.toml store/
+COPY adapters/client/Cargo.toml adapters/client/
+COPY adapters/store/Cargo.toml adapters/store/
 COPY node-linux/Cargo.toml node-linux/
 COPY node-linux/cluster/Cargo.toml node-linux/cluster/
 COPY node-linux/config/Cargo.toml node-linux/config/
@@ -37,8 +37,6 @@ RUN --mount=type=cache,target=/usr/local/cargo/registry,sharing=locked \
 COPY core core
 COPY model model
 COPY adapters adapters
-COPY client client
-COPY store store
 COPY node-linux node-linux
 # For `symphony --version`: docker build --build-arg SYMPHONY_COMMIT=$(git rev-parse HEAD)
 ARG SYMPHONY_COMMIT

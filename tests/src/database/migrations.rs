@@ -162,7 +162,7 @@ async fn open_as(last: i64, url: &str) -> AnyConnection {
 /// The same for a release that was built from files with these line ends.
 async fn open_with_line_ends(last: i64, url: &str, line_end: &str) -> AnyConnection {
     let kind = if is_sqlite(url) { "sqlite" } else { "postgres" };
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../store/migrations").join(kind);
+    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../adapters/store/migrations").join(kind);
     let all = Migrator::new(folder).await.unwrap();
     let checked_out = |migration: &Migration| {
         let sql = AssertSqlSafe(migration.sql.as_str().replace('\n', line_end)).into_sql_str();

@@ -11,8 +11,8 @@ const LAYERS: [(&str, &str); 14] = [
     ("node-linux/extract", "model"),
     ("node-linux/feed", "model extract"),
     ("adapters/protocols", "raft model"),
-    ("client", "model protocols"),
-    ("store", "raft model protocols"),
+    ("adapters/client", "model protocols"),
+    ("adapters/store", "raft model protocols"),
     ("node-linux/config", "raft model extract protocols"),
     ("node-linux/service", "raft model protocols client config"),
     ("node-linux/cluster", "raft model protocols client config service"),
@@ -70,7 +70,7 @@ fn no_layer_uses_a_facade_even_in_its_tests() {
 /// A subject may use those that `lib.rs` declares before it, and its own files may not use each other in a circle.
 #[test]
 fn no_module_of_the_store_imports_its_parent_or_in_a_circle() {
-    let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("../store/src");
+    let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("../adapters/store/src");
     let library = fs::read_to_string(source.join("lib.rs")).unwrap();
     let subjects: Vec<_> =
         library.lines().filter_map(|line| line.strip_prefix("mod ")?.split([' ', ';']).next()).collect();

@@ -92,7 +92,7 @@ async fn of_release_0_0(members: u16) -> Cluster {
     let cluster = Cluster::new(PROGRAM, members, "sqlite:queue.db", "sqlite:symphony.db", "", site);
     let url = format!("sqlite:{}?mode=rwc", cluster.folder().join("symphony.db").display());
     let mut session = SqliteConnection::connect(&url).await.unwrap();
-    let migrations = Path::new(env!("CARGO_MANIFEST_DIR")).join("../store/migrations/sqlite");
+    let migrations = Path::new(env!("CARGO_MANIFEST_DIR")).join("../adapters/store/migrations/sqlite");
     Migrator::new(migrations).await.unwrap().run_to(10, &mut session).await.unwrap();
     session.close().await.unwrap();
     fs::write(cluster.folder().join("node-1.state"), state_file(&SLOTS)).unwrap();

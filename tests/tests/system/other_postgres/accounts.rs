@@ -50,7 +50,9 @@ pub(super) async fn a_new_database_must_hold_every_character_and_an_old_one_stil
     execute(&other, &format!("CREATE DATABASE {} ENCODING 'LATIN1' TEMPLATE template0", database_name(&url))).await;
     assert_refused(&url, "ENCODING 'UTF8'").await;
 
-    let all = Migrator::new(Path::new(env!("CARGO_MANIFEST_DIR")).join("../store/migrations/postgres")).await.unwrap();
+    let all = Migrator::new(Path::new(env!("CARGO_MANIFEST_DIR")).join("../adapters/store/migrations/postgres"))
+        .await
+        .unwrap();
     let release_0_1 =
         Migrator::with_migrations(all.iter().filter(|migration| migration.version <= 14).cloned().collect());
     release_0_1.run_direct(None, &mut PgConnection::connect(&url).await.unwrap(), false).await.unwrap();

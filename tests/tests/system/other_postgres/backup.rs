@@ -27,7 +27,9 @@ pub(super) async fn a_read_only_account_saves_every_version_of_the_schema(server
     execute(&owner, &format!("ALTER ROLE {account} SET default_transaction_read_only = on")).await;
     let mut session = PgConnection::connect(&owner).await.unwrap();
 
-    let all = Migrator::new(Path::new(env!("CARGO_MANIFEST_DIR")).join("../store/migrations/postgres")).await.unwrap();
+    let all = Migrator::new(Path::new(env!("CARGO_MANIFEST_DIR")).join("../adapters/store/migrations/postgres"))
+        .await
+        .unwrap();
     for migration in all.iter() {
         let mut step = Migrator::with_migrations(vec![migration.clone()]);
         step.set_ignore_missing(true);

@@ -6,10 +6,9 @@ use std::{
 };
 
 /// Top-level folders of the repository. Inline code that begins with one of them is taken as a path.
-const FOLDERS: [&str; 13] = [
+const FOLDERS: [&str; 11] = [
     ".ci/",
     "adapters/",
-    "client/",
     "contrib/",
     "core/",
     "deploy/",
@@ -17,7 +16,6 @@ const FOLDERS: [&str; 13] = [
     "model/",
     "node-linux/",
     "node-mcu/",
-    "store/",
     "tests/",
     ".github/",
 ];
