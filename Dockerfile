@@ -18,7 +18,10 @@ COPY node-linux/cluster/Cargo.toml node-linux/cluster/
 COPY node-linux/config/Cargo.toml node-linux/config/
 COPY node-linux/extract/Cargo.toml node-linux/extract/
 COPY node-linux/feed/Cargo.toml node-linux/feed/
+COPY node-linux/manager/Cargo.toml node-linux/manager/
+COPY node-linux/notify/Cargo.toml node-linux/notify/
 COPY node-linux/pipeline/Cargo.toml node-linux/pipeline/
+COPY node-linux/web/Cargo.toml node-linux/web/
 COPY node-linux/program/Cargo.toml node-linux/program/
 COPY node-linux/scraper/Cargo.toml node-linux/scraper/
 COPY node-linux/service/Cargo.toml node-linux/service/

@@ -12,7 +12,7 @@ use symphony_adapters::{
     tls::Tls,
 };
 use symphony_config::Config;
-pub use symphony_pipeline::manager::ManagerError;
+pub use symphony_pipeline::ManagerError;
 use tokio_util::sync::CancellationToken;
 
 use crate::config;
@@ -46,10 +46,11 @@ impl ManagerRole {
         let Self { settings, ftp, broker, database, mailer, bearer, tls, health, retention } = self;
         let (fetches_files, ftp) = (ftp.is_some(), ftp.unwrap_or_default().into());
         let config = Config { manager: settings.into(), ftp, retention: retention.into(), ..Config::default() };
-        let role = symphony_pipeline::manager::ManagerRole {
+        let role = symphony_manager::ManagerRole {
             config,
             fetches_files,
             fetchers: None,
+            leader_api: symphony_web::leader_api,
             broker,
             database: database.into(),
             mailer,

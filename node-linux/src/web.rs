@@ -8,11 +8,11 @@ use symphony_adapters::{
     http::{Bearer, Health, Listener},
 };
 use symphony_config::Config;
-use symphony_pipeline::web as live;
+use symphony_web as live;
 use tokio_util::sync::CancellationToken;
 
+use self::leadership::LeadershipHandle;
 use crate::config;
-use leadership::LeadershipHandle;
 
 /// Shared by all requests. Cheap to clone.
 #[derive(Clone)]
@@ -34,7 +34,7 @@ impl From<WebState> for live::WebState {
         let mut config = Config { retention: retention.into(), ..Config::default() };
         // Programs that serve the routes by themselves get a mail for every file.
         config.mail.reports = true;
-        Self::new(config, "", database.into(), leadership.0, bearer, health)
+        Self::new(config, "", database.into(), leadership.0, bearer, health, symphony_manager::openapi)
     }
 }
 

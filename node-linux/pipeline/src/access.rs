@@ -4,8 +4,8 @@
 //! the first. It drops a cookie whose login has ended. With `api.private`, it also refuses requests without a proof.
 
 mod base_path;
-pub(crate) mod password;
-pub(crate) mod session;
+pub mod password;
+pub mod session;
 
 use std::{io, net::SocketAddr, time::Duration};
 
@@ -17,14 +17,15 @@ use axum::{
     response::{IntoResponse as _, Redirect, Response},
 };
 use symphony_config::Config;
+use symphony_notify::encoded;
 use symphony_protocols::http::{Bearer, Listener, Problem};
 use symphony_store::{CredentialKind, DatabaseError, Store};
 
 use self::session::{COOKIE_PREFIX, Session};
-use crate::{alerts::encoded, web::failure};
+use crate::problem::read_failed;
 
 /// The start of a program's token.
-pub(crate) const TOKEN_PREFIX: &str = "symphony_";
+pub const TOKEN_PREFIX: &str = "symphony_";
 
 /// Time for which the link that sets the password works.
 const INVITATION_LIFETIME: Duration = Duration::from_secs(24 * 3600);
@@ -53,13 +54,13 @@ struct Gate {
 }
 
 /// Puts the routes of a server behind the gate.
-pub(crate) fn protect(router: Router, config: &Config, database: Store, bearer: Bearer) -> Router {
+pub fn protect(router: Router, config: &Config, database: Store, bearer: Bearer) -> Router {
     let gate = Gate { database, bearer, is_private: config.api.private };
     base_path::serve_below(router.layer(middleware::from_fn_with_state(gate, admit)), config.base_path())
 }
 
 /// Lets the listener of such routes answer under any host name, if they are private.
-pub(crate) fn named(listener: Listener, config: &Config) -> Listener {
+pub fn named(listener: Listener, config: &Config) -> Listener {
     if config.api.private { listener.with_any_host() } else { listener }
 }
 
@@ -71,7 +72,7 @@ pub async fn reset_password(database: &Store) -> Result<String, DatabaseError> {
 }
 
 /// Returns the token with which managers ask scrapers for previews. It does not reveal the API token.
-pub(crate) fn preview_token(api_token: &Bearer) -> String {
+pub fn preview_token(api_token: &Bearer) -> String {
     api_token.sign("previews")
 }
 
@@ -86,7 +87,7 @@ async fn admit(State(gate): State<Gate>, mut request: Request, next: Next) -> Re
     let path = request.uri().path().to_owned();
     gate.exchange_token(&path, request.headers_mut()).await?;
     if gate.is_private {
-        let is_logged_in = gate.check_login(request.headers_mut()).await.map_err(|error| failure::of_read(&error))?;
+        let is_logged_in = gate.check_login(request.headers_mut()).await.map_err(|error| read_failed(&error))?;
         if !is_logged_in && !gate.bearer.admits(request.headers()) && !OPEN_PATHS.contains(&path.as_str()) {
             return Ok(refuse(&request));
         }
@@ -105,7 +106,7 @@ impl Gate {
             return Ok(());
         };
         let is_valid = self.database.is_credential(CredentialKind::Token, token).await;
-        if is_valid.map_err(|error| failure::of_read(&error))? {
+        if is_valid.map_err(|error| read_failed(&error))? {
             if OWNER_PATHS.iter().any(|start| path.starts_with(start)) {
                 return Err(Problem::new(StatusCode::FORBIDDEN).with_detail("this request needs api.token itself"));
             }
@@ -142,7 +143,7 @@ fn refuse(request: &Request) -> Response {
 }
 
 /// Returns the extension of a request that has the address of its client.
-pub(crate) fn client_of(extensions: &Extensions) -> Extensions {
+pub fn client_of(extensions: &Extensions) -> Extensions {
     let mut client = Extensions::new();
     if let Some(address) = extensions.get::<ConnectInfo<SocketAddr>>() {
         client.insert(*address);
@@ -151,7 +152,7 @@ pub(crate) fn client_of(extensions: &Extensions) -> Extensions {
 }
 
 /// Redirects to the login, which then leads back to the page. A form is not sent again.
-pub(crate) fn to_login(method: &Method, page: &Uri) -> Response {
+pub fn to_login(method: &Method, page: &Uri) -> Response {
     let next = page.path_and_query().filter(|_| method.is_safe());
     let query = next.map_or("form_refused=true".to_owned(), |next| format!("next={}", encoded(next.as_str())));
     Redirect::to(&format!("/app/login?{query}")).into_response()

@@ -8,17 +8,17 @@ const AGE_MAX: Duration = Duration::from_secs(1);
 
 /// The latest value. Clones share it.
 #[derive(Clone)]
-pub(crate) struct Cached<T>(Arc<Mutex<Option<(Instant, T)>>>);
+pub struct Cached<T>(Arc<Mutex<Option<(Instant, T)>>>);
 
 impl<T: Clone> Cached<T> {
     /// Returns the latest value. Awaits `read` only if that is too old.
-    pub(crate) async fn get(&self, read: impl Future<Output = T>) -> T {
+    pub async fn get(&self, read: impl Future<Output = T>) -> T {
         let Ok(value) = self.try_get(async { Ok::<_, Infallible>(read.await) }).await;
         value
     }
 
     /// As [`Cached::get`]. An error is not kept.
-    pub(crate) async fn try_get<E>(&self, read: impl Future<Output = Result<T, E>>) -> Result<T, E> {
+    pub async fn try_get<E>(&self, read: impl Future<Output = Result<T, E>>) -> Result<T, E> {
         let mut latest = self.0.lock().await;
         if let Some((read_at, value)) = &*latest
             && read_at.elapsed() < AGE_MAX

@@ -1,12 +1,16 @@
 //! Errors of the pipeline's roles.
 
-use symphony_cluster::NodeError;
-use symphony_protocols::{broker::BrokerError, ftp_server::FtpServerError, http::BearerError, smtp::MailSettingsError};
+use std::io;
+
+use symphony_protocols::{
+    broker::BrokerError,
+    ftp_server::FtpServerError,
+    http::{BearerError, ClientError},
+    smtp::MailSettingsError,
+};
 use symphony_service::ServiceError;
 use symphony_store::DatabaseError;
 use thiserror::Error;
-
-use crate::manager::ManagerError;
 
 /// An error that ended a web node, a manager or the FTP server.
 #[derive(Debug, Error)]
@@ -17,9 +21,6 @@ pub enum PipelineError {
     /// `api.token` is missing or invalid.
     #[error("api.token")]
     Token(#[from] BearerError),
-    /// The election of a web node failed.
-    #[error(transparent)]
-    Node(#[from] NodeError),
     /// The message queue failed.
     #[error(transparent)]
     Broker(#[from] BrokerError),
@@ -35,4 +36,19 @@ pub enum PipelineError {
     /// The manager failed.
     #[error(transparent)]
     Manager(#[from] ManagerError),
+}
+
+/// An error that ended the manager.
+#[derive(Debug, Error)]
+#[non_exhaustive]
+pub enum ManagerError {
+    /// The HTTP client cannot be set up.
+    #[error("HTTP client: {0}")]
+    Client(#[from] ClientError),
+    /// The listener failed.
+    #[error("HTTP server: {0}")]
+    Server(#[from] io::Error),
+    /// A part ended without being stopped.
+    #[error("a part of the manager ended: {0}")]
+    Part(String),
 }

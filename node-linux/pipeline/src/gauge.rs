@@ -2,6 +2,6 @@
 
 /// Returns the count as a gauge takes it. It is exact up to 2^53.
 #[expect(clippy::cast_precision_loss, reason = "larger counts may be rounded")]
-pub(crate) fn as_gauge(count: u64) -> f64 {
+pub fn as_gauge(count: u64) -> f64 {
     count as f64
 }

@@ -8,24 +8,30 @@ use symphony_store::Store;
 use tokio::time::timeout;
 
 /// Longest wait for one source of the report. All sources are asked at the same time.
-pub(crate) const SOURCE_TIMEOUT: Duration = Duration::from_secs(2);
+pub const SOURCE_TIMEOUT: Duration = Duration::from_secs(2);
 
-pub(crate) const LEADER_ADVICE: &str = "A leader needs a majority of the members, and the database. See the cluster \
+/// The remedy if no node leads.
+pub const LEADER_ADVICE: &str = "A leader needs a majority of the members, and the database. See the cluster \
                                         page or `symphony status`. Items wait in the queue.";
 const DATABASE_ADVICE: &str =
     "Check that the database runs and has disk space, and check `database.url`. Items wait in the queue.";
 const UNWRITABLE_ADVICE: &str = "The database answers, but stores nothing. Items wait in the queue.";
 
 /// The stages whose figures are in the database. They include the work of all managers and leaders.
-pub(crate) struct StoredStages {
-    pub(crate) leader: Stage,
-    pub(crate) database: Stage,
-    pub(crate) files: Stage,
-    pub(crate) mails: Stage,
+pub struct StoredStages {
+    /// The leader at the fence.
+    pub leader: Stage,
+    /// The stored items.
+    pub database: Stage,
+    /// The stored files.
+    pub files: Stage,
+    /// The outbox.
+    pub mails: Stage,
 }
 
 impl StoredStages {
-    pub(crate) async fn read(source: &Store) -> Self {
+    /// Reads the figures of these stages from the database.
+    pub async fn read(source: &Store) -> Self {
         let [leader, database, files, mails] =
             [StageName::Leader, StageName::Database, StageName::Files, StageName::Mails].map(Stage::new);
         let figures =
@@ -51,10 +57,7 @@ impl StoredStages {
 }
 
 /// Returns the answer of a source, or why there is none within `limit`.
-pub(crate) async fn ask<T, E: Display>(
-    limit: Duration,
-    answer: impl Future<Output = Result<T, E>>,
-) -> Result<T, String> {
+pub async fn ask<T, E: Display>(limit: Duration, answer: impl Future<Output = Result<T, E>>) -> Result<T, String> {
     match timeout(limit, answer).await {
         Ok(answer) => answer.map_err(|error| error.to_string()),
         Err(_) => Err(format!("no answer within {} s", limit.as_secs())),
@@ -62,7 +65,7 @@ pub(crate) async fn ask<T, E: Display>(
 }
 
 /// Returns the answer of another process, or why there is none within `limit`, in words that follow "does not answer".
-pub(crate) async fn ask_process<T>(
+pub async fn ask_process<T>(
     limit: Duration,
     answer: impl Future<Output = Result<T, ClientError>>,
 ) -> Result<T, String> {

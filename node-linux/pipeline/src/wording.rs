@@ -42,7 +42,7 @@ pub fn dead_file(file: &FileState, reason: &str) -> MailText {
 }
 
 /// Returns the mail about a file or folder on the FTP server that cannot be fetched.
-pub(crate) fn skipped(path: &str, reason: &str) -> MailText {
+pub fn skipped(path: &str, reason: &str) -> MailText {
     MailText {
         subject: format!("{path} is not fetched from the FTP server"),
         body: format!(
@@ -53,7 +53,7 @@ pub(crate) fn skipped(path: &str, reason: &str) -> MailText {
 }
 
 /// Returns the mail about a link that keeps failing.
-pub(crate) fn failing_link(LinkState { feed, failures, error, .. }: &LinkState) -> MailText {
+pub fn failing_link(LinkState { feed, failures, error, .. }: &LinkState) -> MailText {
     MailText {
         subject: format!("The list of {feed} cannot be fetched"),
         body: format!(

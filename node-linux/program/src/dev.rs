@@ -20,10 +20,8 @@ use futures_util::TryFutureExt as _;
 use symphony_client::WebClient;
 use symphony_cluster::election;
 use symphony_config::Config;
-use symphony_pipeline::{
-    PipelineError,
-    manager::{ManagerError, ManagerRole, mailer},
-};
+use symphony_manager::{ManagerRole, mailer};
+use symphony_pipeline::{ManagerError, PipelineError};
 use symphony_protocols::{
     broker::{Broker as _, embedded::EmbeddedBroker},
     http::{self, Health, Listener},
@@ -36,13 +34,8 @@ use symphony_store::Store;
 use tokio::{net::TcpListener, sync::watch, task::JoinSet};
 use tokio_util::sync::CancellationToken;
 
+use self::{error::DevError, leader::OwnLeader, lists::ListSources, nodes::Nodes, options::DevOptions, plan::Plan};
 use crate::data_folder::{self, DATABASE_FILE, loss};
-use error::DevError;
-use leader::OwnLeader;
-use lists::ListSources;
-use nodes::Nodes;
-use options::DevOptions;
-use plan::Plan;
 
 pub(crate) async fn run(options: &DevOptions, config: Config, shutdown: CancellationToken) -> Result<(), DevError> {
     let started = Instant::now();
@@ -164,6 +157,7 @@ async fn start(
         config: config.clone(),
         fetches_files: true,
         fetchers: Some(crate::roles::FETCHERS),
+        leader_api: symphony_web::leader_api,
         broker: broker.clone(),
         database: database.clone(),
         mailer,

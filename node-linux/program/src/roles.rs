@@ -4,7 +4,7 @@ use std::error::Error;
 
 use futures_util::TryFutureExt as _;
 use symphony_config::Config;
-use symphony_pipeline::manager::Fetchers;
+use symphony_manager::Fetchers;
 use symphony_service::shutdown::Shutdown;
 
 use crate::{cli::roles::RoleCommand, dev, serve};
@@ -22,10 +22,10 @@ pub(crate) const FETCHERS: Fetchers = Fetchers {
 pub(crate) async fn run(command: &RoleCommand, mut config: Config, shutdown: Shutdown) -> Result<(), Box<dyn Error>> {
     let shutdown = shutdown.token().clone();
     match command {
-        RoleCommand::Web(_) => Box::pin(symphony_pipeline::web::run(&config, shutdown)).await?,
+        RoleCommand::Web(_) => Box::pin(symphony_web::run(&config, symphony_manager::openapi, shutdown)).await?,
         RoleCommand::Manager(_) => {
             let fetchers = Fetchers { is_beside_scraper: false, ..FETCHERS };
-            symphony_pipeline::manager::run(config, fetchers, shutdown).await?;
+            symphony_manager::run(config, fetchers, symphony_web::leader_api, shutdown).await?;
         }
         RoleCommand::Scraper(options) => {
             config.scraper.sites.iter_mut().filter(|_| options.once).for_each(|site| site.every = None);

@@ -13,12 +13,8 @@ use futures_util::TryFutureExt as _;
 use symphony_client::WebClient;
 use symphony_cluster::keys::Hangups;
 use symphony_config::Config;
-use symphony_pipeline::{
-    PipelineError, access,
-    manager::{ManagerError, ManagerRole, mailer},
-    open_database,
-    web::{Setup, WebNode},
-};
+use symphony_manager::{ManagerRole, mailer};
+use symphony_pipeline::{ManagerError, PipelineError, access, open_database};
 use symphony_protocols::{
     broker::{self, Broker},
     http::{self, Health, Listener},
@@ -29,6 +25,7 @@ use symphony_protocols::{
 use symphony_scraper::{self as scraper, Connections, Leader, Progress, Upload, role::FtpUpload};
 use symphony_service::{ServiceError, listen};
 use symphony_store::Store;
+use symphony_web::{Setup, WebNode};
 use tokio::{net::TcpListener, sync::watch, task::JoinSet, time::sleep};
 use tokio_util::sync::CancellationToken;
 
@@ -86,7 +83,12 @@ pub(crate) async fn run(folder: &Path, mut config: Config, shutdown: Cancellatio
     let client = WebClient::with_tls(&tls, Some(bearer)).map_err(ManagerError::from).map_err(PipelineError::from)?;
     let leader = Arc::new(OnlyNode { url: node_url, status: node.status(), client });
     let stop_node = CancellationToken::new();
-    let node = task::spawn(node.with_own_queue(Arc::clone(&broker)).serve(Hangups::none(), None, stop_node.clone()));
+    let node = task::spawn(node.with_own_queue(Arc::clone(&broker)).serve(
+        Hangups::none(),
+        None,
+        symphony_manager::openapi,
+        stop_node.clone(),
+    ));
 
     let (mut parts, stop) = (Parts::new(), CancellationToken::new());
     let work = async {
@@ -128,6 +130,7 @@ fn start_manager(
         config: config.clone(),
         fetches_files: has_ftp(config),
         fetchers: Some(FETCHERS),
+        leader_api: symphony_web::leader_api,
         broker: Arc::clone(broker),
         database: database.clone(),
         mailer: mailer(&config.mail, tls)?,

@@ -2,20 +2,19 @@
 
 mod view;
 
+use promotion::Promotion;
 use symphony_adapters::{
     database::{Database, Token},
     driver::Status,
     http::{Health, WebClient},
 };
-use symphony_pipeline::web::leadership as live;
-pub use symphony_pipeline::web::leadership::Leadership;
+use symphony_web::leadership as live;
+pub use symphony_web::leadership::Leadership;
 use tokio::{
     sync::{mpsc, watch},
     task::JoinHandle,
 };
 use tokio_util::sync::CancellationToken;
-
-use promotion::Promotion;
 #[expect(deprecated, reason = "programs of release 0.0 name them")]
 pub use view::{Candidate, ElectionView};
 

@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, fs, path::Path};
 use toml::Table;
 
 /// The folder of each crate, and the crates that it may use.
-const LAYERS: [(&str, &str); 14] = [
+const LAYERS: [(&str, &str); 17] = [
     ("core", ""),
     ("model", ""),
     ("node-linux/extract", "model"),
@@ -16,12 +16,15 @@ const LAYERS: [(&str, &str); 14] = [
     ("node-linux/config", "raft model extract protocols"),
     ("node-linux/service", "raft model protocols client config"),
     ("node-linux/cluster", "raft model protocols client config service"),
-    ("node-linux/pipeline", "raft model protocols client store config service cluster feed"),
+    ("node-linux/notify", "model protocols client store config service"),
+    ("node-linux/pipeline", "model protocols client store config service notify"),
+    ("node-linux/web", "raft model protocols client store config service cluster feed notify pipeline"),
+    ("node-linux/manager", "model protocols client store config service notify pipeline"),
     ("node-linux/scraper", "model extract protocols client config service"),
     ("node-linux/shop", "protocols config service"),
     (
         "node-linux/program",
-        "raft model extract feed protocols client store config service cluster pipeline scraper shop",
+        "raft model extract feed protocols client store config service cluster notify pipeline web manager scraper shop",
     ),
 ];
 

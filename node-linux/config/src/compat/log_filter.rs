@@ -60,6 +60,24 @@ const MOVES: &[(&str, &str)] = &[
     ("symphony_adapters::database", "symphony_store"),
     ("symphony_adapters::database::items::order", "symphony_store::items::messages"),
     ("symphony_adapters::database::open", "symphony_store::schema::open"),
+    // Names of release 0.2.1.
+    ("symphony_pipeline::web::failure", "symphony_pipeline::problem"),
+    ("symphony_pipeline::manager", "symphony_manager"),
+    ("symphony_pipeline::manager::finder", "symphony_manager::leader_search"),
+    ("symphony_pipeline::manager::parts", "symphony_manager::role"),
+    ("symphony_pipeline::manager::probe", "symphony_manager::health"),
+    ("symphony_pipeline::manager::pump", "symphony_manager::consumer"),
+    ("symphony_pipeline::manager::pump::turn", "symphony_manager::consumer::standby"),
+    ("symphony_pipeline::manager::route", "symphony_manager::known_leader"),
+    ("symphony_pipeline::manager::traffic", "symphony_manager::redirect"),
+    ("symphony_pipeline::web", "symphony_web"),
+    ("symphony_pipeline::web::clock", "symphony_web::leader::clock"),
+    ("symphony_pipeline::web::definitions::routes", "symphony_web::api::definitions"),
+    ("symphony_pipeline::web::duty", "symphony_web::leader::task"),
+    ("symphony_pipeline::web::export", "symphony_pipeline::export"),
+    ("symphony_pipeline::web::feeds", "symphony_web::leader::price_lists"),
+    ("symphony_pipeline::web::pages", "symphony_web::ui"),
+    ("symphony_pipeline::web::retention", "symphony_web::leader::retention"),
 ];
 
 /// Returns the directives that give moved modules the levels of their old names. Of two directives for one module the

@@ -16,10 +16,10 @@ use symphony_protocols::{http::Problem, task};
 use symphony_store::Store;
 use tokio::{sync::Mutex, time::Instant};
 
-use crate::web::failure;
+use crate::problem::read_failed;
 
 /// Fewest and most characters of a password.
-pub(crate) const PASSWORD_LEN_MIN: usize = 8;
+pub const PASSWORD_LEN_MIN: usize = 8;
 const PASSWORD_LEN_MAX: usize = 1000;
 
 /// Wrong guesses of a client that cause no pause. Each further one doubles it, from a second on.
@@ -34,7 +34,7 @@ const CLIENTS_MAX: usize = 1000;
 
 /// Checks and sets the password, one at a time: a hash takes 19 MiB. Clones share the wrong guesses.
 #[derive(Clone, Default)]
-pub(crate) struct Passwords(Arc<Mutex<Guesses>>);
+pub struct Passwords(Arc<Mutex<Guesses>>);
 
 /// The number of wrong guesses of each client, and the time of its last.
 #[derive(Default)]
@@ -42,8 +42,8 @@ struct Guesses(HashMap<Option<IpAddr>, (u32, Instant)>);
 
 impl Passwords {
     /// Accepts the right password, unless the client has to wait.
-    pub(crate) async fn check(&self, database: &Store, client: Option<IpAddr>, guess: &str) -> Result<(), Problem> {
-        let stored = database.password_hash().await.map_err(|error| failure::of_read(&error))?;
+    pub async fn check(&self, database: &Store, client: Option<IpAddr>, guess: &str) -> Result<(), Problem> {
+        let stored = database.password_hash().await.map_err(|error| read_failed(&error))?;
         let mut guesses = Arc::clone(&self.0).lock_owned().await;
         let client = guesses.key(client);
         if let Some(wait) = guesses.wait(client) {
@@ -69,7 +69,7 @@ impl Passwords {
     }
 
     /// Replaces the password, and ends all logins. An `invitation` must be valid, and is used up.
-    pub(crate) async fn set(&self, database: &Store, password: &str, invitation: Option<&str>) -> Result<(), Problem> {
+    pub async fn set(&self, database: &Store, password: &str, invitation: Option<&str>) -> Result<(), Problem> {
         if !(PASSWORD_LEN_MIN..=PASSWORD_LEN_MAX).contains(&password.chars().count()) {
             let detail = format!("a password has {PASSWORD_LEN_MIN} to {PASSWORD_LEN_MAX} characters");
             return Err(Problem::unprocessable(detail));
@@ -82,7 +82,7 @@ impl Passwords {
         };
         let hash = task::blocking(hash).await.ok().flatten();
         let hash = hash.ok_or_else(|| Problem::unavailable("the password cannot be hashed", Duration::from_secs(1)))?;
-        match database.set_password(&hash, invitation).await.map_err(|error| failure::of_read(&error))? {
+        match database.set_password(&hash, invitation).await.map_err(|error| read_failed(&error))? {
             true => Ok(()),
             false => Err(Problem::new(StatusCode::FORBIDDEN).with_detail("this link was used already")),
         }

@@ -11,7 +11,8 @@ use axum::http::{HeaderMap, header};
 use maud::{Markup, html};
 use symphony_protocols::{http::Bearer, unix_time::now_ms};
 
-pub(crate) const COOKIE_PREFIX: &str = "symphony_session=";
+/// The name of the session's cookie, up to its value.
+pub const COOKIE_PREFIX: &str = "symphony_session=";
 
 /// The start of a revocable cookie's value. It is signed too.
 const REVOCABLE: &str = "r";
@@ -20,27 +21,27 @@ const REVOCABLE: &str = "r";
 const TIME_LEFT_MAX_MS: i64 = 60 * 24 * 3_600_000;
 
 /// The session of an operator.
-pub(crate) struct Session<'a> {
+pub struct Session<'a> {
     bearer: &'a Bearer,
     ends_at_ms: i64,
     /// Whether it counts only while the database has it, even on a public server.
-    pub(crate) is_revocable: bool,
+    pub is_revocable: bool,
 }
 
 impl<'a> Session<'a> {
     /// Begins a session. The caller must have checked the password or the API token.
-    pub(crate) fn begin(bearer: &'a Bearer, lifetime: Duration, is_revocable: bool) -> Self {
+    pub fn begin(bearer: &'a Bearer, lifetime: Duration, is_revocable: bool) -> Self {
         let ends_at_ms = now_ms().saturating_add(lifetime.as_millis().try_into().unwrap_or(i64::MAX));
         Self { bearer, ends_at_ms, is_revocable }
     }
 
     /// Returns the session of a request, if its cookie is authentic and has not expired.
-    pub(crate) fn of(bearer: &'a Bearer, headers: &HeaderMap) -> Option<Self> {
+    pub fn of(bearer: &'a Bearer, headers: &HeaderMap) -> Option<Self> {
         Self::all(bearer, headers).next()
     }
 
     /// Returns all such sessions. A browser may have cookies for several paths.
-    pub(crate) fn all(bearer: &'a Bearer, headers: &HeaderMap) -> impl Iterator<Item = Self> {
+    pub fn all(bearer: &'a Bearer, headers: &HeaderMap) -> impl Iterator<Item = Self> {
         let lines = headers.get_all(header::COOKIE).iter().filter_map(|line| line.to_str().ok());
         lines.flat_map(|line| line.split(';')).filter_map(move |cookie| {
             let (id, signature) = cookie.trim().strip_prefix(COOKIE_PREFIX)?.split_once('.')?;
@@ -53,7 +54,7 @@ impl<'a> Session<'a> {
     }
 
     /// Accepts a form only within a session, and only with the field `csrf` of that session. The error is for the user.
-    pub(crate) fn check(bearer: &'a Bearer, headers: &HeaderMap, csrf: &str) -> Result<(), &'static str> {
+    pub fn check(bearer: &'a Bearer, headers: &HeaderMap, csrf: &str) -> Result<(), &'static str> {
         let reason = match Self::of(bearer, headers) {
             Some(session) if bearer.verify(&session.claim("form"), csrf) => return Ok(()),
             Some(_) => "Nothing was changed: the form came from another site or an earlier session.",
@@ -64,12 +65,12 @@ impl<'a> Session<'a> {
     }
 
     /// Returns the signed value of the cookie.
-    pub(crate) fn cookie_value(&self) -> String {
+    pub fn cookie_value(&self) -> String {
         format!("{}.{}", self.id(), self.bearer.sign(&self.claim("session")))
     }
 
     /// Returns the hidden field that each form needs for [`Self::check`].
-    pub(crate) fn csrf_field(&self) -> Markup {
+    pub fn csrf_field(&self) -> Markup {
         html! { input type="hidden" name="csrf" value=(self.bearer.sign(&self.claim("form"))); }
     }
 

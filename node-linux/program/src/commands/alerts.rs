@@ -16,7 +16,7 @@ use symphony_model::{
     change::{Change, ChangeFeed},
     steering::definition::{Kind, PLACEHOLDER},
 };
-use symphony_pipeline::alerts::{self, Line, Notices, encoded, many, sample, trial};
+use symphony_notify::{Line, Notices, dry_run, encoded, many, sample};
 use symphony_protocols::http::ClientError;
 
 use super::{
@@ -87,7 +87,7 @@ impl AlertsCommand {
             Ok(loaded) => loaded,
             Err(error) => return output::refuse(&error),
         };
-        let mut rules = alerts::rules(&loaded.config);
+        let mut rules = symphony_notify::rules(&loaded.config);
         let stored = definitions::stored(Kind::Rule, options.manager.url.as_ref(), &loaded.config);
         // A rule of this file may be a draft of the one in the database.
         let own: Vec<_> = rules.iter().map(|rule| rule.channel.rule.clone()).collect();
@@ -151,7 +151,7 @@ async fn send_sample(config: &Config, manager_url: &str, rule: &Rule, alert: Opt
 
 async fn try_rules(client: &WebClient, url: &str, rules: &[Rule], last: u32) -> Result<Trial, ClientError> {
     let (changes, mut items) = (latest(client, url, last).await?, HashMap::new());
-    for id in rules.iter().flat_map(|rule| trial::needed_items(rule, &changes)) {
+    for id in rules.iter().flat_map(|rule| dry_run::needed_items(rule, &changes)) {
         if let Entry::Vacant(place) = items.entry(id) {
             let path = format!("/v1/items/{}", encoded(place.key()));
             place.insert(client.get_json(url, &path, TIMEOUT).await?);
@@ -159,7 +159,7 @@ async fn try_rules(client: &WebClient, url: &str, rules: &[Rule], last: u32) -> 
     }
     let tried = |rule: &Rule| RuleTrial {
         rule: rule.channel.rule.clone(),
-        alerts: trial::alerts(rule, &changes, &items),
+        alerts: dry_run::alerts(rule, &changes, &items),
         sample: None,
         cheaper_than: rule.cheaper_than.clone(),
     };

@@ -6,11 +6,11 @@ use clap::{Args, Subcommand};
 use serde::{Serialize, de::DeserializeOwned};
 use symphony_client::WebClient;
 use symphony_config::Sources;
+use symphony_manager::compat::dead_api::{Files, Letters, Mails, Replayed, Retried};
 use symphony_model::{
     api::{Changed, DeadKind, DeadLetterInfo, DeadList},
     records::{DeadFile, DeadMail},
 };
-use symphony_pipeline::compat::dead_api::{Files, Letters, Mails, Replayed, Retried};
 
 use super::manager::{self, ManagerTarget, format_time};
 use crate::output::one_line;

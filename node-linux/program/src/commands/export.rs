@@ -11,7 +11,7 @@ use clap::{Args, ValueEnum, builder::PossibleValuesParser};
 use symphony_client::WebClient;
 use symphony_config::Sources;
 use symphony_model::{change::ChangeKind, listing::ItemSort};
-use symphony_pipeline::web::ExportFormat;
+use symphony_pipeline::export::ExportFormat;
 use symphony_protocols::http::ClientError;
 use thiserror::Error;
 use url::form_urlencoded::Serializer;

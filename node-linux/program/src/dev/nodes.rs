@@ -4,12 +4,9 @@ use std::{collections::BTreeMap, mem, net::SocketAddr, sync::Arc};
 
 use symphony_cluster::keys::Hangups;
 use symphony_config::Config;
-use symphony_pipeline::{
-    PipelineError,
-    web::{DevControl, ListsRead, Setup, WebNode},
-};
 use symphony_protocols::{broker::Broker, driver::Status, http::Listener, task, tls::Tls};
 use symphony_service::{ServiceError, listen};
+use symphony_web::{DevControl, ListsRead, Setup, WebError, WebNode};
 use thiserror::Error;
 use tokio::{
     net::TcpListener,
@@ -30,7 +27,7 @@ pub(super) enum NodeError {
     #[error("node {0} is stopped")]
     Stopped(u16),
     #[error("node {id}: {source}")]
-    Failed { id: u16, source: PipelineError },
+    Failed { id: u16, source: WebError },
 }
 
 pub(super) struct Nodes {
@@ -60,7 +57,7 @@ enum NodeState {
 
 struct RunningNode {
     stop: CancellationToken,
-    task: JoinHandle<Result<(), PipelineError>>,
+    task: JoinHandle<Result<(), WebError>>,
 }
 
 impl Nodes {
@@ -81,7 +78,7 @@ impl Nodes {
         Self { tls, queue, control, lists_read: ListsRead::default(), setups, states: Mutex::new(states), seen }
     }
 
-    pub(super) async fn start_all(&self) -> Result<(), PipelineError> {
+    pub(super) async fn start_all(&self) -> Result<(), WebError> {
         for id in self.setups.keys() {
             match self.start(*id).await {
                 Err(NodeError::Failed { source, .. }) => return Err(source),
@@ -121,7 +118,12 @@ impl Nodes {
         let Some(node) = node else { return Err(NodeError::Stopped(id)) };
         let node = node.with_own_queue(Arc::clone(&self.queue)).with_lists_read(self.lists_read.clone());
         let status = node.status();
-        let task = task::spawn(node.serve(Hangups::none(), Some(self.control.clone()), stop.clone()));
+        let task = task::spawn(node.serve(
+            Hangups::none(),
+            Some(self.control.clone()),
+            symphony_manager::openapi,
+            stop.clone(),
+        ));
         *state = NodeState::Running(RunningNode { stop, task });
         self.seen.send_modify(|seen| drop(seen.insert(id, Some(status))));
         Ok(())

@@ -8,6 +8,7 @@ use symphony_protocols::broker::BrokerError;
 use symphony_scraper::ScrapeError;
 use symphony_service::ServiceError;
 use symphony_store::DatabaseError;
+use symphony_web::WebError;
 use thiserror::Error;
 
 use crate::data_folder::FolderError;
@@ -39,6 +40,8 @@ pub(crate) enum ServeError {
     Database(#[from] DatabaseError),
     #[error(transparent)]
     Pipeline(#[from] PipelineError),
+    #[error(transparent)]
+    Web(#[from] WebError),
     #[error(transparent)]
     Scraper(#[from] ScrapeError),
 }

@@ -5,7 +5,7 @@ use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use sha2::{Digest as _, Sha256};
 use symphony_client::WebClient;
-use symphony_pipeline::manager::media_type;
+use symphony_manager::media_type;
 use symphony_protocols::{
     broker::request::{Ask, AskError},
     driver::Status,

@@ -14,8 +14,8 @@ use symphony_adapters::{
     lease::{BootTime, Lease},
     task,
 };
-use symphony_pipeline::web::leadership::StatusSource;
 use symphony_raft::{DocumentVersion, NodeId, Role};
+use symphony_web::leadership::StatusSource;
 use tokio::{
     sync::{mpsc, watch},
     task::JoinHandle,

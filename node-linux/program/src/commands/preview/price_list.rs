@@ -15,7 +15,7 @@ use symphony_model::{
     feed::{FeedSettings, ListReport},
     text::fold,
 };
-use symphony_pipeline::alerts::many;
+use symphony_notify::many;
 use symphony_protocols::direction::escape_marks;
 
 use super::PreviewOptions;

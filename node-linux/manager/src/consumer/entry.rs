@@ -1,0 +1,82 @@
+//! An item or a message about a run on its way from the queue to the leader, with the delivery that brought it.
+
+use serde::Deserialize;
+use symphony_model::{change::reading::ItemReading, item::Item, run::RunMessage};
+use symphony_protocols::{
+    broker::{Delivery, Message},
+    unix_time::now_ms,
+};
+use symphony_service::format::unknown::Parsed;
+use tokio::time::Instant;
+
+/// An unacknowledged message and its content.
+pub(super) struct Entry<T = Item> {
+    pub(super) delivery: Delivery,
+    pub(super) content: T,
+    pub(super) reading: ItemReading,
+    pub(super) arrived: Instant,
+    /// Milliseconds since the Unix epoch.
+    pub(super) delivered_at_ms: i64,
+}
+
+/// The content of a message.
+pub(super) enum Content {
+    Item(Item, ItemReading),
+    Run(RunMessage),
+}
+
+impl<T> Entry<T> {
+    pub(super) fn new(delivery: Delivery, content: T) -> Self {
+        Self { delivery, content, reading: ItemReading::default(), arrived: Instant::now(), delivered_at_ms: now_ms() }
+    }
+
+    pub(super) fn message_id(&self) -> &str {
+        &self.delivery.message.id
+    }
+}
+
+impl Content {
+    /// Parses a message.
+    ///
+    /// # Errors
+    /// The reason for the dead letter.
+    pub(super) fn of(message: &Message) -> Result<Self, String> {
+        if message.id.is_empty() {
+            return Err("the message has no id".into());
+        }
+        if message.id.len() > Message::PROPERTY_LEN_MAX {
+            return Err(format!("the id has {} bytes, more than {}", message.id.len(), Message::PROPERTY_LEN_MAX));
+        }
+        // Other programs can publish messages that ours would refuse.
+        if message.body.len() > Message::BODY_LEN_MAX {
+            return Err(format!("the body has {} bytes, more than {}", message.body.len(), Message::BODY_LEN_MAX));
+        }
+        if is_about_run(message) {
+            let run = serde_json::from_slice::<Parsed<RunMessage>>(&message.body);
+            let run = run.map_err(|error| format!("not a message about a run: {error}"))?;
+            return Ok(Self::Run(run.accept("message about a run")));
+        }
+        let json = Item::json_of(&message.content_type, &message.body)?;
+        if let Ok(mut item) = serde_json::from_slice::<Parsed<Item>>(json) {
+            let reading = if item.unknown.remove("reading") { reading(json) } else { ItemReading::default() };
+            return Ok(Self::Item(item.accept("message in the queue"), reading));
+        }
+        // This explains why it is no item of this version.
+        Item::from_message(&message.content_type, &message.body).map(|item| Self::Item(item, ItemReading::default()))
+    }
+}
+
+/// Returns whether a message has the media type of a run, in any case and with any parameters.
+pub(crate) fn is_about_run(message: &Message) -> bool {
+    let media_type = message.content_type.split(';').next().unwrap_or_default();
+    media_type.trim().eq_ignore_ascii_case(RunMessage::CONTENT_TYPE)
+}
+
+/// Returns the member `reading` of an item's message. Another program may mean something else by it.
+fn reading(json: &[u8]) -> ItemReading {
+    #[derive(Deserialize)]
+    struct Body {
+        reading: ItemReading,
+    }
+    serde_json::from_slice(json).map(|body: Body| body.reading).unwrap_or_default()
+}

@@ -1,0 +1,205 @@
+//! Managers take turns: one consumes the queue, and the others stand by.
+//!
+//! A manager subscribes when the queue has no consumer, so it also stands by for a manager of an earlier release. A lock
+//! in the database keeps two from finding the queue vacant at once. This needs no permission in RabbitMQ beyond reading.
+//!
+//! RabbitMQ goes on counting the consumers of a crashed node. So consumers are taken for dead if they take no waiting
+//! message for a minute, and no manager claims to be one of them. RabbitMQ 4.3 keeps their messages for another minute,
+//! which is added to the wait. Otherwise newer messages would overtake those.
+
+use std::{convert::Infallible, mem::discriminant, time::Duration};
+
+use symphony_protocols::{
+    backoff::Backoff,
+    broker::{
+        BrokerError,
+        server::{Occupancy, QueueServer, SoleConsumer},
+    },
+};
+use tokio::time::{Instant, sleep, timeout};
+
+use super::Uploader;
+use crate::{pipeline_api::Backlog, write_check::WriteCheck};
+
+/// Name of the lock that is held from the last look at the queue until the subscription.
+const LOCK: &str = "queue consumer";
+/// Longest wait for the lock. Its holder may be frozen, or the database may be away for this manager only. It outlasts a
+/// database that is merely slow, because two managers that go on without the lock can disturb the order.
+const LOCK_TIMEOUT: Duration = Duration::from_secs(30);
+/// Name of the lock that the consuming manager holds.
+const CLAIM: &str = "queue claim";
+/// Time between its attempts at that lock, which ends with its connection.
+const CLAIM_INTERVAL: Duration = Duration::from_secs(15);
+/// Time between checks of the claim while no message is taken, and checks after which the consumers count as dead.
+/// Until then, RabbitMQ has noticed a lost connection or a silent node.
+const STALL_INTERVAL: Duration = Duration::from_secs(30);
+const STALLS_MAX: u8 = 2;
+/// Time between looks at a queue that has a consumer.
+const STANDBY_INTERVAL: Duration = Duration::from_millis(500);
+/// Time between looks at a queue that seems idle, and between attempts at the lock.
+const SHORT_INTERVAL: Duration = Duration::from_millis(100);
+/// Time for which a queue must seem idle before that is believed. A message ends the wait.
+const IDLE_TIME: Duration = Duration::from_secs(10);
+/// Backoff after an error of the broker.
+const ERROR_BACKOFF: (Duration, Duration) = (Duration::from_millis(100), Duration::from_secs(10));
+/// Time for which a manager keeps messages while no leader is ready for it. It outlasts a failover.
+const CUT_OFF_TIME: Duration = Duration::from_secs(10);
+
+/// Waits until a leader is ready and the queue has no consumer, and subscribes.
+pub(super) async fn wait(server: &dyn QueueServer, uploader: &Uploader, prefetch: u16) -> SoleConsumer {
+    let mut backoff = Backoff::new(ERROR_BACKOFF.0, ERROR_BACKOFF.1);
+    let mut watch = Watch { server, check: &uploader.check, latest: None, stalls: 0 };
+    loop {
+        uploader.leader_ready().await;
+        match watch.take(prefetch).await {
+            Ok(Some(consumer)) => return consumer,
+            Ok(None) => sleep(SHORT_INTERVAL).await,
+            Err(error) => {
+                let wait = backoff.next_wait();
+                tracing::warn!(%error, ?wait, "not consuming");
+                sleep(wait).await;
+            }
+        }
+    }
+}
+
+/// Returns when this manager has held messages for [`CUT_OFF_TIME`] without a ready leader. Another one may reach it.
+pub(super) async fn cut_off(check: &WriteCheck, backlog: &Backlog) {
+    loop {
+        sleep(CUT_OFF_TIME / 10).await;
+        let ready = async {
+            while backlog.get() > 0 && !check.has_ready_leader().await {
+                sleep(STANDBY_INTERVAL).await;
+            }
+        };
+        if timeout(CUT_OFF_TIME, ready).await.is_err() && backlog.get() > 0 {
+            return;
+        }
+    }
+}
+
+/// Claims the queue until dropped. A frozen predecessor may keep the lock for a while, which only delays the takeover
+/// from dead consumers.
+pub(super) async fn claim(check: &WriteCheck) -> Infallible {
+    let mut _held = None;
+    loop {
+        if let Some(database) = &check.database
+            && let Ok(Ok(Some(lock))) = timeout(LOCK_TIMEOUT, Box::pin(database.try_lock(CLAIM))).await
+        {
+            _held = Some(lock);
+        }
+        sleep(CLAIM_INTERVAL).await;
+    }
+}
+
+/// The looks of one manager at the queue.
+struct Watch<'a> {
+    server: &'a dyn QueueServer,
+    check: &'a WriteCheck,
+    /// What the latest look found, and since when that holds.
+    latest: Option<(Occupancy, Instant)>,
+    /// Times in a row for which unclaimed consumers have taken no waiting message for [`STALL_INTERVAL`].
+    stalls: u8,
+}
+
+impl Watch<'_> {
+    /// Waits until the queue is free, and subscribes. Returns none if another manager was faster, or the leader is gone.
+    async fn take(&mut self, prefetch: u16) -> Result<Option<SoleConsumer>, BrokerError> {
+        while !self.is_free().await? {
+            let is_taken = matches!(self.latest, Some((Occupancy::Taken { .. }, _)));
+            sleep(if is_taken { STANDBY_INTERVAL } else { SHORT_INTERVAL }).await;
+        }
+        if !self.check.has_ready_leader().await {
+            self.latest = None;
+            return Ok(None);
+        }
+        let lock = async {
+            let database = self.check.database.as_ref()?;
+            loop {
+                match database.try_lock(LOCK).await {
+                    Ok(Some(lock)) => return Some(lock),
+                    Ok(None) | Err(_) => sleep(SHORT_INTERVAL).await,
+                }
+            }
+        };
+        let _lock = timeout(LOCK_TIMEOUT, Box::pin(lock)).await;
+        let asked = Instant::now();
+        // After a pause of this process, others have stopped waiting for the lock.
+        if !self.is_free().await? || asked.elapsed() > LOCK_TIMEOUT / 10 {
+            return Ok(None);
+        }
+        let mut dead = 0;
+        if let Some((Occupancy::Taken { consumers, .. }, _)) = self.latest {
+            tracing::warn!(
+                consumers,
+                "the consumers of the queue take no message: a node of RabbitMQ may have crashed"
+            );
+            dead = consumers;
+        }
+        self.server.consume_alone(prefetch, dead).await.map(Some)
+    }
+
+    async fn is_free(&mut self) -> Result<bool, BrokerError> {
+        let before = self.latest.take();
+        let now = self.server.occupancy().await?;
+        match (before.map(|(before, _)| before), now) {
+            (Some(before), _) if discriminant(&before) == discriminant(&now) => {}
+            (_, Occupancy::Taken { .. }) => tracing::info!("the queue has a consumer: this manager stands by"),
+            (_, Occupancy::Hidden) => tracing::warn!(
+                "cannot see whether another manager consumes: give the account the permission configure for the queue, \
+                 or run only one manager"
+            ),
+            (_, Occupancy::Idle | Occupancy::Vacant) => {}
+        }
+        let mut since =
+            before.filter(|(before, _)| goes_on(*before, now)).map(|(_, since)| since).unwrap_or_else(|| {
+                self.stalls = 0;
+                Instant::now()
+            });
+        let is_free = match now {
+            Occupancy::Taken { .. } => {
+                if since.elapsed() > STALL_INTERVAL {
+                    self.stalls = if self.is_claimed().await { 0 } else { self.stalls.saturating_add(1) };
+                    since = Instant::now();
+                }
+                are_messages_back(self.stalls, self.server.return_delay())
+            }
+            Occupancy::Idle => since.elapsed() > IDLE_TIME,
+            Occupancy::Vacant | Occupancy::Hidden => true,
+        };
+        self.latest = Some((now, since));
+        Ok(is_free)
+    }
+
+    /// Returns false only if it is certain that no manager claims the queue.
+    async fn is_claimed(&self) -> bool {
+        let Some(database) = &self.check.database else { return false };
+        !matches!(timeout(LOCK_TIMEOUT, Box::pin(database.try_lock(CLAIM))).await, Ok(Ok(Some(_))))
+    }
+}
+
+/// Returns whether RabbitMQ has taken back the messages of dead consumers after so many checks.
+fn are_messages_back(stalls: u8, return_delay: Duration) -> bool {
+    stalls.checked_sub(STALLS_MAX).is_some_and(|further| STALL_INTERVAL * u32::from(further) >= return_delay)
+}
+
+/// Returns whether nothing has happened between two looks, except that messages were published.
+fn goes_on(before: Occupancy, now: Occupancy) -> bool {
+    match (before, now) {
+        (Occupancy::Taken { consumers, ready }, Occupancy::Taken { consumers: consumers_now, ready: ready_now }) => {
+            consumers == consumers_now && ready > 0 && ready_now >= ready
+        }
+        _ => before == now,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_takeover_also_waits_while_the_server_keeps_the_messages() {
+        let checks = |seconds| (0..10).find(|stalls| are_messages_back(*stalls, Duration::from_secs(seconds)));
+        assert_eq!([checks(0), checks(60)], [Some(2), Some(4)]);
+    }
+}

@@ -1,0 +1,433 @@
+//! The pump between a queue and a web node that fails in many ways.
+
+mod order;
+mod overlap;
+mod runs;
+
+use std::{sync::Arc, time::Duration};
+
+use futures_util::FutureExt as _;
+use symphony_model::item::Item;
+use symphony_protocols::{broker::Message, http::Health};
+use symphony_store::Store;
+use tokio::{task::JoinHandle, time::sleep};
+use tokio_util::sync::CancellationToken;
+
+use super::*;
+use crate::{
+    dead_letters::{self, DeadLetterMails},
+    known_leader::Route,
+    testing::{
+        self,
+        broker::{RecordingBroker, message, raw_message},
+        eventually,
+        web::{Mood, StandIn},
+    },
+    write_check::WriteCheck,
+};
+
+/// Items in a full batch.
+const BATCH_LEN: usize = 8;
+const DELIVERIES_MAX: u64 = 3;
+
+/// A pump that reads from a recording broker.
+struct Running {
+    broker: RecordingBroker,
+    route: Route,
+    health: Health,
+    mails: DeadLetterMails,
+    shutdown: CancellationToken,
+    pump: JoinHandle<()>,
+}
+
+impl Running {
+    fn start(broker: &RecordingBroker, timeouts: Timeouts) -> Self {
+        Self::start_with(broker, timeouts, None)
+    }
+
+    /// Starts a pump that knows `web` as the leader, with the id 1.
+    fn led_by(web: &StandIn, broker: &RecordingBroker, timeouts: Timeouts) -> Self {
+        let running = Self::start(broker, timeouts);
+        running.route.offer(web.leader(1)).unwrap();
+        running
+    }
+
+    fn start_with(broker: &RecordingBroker, timeouts: Timeouts, database: Option<Store>) -> Self {
+        let (route, health, shutdown) = (Route::new(), Health::new(), CancellationToken::new());
+        let (dead_letters, mails) = dead_letters::channel();
+        let uploader = Uploader::new(
+            WriteCheck { client: testing::client(), route: route.clone(), database },
+            dead_letters.clone(),
+            health.dependency("leader"),
+            DELIVERIES_MAX,
+            timeouts,
+        );
+        let pump = Pump::new(Arc::new(broker.clone()), 2 * BATCH_LEN as u16, uploader, dead_letters);
+        let mut pump = Box::pin(pump.run(shutdown.clone()));
+        // The broker never makes it wait, so after this poll the pump has done all that it does without a leader.
+        assert!(pump.as_mut().now_or_never().is_none());
+        let pump = tokio::spawn(pump);
+        Self { broker: broker.clone(), route, health, mails, shutdown, pump }
+    }
+
+    /// Waits until `count` messages have left the queue, and no others are in hand.
+    async fn finished(&self, count: usize) {
+        eventually(async || self.broker.acked().len() + self.broker.rejected().len() >= count).await;
+        eventually(async || self.broker.at_rest_and_in_hand() == (0, 0)).await;
+    }
+
+    async fn stop(self) {
+        self.shutdown.cancel();
+        self.pump.await.unwrap();
+    }
+}
+
+fn filled(count: usize) -> RecordingBroker {
+    let broker = RecordingBroker::default();
+    for number in 0..count {
+        broker.put(message(&format!("m{number:02}")));
+    }
+    broker
+}
+
+fn often_delivered(count: usize) -> RecordingBroker {
+    let broker = RecordingBroker::default();
+    for id in ids(count) {
+        broker.put_redelivered(message(&id), 99);
+    }
+    broker
+}
+
+fn ids(count: usize) -> Vec<String> {
+    (0..count).map(|number| format!("m{number:02}")).collect()
+}
+
+fn sorted(mut ids: Vec<String>) -> Vec<String> {
+    ids.sort();
+    ids
+}
+
+fn long() -> Timeouts {
+    Timeouts { upload: Duration::from_secs(20), drain: Duration::from_secs(5), blocking: Duration::from_secs(300) }
+}
+
+#[tokio::test]
+async fn items_are_uploaded_in_batches_and_acked_once_stored() {
+    let broker = filled(20);
+    let web = StandIn::start(7, []).await;
+    let running = Running::led_by(&web, &broker, long());
+    running.finished(20).await;
+    assert_eq!(sorted(broker.acked()), ids(20));
+    assert_eq!(web.stored(), ids(20));
+    let posts = web.posts();
+    assert!(posts.len() < 20 && posts.iter().all(|(term, ids)| *term == 7 && ids.len() <= BATCH_LEN), "{posts:?}");
+    assert!(running.health.is_ready());
+    running.stop().await;
+}
+
+#[tokio::test]
+async fn items_that_arrive_during_an_upload_are_the_next_batch() {
+    let broker = filled(1);
+    let web = StandIn::start(7, []).await;
+    web.set(|script| script.otherwise = Mood::NotLeader(None));
+    let running = Running::led_by(&web, &broker, long());
+    eventually(async || !web.posts().is_empty()).await;
+    for id in &ids(6)[1..] {
+        broker.put(message(id));
+    }
+    web.set(|script| script.otherwise = Mood::Store);
+    running.finished(6).await;
+    let mut batches: Vec<_> = web.posts().into_iter().map(|(_, ids)| ids).collect();
+    batches.dedup();
+    assert_eq!(batches, [&ids(6)[..1], &ids(6)[1..]]);
+    running.stop().await;
+}
+
+#[tokio::test]
+async fn a_batch_of_large_items_is_smaller() {
+    let broker = RecordingBroker::default();
+    for id in ids(BATCH_LEN) {
+        let mut item = Item::from_message(Item::CONTENT_TYPE, &message(&id).body).unwrap();
+        item.title = "x".repeat(250_000);
+        broker.put(raw_message(&id, item.to_message().unwrap()));
+    }
+    let web = StandIn::start(7, []).await;
+    let running = Running::led_by(&web, &broker, long());
+    running.finished(BATCH_LEN).await;
+    assert_eq!(web.posts().iter().map(|(_, ids)| ids.len()).collect::<Vec<_>>(), [5, 3]);
+    running.stop().await;
+}
+
+#[tokio::test]
+async fn nothing_is_read_before_a_leader_is_known() {
+    let broker = filled(3);
+    let running = Running::start(&broker, long());
+    assert_eq!((broker.subscriptions(), broker.at_rest_and_in_hand()), (0, (3, 0)));
+    let web = StandIn::start(1, []).await;
+    running.route.offer(web.leader(1)).unwrap();
+    running.finished(3).await;
+    assert_eq!(broker.subscriptions(), 1);
+    running.stop().await;
+}
+
+#[tokio::test]
+async fn no_message_is_acked_before_a_2xx() {
+    for mood in [
+        Mood::Status(503),
+        Mood::Status(500),
+        Mood::Status(401),
+        // Without a verdict on the content, these come from a proxy or from a node of another version.
+        Mood::Status(400),
+        Mood::Status(413),
+        Mood::Status(422),
+        Mood::Garbage,
+        Mood::OtherResults,
+        Mood::TooFewResults,
+        Mood::HangUp,
+        Mood::NotLeader(None),
+    ] {
+        let broker = filled(5);
+        let web = StandIn::start(7, []).await;
+        web.set(|script| script.otherwise = mood.clone());
+        let running = Running::led_by(&web, &broker, long());
+        eventually(async || web.posts().len() >= 4).await;
+        assert_eq!((broker.acked(), broker.rejected().len()), (vec![], 0), "{mood:?}");
+        assert!(!running.health.is_ready(), "{mood:?}");
+        web.set(|script| script.otherwise = Mood::Store);
+        running.finished(5).await;
+        assert_eq!(sorted(broker.acked()), ids(5), "{mood:?}");
+        assert_eq!(web.stored(), ids(5), "{mood:?}");
+        running.stop().await;
+    }
+}
+
+#[tokio::test]
+async fn a_duplicate_is_acked_and_a_conflict_is_a_dead_letter() {
+    let broker = filled(1);
+    let web = StandIn::start(7, [Mood::Duplicate, Mood::Conflict]).await;
+    let mut running = Running::led_by(&web, &broker, long());
+    running.finished(1).await;
+    assert_eq!(broker.acked(), ["m00"]);
+    broker.put(message("again"));
+    running.finished(2).await;
+    assert!(broker.rejected()["again"].contains("another item"));
+    assert_eq!(running.mails.try_next().unwrap().key, "dead-again");
+    running.stop().await;
+}
+
+#[tokio::test]
+async fn a_change_of_leader_between_batches_loses_nothing() {
+    let broker = filled(20);
+    let (old, new) = (StandIn::start(7, [Mood::Store]).await, StandIn::start(8, []).await);
+    old.set(|script| script.otherwise = Mood::NotLeader(None));
+    let running = Running::led_by(&old, &broker, long());
+    eventually(async || old.posts().len() >= 2 && broker.acked().len() >= BATCH_LEN).await;
+    let acked = broker.acked();
+    assert_eq!(sorted(acked), old.stored());
+    running.route.offer(new.leader(2)).unwrap();
+    running.finished(20).await;
+    assert_eq!(sorted(broker.acked()), ids(20));
+    assert_eq!(sorted([old.stored(), new.stored()].concat()), ids(20));
+    assert!(new.posts().iter().all(|(term, _)| *term == 8));
+    assert!(broker.requeued().is_empty());
+    running.stop().await;
+}
+
+#[tokio::test]
+async fn a_node_that_does_not_lead_names_the_leader() {
+    let broker = filled(3);
+    let new = StandIn::start(8, []).await;
+    let old = StandIn::start(7, [Mood::NotLeader(Some(new.info(2)))]).await;
+    let running = Running::led_by(&old, &broker, long());
+    running.finished(3).await;
+    assert_eq!(new.stored(), ids(3));
+    assert_eq!(running.route.current(), Some(new.leader(2)));
+    running.stop().await;
+}
+
+#[tokio::test]
+async fn a_request_is_repeated_if_its_response_is_lost() {
+    // The node stores the items, but its response is lost.
+    let broker = filled(2);
+    let web = StandIn::start(7, [Mood::HangUp, Mood::Duplicate]).await;
+    let running = Running::led_by(&web, &broker, long());
+    running.finished(2).await;
+    let posts = web.posts();
+    assert_eq!(posts[0], posts[1]);
+    running.stop().await;
+}
+
+#[tokio::test]
+async fn a_message_that_is_no_item_is_a_dead_letter() {
+    let broker = filled(2);
+    broker.put(raw_message("garbage", "{"));
+    broker.put(raw_message("", "{}"));
+    broker.put(raw_message("large", vec![b' '; 300_000]));
+    broker.put(Message { content_type: "text/plain".into(), ..message("typed") });
+    broker.put(message("m02"));
+    let web = StandIn::start(7, []).await;
+    let running = Running::led_by(&web, &broker, long());
+    running.finished(7).await;
+    assert_eq!(sorted(broker.acked()), ids(3));
+    let rejected = broker.rejected();
+    assert!(rejected["garbage"].contains("not an item"), "{rejected:?}");
+    assert!(rejected[""].contains("no id"), "{rejected:?}");
+    assert!(rejected["large"].contains("300000 bytes"), "{rejected:?}");
+    assert!(rejected["typed"].contains("text/plain"), "{rejected:?}");
+    running.stop().await;
+}
+
+#[tokio::test]
+async fn an_item_with_unknown_fields_is_stored_and_a_later_one_is_a_dead_letter() {
+    let broker = RecordingBroker::default();
+    broker.put(raw_message("more", [br#"{"colour":"red","#, &message("more").body[1..]].concat()));
+    broker.put(Message { content_type: "application/vnd.symphony.item.v2+json".into(), ..message("later") });
+    let web = StandIn::start(7, []).await;
+    let running = Running::led_by(&web, &broker, long());
+    running.finished(2).await;
+    assert_eq!(web.stored(), ["more"]);
+    assert!(broker.rejected()["later"].starts_with("later-format:"));
+    running.stop().await;
+}
+
+#[tokio::test]
+async fn an_item_that_the_leader_refuses_is_a_dead_letter_and_the_others_are_stored() {
+    let broker = filled(16);
+    let web = StandIn::start(7, []).await;
+    web.set(|script| script.poison = ["m03", "m11"].map(|id| (id.into(), Mood::Content)).into());
+    let running = Running::led_by(&web, &broker, long());
+    running.finished(16).await;
+    let rejected = broker.rejected();
+    assert_eq!(rejected.keys().collect::<Vec<_>>(), ["m03", "m11"]);
+    assert!(rejected["m03"].contains("422: bad"), "{rejected:?}");
+    assert_eq!(broker.acked().len(), 14);
+    running.stop().await;
+}
+
+#[tokio::test]
+async fn an_item_that_the_leader_fails_to_store_is_a_dead_letter_after_its_last_delivery() {
+    let broker = filled(8);
+    let web = StandIn::start(7, []).await;
+    web.set(|script| script.poison = vec![("m05".into(), Mood::Status(500))]);
+    let running = Running::led_by(&web, &broker, long());
+    eventually(async || broker.acked().len() == 7).await;
+    // A failure counts only if the leader stores other items at the same time.
+    for number in 8.. {
+        if !broker.rejected().is_empty() {
+            break;
+        }
+        broker.put(message(&format!("m{number:02}")));
+        sleep(Duration::from_millis(100)).await;
+    }
+    let rejected = broker.rejected();
+    assert!(rejected["m05"].contains("not stored in") && rejected["m05"].contains("500"), "{rejected:?}");
+    assert_eq!(broker.requeued(), Vec::<String>::new());
+    running.stop().await;
+}
+
+#[tokio::test]
+async fn deliveries_during_an_outage_do_not_count_against_an_item() {
+    let broker = often_delivered(2);
+    let web = StandIn::start(7, []).await;
+    web.set(|script| script.poison = vec![("m01".into(), Mood::Status(503))]);
+    let running = Running::led_by(&web, &broker, long());
+    let attempts = || web.posts().iter().filter(|(_, ids)| ids == &["m01"]).count();
+    eventually(async || attempts() > 6 || !broker.rejected().is_empty()).await;
+    web.set(|script| script.poison.clear());
+    running.finished(2).await;
+    assert_eq!(sorted(broker.acked()), ids(2));
+    running.stop().await;
+}
+
+#[tokio::test]
+async fn a_leader_that_stores_nothing_causes_no_dead_letter_and_no_delivery() {
+    // With and without time to try each item alone.
+    for upload in [Duration::from_secs(20), Duration::from_millis(300)] {
+        let broker = often_delivered(2);
+        let web = StandIn::start(7, []).await;
+        web.set(|script| script.otherwise = Mood::Status(503));
+        let running = Running::led_by(&web, &broker, Timeouts { upload, ..long() });
+        eventually(async || web.posts().len() >= 12).await;
+        assert_eq!((broker.rejected().len(), broker.acked().len(), broker.requeued().len()), (0, 0, 0));
+        web.set(|script| script.otherwise = Mood::Store);
+        running.finished(2).await;
+        assert_eq!(sorted(broker.acked()), ids(2));
+        running.stop().await;
+    }
+}
+
+#[tokio::test]
+async fn no_item_is_suspected_while_the_database_does_not_commit() {
+    let folder = tempfile::tempdir().unwrap();
+    let database = Store::open(&format!("sqlite:{}", folder.path().join("symphony.db").display()), None).await.unwrap();
+    database.close().await;
+    let broker = filled(4);
+    let web = StandIn::start(7, vec![Mood::Status(503); 4]).await;
+    let running = Running::start_with(&broker, long(), Some(database));
+    running.route.offer(web.leader(1)).unwrap();
+    running.finished(4).await;
+    assert_eq!(web.posts(), vec![(7, ids(4)); 5]);
+    running.stop().await;
+}
+
+#[tokio::test]
+async fn an_item_is_tried_again_when_the_leader_has_recovered() {
+    // The leader fails three times with both items and three times with the first one. Then it recovers.
+    let broker = often_delivered(2);
+    let web = StandIn::start(7, vec![Mood::Status(503); 6]).await;
+    let running = Running::led_by(&web, &broker, long());
+    running.finished(2).await;
+    assert_eq!((sorted(broker.acked()), broker.rejected().len()), (ids(2), 0));
+    assert_eq!(broker.requeued(), Vec::<String>::new());
+    running.stop().await;
+}
+
+#[tokio::test]
+async fn a_refused_item_does_not_make_a_failed_one_a_dead_letter() {
+    let broker = often_delivered(2);
+    let web = StandIn::start(7, []).await;
+    web.set(|script| script.poison = vec![("m00".into(), Mood::Status(503)), ("m01".into(), Mood::Content)]);
+    let running = Running::led_by(&web, &broker, long());
+    eventually(async || web.posts().len() > 12).await;
+    assert_eq!(broker.rejected().keys().collect::<Vec<_>>(), ["m01"]);
+    running.stop().await;
+}
+
+#[tokio::test]
+async fn messages_stay_in_the_queue_while_the_leader_is_not_ready() {
+    let broker = filled(3);
+    let web = StandIn::start(7, []).await;
+    web.set(|script| (script.is_ready, script.otherwise) = (false, Mood::Status(503)));
+    let running = Running::led_by(&web, &broker, Timeouts { upload: Duration::from_millis(300), ..long() });
+    eventually(async || web.looks() >= 5).await;
+    assert_eq!((broker.at_rest_and_in_hand(), web.posts().len()), ((3, 0), 0));
+    assert!(!running.health.is_ready());
+    web.set(|script| (script.is_ready, script.otherwise) = (true, Mood::Store));
+    running.finished(3).await;
+    assert!(broker.requeued().is_empty());
+    // If the leader stops being ready while the queue is read, a message is delivered once, however long that lasts.
+    web.set(|script| (script.is_ready, script.otherwise) = (false, Mood::Status(503)));
+    broker.put(message("late"));
+    eventually(async || !broker.requeued().is_empty()).await;
+    let looks = web.looks();
+    eventually(async || web.looks() >= looks + 4).await;
+    assert_eq!(broker.requeued(), ["late"]);
+    // The pump notices that the leader is ready even if another manager has emptied the queue.
+    broker.take_all();
+    web.set(|script| script.is_ready = true);
+    eventually(async || running.health.is_ready()).await;
+    running.stop().await;
+}
+
+#[tokio::test]
+async fn shutdown_finishes_the_request_in_flight_and_requeues_the_rest() {
+    // The second request never gets a response.
+    let broker = filled(12);
+    let web = StandIn::start(7, [Mood::Store, Mood::Hang]).await;
+    let running = Running::led_by(&web, &broker, Timeouts { drain: Duration::from_millis(200), ..long() });
+    eventually(async || web.posts().len() == 2).await;
+    running.stop().await;
+    assert_eq!(broker.acked().len(), 8);
+    assert_eq!(broker.at_rest_and_in_hand(), (4, 0));
+    assert_eq!(broker.requeued().len(), 4);
+}

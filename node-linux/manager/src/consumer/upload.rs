@@ -1,0 +1,317 @@
+//! Sends one request to the leader, until there is a response about its content.
+
+use std::{
+    collections::HashMap,
+    sync::{
+        Mutex, PoisonError,
+        atomic::{AtomicU64, Ordering},
+    },
+    time::Duration,
+};
+
+use futures_util::{StreamExt as _, stream};
+use symphony_client::WebClient;
+use symphony_model::{
+    api::ItemResult,
+    change::reading::ItemBatch,
+    records::{Incoming, Leader, Outcome},
+    run::RunMessage,
+};
+use symphony_protocols::{
+    backoff::Backoff,
+    http::{ClientError, Dependency},
+};
+use tokio::time::{Instant, sleep, timeout_at};
+use tokio_util::sync::CancellationToken;
+
+use super::{acknowledge, entry::Entry};
+use crate::{dead_letters::DeadLetters, known_leader::Route, write_check::WriteCheck};
+
+/// Attempts at one request to a healthy leader before its items are suspected.
+const ATTEMPTS_MAX: u32 = 3;
+/// Backoff between attempts at one request.
+const RETRY_BACKOFF: (Duration, Duration) = (Duration::from_millis(100), Duration::from_secs(3));
+/// Backoff between readiness checks.
+const READINESS_BACKOFF: (Duration, Duration) = (Duration::from_millis(100), Duration::from_secs(2));
+/// Most messages whose failures are counted. Beyond that, the counts begin again.
+const SUSPECTS_MAX: usize = 100_000;
+
+/// How long the uploader keeps messages when something is wrong.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Timeouts {
+    /// Time to find a leader that stores a batch. Then its messages return to the queue, unless a leader is ready.
+    pub(crate) upload: Duration,
+    /// Time for the requests in flight when the manager stops.
+    pub(crate) drain: Duration,
+    /// Time for which a failing message holds later ones back while no item is stored.
+    pub(crate) blocking: Duration,
+}
+
+impl Default for Timeouts {
+    fn default() -> Self {
+        Self { upload: Duration::from_secs(60), drain: Duration::from_secs(8), blocking: Duration::from_secs(300) }
+    }
+}
+
+/// Uploads items to the leader and acknowledges their messages.
+pub(crate) struct Uploader {
+    client: WebClient,
+    route: Route,
+    pub(super) check: WriteCheck,
+    pub(super) dead_letters: DeadLetters,
+    leader_health: Dependency,
+    deliveries_max: u64,
+    /// How often each message has failed while others were stored, by id. The broker's count includes outages.
+    suspects: Mutex<HashMap<String, u64>>,
+    pub(super) timeouts: Timeouts,
+    /// The latest term whose leader took no messages about runs.
+    unsupported_in: AtomicU64,
+}
+
+/// Outcome of a batch.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Uploaded {
+    /// The leader stores items. A message that is left has failed because of its own item.
+    Done,
+    /// No leader stores the items in time.
+    Nothing,
+    /// The manager stops.
+    Stopped,
+}
+
+/// Content of one request.
+pub(super) enum Request<'a> {
+    Items(ItemBatch),
+    Run(&'a RunMessage),
+}
+
+/// Outcome of one request, after all its attempts.
+pub(super) enum Response {
+    /// The leader stored the content, or knows it. There is a result for each item.
+    Results(Vec<ItemResult>),
+    /// The leader of this term has no route for messages about runs.
+    Unsupported { term: u64 },
+    /// The leader refuses the content.
+    Refused(String),
+    /// The leader is ready and the database commits, but the request fails.
+    Failed(String),
+    /// There was no response in time.
+    None(Uploaded),
+}
+
+impl Uploader {
+    pub(crate) fn new(
+        check: WriteCheck,
+        dead_letters: DeadLetters,
+        leader_health: Dependency,
+        deliveries_max: u64,
+        timeouts: Timeouts,
+    ) -> Self {
+        let (client, route, suspects) = (check.client.clone(), check.route.clone(), Mutex::default());
+        Self {
+            client,
+            route,
+            check,
+            dead_letters,
+            leader_health,
+            deliveries_max,
+            suspects,
+            timeouts,
+            unsupported_in: AtomicU64::new(0),
+        }
+    }
+
+    /// Returns whether a leader is ready now.
+    pub(super) async fn has_leader(&self) -> bool {
+        self.check.has_ready_leader().await
+    }
+
+    /// Waits until a leader is known and ready, which includes its database.
+    pub(super) async fn leader_ready(&self) {
+        let mut routes = self.route.subscribe();
+        let mut backoff = Backoff::new(READINESS_BACKOFF.0, READINESS_BACKOFF.1);
+        loop {
+            // `self.route` keeps the channel open.
+            let leader = routes.wait_for(Option::is_some).await.map(|leader| leader.clone());
+            let Ok(Some(leader)) = leader else { return };
+            routes.mark_unchanged();
+            match self.route.ask(&leader, self.client.readiness(&leader.url)).await {
+                Ok(()) => {
+                    self.leader_health.up();
+                    return;
+                }
+                Err(error) => {
+                    self.leader_health.down(format!("{}: {error}", leader.url));
+                    self.route.doubt();
+                }
+            }
+            tokio::select! {
+                _ = routes.changed() => backoff.reset(),
+                () = sleep(backoff.next_wait()) => {}
+            }
+        }
+    }
+
+    /// Warns, once in a term, that its leader takes no messages about runs.
+    pub(super) fn warn_of_dropped_runs(&self, term: u64) {
+        if self.unsupported_in.swap(term, Ordering::Relaxed) != term {
+            tracing::warn!(term, "the leader takes no messages about runs, so they are dropped: upgrade it");
+        }
+    }
+
+    /// Returns whether a failure of a message was counted.
+    pub(super) fn is_suspect(&self, id: &str) -> bool {
+        self.suspects.lock().unwrap_or_else(PoisonError::into_inner).contains_key(id)
+    }
+
+    /// Returns the reason for the dead letter of a message that has failed too often.
+    pub(super) fn given_up(&self, last_error: &str) -> String {
+        format!("not stored in {} deliveries; the last error: {last_error}", self.deliveries_max)
+    }
+
+    /// Counts a failure of a message. Returns whether that was its last.
+    pub(super) fn count_failure(&self, id: &str) -> bool {
+        let mut suspects = self.suspects.lock().unwrap_or_else(PoisonError::into_inner);
+        let failures = suspects.remove(id).unwrap_or(0) + 1;
+        if suspects.len() >= SUSPECTS_MAX {
+            suspects.clear();
+        }
+        if failures < self.deliveries_max {
+            suspects.insert(id.to_owned(), failures);
+        }
+        failures >= self.deliveries_max
+    }
+
+    /// Posts a request until there is a response about its content.
+    pub(super) async fn post(&self, request: &Request<'_>, give_up: Instant, shutdown: &CancellationToken) -> Response {
+        let mut backoff = Backoff::new(RETRY_BACKOFF.0, RETRY_BACKOFF.1);
+        let mut failures = 0;
+        let mut routes = self.route.subscribe();
+        loop {
+            let known = tokio::select! {
+                biased;
+                () = shutdown.cancelled() => return Response::None(Uploaded::Stopped),
+                known = timeout_at(give_up, routes.wait_for(Option::is_some)) => known,
+            };
+            let Ok(Ok(Some(leader))) = known.map(|known| known.map(|leader| leader.clone())) else {
+                return Response::None(Uploaded::Nothing);
+            };
+            routes.mark_unchanged();
+            let response = tokio::select! {
+                response = self.route.ask(&leader, self.send(&leader, request)) => response,
+                () = self.drained(shutdown) => return Response::None(Uploaded::Stopped),
+            };
+            match response {
+                Ok(results) => {
+                    self.leader_health.up();
+                    tracing::debug!(items = results.len(), term = leader.token.term, "{} stored", request.name());
+                    return Response::Results(results);
+                }
+                Err(ClientError::Refused { status, problem }) if problem.is_about_content() => {
+                    self.leader_health.up();
+                    return Response::Refused(format!("{status}: {}", problem.detail.unwrap_or(problem.title)));
+                }
+                Err(ClientError::Refused { status: 404 | 405, .. }) if matches!(request, Request::Run(_)) => {
+                    return Response::Unsupported { term: leader.token.term };
+                }
+                Err(ClientError::NotLeader { term, leader: other }) => {
+                    tracing::info!(asked = leader.token.term, ?term, "the node does not lead any more");
+                    self.leader_health.down("the node we know does not lead");
+                    self.route.follow_node(other);
+                }
+                Err(error) => {
+                    tracing::warn!(url = leader.url, %error, items = request.items(), "{} not stored yet", request.name());
+                    self.leader_health.down(format!("{}: {error}", leader.url));
+                    failures += 1;
+                    if failures >= ATTEMPTS_MAX
+                        && shutdown.run_until_cancelled(self.is_healthy(&leader)).await == Some(true)
+                    {
+                        return Response::Failed(error.to_string());
+                    }
+                }
+            }
+            self.route.doubt();
+            let wait = backoff.next_wait();
+            tokio::select! {
+                biased;
+                () = shutdown.cancelled() => return Response::None(Uploaded::Stopped),
+                _ = routes.changed() => backoff.reset(),
+                () = sleep(wait) => {}
+            }
+            if Instant::now() >= give_up {
+                return Response::None(Uploaded::Nothing);
+            }
+        }
+    }
+
+    async fn send(&self, leader: &Leader, request: &Request<'_>) -> Result<Vec<ItemResult>, ClientError> {
+        let (url, term) = (&leader.url, leader.token.term);
+        match request {
+            Request::Items(items) => results_of(items, self.client.store_batch(url, term, items).await?.results),
+            Request::Run(run) => self.client.store_run(url, term, run).await.map(|_| Vec::new()),
+        }
+    }
+
+    /// Returns when the time for the request in flight is over.
+    async fn drained(&self, shutdown: &CancellationToken) {
+        shutdown.cancelled().await;
+        sleep(self.timeouts.drain).await;
+    }
+
+    async fn is_healthy(&self, leader: &Leader) -> bool {
+        self.check.is_ready(leader).await && self.check.commits().await
+    }
+
+    /// Acknowledges all entries at the same time, so that RabbitMQ receives one acknowledgement for many messages.
+    pub(super) async fn acknowledge(&self, entries: Vec<Entry>, results: Vec<ItemResult>) {
+        stream::iter(entries.into_iter().zip(results))
+            .for_each_concurrent(None, |(entry, result)| async move {
+                match result.outcome {
+                    Outcome::Stored | Outcome::Duplicate => acknowledge::ack(entry.delivery).await,
+                    Outcome::Conflict => {
+                        let reason = "409: another item was stored under this message id";
+                        acknowledge::reject(entry.delivery, reason, &self.dead_letters).await;
+                    }
+                }
+            })
+            .await;
+    }
+}
+
+impl Request<'_> {
+    pub(super) fn items_of(entries: &[Entry]) -> Self {
+        let incoming = |entry: &Entry| Incoming {
+            queued_at_ms: entry.delivery.published_at_ms,
+            delivered_at_ms: Some(entry.delivered_at_ms),
+            ..Incoming::new(entry.message_id(), entry.content.clone())
+        };
+        let told = entries.iter().filter(|entry| !entry.reading.is_plain());
+        let readings = told.map(|entry| (entry.message_id().to_owned(), entry.reading)).collect();
+        Self::Items(ItemBatch { items: entries.iter().map(incoming).collect(), readings })
+    }
+
+    /// Returns what the log calls the content.
+    fn name(&self) -> &'static str {
+        match self {
+            Self::Items(_) => "items",
+            Self::Run(_) => "run",
+        }
+    }
+
+    fn items(&self) -> usize {
+        match self {
+            Self::Items(request) => request.items.len(),
+            Self::Run(_) => 0,
+        }
+    }
+}
+
+/// Returns the results if there is one for each item, in order.
+fn results_of(request: &ItemBatch, results: Vec<ItemResult>) -> Result<Vec<ItemResult>, ClientError> {
+    let ids = request.items.iter().map(|incoming| incoming.message_id.as_str());
+    if ids.eq(results.iter().map(|result| result.message_id.as_str())) {
+        Ok(results)
+    } else {
+        Err(ClientError::Unavailable("the results are not those of the request".into()))
+    }
+}

@@ -1,0 +1,106 @@
+//! Moves dead letters from the server of the queue to the database.
+//!
+//! They come from scrapers, from managers of earlier releases, and from the server itself. Each letter is delivered
+//! once: it is taken only while the database commits, and held until it is stored.
+
+use std::time::Duration;
+
+use symphony_protocols::{
+    backoff::Backoff,
+    broker::{
+        BrokerError, DeadLetter,
+        server::{QueueServer, TakenLetter, TakenLetters},
+    },
+};
+use tokio::{
+    sync::{mpsc, oneshot},
+    time::sleep,
+};
+use tokio_util::sync::CancellationToken;
+
+use super::store::{LetterStore, item_id};
+use crate::{consumer::is_about_run, write_check::WriteCheck};
+
+/// Time between checks for letters.
+const INTERVAL: Duration = Duration::from_secs(5);
+/// Backoff between attempts to store letters that were taken.
+const BACKOFF: (Duration, Duration) = (Duration::from_millis(250), Duration::from_secs(30));
+/// Time for the round in progress when the manager stops.
+const DRAIN_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// The task that fills a [`LetterStore`].
+pub(crate) struct Collector {
+    pub(super) store: LetterStore,
+    pub(super) check: WriteCheck,
+    pub(super) requests: mpsc::Receiver<oneshot::Sender<()>>,
+}
+
+impl Collector {
+    /// Runs until `shutdown`.
+    pub(crate) async fn run(mut self, shutdown: CancellationToken) {
+        let Some(server) = self.store.broker.server() else { return shutdown.cancelled().await };
+        let mut has_failed = false;
+        loop {
+            let _request = tokio::select! {
+                biased;
+                () = shutdown.cancelled() => return,
+                request = self.requests.recv() => request,
+                () = sleep(INTERVAL) => None,
+            };
+            let result = tokio::select! {
+                result = self.collect(server, &shutdown) => result,
+                () = async { shutdown.cancelled().await; sleep(DRAIN_TIMEOUT).await } => return,
+            };
+            if let Err(error) = &result
+                && !has_failed
+            {
+                tracing::warn!(%error, "cannot move dead letters to the database; trying again");
+            }
+            has_failed = result.is_err();
+        }
+    }
+
+    /// Moves all letters that are there.
+    async fn collect(&self, server: &dyn QueueServer, shutdown: &CancellationToken) -> Result<(), BrokerError> {
+        let broker = &self.store.broker;
+        // An account may be allowed to read a queue, but not to see its length.
+        let may_have_letters = broker.depth().await.map_or_else(|_| broker.health().is_ok(), |depth| depth.dead > 0);
+        while may_have_letters && self.check.passes().await && !shutdown.is_cancelled() {
+            let TakenLetters { letters, ack } = server.take_dead_letters().await?;
+            if letters.is_empty() {
+                return ack.await;
+            }
+            let mut dead = Vec::new();
+            for taken in letters {
+                dead.extend(revive(server, taken).await);
+            }
+            self.keep(&dead).await;
+            ack.await?;
+        }
+        Ok(())
+    }
+
+    /// Stores letters, however long that takes.
+    async fn keep(&self, letters: &[DeadLetter]) {
+        let mut backoff = Backoff::new(BACKOFF.0, BACKOFF.1);
+        while let Err(error) = self.store.keep(letters).await {
+            tracing::warn!(%error, letters = letters.len(), "dead letters not stored yet");
+            sleep(backoff.next_wait()).await;
+            while !self.check.has_ready_leader().await {
+                sleep(backoff.next_wait()).await;
+            }
+        }
+    }
+}
+
+/// Publishes a message again that was only delivered too often: each outage and each restart counts a delivery.
+/// Returns every other letter.
+async fn revive(server: &dyn QueueServer, taken: TakenLetter) -> Option<DeadLetter> {
+    let message = &taken.letter.message;
+    let is_valid = !message.id.is_empty() && (is_about_run(message) || item_id(message).is_some());
+    if taken.is_over_delivery_limit && is_valid && server.publish_letter(message).await.is_ok() {
+        tracing::info!(message_id = message.id, "a message has reached the broker's delivery limit: published again");
+        return None;
+    }
+    Some(taken.letter)
+}

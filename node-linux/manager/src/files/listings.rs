@@ -1,0 +1,242 @@
+//! Remembers earlier listings of the FTP server.
+
+use std::{
+    collections::{HashMap, HashSet},
+    mem,
+    time::Duration,
+};
+
+use symphony_model::records::FileState;
+use symphony_protocols::{backoff::Backoff, ftp::RemoteFile};
+use tokio::time::Instant;
+
+use super::{report, state};
+
+/// Longest wait before a file that could not be fetched is tried again.
+const RETRY_MAX: Duration = Duration::from_secs(600);
+
+/// Decides which files of a listing are fetched.
+///
+/// An uploader may write under the final name. So a file counts as complete when its size and time are the same in two
+/// consecutive listings, and for `age_min`. That age is measured here, because the times of the server may be in any
+/// time zone, or those of the uploader's copy. Old files stay listed for a long time; each costs a lookup and no
+/// allocation.
+#[derive(Default)]
+pub(crate) struct Memory {
+    /// `ftp.age_min`.
+    age_min: Duration,
+    /// The files of the last listing, by path.
+    listed: HashMap<String, Listed>,
+    /// Files that were given up, as last read from the database. They may be retried.
+    pub(super) dead: HashSet<FileState>,
+}
+
+/// A file of the last listing.
+struct Listed {
+    size: u64,
+    modified_at_ms: i64,
+    /// When it was first listed as it is.
+    since: Instant,
+    /// Why the server has not sent it, and whether that has happened before.
+    refusal: Option<(String, bool)>,
+    /// It is delivered or given up.
+    is_done: bool,
+    failed: Option<Failed>,
+}
+
+/// Failed attempts at one file.
+#[derive(Clone, Copy)]
+struct Failed {
+    attempts: u32,
+    next_at: Instant,
+}
+
+impl Memory {
+    pub(super) fn new(age_min: Duration) -> Self {
+        Self { age_min, ..Self::default() }
+    }
+
+    /// Takes a new listing and returns the files to fetch now: those that did not change since the last one and are not
+    /// done. The oldest come first, because price lists apply in that order. Failed files come last, so that one bad file
+    /// cannot block the rest.
+    pub(super) fn look(&mut self, listing: &[RemoteFile], now: Instant) -> Vec<RemoteFile> {
+        let mut before = mem::replace(&mut self.listed, HashMap::with_capacity(listing.len()));
+        let mut stable = Vec::new();
+        for file in listing {
+            let (path, listed) = match before.remove_entry(&file.path) {
+                Some((path, listed)) if listed.is(file) => {
+                    // The scraper gives a report its name when it is complete.
+                    let is_ripe = now.duration_since(listed.since) >= self.age_min || report::has_name(&file.name);
+                    if !listed.is_done && is_ripe && listed.failed.is_none_or(|failed| failed.next_at <= now) {
+                        stable.push((listed.failed.map_or(0, |failed| failed.attempts), file.clone()));
+                    }
+                    (path, listed)
+                }
+                _ => (file.path.clone(), Listed::new(file, now)),
+            };
+            self.listed.insert(path, listed);
+        }
+        stable.sort_by_cached_key(|(attempts, file)| (*attempts, file.modified_at_ms, file.path.clone()));
+        stable.into_iter().map(|(_, file)| file).collect()
+    }
+
+    /// Marks a file as done, as long as it does not change.
+    pub(super) fn finish(&mut self, file: &RemoteFile) {
+        if let Some(listed) = self.listed.get_mut(&file.path) {
+            listed.is_done = true;
+        }
+    }
+
+    /// Records a failed attempt. The wait doubles with each.
+    pub(super) fn put_back(&mut self, file: &RemoteFile, now: Instant, wait: Duration) {
+        if let Some(listed) = self.listed.get_mut(&file.path) {
+            let attempts = listed.failed.map_or(0, |failed| failed.attempts);
+            let next_at = now + Backoff::after(attempts, wait, RETRY_MAX).next_wait_without_jitter();
+            listed.failed = Some(Failed { attempts: attempts.saturating_add(1), next_at });
+        }
+    }
+
+    /// Records why the server has not sent a file.
+    pub(super) fn note_refusal(&mut self, file: &RemoteFile, reason: String) {
+        if let Some(listed) = self.listed.get_mut(&file.path) {
+            listed.refusal = Some((reason, listed.refusal.is_some()));
+        }
+    }
+
+    /// Returns why the server has not sent a file, if that has happened more than once.
+    pub(super) fn refusal(&self, file: &RemoteFile) -> Option<&str> {
+        let (reason, is_repeated) = self.listed.get(&file.path)?.refusal.as_ref()?;
+        is_repeated.then_some(reason)
+    }
+
+    /// Returns whether each file of the last listing is done or has failed.
+    pub(super) fn knows_all(&self, listing: &[RemoteFile]) -> bool {
+        let has_failed = |file: &RemoteFile| self.listed.get(&file.path).is_some_and(|listed| listed.failed.is_some());
+        listing.iter().all(|file| self.is_done_with(file) || has_failed(file))
+    }
+
+    /// Returns whether there is nothing more to do for a file as it is.
+    pub(super) fn is_done_with(&self, file: &RemoteFile) -> bool {
+        self.listed.get(&file.path).is_some_and(|listed| listed.is_done && listed.is(file))
+            || self.dead.contains(&state(file))
+    }
+}
+
+impl Listed {
+    fn new(file: &RemoteFile, since: Instant) -> Self {
+        Self {
+            size: file.size,
+            modified_at_ms: file.modified_at_ms,
+            since,
+            refusal: None,
+            is_done: false,
+            failed: None,
+        }
+    }
+
+    fn is(&self, file: &RemoteFile) -> bool {
+        (self.size, self.modified_at_ms) == (file.size, file.modified_at_ms)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn file(name: &str, size: u64) -> RemoteFile {
+        RemoteFile { name: name.to_owned(), path: format!("/{name}"), size, modified_at_ms: 1 }
+    }
+
+    #[test]
+    fn a_file_is_fetched_once_it_holds_still_and_once_only() {
+        let mut memory = Memory::default();
+        let look = |memory: &mut Memory, size| memory.look(&[file("a", size)], Instant::now());
+        assert!(look(&mut memory, 1).is_empty());
+        assert!(look(&mut memory, 2).is_empty());
+        assert_eq!(look(&mut memory, 2), [file("a", 2)]);
+        memory.finish(&file("a", 2));
+        assert!(look(&mut memory, 2).is_empty());
+        assert!(look(&mut memory, 3).is_empty());
+        assert_eq!(look(&mut memory, 3), [file("a", 3)]);
+    }
+
+    #[test]
+    fn the_oldest_file_comes_first_and_then_the_name_decides() {
+        let mut memory = Memory::default();
+        let listing = [RemoteFile { modified_at_ms: 2, ..file("a", 1) }, file("c", 1), file("b", 1)];
+        let _ = memory.look(&listing, Instant::now());
+        let names: Vec<_> = memory.look(&listing, Instant::now()).into_iter().map(|file| file.name).collect();
+        assert_eq!(names, ["b", "c", "a"]);
+    }
+
+    #[test]
+    fn a_file_rewritten_at_the_same_size_waits() {
+        let mut memory = Memory::default();
+        let _ = memory.look(&[file("a", 1)], Instant::now());
+        let rewritten = RemoteFile { modified_at_ms: 2, ..file("a", 1) };
+        assert!(memory.look(std::slice::from_ref(&rewritten), Instant::now()).is_empty());
+        assert_eq!(memory.look(std::slice::from_ref(&rewritten), Instant::now()), [rewritten]);
+    }
+
+    #[test]
+    fn a_stalled_upload_waits_for_the_minimum_age_after_its_last_change() {
+        let (mut memory, start) = (Memory::new(Duration::from_secs(60)), Instant::now());
+        let mut look = |size, seconds| memory.look(&[file("a", size)], start + Duration::from_secs(seconds)).len();
+        assert_eq!([look(1, 0), look(1, 59), look(2, 60), look(2, 119), look(2, 120)], [0, 0, 0, 0, 1]);
+    }
+
+    #[test]
+    fn the_two_listings_must_follow_each_other() {
+        let mut memory = Memory::default();
+        let _ = memory.look(&[file("a", 1)], Instant::now());
+        let _ = memory.look(&[], Instant::now());
+        assert!(memory.look(&[file("a", 1)], Instant::now()).is_empty());
+    }
+
+    #[test]
+    fn a_file_that_cannot_be_had_keeps_no_other_and_is_asked_for_ever_more_rarely() {
+        let (mut memory, every) = (Memory::default(), Duration::from_secs(30));
+        let listing = [file("a", 1), file("b", 1)];
+        let mut now = Instant::now();
+        let _ = memory.look(&listing, now);
+        assert!(!memory.knows_all(&listing));
+        assert_eq!(memory.look(&listing, now), &listing);
+        let mut waits = Vec::new();
+        for _ in 0..8 {
+            memory.put_back(&listing[0], now, every);
+            assert_eq!(memory.look(&listing, now), [file("b", 1)]);
+            assert!(!memory.knows_all(&listing), "the other file is still pending");
+            let before = now;
+            while memory.look(&listing, now).len() < 2 {
+                now += every;
+            }
+            assert_eq!(memory.look(&listing, now), [file("b", 1), file("a", 1)]);
+            waits.push((now - before).as_secs());
+        }
+        assert_eq!(waits, [30, 60, 120, 240, 480, 600, 600, 600]);
+        memory.finish(&listing[1]);
+        assert!(memory.knows_all(&listing));
+        // A changed file is a new file.
+        let listing = [file("a", 2), file("b", 1)];
+        let _ = memory.look(&listing, now);
+        assert_eq!(memory.look(&listing, now), [file("a", 2)]);
+    }
+
+    #[test]
+    fn a_file_that_was_given_up_is_done_with_until_it_is_retried() {
+        let (mut memory, listing) = (Memory::default(), [file("a", 1)]);
+        let _ = memory.look(&listing, Instant::now());
+        memory.dead.insert(state(&file("a", 1)));
+        assert!(memory.is_done_with(&file("a", 1)) && memory.knows_all(&listing));
+        memory.dead.clear();
+        assert!(!memory.is_done_with(&file("a", 1)) && !memory.knows_all(&listing));
+    }
+
+    #[test]
+    fn what_is_gone_from_the_server_is_forgotten() {
+        let mut memory = Memory::default();
+        let _ = memory.look(&[file("a", 1)], Instant::now());
+        let _ = memory.look(&[], Instant::now());
+        assert!(memory.listed.is_empty());
+    }
+}

@@ -1,0 +1,72 @@
+//! `PUT /v1/leader`: a leader announces itself. `GET /v1/leader`: returns the leader.
+
+use axum::{
+    Json, Router,
+    extract::{DefaultBodyLimit, State},
+    http::{HeaderValue, StatusCode, header},
+    response::{IntoResponse as _, Response},
+    routing::get,
+};
+use symphony_model::{
+    api::LeaderInfo,
+    records::{Leader, Token},
+};
+use symphony_protocols::http::Problem;
+use symphony_service::{format::request::JsonBody, openapi::Operation};
+
+use super::unavailable::unavailable;
+use crate::known_leader::{Change, Route, RouteError};
+
+/// Largest announcement, in bytes.
+const BODY_SIZE_MAX: usize = 4 * 1024;
+
+pub(crate) fn routes(route: Route) -> Router {
+    Router::new()
+        .route("/v1/leader", get(show).put(announce))
+        .layer(DefaultBodyLimit::max(BODY_SIZE_MAX))
+        .with_state(route)
+}
+
+/// Returns the response while no leader is known.
+pub(crate) fn no_leader() -> Problem {
+    unavailable("no leader is known yet")
+}
+
+async fn show(State(route): State<Route>) -> Result<Response, Problem> {
+    Ok(answer(&route.current().ok_or_else(no_leader)?))
+}
+
+async fn announce(State(route): State<Route>, JsonBody(info): JsonBody<LeaderInfo>) -> Result<Response, Problem> {
+    let url =
+        info.url.ok_or_else(|| Problem::unprocessable("url is missing: users could not be sent to the leader"))?;
+    let leader = Leader { token: Token { term: info.term, holder: info.node }, url };
+    match route.offer(leader.clone()) {
+        Ok(Change::Leader | Change::Url) => tracing::debug!(term = info.term, node = info.node, "announced"),
+        Ok(Change::None) => {}
+        Err(error @ RouteError::Url { .. }) => return Err(Problem::unprocessable(error.to_string())),
+        Err(RouteError::Stale(current)) => {
+            let detail = format!("term {} is not above term {}", info.term, current.token.term);
+            let conflict = Problem::new(StatusCode::CONFLICT).with_detail(detail);
+            return Err(conflict.with("term", current.token.term).with("leader", info_of(&current)));
+        }
+    }
+    Ok(answer(&route.current().unwrap_or(leader)))
+}
+
+fn answer(leader: &Leader) -> Response {
+    ([(header::CACHE_CONTROL, HeaderValue::from_static("no-store"))], Json(info_of(leader))).into_response()
+}
+
+fn info_of(leader: &Leader) -> LeaderInfo {
+    LeaderInfo { term: leader.token.term, node: leader.token.holder, url: Some(leader.url.clone()) }
+}
+
+/// Describes the routes for OpenAPI.
+pub(crate) fn describe() -> Vec<Operation> {
+    vec![
+        Operation::get::<LeaderInfo>("/v1/leader", "Get the leader that the manager knows"),
+        Operation::change::<LeaderInfo>("put", "/v1/leader", "For web nodes: announce a new leader")
+            .takes::<LeaderInfo>()
+            .fails(409, "The manager knows a later leader."),
+    ]
+}

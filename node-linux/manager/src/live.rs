@@ -1,0 +1,127 @@
+//! Keeps the live pages available while any web node runs, even without a leader.
+//!
+//! The manager reads one event stream for each page, and passes it on to all browsers. If the node dies, it continues
+//! with another, and the browsers keep their connections.
+
+use std::{sync::Arc, time::Duration};
+
+use axum::{
+    Router,
+    body::Body,
+    extract::{Request, State},
+    http::{HeaderMap, Uri, header},
+    response::Response,
+    routing::get,
+};
+use futures_util::{StreamExt as _, stream::FuturesUnordered};
+use symphony_pipeline::origin::origin;
+use symphony_protocols::{
+    backoff::Backoff,
+    http::{Bearer, Problem, Proxy, events::Feed},
+};
+use tokio::time::{sleep, timeout};
+use tokio_util::sync::CancellationToken;
+
+use super::unavailable::unavailable;
+use crate::known_leader::Route;
+
+/// The live pages, and the files that they load.
+const PAGES: [&str; 5] = ["/app/cluster", "/app/pipeline", "/app/style.css", "/app/live.js", "/app/icon.svg"];
+const EVENTS: [&str; 2] = ["/app/cluster/events", "/app/pipeline/events"];
+
+/// Wait for one node before the next one is asked as well.
+const HEAD_START: Duration = Duration::from_millis(250);
+/// Longest wait for a node's response.
+const TIMEOUT: Duration = Duration::from_secs(10);
+/// Backoff after an event stream has ended.
+const RECONNECT: (Duration, Duration) = (Duration::from_millis(50), Duration::from_secs(1));
+
+/// Forwards the live pages, whatever `manager.route` says. Cheap to clone.
+#[derive(Clone)]
+pub(crate) struct LivePages {
+    pub(crate) route: Route,
+    /// Base URLs of the web nodes.
+    pub(crate) web: Arc<[String]>,
+    pub(crate) proxy: Proxy,
+    /// The token for the events, if the web nodes are private.
+    pub(crate) relay_bearer: Option<Bearer>,
+}
+
+impl LivePages {
+    /// Returns the routes. Their event streams end with `stop`.
+    pub(crate) fn routes(self, stop: &CancellationToken) -> Router {
+        let mut router = PAGES.into_iter().fold(Router::new(), |router, path| router.route(path, get(page)));
+        for path in EVENTS {
+            let pages = self.clone();
+            let feed = Feed::start(stop, move |feed| pages.clone().relay(Uri::from_static(path), feed));
+            router = router.route(path, get(move |pages, headers| events(pages, headers, feed)));
+        }
+        router.with_state(self)
+    }
+
+    /// Returns the base URLs of the web nodes, the leader first.
+    fn nodes(&self) -> Vec<String> {
+        let leader = self.route.current().map(|leader| leader.url);
+        let others = self.web.iter().map(|url| url.trim_end_matches('/').to_owned());
+        leader.iter().cloned().chain(others.filter(|url| Some(url) != leader.as_ref())).collect()
+    }
+
+    /// Returns the first successful response of any node.
+    async fn get(&self, uri: &Uri, headers: &HeaderMap) -> Option<Response> {
+        let mut answers = FuturesUnordered::new();
+        for (place, node) in (0_u32..).zip(self.nodes()) {
+            answers.push(async move {
+                sleep(HEAD_START * place).await;
+                let mut request = Request::new(Body::empty());
+                (*request.uri_mut(), *request.headers_mut()) = (uri.clone(), headers.clone());
+                timeout(TIMEOUT, self.proxy.forward(&node, request)).await
+            });
+        }
+        while let Some(answer) = answers.next().await {
+            match answer {
+                Ok(Ok(response)) if response.status().is_success() => return Some(response),
+                _ => self.route.doubt(),
+            }
+        }
+        None
+    }
+
+    /// Passes events on until dropped. Moves to each new leader, because the old one may be frozen or cut off.
+    async fn relay(self, uri: Uri, feed: Feed) {
+        let headers =
+            HeaderMap::from_iter(self.relay_bearer.iter().map(|bearer| (header::AUTHORIZATION, bearer.header())));
+        let mut leaders = self.route.subscribe();
+        let mut backoff = Backoff::new(RECONNECT.0, RECONNECT.1);
+        loop {
+            let relay = async {
+                if let Some(response) = self.get(&uri, &headers).await {
+                    backoff.reset();
+                    feed.relay(response.into_body()).await;
+                }
+                feed.clear();
+                sleep(backoff.next_wait()).await;
+            };
+            tokio::select! {
+                () = relay => {}
+                _ = leaders.changed() => {}
+            }
+        }
+    }
+}
+
+async fn page(State(pages): State<LivePages>, uri: Uri, mut headers: HeaderMap) -> Result<Response, Problem> {
+    // The body is not forwarded.
+    headers.remove(header::CONTENT_LENGTH);
+    pages.get(&uri, &headers).await.ok_or_else(|| unavailable("no web node answers: start one, or check manager.web"))
+}
+
+/// Adds a reader. Pages that a web node has served may read the events, and pages of other sites may not.
+async fn events(State(pages): State<LivePages>, headers: HeaderMap, feed: Feed) -> Response {
+    let mut response = feed.subscribe();
+    if let Some(caller) = headers.get(header::ORIGIN)
+        && pages.nodes().iter().filter_map(|url| origin(url)).any(|node| *caller == node)
+    {
+        response.headers_mut().insert(header::ACCESS_CONTROL_ALLOW_ORIGIN, caller.clone());
+    }
+    response
+}

@@ -1,0 +1,377 @@
+//! Sends the mails in the outbox.
+//!
+//! A mail is sent only after its row is claimed with the leader's token. Its Message-ID contains the id of the row, so
+//! a mail that is sent twice can be recognised. A burst of mails is sent as one digest. If the server refuses some
+//! recipients, the row notes the others, and later attempts leave them out.
+
+use std::{future::Future, sync::Arc, time::Duration};
+
+use metrics::counter;
+use symphony_model::records::{ClaimedDigest, ClaimedMail, MailOutcome, NewMail, Token};
+use symphony_protocols::{
+    backoff::Backoff,
+    http::Dependency,
+    lease::{BootTime, Lease},
+    smtp::{MailError, Mailer, OutgoingMail},
+};
+use symphony_store::{DatabaseError, Store};
+use tokio::{
+    sync::Notify,
+    time::{sleep, timeout},
+};
+use tokio_util::sync::CancellationToken;
+
+use crate::known_leader::Route;
+
+/// Time between checks of an empty outbox.
+const EVERY: Duration = Duration::from_secs(1);
+/// Longest time between checks while no mail can be sent.
+const EVERY_MAX: Duration = Duration::from_secs(60);
+/// Number of due mails that counts as a burst, and most mails in a digest.
+const BURST: (u32, u32) = (4, 100);
+/// Pause after a digest, so that a long burst causes few mails.
+const AFTER_DIGEST: Duration = Duration::from_secs(5);
+/// Duration of a claim: longer than sending a mail and storing the outcome.
+const CLAIM_FOR: Duration = Duration::from_secs(300);
+/// Time after the claim in which sending may start, by this machine's clock.
+const SEND_WITHIN: Duration = Duration::from_secs(150);
+/// Longest request to the database.
+const DATABASE_TIMEOUT: Duration = Duration::from_secs(10);
+/// Time to finish the current mail when the manager stops.
+const DRAIN_TIMEOUT: Duration = Duration::from_secs(8);
+/// Attempts to store the outcome of a mail.
+const SETTLE_ATTEMPTS_MAX: u32 = 5;
+/// Attempts to send one mail, over about two days.
+const SEND_ATTEMPTS_MAX: u32 = 54;
+/// Backoff between attempts to send a mail.
+const RETRY: (Duration, Duration) = (Duration::from_secs(5), Duration::from_secs(3600));
+
+/// Most characters of each mail in a digest.
+const DIGEST_PART_LEN_MAX: usize = 2000;
+
+/// Sends the mails in the outbox.
+pub(crate) struct Mails {
+    pub(crate) database: Store,
+    pub(crate) mailer: Arc<Mailer>,
+    pub(crate) route: Route,
+    pub(crate) health: Dependency,
+    /// Ends an idle pause, because there is mail.
+    pub(crate) wake: Arc<Notify>,
+}
+
+/// The next mails to send.
+enum Claimed {
+    Nothing,
+    Mail(ClaimedMail),
+    Digest(ClaimedDigest),
+}
+
+/// The end of an attempt to send.
+#[derive(Debug, PartialEq, Eq)]
+struct Attempt {
+    outcome: MailOutcome,
+    /// Whether the server has answered for each recipient. If so, neither it nor the content is at fault.
+    has_receipt: bool,
+}
+
+impl Attempt {
+    /// Returns whether other mails would fail too.
+    fn is_trouble(&self) -> bool {
+        !self.has_receipt && matches!(self.outcome, MailOutcome::Retry { .. })
+    }
+}
+
+/// Why the task pauses.
+enum PauseReason {
+    /// No mail is due, or no leader is known.
+    Idle,
+    /// A digest was sent.
+    Digest,
+    /// The mail server or the database is unavailable.
+    Trouble,
+}
+
+impl Mails {
+    /// Sends mails until `shutdown`, and finishes the current one.
+    pub(crate) async fn run(self, shutdown: CancellationToken) {
+        // The mail server counts as available until an attempt fails.
+        self.health.up();
+        let mut backoff = Backoff::new(EVERY, EVERY_MAX);
+        while !shutdown.is_cancelled() {
+            let pause = tokio::select! {
+                pause = self.send_due(&shutdown) => pause,
+                () = drained(&shutdown) => return,
+            };
+            let wait = match pause {
+                PauseReason::Idle => {
+                    backoff.reset();
+                    EVERY
+                }
+                PauseReason::Digest => AFTER_DIGEST,
+                PauseReason::Trouble => backoff.next_wait(),
+            };
+            tokio::select! {
+                () = shutdown.cancelled() => return,
+                () = async { sleep(wait).await; self.database.rest().await } => {}
+                () = self.wake.notified(), if matches!(pause, PauseReason::Idle) => {}
+            }
+        }
+    }
+
+    /// Claims and sends mails one by one, so that other managers can send the rest.
+    async fn send_due(&self, shutdown: &CancellationToken) -> PauseReason {
+        while !shutdown.is_cancelled() {
+            let Some(leader) = self.route.current() else { return PauseReason::Idle };
+            let claim = Lease::new(BootTime::now(), SEND_WITHIN);
+            let claimed = match timeout(DATABASE_TIMEOUT, self.claim(&leader.token)).await {
+                Ok(Ok(claimed)) => claimed,
+                Ok(Err(DatabaseError::Fenced(fence))) => {
+                    self.route.follow_fence(fence);
+                    return PauseReason::Idle;
+                }
+                Ok(Err(error)) => {
+                    tracing::debug!(%error, "cannot read the outbox");
+                    return PauseReason::Trouble;
+                }
+                Err(_) => return PauseReason::Trouble,
+            };
+            match claimed {
+                Claimed::Nothing => {
+                    self.end_trouble().await;
+                    return PauseReason::Idle;
+                }
+                Claimed::Mail(mail) => {
+                    if !self.send_and_settle(&mail, claim).await {
+                        return PauseReason::Trouble;
+                    }
+                }
+                Claimed::Digest(digest) => return self.send_digest(&digest, claim, shutdown).await,
+            }
+        }
+        PauseReason::Idle
+    }
+
+    async fn claim(&self, token: &Token) -> Result<Claimed, DatabaseError> {
+        if !self.database.has_due_mails().await? {
+            return Ok(Claimed::Nothing);
+        }
+        if let Some(digest) = self.database.claim_digest(token, BURST.0, BURST.1, CLAIM_FOR).await? {
+            return Ok(Claimed::Digest(digest));
+        }
+        let mail = self.database.claim_mails(token, 1, CLAIM_FOR).await?.into_iter().next();
+        Ok(mail.map_or(Claimed::Nothing, Claimed::Mail))
+    }
+
+    /// Reports the server as available if no mail is delayed. Another manager may have sent the mail that failed here.
+    async fn end_trouble(&self) {
+        if !self.health.is_up()
+            && matches!(timeout(DATABASE_TIMEOUT, self.database.has_delayed_mails()).await, Ok(Ok(false)))
+        {
+            self.health.up();
+        }
+    }
+
+    /// Returns whether the next mail can follow at once.
+    async fn send_and_settle(&self, mail: &ClaimedMail, claim: Lease) -> bool {
+        let Some(attempt) = self.send(mail, false, claim).await else { return false };
+        settle(mail.id, || self.database.settle_mail(mail, &attempt.outcome)).await;
+        !attempt.is_trouble()
+    }
+
+    /// Sends several mails as a digest. If the mail server refuses its content permanently, each mail is sent alone.
+    async fn send_digest(&self, digest: &ClaimedDigest, claim: Lease, shutdown: &CancellationToken) -> PauseReason {
+        let Some(attempt) = self.send(&as_one(digest), true, claim).await else { return PauseReason::Trouble };
+        if matches!(attempt, Attempt { outcome: MailOutcome::Dead { .. }, has_receipt: false }) {
+            for mail in &digest.mails {
+                if shutdown.is_cancelled() || !self.send_and_settle(mail, claim).await {
+                    return PauseReason::Trouble;
+                }
+            }
+            return PauseReason::Digest;
+        }
+        settle(digest.id, || self.database.settle_digest(digest, &attempt.outcome)).await;
+        if attempt.is_trouble() { PauseReason::Trouble } else { PauseReason::Digest }
+    }
+
+    /// Sends a mail to those who lack it. Returns none if the database does not tell who, or the claim is almost over.
+    async fn send(&self, claimed: &ClaimedMail, as_digest: bool, claim: Lease) -> Option<Attempt> {
+        let ClaimedMail { id, mail, attempts, .. } = claimed;
+        let envelope = timeout(DATABASE_TIMEOUT, self.database.mail_envelope(*id)).await;
+        let (Ok(Ok((envelope, mut served))), Some(_)) = (envelope, claim.remaining()) else {
+            tracing::info!(key = mail.key, "cannot send this mail within its claim; it is sent when the claim ends");
+            return None;
+        };
+        let outgoing = OutgoingMail { id: format!("row-{id}"), subject: mail.subject.clone(), text: mail.body.clone() };
+        let sent = self.mailer.send_except(&outgoing, &envelope.to, envelope.html.as_deref(), &served).await;
+        let has_receipt = sent.is_ok();
+        let (result, accepted) = match sent {
+            Ok(receipt) => (receipt.result(), receipt.accepted),
+            Err(error) => (Err(error), Vec::new()),
+        };
+        if result.is_err() && !accepted.is_empty() {
+            served.extend(accepted);
+            settle(*id, || self.database.set_mail_accepted_for(*id, as_digest, &served)).await;
+        }
+        let outcome = result.map_or_else(|error| after_failure(&error, *attempts, &served), |()| MailOutcome::Sent);
+        match &outcome {
+            MailOutcome::Sent => {
+                self.health.up();
+                tracing::info!(key = mail.key, subject = mail.subject, "mail sent");
+                count("sent");
+            }
+            MailOutcome::Retry { delay, error } => {
+                self.health.down(error.clone());
+                tracing::warn!(key = mail.key, error, ?delay, "cannot send the mail yet");
+                count("retried");
+            }
+            MailOutcome::Dead { error } => {
+                tracing::error!(key = mail.key, error, "mail given up");
+                count("dead");
+            }
+        }
+        Some(Attempt { outcome, has_receipt })
+    }
+}
+
+/// Stores the outcome for a row of the outbox, with some attempts.
+pub(crate) async fn settle<S: Future<Output = Result<(), DatabaseError>>>(id: i64, settlement: impl Fn() -> S) {
+    let mut backoff = Backoff::new(Duration::from_millis(200), Duration::from_secs(5));
+    for _ in 0..SETTLE_ATTEMPTS_MAX {
+        match timeout(DATABASE_TIMEOUT, settlement()).await {
+            Ok(Ok(())) => return,
+            Ok(Err(error)) => tracing::debug!(id, %error, "cannot store the outcome of a mail yet"),
+            Err(_) => tracing::debug!(id, "cannot store the outcome of a mail yet: the database does not answer"),
+        }
+        sleep(backoff.next_wait()).await;
+    }
+    tracing::warn!(id, "cannot store the outcome of a mail; it is sent again when its claim ends");
+}
+
+/// Returns a digest as a mail, with all subjects and then all texts.
+fn as_one(digest: &ClaimedDigest) -> ClaimedMail {
+    let count = digest.mails.len();
+    let subjects = digest.mails.iter().map(|mail| mail.mail.subject.as_str());
+    let first = subjects.clone().next().unwrap_or_default();
+    let mut body = format!("{count} notices, which came at once:\n\n");
+    for subject in subjects {
+        body.push_str(&format!("  - {subject}\n"));
+    }
+    for ClaimedMail { mail: NewMail { subject, body: text, .. }, .. } in &digest.mails {
+        let text: String = text.chars().take(DIGEST_PART_LEN_MAX).collect();
+        body.push_str(&format!("\n---- {subject}\n\n{}\n", text.trim_end()));
+    }
+    ClaimedMail {
+        id: digest.id,
+        mail: NewMail {
+            key: format!("digest-{}", digest.id),
+            subject: format!("{first} and {} more", count - 1),
+            body,
+        },
+        attempts: digest.mails.iter().map(|mail| mail.attempts).max().unwrap_or_default(),
+        claim: digest.claim,
+    }
+}
+
+fn after_failure(error: &MailError, attempts_before: u32, served: &[String]) -> MailOutcome {
+    let text = if served.is_empty() { error.to_string() } else { format!("{error}; sent to {}", served.join(", ")) };
+    match error {
+        MailError::Permanent { .. } | MailError::Invalid(_) => MailOutcome::Dead { error: text },
+        _ => after_temporary_failure(text, attempts_before),
+    }
+}
+
+/// Returns another attempt, unless this was the last.
+pub(crate) fn after_temporary_failure(error: String, attempts_before: u32) -> MailOutcome {
+    if attempts_before.saturating_add(1) >= SEND_ATTEMPTS_MAX {
+        return MailOutcome::Dead { error };
+    }
+    MailOutcome::Retry { delay: retry_delay(attempts_before), error }
+}
+
+/// Returns the wait before the next attempt.
+fn retry_delay(attempts_before: u32) -> Duration {
+    Backoff::after(attempts_before, RETRY.0, RETRY.1).next_wait()
+}
+
+fn count(outcome: &'static str) {
+    counter!("symphony_manager_mails_total", "outcome" => outcome).increment(1);
+}
+
+/// Returns when the time to finish after `shutdown` is over.
+pub(crate) async fn drained(shutdown: &CancellationToken) {
+    shutdown.cancelled().await;
+    sleep(DRAIN_TIMEOUT).await;
+}
+
+#[cfg(test)]
+mod tests {
+    use symphony_protocols::{http::Health, smtp::MailSettings};
+
+    use super::*;
+
+    #[test]
+    fn what_passes_is_tried_again_and_what_does_not_is_dead() {
+        let passing = MailError::Transient("busy".into());
+        assert!(matches!(after_failure(&passing, 0, &[]), MailOutcome::Retry { .. }));
+        assert!(matches!(after_failure(&passing, SEND_ATTEMPTS_MAX, &[]), MailOutcome::Dead { .. }));
+        let refused = MailError::Permanent { code: 550, message: "no such user".into() };
+        assert!(
+            matches!(after_failure(&refused, 0, &[]), MailOutcome::Dead { error } if error.contains("no such user"))
+        );
+    }
+
+    #[test]
+    fn a_digest_says_everything_its_mails_do_but_their_length() {
+        let mail = |id: i64| ClaimedMail {
+            id,
+            mail: NewMail { key: id.to_string(), subject: format!("Subject {id}"), body: format!("Body {id}\n") },
+            attempts: u32::try_from(id).unwrap(),
+            claim: 9,
+        };
+        let mut mails: Vec<_> = (3..=6).map(mail).collect();
+        mails[3].mail.body = "x".repeat(10 * DIGEST_PART_LEN_MAX);
+        let digest = as_one(&ClaimedDigest { id: 3, mails, claim: 9 });
+        assert_eq!((digest.id, digest.attempts, digest.mail.subject.as_str()), (3, 6, "Subject 3 and 3 more"));
+        let body = &digest.mail.body;
+        assert!(body.starts_with("4 notices"), "{body}");
+        for id in 3..6 {
+            assert!(body.contains(&format!("  - Subject {id}\n")), "{body}");
+            assert!(body.contains(&format!("\n---- Subject {id}\n\nBody {id}\n")), "{body}");
+        }
+        assert!(body.len() < 2 * DIGEST_PART_LEN_MAX);
+    }
+
+    #[tokio::test]
+    async fn nothing_sets_out_when_its_claim_is_as_good_as_over() {
+        let folder = tempfile::tempdir().unwrap();
+        let settings = MailSettings {
+            url: format!("file:{}", folder.path().join("mails").display()),
+            from: "symphony@example.org".into(),
+            to: vec!["ops@example.org".into()],
+            timeout: MailSettings::TIMEOUT,
+        };
+        let database = format!("sqlite:{}", folder.path().join("symphony.db").display());
+        let mails = Mails {
+            wake: Arc::default(),
+            database: Store::open(&database, None).await.unwrap(),
+            mailer: Arc::new(Mailer::new(&settings).unwrap()),
+            route: Route::new(),
+            health: Health::new().dependency("mail"),
+        };
+        let mail = NewMail { key: "a".into(), subject: "A".into(), body: "b".into() };
+        let mail = ClaimedMail { id: 1, mail, attempts: 0, claim: 9 };
+        let sent = || std::fs::read_dir(folder.path().join("mails")).unwrap().count();
+        let now = BootTime::now();
+        assert_eq!((mails.send(&mail, false, Lease::new(now, Duration::ZERO)).await, sent()), (None, 0));
+        let claim = Lease::new(now, SEND_WITHIN);
+        assert_eq!((mails.send(&mail, false, claim).await.unwrap().outcome, sent()), (MailOutcome::Sent, 1));
+    }
+
+    #[test]
+    fn waits_grow_to_an_hour_and_no_further() {
+        assert!(retry_delay(0) <= RETRY.0);
+        for attempts in [10, 31, 32, 1000, u32::MAX] {
+            assert!(retry_delay(attempts) >= RETRY.1 / 2 && retry_delay(attempts) <= RETRY.1);
+        }
+    }
+}

@@ -1,0 +1,49 @@
+//! Tells an outage from a fault of one message.
+
+use std::time::Duration;
+
+use symphony_client::WebClient;
+use symphony_model::records::Leader;
+use symphony_store::{DatabaseError, Store};
+use tokio::time::timeout;
+
+use crate::known_leader::Route;
+
+/// Longest time for an empty transaction of a database that works.
+const WRITE_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// Checks whether anything can be stored now. Cheap to clone.
+#[derive(Clone)]
+pub(crate) struct WriteCheck {
+    pub(crate) client: WebClient,
+    pub(crate) route: Route,
+    /// Without one, the word of the leader counts.
+    pub(crate) database: Option<Store>,
+}
+
+impl WriteCheck {
+    /// Returns whether there is a leader that is ready.
+    pub(crate) async fn has_ready_leader(&self) -> bool {
+        let Some(leader) = self.route.current() else { return false };
+        self.is_ready(&leader).await
+    }
+
+    /// Returns whether there is a leader that is ready, and the database commits.
+    pub(crate) async fn passes(&self) -> bool {
+        self.has_ready_leader().await && self.commits().await
+    }
+
+    /// Returns whether the node still leads this term and is ready.
+    pub(crate) async fn is_ready(&self, leader: &Leader) -> bool {
+        let info = self.route.ask(leader, self.client.leader(&leader.url)).await;
+        matches!(info, Ok(Some(info)) if info.term == leader.token.term)
+            && self.route.ask(leader, self.client.readiness(&leader.url)).await.is_ok()
+    }
+
+    /// Returns whether the database commits a transaction that locks the fence. The readiness of a leader lags behind
+    /// its database. Call this only while the leader is ready: each commit that stalls occupies a connection.
+    pub(crate) async fn commits(&self) -> bool {
+        let Some(database) = &self.database else { return true };
+        matches!(timeout(WRITE_TIMEOUT, database.keep_letters(&[])).await, Ok(Ok(()) | Err(DatabaseError::Fenced(_))))
+    }
+}

@@ -1,0 +1,250 @@
+//! A change in one line, such as "Oak table: €249 → €199, −20 %".
+
+use std::{cmp::Reverse, fmt};
+
+use serde_json::Value;
+use symphony_model::{
+    change::{Change, ChangeKind, ChangedValues, FieldChange, Offer},
+    item::Money,
+    price::percent,
+    stock::{self, Stock},
+};
+
+/// Longest title, and longest value of a field, in characters.
+const TITLE_LEN_MAX: usize = 80;
+const VALUE_LEN_MAX: usize = 40;
+
+/// Most parts of a line.
+const PARTS_MAX: usize = 4;
+
+/// A change in words.
+#[derive(Debug)]
+pub struct Line<'a> {
+    pub(crate) change: &'a Change,
+    /// The site of the rule's `cheaper_than`.
+    rival: Option<&'a str>,
+}
+
+impl<'a> Line<'a> {
+    /// Returns the line of a change, for a rule whose `cheaper_than` is `rival`.
+    pub fn new(change: &'a Change, rival: Option<&'a str>) -> Self {
+        Self { change, rival }
+    }
+
+    /// Returns the lines of changes, with the best news first: falls of prices by their size, then returns to stock.
+    pub(crate) fn ranked(changes: &'a [Change], rival: Option<&'a str>) -> Vec<Self> {
+        let mut lines: Vec<_> = changes.iter().map(|change| Self::new(change, rival)).collect();
+        lines.sort_by_cached_key(|Self { change: change @ Change { kind, values, id, .. }, .. }| {
+            let is_plain = *kind == ChangeKind::Changed && turn(values).is_none() && values.prices().is_none();
+            (change.rank(), is_plain, *kind == ChangeKind::New, Reverse(values.price_change().unwrap_or_default()), *id)
+        });
+        lines
+    }
+
+    pub(crate) fn title(&self) -> String {
+        let ChangedValues { title, url, .. } = &self.change.values;
+        shorten(if title.trim().is_empty() { url } else { title }, TITLE_LEN_MAX)
+    }
+
+    /// Returns the news, and then the doubts about them.
+    pub fn news(&self) -> String {
+        let Change { kind, values, .. } = self.change;
+        let words = |value: &Value| match value.as_str().and_then(Stock::from_name) {
+            Some(stock) => stock.words().to_owned(),
+            None => shorten(&text(Some(value)), VALUE_LEN_MAX),
+        };
+        let doubts = values.doubts.values().filter(|_| *kind != ChangeKind::Gone).take(PARTS_MAX);
+        let doubts: Vec<_> = doubts.map(|doubt| doubt.explain(words)).collect();
+        let facts =
+            self.facts() + if values.reading_changed { " (the reading has changed with an upgrade)" } else { "" };
+        if doubts.is_empty() { facts } else { format!("{facts} (in doubt: {})", doubts.join("; ")) }
+    }
+
+    /// Returns what has happened, the most important first.
+    fn facts(&self) -> String {
+        let Change { kind, values, .. } = self.change;
+        let price = values.price.as_ref().map(plain);
+        let mut parts = match kind {
+            ChangeKind::New => {
+                let stock = values.stock.filter(|stock| *stock != Stock::InStock).map(|stock| stock.words().to_owned());
+                return ["new".to_owned()]
+                    .into_iter()
+                    .chain(price)
+                    .chain(stock)
+                    .chain(self.rivals())
+                    .collect::<Vec<_>>()
+                    .join(", ");
+            }
+            ChangeKind::Gone => {
+                return price.map_or_else(|| "gone".to_owned(), |price| format!("gone, last at {price}"));
+            }
+            ChangeKind::Back => vec!["back on offer".to_owned()],
+            ChangeKind::Changed => Vec::new(),
+        };
+        parts.extend(values.prices().map(|(old, new)| price_move(old, new)));
+        parts.extend(
+            turn(values).map(|stock| if stock == Stock::InStock { "back in stock" } else { stock.words() }.into()),
+        );
+        if !parts.is_empty() && values.prices().is_none() && values.stock != Some(Stock::OutOfStock) {
+            parts.extend(price);
+        }
+        parts.extend(self.rivals());
+        let kept = parts.len().max(PARTS_MAX - 1);
+        parts.extend(other_fields(values));
+        if parts.len() > kept + 1 {
+            let more = parts.split_off(kept).len();
+            parts.push(format!("and {more} more fields"));
+        }
+        parts.join(", ")
+    }
+
+    /// Returns the offers that the item has passed. If the rule's site is one of the two, both are named with their prices.
+    fn rivals(&self) -> Vec<String> {
+        let Change { site, values, .. } = self.change;
+        let named = |site: &str, price: &Money| format!("{} ({})", shorten(site, VALUE_LEN_MAX), plain(price));
+        let cheapest = |offers: &[Offer], only: Option<&str>| {
+            let offers = offers.iter().filter(|offer| only.is_none_or(|site| offer.site == site));
+            offers.min_by_key(|offer| offer.price.micros()).map(|offer| named(&offer.site, &offer.price))
+        };
+        let passed = |only| cheapest(&values.undercuts, only).map(|offer| format!("cheaper than {offer}"));
+        let passed_by = cheapest(&values.undercut_by, None).map(|offer| format!("dearer than {offer}"));
+        let of_rule = self.rival.and_then(|rival| if rival == site { passed_by.clone() } else { passed(Some(rival)) });
+        match of_rule.zip(values.price.as_ref()) {
+            Some((comparison, price)) => vec![format!("{} is {comparison}", named(site, price))],
+            None => passed(None).into_iter().chain(passed_by).collect(),
+        }
+    }
+}
+
+impl fmt::Display for Line<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}: {}", self.title(), self.news())
+    }
+}
+
+/// Returns the new stock if it differs from the last known one.
+fn turn(values: &ChangedValues) -> Option<Stock> {
+    values.stock.filter(|stock| *stock != values.old_stock.unwrap_or(Stock::InStock))
+}
+
+fn price_move(old: &Money, new: &Money) -> String {
+    let share = new.change_from(old).map(|change| format!(", {}", percent(change))).unwrap_or_default();
+    format!("{} → {}{share}", plain(old), plain(new)).replace('\u{a0}', " ")
+}
+
+/// Returns the changes that the price and the stock do not tell.
+fn other_fields(values: &ChangedValues) -> Vec<String> {
+    let is_told = |name: &str, FieldChange { old, new }: &FieldChange| {
+        let is_price = values.prices().is_some() && new.as_ref().and_then(Money::of) == values.price;
+        // The scraper's `old_price` is the crossed-out price, which appears and vanishes with a reduction.
+        let is_crossed_out = values.prices().is_some() && name == "old_price";
+        let is_title =
+            values.old_title.is_some() && old.as_ref().and_then(Value::as_str) == values.old_title.as_deref();
+        is_price || is_crossed_out || is_title || (turn(values).is_some() && stock::FIELDS.contains(&name))
+    };
+    let fields = values.fields.iter().filter(|(name, change)| !is_told(name, change)).map(|(name, change)| {
+        let [old, new] = [&change.old, &change.new].map(|value| shorten(&text(value.as_ref()), VALUE_LEN_MAX));
+        let name = shorten(name, VALUE_LEN_MAX);
+        if old == new { format!("{name} has changed") } else { format!("{name} {old} → {new}") }
+    });
+    let title = values.old_title.iter().map(|old| format!("renamed from “{}”", shorten(old, TITLE_LEN_MAX)));
+    title.chain(fields).chain(values.old_url.iter().map(|_| "new address".to_owned())).collect()
+}
+
+fn text(value: Option<&Value>) -> String {
+    match value {
+        None | Some(Value::Null) => "none".to_owned(),
+        Some(Value::String(text)) => text.clone(),
+        Some(Value::Array(values)) => values.iter().map(|value| text(Some(value))).collect::<Vec<_>>().join(" / "),
+        Some(value) => Money::of(value).map_or_else(|| value.to_string(), |money| plain(&money)),
+    }
+}
+
+/// Returns a price without the zeros of a whole amount.
+fn plain(price: &Money) -> String {
+    let whole = price.amount.split_once('.').filter(|(_, cents)| cents.bytes().all(|digit| digit == b'0'));
+    let amount = whole.map_or(price.amount.as_str(), |(whole, _)| whole).to_owned();
+    shorten(&Money { amount, currency: price.currency.clone() }.to_string(), TITLE_LEN_MAX)
+}
+
+/// Returns the start of a text, in one line.
+pub(crate) fn shorten(text: &str, len_max: usize) -> String {
+    let words = text.split(|char: char| char.is_whitespace() || char.is_control()).filter(|word| !word.is_empty());
+    let mut chars = words.flat_map(|word| [' '].into_iter().chain(word.chars())).skip(1);
+    let start: String = chars.by_ref().take(len_max).collect();
+    if chars.next().is_some() { format!("{}…", start.trim_end()) } else { start }
+}
+
+#[cfg(test)]
+pub(super) mod tests {
+    use serde_json::json;
+    use symphony_model::item::Item;
+
+    use super::*;
+
+    pub(crate) fn change(kind: ChangeKind, title: &str, old: Value, new: Value) -> Change {
+        let item = |fields| {
+            let url = "https://shop.example/oak";
+            let item =
+                json!({"id": "a 1", "site": "shop", "url": url, "title": title, "fields": fields, "scraped_at_ms": 1});
+            serde_json::from_value::<Item>(item).unwrap()
+        };
+        let values = ChangedValues::between((kind != ChangeKind::New).then_some(&item(old)), &item(new));
+        Change { id: 1, kind, item_id: "a 1".into(), site: "shop".into(), at_ms: 1, stored_at_ms: 1, values }
+    }
+
+    pub(crate) fn offer(price: &str, stock: u8) -> Value {
+        json!({"price": price.parse::<Money>().unwrap(), "stock": stock})
+    }
+
+    #[test]
+    fn a_line_tells_the_news() {
+        use ChangeKind::{Back, Changed, Gone, New};
+        for (kind, old, new, news) in [
+            (Changed, offer("€249.00", 1), offer("€199.00", 1), "€249 → €199, −20 %"),
+            (Changed, offer("€249", 1), offer("199.90 CHF", 1), "€249 → 199.90 CHF"),
+            (Changed, offer("€5", 0), offer("€5", 2), "back in stock, €5"),
+            (Changed, offer("€5", 2), offer("€5", 0), "out of stock"),
+            (Changed, offer("€5", 2), offer("€5", 1), "stock 2 → 1"),
+            (Changed, json!({"tags": ["a", "b\nc"]}), json!({}), "tags a / b c → none"),
+            (New, json!({}), offer("€5", 0), "new, €5, out of stock"),
+            (Gone, offer("€5", 1), offer("€5", 1), "gone, last at €5"),
+            (Back, offer("€5", 1), offer("€5", 1), "back on offer, €5"),
+        ] {
+            assert_eq!(Line::new(&change(kind, "Oak table", old, new), None).to_string(), format!("Oak table: {news}"));
+        }
+    }
+
+    #[test]
+    fn a_line_tells_both_values_of_a_doubt() {
+        let mut new = offer("€199", 1);
+        new["_doubts"] =
+            json!({"price": {"reason": "declared", "value": new["price"], "other": offer("€249", 1)["price"]}});
+        assert_eq!(
+            Line::new(&change(ChangeKind::Changed, "Oak table", offer("€249", 1), new), None).news(),
+            "€249 → €199, −20 % (in doubt: the page shows €199, but its data say €249)"
+        );
+    }
+
+    #[test]
+    fn an_undercut_names_the_site_of_the_rule_and_both_prices() {
+        let of =
+            |site: &str, price: &str| Offer { site: site.into(), item_id: "b".into(), price: price.parse().unwrap() };
+        let mut fall = change(ChangeKind::Back, "Mirror", offer("€54", 0), offer("€39", 1));
+        fall.values.undercuts = vec![of("other", "€42"), of("mine", "€46")];
+        assert!(Line::new(&fall, Some("mine")).news().contains("shop (€39) is cheaper than mine (€46)"));
+        let mut rise = change(ChangeKind::Changed, "Mirror", offer("€39", 1), offer("€54", 1));
+        rise.values.undercut_by = fall.values.undercuts;
+        assert!(Line::new(&rise, Some("shop")).news().ends_with("shop (€54) is dearer than other (€42)"));
+    }
+
+    #[test]
+    fn the_largest_fall_comes_first() {
+        let changes = [("rise", "€6", 1), ("stock", "€5", 2), ("small", "€4", 1), ("large", "€1", 1)]
+            .map(|(title, price, stock)| change(ChangeKind::Changed, title, offer("€5", 1), offer(price, stock)));
+        assert_eq!(
+            Line::ranked(&changes, None).iter().map(Line::title).collect::<Vec<_>>(),
+            ["large", "small", "rise", "stock"]
+        );
+    }
+}

@@ -1,0 +1,236 @@
+//! The wording of alerts, summaries and mails about sites.
+
+use serde_json::json;
+use symphony_model::{
+    alert::{Alert, Channel, Envelope, Notice},
+    change::{ChangeKind, ChangeSummary},
+    item::Item,
+    records::MailText,
+    run::RunResult,
+    text::with_separators,
+};
+use symphony_store::{Bundle, RunSummary};
+use url::form_urlencoded::byte_serialize;
+
+use super::{
+    letter::{Entry, Letter},
+    line::{Line, shorten},
+};
+use crate::escape;
+
+/// Most changes that a mail lists. Some mail programs cut a mail after 100 KB.
+const LISTED_MAX: usize = 100;
+
+/// Most changes that a summary lists if all of them are new items, as in a first run.
+const LISTED_NEW_MAX: usize = 10;
+
+/// Most problems that a mail names, and the longest of them in characters.
+const FINDINGS_MAX: usize = 10;
+const FINDING_LEN_MAX: usize = 1000;
+
+/// Writes the rows of the outbox.
+#[derive(Debug)]
+pub struct Notices {
+    /// Base URL of the pages; empty if it is not known.
+    pages: String,
+}
+
+impl Notices {
+    /// Returns a writer whose links lead to the pages at this base URL.
+    pub fn new(pages: &str) -> Self {
+        Self { pages: pages.trim_end_matches('/').to_owned() }
+    }
+
+    /// Returns the mail, or the request to a webhook or a service, with the alerts of a channel.
+    pub fn of_alerts(&self, channel: &Channel, bundle: Bundle) -> (MailText, Envelope) {
+        let changes = match bundle {
+            Bundle::Webhook(alerts) => return self.request(channel, &alerts),
+            Bundle::Mail(changes) => changes,
+        };
+        let letter = self.list(&changes, channel.rival.as_deref(), LISTED_MAX, "/app/changes");
+        if let Some(destination) = &channel.destination {
+            let subject =
+                format!("{}: {}", many(changes.total(), "change"), letter.entries.first().map_or("", |it| &it.title));
+            let subject = if is_all_new(&changes) { letter.subject.clone() } else { format!("{subject}, and more") };
+            return Letter { subject, ..letter }.message(changes.total()).to(destination);
+        }
+        let reason = match channel.rule.as_str() {
+            "" => "Symphony sent this because of a watch on the item's page, where you can also remove it.".to_owned(),
+            rule => format!("Symphony sent this because of the rule \"{rule}\"."),
+        };
+        Letter { reason, ..letter }.to(&channel.to)
+    }
+
+    /// Returns the mail about the changes of a run.
+    pub fn of_run(&self, RunSummary { site, result, changes, .. }: &RunSummary) -> (MailText, Envelope) {
+        let listed_max = if is_all_new(changes) { LISTED_NEW_MAX } else { LISTED_MAX };
+        let mut letter = self.list(changes, None, listed_max, &format!("/app/changes?site={}", encoded(site)));
+        letter.subject = format!("{} ({site})", letter.subject);
+        letter.paragraphs = vec![format!("{site}: {}.", counts(changes))];
+        if let Some(result) = result {
+            if !result.complete {
+                letter.notes.push(("The run was not complete.".to_owned(), "Sites", self.link("/app/sites")));
+            }
+            if !result.reports.is_empty() {
+                let note = format!("Reports of this run: {}.", shorten(&result.reports.join(", "), FINDING_LEN_MAX));
+                letter.notes.push((note, "Files", self.link("/app/files?reports=true")));
+            }
+        }
+        letter.reason = "Symphony sends this after each run with changes. Rules in [[alerts]] replace it.".to_owned();
+        letter.to(&[])
+    }
+
+    /// Returns the notice about a site that has broken or recovered with this result.
+    pub fn of_site(&self, site: &str, result: &RunResult) -> Notice {
+        let findings = result.findings.iter().filter(|finding| finding.broken).take(FINDINGS_MAX);
+        let findings: Vec<_> = findings.map(|finding| shorten(&finding.text, FINDING_LEN_MAX)).collect();
+        let (subject, intro) = match findings.first() {
+            Some(first) => (
+                format!("{site} cannot be read: {}", shorten(first, 100)),
+                format!("The scraper cannot read {site}. Its items stay as they are stored, so changes go unnoticed."),
+            ),
+            None => (
+                format!("{site} can be read again"),
+                format!("The latest run has seen {}.", many(result.items_seen, "item")),
+            ),
+        };
+        let letter = Letter {
+            subject,
+            paragraphs: [intro].into_iter().chain(findings).collect(),
+            notes: vec![(String::new(), "Sites", self.link("/app/sites"))],
+            reason: "Symphony sends this when a site breaks, and when it recovers.".to_owned(),
+            ..Letter::default()
+        };
+        letter.notice()
+    }
+
+    /// Returns the notice about tracked products that a run could not read, although their site works.
+    pub fn of_unread(&self, site: &str, items: &[&Item], result: &RunResult) -> Notice {
+        let entry = |item: &&Item| Entry {
+            title: shorten(if item.title.trim().is_empty() { &item.url } else { &item.title }, 80),
+            news: "its page fails, or no longer shows it".to_owned(),
+            site: site.to_owned(),
+            url: item.url.clone(),
+            page: self.item_page(&item.id),
+        };
+        let entries: Vec<_> = items.iter().take(LISTED_MAX).map(entry).collect();
+        let what = match entries.as_slice() {
+            [entry] => entry.title.clone(),
+            _ => many(items.len() as u64, "tracked product"),
+        };
+        let findings = result.findings.iter().take(3).map(|finding| shorten(&finding.text, FINDING_LEN_MAX));
+        let intro = format!("The rest of {site} works. Until this is repaired, no alert tells of a new price.");
+        let letter = Letter {
+            subject: format!("{what} can no longer be read ({site})"),
+            paragraphs: [intro].into_iter().chain(findings).collect(),
+            entries,
+            notes: vec![(String::new(), "Sites", self.link("/app/sites"))],
+            reason: "Symphony sends this once for a product that has a watch, or whose address you have added."
+                .to_owned(),
+        };
+        letter.notice()
+    }
+
+    /// Returns a letter with the best news first. `all` is the page that has the others.
+    fn list(&self, changes: &ChangeSummary, rival: Option<&str>, listed_max: usize, all: &str) -> Letter {
+        let (total, mut lines) = (changes.total(), Line::ranked(&changes.first, rival));
+        let subject = match (lines.first(), total) {
+            (Some(line), 1) => line.to_string(),
+            (Some(line), _) if !is_all_new(changes) => {
+                format!("{}, and {}", shorten(&line.to_string(), 150), many(total - 1, "more change"))
+            }
+            _ => many(total, "new item"),
+        };
+        lines.truncate(listed_max);
+        let entry = |line: &Line<'_>| Entry {
+            title: line.title(),
+            news: line.news(),
+            site: line.change.site.clone(),
+            url: line.change.values.url.clone(),
+            page: self.item_page(&line.change.item_id),
+        };
+        let mut letter = Letter { subject, entries: lines.iter().map(entry).collect(), ..Letter::default() };
+        if total > 1 {
+            letter.paragraphs.push(format!("{}: {}.", many(total, "change"), counts(changes)));
+            let unlisted = total.saturating_sub(lines.len() as u64);
+            let note = if unlisted > 0 { format!("And {}.", many(unlisted, "more change")) } else { String::new() };
+            letter.notes.push((note, "All changes", self.link(all)));
+        }
+        letter
+    }
+
+    fn request(&self, channel: &Channel, alerts: &[Alert]) -> (MailText, Envelope) {
+        let line = |alert: &Alert| escape::text(&Line::new(&alert.change, channel.rival.as_deref()).to_string());
+        let lines: Vec<_> = alerts.iter().map(line).collect();
+        let entries = alerts.iter().zip(&lines).map(|(Alert { events, change }, line)| {
+            json!({"events": events, "text": line, "page": self.item_page(&change.item_id), "change": change})
+        });
+        let body = json!({"rule": channel.rule, "text": lines.join("\n"), "alerts": entries.collect::<Vec<_>>()});
+        let subject = format!("Webhook of the rule \"{}\": {}", channel.rule, many(alerts.len() as u64, "alert"));
+        (
+            MailText { subject, body: body.to_string() },
+            Envelope { webhook: channel.webhook.clone(), ..Envelope::default() },
+        )
+    }
+
+    fn item_page(&self, id: &str) -> Option<String> {
+        self.link(&format!("/app/items/{}", encoded(id)))
+    }
+
+    pub(crate) fn link(&self, path: &str) -> Option<String> {
+        (!self.pages.is_empty()).then(|| format!("{}{path}", self.pages))
+    }
+}
+
+fn is_all_new(changes: &ChangeSummary) -> bool {
+    changes.counts.keys().all(|kind| *kind == ChangeKind::New)
+}
+
+/// Returns the numbers of the changes, such as "2 new, 1,200 changed".
+fn counts(changes: &ChangeSummary) -> String {
+    let count = |(kind, count): (&ChangeKind, &u64)| format!("{} {}", with_separators(&count.to_string()), kind.name());
+    changes.counts.iter().map(count).collect::<Vec<_>>().join(", ")
+}
+
+/// Returns a number with its noun, such as "1,200 changes".
+pub fn many(count: u64, noun: &str) -> String {
+    format!("{} {noun}{}", with_separators(&count.to_string()), if count == 1 { "" } else { "s" })
+}
+
+/// Encodes a part of a path or a query.
+pub fn encoded(text: &str) -> String {
+    byte_serialize(text.as_bytes()).collect::<String>().replace('+', "%20")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::line::tests::{change, offer};
+
+    fn mail(changes: ChangeSummary) -> (MailText, String) {
+        let channel = Channel { rule: "tables".into(), ..Channel::default() };
+        let (text, envelope) = Notices::new("http://pages/").of_alerts(&channel, Bundle::Mail(changes));
+        (text, envelope.html.unwrap())
+    }
+
+    #[test]
+    fn text_and_html_link_to_the_shop_and_to_the_page_and_obey_no_markup() {
+        let mut fall = change(ChangeKind::Changed, "<b>Oak</b>", offer("€249", 1), offer("€199", 1));
+        let (text, html) = mail(ChangeSummary { counts: [(fall.kind, 1)].into(), first: vec![fall.clone()] });
+        assert_eq!(text.subject, "<b>Oak</b>: €249 → €199, −20 %");
+        for link in ["https://shop.example/oak", "http://pages/app/items/a%201"] {
+            assert!(text.body.contains(link) && html.contains(&format!("href=\"{link}\"")), "{link}");
+        }
+        assert!(!html.contains("<b>Oak"));
+        fall.values.url = "javascript:alert(1)".into();
+        assert!(!mail(ChangeSummary { counts: [(fall.kind, 1)].into(), first: vec![fall] }).1.contains("javascript"));
+    }
+
+    #[test]
+    fn a_mail_about_many_changes_counts_all_and_stays_small() {
+        let new = change(ChangeKind::New, &"Oak ".repeat(500), json!({}), offer("€5", 1));
+        let (text, html) = mail(ChangeSummary { counts: [(new.kind, 100_000)].into(), first: vec![new; 500] });
+        assert_eq!(text.subject, "100,000 new items");
+        assert!(text.body.contains("And 99,900 more changes") && text.body.len() + html.len() < 100_000);
+    }
+}

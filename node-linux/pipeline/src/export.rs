@@ -1,0 +1,96 @@
+//! Exports of whole lists as CSV, XLSX and JSON Lines.
+//!
+//! An export reads its list in batches and is as fast as its client. It holds no connection to the database between two
+//! batches.
+
+mod body;
+mod format;
+mod lists;
+mod xlsx;
+
+use std::time::Duration;
+
+use axum::{
+    Router,
+    extract::{Path, Query, State},
+    http::header,
+    response::{IntoResponse as _, Response},
+    routing::get,
+};
+use serde::de::DeserializeOwned;
+use symphony_model::listing::ItemSelection;
+use symphony_protocols::http::Problem;
+use symphony_service::openapi::Operation;
+use symphony_store::Store;
+use time::OffsetDateTime;
+use tokio::{sync::Semaphore, time::timeout};
+
+pub use self::format::ExportFormat;
+use self::lists::{ChangeSelection, FileSelection, List, SiteSelection};
+use crate::problem::read_failed;
+
+/// Exports that a process writes at once. Each has a thread, and some megabytes of memory.
+const EXPORTS_MAX: usize = 3;
+static EXPORTS: Semaphore = Semaphore::const_new(EXPORTS_MAX);
+
+/// Longest wait for other exports to end.
+const TURN_WAIT_MAX: Duration = Duration::from_secs(10);
+
+/// Returns the routes of the lists that managers export too, below a prefix.
+pub fn routes(prefix: &str) -> Router<Store> {
+    Router::new()
+        .merge(route::<ItemSelection>(prefix))
+        .merge(route::<ChangeSelection>(prefix))
+        .merge(route::<SiteSelection>(prefix))
+        .merge(route::<FileSelection>(prefix))
+}
+
+/// Returns the route of one list.
+pub fn route<L: List + DeserializeOwned>(prefix: &str) -> Router<Store> {
+    Router::new().route(&path::<L>(prefix), get(export::<L>))
+}
+
+/// Describes the routes for OpenAPI.
+pub fn describe() -> Vec<Operation> {
+    vec![
+        operation::<ItemSelection>(),
+        operation::<ChangeSelection>(),
+        operation::<SiteSelection>(),
+        operation::<FileSelection>(),
+    ]
+}
+
+fn path<L: List>(prefix: &str) -> String {
+    format!("{prefix}/export/{}.{{format}}", L::NAME)
+}
+
+/// Describes the export of a list for OpenAPI.
+pub fn operation<L: List + schemars::JsonSchema>() -> Operation {
+    let operation = Operation::new("get", &path::<L>("/v1"), &format!("Export the whole list `{}`", L::NAME))
+        .parameter::<ExportFormat>("path", "format", "`csv`, `xlsx` or `jsonl`.")
+        .query::<L>();
+    ExportFormat::ALL.into_iter().fold(operation, |operation, format| operation.returns_media(format.media_type()))
+}
+
+async fn export<L: List + DeserializeOwned>(
+    State(database): State<Store>,
+    Path(format): Path<ExportFormat>,
+    Query(list): Query<L>,
+) -> Result<Response, Problem> {
+    // After the head of the response, an error has no status.
+    list.check(&database).await.map_err(|error| read_failed(&error))?;
+    let Ok(Ok(permit)) = timeout(TURN_WAIT_MAX, EXPORTS.acquire()).await else {
+        return Err(Problem::unavailable(format!("{EXPORTS_MAX} other exports are running"), TURN_WAIT_MAX));
+    };
+    let name = format!("{}-{}.{}", L::NAME, OffsetDateTime::now_utc().date(), format.extension());
+    let headers = [
+        (header::CONTENT_TYPE, format.media_type().to_owned()),
+        (header::CONTENT_DISPOSITION, format!("attachment; filename=\"{name}\"")),
+        (header::CACHE_CONTROL, "no-store".to_owned()),
+    ];
+    let body = body::written_by(move |output| {
+        let _permit = permit;
+        list.export(&database, format, output)
+    });
+    Ok((headers, body).into_response())
+}

@@ -1,0 +1,261 @@
+//! The lists that can be exported, and their columns.
+
+use std::{collections::BTreeMap, io, iter};
+
+use serde::Deserialize;
+use serde_json::{Map, Value};
+use symphony_model::{
+    change::{Change, ChangeKind, ChangeQuery},
+    item::Money,
+    listing::{
+        ItemSelection, ListedItem, SiteState,
+        comparison::{ComparedProduct, ComparisonSelection},
+    },
+    records::{Page, StoredFile},
+    stock::Stock,
+    table::{Cell, FieldColumns},
+};
+use symphony_store::{DatabaseError, Store};
+
+use super::{
+    ExportFormat,
+    body::{Client, Output},
+};
+
+/// Most fields with a column of their own.
+const FIELD_COLUMNS_MAX: usize = 200;
+
+/// Rows of changes and files that are read at once.
+const PAGE_LEN: Option<u32> = Some(200);
+
+/// A selection of rows.
+pub trait List: Send + Sync + 'static {
+    /// The name in the URL and in the file's name.
+    const NAME: &str;
+
+    /// Refuses an invalid selection, and fails if the database does not answer.
+    fn check(&self, database: &Store) -> impl Future<Output = Result<(), DatabaseError>> + Send {
+        database.ping()
+    }
+
+    /// Writes all rows. It blocks.
+    fn export(self, database: &Store, format: ExportFormat, output: &mut Output) -> io::Result<()>;
+}
+
+impl List for ItemSelection {
+    const NAME: &str = "items";
+
+    async fn check(&self, database: &Store) -> Result<(), DatabaseError> {
+        database.items(&self.clone().without_blanks(), None, Some(1)).await.map(drop)
+    }
+
+    fn export(self, database: &Store, format: ExportFormat, output: &mut Output) -> io::Result<()> {
+        const AFTER: [&str; 8] = [
+            "stock_state",
+            "previous_price",
+            "previous_price_currency",
+            "price_change_percent",
+            "price_changed_at",
+            "gone_at",
+            "scraped_at",
+            "other_fields",
+        ];
+        let (client, mut fields) = (output.client(), BTreeMap::<String, bool>::new());
+        let note_fields = |listed: &ListedItem| {
+            for (name, value) in listed.stored.item.values() {
+                if fields.len() < FIELD_COLUMNS_MAX || fields.contains_key(name) {
+                    let is_money = fields.entry(name.to_owned()).or_default();
+                    *is_money = *is_money || Money::of(value).is_some();
+                }
+            }
+        };
+        let scan = client.wait_for(database.scan_items(&self.without_blanks(), note_fields));
+        let (mut scan, failure) = scan.map_or_else(|error| (None, Some(Err(error))), |scan| (Some(scan), None));
+        let batches = iter::from_fn(|| client.wait_for(scan.as_mut()?.next()).transpose());
+        let columns = FieldColumns::new(fields.iter().map(|(name, is_money)| (name.as_str(), *is_money)));
+        let headings = columns.headings(&["id", "site", "title", "url"], &AFTER);
+        format.write(output, &headings, rows_of(failure.into_iter().chain(batches)), |listed: ListedItem| {
+            let item = &listed.stored.item;
+            let others = item.values().filter(|(name, _)| !columns.has(name));
+            let others: Map<_, _> = others.map(|(name, value)| (name.to_owned(), value.clone())).collect();
+            let mut cells = Vec::from([&item.id, &item.site, &item.title, &item.url].map(Cell::text));
+            cells.extend(columns.cells(item));
+            cells.push(text(listed.stock.map(Stock::name)));
+            cells.extend(Cell::money(listed.old_price.as_ref()));
+            cells.push(percent(listed.price_change()));
+            cells.extend([listed.price_changed_at_ms, listed.gone_at_ms, Some(item.scraped_at_ms)].map(time));
+            cells.push(text((!others.is_empty()).then(|| Value::Object(others).to_string())));
+            cells
+        })
+    }
+}
+
+/// A selection of changes.
+#[derive(Default, Deserialize, schemars::JsonSchema)]
+#[serde(default, deny_unknown_fields)]
+pub(super) struct ChangeSelection {
+    /// Name of the site.
+    site: Option<String>,
+    /// Kind of the change: `new`, `changed`, `gone` or `back`.
+    kind: Option<ChangeKind>,
+    /// Id of the item.
+    item: Option<String>,
+}
+
+impl ChangeSelection {
+    fn query(&self, cursor: Option<String>, limit: Option<u32>) -> ChangeQuery {
+        ChangeQuery { site: self.site.clone(), kind: self.kind, item: self.item.clone(), cursor, limit }
+    }
+}
+
+impl List for ChangeSelection {
+    const NAME: &str = "changes";
+
+    async fn check(&self, database: &Store) -> Result<(), DatabaseError> {
+        database.latest_changes(&self.query(None, Some(1))).await.map(drop)
+    }
+
+    fn export(self, database: &Store, format: ExportFormat, output: &mut Output) -> io::Result<()> {
+        let headings = "id at kind site item_id title url old_price old_price_currency price price_currency \
+                        price_change_percent old_stock stock old_title old_url fields reading";
+        let page = async |cursor| database.latest_changes(&self.query(cursor, PAGE_LEN)).await;
+        let rows = all_pages(output.client(), page);
+        format.write(output, &words(headings), rows, |Change { id, kind, item_id, site, at_ms, values, .. }| {
+            let mut cells = vec![number(id), Cell::Time(at_ms)];
+            cells.extend([kind.name(), &site, &item_id, &values.title, &values.url].map(Cell::text));
+            cells.extend([&values.old_price, &values.price].into_iter().flat_map(|price| Cell::money(price.as_ref())));
+            cells.push(percent(values.price_change()));
+            cells.extend([values.old_stock, values.stock].map(|stock| text(stock.map(Stock::name))));
+            let fields = serde_json::to_string(&values.fields).ok().filter(|_| !values.fields.is_empty());
+            cells.extend([values.old_title, values.old_url, fields].map(text));
+            cells.push(text(values.correction.then_some("correction").or(values.reading_changed.then_some("changed"))));
+            cells
+        })
+    }
+}
+
+/// All sites.
+#[derive(Deserialize, schemars::JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(super) struct SiteSelection {}
+
+impl List for SiteSelection {
+    const NAME: &str = "sites";
+
+    fn export(self, database: &Store, format: ExportFormat, output: &mut Output) -> io::Result<()> {
+        let headings = words("name running_since finished_at next_at items new changed gone failed_pages problems");
+        let rows = rows_of(iter::once(output.client().wait_for(database.site_states())));
+        format.write(output, &headings, rows, |SiteState { name, running_since_ms, last_run }| {
+            let mut cells = vec![Cell::Text(name), time(running_since_ms)];
+            if let Some(run) = last_run {
+                cells.extend([Some(run.finished_at_ms), run.next_at_ms].map(time));
+                cells
+                    .extend([run.items_seen, run.items_new, run.items_changed, run.items_gone, run.errors].map(number));
+                let findings: Vec<_> = run.findings.into_iter().map(|finding| finding.text).collect();
+                cells.push(Cell::Text(findings.join("\n")));
+            }
+            cells.resize(headings.len(), Cell::Empty);
+            cells
+        })
+    }
+}
+
+/// A selection of files.
+#[derive(Default, Deserialize, schemars::JsonSchema)]
+#[serde(default, deny_unknown_fields)]
+pub(super) struct FileSelection {
+    /// Only the scraper's reports, or only other files. The default is all files.
+    reports: Option<bool>,
+}
+
+impl List for FileSelection {
+    const NAME: &str = "files";
+
+    fn export(self, database: &Store, format: ExportFormat, output: &mut Output) -> io::Result<()> {
+        let rows = all_pages(output.client(), async |cursor| {
+            let Page { rows, next } = database.files(self.reports, cursor.as_deref(), PAGE_LEN).await?;
+            Ok(Page { rows: rows.into_iter().map(|(file, _)| file).collect(), next })
+        });
+        format.write(output, &words("path size content_type modified_at stored_at sha256"), rows, |file: StoredFile| {
+            let [modified_at, stored_at] = [file.modified_at_ms, file.stored_at_ms].map(Cell::Time);
+            let [path, content_type, sha256] = [file.path, file.content_type, file.sha256].map(Cell::Text);
+            vec![path, number(file.size), content_type, modified_at, stored_at, sha256]
+        })
+    }
+}
+
+impl List for ComparisonSelection {
+    const NAME: &str = "comparison";
+
+    async fn check(&self, database: &Store) -> Result<(), DatabaseError> {
+        database.compare(self.clone(), None, Some(1)).await.map(drop)
+    }
+
+    fn export(self, database: &Store, format: ExportFormat, output: &mut Output) -> io::Result<()> {
+        let client = output.client();
+        let selection = client.wait_for(database.checked_comparison(self))?;
+        let positions = client.wait_for(database.compared_positions(&selection));
+        let (positions, failure) = positions.map_or_else(|error| (Vec::new(), Some(Err(error))), |all| (all, None));
+        let batches =
+            positions.chunks(200).map(|some| client.wait_for(database.compared_products(&selection, some.into())));
+        let own = words("title gtin cheapest difference difference_currency difference_percent");
+        let of_source = |source| ["price", "currency", "stock"].map(|column| format!("{source} {column}"));
+        let headings: Vec<_> =
+            own.into_iter().map(str::to_owned).chain(selection.sources.iter().flat_map(of_source)).collect();
+        format.write(output, &headings, rows_of(failure.into_iter().chain(batches)), |product: ComparedProduct| {
+            let ComparedProduct { title, gtin, offers, difference, difference_percent } = product;
+            let cheapest: Vec<_> = offers.iter().filter(|offer| offer.cheapest).map(|offer| &*offer.source).collect();
+            let mut cells = vec![Cell::Text(title), text(gtin), Cell::Text(cheapest.join(", "))];
+            cells.extend(Cell::money(difference.as_ref()));
+            cells.push(difference_percent.map_or(Cell::Empty, number));
+            for source in &selection.sources {
+                let offer = offers.iter().find(|offer| offer.source == *source);
+                cells.extend(Cell::money(offer.and_then(|offer| offer.price.as_ref())));
+                cells.push(text(offer.and_then(|offer| offer.stock).map(Stock::name)));
+            }
+            cells
+        })
+    }
+}
+
+/// Returns the rows of the first page and of all following ones.
+fn all_pages<T>(
+    client: Client,
+    page: impl AsyncFn(Option<String>) -> Result<Page<T>, DatabaseError>,
+) -> impl Iterator<Item = io::Result<T>> {
+    let mut cursor = Some(None);
+    rows_of(iter::from_fn(move || {
+        let read = client.wait_for(page(cursor.take()?));
+        Some(read.map(|Page { rows, next }| {
+            cursor = next.map(Some);
+            rows
+        }))
+    }))
+}
+
+fn rows_of<T>(batches: impl Iterator<Item = io::Result<Vec<T>>>) -> impl Iterator<Item = io::Result<T>> {
+    batches.flat_map(|batch| match batch {
+        Ok(rows) => rows.into_iter().map(Ok).collect(),
+        Err(error) => vec![Err(error)],
+    })
+}
+
+fn words(text: &str) -> Vec<&str> {
+    text.split(' ').collect()
+}
+
+fn text(text: Option<impl Into<String>>) -> Cell {
+    text.map_or(Cell::Empty, Cell::text)
+}
+
+fn number(number: impl ToString) -> Cell {
+    Cell::Number(number.to_string())
+}
+
+fn time(at_ms: Option<i64>) -> Cell {
+    at_ms.map_or(Cell::Empty, Cell::Time)
+}
+
+fn percent(hundredths: Option<i64>) -> Cell {
+    hundredths.map_or(Cell::Empty, |hundredths| number(hundredths as f64 / 100.0))
+}

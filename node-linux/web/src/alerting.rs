@@ -1,0 +1,28 @@
+//! The links in the leader's notices, and the signal that wakes its outbox.
+
+use symphony_config::Config;
+use symphony_notify::Notices;
+use symphony_pipeline::preferences::General;
+use tokio::sync::{Notify, watch};
+
+/// The wording by which a leader reports changes.
+pub(crate) struct Alerting {
+    /// `web.public_url`, and the base URL of the pages if nobody has set one.
+    public_url: Option<String>,
+    usual_url: String,
+    general: watch::Receiver<General>,
+    /// Tells the outbox that a run has ended.
+    pub(crate) run_ended: Notify,
+}
+
+impl Alerting {
+    /// Reads the settings. Links lead to `usual_url` unless they name another.
+    pub(crate) fn new(config: &Config, usual_url: String, general: watch::Receiver<General>) -> Self {
+        Self { public_url: config.web.public_url.clone(), usual_url, general, run_ended: Notify::new() }
+    }
+
+    pub(crate) fn notices(&self) -> Notices {
+        let general = self.general.borrow();
+        Notices::new(self.public_url.as_ref().or(general.public_url.as_ref()).unwrap_or(&self.usual_url))
+    }
+}

@@ -1,0 +1,131 @@
+//! `/v1/channels`: the notification services that belong to the usual recipients.
+
+use axum::{
+    Json, Router,
+    extract::{Path, State},
+    http::StatusCode,
+    routing::{get, put},
+};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value};
+use symphony_model::alert::{Destination, UsualChannel, destination};
+use symphony_pipeline::problem::read_failed;
+use symphony_protocols::http::Problem;
+use symphony_service::{format::request::JsonBody, openapi::Operation};
+
+use super::{authority, failure, settings};
+use crate::WebState;
+
+/// Most channels.
+const CHANNELS_MAX: usize = 20;
+
+/// A channel, without its URL.
+#[derive(Serialize, Deserialize, JsonSchema)]
+pub(crate) struct ChannelView {
+    /// Its name.
+    pub(crate) name: String,
+    /// The name of its service.
+    pub(crate) service: String,
+    #[serde(flatten)]
+    pub(crate) uses: ChannelUses,
+}
+
+/// What a channel gets.
+#[derive(Clone, Copy, Serialize, Deserialize, JsonSchema)]
+#[serde(default)]
+pub(crate) struct ChannelUses {
+    /// The alerts of rules and watches without recipients of their own.
+    pub(crate) alerts: bool,
+    /// Sites, products and lists that cannot be read.
+    pub(crate) problems: bool,
+    /// Whether those are no longer mailed.
+    pub(crate) instead_of_mail: bool,
+}
+
+/// A channel to add or to change.
+#[derive(Deserialize, JsonSchema)]
+struct ChannelRequest {
+    /// In the spelling of Apprise, such as `ntfy://TOPIC`. Without it, the channel keeps its own.
+    #[schemars(length(min = 1, max = 512))]
+    url: Option<String>,
+    #[serde(flatten)]
+    uses: ChannelUses,
+}
+
+impl Default for ChannelUses {
+    fn default() -> Self {
+        Self { alerts: true, problems: true, instead_of_mail: false }
+    }
+}
+
+pub(crate) fn routes() -> Router<WebState> {
+    let one = Router::new().route("/v1/channels/{name}", put(set).delete(remove));
+    one.route("/v1/channels", get(list))
+}
+
+/// Describes the routes for OpenAPI.
+pub(crate) fn describe() -> Vec<Operation> {
+    let change = |method, summary| {
+        let operation = Operation::new(method, "/v1/channels/{name}", summary).needs_token().answers(204, "Success.");
+        operation.segment::<String>("name", "Name of the channel.").bounded("name", 1..=settings::NAME_LEN_MAX)
+    };
+    vec![
+        Operation::change::<Vec<ChannelView>>("get", "/v1/channels", "List the channels of the usual recipients"),
+        change("put", "Add or change a channel").takes::<ChannelRequest>(),
+        change("delete", "Remove a channel"),
+    ]
+}
+
+async fn list(State(web): State<WebState>) -> Result<Json<Vec<ChannelView>>, Problem> {
+    let view = |UsualChannel { name, url, alerts, problems, instead_of_mail }| ChannelView {
+        name,
+        service: destination::service_of(&url).map_or("unknown", |service| service.name()).to_owned(),
+        uses: ChannelUses { alerts, problems, instead_of_mail },
+    };
+    let channels = web.database.usual_channels().await.map_err(|error| read_failed(&error))?;
+    Ok(Json(channels.into_iter().map(view).collect()))
+}
+
+async fn set(
+    State(web): State<WebState>,
+    Path(name): Path<String>,
+    JsonBody(keys): JsonBody<Map<String, Value>>,
+) -> Result<StatusCode, Problem> {
+    // The error of serde would quote the value.
+    let unreadable = |_| Problem::unprocessable("expected a text as `url`, and true or false for the other keys");
+    let ChannelRequest { url, uses } = ChannelRequest::deserialize(keys).map_err(unreadable)?;
+    let token = authority::leading(&web.leadership.current())?;
+    settings::check_name(&name)?;
+    if let Some(Err(reason)) = url.as_deref().map(Destination::of_url) {
+        return Err(Problem::unprocessable(format!("url: {reason}")));
+    }
+    let edit = |channels: &mut Vec<UsualChannel>| {
+        let own = channels.iter().find(|channel| channel.name == name);
+        let url = url.or(own.map(|own| own.url.clone())).ok_or("url: give the URL of the channel".to_owned())?;
+        if own.is_none() && channels.len() >= CHANNELS_MAX {
+            return Err(format!("there are {CHANNELS_MAX} channels already; remove one"));
+        }
+        let ChannelUses { alerts, problems, instead_of_mail } = uses;
+        channels.retain(|channel| channel.name != name);
+        channels.push(UsualChannel { name, url: url.trim().to_owned(), alerts, problems, instead_of_mail });
+        channels.sort_by(|one, other| one.name.cmp(&other.name));
+        Ok(StatusCode::NO_CONTENT)
+    };
+    let edited = web.database.edit_usual_channels(&token, edit).await;
+    edited.map_err(|error| failure::of_write(&web, &token, &error))?.map_err(Problem::unprocessable)
+}
+
+async fn remove(State(web): State<WebState>, Path(name): Path<String>) -> Result<StatusCode, Problem> {
+    let token = authority::leading(&web.leadership.current())?;
+    let edit = |channels: &mut Vec<UsualChannel>| channels.extract_if(.., |channel| channel.name == name).count();
+    match web
+        .database
+        .edit_usual_channels(&token, edit)
+        .await
+        .map_err(|error| failure::of_write(&web, &token, &error))?
+    {
+        0 => Err(Problem::not_found(format!("there is no channel {name:?}"))),
+        _ => Ok(StatusCode::NO_CONTENT),
+    }
+}

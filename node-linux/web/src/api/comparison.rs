@@ -1,0 +1,117 @@
+//! `/v1/comparison` and `/v1/matches`: who has each product cheapest, and which items are one product.
+//!
+//! Managers pass these on to the leader, so that only one process holds the offers in memory.
+
+use axum::{
+    Json, Router,
+    extract::{Path, Query, State},
+    http::{HeaderMap, StatusCode},
+    routing::{get, put},
+};
+use schemars::JsonSchema;
+use serde::Deserialize;
+use serde_json::{Map, Value};
+use symphony_model::listing::comparison::{Comparison, ComparisonSelection};
+use symphony_pipeline::{export, paging::link_to_next, problem::read_failed};
+use symphony_protocols::http::Problem;
+use symphony_service::{format::request::JsonBody, openapi::Operation};
+use symphony_store::MatchChoice;
+
+use super::{authority, failure};
+use crate::WebState;
+
+/// The paths that a manager passes on.
+pub(crate) const PATHS: [&str; 3] = ["/v1/comparison", "/v1/export/comparison.{format}", "/v1/matches/{item}"];
+
+/// A selection and a page of it.
+pub(crate) struct ComparisonQuery {
+    pub(crate) selection: ComparisonSelection,
+    pub(crate) cursor: Option<String>,
+    pub(crate) limit: Option<u32>,
+}
+
+/// What an item matches.
+#[derive(Deserialize, JsonSchema)]
+struct MatchRequest {
+    /// Id of an item that is the same product. Null parts the item from all that it matches.
+    #[schemars(required, extend("type" = ["string", "null"]))]
+    #[serde(deserialize_with = "Option::deserialize")]
+    with: Option<String>,
+}
+
+impl ComparisonQuery {
+    /// Reads the parameters of a query. The error is the reason in words.
+    pub(crate) fn new(parameters: &[(String, String)]) -> Result<Self, String> {
+        let one = |name: &str| parameters.iter().find(|(own, _)| own == name).map(|(_, value)| value);
+        let others = parameters.iter().filter(|(name, _)| name != "cursor" && name != "limit");
+        let selection = ComparisonSelection::of_parameters(others.map(|(name, value)| (&**name, &**value)))?;
+        let limit = one("limit").map(|limit| limit.parse()).transpose().map_err(|_| "limit must be a number")?;
+        Ok(Self { selection, cursor: one("cursor").filter(|cursor| !cursor.is_empty()).cloned(), limit })
+    }
+}
+
+/// Returns the routes. Those that change something need the token.
+pub(crate) fn routes(web: &WebState) -> Router<WebState> {
+    Router::new()
+        .route("/v1/comparison", get(compare))
+        .route("/v1/matches/{item}", put(set_match).delete(remove_match))
+        .merge(export::route::<ComparisonSelection>("/v1").with_state(web.database.clone()))
+}
+
+/// Describes the routes for OpenAPI.
+pub(crate) fn describe() -> Vec<Operation> {
+    let change = |method, summary| {
+        let operation = Operation::new(method, "/v1/matches/{item}", summary).needs_token().answers(204, "Success.");
+        operation.segment::<String>("item", "Id of the item.").fails(421, "This node does not lead.")
+    };
+    vec![
+        Operation::get::<Comparison>("/v1/comparison", "Compare the prices of sources for each product")
+            .query::<ComparisonSelection>()
+            .parameter::<String>("query", "cursor", "`next` of the previous page.")
+            .parameter::<u32>("query", "limit", "Rows on a page, 1 to 200. The default is 50.")
+            .bounded("limit", 1..=200),
+        export::operation::<ComparisonSelection>(),
+        change("put", "Join an item with another, or part it from its product").takes::<MatchRequest>(),
+        change("delete", "Let an item's numbers decide again what it matches"),
+    ]
+}
+
+async fn compare(
+    State(web): State<WebState>,
+    Query(parameters): Query<Vec<(String, String)>>,
+) -> Result<(HeaderMap, Json<Comparison>), Problem> {
+    let ComparisonQuery { selection, cursor, limit } =
+        ComparisonQuery::new(&parameters).map_err(Problem::bad_request)?;
+    let page = Box::pin(web.database.compare(selection, cursor.as_deref(), limit)).await;
+    let page = page.map_err(|error| read_failed(&error))?;
+    let headers = link_to_next("/v1/comparison", page.next.as_deref(), |link| {
+        link.extend_pairs(parameters.iter().filter(|(name, _)| name != "cursor"));
+    });
+    Ok((headers, Json(page)))
+}
+
+async fn set_match(
+    State(web): State<WebState>,
+    Path(item): Path<String>,
+    JsonBody(keys): JsonBody<Map<String, Value>>,
+) -> Result<StatusCode, Problem> {
+    let MatchRequest { with } =
+        MatchRequest::deserialize(keys).map_err(|error| Problem::unprocessable(error.to_string()))?;
+    if with.as_ref() == Some(&item) {
+        return Err(Problem::unprocessable("with: this is the item itself; name another"));
+    }
+    choose(&web, &item, with.as_deref().map_or(MatchChoice::Apart, MatchChoice::With)).await
+}
+
+async fn remove_match(State(web): State<WebState>, Path(item): Path<String>) -> Result<StatusCode, Problem> {
+    choose(&web, &item, MatchChoice::ByNumbers).await
+}
+
+async fn choose(web: &WebState, item: &str, choice: MatchChoice<'_>) -> Result<StatusCode, Problem> {
+    let token = authority::leading(&web.leadership.current())?;
+    match Box::pin(web.database.choose_match(&token, item, choice)).await {
+        Ok(true) => Ok(StatusCode::NO_CONTENT),
+        Ok(false) => Err(Problem::not_found("there is no item of this id")),
+        Err(error) => Err(failure::of_write(web, &token, &error)),
+    }
+}

@@ -1,0 +1,29 @@
+//! HTTP responses for errors of the database.
+
+use axum::http::StatusCode;
+use symphony_model::{api::LeaderInfo, records::Token};
+use symphony_pipeline::problem::unavailable;
+use symphony_protocols::http::Problem;
+use symphony_store::DatabaseError;
+
+use super::authority;
+use crate::WebState;
+
+/// Returns the response to a failed write. If another leader holds the fence, the promotion of this node ends.
+pub(crate) fn of_write(web: &WebState, token: &Token, error: &DatabaseError) -> Problem {
+    match error {
+        DatabaseError::Fenced(at) => {
+            web.leadership.fenced(token);
+            let later = at.as_ref().map(|leader| LeaderInfo {
+                term: leader.token.term,
+                node: leader.token.holder,
+                url: Some(leader.url.clone()),
+            });
+            let term = later.as_ref().map_or(token.term, |leader| leader.term);
+            authority::count_misdirected(token.holder);
+            Problem::not_leader(term, later.as_ref()).with_detail("the database knows a later leader")
+        }
+        DatabaseError::Invalid(detail) => Problem::content(StatusCode::UNPROCESSABLE_ENTITY, detail),
+        error => unavailable(error),
+    }
+}

@@ -1,0 +1,229 @@
+//! `/v1/files`: stored files, for programs.
+
+mod download;
+mod upload;
+
+use axum::{
+    Json,
+    body::Body,
+    extract::{Multipart, Path, Query, State},
+    http::{HeaderMap, HeaderValue, StatusCode, header},
+    response::{IntoResponse, Response},
+};
+use serde::Deserialize;
+use symphony_model::{
+    api::{FORMAT_HEADER, FileResponse},
+    feed::link::feed_of_path,
+    records::{Outcome, Page, StoredFile},
+    run::is_report,
+};
+use symphony_pipeline::{paging::link_to_next, problem::read_failed, wording};
+use symphony_protocols::{direction::is_mark, http::Problem};
+use symphony_service::openapi::Operation;
+use symphony_store::DatabaseError;
+use tokio::sync::Semaphore;
+
+use super::{authority::Authorized, failure, items};
+use crate::WebState;
+
+/// Largest content, in bytes.
+pub(crate) const CONTENT_SIZE_MAX: usize = 64 * 1024 * 1024;
+/// Largest body of `POST /v1/files`, in bytes: the content and the rest of the form.
+pub(crate) const BODY_SIZE_MAX: usize = CONTENT_SIZE_MAX + 64 * 1024;
+/// Files held in memory at once while they are received: a container of the compose cluster has 192 MiB.
+pub(crate) static UPLOADS: Semaphore = Semaphore::const_new(1);
+
+/// `POST /v1/files`: stores a file under the term of the request; 201 if it is new, 200 if not.
+pub(crate) async fn store(
+    State(web): State<WebState>,
+    headers: HeaderMap,
+    Authorized(token, form): Authorized<Multipart>,
+) -> Result<Response, Problem> {
+    let _permit = UPLOADS.acquire().await;
+    let file = upload::read(form, headers.contains_key(FORMAT_HEADER)).await?;
+    // The mails about a price list tell what it has changed.
+    let defined = web.definitions.current().await.map_err(|error| failure::of_write(&web, &token, &error))?;
+    let is_news = if is_report(&file.path) {
+        web.config.mail.reports
+    } else {
+        defined.feeds.of(&file.path).is_none() && feed_of_path(&file.path).is_none()
+    };
+    let mail = is_news.then(|| wording::new_file(&file));
+    let outcome = web.database.store_file(&token, &file, mail).await;
+    if let Err(error @ DatabaseError::Invalid(_)) = &outcome {
+        return Err(upload::wrong_hash(file).await.unwrap_or_else(|| failure::of_write(&web, &token, error)));
+    }
+    let outcome = outcome.map_err(|error| failure::of_write(&web, &token, &error))?;
+    metrics::counter!("symphony_files_received_total", "outcome" => items::label(outcome)).increment(1);
+    let location = format!("/v1/files/{}", file.sha256);
+    let answer = Json(FileResponse { term: token.term, sha256: file.sha256, outcome });
+    match outcome {
+        Outcome::Stored => Ok((StatusCode::CREATED, [(header::LOCATION, location)], answer).into_response()),
+        Outcome::Duplicate => Ok(answer.into_response()),
+        Outcome::Conflict => {
+            Err(Problem::content(StatusCode::UNPROCESSABLE_ENTITY, "this key was used before for another file"))
+        }
+    }
+}
+
+/// Which page of files.
+#[derive(Debug, Default, Deserialize, schemars::JsonSchema)]
+#[serde(default, deny_unknown_fields)]
+pub(crate) struct FileQuery {
+    /// `next` of the previous page.
+    cursor: Option<String>,
+    /// Rows on a page, 1 to 200. The default is 50.
+    #[schemars(range(min = 1, max = 200))]
+    limit: Option<u32>,
+}
+
+/// `GET /v1/files`: a page of files, with a link to the next page.
+pub(crate) async fn list(
+    State(web): State<WebState>,
+    Query(query): Query<FileQuery>,
+) -> Result<(HeaderMap, Json<Page<StoredFile>>), Problem> {
+    let page = web.database.files(None, query.cursor.as_deref(), query.limit).await;
+    let Page { rows, next } = page.map_err(|error| read_failed(&error))?;
+    let page = Page { rows: rows.into_iter().map(|(file, _)| file).collect(), next };
+    let headers = link_to_next("/v1/files", page.next.as_deref(), |link| {
+        if let Some(limit) = query.limit {
+            link.append_pair("limit", &limit.to_string());
+        }
+    });
+    Ok((headers, Json(page)))
+}
+
+/// `GET /v1/files/{sha256}`: a file without its content.
+pub(crate) async fn one(State(web): State<WebState>, Path(sha256): Path<String>) -> Result<Json<StoredFile>, Problem> {
+    find(&web, &sha256).await.map(Json)
+}
+
+/// Under which name a content is downloaded.
+#[derive(Debug, Default, Deserialize, schemars::JsonSchema)]
+#[serde(default)]
+pub(crate) struct ContentQuery {
+    /// A path of this content in the list of files. It names the download. The default is the first path.
+    path: Option<String>,
+}
+
+/// `GET /v1/files/{sha256}/content`: the content of a file.
+pub(crate) async fn content(
+    State(web): State<WebState>,
+    Path(sha256): Path<String>,
+    Query(query): Query<ContentQuery>,
+    headers: HeaderMap,
+) -> Result<Response, Problem> {
+    let mut file = find(&web, &sha256).await?;
+    if let Some(path) = query.path
+        && web.database.file_has_path(&sha256, &path).await.map_err(|error| read_failed(&error))?
+    {
+        file.path = path;
+    }
+    let tag = format!("\"{}\"", file.sha256);
+    let mut answer = HeaderMap::new();
+    // The URL contains the hash, so the content never changes.
+    answer.insert(header::CACHE_CONTROL, HeaderValue::from_static("private, max-age=31536000, immutable"));
+    if let Ok(tag) = HeaderValue::from_str(&tag) {
+        answer.insert(header::ETAG, tag);
+    }
+    if is_known(&headers, &tag) {
+        return Ok((StatusCode::NOT_MODIFIED, answer).into_response());
+    }
+    let media_type = HeaderValue::from_str(&file.content_type)
+        .unwrap_or_else(|_| HeaderValue::from_static("application/octet-stream"));
+    answer.insert(header::CONTENT_TYPE, media_type);
+    answer.insert(header::X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"));
+    answer.insert(header::CONTENT_SECURITY_POLICY, HeaderValue::from_static("sandbox; default-src 'none'"));
+    if let Ok(disposition) = HeaderValue::from_str(&disposition(&file.path)) {
+        answer.insert(header::CONTENT_DISPOSITION, disposition);
+    }
+    answer.insert(header::CONTENT_LENGTH, file.size.into());
+    Ok((answer, Body::from_stream(download::parts(web.database, file))).into_response())
+}
+
+async fn find(web: &WebState, sha256: &str) -> Result<StoredFile, Problem> {
+    let file = web.database.file(sha256).await.map_err(|error| read_failed(&error))?;
+    file.ok_or_else(|| {
+        let kept = web.config.retention.of_files().map(|kept| format!(". {kept}")).unwrap_or_default();
+        Problem::not_found(format!("there is no file of this SHA-256{kept}"))
+    })
+}
+
+fn is_known(headers: &HeaderMap, tag: &str) -> bool {
+    let known = headers.get(header::IF_NONE_MATCH).and_then(|known| known.to_str().ok()).unwrap_or_default();
+    known.split(',').map(|known| known.trim().trim_start_matches("W/")).any(|known| known == tag || known == "*")
+}
+
+/// `Content-Disposition` of a download (RFC 6266): the last part of `path`, in plain ASCII and, for clients that read
+/// it, in full.
+fn disposition(path: &str) -> String {
+    let name = path
+        .rsplit('/')
+        .find(|name| !name.is_empty())
+        .unwrap_or("file")
+        .replace(|char| char == '\\' || is_mark(char), "_");
+    let is_plain = |c: char| c.is_ascii_alphanumeric() || matches!(c, '.' | '-' | '_' | ' ');
+    let plain: String = name.chars().map(|c| if is_plain(c) { c } else { '_' }).collect();
+    let mut full = String::new();
+    for byte in name.bytes() {
+        if byte.is_ascii_alphanumeric() || matches!(byte, b'.' | b'-' | b'_') {
+            full.push(char::from(byte));
+        } else {
+            full.push_str(&format!("%{byte:02X}"));
+        }
+    }
+    format!("attachment; filename=\"{plain}\"; filename*=UTF-8''{full}")
+}
+
+/// Describes the routes for OpenAPI.
+pub(crate) fn describe() -> Vec<Operation> {
+    let of_file = |operation: Operation| operation.segment::<String>("sha256", "SHA-256 of the content.");
+    let form = serde_json::json!({
+        "type": "object",
+        "description": "Other parts are ignored if the request has the header `symphony-format`, and refused if not.",
+        "required": ["path", "modified_at_ms", "sha256", "file"],
+        "properties": {
+            "path": { "type": "string", "description": "Path on the FTP server." },
+            "modified_at_ms": { "type": "integer", "description": "Modification time on the FTP server." },
+            "sha256": { "type": "string", "description": "SHA-256 of the content in lower-case hexadecimal." },
+            "file": { "type": "string", "format": "binary", "description": "The content, up to 64 MiB." },
+        },
+    });
+    vec![
+        Operation::get::<Page<StoredFile>>("/v1/files", "List files, the latest first").query::<FileQuery>(),
+        of_file(Operation::get::<StoredFile>("/v1/files/{sha256}", "Get a file without its content")),
+        of_file(Operation::new("get", "/v1/files/{sha256}/content", "Download a file"))
+            .query::<ContentQuery>()
+            .returns_media("*/*")
+            .answers(304, "`If-None-Match` names this content."),
+        super::authority::describe(Operation::change::<FileResponse>("post", "/v1/files", "Store a file"))
+            .takes_media("multipart/form-data", form)
+            .answers(200, "The file was stored before.")
+            .returns::<FileResponse>(201, "The file is new."),
+    ]
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_file_name_cannot_break_out_of_its_header() {
+        assert_eq!(
+            disposition("/out/a\"; b\r\nX: 1.csv"),
+            "attachment; filename=\"a__ b__X_ 1.csv\"; filename*=UTF-8''a%22%3B%20b%0D%0AX%3A%201.csv"
+        );
+        assert_eq!(disposition("/"), "attachment; filename=\"file\"; filename*=UTF-8''file");
+        assert!(disposition("/a\u{202e}vsc.exe").ends_with("filename*=UTF-8''a_vsc.exe"));
+        assert!(disposition("/été.csv").ends_with("filename*=UTF-8''%C3%A9t%C3%A9.csv"));
+    }
+
+    #[test]
+    fn a_client_that_has_the_content_is_not_sent_it_again() {
+        let known = |value: &'static str| {
+            is_known(&HeaderMap::from_iter([(header::IF_NONE_MATCH, HeaderValue::from_static(value))]), "\"aa\"")
+        };
+        assert!(known("\"bb\", W/\"aa\"") && known("*") && !known("\"bb\""));
+        assert!(!is_known(&HeaderMap::new(), "\"aa\""));
+    }
+}

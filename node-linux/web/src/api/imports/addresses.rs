@@ -1,0 +1,214 @@
+//! Reads addresses as people type them, and as text files and spreadsheets have them.
+
+use csv::StringRecord;
+use encoding_rs::{Encoding, UTF_8, WINDOWS_1252};
+use serde_json::{Map, Value, json};
+use symphony_config::page_url;
+use url::Url;
+
+use super::{IMPORTED_MAX, Omission, WantedSite};
+
+/// Largest list, in bytes.
+const LIST_SIZE_MAX: usize = 8 << 20;
+
+/// Most rows of a list.
+const ROWS_MAX: usize = 4 * IMPORTED_MAX;
+
+/// Longest text of a line in a report, in characters.
+const QUOTED_LEN_MAX: usize = 100;
+
+/// The headings of the columns that are read.
+const ADDRESS_HEADINGS: [&str; 6] = ["url", "urls", "address", "addresses", "link", "links"];
+const TAG_HEADINGS: [&str; 2] = ["tag", "tags"];
+
+/// The sites of a file, and what it has besides.
+pub(super) type Found = (Vec<WantedSite>, Vec<Omission>);
+
+/// Reads an address. One that begins with a domain gets `https://`.
+pub(crate) fn parse(text: &str) -> Result<Url, String> {
+    let text = text.trim_matches(|char: char| char.is_whitespace() || "\"'<>\u{200b}\u{feff}".contains(char));
+    let host = text.split(['/', '?', '#']).next().unwrap_or_default();
+    let is_ending = |ending: &str| ending.len() > 1 && ending.chars().all(char::is_alphabetic);
+    let is_domain = !host.contains('@') && host.rsplit_once('.').is_some_and(|(_, ending)| is_ending(ending));
+    let url = page_url(&if is_domain { format!("https://{text}") } else { text.to_owned() });
+    let url = url.ok().filter(|_| !text.contains(char::is_whitespace));
+    url.ok_or_else(|| format!("“{}” is no address such as https://shop.example/oak-table", quoted(text)))
+}
+
+/// Returns an address that can be shown.
+pub(super) fn without_account(address: &str) -> String {
+    let Ok(mut url) = Url::parse(address) else { return quoted(address) };
+    // Only addresses without a host refuse, and they have no account.
+    let _ = (url.set_username(""), url.set_password(None));
+    url.into()
+}
+
+/// Returns the rule for any fall of the price, and for the return to stock.
+pub(super) fn usual_rule() -> Map<String, Value> {
+    Map::from_iter([("price_fell".into(), json!(0)), ("back_in_stock".into(), json!(true))])
+}
+
+/// Reads a table with a column of addresses, or else an address on each line. Words after an address are its tags.
+pub(super) fn read(content: &[u8], has_alerts: bool) -> Result<Found, String> {
+    if content.len() > LIST_SIZE_MAX {
+        return Err(format!("a list of addresses has at most {} MiB", LIST_SIZE_MAX >> 20));
+    }
+    let text = decode(content);
+    if text.lines().filter(|line| !line.trim().is_empty()).count() > ROWS_MAX {
+        return Err(format!(
+            "the file has more than {ROWS_MAX} lines; import up to {IMPORTED_MAX} addresses at a time"
+        ));
+    }
+    let (mut sites, mut left_out) = (Vec::new(), Vec::new());
+    let rows = table(&text, &mut left_out).unwrap_or_else(|| lines(&text));
+    for Row { line, address, tags } in rows {
+        match parse(&address) {
+            Ok(address) => {
+                let mut wanted = WantedSite { rule: has_alerts.then(usual_rule), ..WantedSite::of_product(&address) };
+                let tags = tags.split([',', ';']).map(str::trim).filter(|tag| !tag.is_empty());
+                wanted.site.insert("tags".into(), tags.collect());
+                sites.push(wanted);
+            }
+            Err(reason) => left_out.push(Omission::new(format!("line {line}"), reason)),
+        }
+    }
+    if sites.is_empty() {
+        return Err(
+            "the file has no address; give a text file with one on each line, or CSV with a column `url`".into()
+        );
+    }
+    Ok((sites, left_out))
+}
+
+struct Row {
+    line: u64,
+    address: String,
+    tags: String,
+}
+
+fn decode(content: &[u8]) -> String {
+    let unmarked = if str::from_utf8(content).is_ok() { UTF_8 } else { WINDOWS_1252 };
+    let encoding = Encoding::for_bom(content).map_or(unmarked, |(encoding, _)| encoding);
+    encoding.decode(content).0.replace("\r\n", "\n").replace('\r', "\n")
+}
+
+fn lines(text: &str) -> Vec<Row> {
+    let filled = (1..).zip(text.lines().map(str::trim)).filter(|(_, text)| !text.is_empty() && !text.starts_with('#'));
+    let row = |(line, text): (u64, &str)| {
+        let split = text.split_once(char::is_whitespace).filter(|(first, _)| parse(first).is_ok());
+        let (address, tags) = split.unwrap_or((text, ""));
+        Row { line, address: address.to_owned(), tags: tags.to_owned() }
+    };
+    let is_heading = |text: &str| ADDRESS_HEADINGS.iter().any(|it| it.eq_ignore_ascii_case(text.trim_matches('"')));
+    filled.skip_while(|(_, text)| is_heading(text)).map(row).collect()
+}
+
+/// Returns none unless the text is a table: it has a heading for its addresses, or they stand in cells of their own.
+fn table(text: &str, left_out: &mut Vec<Omission>) -> Option<Vec<Row>> {
+    let Table { headings, rows, address } = [b'\t', b';', b','].into_iter().find_map(|it| Table::of(text, it))?;
+    let width = headings.as_ref().or(rows.first())?.len();
+    let tags = headings.as_ref().and_then(|headings| column(headings, &TAG_HEADINGS));
+    for place in (0..width).filter(|place| *place != address && Some(*place) != tags) {
+        let heading = headings.as_ref().and_then(|it| it.get(place)).filter(|heading| !heading.is_empty());
+        let name = heading.map_or((place + 1).to_string(), quoted);
+        left_out.push(Omission::new(format!("column {name}"), "only the columns `url` and `tags` are read"));
+    }
+    let row = |record: StringRecord| {
+        let line = record.position().map_or(0, csv::Position::line);
+        let cell = |place: Option<usize>| place.and_then(|place| record.get(place)).unwrap_or_default().to_owned();
+        if record.len() > width {
+            let reason = "it has more cells than the first row; put its address in quotes";
+            left_out.push(Omission::new(format!("line {line}"), reason));
+        }
+        (record.len() <= width).then(|| Row { line, address: cell(Some(address)), tags: cell(tags) })
+    };
+    Some(rows.into_iter().filter_map(row).collect())
+}
+
+struct Table {
+    headings: Option<StringRecord>,
+    rows: Vec<StringRecord>,
+    /// The column of the addresses.
+    address: usize,
+}
+
+impl Table {
+    /// Returns none if the text has no columns with this delimiter.
+    fn of(text: &str, delimiter: u8) -> Option<Self> {
+        let mut reader = csv::ReaderBuilder::new();
+        let reader = reader.delimiter(delimiter).has_headers(false).flexible(true).trim(csv::Trim::All);
+        let records = reader.from_reader(text.as_bytes()).into_records().map_while(Result::ok);
+        let mut rows: Vec<_> = records.filter(|row| row.iter().any(|cell| !cell.is_empty())).collect();
+        let with_scheme = |row: &StringRecord| row.iter().position(|cell| cell.contains("://") && parse(cell).is_ok());
+        let has_heading = |row: &StringRecord| column(row, &ADDRESS_HEADINGS).is_some();
+        let first = rows.iter().position(|row| has_heading(row) || with_scheme(row).is_some())?;
+        let first = if rows.get(first).is_some_and(has_heading) { first + 1 } else { first };
+        let headings = rows.drain(..first).next_back().filter(|headings| headings.len() > 1);
+        let named = headings.as_ref().and_then(|headings| column(headings, &ADDRESS_HEADINGS));
+        let address = named.or_else(|| with_scheme(rows.first()?))?;
+        // An address may have commas and semicolons of its own. If it comes first, what follows may be a part of it.
+        let has_words = |row: &StringRecord| row.len() == 2 && row.get(1).is_some_and(|cell| cell.contains(' '));
+        let is_even = rows.iter().all(|row| Some(row.len()) == rows.first().map(StringRecord::len));
+        let is_table = headings.is_some() || address > 0 || (is_even && rows.len() > 1 && rows.iter().any(has_words));
+        is_table.then_some(Self { headings, rows, address })
+    }
+}
+
+fn column(headings: &StringRecord, names: &[&str]) -> Option<usize> {
+    headings.iter().position(|heading| names.iter().any(|name| name.eq_ignore_ascii_case(heading)))
+}
+
+fn quoted(text: &str) -> String {
+    text.chars().take(QUOTED_LEN_MAX).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const OAK: &str = "https://a.example/oak,table;2";
+
+    /// Returns each address with its tags, and what is left out.
+    fn found(content: impl AsRef<[u8]>) -> (Vec<String>, Vec<String>) {
+        let (sites, left_out) = read(content.as_ref(), false).unwrap();
+        let sites = sites.iter().map(|it| format!("{} {}", it.address(), it.site["tags"])).collect();
+        (sites, left_out.into_iter().map(|it| it.what).collect())
+    }
+
+    #[test]
+    fn an_address_keeps_its_commas_and_semicolons() {
+        let (both, nothing) = ([format!("{OAK} []"), "https://b.example/ []".to_owned()], Vec::new());
+        for text in [format!("{OAK}\r\n\r\n# a note\r\n  b.example  \r\n"), format!("URL\n\"{OAK}\"\nb.example")] {
+            assert_eq!(found(&text), (both.to_vec(), nothing.clone()), "{text}");
+        }
+        assert_eq!(found(format!("{OAK} wood, living room")).0, [format!(r#"{OAK} ["wood","living room"]"#)]);
+    }
+
+    #[test]
+    fn a_table_is_read_with_any_delimiter_and_encoding() {
+        let expected = (vec![format!(r#"{OAK} ["Küche"]"#)], vec!["column Name".to_owned(), "line 4".to_owned()]);
+        for d in [",", ";", "\t"] {
+            let text = format!("My list\nName{d}Link{d}Tags\nOak{d}\"{OAK}\"{d}Küche\nAsh{d}soon{d}\n{d}{d}\n");
+            let utf_16: Vec<_> = format!("\u{feff}{text}").encode_utf16().flat_map(u16::to_le_bytes).collect();
+            for content in [text.as_bytes(), &utf_16, &WINDOWS_1252.encode(&text).0] {
+                assert_eq!(found(content), expected, "{d:?}");
+            }
+        }
+    }
+
+    #[test]
+    fn a_table_needs_no_headings_where_the_end_of_an_address_is_clear() {
+        for text in [
+            "Oak;https://a.example/1\nAsh;https://a.example/2",
+            "https://a.example/1,Oak table\nhttps://a.example/2,Ash",
+        ] {
+            assert_eq!(found(text).0, ["https://a.example/1 []", "https://a.example/2 []"], "{text}");
+        }
+    }
+
+    #[test]
+    fn an_address_that_a_delimiter_has_cut_is_left_out() {
+        let (sites, left_out) = found(format!("url,tags\n{OAK},wood\nhttps://b.example/,"));
+        assert_eq!((sites.len(), left_out), (1, vec!["line 2".to_owned()]));
+    }
+}

@@ -1,0 +1,130 @@
+//! Shows what a feed or a rule would do, before it is saved.
+
+use axum::{Json, Router, extract::State, routing::post};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize, de::DeserializeOwned};
+use serde_json::Value;
+use symphony_config::{AlertSettings, definition::checked};
+use symphony_feed::Scope;
+use symphony_model::{
+    alert::Rule,
+    change::{Change, ChangeQuery},
+    feed::{FeedSettings, ListReport},
+    steering::definition::{Kind, SettingsRequest},
+};
+use symphony_notify::dry_run;
+use symphony_pipeline::problem::read_failed;
+use symphony_protocols::{http::Problem, task};
+use symphony_service::{format::request::JsonBody, openapi::Operation};
+use symphony_store::DatabaseError;
+
+use super::{files::UPLOADS, uploads};
+use crate::WebState;
+
+/// The latest changes that a rule is tried on.
+const TRIED_MAX: usize = 1000;
+
+/// Most changes in the answer.
+const SHOWN_MAX: usize = 50;
+
+/// Changes and items that are read at once.
+const PAGE_LEN: u32 = 100;
+
+/// The keys that say where lists come from, and where alerts go. A preview needs neither.
+const UNUSED_KEYS: [&str; 10] =
+    ["name", "path", "url", "every", "user", "password", "headers", "private_network", "webhook", "notify"];
+
+/// A stored file, and how to read it.
+#[derive(Serialize, Deserialize, JsonSchema)]
+pub(crate) struct ListRequest {
+    /// SHA-256 of the file.
+    pub(crate) sha256: String,
+    /// The keys of a feed.
+    pub(crate) settings: SettingsRequest,
+}
+
+/// What a rule would have reported.
+#[derive(Serialize, Deserialize, JsonSchema)]
+pub(crate) struct RuleTrial {
+    /// Number of the latest changes that were tried.
+    pub(crate) tried: usize,
+    /// Number of those that it reports.
+    pub(crate) reported: usize,
+    /// The latest of them, the latest first.
+    pub(crate) changes: Vec<Change>,
+}
+
+pub(crate) fn routes() -> Router<WebState> {
+    Router::new().route("/v1/previews/list", post(list)).route("/v1/previews/rule", post(rule))
+}
+
+/// Describes the routes for OpenAPI.
+pub(crate) fn describe() -> Vec<Operation> {
+    vec![
+        Operation::change::<ListReport>("post", "/v1/previews/list", "Read a stored file as a feed would")
+            .takes::<ListRequest>()
+            .fails(404, "The file is not stored."),
+        Operation::change::<RuleTrial>("post", "/v1/previews/rule", "Try a rule on the latest changes")
+            .takes::<SettingsRequest>(),
+    ]
+}
+
+async fn list(
+    State(web): State<WebState>,
+    JsonBody(request): JsonBody<ListRequest>,
+) -> Result<Json<ListReport>, Problem> {
+    let ListRequest { sha256, mut settings } = request;
+    settings.0.insert("upload".into(), true.into());
+    let settings: FeedSettings = read(&web, Kind::Feed, settings)?;
+    let permit = UPLOADS.acquire().await;
+    let content = uploads::stored(&web, &sha256).await?;
+    // The reading goes on if the client hangs up, so it keeps the permit.
+    let report = task::blocking(move || (symphony_feed::check(content, &settings, Scope::Whole).0, permit).0).await;
+    let report = report.map_err(|_| Problem::unprocessable("the file is damaged"))?;
+    Ok(Json(ListReport { reading: None, ..report }))
+}
+
+async fn rule(
+    State(web): State<WebState>,
+    JsonBody(keys): JsonBody<SettingsRequest>,
+) -> Result<Json<RuleTrial>, Problem> {
+    let rule = read::<AlertSettings>(&web, Kind::Rule, keys)?.rule(0);
+    Box::pin(try_rule(&web, rule)).await.map(Json).map_err(|error| read_failed(&error))
+}
+
+/// Checks settings as if they were saved.
+fn read<T: DeserializeOwned>(
+    web: &WebState,
+    kind: Kind,
+    SettingsRequest(mut keys): SettingsRequest,
+) -> Result<T, Problem> {
+    keys.retain(|key, _| !UNUSED_KEYS.contains(&key.as_str()));
+    keys.insert("name".into(), "preview".into());
+    let settings = checked(kind, keys, &Value::Null, &web.config).map_err(Problem::unprocessable)?;
+    T::deserialize(settings).map_err(|error| Problem::unprocessable(error.to_string()))
+}
+
+async fn try_rule(web: &WebState, mut rule: Rule) -> Result<RuleTrial, DatabaseError> {
+    web.definitions.current().await?.follow_renames(&mut rule);
+    let mut query = ChangeQuery { site: rule.site.clone(), limit: Some(PAGE_LEN), ..ChangeQuery::default() };
+    let (mut changes, mut items) = (Vec::new(), std::collections::HashMap::new());
+    while changes.len() < TRIED_MAX {
+        let page = web.database.latest_changes(&query).await?;
+        changes.extend(page.rows);
+        query.cursor = page.next;
+        if query.cursor.is_none() {
+            break;
+        }
+    }
+    changes.reverse();
+    for ids in dry_run::needed_items(&rule, &changes).chunks(PAGE_LEN as usize) {
+        items.extend(web.database.items_with_ids(ids).await?.into_iter().map(|item| (item.id.clone(), item)));
+    }
+    let alerts = dry_run::alerts(&rule, &changes, &items);
+    let (tried, reported) = (changes.len(), alerts.len());
+    Ok(RuleTrial {
+        tried,
+        reported,
+        changes: alerts.into_iter().rev().take(SHOWN_MAX).map(|alert| alert.change).collect(),
+    })
+}

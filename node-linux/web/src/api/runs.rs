@@ -1,0 +1,81 @@
+//! `POST /v1/runs`: the start of a run, the items that are gone, and its result.
+
+use std::collections::BTreeMap;
+
+use axum::{Json, extract::State};
+use symphony_model::{
+    alert::Channel,
+    records::Token,
+    run::{RunMessage, RunResponse, RunResult},
+};
+use symphony_protocols::http::Problem;
+use symphony_service::{format::request::JsonBody, openapi::Operation};
+use symphony_store::DatabaseError;
+
+use super::{
+    authority::{self, Authorized},
+    failure,
+};
+use crate::WebState;
+
+/// Stores a message about a run in one transaction.
+pub(crate) async fn store(
+    State(web): State<WebState>,
+    Authorized(token, JsonBody(message)): Authorized<JsonBody<RunMessage>>,
+) -> Result<Json<RunResponse>, Problem> {
+    let (count, max) = (message.gone.len(), RunMessage::GONE_MAX);
+    if count > max {
+        return Err(Problem::unprocessable(format!("{count} gone items in one request: up to {max} are taken")));
+    }
+    let defined = web.definitions.current().await.map_err(|error| failure::of_write(&web, &token, &error))?;
+    let site = defined.present_name(&message.site);
+    if let Some(result) = message.result.as_ref().filter(|result| !result.unread.is_empty()) {
+        let reported = Box::pin(report_unread(&web, &token, site, message.started_at_ms, result)).await;
+        reported.map_err(|error| failure::of_write(&web, &token, &error))?;
+    }
+    let turned = message.result.as_ref().map(|result| web.alerting.notices().of_site(site, result));
+    let gone = web.database.store_run(&token, &message, &defined.rules, turned).await;
+    let gone = gone.map_err(|error| failure::of_write(&web, &token, &error))?;
+    if message.result.is_some() {
+        web.alerting.run_ended.notify_one();
+    }
+    Ok(Json(RunResponse { term: token.term, gone }))
+}
+
+/// Reports the tracked products that a run is the first not to read. The keys make a repeated message harmless.
+async fn report_unread(
+    WebState { database, alerting, .. }: &WebState,
+    token: &Token,
+    site: &str,
+    started_at_ms: i64,
+    result: &RunResult,
+) -> Result<(), DatabaseError> {
+    let before = database.site_runs(site).await?.unwrap_or_default();
+    if before.finished(started_at_ms, result, 0).is_none() {
+        return Ok(());
+    }
+    let unread = before.newly_unread(result);
+    let mut by_recipient: BTreeMap<String, (Channel, Vec<String>)> = BTreeMap::new();
+    for item in unread.iter().filter(|item| item.is_start) {
+        by_recipient.entry(String::new()).or_default().1.push(item.id.clone());
+    }
+    for watch in database.watches_of(&unread.iter().map(|item| item.id.as_str()).collect::<Vec<_>>()).await? {
+        by_recipient.entry(watch.recipient.clone()).or_insert((watch.channel(), Vec::new())).1.push(watch.item_id);
+    }
+    for (place, (channel, ids)) in by_recipient.values().enumerate() {
+        let items = database.items_with_ids(ids).await?;
+        let items: Vec<_> = items.iter().collect();
+        if !items.is_empty() {
+            let key = format!("unread-{site:.100}-{started_at_ms}-{place}");
+            database.report(token, &key, &alerting.notices().of_unread(site, &items, result), channel).await?;
+        }
+    }
+    Ok(())
+}
+
+/// Describes the route for OpenAPI.
+pub(crate) fn describe() -> Vec<Operation> {
+    let store =
+        Operation::change::<RunResponse>("post", "/v1/runs", "Store the start, the gone items or the result of a run");
+    vec![authority::describe(store).takes::<RunMessage>()]
+}

@@ -1,0 +1,194 @@
+//! `/v1/settings`, `/v1/tokens` and `/v1/password`: what the page Settings changes.
+
+use std::{net::SocketAddr, time::Duration};
+
+use axum::{
+    Extension, Json, Router,
+    extract::{ConnectInfo, Path, State},
+    http::StatusCode,
+    routing::{delete, get, put},
+};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value};
+use symphony_pipeline::{
+    access::{self, TOKEN_PREFIX},
+    preferences::{General, MailServer},
+    problem::read_failed,
+};
+use symphony_protocols::http::Problem;
+use symphony_service::{
+    format::{request::JsonBody, unknown::Parsed},
+    openapi::Operation,
+};
+use symphony_store::ProgramToken;
+
+use super::{authority, failure};
+use crate::{WebState, ticks::every};
+
+/// Time between checks for general settings that another node has stored.
+const FOLLOW_EVERY: Duration = Duration::from_secs(2);
+
+/// Longest name of a token or a channel, in characters.
+pub(crate) const NAME_LEN_MAX: usize = 60;
+
+/// The token of a program.
+#[derive(Serialize, Deserialize, JsonSchema)]
+pub(crate) struct TokenView {
+    /// What it is for.
+    pub(crate) name: String,
+    /// When it was made.
+    pub(crate) created_at_ms: i64,
+}
+
+/// The name for a new token.
+#[derive(Deserialize, JsonSchema)]
+struct TokenRequest {
+    /// What it is for.
+    #[schemars(length(min = 1, max = NAME_LEN_MAX))]
+    name: String,
+}
+
+/// A new token.
+#[derive(Serialize, Deserialize, JsonSchema)]
+pub(crate) struct NewToken {
+    /// The secret. It is shown only this once.
+    pub(crate) token: String,
+}
+
+/// A change of the password.
+#[derive(Deserialize, JsonSchema)]
+struct PasswordRequest {
+    /// The present password.
+    current: String,
+    /// The next one.
+    new: String,
+}
+
+pub(crate) fn routes() -> Router<WebState> {
+    Router::new()
+        .route("/v1/settings/general", get(general).put(set_general))
+        .route("/v1/settings/mail", get(mail).put(set_mail).delete(remove_mail))
+        .route("/v1/tokens", get(tokens).post(add_token))
+        .route("/v1/tokens/{name}", delete(remove_token))
+        .route("/v1/password", put(change_password))
+}
+
+/// Describes the routes for OpenAPI.
+pub(crate) fn describe() -> Vec<Operation> {
+    let done = |method, path, summary| Operation::new(method, path, summary).needs_token().answers(204, "Success.");
+    let (general, mail) = ("/v1/settings/general", "/v1/settings/mail");
+    vec![
+        Operation::change::<General>("get", general, "Get the time zone and the address of the pages"),
+        done("put", general, "Set the time zone and the address of the pages").takes::<General>(),
+        Operation::change::<Option<MailServer>>("get", mail, "Get the mail server; null if `[mail]` counts"),
+        done("put", mail, "Set the mail server and the usual recipients").takes::<MailServer>(),
+        done("delete", mail, "Go back to `[mail]` of the managers"),
+        Operation::change::<Vec<TokenView>>("get", "/v1/tokens", "List the tokens of programs"),
+        Operation::change::<NewToken>("post", "/v1/tokens", "Make a token for a program")
+            .takes::<TokenRequest>()
+            .fails(409, "The name is taken."),
+        done("delete", "/v1/tokens/{name}", "Revoke a token").segment::<String>("name", "Name of the token."),
+        done("put", "/v1/password", "Change the password, and end its logins")
+            .takes::<PasswordRequest>()
+            .fails(429, "There were too many wrong passwords."),
+    ]
+}
+
+/// Keeps this node's copy of the general settings, until dropped. So no page waits for them.
+pub(crate) async fn follow(web: WebState) {
+    let mut ticks = every(FOLLOW_EVERY);
+    loop {
+        ticks.tick().await;
+        // A change on this node during the query is the later one.
+        let changes = web.general.subscribe();
+        if let Ok(stored) = web.database.preference::<General>(General::NAME).await
+            && !changes.has_changed().unwrap_or(true)
+        {
+            web.general.send_replace(stored.unwrap_or_default());
+        }
+        web.database.rest().await;
+    }
+}
+
+/// Checks a name that becomes a part of a path.
+pub(crate) fn check_name(name: &str) -> Result<(), Problem> {
+    let is_plain = !matches!(name.trim(), "" | "." | "..") && !name.contains(char::is_control);
+    let fits = is_plain && name.chars().count() <= NAME_LEN_MAX;
+    if fits { Ok(()) } else { Err(Problem::unprocessable(format!("name: expected 1 to {NAME_LEN_MAX} characters"))) }
+}
+
+async fn general(State(web): State<WebState>) -> Result<Json<General>, Problem> {
+    let stored = web.database.preference(General::NAME).await.map_err(|error| read_failed(&error))?;
+    Ok(Json(stored.unwrap_or_default()))
+}
+
+async fn set_general(
+    State(web): State<WebState>,
+    JsonBody(keys): JsonBody<Map<String, Value>>,
+) -> Result<StatusCode, Problem> {
+    // By itself, serde would take a list for the struct too.
+    let general = Parsed::<General>::deserialize(keys).map_err(|error| Problem::unprocessable(error.to_string()))?;
+    let token = authority::leading(&web.leadership.current())?;
+    let general = general.accept("request").checked().map_err(Problem::unprocessable)?;
+    let stored = web.database.set_preference(&token, General::NAME, &general).await;
+    stored.map_err(|error| failure::of_write(&web, &token, &error))?;
+    web.general.send_replace(general);
+    Ok(StatusCode::NO_CONTENT)
+}
+
+async fn mail(State(web): State<WebState>) -> Result<Json<Option<MailServer>>, Problem> {
+    let stored = web.database.preference(MailServer::NAME).await.map_err(|error| read_failed(&error))?;
+    Ok(Json(stored.map(MailServer::hidden)))
+}
+
+async fn set_mail(State(web): State<WebState>, JsonBody(server): JsonBody<MailServer>) -> Result<StatusCode, Problem> {
+    let token = authority::leading(&web.leadership.current())?;
+    let failed = |error| failure::of_write(&web, &token, &error);
+    let before = web.database.preference(MailServer::NAME).await.map_err(failed)?;
+    let server = server.checked(before).map_err(Problem::unprocessable)?;
+    web.database.set_preference(&token, MailServer::NAME, &server).await.map_err(failed)?;
+    // Mails that the former server has not taken would wait for up to an hour.
+    web.database.hurry_mails(&token).await.map_err(failed)?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+async fn remove_mail(State(web): State<WebState>) -> Result<StatusCode, Problem> {
+    let token = authority::leading(&web.leadership.current())?;
+    let removed = web.database.remove_preference(&token, MailServer::NAME).await;
+    removed.map(|()| StatusCode::NO_CONTENT).map_err(|error| failure::of_write(&web, &token, &error))
+}
+
+async fn tokens(State(web): State<WebState>) -> Result<Json<Vec<TokenView>>, Problem> {
+    let tokens = web.database.tokens().await.map_err(|error| read_failed(&error))?;
+    Ok(Json(tokens.into_iter().map(|ProgramToken { name, created_at_ms }| TokenView { name, created_at_ms }).collect()))
+}
+
+async fn add_token(
+    State(web): State<WebState>,
+    JsonBody(TokenRequest { name }): JsonBody<TokenRequest>,
+) -> Result<Json<NewToken>, Problem> {
+    check_name(&name)?;
+    let secret = access::random_secret().map_err(|error| Problem::unavailable(error.to_string(), FOLLOW_EVERY))?;
+    let token = format!("{TOKEN_PREFIX}{secret}");
+    match web.database.add_token(&token, &name).await.map_err(|error| read_failed(&error))? {
+        true => Ok(Json(NewToken { token })),
+        false => Err(Problem::new(StatusCode::CONFLICT).with_detail(format!("there is a token {name:?} already"))),
+    }
+}
+
+async fn remove_token(State(web): State<WebState>, Path(name): Path<String>) -> Result<StatusCode, Problem> {
+    match web.database.remove_token(&name).await.map_err(|error| read_failed(&error))? {
+        true => Ok(StatusCode::NO_CONTENT),
+        false => Err(Problem::not_found(format!("there is no token {name:?}"))),
+    }
+}
+
+async fn change_password(
+    State(web): State<WebState>,
+    client: Option<Extension<ConnectInfo<SocketAddr>>>,
+    JsonBody(PasswordRequest { current, new }): JsonBody<PasswordRequest>,
+) -> Result<StatusCode, Problem> {
+    web.passwords.check(&web.database, client.map(|client| client.ip()), &current).await?;
+    web.passwords.set(&web.database, &new, None).await.map(|()| StatusCode::NO_CONTENT)
+}

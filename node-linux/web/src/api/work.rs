@@ -1,0 +1,116 @@
+//! `POST /v1/work`: the requests of scrapers. `schedule` hands out runs, and this file tells what they compare with.
+
+use std::collections::HashMap;
+
+use axum::{Json, extract::State};
+use symphony_model::{
+    records::Token,
+    steering::work::{BODY_SIZE_MAX, IDS_MAX, KnownSite, SiteRef, WorkAnswer, WorkRequest},
+};
+use symphony_protocols::http::Problem;
+use symphony_service::{format::request::JsonBody, openapi::Operation};
+use symphony_store::DatabaseError;
+
+use super::{
+    authority::{self, Authorized},
+    failure,
+};
+use crate::{WebState, definitions::Defined};
+
+/// Items that are read at once. Each may have 256 KiB.
+const ITEMS_AT_ONCE: usize = 100;
+
+/// Answers a request.
+pub(crate) async fn answer(
+    State(web): State<WebState>,
+    Authorized(token, JsonBody(request)): Authorized<JsonBody<WorkRequest>>,
+) -> Result<Json<WorkAnswer>, Problem> {
+    if let WorkRequest::Items { ids, .. } | WorkRequest::Retire { ids, .. } = &request
+        && ids.len() > IDS_MAX
+    {
+        return Err(Problem::unprocessable(format!("{} ids in one request: up to {IDS_MAX} are taken", ids.len())));
+    }
+    let answer = Box::pin(respond(&web, &token, request)).await;
+    if matches!(answer, Err(DatabaseError::Unavailable(_))) {
+        // The database may come back from a backup.
+        web.work.forget().await;
+    }
+    answer.map(Json).map_err(|error| failure::of_write(&web, &token, &error))
+}
+
+/// Describes the route for OpenAPI.
+pub(crate) fn describe() -> Vec<Operation> {
+    let summary = "Ask for runs and their baselines, as a scraper does through its manager";
+    vec![authority::describe(Operation::change::<WorkAnswer>("post", "/v1/work", summary)).takes::<WorkRequest>()]
+}
+
+async fn respond(web: &WebState, token: &Token, request: WorkRequest) -> Result<WorkAnswer, DatabaseError> {
+    let (database, defined) = (&web.database, web.definitions.current().await?);
+    // A scraper whose file has a former name finds the items all the same.
+    let current =
+        |site: SiteRef| SiteRef { name: defined.site(&site.id).map_or(site.name, |it| it.name.clone()), ..site };
+    Ok(match request {
+        WorkRequest::Declare { source, process, is_start } => {
+            if !web.work.declare(web, token, &source, process, is_start).await? {
+                return Ok(WorkAnswer::Duplicate);
+            }
+            let names: Vec<_> = source.entries.into_iter().map(|entry| entry.name).collect();
+            known_sites(&*web.definitions.current().await?, names)
+        }
+        WorkRequest::Identify { names } => known_sites(&defined, names),
+        WorkRequest::Poll(poll) => {
+            web.work.poll(web, token, &poll).await?.map_or(WorkAnswer::Undeclared, WorkAnswer::Orders)
+        }
+        WorkRequest::Baseline { site, .. } if defined.site(&site.id).is_some_and(|it| it.is_busy) => {
+            WorkAnswer::Waiting
+        }
+        WorkRequest::Baseline { site, started_at_ms, after } => {
+            let site = current(site);
+            if after.is_none() {
+                let runs = database.site_runs(&site.name).await?.unwrap_or_default();
+                if runs.started_at_ms != started_at_ms {
+                    let later = runs.refuses_up_to(database.now_ms().await?);
+                    return Ok(if started_at_ms <= later {
+                        WorkAnswer::StartAfter(later)
+                    } else {
+                        WorkAnswer::Waiting
+                    });
+                }
+            }
+            WorkAnswer::Baseline(database.baseline(&site, after).await?)
+        }
+        WorkRequest::Items { site, mut ids } => {
+            let (name, mut items, mut size) = (current(site).name, Vec::new(), 0);
+            ids.sort_unstable();
+            for ids in ids.chunks(ITEMS_AT_ONCE) {
+                for item in database.items_with_ids(ids).await?.into_iter().filter(|item| item.site == name) {
+                    size += item.to_message().map_or(0, |message| message.len());
+                    if size > BODY_SIZE_MAX / 4 && !items.is_empty() {
+                        return Ok(WorkAnswer::Items(items));
+                    }
+                    items.push(item);
+                }
+            }
+            WorkAnswer::Items(items)
+        }
+        WorkRequest::Notes { site } => WorkAnswer::Notes(database.site_notes(&site.id).await?),
+        WorkRequest::KeepNotes { site, hash, notes } => {
+            database.keep_site_notes(token, &site.id, &hash, &notes).await?;
+            WorkAnswer::Done
+        }
+        WorkRequest::Retire { site, ids, at_ms } => {
+            database.retire_items(token, &current(site).name, &ids, at_ms).await?;
+            WorkAnswer::Done
+        }
+    })
+}
+
+/// Returns the sites with these names, which may be former ones.
+fn known_sites(defined: &Defined, names: Vec<String>) -> WorkAnswer {
+    let by_name: HashMap<_, _> = defined.sites().map(|site| (site.name.as_str(), site)).collect();
+    let known = |name: String| {
+        let site = by_name.get(defined.present_name(&name))?;
+        Some(KnownSite { site: SiteRef { id: site.id.clone(), name }, is_paused: site.is_paused })
+    };
+    WorkAnswer::Sites(names.into_iter().filter_map(known).collect())
+}

@@ -1,0 +1,245 @@
+//! The definitions at one moment, ready for use.
+
+use std::{
+    collections::{BTreeMap, HashMap, HashSet},
+    sync::Arc,
+};
+
+use serde::Deserialize as _;
+use serde_json::Value;
+use symphony_config::{AlertSettings, Site, feed_of, list_link};
+use symphony_model::{
+    alert::{Rule, Rules},
+    feed::{FeedSettings, link::ListLink},
+    steering::{
+        definition::{Definition, Kind, PLACEHOLDER, State},
+        work::Reach,
+    },
+};
+
+/// The sites, feeds and rules that are not removed.
+#[derive(Clone, Default)]
+pub(crate) struct Defined {
+    /// The rules that are not paused.
+    pub(crate) rules: Arc<Rules>,
+    /// It stays the same `Arc` until a feed changes.
+    pub(crate) feeds: Arc<Feeds>,
+    /// The digests of the web nodes that have declared their files, by the ids of their sources.
+    pub(crate) nodes: BTreeMap<String, String>,
+    sites: BTreeMap<Arc<str>, Arc<DefinedSite>>,
+    /// The rows of feeds and rules, and of sites whose files differ.
+    rows: BTreeMap<(Kind, String), Arc<Definition>>,
+    /// The present name and the former ones of each renamed site, by its id.
+    renamed: BTreeMap<String, Arc<(String, Vec<String>)>>,
+    /// Present names by former ones.
+    present_names: Arc<HashMap<String, String>>,
+    /// Why feeds and rules cannot be used.
+    faults: BTreeMap<Kind, Vec<String>>,
+    /// The kinds whose rows have changed since they were compiled. For sites, these are the names.
+    stale: HashSet<Kind>,
+}
+
+/// A site.
+#[derive(Debug)]
+pub(crate) struct DefinedSite {
+    pub(crate) id: String,
+    pub(crate) name: String,
+    /// See [`Site::hosts`].
+    pub(crate) hosts: Vec<String>,
+    pub(crate) tags: Vec<String>,
+    /// Those of a site from the API have their secrets.
+    pub(crate) settings: Value,
+    pub(crate) is_paused: bool,
+    /// Whether its items are still getting a new name.
+    pub(crate) is_busy: bool,
+    /// When a run was last asked for, by the database's clock. It only rises.
+    pub(crate) wanted_at_ms: i64,
+    /// Changes with the settings and the name.
+    pub(crate) version: u64,
+    /// The id of each source that declares it, and whether its content counts. Empty for a site from the API.
+    pub(crate) declared_by: Vec<(String, bool)>,
+}
+
+/// The feeds, in the order in which they claim a file: those from the API, and then those of files.
+#[derive(Debug, Default)]
+pub(crate) struct Feeds {
+    all: Vec<FeedSettings>,
+    paused: HashSet<String>,
+    /// The names of those that no file declares.
+    of_api: HashSet<String>,
+}
+
+impl Feeds {
+    /// Returns the feed of a file. The files of a paused feed wait for it.
+    pub(crate) fn of(&self, path: &str) -> Option<&FeedSettings> {
+        feed_of(&self.all, path)
+    }
+
+    pub(crate) fn is_active(&self, feed: &FeedSettings) -> bool {
+        !self.paused.contains(&feed.name)
+    }
+
+    pub(crate) fn active(&self) -> impl Iterator<Item = &FeedSettings> {
+        self.all.iter().filter(|feed| self.is_active(feed))
+    }
+
+    /// Returns the links that are fetched. `reach` limits those from the API.
+    pub(crate) fn links(&self, reach: &Reach) -> Vec<(&FeedSettings, ListLink)> {
+        let link = |feed: &FeedSettings| {
+            let link = list_link(feed)?;
+            Some(if self.of_api.contains(&feed.name) { link.limited_to(reach) } else { link })
+        };
+        self.active().filter_map(|feed| Some((feed, link(feed)?))).collect()
+    }
+}
+
+impl Defined {
+    /// Returns the sites, by their ids.
+    pub(crate) fn sites(&self) -> impl Iterator<Item = &DefinedSite> {
+        self.sites.values().map(Arc::as_ref)
+    }
+
+    pub(crate) fn site(&self, id: &str) -> Option<&DefinedSite> {
+        self.sites.get(id).map(Arc::as_ref)
+    }
+
+    /// Returns the present name of a site that may have been renamed.
+    pub(crate) fn present_name<'a>(&'a self, name: &'a str) -> &'a str {
+        self.present_names.get(name).map_or(name, String::as_str)
+    }
+
+    /// Gives the sites that a rule names their present names.
+    pub(crate) fn follow_renames(&self, rule: &mut Rule) {
+        for site in [&mut rule.site, &mut rule.cheaper_than].into_iter().flatten() {
+            *site = self.present_name(site).to_owned();
+        }
+    }
+
+    /// Returns the names of all sites, feeds and rules.
+    pub(crate) fn names(&self) -> impl Iterator<Item = &str> {
+        self.sites().map(|site| site.name.as_str()).chain(self.rows.values().map(|row| row.name.as_str()))
+    }
+
+    /// Returns the rules that choose only the items of this site.
+    pub(crate) fn rules_of<'a>(&'a self, site: &'a str) -> impl Iterator<Item = &'a Definition> {
+        let chosen = move |row: &Definition| Some(self.present_name(row.settings.get("site")?.as_str()?) == site);
+        self.rows_of(Kind::Rule).filter(move |row| chosen(row) == Some(true))
+    }
+
+    /// Returns whether there is a rule, even a paused one.
+    pub(crate) fn has_rules(&self) -> bool {
+        self.rows_of(Kind::Rule).next().is_some()
+    }
+
+    /// Says where files disagree, and what cannot be used. The files of `silent` sources do not matter.
+    pub(crate) fn disagreements<'a>(&'a self, silent: &'a [String]) -> impl Iterator<Item = String> + 'a {
+        let nodes: Vec<_> = self.nodes.keys().cloned().collect();
+        let of_files = self.rows.values().filter_map(move |row| row.disagreement(&nodes, silent));
+        self.faults.values().flatten().cloned().chain(of_files)
+    }
+
+    /// Takes a row that has changed. [`Defined::finish`] must follow.
+    pub(crate) fn apply(&mut self, row: Definition) {
+        let is_site = row.kind == Kind::Site;
+        if is_site {
+            self.apply_site(&row);
+        } else {
+            self.stale.insert(row.kind);
+        }
+        let key = (row.kind, row.id.clone());
+        if row.exists() && (!is_site || row.disagreement(&[], &[]).is_some()) {
+            self.rows.insert(key, Arc::new(row));
+        } else {
+            self.rows.remove(&key);
+        }
+    }
+
+    /// Compiles what has changed.
+    pub(crate) fn finish(&mut self, nodes: Vec<(String, String)>) {
+        self.nodes = nodes.into_iter().collect();
+        let stale = std::mem::take(&mut self.stale);
+        if stale.contains(&Kind::Site) {
+            let sites = self.renamed.values().map(Arc::as_ref);
+            let pairs =
+                sites.flat_map(|(name, former)| former.iter().map(move |former| (former.clone(), name.clone())));
+            self.present_names = Arc::new(pairs.collect());
+        }
+        if stale.contains(&Kind::Site) || stale.contains(&Kind::Rule) {
+            let rows = self.rows_of(Kind::Rule).filter(|row| row.state == State::Active);
+            let (rules, faults) = compile(rows, |row| self.rule(row));
+            self.rules = Arc::new(Rules::from_iter(rules));
+            self.faults.insert(Kind::Rule, faults);
+        }
+        if stale.contains(&Kind::Feed) {
+            let mut rows: Vec<_> = self.rows_of(Kind::Feed).collect();
+            rows.sort_by_key(|row| (!row.declarations.is_empty(), row.place));
+            let paused = rows.iter().filter(|row| row.state == State::Paused).map(|row| row.name.clone()).collect();
+            let of_api = rows.iter().filter(|row| row.declarations.is_empty()).map(|row| row.name.clone()).collect();
+            let read = |row: &Definition| FeedSettings::deserialize(&row.settings).map_err(|error| error.to_string());
+            let (all, faults) = compile(rows.into_iter(), read);
+            self.feeds = Arc::new(Feeds { all, paused, of_api });
+            self.faults.insert(Kind::Feed, faults);
+        }
+    }
+
+    fn apply_site(&mut self, row: &Definition) {
+        let names = (!row.former_names.is_empty()).then(|| Arc::new((row.name.clone(), row.former_names.clone())));
+        if self.renamed.get(&row.id) != names.as_ref() {
+            self.renamed.remove(&row.id);
+            self.renamed.extend(names.map(|names| (row.id.clone(), names)));
+            self.stale.insert(Kind::Site);
+        }
+        if !row.exists() {
+            self.sites.remove(row.id.as_str());
+            return;
+        }
+        // A scraper of a later release may have keys that this node does not know.
+        let start = row.settings.get("start").and_then(|start| Vec::deserialize(start).ok()).unwrap_or_default();
+        let site = DefinedSite {
+            id: row.id.clone(),
+            name: row.name.clone(),
+            hosts: Site::new(String::new(), start).hosts(),
+            tags: row.settings.get("tags").and_then(|tags| Vec::deserialize(tags).ok()).unwrap_or_default(),
+            settings: row.settings.clone(),
+            is_paused: row.state == State::Paused,
+            is_busy: row.is_busy(),
+            wanted_at_ms: row.wanted_at_ms,
+            version: row.version,
+            declared_by: row.declarations.iter().map(|file| (file.source.clone(), row.counts(file))).collect(),
+        };
+        self.sites.insert(row.id.as_str().into(), Arc::new(site));
+    }
+
+    fn rows_of(&self, kind: Kind) -> impl Iterator<Item = &Definition> {
+        self.rows.range((kind, String::new())..).map(|(_, row)| &**row).take_while(move |row| row.kind == kind)
+    }
+
+    fn rule(&self, row: &Definition) -> Result<Rule, String> {
+        let mut rule = AlertSettings::deserialize(&row.settings).map_err(|error| error.to_string())?.rule(0);
+        if rule.channel.webhook.as_deref() == Some(PLACEHOLDER) {
+            return Err(format!("its webhook is {PLACEHOLDER:?}, and the database has none to keep; put the URL in"));
+        } else if rule.channel.notify.iter().any(|url| url.contains(PLACEHOLDER)) {
+            return Err(format!("a channel is {PLACEHOLDER:?}, and the database has none to keep; put the URL in"));
+        }
+        if row.settings.get("name").is_none() {
+            rule.channel.rule.clone_from(&row.name);
+        }
+        self.follow_renames(&mut rule);
+        Ok(rule)
+    }
+}
+
+/// Returns what `read` makes of rows, and a sentence for each that cannot be used.
+fn compile<'a, T>(
+    rows: impl Iterator<Item = &'a Definition>,
+    read: impl Fn(&Definition) -> Result<T, String>,
+) -> (Vec<T>, Vec<String>) {
+    let (mut usable, mut faults) = (Vec::new(), Vec::new());
+    for row in rows {
+        match read(row) {
+            Ok(compiled) => usable.push(compiled),
+            Err(reason) => faults.push(format!("{} {:?} cannot be used: {reason}", row.kind.name(), row.name)),
+        }
+    }
+    (usable, faults)
+}

@@ -1,0 +1,118 @@
+//! Turns the files of feeds into items, on the leader.
+
+mod compare;
+mod former;
+mod import;
+mod late;
+mod missing;
+mod steps;
+
+use std::{
+    collections::HashSet,
+    sync::{Arc, atomic::Ordering},
+    time::Duration,
+};
+
+use symphony_model::records::Token;
+use symphony_store::{DatabaseError, FetchedFile};
+
+pub(crate) use self::import::content;
+use super::task::Duty;
+use crate::{WebState, definitions::Feeds};
+
+/// Time between searches for lists. A file that this node stores starts one at once.
+const EVERY: Duration = Duration::from_secs(1);
+
+/// Longest time between the time of a stored file and its commit, in milliseconds.
+const COMMIT_MS: i64 = 120_000;
+
+/// The search for files in one term, for one set of feeds. It begins with the oldest, so a new feed finds the files that came before it.
+struct Search {
+    token: Token,
+    feeds: Arc<Feeds>,
+    since_ms: i64,
+    /// The steps of the clock so far. After another one, a new file may have a time before `since_ms`.
+    clock_steps: u64,
+    /// The files since then that are known.
+    seen: HashSet<FetchedFile>,
+}
+
+/// Reads lists while this node leads, until dropped.
+pub(crate) async fn run(web: WebState) {
+    let mut duty = Duty::new(&web, EVERY, "cannot store a price list; trying again");
+    let mut search = None;
+    loop {
+        let token = tokio::select! {
+            token = duty.next() => token,
+            () = web.database.file_stored() => {
+                duty.hurry();
+                continue;
+            }
+        };
+        let turn = async {
+            let feeds = Arc::clone(&web.definitions.current().await?.feeds);
+            find_lists(&web, &feeds, &token, &mut search).await?;
+            let Some(next) = web.database.next_price_list().await? else { return Ok(false) };
+            Box::pin(import::import(&web, &token, next)).await.map(|()| true)
+        };
+        let begun = std::time::Instant::now();
+        let has_worked = turn.await;
+        if matches!(has_worked, Ok(false)) {
+            web.lists_read.send_replace(Some(begun));
+        }
+        if matches!(has_worked, Ok(true)) {
+            web.alerting.run_ended.notify_one();
+            duty.hurry();
+        }
+        duty.ended(&token, has_worked.map(drop));
+    }
+}
+
+async fn find_lists(
+    WebState { database, config, clock_steps, .. }: &WebState,
+    feeds: &Arc<Feeds>,
+    token: &Token,
+    search: &mut Option<Search>,
+) -> Result<(), DatabaseError> {
+    let clock_steps = clock_steps.load(Ordering::Relaxed);
+    search.take_if(|search| search.clock_steps != clock_steps);
+    let search = match search {
+        Some(search) if search.token == *token && Arc::ptr_eq(&search.feeds, feeds) => search,
+        _ => {
+            database.define_links(token, &feeds.links(&config.api.reach())).await?;
+            for feed in feeds.active() {
+                database.resume_feed(token, feed).await?;
+                database.renew_price_lists(token, feed).await?;
+            }
+            search.insert(Search {
+                token: token.clone(),
+                feeds: Arc::clone(feeds),
+                since_ms: i64::MIN,
+                clock_steps,
+                seen: HashSet::new(),
+            })
+        }
+    };
+    if feeds.active().next().is_none() {
+        return Ok(());
+    }
+    let (settled_ms, mut from_ms) = (database.now_ms().await? - COMMIT_MS, search.since_ms);
+    loop {
+        let files = database.fetched_files(from_ms).await?;
+        let last_ms = files.last().map_or(from_ms, |file| file.stored_at_ms);
+        for file in files {
+            if let Some(feed) =
+                feeds.of(&file.path).filter(|feed| feeds.is_active(feed) && !search.seen.contains(&file))
+            {
+                database.add_price_list(token, feed, &file).await?;
+                search.seen.insert(file);
+            }
+        }
+        if std::mem::replace(&mut from_ms, last_ms) == last_ms {
+            break;
+        }
+    }
+    search.since_ms = settled_ms;
+    search.seen.retain(|file| file.stored_at_ms >= settled_ms);
+    Ok(())
+}

@@ -1,0 +1,212 @@
+//! One price list: checks all of it, and then stores its items in steps.
+
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use bytes::Bytes;
+use symphony_feed::{CheckedList, StoredItems};
+use symphony_model::{
+    change::FormerList,
+    feed::{FeedMemory, LastList, ListEffect, ListFields, ListReport, ListState, PriceList},
+    records::Token,
+};
+use symphony_protocols::task;
+use symphony_store::{DatabaseError, ListStep, NextList, Store};
+use tokio::{sync::oneshot, time::Instant};
+
+use super::{
+    compare, former, late,
+    missing::Missing,
+    steps::{BATCH_ITEMS, Steps},
+};
+use crate::{WebState, alerting::Alerting, definitions::Definitions};
+
+/// Bytes of a file that one query reads.
+const PART_LEN: u32 = 4 << 20;
+
+/// Bytes of a file that does not fit into a node's memory beside the largest comparison.
+const LARGE_SIZE: u64 = 16 << 20;
+
+/// Attempts to read a list. One that needs more memory than the node has must not end one leader after the other.
+const READ_ATTEMPTS_MAX: i64 = 3;
+
+const DAMAGED: &str = "the file is damaged: save and upload it again";
+
+/// Works on a list until it is stored or set aside. After an error, the next call continues.
+pub(super) async fn import(
+    WebState { database, alerting, definitions, has_scraped_items, .. }: &WebState,
+    token: &Token,
+    NextList { mut list, is_outdated, newer }: NextList,
+) -> Result<(), DatabaseError> {
+    let (last, memory) = compare::recall(database, token, &list.settings.name).await?;
+    let import = Import { database, alerting, definitions, has_scraped_items, token, last };
+    let is_begun = list.state == ListState::Storing;
+    if is_outdated && !is_begun {
+        return import.set_aside(list, ListState::Outdated).await;
+    }
+    let mut fields = None;
+    if list.settings.changes_only {
+        fields = late::set_by(database, &newer, &memory).await?;
+        if fields.is_none() {
+            return import.set_aside(list, ListState::Outdated).await;
+        }
+    }
+    let former = former::read(database, token, &list, import.last.as_ref()).await?;
+    let needs_comparison = list.needs_comparison();
+    let (report, checked) = import.read(&list, memory).await?;
+    (list.report, list.doubts) = (report, Vec::new());
+    let Some(mut checked) = checked else { return import.set_aside(list, ListState::Refused).await };
+    if let Some(last) = import.last.as_ref().filter(|_| needs_comparison) {
+        list.doubts = compare::doubts(database, &list, &mut checked, last).await?;
+    }
+    let (mut before, mut missing) = (0, Missing::default());
+    if !list.settings.changes_only && !checked.has_damaged_key() {
+        if let Some(count) = checked.count_if_all_mentioned() {
+            before = count;
+        } else {
+            let visit = |id: String| {
+                before += 1;
+                if !checked.mentions(&id) {
+                    missing.add(id);
+                }
+            };
+            database.visit_present_ids(&list.settings.name, visit).await?;
+        }
+    }
+    if !is_begun {
+        list.effect = ListEffect { before, missing: missing.len() as u64, ..ListEffect::default() };
+        list.stored_row = 0;
+    }
+    if list.must_be_held() {
+        return import.set_aside(list, ListState::Held).await;
+    }
+    let fields = fields.map(|fields| ListFields { own: checked.fields(), ..fields });
+    import.store(list, checked, fields, missing, former.as_ref()).await
+}
+
+/// Returns the content of a stored file; nothing if it is deleted.
+pub(crate) async fn content(database: &Store, sha256: &str) -> Result<Bytes, DatabaseError> {
+    let size = database.file(sha256).await?.map_or(0, |file| file.size);
+    if size > LARGE_SIZE {
+        database.forget_offers();
+    }
+    symphony_service::memory::return_freed_memory();
+    let mut content = Vec::with_capacity(usize::try_from(size).unwrap_or_default());
+    while (content.len() as u64) < size {
+        let part = database.file_content(sha256, content.len() as u64, PART_LEN).await?;
+        if part.is_empty() {
+            return Ok(Bytes::new());
+        }
+        content.extend(part);
+    }
+    Ok(content.into())
+}
+
+pub(super) fn unreadable() -> DatabaseError {
+    DatabaseError::Unavailable("a checked list cannot be read again".into())
+}
+
+fn refused(reason: &str) -> (ListReport, Option<CheckedList>) {
+    (ListReport { refusal: Some(reason.to_owned()), ..ListReport::default() }, None)
+}
+
+struct Import<'a> {
+    database: &'a Store,
+    alerting: &'a Alerting,
+    definitions: &'a Definitions,
+    has_scraped_items: &'a AtomicBool,
+    token: &'a Token,
+    /// The list that the feed has stored before this one.
+    last: Option<LastList>,
+}
+
+impl Import<'_> {
+    async fn read(
+        &self,
+        list: &PriceList,
+        memory: FeedMemory,
+    ) -> Result<(ListReport, Option<CheckedList>), DatabaseError> {
+        let Self { database, token, .. } = self;
+        // A list that is begun has been read before, and must be completed.
+        if list.attempts >= READ_ATTEMPTS_MAX && list.state != ListState::Storing {
+            return Ok(refused(
+                "three leaders have ended while they read it: give the web nodes more memory, and retry",
+            ));
+        }
+        let content = content(database, &list.sha256).await?;
+        database.count_list_attempts(token, list.id, list.attempts + 1).await?;
+        let (settings, (sender, stored)) = (list.settings.clone(), oneshot::channel());
+        let stored = || stored.blocking_recv().unwrap_or_default();
+        let checking = task::blocking(move || symphony_feed::check_news(content, (&settings, &memory), stored));
+        let loading = async {
+            let mut stored = StoredItems::default();
+            // A list of changes may be much shorter than its feed.
+            if !list.settings.changes_only {
+                database.visit_fingerprints(&list.settings.name, |id, it| stored.add(&id, it)).await?;
+            }
+            // A list may be refused before it is compared.
+            let _ = sender.send(stored);
+            Ok::<_, DatabaseError>(())
+        };
+        let (checked, loaded) = tokio::join!(checking, loading);
+        database.count_list_attempts(token, list.id, 0).await?;
+        loaded.map(|()| checked.unwrap_or_else(|_| refused(DAMAGED)))
+    }
+
+    async fn set_aside(&self, mut list: PriceList, state: ListState) -> Result<(), DatabaseError> {
+        list.state = state;
+        let mail = self.alerting.notices().of_list(&list, self.last.as_ref());
+        self.database.set_list_aside(self.token, &mut list, mail).await?;
+        log(&list);
+        Ok(())
+    }
+
+    async fn store(
+        &self,
+        mut list: PriceList,
+        checked: CheckedList,
+        fields: Option<ListFields>,
+        mut missing: Missing,
+        former: Option<&FormerList>,
+    ) -> Result<(), DatabaseError> {
+        let Self { database, alerting, definitions, has_scraped_items, token, last } = self;
+        // A step may end among the items of blocks side by side, which share rows. Storing one again changes nothing.
+        let after = u32::try_from(list.stored_row).unwrap_or(u32::MAX).saturating_sub(2);
+        let (mut steps, read) = Steps::new(checked, after);
+        let storing = async move {
+            while !matches!(list.state, ListState::Stored | ListState::Outdated) {
+                let rows = steps.next().await.ok_or_else(unreadable)?;
+                let gone = if steps.has_more() { Vec::new() } else { missing.take(BATCH_ITEMS) };
+                let end = (!steps.has_more() && missing.is_empty()).then(|| LastList::of(&list, last.as_ref()));
+                let reader_since_ms = last.as_ref().and_then(|last| last.reader_since_ms);
+                let step = ListStep { rows, gone, end, former, reader_since_ms };
+                let begun = Instant::now();
+                let defined = definitions.current().await?;
+                let how = (&*defined.rules, fields.as_ref());
+                let mail = |list: &PriceList| alerting.notices().of_list(list, last.as_ref());
+                database.store_list_step(token, &mut list, step, how, mail).await?;
+                steps
+                    .pace(begun.elapsed(), has_scraped_items.swap(false, Ordering::Relaxed), database.is_sqlite())
+                    .await;
+            }
+            log(&list);
+            Ok(())
+        };
+        tokio::join!(task::blocking(read), storing).1
+    }
+}
+
+fn log(list: &PriceList) {
+    let PriceList { settings, path, state, effect, report, .. } = list;
+    let (feed, state, refusal) = (&settings.name, state.name(), &report.refusal);
+    tracing::info!(
+        feed,
+        path,
+        state,
+        refusal,
+        items = report.items,
+        bad_rows = report.bad_rows,
+        ?effect,
+        "price list read"
+    );
+    metrics::counter!("symphony_price_lists_total", "outcome" => state).increment(1);
+}

@@ -1,0 +1,167 @@
+//! Leads: raises the fence in the database after a won election, and says who may write.
+//!
+//! A node that wins a term raises the fence to that term, and retries until the database accepts it. Only then is the
+//! node promoted, and only then it writes. The promotion ends at once when the node loses the election or its lease, or
+//! when the database reports that the fence has moved on.
+
+mod announce;
+mod promotion;
+#[cfg(test)]
+pub(crate) mod testing;
+
+use std::{fmt::Debug, panic::RefUnwindSafe, sync::Arc};
+
+use symphony_client::WebClient;
+use symphony_cluster::{
+    election::waiting::{Standing, Standings},
+    operate::Cluster,
+};
+use symphony_model::{
+    api::LeaderInfo,
+    records::{Leader, Token},
+};
+use symphony_protocols::{driver::Status, http::Health, lease::BootTime};
+use symphony_store::Store;
+use tokio::{
+    sync::{mpsc, watch},
+    task::JoinHandle,
+};
+use tokio_util::sync::CancellationToken;
+
+use self::{
+    announce::Announcer,
+    promotion::{DatabaseFence, Promoter},
+};
+
+/// Who leads, and whether this node may write.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Leadership {
+    /// Current term.
+    pub term: u64,
+    /// Leader of the term, if known.
+    pub leader: Option<u16>,
+    /// This node.
+    pub me: u16,
+    /// Token of this node's writes, while it is promoted.
+    pub promoted: Option<Token>,
+    /// Base URL of the leader's web server, if known.
+    pub leader_url: Option<String>,
+}
+
+impl Leadership {
+    /// Returns the leader as other processes see it, if it is known.
+    #[must_use]
+    pub fn info(&self) -> Option<LeaderInfo> {
+        self.leader.map(|node| LeaderInfo { term: self.term, node, url: self.leader_url.clone() })
+    }
+}
+
+/// What a node needs for its promotion.
+#[derive(Clone, Debug)]
+pub struct PromotionConfig {
+    /// Base URL of this node's web server, without a slash at the end.
+    pub url: String,
+    /// Base URLs of the managers, which are told of a new leader.
+    pub managers: Vec<String>,
+    /// The database with the fence.
+    pub database: Store,
+    /// Client for the managers.
+    pub client: WebClient,
+    /// Receives the term of a fence that is ahead of the election. The next election must be for a later term.
+    pub raise: mpsc::Sender<u64>,
+    /// Reports a database that belongs to another cluster.
+    pub health: Health,
+    /// Whether each promotion causes a mail.
+    pub sends_mail: bool,
+}
+
+/// Returns the current [`Leadership`]. Cheap to clone.
+#[derive(Clone, Debug)]
+pub struct LeadershipHandle {
+    /// The election, as the task that promotes this node sees it.
+    pub election: watch::Receiver<Status>,
+    /// Is read in the place of `election`, where that is a copy which may be late.
+    pub original: Option<Arc<dyn StatusSource>>,
+    /// The leader at the fence, as this node last saw it.
+    pub fence: watch::Receiver<Option<Leader>>,
+    fenced: mpsc::Sender<Token>,
+}
+
+/// An election that is not run by a driver.
+pub trait StatusSource: Debug + RefUnwindSafe + Send + Sync {
+    /// Returns its state right now.
+    fn status(&self) -> Status;
+}
+
+impl LeadershipHandle {
+    /// Returns who leads right now.
+    #[must_use]
+    pub fn current(&self) -> Leadership {
+        self.current_at(BootTime::now())
+    }
+
+    fn current_at(&self, now: BootTime) -> Leadership {
+        // Without its driver, a node does not hear of the next leader.
+        let is_running = self.election.has_changed().is_ok();
+        let fence = self.fence.borrow().clone();
+        let (view, status) = (self.original.as_deref().map(StatusSource::status), self.election.borrow());
+        let status = view.as_ref().unwrap_or(&status);
+        let leader = status.leader.map(|leader| leader.0);
+        // A fence of another term says nothing about this one.
+        let fence = fence.filter(|at| at.token.term == status.term && Some(at.token.holder) == leader);
+        let has_lease = status.lease.and_then(|lease| lease.remaining_at(now)).is_some();
+        let may_write = is_running && status.is_leader() && has_lease;
+        Leadership {
+            term: status.term,
+            leader,
+            me: status.id.0,
+            promoted: fence.as_ref().filter(|_| may_write).map(|at| at.token.clone()),
+            leader_url: fence.map(|at| at.url),
+        }
+    }
+
+    /// Ends the promotion to `token`, because the database refused a write with it. The fence is raised again unless a
+    /// later leader holds it.
+    pub fn fenced(&self, token: &Token) {
+        // If the channel is full, the same report is already on its way.
+        let _ = self.fenced.try_send(token.clone());
+    }
+}
+
+impl Standings for LeadershipHandle {
+    fn standing(&self) -> Standing {
+        let now = BootTime::now();
+        let leadership = self.current_at(now);
+        let (view, status) = (self.original.as_deref().map(StatusSource::status), self.election.borrow());
+        let status = view.as_ref().unwrap_or(&status);
+        let is_promoted = leadership.promoted.is_some() && status.term == leadership.term;
+        Standing {
+            node: leadership.me,
+            term: leadership.term,
+            leader: leadership.info(),
+            lease: status.lease.and_then(|lease| lease.remaining_at(now)).filter(|_| is_promoted),
+            elected_at: status.elected_at,
+        }
+    }
+
+    async fn changed(&mut self) -> bool {
+        tokio::select! {
+            changed = self.election.changed() => changed.is_ok(),
+            Ok(()) = self.fence.changed() => true,
+        }
+    }
+}
+
+/// Starts a task that promotes this node whenever it wins an election, until `shutdown`. The mail about a new leader
+/// has the reason from the history of `cluster`.
+pub fn start(
+    config: PromotionConfig,
+    cluster: watch::Receiver<Option<Cluster>>,
+    election: watch::Receiver<Status>,
+    shutdown: CancellationToken,
+) -> (LeadershipHandle, JoinHandle<()>) {
+    let PromotionConfig { url, managers, database, client, raise, health, sends_mail } = config;
+    let (fence, announcer) = (DatabaseFence { database, cluster, sends_mail }, Announcer { managers, client });
+    let promoter = Promoter { url, fence, announcer, raise, ownership: health.dependency("fence") };
+    promotion::start(promoter, election, shutdown)
+}

@@ -1,0 +1,44 @@
+//! The election as a driver would report it.
+
+use std::time::Duration;
+
+use symphony_protocols::{
+    driver::Status,
+    lease::{BootTime, Lease},
+};
+use symphony_raft::{NodeId, Role};
+use tokio::time::{Instant, sleep};
+
+/// Longer than any test takes.
+pub(crate) const LEASE: Duration = Duration::from_secs(3600);
+
+/// Returns the status of node 1 when `leader` leads `term`. If node 1 leads, it has a lease.
+pub(crate) fn status(term: u64, leader: Option<u16>) -> Status {
+    let leads = leader == Some(1);
+    Status {
+        id: NodeId(1),
+        term,
+        role: if leads { Role::Leader } else { Role::Follower },
+        leader: leader.map(NodeId),
+        lease: leads.then(|| Lease::new(BootTime::now(), LEASE)),
+        reason: String::new(),
+        elected_at: None,
+        members: Vec::new(),
+        value: Vec::new(),
+        store_error: None,
+        alarms: Vec::new(),
+        document: symphony_raft::DocumentVersion::FIRST,
+    }
+}
+
+/// The time limit for an expected event, long enough for a busy machine.
+const PATIENCE: Duration = Duration::from_secs(180);
+
+/// Waits until a condition is true.
+pub(crate) async fn eventually(condition: impl AsyncFn() -> bool) {
+    let deadline = Instant::now() + PATIENCE;
+    while !condition().await {
+        assert!(Instant::now() < deadline, "the condition is not true within {PATIENCE:?}");
+        sleep(Duration::from_millis(5)).await;
+    }
+}

@@ -1,0 +1,110 @@
+//! The managers, as a web node sees them, `GET /v1/pipeline`, and the requests that it passes on to them.
+
+use std::{sync::Arc, time::Duration};
+
+use axum::{
+    Json, Router,
+    body::{Body, Bytes},
+    extract::{DefaultBodyLimit, Request, State},
+    http::request::Parts,
+    response::Response,
+    routing::{get, post},
+};
+use futures_util::future::select_ok;
+use symphony_client::WebClient;
+use symphony_model::pipeline::{PipelineReport, Stage, StageName};
+use symphony_pipeline::{
+    cached::Cached,
+    previews::{self, SETTINGS_SIZE_MAX},
+    stages::{LEADER_ADVICE, StoredStages, ask_process},
+};
+use symphony_protocols::http::{Problem, Proxy, ProxyError};
+
+use super::WebState;
+
+/// Longest wait for a manager, which waits for its own sources first.
+const MANAGER_TIMEOUT: Duration = Duration::from_secs(3);
+
+const MANAGER_ADVICE: &str = "Start a manager, and check its URL in `web.managers`. Items wait in the queue, and \
+                              files on the FTP server.";
+
+/// Asks the managers. Cheap to clone.
+#[derive(Clone)]
+pub(crate) struct Managers {
+    /// Base URLs.
+    pub(crate) urls: Arc<[String]>,
+    pub(crate) client: WebClient,
+    pub(crate) proxy: Proxy,
+    web: WebState,
+    latest: Cached<PipelineReport>,
+}
+
+impl Managers {
+    pub(crate) fn new(urls: &[String], client: WebClient, proxy: Proxy, web: WebState) -> Self {
+        Self { urls: urls.into(), client, proxy, web, latest: Cached::default() }
+    }
+
+    pub(crate) fn routes(self) -> Router {
+        Router::new().route("/v1/pipeline", get(move || async move { Json(self.pipeline().await) }))
+    }
+
+    /// Returns the routes that a manager answers. The caller must protect them.
+    pub(crate) fn errands(self) -> Router {
+        let router = previews::PATHS.into_iter().fold(Router::new(), |router, path| router.route(path, post(pass_on)));
+        router.layer(DefaultBodyLimit::max(SETTINGS_SIZE_MAX)).with_state(self)
+    }
+
+    /// Returns the report of a manager. If none answers, returns what this node knows.
+    pub(crate) async fn pipeline(&self) -> PipelineReport {
+        let read = async {
+            match self.first_answer().await {
+                Ok((_, report)) => report,
+                Err(reason) => self.own_report(reason).await,
+            }
+        };
+        self.latest.get(read).await
+    }
+
+    /// Returns base URL and report of the manager that answers first, or why none does.
+    pub(crate) async fn first_answer(&self) -> Result<(&str, PipelineReport), String> {
+        if self.urls.is_empty() {
+            return Err("this node knows no manager".to_owned());
+        }
+        let answers: Vec<_> = self.urls.iter().map(|url| Box::pin(self.ask(url))).collect();
+        select_ok(answers).await.map(|(answer, _)| answer)
+    }
+
+    async fn ask<'a>(&self, url: &'a str) -> Result<(&'a str, PipelineReport), String> {
+        let report = ask_process(MANAGER_TIMEOUT, self.client.pipeline(url)).await;
+        Ok((url, report.map_err(|error| format!("{url} does not answer: {error}"))?))
+    }
+
+    async fn own_report(&self, reason: String) -> PipelineReport {
+        let StoredStages { mut leader, database, files, mails } = StoredStages::read(&self.web.database).await;
+        if self.web.leadership.current().leader.is_none() {
+            leader = leader.failed("no leader is known", LEADER_ADVICE);
+        }
+        let [site, scraper, queue, manager] =
+            [StageName::Site, StageName::Scraper, StageName::Queue, StageName::Manager].map(Stage::new);
+        let manager = match self.urls.is_empty() {
+            true => manager.unknown(reason, MANAGER_ADVICE),
+            false => manager.failed(reason, MANAGER_ADVICE),
+        };
+        let [site, scraper, queue, files, mails] = [site, scraper, queue, files, mails]
+            .map(|stage| stage.unknown("only a manager knows the state", "Start a manager."));
+        PipelineReport { stages: vec![site, scraper, queue, manager, leader, database, files, mails] }
+    }
+}
+
+/// Passes a request on to the first manager that can be reached.
+async fn pass_on(State(managers): State<Managers>, head: Parts, body: Bytes) -> Result<Response, Problem> {
+    let mut reason = "this node knows none; name them in `web.managers`".to_owned();
+    for url in managers.urls.iter() {
+        match managers.proxy.forward(url, Request::from_parts(head.clone(), Body::from(body.clone()))).await {
+            Ok(response) => return Ok(response),
+            Err(error @ ProxyError::Unreachable(_)) => reason = format!("{url} {error}"),
+            Err(error) => return Err(Problem::unavailable(format!("{url}: {error}"), MANAGER_TIMEOUT)),
+        }
+    }
+    Err(Problem::unavailable(format!("this needs a manager, but {reason}"), MANAGER_TIMEOUT))
+}

@@ -1,0 +1,182 @@
+//! Keeps the leader's [`Schedule`] in step with the definitions, and stores its turns.
+
+use std::{collections::BTreeSet, sync::Arc, time::Duration};
+
+use symphony_model::{
+    records::Token,
+    steering::{
+        definition::{DefinitionView, Source},
+        schedule::{Schedule, Wish},
+        work::{Orders, Poll, SiteRef},
+    },
+};
+use symphony_store::DatabaseError;
+use tokio::{
+    sync::{MappedMutexGuard, Mutex, MutexGuard, watch},
+    time::{Instant, timeout},
+};
+
+use crate::{
+    WebState,
+    definitions::{Defined, DefinedSite},
+};
+
+/// Time without any poll after which the managers must have been away. That says nothing about a single scraper, so the
+/// schedule begins again, as under a new leader.
+const OUTAGE_AFTER: Duration = Duration::from_secs(10);
+
+/// Longest wait of a page for the progress of runs.
+const PROGRESS_WAIT_MAX: Duration = Duration::from_millis(20);
+
+/// The schedule of this node, while it leads.
+#[derive(Default)]
+pub(crate) struct Work {
+    loaded: Mutex<Option<Loaded>>,
+    /// The scrapers that were silent at the last look, with the term of that look.
+    silent: watch::Sender<(u64, Vec<String>)>,
+}
+
+struct Loaded {
+    schedule: Schedule,
+    token: Token,
+    /// The definitions that its wishes come from.
+    defined: Option<Arc<Defined>>,
+    /// The scrapers that declare a site in them.
+    sources: BTreeSet<String>,
+    /// A moment, and the database's time then.
+    clock: (Instant, i64),
+    asked_at: Instant,
+}
+
+impl Work {
+    /// Returns the scrapers that have declared a site, and have not been heard lately.
+    pub(crate) fn silent_sources(&self, token: &Token) -> Vec<String> {
+        let (term, silent) = &*self.silent.borrow();
+        if *term == token.term { silent.clone() } else { Vec::new() }
+    }
+
+    /// Renews that list.
+    pub(crate) async fn find_silent_sources(&self, web: &WebState, token: &Token) -> Result<(), DatabaseError> {
+        self.silent.send_replace((token.term, self.load(web, token, false).await?.silent_sources()));
+        Ok(())
+    }
+
+    /// Stores the sites of a scraper's file. Returns false if another scraper has its id.
+    pub(crate) async fn declare(
+        &self,
+        web: &WebState,
+        token: &Token,
+        source: &Source,
+        process: u32,
+        is_start: bool,
+    ) -> Result<bool, DatabaseError> {
+        let silent = self.load(web, token, false).await?.silent_sources();
+        let mut loaded = self.load(web, token, true).await?;
+        if !is_start && loaded.schedule.is_taken(&source.id, process, loaded.now_ms()) {
+            return Ok(false);
+        }
+        web.database.declare(token, source, &silent).await?;
+        loaded.follow(web.definitions.current().await?);
+        let now_ms = loaded.now_ms();
+        loaded.schedule.declared(&source.id, process, is_start, now_ms);
+        Ok(true)
+    }
+
+    /// See [`Schedule::poll`]. No run is handed out before the next leader could know of it.
+    pub(crate) async fn poll(
+        &self,
+        web: &WebState,
+        token: &Token,
+        poll: &Poll,
+    ) -> Result<Option<Orders>, DatabaseError> {
+        let mut loaded = self.load(web, token, true).await?;
+        let now_ms = loaded.now_ms();
+        let Some(mut orders) = loaded.schedule.poll(poll, now_ms) else { return Ok(None) };
+        web.database.save_turns(token, &loaded.schedule.unsaved()).await?;
+        loaded.schedule.saved();
+        for grant in &mut orders.start {
+            let site = loaded.defined.as_ref().and_then(|defined| defined.site(&grant.site.id));
+            grant.settings = site.filter(|site| site.declared_by.is_empty()).map(|site| site.settings.clone());
+        }
+        let preview_token = Some(symphony_pipeline::access::preview_token(&web.bearer));
+        Ok(Some(Orders { reach: web.config.api.reach(), preview_token, ..orders }))
+    }
+
+    /// Tells how far the runs of some sites have come. It does not wait long for a poll that is being stored.
+    pub(crate) async fn add_progress(&self, sites: &mut [DefinitionView]) {
+        if sites.iter().any(|site| site.running_since_ms.is_some())
+            && let Ok(loaded) = timeout(PROGRESS_WAIT_MAX, self.loaded.lock()).await
+            && let Some(Loaded { schedule, .. }) = &*loaded
+        {
+            let running = sites.iter_mut().filter(|site| site.running_since_ms.is_some());
+            running.for_each(|site| site.progress = site.id.as_ref().and_then(|id| schedule.progress(id)));
+        }
+    }
+
+    /// Drops the schedule, so that it is read again and every scraper declares its sites again.
+    pub(crate) async fn forget(&self) {
+        self.loaded.lock().await.take();
+    }
+
+    /// Drops the schedule, and lets nobody load it until `change` has changed the stored turns.
+    pub(crate) async fn reload_after<T>(&self, change: impl Future<Output = T>) -> T {
+        let mut loaded = self.loaded.lock().await;
+        loaded.take();
+        change.await
+    }
+
+    /// Returns the schedule with the current wishes. `is_asked` says that a scraper asks.
+    async fn load(
+        &self,
+        web: &WebState,
+        token: &Token,
+        is_asked: bool,
+    ) -> Result<MappedMutexGuard<'_, Loaded>, DatabaseError> {
+        let mut guard = self.loaded.lock().await;
+        let defined = web.definitions.current().await?;
+        let ends_outage = |loaded: &Loaded| is_asked && loaded.asked_at.elapsed() > OUTAGE_AFTER;
+        let mut loaded = match guard.take() {
+            Some(loaded) if loaded.token == *token && !ends_outage(&loaded) => loaded,
+            _ => {
+                let (turns, now_ms) = (web.database.turns().await?, web.database.now_ms().await?);
+                let (schedule, now) = (Schedule::new(turns, now_ms), Instant::now());
+                let (defined, sources) = Default::default();
+                Loaded { schedule, token: token.clone(), defined, sources, clock: (now, now_ms), asked_at: now }
+            }
+        };
+        loaded.follow(defined);
+        if is_asked {
+            loaded.asked_at = Instant::now();
+        }
+        Ok(MutexGuard::map(guard, |slot| slot.insert(loaded)))
+    }
+}
+
+impl Loaded {
+    fn now_ms(&self) -> i64 {
+        self.clock.1.saturating_add(self.clock.0.elapsed().as_millis().try_into().unwrap_or(i64::MAX))
+    }
+
+    fn follow(&mut self, defined: Arc<Defined>) {
+        if !self.defined.as_ref().is_some_and(|known| Arc::ptr_eq(known, &defined)) {
+            self.schedule.set_wishes(defined.sites().map(wish), self.now_ms());
+            self.sources = defined.sites().flat_map(|site| &site.declared_by).map(|(id, _)| id.clone()).collect();
+            self.defined = Some(defined);
+        }
+    }
+
+    fn silent_sources(&self) -> Vec<String> {
+        self.sources.iter().filter(|source| self.schedule.is_silent(source, self.now_ms())).cloned().collect()
+    }
+}
+
+fn wish(site: &DefinedSite) -> Wish {
+    Wish {
+        site: SiteRef { id: site.id.clone(), name: site.name.clone() },
+        hosts: site.hosts.clone(),
+        is_active: !site.is_paused && !site.is_busy,
+        version: site.version,
+        wanted_at_ms: site.wanted_at_ms,
+        declared_by: site.declared_by.clone(),
+    }
+}

@@ -1,0 +1,93 @@
+//! The state of the HTTP handlers of a web node.
+
+use std::{
+    sync::{
+        Arc,
+        atomic::{AtomicBool, AtomicU64},
+    },
+    time::Instant,
+};
+
+use symphony_config::Config;
+use symphony_pipeline::{access::password::Passwords, leader_api::LeaderApi, preferences::General};
+use symphony_protocols::http::{Bearer, Health};
+use symphony_store::Store;
+use tokio::sync::watch;
+
+use super::{definitions::Definitions, leadership::LeadershipHandle};
+use crate::{alerting::Alerting, schedule::Work};
+
+/// Tells when the leader began its latest search for price lists that found none left to read.
+pub type ListsRead = watch::Sender<Option<Instant>>;
+
+/// Returns the OpenAPI document of a manager, which the API page shows beside that of the web node.
+pub type ManagerOpenApi = fn(LeaderApi) -> serde_json::Value;
+
+/// Shared by all requests. Cheap to clone.
+#[derive(Clone)]
+pub struct WebState {
+    /// The shared database.
+    pub database: Store,
+    /// Who leads, and whether this node may write.
+    pub leadership: LeadershipHandle,
+    /// Token of requests that change something.
+    pub bearer: Bearer,
+    /// Reports the dependency `database`.
+    pub health: Health,
+    pub(crate) manager_openapi: ManagerOpenApi,
+    pub(crate) config: Arc<Config>,
+    pub(crate) alerting: Arc<Alerting>,
+    pub(crate) definitions: Definitions,
+    pub(crate) work: Arc<Work>,
+    /// Set when scraped items arrive. A price list then takes shorter steps.
+    pub(crate) has_scraped_items: Arc<AtomicBool>,
+    /// Number of the steps of the database's clock that this node has seen.
+    pub(crate) clock_steps: Arc<AtomicU64>,
+    /// This node's copy of the general settings.
+    pub(crate) general: watch::Sender<General>,
+    pub(crate) passwords: Passwords,
+    pub(crate) lists_read: ListsRead,
+    /// Whether this is the only node of `symphony serve`.
+    pub(crate) is_standalone: bool,
+}
+
+impl WebState {
+    /// Returns the state of the node whose base URL is `url`.
+    pub fn new(
+        config: Config,
+        url: &str,
+        database: Store,
+        leadership: LeadershipHandle,
+        bearer: Bearer,
+        health: Health,
+        manager_openapi: ManagerOpenApi,
+    ) -> Self {
+        let general = watch::Sender::default();
+        let usual_url = config.web.managers.first().map_or(url, String::as_str).to_owned();
+        let alerting = Arc::new(Alerting::new(&config, usual_url, general.subscribe()));
+        let definitions = Definitions::new(&config, database.clone(), leadership.clone());
+        Self {
+            database,
+            leadership,
+            bearer,
+            health,
+            manager_openapi,
+            config: Arc::new(config),
+            alerting,
+            definitions,
+            work: Arc::default(),
+            has_scraped_items: Arc::default(),
+            clock_steps: Arc::default(),
+            general,
+            passwords: Passwords::default(),
+            lists_read: ListsRead::default(),
+            is_standalone: false,
+        }
+    }
+
+    /// Makes it the only node of `symphony serve`, which users reach at `url`.
+    pub(crate) fn standalone(self, url: String) -> Self {
+        let alerting = Arc::new(Alerting::new(&self.config, url, self.general.subscribe()));
+        Self { alerting, is_standalone: true, ..self }
+    }
+}

@@ -1,0 +1,329 @@
+//! The form "Tell me when…" on the page of an item, and its watches.
+//!
+//! Both need a login: a watch sends mails, and shows a mail address.
+
+use std::cmp::Ordering;
+
+use axum::{
+    Extension, Form,
+    extract::{Path, State},
+    http::{HeaderMap, StatusCode},
+    response::{IntoResponse as _, Redirect, Response},
+};
+use maud::{Markup, html};
+use serde::Deserialize;
+use symphony_model::{
+    alert::{Destination, Watch, destination},
+    item::Money,
+    listing::ListedItem,
+    price::typed_amount,
+    records::Token,
+    stock::Stock,
+    text::fnv,
+};
+use symphony_pipeline::access::session::Session;
+use symphony_protocols::smtp;
+use symphony_store::DatabaseError;
+
+use super::{item, items, layout::Frames, list, rules, value};
+use crate::{WebState, leadership::Leadership};
+
+/// The fields of the form, as they were typed.
+#[derive(Default, Deserialize)]
+#[serde(default)]
+pub(super) struct WatchForm {
+    csrf: String,
+    price_below: String,
+    /// The currency that the form has shown.
+    currency: String,
+    back_in_stock: bool,
+    recipient: String,
+}
+
+/// A form that was not carried out, and why.
+pub(super) struct Refusal {
+    pub(super) status: StatusCode,
+    reason: String,
+    form: WatchForm,
+}
+
+type Refused = (StatusCode, String);
+
+/// `POST /app/items/{id}/watch`: sets the watch of a recipient.
+pub(super) async fn set(
+    State(web): State<WebState>,
+    Extension(frames): Extension<Frames>,
+    Path(id): Path<String>,
+    headers: HeaderMap,
+    Form(form): Form<WatchForm>,
+) -> Response {
+    let done = async {
+        let token = authorize(&web, &headers, &form)?;
+        let item = web.database.item(&id).await.map_err(|error| not_stored(&web, &token, &error))?;
+        let item = item.ok_or((StatusCode::NOT_FOUND, String::new()))?;
+        let watch = form.watch(&item).map_err(|reason| (StatusCode::UNPROCESSABLE_ENTITY, reason))?;
+        web.database.set_watch(&token, &watch).await.map_err(|error| not_stored(&web, &token, &error))
+    };
+    let done = done.await;
+    answer(&web, &frames, &id, &headers, done, form).await
+}
+
+/// `POST /app/items/{id}/unwatch`: removes the watch of a recipient.
+pub(super) async fn remove(
+    State(web): State<WebState>,
+    Extension(frames): Extension<Frames>,
+    Path(id): Path<String>,
+    headers: HeaderMap,
+    Form(form): Form<WatchForm>,
+) -> Response {
+    let done = async {
+        let token = authorize(&web, &headers, &form)?;
+        let removed = async {
+            let watches = web.database.watches(&id).await?;
+            let watch = watches.iter().find(|watch| label(watch) == form.recipient);
+            web.database.remove_watch(&token, &id, watch.map_or(&form.recipient, |watch| &watch.recipient)).await
+        };
+        removed.await.map_err(|error| not_stored(&web, &token, &error))
+    };
+    answer(&web, &frames, &id, &headers, done.await, WatchForm::default()).await
+}
+
+/// The section of an item's page.
+pub(super) struct WatchSection<'a> {
+    pub(super) web: &'a WebState,
+    pub(super) headers: &'a HeaderMap,
+    pub(super) item: &'a ListedItem,
+    /// The latest price, whose currency a limit has. The item may show none at present.
+    pub(super) price: Option<&'a Money>,
+    pub(super) refusal: Option<&'a Refusal>,
+}
+
+impl WatchSection<'_> {
+    pub(super) async fn render(&self) -> Result<Markup, DatabaseError> {
+        let (leadership, path) = (self.web.leadership.current(), items::item_url(&self.item.stored.item.id));
+        let elsewhere = leadership.promoted.is_none().then(|| at_the_leader(&leadership, self.headers, &path));
+        let content = match Session::of(&self.web.bearer, self.headers) {
+            Some(session) => {
+                let watches = self.web.database.watches(&self.item.stored.item.id).await?;
+                let defined = self.web.definitions.current().await?;
+                html! {
+                    @for rule in defined.rules_of(&self.item.stored.item.site) { p.action { (rules::link(rule)) } }
+                    (self.watches(&watches, &session, &path))
+                    @if elsewhere.is_none() || self.refusal.is_some() { (self.form(&session, &path)) }
+                }
+            }
+            None => html! {
+                p { "Get an alert when the price is below your limit, or when the item is back in stock." }
+                @if elsewhere.is_none() {
+                    p.action { a.button href=(list::url("/app/login", [("next", format!("{path}#alerts").as_str())])) { "Log in to set an alert" } }
+                }
+            },
+        };
+        Ok(html! {
+            section #alerts aria-labelledby="alerts-heading" {
+                h2 #alerts-heading { "Alerts" }
+                @if let Some(refusal) = self.refusal { p.banner.bad role="alert" { (refusal.reason) } }
+                (content)
+                @if let Some(elsewhere) = elsewhere { p.action { (elsewhere) } }
+            }
+        })
+    }
+
+    fn watches(&self, watches: &[Watch], session: &Session<'_>, path: &str) -> Markup {
+        html! {
+            @if !watches.is_empty() {
+                form method="post" action={ (path) "/unwatch#alerts" } {
+                    (session.csrf_field())
+                    ul.entries {
+                        @for watch in watches {
+                            @let who = who(watch);
+                            li {
+                                div {
+                                    @if watch.has_url() || watch.recipient.is_empty() { "An alert" } @else { "A mail" } " goes to " b { (who) } " when "
+                                    @if let Some(limit) = &watch.price_below { "the price falls below " b { (limit) } }
+                                    @if watch.price_below.is_some() && watch.back_in_stock { ", or when " }
+                                    @if watch.back_in_stock { "the item is back in stock" }
+                                    "."
+                                    @for remark in self.remarks(watch) { p.remark { (remark) } }
+                                }
+                                button.small name="recipient" value=(label(watch)) aria-label={ "Remove the alert for " (who) } { "Remove" }
+                            }
+                        }
+                    }
+                }
+            }
+        }
+    }
+
+    /// Returns the reasons why a watch sends no mail now.
+    fn remarks(&self, watch: &Watch) -> impl Iterator<Item = String> {
+        let price = self.price.zip(watch.price_below.as_ref()).and_then(|(price, limit)| match price.compare(limit) {
+            Some(Ordering::Less) => Some(format!(
+                "The price is {price}, which is below the limit already. A mail comes only after it has risen and falls \
+                 below {limit} again."
+            )),
+            Some(_) => None,
+            None => Some(format!("The price is {price} now, which cannot be compared with the limit.")),
+        });
+        let stock = match self.item.stock {
+            _ if !watch.back_in_stock || self.item.gone_at_ms.is_some() => None,
+            Some(Stock::InStock) => Some("The item is in stock now. A mail comes after it has run out and is back."),
+            Some(_) => None,
+            None => Some("No field tells the item's stock. A mail comes only if it leaves its site and returns."),
+        };
+        price.into_iter().chain(stock.map(str::to_owned))
+    }
+
+    fn form(&self, session: &Session<'_>, path: &str) -> Markup {
+        let empty = WatchForm { back_in_stock: self.item.stock == Some(Stock::OutOfStock), ..WatchForm::default() };
+        let typed = self.refusal.map_or(&empty, |refusal| &refusal.form);
+        html! {
+            form.watch method="post" action={ (path) "/watch#alerts" } {
+                (session.csrf_field())
+                p.sentence {
+                    @if let Some(price) = self.price {
+                        label for="price-below" { "Tell me when the price is below" }
+                        span.amount {
+                            input #price-below type="text" name="price_below" value=(typed.price_below) inputmode="decimal"
+                                autocomplete="off" maxlength="30" aria-describedby="currency";
+                            span #currency { @if price.currency != "XXX" { (price.currency) } }
+                        }
+                        input type="hidden" name="currency" value=(price.currency);
+                    }
+                    label.check {
+                        input type="checkbox" name="back_in_stock" value="true" checked[typed.back_in_stock];
+                        @if self.price.is_some() { "or it is back in stock" } @else { "Tell me when it is back in stock" }
+                    }
+                }
+                div.search {
+                    div.field.grows {
+                        label for="recipient" { "Mail address or channel (optional)" }
+                        // A URL has a token, and is not shown again.
+                        input #recipient type="text" name="recipient" value=[(!typed.recipient.contains("://")).then_some(&typed.recipient)]
+                            inputmode="email" autocomplete="off" autocapitalize="none" maxlength="512" aria-describedby="recipient-hint";
+                    }
+                    button { "Set alert" }
+                }
+                p.legend #recipient-hint {
+                    (value::prose("A channel is a URL such as `ntfy://TOPIC`. Without either, the alert goes to the usual \
+                                   recipients. A new alert replaces the earlier one for the same recipient."))
+                }
+            }
+        }
+    }
+}
+
+impl WatchForm {
+    fn watch(&self, listed: &ListedItem) -> Result<Watch, String> {
+        let item = &listed.stored.item;
+        let price_below = Some(self.price_below.trim()).filter(|typed| !typed.is_empty());
+        let price_below = price_below.map(|typed| limit(typed, &self.currency)).transpose()?;
+        if let (Some(limit), Some((_, price))) = (&price_below, item.price())
+            && limit.currency != price.currency
+        {
+            return Err(format!("The price is {price} now. Enter the limit in this currency."));
+        }
+        if price_below.is_none() && !self.back_in_stock {
+            return Err("Enter a price, or choose “back in stock”.".to_owned());
+        }
+        let recipient = self.recipient.trim();
+        if recipient.contains("://") {
+            Destination::of_url(recipient).map_err(|reason| format!("This is no channel: {reason}."))?;
+        } else if !recipient.is_empty() && !smtp::is_address(recipient) {
+            return Err(format!("{recipient:?} is no mail address. Enter one, such as name@example.org."));
+        }
+        Ok(Watch {
+            item_id: item.id.clone(),
+            recipient: recipient.to_owned(),
+            price_below,
+            back_in_stock: self.back_in_stock,
+        })
+    }
+}
+
+/// Returns the recipient of a watch in words.
+fn who(watch: &Watch) -> &str {
+    match watch.recipient.as_str() {
+        "" => "the usual recipients",
+        url if watch.has_url() => destination::service_of(url).map_or("a channel", |service| service.name()),
+        address => address,
+    }
+}
+
+/// Returns the recipient by which a form names a watch: a hash stands for a URL.
+fn label(watch: &Watch) -> String {
+    if watch.has_url() { format!("{:x}", fnv(watch.recipient.as_bytes()) >> 32) } else { watch.recipient.clone() }
+}
+
+/// Reads a limit. It may name its currency.
+fn limit(typed: &str, currency: &str) -> Result<Money, String> {
+    let limit = match typed.parse::<Money>() {
+        Ok(named) if named.currency == currency => named,
+        Ok(_) => return Err(format!("The limit must be in {currency}, because currencies are never compared.")),
+        Err(_) => {
+            Money { amount: typed_amount(typed).map_err(|reason| format!("{reason}."))?, currency: currency.to_owned() }
+        }
+    };
+    let is_possible = limit.micros() > Some(0) && !currency.is_empty();
+    is_possible.then_some(limit).ok_or_else(|| "No price can fall below this limit.".to_owned())
+}
+
+/// Returns the token for the write, if the form belongs to a session and this node leads.
+fn authorize(web: &WebState, headers: &HeaderMap, form: &WatchForm) -> Result<Token, Refused> {
+    Session::check(&web.bearer, headers, &form.csrf).map_err(|reason| (StatusCode::FORBIDDEN, reason.to_owned()))?;
+    web.leadership.current().promoted.ok_or_else(not_the_leader)
+}
+
+fn not_the_leader() -> Refused {
+    (StatusCode::MISDIRECTED_REQUEST, "Nothing was changed: this node does not lead.".to_owned())
+}
+
+fn not_stored(web: &WebState, token: &Token, error: &DatabaseError) -> Refused {
+    match error {
+        DatabaseError::Fenced(_) => {
+            web.leadership.fenced(token);
+            not_the_leader()
+        }
+        DatabaseError::Invalid(reason) => (StatusCode::UNPROCESSABLE_ENTITY, format!("Nothing was changed: {reason}.")),
+        error => {
+            tracing::warn!(%error, "cannot change a watch");
+            (StatusCode::SERVICE_UNAVAILABLE, "The database is not available. Try again in a moment.".to_owned())
+        }
+    }
+}
+
+async fn answer(
+    web: &WebState,
+    frames: &Frames,
+    id: &str,
+    headers: &HeaderMap,
+    done: Result<(), Refused>,
+    form: WatchForm,
+) -> Response {
+    match done {
+        Ok(()) => Redirect::to(&format!("{}#alerts", items::item_url(id))).into_response(),
+        Err((status, reason)) => {
+            item::respond(
+                web,
+                frames,
+                (id, item::ItemView::default()),
+                headers,
+                Some(&Refusal { status, reason, form }),
+            )
+            .await
+        }
+    }
+}
+
+/// Explains on a follower where alerts are set.
+fn at_the_leader(leadership: &Leadership, headers: &HeaderMap, path: &str) -> Markup {
+    // A browser that comes through a proxy may not reach the leader's own URL. The proxy finds the leader by itself.
+    let url = leadership.leader_url.as_deref().filter(|_| !headers.contains_key("x-forwarded-host"));
+    html! {
+        "Only the leader can save an alert. "
+        @match url.filter(|_| leadership.leader != Some(leadership.me)) {
+            Some(url) => a href={ (url) (path) "#alerts" } { "Open this item at the leader" },
+            None => { a href=(path) { "Reload this page" } " in a moment, or open it through the manager." }
+        }
+    }
+}
