@@ -79,6 +79,8 @@ def the_folder_of_dev_opens(old, new, folder):
 def fill(cluster, program):
     run(program, cluster.folder, "key", "gen", "cluster.keys")
     cluster.start(program, *NODES, "ftp")
+    # A node answers before it has created the tables.
+    cluster.leader()
     cluster.scrape(program)
     cluster.deliver(program)
 

@@ -2,7 +2,10 @@
 
 use std::fs;
 
-use axum::response::{Html, IntoResponse as _};
+use axum::{
+    http::StatusCode,
+    response::{Html, IntoResponse as _},
+};
 use serde_json::{Value, json};
 
 use crate::{
@@ -40,10 +43,11 @@ async fn each_page_has_one_first_reading_and_its_bytes_tell_whether_it_is_unchan
     upgrade(&tracked);
     tracked.settings.fields = Tracked::new(&reader("b")).await.settings.fields;
     ["changed", "new"].into_iter().for_each(|name| serve(&tracked, name, 14));
-    tracked.site.trouble("/p/late", &[500]);
+    tracked.site.handle("/p/late", |_| StatusCode::BAD_GATEWAY.into_response());
     assert_eq!(causes(&tracked).await, json!({"same": "reader", "changed": "unknown", "new": null}));
 
     serve(&tracked, "same", 13);
+    serve(&tracked, "late", 15);
     assert_eq!(causes(&tracked).await, json!({"same": null, "late": "reader"}));
 }
 
