@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{Change, ChangeKind, ChangedValues, order};
 use crate::{
-    clock::follows_step_back,
+    clock::{follows_step_back, is_far_ahead},
     item::{Item, Money},
     stock::Stock,
 };
@@ -188,7 +188,9 @@ impl ItemState {
     }
 
     fn is_gone_at(&self, at_ms: i64, now_ms: i64) -> bool {
-        self.notes.gone_at_ms.is_some_and(|gone_ms| at_ms <= gone_ms && !follows_step_back(at_ms, gone_ms, now_ms))
+        let Some(gone_ms) = self.notes.gone_at_ms else { return false };
+        let was_clock_ahead = follows_step_back(at_ms, gone_ms, now_ms) || is_far_ahead(gone_ms, at_ms.max(now_ms));
+        at_ms <= gone_ms && !was_clock_ahead
     }
 
     fn is_before(&self, at_ms: i64, now_ms: i64) -> bool {

@@ -4,7 +4,7 @@ use serde::Deserialize;
 
 use super::{ListEffect, ListState, PriceList, link::feed_of_path};
 use crate::{
-    clock::is_ahead,
+    clock::is_far_ahead,
     run::{RunFinding, RunResult},
 };
 
@@ -25,6 +25,8 @@ const FINDINGS_MAX: usize = 10;
 pub struct ListVersion {
     /// Id of the list. One that arrives later has a higher id.
     pub id: i64,
+    /// A number that the lists with the same path share.
+    pub path_id: i64,
     /// Where it stands.
     pub state: ListState,
     /// Modification time on the FTP server.
@@ -51,7 +53,7 @@ impl ListVersion {
         let has_arrived_later = (self.arrival_order, self.id) > (other.arrival_order, other.id);
         let is_across_step =
             if has_arrived_later { self.follows_step_back(other) } else { other.follows_step_back(self) };
-        if is_across_step || self.is_far_ahead() || other.is_far_ahead() {
+        if is_across_step || self.has_impossible_time() || other.has_impossible_time() {
             has_arrived_later
         } else {
             (self.modified_at_ms, self.id) > (other.modified_at_ms, other.id)
@@ -63,12 +65,13 @@ impl ListVersion {
         let age_ms = self.modified_at_ms.abs_diff(self.arrived_at_ms);
         let step_ms = earlier.modified_at_ms.abs_diff(self.arrived_at_ms);
         let has_database_stepped = earlier.arrived_at_ms > self.arrived_at_ms;
-        // A server in an eastern time zone is always ahead. Its older files must not pass for corrected ones.
-        let has_server_stepped = is_ahead(earlier.modified_at_ms, self.arrived_at_ms) && age_ms < FRESH_AGE_MAX_MS;
+        // A server in an eastern time zone is always ahead. So only a file that replaces the earlier one shows a step.
+        let is_replaced = self.path_id == earlier.path_id && age_ms < FRESH_AGE_MAX_MS;
+        let has_server_stepped = is_replaced && is_far_ahead(earlier.modified_at_ms, self.arrived_at_ms);
         (has_database_stepped || has_server_stepped) && age_ms < step_ms / 2
     }
 
-    fn is_far_ahead(&self) -> bool {
+    fn has_impossible_time(&self) -> bool {
         self.modified_at_ms > self.arrived_at_ms.saturating_add(AHEAD_MAX_MS)
     }
 
@@ -169,6 +172,7 @@ mod tests {
     fn list(id: i64, state: ListState, modified_at_ms: i64) -> ListVersion {
         ListVersion {
             id,
+            path_id: 1,
             state,
             modified_at_ms,
             arrived_at_ms: 1_000,
@@ -197,6 +201,7 @@ mod tests {
             (arrived(2, 9_000, 9_000), arrived(1, -3, 0), true),
             (arrived(2, 2, 0), arrived(1, 0, 0), true),
             (arrived(2, 2, 2), arrived(1, -24, 0), false),
+            (arrived(2, 2, 0), ListVersion { path_id: 2, ..arrived(1, 0, 0) }, false),
             (arrived(2, 8, 0), arrived(1, 3, 0), false),
         ] {
             assert_eq!([second.is_newer_than(&first), !first.is_newer_than(&second)], [is_newer; 2], "{second:?}");

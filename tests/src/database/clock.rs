@@ -12,7 +12,7 @@ use symphony_store::Store;
 
 use super::{open_as_leader, promises};
 
-promises![deadlines_follow_a_step_back, a_step_forward_makes_no_row_old];
+promises![deadlines_follow_a_step_back, a_step_forward_makes_no_row_old, a_link_waits_no_longer_than_its_interval];
 
 const DAY: Duration = Duration::from_secs(24 * 3600);
 const DAY_MS: i64 = 24 * 3_600_000;
@@ -47,4 +47,15 @@ async fn a_step_forward_makes_no_row_old(url: String) {
         let expiry_ms = store.expired(&retention).await.unwrap().files;
         assert!((step.from_ms - DAY_MS..step.from_ms).contains(&expiry_ms), "{seen:?}");
     }
+}
+
+async fn a_link_waits_no_longer_than_its_interval(url: String) {
+    let (database, token) = open_as_leader(&url).await;
+    let store = Store::from(database);
+    let links = [(&FeedSettings::default(), ListLink { every: Duration::ZERO, ..ListLink::default() })];
+    store.define_links(&token, &links).await.unwrap();
+    store.note_link(&store.due_link().await.unwrap().unwrap(), 400 * DAY, None).await.unwrap();
+
+    store.define_links(&token, &links).await.unwrap();
+    assert!(store.due_link().await.unwrap().is_some());
 }

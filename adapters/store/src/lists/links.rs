@@ -25,6 +25,9 @@ const DEFINE: &str = "
         error = NULL, validators = '{}', sha256 = (SELECT sha256 FROM files WHERE files.sha256 = list_links.sha256)
     WHERE list_links.link <> $2 OR list_links.settings <> $3";
 
+/// A link without failures waits no longer than its interval, unless an earlier release has had a clock that was ahead.
+const LIMIT_WAIT: &str = "UPDATE list_links SET due_at_ms = $2 WHERE feed = $1 AND due_at_ms > $2 AND failures = 0";
+
 const DUE: &str = "
     SELECT feed, link, defined_at_ms, validators, sha256, failures, error FROM list_links
     WHERE due_at_ms <= $1 ORDER BY due_at_ms, feed LIMIT 1";
@@ -58,6 +61,7 @@ impl Store {
             write.session.run("DELETE FROM list_links WHERE feed = $1", &[name]).await?;
         }
         for (feed, link) in links {
+            write.session.run(LIMIT_WAIT, &[&feed.name, &value::after(write.now_ms, link.every)]).await?;
             let (link, settings) = (value::json(link)?, value::json(&feed.without_link())?);
             write.session.run(DEFINE, &[&feed.name, &link, &settings, &write.now_ms]).await?;
         }

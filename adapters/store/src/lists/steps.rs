@@ -77,6 +77,8 @@ impl Store {
             rows.into_iter().map(|(_, item)| Item { scraped_at_ms: list.started_at_ms, ..item }).collect();
         let ids = value::keys(items.iter().map(|item| &item.id))?;
         let mut update = update::read(&mut write, ids, rules).await?;
+        // The clock may have been set back since.
+        let reader_since_ms = reader_since_ms.map(|since_ms| since_ms.min(list.started_at_ms));
         // A list of changes leaves most items as the other version has read them.
         let reader_since_ms =
             former.map(|_| list.started_at_ms).or(reader_since_ms).filter(|_| list.settings.changes_only);
