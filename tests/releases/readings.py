@@ -44,7 +44,13 @@ Row = dict[str, Any]
 
 
 class Outside(http.server.SimpleHTTPRequestHandler):
-    """Serves the files of a folder with `Last-Modified`, and receives alerts."""
+    """Serves the files of a folder with `ETag` and `Last-Modified`, and receives alerts."""
+
+    def end_headers(self) -> None:
+        path = Path(self.translate_path(self.path))
+        if path.is_file():
+            self.send_header("ETag", f'"{path.stat().st_mtime_ns}"')
+        super().end_headers()
 
     def do_POST(self) -> None:
         self.server.alerts += json.loads(self.rfile.read(int(self.headers["Content-Length"])))["alerts"]

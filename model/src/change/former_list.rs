@@ -3,6 +3,7 @@
 use super::reading::Cause;
 use crate::{
     item::{Fingerprint, Item},
+    stock::Stock,
     text::fnv,
 };
 
@@ -31,12 +32,24 @@ pub struct FormerRows {
 pub struct FormerRow {
     id: u64,
     fingerprint: i64,
+    has_price: bool,
+    has_stock: bool,
 }
 
 impl FormerRow {
     /// Returns the hashes of an item.
     pub fn new(item: &Item) -> Self {
-        Self { id: fnv(item.id.as_bytes()), fingerprint: Fingerprint::of(item) }
+        Self {
+            id: fnv(item.id.as_bytes()),
+            fingerprint: Fingerprint::of(item),
+            has_price: item.price().is_some(),
+            has_stock: Stock::of(item).is_some(),
+        }
+    }
+
+    /// Returns whether the supplier has filled in a price or a stock. Such a value is not newly recognised.
+    fn is_filled_in_by(&self, later: &Self) -> bool {
+        (later.has_price && !self.has_price) || (later.has_stock && !self.has_stock)
     }
 }
 
@@ -47,13 +60,15 @@ impl FormerList {
         Self::Read(FormerRows { rows, is_whole })
     }
 
-    /// Returns why a row of the present list differs from its item; none if the supplier has added it.
+    /// Returns why a row of the present list differs from its item; none if the supplier has added it, or has
+    /// filled in its price or stock.
     pub fn cause_of_row(&self, row: &Item, is_stored: bool) -> Option<Cause> {
         match self {
             Self::Same => Some(Cause::Reader),
             Self::Unknown => Some(Cause::Unknown),
             Self::Read(former) => match former.find(&row.id) {
                 Some(before) if !is_stored || *before == FormerRow::new(row) => Some(Cause::Reader),
+                Some(before) if before.is_filled_in_by(&FormerRow::new(row)) => None,
                 _ => is_stored.then_some(Cause::Unknown),
             },
         }
@@ -95,6 +110,14 @@ mod tests {
         let cause = |id, title, is_stored| former(true).cause_of_row(&row(id, title), is_stored);
         assert_eq!([cause("a", "Lamp", true), cause("b", "Desk", false)], [Some(Cause::Reader); 2]);
         assert_eq!([cause("a", "Desk", true), cause("new", "Lamp", false)], [Some(Cause::Unknown), None]);
+    }
+
+    #[test]
+    fn a_cell_that_the_supplier_has_filled_in_is_a_change() {
+        for (name, value) in [("price", json!({"amount": "5", "currency": "EUR"})), ("stock", json!(0))] {
+            let filled = Item { fields: [(name.to_owned(), value)].into(), ..row("a", "Lamp") };
+            assert_eq!(former(true).cause_of_row(&filled, true), None, "{name}");
+        }
     }
 
     #[test]

@@ -230,7 +230,8 @@ impl Rereading {
         let now: AnyPage = self.pages.recall(place, self.pages.find(place)?)?;
         let items = match before.evidence {
             Some(evidence) => (evidence.body == now.evidence?.body).then_some(evidence.items)?,
-            None if !now.validators.is_empty() && now.validators == before.validators => {
+            // Many shops send the date of their template as `Last-Modified`, so that alone proves nothing.
+            None if now.validators.etag.is_some() && now.validators == before.validators => {
                 let page: ReleasedPage = former.recall(place, line)?;
                 page.content.items.iter().map(|found| (found.id, Values::of(&found.item))).collect()
             }
