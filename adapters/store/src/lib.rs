@@ -175,7 +175,7 @@ pub use self::{
     sites::summary::RunSummary,
     store::Store,
     transfer::{
-        backup::{BackupInfo, backup, prepare_restore},
+        backup::{BackupInfo, backup, backup_has_items, prepare_restore},
         copy::copy,
     },
 };

@@ -73,6 +73,15 @@ pub async fn prepare_restore(file: &Path) -> Result<BackupInfo, DatabaseError> {
     prepared.map(|()| info)
 }
 
+/// Returns whether a file is a readable backup with at least one item.
+pub async fn backup_has_items(file: &Path) -> bool {
+    let Ok(path) = on_file(file, Path::canonicalize).await else { return false };
+    let Ok(mut connection) = (SqliteFile { path }).connect_read_only(false).await else { return false };
+    let has_items = connection.script("SELECT 1 FROM items LIMIT 1").await.is_ok_and(|items| items.has_rows());
+    connection.close().await;
+    has_items
+}
+
 async fn write_from_sqlite(source: &SqliteFile, file: &Path) -> Result<(), DatabaseError> {
     let modified = || on_file(&source.path, |path| fs::metadata(path)?.modified());
     let before = modified().await?;

@@ -105,6 +105,8 @@ async fn a_useless_backup_replaces_no_good_one() {
     assert_kept();
     Database::open(&url(&database)).await.unwrap().close().await;
     assert_kept();
+    open_as_leader(&url(&database)).await.0.close().await;
+    assert_kept();
 }
 
 async fn a_backup_from_before_the_first_leader_restores() {

@@ -9,7 +9,7 @@ use std::{
 
 use symphony_config::Config;
 use symphony_protocols::{task, unix_time::now_ms};
-use symphony_store::DatabaseError;
+use symphony_store::{DatabaseError, backup_has_items};
 
 use super::{DataError, at, check_exists, rename_database};
 use crate::{
@@ -51,6 +51,10 @@ pub(super) async fn write(config: &Config, file: &Path, replaces: bool) -> Resul
             return refuse("stays as it is, because the database has no data: check --data and database.url");
         }
         output::warn("the database has no data yet");
+    }
+    // Items are never deleted. So this is another installation, such as one that has started without its volume.
+    if !is_piped && !backup_has_items(&part).await && backup_has_items(file).await {
+        return refuse("stays as it is, because it has items and the database has none: check --data and database.url");
     }
 
     if is_piped {
