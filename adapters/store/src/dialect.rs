@@ -133,6 +133,7 @@ static SQLITE: Dialect = Dialect {
         ("FOR UPDATE", ""),
         ("position(convert_to($1, 'UTF8') in content)", "instr(content, CAST($1 AS BLOB))"),
         ("'changes_packed'::regclass::oid::bigint", "0"),
+        ("AS JSON)", "AS TEXT)"),
         ("AS BYTEA", "AS BLOB"),
         ("json_agg(", "json_group_array("),
         ("json_build_array(", "json_array("),

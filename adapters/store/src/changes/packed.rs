@@ -69,9 +69,9 @@ struct Rest<'a> {
     doubts: &'a BTreeMap<String, Doubt>,
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     reading_changed: bool,
-    /// Summaries find this or `retired` at the end of the JSON. No change has both.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     correction: bool,
+    /// A leader of release 0.2.1 finds this only at the end of the JSON.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     retired: bool,
 }

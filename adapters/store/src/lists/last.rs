@@ -17,10 +17,12 @@ use crate::write::Write;
 
 const KEEP: &str = "INSERT INTO last_lists (feed, list) VALUES ($1, $2) ON CONFLICT (feed) DO UPDATE SET list = $2";
 
-/// New settings let a stored list wait again. It keeps its report until it is read.
-const LAST_STORED: &str = "
+/// New settings let a stored list wait again. It keeps its report until it is read. A report may quote a NUL from a file,
+/// and PostgreSQL reads no JSON with one.
+const LAST_STORED: &str = r"
     SELECT id FROM price_lists
-    WHERE feed = $1 AND started_at_ms > 0 AND state <> 'outdated' AND report LIKE '{\"refusal\":null,%'
+    WHERE feed = $1 AND started_at_ms > 0 AND state <> 'outdated' AND report <> '{}'
+    AND CAST(replace(report, '\u0000', '\ufffd') AS JSON) ->> 'refusal' IS NULL
     ORDER BY started_at_ms DESC LIMIT 1";
 
 const PRICES: &str = "

@@ -23,20 +23,20 @@ const DUE: &str = "
 const COUNT: &str = "SELECT COUNT(*) FROM changes WHERE site = $1 AND kind = $2 AND id > $3 AND id <= $4";
 
 // These leave out corrections, and the retired items, which have not left their site.
-const COUNT_NEWS: &str = r#"
+const COUNT_REPORTED: &str = "
     SELECT COUNT(*) FROM changes
     WHERE site = $1 AND kind = $2 AND id > $3 AND id <= $4
-    AND detail NOT LIKE '%,"correction":true}' AND (kind <> 'gone' OR detail NOT LIKE '%,"retired":true}')"#;
-const FIRST_NEWS: &str = r#"
+    AND CAST(detail AS JSON) ->> 'correction' IS NULL AND (kind <> 'gone' OR CAST(detail AS JSON) ->> 'retired' IS NULL)";
+const FIRST_REPORTED: &str = "
     SELECT id, kind, item_id, site, at_ms, stored_at_ms, detail FROM changes
     WHERE site IN ($1, $1) AND kind = $2 AND id > $3 AND id <= $4
-    AND detail NOT LIKE '%,"correction":true}' AND (kind <> 'gone' OR detail NOT LIKE '%,"retired":true}')
-    ORDER BY site, id LIMIT $5"#;
+    AND CAST(detail AS JSON) ->> 'correction' IS NULL AND (kind <> 'gone' OR CAST(detail AS JSON) ->> 'retired' IS NULL)
+    ORDER BY site, id LIMIT $5";
 
 /// Putting the JSON of each change together is slow, so this tells whether that is needed.
 const ANY_CORRECTION: &str = r#"
     SELECT id FROM changes_packed
-    WHERE site = $1 AND kind = $2 AND id > $3 AND id <= $4 AND detail LIKE '%,"correction":true' LIMIT 1"#;
+    WHERE site = $1 AND kind = $2 AND id > $3 AND id <= $4 AND detail LIKE '%"correction":true%' LIMIT 1"#;
 
 const CLOSE: &str = "
     UPDATE sites SET digested = $3, digest_due_at_ms = NULL, is_known = is_known | $4
@@ -51,8 +51,10 @@ pub struct RunSummary {
     pub result: Option<RunResult>,
     /// The changes.
     pub changes: ChangeSummary,
-    /// The changes are those above the first id, up to the second.
-    ids: (i64, i64),
+    /// The id before the first change.
+    after: i64,
+    /// The id of the last change.
+    last: i64,
     /// Start of the run of `result`.
     run: Option<i64>,
 }
@@ -73,12 +75,12 @@ impl Store {
         let mut session = self.session().await?;
         let sites = session.run(DUE, &[&now_ms, &SiteRuns::STRAGGLERS_MS]).await?.all()?;
         let mut summaries = Vec::new();
-        for DueRow { name: site, result_started_at_ms: run, result, digested, may_wait } in sites {
-            let ids = (digested, history::bounds(&mut session).await?.last);
+        for DueRow { name: site, result_started_at_ms: run, result, digested: after, may_wait } in sites {
+            let last = history::bounds(&mut session).await?.last;
             let mut changes = ChangeSummary::default();
             for kind in ChangeKind::ALL {
-                let select = if kind == ChangeKind::Gone { COUNT_NEWS } else { COUNT };
-                if let Some(count @ 1..) = session.run(select, &[&site, &kind.name(), &ids.0, &ids.1]).await?.value()? {
+                let select = if kind == ChangeKind::Gone { COUNT_REPORTED } else { COUNT };
+                if let Some(count @ 1..) = session.run(select, &[&site, &kind.name(), &after, &last]).await?.value()? {
                     changes.counts.insert(kind, count);
                 }
             }
@@ -87,15 +89,15 @@ impl Store {
             }
             for (kind, count) in &mut changes.counts {
                 let kind = kind.name();
-                if !session.run(ANY_CORRECTION, &[&site, &kind, &ids.0, &ids.1]).await?.is_empty() {
+                if !session.run(ANY_CORRECTION, &[&site, &kind, &after, &last]).await?.is_empty() {
                     *count =
-                        session.run(COUNT_NEWS, &[&site, &kind, &ids.0, &ids.1]).await?.value()?.unwrap_or_default();
+                        session.run(COUNT_REPORTED, &[&site, &kind, &after, &last]).await?.value()?.unwrap_or_default();
                 }
-                let first = session.run(FIRST_NEWS, &[&site, &kind, &ids.0, &ids.1, &EXAMPLES_MAX]).await?;
+                let first = session.run(FIRST_REPORTED, &[&site, &kind, &after, &last, &EXAMPLES_MAX]).await?;
                 changes.first.extend(history::changes(first)?);
             }
             changes.counts.retain(|_, count| *count > 0);
-            summaries.push(RunSummary { site, result, changes, ids, run });
+            summaries.push(RunSummary { site, result, changes, after, last, run });
             // The changes of many sites would take much memory.
             if summaries.iter().map(|summary| summary.changes.first.len()).sum::<usize>() > EXAMPLES_MAX as usize {
                 break;
@@ -109,7 +111,7 @@ impl Store {
     pub async fn close_summary(
         &self,
         token: &Token,
-        RunSummary { site, changes, ids: (after, last), run, .. }: &RunSummary,
+        RunSummary { site, changes, after, last, run, .. }: &RunSummary,
         mail: Option<(MailText, Envelope)>,
     ) -> Result<(), DatabaseError> {
         let mut write = self.write(token).await?;
