@@ -2,6 +2,7 @@
 
 mod delivery;
 pub mod destination;
+mod http_target;
 mod index;
 
 use std::{cmp::Ordering, time::Duration};
@@ -12,6 +13,7 @@ use serde_json::Value;
 pub use self::{
     delivery::{Message, MessageLine, Notice, UsualChannel},
     destination::Destination,
+    http_target::HttpTarget,
     index::Rules,
 };
 use crate::{
@@ -63,8 +65,8 @@ pub struct Channel {
     pub rule: String,
     /// Mail addresses; none for those of `mail.to`.
     pub to: Vec<String>,
-    /// URL that gets the alerts instead.
-    pub webhook: Option<String>,
+    /// The webhook that gets the alerts instead.
+    pub webhook: Option<HttpTarget>,
     /// URLs of notification services, until the channel is [split](Channel::split).
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub notify: Vec<String>,
@@ -117,8 +119,8 @@ pub struct Envelope {
     pub to: Vec<String>,
     /// The text as HTML.
     pub html: Option<String>,
-    /// URL to which the text is posted as JSON, or a [`Destination::address`]. No mail is sent then.
-    pub webhook: Option<String>,
+    /// Where the text is posted. No mail is sent then.
+    pub webhook: Option<HttpTarget>,
 }
 
 /// An alert for one item, which a user has set on its page.
@@ -142,6 +144,13 @@ pub struct Examined<'a> {
     price: Option<Limit>,
     /// By how much the price has fallen, in hundredths of a percent.
     fall: Option<i64>,
+}
+
+impl Channel {
+    /// Returns the URL of its webhook.
+    pub fn webhook_url(&self) -> Option<&str> {
+        self.webhook.as_ref()?.webhook_url()
+    }
 }
 
 impl Limit {

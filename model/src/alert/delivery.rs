@@ -88,7 +88,7 @@ impl Message {
     pub fn to(&self, destination: &Destination) -> (MailText, Envelope) {
         let subject = format!("{} (to {})", self.title, destination.service.name());
         let body = serde_json::to_string(self).unwrap_or_default();
-        (MailText { subject, body }, Envelope { webhook: Some(destination.address()), ..Envelope::default() })
+        (MailText { subject, body }, Envelope { webhook: Some(destination.into()), ..Envelope::default() })
     }
 }
 

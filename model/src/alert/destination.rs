@@ -89,16 +89,6 @@ impl Destination {
     pub fn of_url(url: &str) -> Result<Vec<Self>, String> {
         spelling::read(url.trim())
     }
-
-    /// Returns the text for [`super::Envelope::webhook`]. Unlike the URL of a webhook, it begins with `{`.
-    pub fn address(&self) -> String {
-        serde_json::to_string(self).unwrap_or_default()
-    }
-
-    /// Reads an [`Destination::address`].
-    pub fn of_address(address: &str) -> Option<Self> {
-        serde_json::from_str(address).ok()
-    }
 }
 
 impl fmt::Debug for Destination {

@@ -58,7 +58,7 @@ impl AlertSettings {
             channel: Channel {
                 rule: self.name.clone().unwrap_or_else(|| format!("alerts[{index}]")),
                 to: self.to.clone(),
-                webhook: self.webhook.as_ref().map(|url| url.expose().trim().to_owned()),
+                webhook: self.webhook.as_ref().map(|url| url.expose().trim().into()),
                 notify: self.notify.iter().map(|url| url.expose().trim().to_owned()).collect(),
                 ..Channel::default()
             },

@@ -3,10 +3,7 @@
 use std::{sync::Arc, time::Duration};
 
 use metrics::counter;
-use symphony_model::{
-    alert::Destination,
-    records::{ClaimedMail, MailOutcome},
-};
+use symphony_model::records::{ClaimedMail, MailOutcome};
 use symphony_notify::{
     services,
     webhook::{self, WebhookClient, WebhookError},
@@ -78,10 +75,10 @@ impl Webhooks {
         let ClaimedMail { id, mail, attempts, .. } = row;
         // Without the URL, the row is claimed again when this claim ends.
         let Ok((envelope, _)) = self.database.mail_envelope(*id).await else { return };
-        let address = envelope.webhook.unwrap_or_default();
+        let Some(target) = envelope.webhook else { return };
         let posted = async {
             let client = self.client.get_or_try_init(async || WebhookClient::new(&self.tls)).await?;
-            client.post(&address, &mail.key, mail.body.clone()).await
+            client.post(&target, &mail.key, mail.body.clone()).await
         };
         let (outcome, wait) = match posted.await {
             Ok(()) => (MailOutcome::Sent, None),
@@ -91,7 +88,7 @@ impl Webhooks {
             Err(error @ WebhookError::Refused { .. }) => (MailOutcome::Dead { error: error.to_string() }, None),
         };
         // The pause holds for all rows of the receiver, and for all managers.
-        if let Some(pause) = wait.max(Destination::of_address(&address).map(|it| services::gap(it.service))) {
+        if let Some(pause) = wait.max(target.destination().map(|it| services::pause(it.service))) {
             settle(*id, || self.database.pause_receiver(*id, pause)).await;
         }
         let (key, subject) = (&mail.key, &mail.subject);
@@ -151,7 +148,7 @@ mod tests {
         let leader = Leader { token: token.clone(), url: String::new() };
         database.promote(&leader, symphony_pipeline::wording::new_leader(&leader, None)).await.unwrap();
         let rules = [204, 404, 429, 503].map(|status| {
-            let webhook = Some(format!("http://{address}/secret/{status}"));
+            let webhook = Some(format!("http://{address}/secret/{status}").into());
             let channel = Channel { rule: status.to_string(), webhook, ..Channel::default() };
             Rule { channel, events: vec![Event::New], ..Rule::default() }
         });

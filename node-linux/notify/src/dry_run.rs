@@ -11,7 +11,7 @@ use symphony_model::{
 
 /// Returns the ids of the items that [`alerts`] needs, each once.
 pub fn needed_items(rule: &Rule, changes: &[Change]) -> Vec<String> {
-    let has_event = |change: &&Change| looks_at_items(rule) && rule.events(&Examined::new(change)).next().is_some();
+    let has_event = |change: &&Change| filters_items(rule) && rule.events(&Examined::new(change)).next().is_some();
     let mut ids: Vec<_> = changes.iter().filter(has_event).map(|change| change.item_id.clone()).collect();
     ids.sort_unstable();
     ids.dedup();
@@ -26,13 +26,13 @@ pub fn alerts(rule: &Rule, changes: &[Change], items: &HashMap<String, Item>) ->
     };
     let alert = |change: &Change| {
         let events: Vec<_> = rule.events(&Examined::new(change)).collect();
-        let is_reported = !events.is_empty() && (!looks_at_items(rule) || is_chosen(change));
+        let is_reported = !events.is_empty() && (!filters_items(rule) || is_chosen(change));
         is_reported.then(|| Alert { events, change: change.clone() })
     };
     changes.iter().filter_map(alert).collect()
 }
 
-fn looks_at_items(rule: &Rule) -> bool {
+fn filters_items(rule: &Rule) -> bool {
     rule.field.is_some() || !rule.words.is_empty()
 }
 

@@ -6,7 +6,7 @@
 use symphony_protocols::direction::is_mark;
 use url::{Position, Url};
 
-use super::encoded;
+use crate::encoded;
 
 /// Longest address that is passed on, in bytes. Pushover takes 512.
 const URL_SIZE_MAX: usize = 500;

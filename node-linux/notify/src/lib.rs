@@ -1,23 +1,34 @@
-//! Tells users about changes: the settings of the leader, and the wording of mails and of requests to webhooks and services.
+//! Words notifications, and sends those that go over HTTP.
+//!
+//! - `notices`, `list_notices`: the wording of alerts, summaries and problems. `line` describes one change, and `draft` lays
+//!   a notice out.
+//! - `webhook`: posts a row of the outbox. `receiver` and `refusal` read the response.
+//! - `services`: the request of each notification service, in a file of its name. `escape` keeps a shop's words as text.
+//! - `sample`, `dry_run`: try a channel or a rule.
+//!
+//! This crate is a part of the program `symphony`. Only that is an interface: names here may change in any release.
 
+mod draft;
 pub mod dry_run;
 mod escape;
-mod letter;
 mod line;
 mod list_notices;
 mod notices;
+mod receiver;
 mod refusal;
 pub mod sample;
 pub mod services;
+mod text;
 pub mod webhook;
 
 use symphony_config::Config;
 use symphony_model::alert::Rule;
 
-pub use self::list_notices::{list_page, standing};
 pub use self::{
     line::Line,
-    notices::{Notices, encoded, many},
+    list_notices::{list_page, standing},
+    notices::Notices,
+    text::{encoded, many},
 };
 
 /// Returns the rules of `[[alerts]]`.

@@ -10,6 +10,8 @@ use symphony_model::{
     stock::{self, Stock},
 };
 
+use crate::text::shorten;
+
 /// Longest title, and longest value of a field, in characters.
 const TITLE_LEN_MAX: usize = 80;
 const VALUE_LEN_MAX: usize = 40;
@@ -31,11 +33,11 @@ impl<'a> Line<'a> {
         Self { change, rival }
     }
 
-    /// Returns the lines of changes, with the best news first: falls of prices by their size, then returns to stock.
+    /// Returns the lines of changes, with the most important change first: falls of prices by their size, then returns to stock.
     pub(crate) fn ranked(changes: &'a [Change], rival: Option<&'a str>) -> Vec<Self> {
         let mut lines: Vec<_> = changes.iter().map(|change| Self::new(change, rival)).collect();
         lines.sort_by_cached_key(|Self { change: change @ Change { kind, values, id, .. }, .. }| {
-            let is_plain = *kind == ChangeKind::Changed && turn(values).is_none() && values.prices().is_none();
+            let is_plain = *kind == ChangeKind::Changed && new_stock(values).is_none() && values.prices().is_none();
             (change.rank(), is_plain, *kind == ChangeKind::New, Reverse(values.price_change().unwrap_or_default()), *id)
         });
         lines
@@ -46,8 +48,8 @@ impl<'a> Line<'a> {
         shorten(if title.trim().is_empty() { url } else { title }, TITLE_LEN_MAX)
     }
 
-    /// Returns the news, and then the doubts about them.
-    pub fn news(&self) -> String {
+    /// Returns the description, and then the doubts about its values.
+    pub fn description(&self) -> String {
         let Change { kind, values, .. } = self.change;
         let words = |value: &Value| match value.as_str().and_then(Stock::from_name) {
             Some(stock) => stock.words().to_owned(),
@@ -83,7 +85,7 @@ impl<'a> Line<'a> {
         };
         parts.extend(values.prices().map(|(old, new)| price_move(old, new)));
         parts.extend(
-            turn(values).map(|stock| if stock == Stock::InStock { "back in stock" } else { stock.words() }.into()),
+            new_stock(values).map(|stock| if stock == Stock::InStock { "back in stock" } else { stock.words() }.into()),
         );
         if !parts.is_empty() && values.prices().is_none() && values.stock != Some(Stock::OutOfStock) {
             parts.extend(price);
@@ -118,12 +120,12 @@ impl<'a> Line<'a> {
 
 impl fmt::Display for Line<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}: {}", self.title(), self.news())
+        write!(f, "{}: {}", self.title(), self.description())
     }
 }
 
 /// Returns the new stock if it differs from the last known one.
-fn turn(values: &ChangedValues) -> Option<Stock> {
+fn new_stock(values: &ChangedValues) -> Option<Stock> {
     values.stock.filter(|stock| *stock != values.old_stock.unwrap_or(Stock::InStock))
 }
 
@@ -140,7 +142,7 @@ fn other_fields(values: &ChangedValues) -> Vec<String> {
         let is_crossed_out = values.prices().is_some() && name == "old_price";
         let is_title =
             values.old_title.is_some() && old.as_ref().and_then(Value::as_str) == values.old_title.as_deref();
-        is_price || is_crossed_out || is_title || (turn(values).is_some() && stock::FIELDS.contains(&name))
+        is_price || is_crossed_out || is_title || (new_stock(values).is_some() && stock::FIELDS.contains(&name))
     };
     let fields = values.fields.iter().filter(|(name, change)| !is_told(name, change)).map(|(name, change)| {
         let [old, new] = [&change.old, &change.new].map(|value| shorten(&text(value.as_ref()), VALUE_LEN_MAX));
@@ -167,14 +169,6 @@ fn plain(price: &Money) -> String {
     shorten(&Money { amount, currency: price.currency.clone() }.to_string(), TITLE_LEN_MAX)
 }
 
-/// Returns the start of a text, in one line.
-pub(crate) fn shorten(text: &str, len_max: usize) -> String {
-    let words = text.split(|char: char| char.is_whitespace() || char.is_control()).filter(|word| !word.is_empty());
-    let mut chars = words.flat_map(|word| [' '].into_iter().chain(word.chars())).skip(1);
-    let start: String = chars.by_ref().take(len_max).collect();
-    if chars.next().is_some() { format!("{}…", start.trim_end()) } else { start }
-}
-
 #[cfg(test)]
 pub(super) mod tests {
     use serde_json::json;
@@ -198,9 +192,9 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn a_line_tells_the_news() {
+    fn a_line_describes_its_change() {
         use ChangeKind::{Back, Changed, Gone, New};
-        for (kind, old, new, news) in [
+        for (kind, old, new, description) in [
             (Changed, offer("€249.00", 1), offer("€199.00", 1), "€249 → €199, −20 %"),
             (Changed, offer("€249", 1), offer("199.90 CHF", 1), "€249 → 199.90 CHF"),
             (Changed, offer("€5", 0), offer("€5", 2), "back in stock, €5"),
@@ -211,7 +205,10 @@ pub(super) mod tests {
             (Gone, offer("€5", 1), offer("€5", 1), "gone, last at €5"),
             (Back, offer("€5", 1), offer("€5", 1), "back on offer, €5"),
         ] {
-            assert_eq!(Line::new(&change(kind, "Oak table", old, new), None).to_string(), format!("Oak table: {news}"));
+            assert_eq!(
+                Line::new(&change(kind, "Oak table", old, new), None).to_string(),
+                format!("Oak table: {description}")
+            );
         }
     }
 
@@ -221,7 +218,7 @@ pub(super) mod tests {
         new["_doubts"] =
             json!({"price": {"reason": "declared", "value": new["price"], "other": offer("€249", 1)["price"]}});
         assert_eq!(
-            Line::new(&change(ChangeKind::Changed, "Oak table", offer("€249", 1), new), None).news(),
+            Line::new(&change(ChangeKind::Changed, "Oak table", offer("€249", 1), new), None).description(),
             "€249 → €199, −20 % (in doubt: the page shows €199, but its data say €249)"
         );
     }
@@ -232,10 +229,10 @@ pub(super) mod tests {
             |site: &str, price: &str| Offer { site: site.into(), item_id: "b".into(), price: price.parse().unwrap() };
         let mut fall = change(ChangeKind::Back, "Mirror", offer("€54", 0), offer("€39", 1));
         fall.values.undercuts = vec![of("other", "€42"), of("mine", "€46")];
-        assert!(Line::new(&fall, Some("mine")).news().contains("shop (€39) is cheaper than mine (€46)"));
+        assert!(Line::new(&fall, Some("mine")).description().contains("shop (€39) is cheaper than mine (€46)"));
         let mut rise = change(ChangeKind::Changed, "Mirror", offer("€39", 1), offer("€54", 1));
         rise.values.undercut_by = fall.values.undercuts;
-        assert!(Line::new(&rise, Some("shop")).news().ends_with("shop (€54) is dearer than other (€42)"));
+        assert!(Line::new(&rise, Some("shop")).description().ends_with("shop (€54) is dearer than other (€42)"));
     }
 
     #[test]

@@ -5,7 +5,12 @@ use symphony_model::{
     feed::{LastList, ListEffect, ListState, PriceList},
 };
 
-use super::{Notices, letter::Letter, line::shorten, many};
+use crate::{
+    Notices,
+    draft::{Draft, Note},
+    many,
+    text::shorten,
+};
 
 /// Most bad rows that a mail names.
 const ROWS_MAX: usize = 20;
@@ -63,7 +68,7 @@ impl Notices {
         // A link may give a new file every hour, in which the supplier has not corrected the rows.
         let are_rows_known = list.is_from_link() && last.is_some_and(|last| last.had_bad_rows_of(report));
         let has_new_doubt = report.reading.as_ref().is_some_and(|it| it.has_new_doubt(last.map(|last| &last.reading)));
-        let news = match list.state {
+        let description = match list.state {
             ListState::Held if !list.doubts.is_empty() => "differs from the last list, and waits for you".to_owned(),
             ListState::Held => "lacks most items, and waits for you".to_owned(),
             ListState::Refused => "cannot be read".to_owned(),
@@ -82,10 +87,18 @@ impl Notices {
             paragraphs.extend((unlisted > 0).then(|| format!("And {}.", many(unlisted, "more row"))));
         }
         paragraphs.extend(report.warnings.iter().chain(&report.notes).map(|note| format!("Note: {note}.")));
-        let mut notes = vec![(String::new(), "The file and its rows", self.link(&list_page(&list.sha256)))];
-        notes.extend((list.state == ListState::Held).then(|| (String::new(), "Problems", self.link("/app/problems"))));
-        let subject = format!("{} {news} ({})", shorten(list.file_name(), 80), settings.name);
+        let mut notes = vec![Note {
+            text: String::new(),
+            label: "The file and its rows",
+            url: self.link(&list_page(&list.sha256)),
+        }];
+        notes.extend((list.state == ListState::Held).then(|| Note {
+            text: String::new(),
+            label: "Problems",
+            url: self.link("/app/problems"),
+        }));
+        let subject = format!("{} {description} ({})", shorten(list.file_name(), 80), settings.name);
         let reason = format!("Symphony sent this because {} belongs to the feed \"{}\".", list.path, settings.name);
-        Some(Letter { subject, paragraphs, notes, reason, ..Letter::default() }.notice())
+        Some(Draft { subject, paragraphs, notes, reason, ..Draft::default() }.notice())
     }
 }

@@ -10,13 +10,13 @@ use symphony_model::{
     text::with_separators,
 };
 use symphony_store::{Bundle, RunSummary};
-use url::form_urlencoded::byte_serialize;
 
-use super::{
-    letter::{Entry, Letter},
-    line::{Line, shorten},
+use crate::{
+    draft::{Draft, Entry, Note},
+    escape,
+    line::Line,
+    text::{encoded, many, shorten},
 };
-use crate::escape;
 
 /// Most changes that a mail lists. Some mail programs cut a mail after 100 KB.
 const LISTED_MAX: usize = 100;
@@ -47,37 +47,41 @@ impl Notices {
             Bundle::Webhook(alerts) => return self.request(channel, &alerts),
             Bundle::Mail(changes) => changes,
         };
-        let letter = self.list(&changes, channel.rival.as_deref(), LISTED_MAX, "/app/changes");
+        let draft = self.list(&changes, channel.rival.as_deref(), LISTED_MAX, "/app/changes");
         if let Some(destination) = &channel.destination {
             let subject =
-                format!("{}: {}", many(changes.total(), "change"), letter.entries.first().map_or("", |it| &it.title));
-            let subject = if is_all_new(&changes) { letter.subject.clone() } else { format!("{subject}, and more") };
-            return Letter { subject, ..letter }.message(changes.total()).to(destination);
+                format!("{}: {}", many(changes.total(), "change"), draft.entries.first().map_or("", |it| &it.title));
+            let subject = if is_all_new(&changes) { draft.subject.clone() } else { format!("{subject}, and more") };
+            return Draft { subject, ..draft }.message(changes.total()).to(destination);
         }
         let reason = match channel.rule.as_str() {
             "" => "Symphony sent this because of a watch on the item's page, where you can also remove it.".to_owned(),
             rule => format!("Symphony sent this because of the rule \"{rule}\"."),
         };
-        Letter { reason, ..letter }.to(&channel.to)
+        Draft { reason, ..draft }.to(&channel.to)
     }
 
     /// Returns the mail about the changes of a run.
     pub fn of_run(&self, RunSummary { site, result, changes, .. }: &RunSummary) -> (MailText, Envelope) {
         let listed_max = if is_all_new(changes) { LISTED_NEW_MAX } else { LISTED_MAX };
-        let mut letter = self.list(changes, None, listed_max, &format!("/app/changes?site={}", encoded(site)));
-        letter.subject = format!("{} ({site})", letter.subject);
-        letter.paragraphs = vec![format!("{site}: {}.", counts(changes))];
+        let mut draft = self.list(changes, None, listed_max, &format!("/app/changes?site={}", encoded(site)));
+        draft.subject = format!("{} ({site})", draft.subject);
+        draft.paragraphs = vec![format!("{site}: {}.", counts(changes))];
         if let Some(result) = result {
             if !result.complete {
-                letter.notes.push(("The run was not complete.".to_owned(), "Sites", self.link("/app/sites")));
+                draft.notes.push(Note {
+                    text: "The run was not complete.".to_owned(),
+                    label: "Sites",
+                    url: self.link("/app/sites"),
+                });
             }
             if !result.reports.is_empty() {
                 let note = format!("Reports of this run: {}.", shorten(&result.reports.join(", "), FINDING_LEN_MAX));
-                letter.notes.push((note, "Files", self.link("/app/files?reports=true")));
+                draft.notes.push(Note { text: note, label: "Files", url: self.link("/app/files?reports=true") });
             }
         }
-        letter.reason = "Symphony sends this after each run with changes. Rules in [[alerts]] replace it.".to_owned();
-        letter.to(&[])
+        draft.reason = "Symphony sends this after each run with changes. Rules in [[alerts]] replace it.".to_owned();
+        draft.to(&[])
     }
 
     /// Returns the notice about a site that has broken or recovered with this result.
@@ -94,21 +98,21 @@ impl Notices {
                 format!("The latest run has seen {}.", many(result.items_seen, "item")),
             ),
         };
-        let letter = Letter {
+        let draft = Draft {
             subject,
             paragraphs: [intro].into_iter().chain(findings).collect(),
-            notes: vec![(String::new(), "Sites", self.link("/app/sites"))],
+            notes: vec![Note { text: String::new(), label: "Sites", url: self.link("/app/sites") }],
             reason: "Symphony sends this when a site breaks, and when it recovers.".to_owned(),
-            ..Letter::default()
+            ..Draft::default()
         };
-        letter.notice()
+        draft.notice()
     }
 
     /// Returns the notice about tracked products that a run could not read, although their site works.
     pub fn of_unread(&self, site: &str, items: &[&Item], result: &RunResult) -> Notice {
         let entry = |item: &&Item| Entry {
             title: shorten(if item.title.trim().is_empty() { &item.url } else { &item.title }, 80),
-            news: "its page fails, or no longer shows it".to_owned(),
+            description: "its page fails, or no longer shows it".to_owned(),
             site: site.to_owned(),
             url: item.url.clone(),
             page: self.item_page(&item.id),
@@ -120,19 +124,19 @@ impl Notices {
         };
         let findings = result.findings.iter().take(3).map(|finding| shorten(&finding.text, FINDING_LEN_MAX));
         let intro = format!("The rest of {site} works. Until this is repaired, no alert tells of a new price.");
-        let letter = Letter {
+        let draft = Draft {
             subject: format!("{what} can no longer be read ({site})"),
             paragraphs: [intro].into_iter().chain(findings).collect(),
             entries,
-            notes: vec![(String::new(), "Sites", self.link("/app/sites"))],
+            notes: vec![Note { text: String::new(), label: "Sites", url: self.link("/app/sites") }],
             reason: "Symphony sends this once for a product that has a watch, or whose address you have added."
                 .to_owned(),
         };
-        letter.notice()
+        draft.notice()
     }
 
-    /// Returns a letter with the best news first. `all` is the page that has the others.
-    fn list(&self, changes: &ChangeSummary, rival: Option<&str>, listed_max: usize, all: &str) -> Letter {
+    /// Returns a draft with the most important change first. `all` is the page that has the others.
+    fn list(&self, changes: &ChangeSummary, rival: Option<&str>, listed_max: usize, all: &str) -> Draft {
         let (total, mut lines) = (changes.total(), Line::ranked(&changes.first, rival));
         let subject = match (lines.first(), total) {
             (Some(line), 1) => line.to_string(),
@@ -144,19 +148,19 @@ impl Notices {
         lines.truncate(listed_max);
         let entry = |line: &Line<'_>| Entry {
             title: line.title(),
-            news: line.news(),
+            description: line.description(),
             site: line.change.site.clone(),
             url: line.change.values.url.clone(),
             page: self.item_page(&line.change.item_id),
         };
-        let mut letter = Letter { subject, entries: lines.iter().map(entry).collect(), ..Letter::default() };
+        let mut draft = Draft { subject, entries: lines.iter().map(entry).collect(), ..Draft::default() };
         if total > 1 {
-            letter.paragraphs.push(format!("{}: {}.", many(total, "change"), counts(changes)));
+            draft.paragraphs.push(format!("{}: {}.", many(total, "change"), counts(changes)));
             let unlisted = total.saturating_sub(lines.len() as u64);
             let note = if unlisted > 0 { format!("And {}.", many(unlisted, "more change")) } else { String::new() };
-            letter.notes.push((note, "All changes", self.link(all)));
+            draft.notes.push(Note { text: note, label: "All changes", url: self.link(all) });
         }
-        letter
+        draft
     }
 
     fn request(&self, channel: &Channel, alerts: &[Alert]) -> (MailText, Envelope) {
@@ -190,16 +194,6 @@ fn is_all_new(changes: &ChangeSummary) -> bool {
 fn counts(changes: &ChangeSummary) -> String {
     let count = |(kind, count): (&ChangeKind, &u64)| format!("{} {}", with_separators(&count.to_string()), kind.name());
     changes.counts.iter().map(count).collect::<Vec<_>>().join(", ")
-}
-
-/// Returns a number with its noun, such as "1,200 changes".
-pub fn many(count: u64, noun: &str) -> String {
-    format!("{} {noun}{}", with_separators(&count.to_string()), if count == 1 { "" } else { "s" })
-}
-
-/// Encodes a part of a path or a query.
-pub fn encoded(text: &str) -> String {
-    byte_serialize(text.as_bytes()).collect::<String>().replace('+', "%20")
 }
 
 #[cfg(test)]

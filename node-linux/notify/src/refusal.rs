@@ -6,7 +6,7 @@ use reqwest::header::{DATE, HeaderMap, RETRY_AFTER};
 use serde_json::Value;
 use symphony_model::steering::definition::PLACEHOLDER;
 
-use super::{encoded, line::shorten};
+use crate::{encoded, text::shorten};
 
 /// Longest reason, in characters.
 const REASON_LEN_MAX: usize = 300;

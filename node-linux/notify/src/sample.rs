@@ -15,7 +15,7 @@ use symphony_protocols::{
 };
 use symphony_store::Bundle;
 
-use super::{Notices, webhook::WebhookClient};
+use crate::{Notices, webhook::WebhookClient};
 
 /// The mail server, or why there is none, and the certificates.
 pub type Ways<'a> = (Result<MailSettings, &'static str>, &'a Tls);
@@ -66,7 +66,7 @@ async fn send_one(
     let changes = ChangeSummary { counts: [(alert.change.kind, 1)].into(), first: vec![alert.change] };
     let (text, envelope) = notices.of_alerts(channel, Bundle::Mail(changes));
     if let Some(destination) = &channel.destination {
-        WebhookClient::new(tls)?.post(&destination.address(), &id, text.body).await?;
+        WebhookClient::new(tls)?.post(&destination.into(), &id, text.body).await?;
         return Ok(format!("sent to {}", destination.service.name()));
     }
     let (settings, mail) = (mail?, OutgoingMail { id, subject: format!("Sample: {}", text.subject), text: text.body });

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use serde::Deserialize;
 use symphony_model::{
-    alert::Envelope,
+    alert::{Envelope, HttpTarget},
     records::{ClaimedDigest, ClaimedMail, MailOutcome, NewMail, Token},
 };
 use symphony_protocols::sql::DatabaseError;
@@ -21,7 +21,8 @@ const CLAIM: &str = "
     UPDATE mails SET claimed_until_ms = $2 WHERE id IN (SELECT id FROM due)
     RETURNING id, key, subject, body, attempts, digest, claimed_until_ms";
 
-/// Claims up to `$3` requests, of receivers that are not paused. A webhook has up to 8 at once, and a service one.
+/// Claims up to `$3` requests, of receivers that are not paused. A webhook has up to 8 at once, and a service one. The
+/// stored [`HttpTarget`] of a service is a JSON object.
 ///
 /// Two processes choose the same rows. The last line gives each to one of them.
 const CLAIM_REQUESTS: &str = "
@@ -159,7 +160,7 @@ impl Store {
         let row = self.read("SELECT recipients, html, webhook, accepted_for FROM mails WHERE id = $1", &[&id]).await?;
         let EnvelopeRow { recipients, html, webhook, accepted_for } = row.first()?.unwrap_or_default();
         let lines = |text: Option<String>| text.iter().flat_map(|text| text.lines()).map(str::to_owned).collect();
-        Ok((Envelope { to: lines(recipients), html, webhook }, lines(accepted_for)))
+        Ok((Envelope { to: lines(recipients), html, webhook: webhook.map(HttpTarget::from) }, lines(accepted_for)))
     }
 
     /// Sets these addresses for a mail, and for all others of its digest if it was sent `as_digest`.

@@ -50,7 +50,10 @@ pub(crate) async fn insert(write: &mut Write, mail: &NewMail, envelope: &Envelop
     value::check_key("key of the mail", key)?;
     // A subject is one line.
     let subject = subject.replace(char::is_control, " ");
-    let (to, html, webhook) = (envelope.to.join("\n"), envelope.html.as_deref(), envelope.webhook.as_deref());
-    let inserted = write.session.run(INSERT, &[key, &subject, body, &write.now_ms, &write.term, &to, &html, &webhook]);
+    let to = envelope.to.join("\n");
+    let html = envelope.html.as_deref();
+    let webhook = envelope.webhook.clone().map(String::from);
+    let inserted =
+        write.session.run(INSERT, &[key, &subject, body, &write.now_ms, &write.term, &to, &html, &webhook.as_deref()]);
     Ok(if inserted.await?.changed() == 0 { Outcome::Duplicate } else { Outcome::Stored })
 }

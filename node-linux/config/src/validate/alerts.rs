@@ -53,7 +53,7 @@ pub(super) fn check(check: &mut Check<'_>, alerts: &[AlertSettings]) {
         if settings.notify.len() > CHANNELS_MAX {
             check.secret_problem(&path.key("notify"), format!("a rule has at most {CHANNELS_MAX} channels"));
         }
-        if let Some(url) = &rule.channel.webhook {
+        if let Some(url) = rule.channel.webhook_url() {
             // The placeholder stands for the webhook that the database has for this rule.
             if url != PLACEHOLDER
                 && let Err(message) = text::url(url, &["http", "https"], &[])

@@ -7,6 +7,7 @@ use axum::{
     http::Uri,
     response::{IntoResponse as _, Redirect},
 };
+use reqwest::{StatusCode, header::HeaderMap};
 use serde_json::json;
 use tokio::net::TcpListener;
 
@@ -56,7 +57,7 @@ fn destination(url: &str) -> Destination {
 
 async fn is_sent(to: &Destination) -> bool {
     let client = WebhookClient::new(&Tls::new(None).unwrap()).unwrap();
-    client.post(&to.address(), "key", "{}".into()).await.is_ok()
+    client.post(&to.into(), "key", "{}".into()).await.is_ok()
 }
 
 #[test]

@@ -133,7 +133,7 @@ fn chosen(mut rules: Vec<Rule>, name: Option<&str>) -> Result<Vec<Rule>, String>
 
 /// Sends a sample from this machine, and returns where it went.
 async fn send_sample(config: &Config, manager_url: &str, rule: &Rule, alert: Option<&Alert>) -> Result<String, String> {
-    if rule.channel.webhook.as_deref() == Some(PLACEHOLDER) {
+    if rule.channel.webhook_url() == Some(PLACEHOLDER) {
         return Err(
             "the database shows no webhook; put the rule with its URL into a file, and name it with --config".into()
         );

@@ -216,7 +216,7 @@ impl Defined {
 
     fn rule(&self, row: &Definition) -> Result<Rule, String> {
         let mut rule = AlertSettings::deserialize(&row.settings).map_err(|error| error.to_string())?.rule(0);
-        if rule.channel.webhook.as_deref() == Some(PLACEHOLDER) {
+        if rule.channel.webhook_url() == Some(PLACEHOLDER) {
             return Err(format!("its webhook is {PLACEHOLDER:?}, and the database has none to keep; put the URL in"));
         } else if rule.channel.notify.iter().any(|url| url.contains(PLACEHOLDER)) {
             return Err(format!("a channel is {PLACEHOLDER:?}, and the database has none to keep; put the URL in"));

@@ -5,7 +5,7 @@ use symphony_tests::sources::rust_below;
 use super::{markdown::Page, reader::Place};
 
 /// The folders whose constants the table may name.
-const SOURCES: [&str; 7] = ["adapters", "core", "model", "node-linux", "node-mcu/ffi", "node-mcu/src", "store"];
+const SOURCES: [&str; 6] = ["adapters", "core", "model", "node-linux", "node-mcu/ffi", "node-mcu/src"];
 
 /// Several files may have a constant of one name. One of them must have the table's value.
 pub(crate) fn every_limit_is_that_of_the_source() {

@@ -1,4 +1,4 @@
-//! A mail as text, as HTML, and as a message for a service.
+//! The parts of a notice, and their layout as the text of a mail, as HTML, and as a message for a service.
 
 use std::fmt::Write as _;
 
@@ -15,28 +15,36 @@ const MUTED: &str = "color: #767676; font-size: 13px";
 
 /// The parts of a mail, in their order.
 #[derive(Default)]
-pub(crate) struct Letter {
-    pub subject: String,
+pub(crate) struct Draft {
+    pub(crate) subject: String,
     pub(crate) paragraphs: Vec<String>,
-    pub entries: Vec<Entry>,
-    /// Paragraphs after the entries, each with the label and the URL of a link.
-    pub notes: Vec<(String, &'static str, Option<String>)>,
+    pub(crate) entries: Vec<Entry>,
+    /// Paragraphs after the entries.
+    pub(crate) notes: Vec<Note>,
     /// Why the reader gets the mail.
-    pub reason: String,
+    pub(crate) reason: String,
 }
 
-/// An item with its news.
+/// A paragraph that ends with a link to a page of Symphony.
+pub(crate) struct Note {
+    pub(crate) text: String,
+    pub(crate) label: &'static str,
+    /// None if the URL of the pages is unknown.
+    pub(crate) url: Option<String>,
+}
+
+/// An item, and what has happened to it.
 pub(crate) struct Entry {
-    pub title: String,
-    pub news: String,
-    pub site: String,
-    /// The address of the item, as the shop or another program has given it.
-    pub url: String,
+    pub(crate) title: String,
+    pub(crate) description: String,
+    pub(crate) site: String,
+    /// The URL of the item, as the shop or another program has given it.
+    pub(crate) url: String,
     /// Its page in Symphony.
-    pub page: Option<String>,
+    pub(crate) page: Option<String>,
 }
 
-impl Letter {
+impl Draft {
     /// Returns the mail for `to`, or for the recipients of `mail.to` if that is empty.
     pub(crate) fn to(self, to: &[String]) -> (MailText, Envelope) {
         let envelope = Envelope { to: to.to_vec(), html: Some(self.html().into_string()), webhook: None };
@@ -46,10 +54,10 @@ impl Letter {
     /// Returns the mail and the message about a problem.
     pub(crate) fn notice(self) -> Notice {
         let paragraphs = self.paragraphs.iter().map(|text| MessageLine { text: text.clone(), url: None });
-        let links = self.notes.iter().filter(|(.., url)| url.is_some());
-        let links = links.map(|(_, label, url)| MessageLine { text: format!("{label}:"), url: url.clone() });
+        let links = self.notes.iter().filter(|note| note.url.is_some());
+        let links = links.map(|Note { label, url, .. }| MessageLine { text: format!("{label}:"), url: url.clone() });
         let lines = paragraphs.chain(self.entries.iter().map(Entry::line)).chain(links).collect();
-        let page = self.notes.iter().find_map(|(.., url)| url.clone());
+        let page = self.notes.iter().find_map(|note| note.url.clone());
         let message = Message { title: self.subject.clone(), lines, unlisted: 0, page };
         let (text, Envelope { html, .. }) = self.to(&[]);
         Notice { text, html, message }
@@ -58,10 +66,11 @@ impl Letter {
     /// Returns the message about `total` changes. A single item gives it its title.
     pub(crate) fn message(self, total: u64) -> Message {
         let (unlisted, page) =
-            (total.saturating_sub(self.entries.len() as u64), self.notes.into_iter().find_map(|it| it.2));
+            (total.saturating_sub(self.entries.len() as u64), self.notes.into_iter().find_map(|note| note.url));
         match self.entries.as_slice() {
             [entry] if unlisted == 0 => {
-                let lines = vec![MessageLine { text: format!("{} ({})", entry.news, entry.site), ..entry.line() }];
+                let lines =
+                    vec![MessageLine { text: format!("{} ({})", entry.description, entry.site), ..entry.line() }];
                 Message { title: entry.title.clone(), lines, unlisted, page }
             }
             entries => {
@@ -74,12 +83,12 @@ impl Letter {
         let mut text: String = self.paragraphs.iter().flat_map(|paragraph| [paragraph, "\n\n"]).collect();
         // Writing to a string cannot fail.
         for entry in &self.entries {
-            let _ = writeln!(text, "{}: {}", entry.title, entry.news);
+            let _ = writeln!(text, "{}: {}", entry.title, entry.description);
             text.extend(entry.shop().map(|url| format!("  Shop:    {url}\n")));
             text.extend(entry.page.as_ref().map(|url| format!("  History: {url}\n")));
             text.push('\n');
         }
-        for (note, label, url) in &self.notes {
+        for Note { text: note, label, url } in &self.notes {
             let link = url.iter().map(|url| format!("{label}: {url}"));
             let lines: Vec<_> = Some(note.clone()).filter(|note| !note.is_empty()).into_iter().chain(link).collect();
             let _ = writeln!(text, "{}\n", lines.join("\n"));
@@ -102,7 +111,7 @@ impl Letter {
                     @if !self.entries.is_empty() {
                         table style="border-collapse: collapse; width: 100%" { @for entry in &self.entries { (entry.row()) } }
                     }
-                    @for (note, label, url) in &self.notes {
+                    @for Note { text: note, label, url } in &self.notes {
                         p { (note) @if let Some(url) = url { " " a href=(url) { (label) } } }
                     }
                     p style=(MUTED) { (self.reason) }
@@ -113,15 +122,15 @@ impl Letter {
 }
 
 impl Entry {
-    /// Returns the address if it is one of the web. Others, such as `javascript:`, are left out.
+    /// Returns the URL if it is one of the web. Others, such as `javascript:`, are left out.
     fn shop(&self) -> Option<Url> {
         Url::parse(&self.url).ok().filter(|url| matches!(url.scheme(), "http" | "https"))
     }
 
-    /// The row of a price list has no address, so it leads to its page.
+    /// The row of a price list has no URL, so it leads to its page.
     fn line(&self) -> MessageLine {
         let url = self.shop().map(String::from).or_else(|| self.page.clone());
-        MessageLine { text: format!("{}: {} ({})", self.title, self.news, self.site), url }
+        MessageLine { text: format!("{}: {} ({})", self.title, self.description, self.site), url }
     }
 
     fn row(&self) -> Markup {
@@ -131,7 +140,7 @@ impl Entry {
                     @if let Some(url) = self.shop() { a href=(url) { (self.title) } } @else { (self.title) }
                     div style=(MUTED) { (self.site) @if let Some(url) = &self.page { " · " a href=(url) { "history" } } }
                 }
-                td style=(CELL) { b { (self.news) } }
+                td style=(CELL) { b { (self.description) } }
             }
         }
     }

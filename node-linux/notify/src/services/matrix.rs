@@ -5,6 +5,7 @@ mod discovery;
 use std::{
     collections::{BTreeMap, HashMap},
     sync::{Arc, Mutex, MutexGuard, PoisonError},
+    time::Duration,
 };
 
 use reqwest::{Client, Method, StatusCode};
@@ -12,8 +13,17 @@ use serde_json::{Map, Value, json};
 use sha2::{Digest as _, Sha256};
 use symphony_model::alert::{Destination, destination::Login};
 
-use super::{Receiver, WebhookError};
-use crate::encoded;
+use super::content::{Body, Content};
+use crate::{
+    receiver::{Receiver, WebhookError},
+    text::encoded,
+};
+
+/// Least time between messages. This is Synapse's default.
+pub(super) const PAUSE: Duration = Duration::from_secs(5);
+
+/// Largest event, in bytes.
+const EVENT_SIZE_MAX: usize = 60_000;
 
 /// Length of the id of a room from version 12 on. It is `!` and a hash, and names no server.
 const HASHED_ID_LEN: usize = 44;
@@ -28,7 +38,7 @@ type KeptToken = Arc<tokio::sync::Mutex<Option<String>>>;
 
 /// The rooms that a client has joined, by their destinations.
 #[derive(Default)]
-pub(super) struct Rooms(Mutex<HashMap<String, Room>>);
+pub(crate) struct Rooms(Mutex<HashMap<String, Room>>);
 
 #[derive(Clone)]
 struct Room {
@@ -37,8 +47,17 @@ struct Room {
     id: String,
 }
 
+pub(super) fn body(content: &Content<'_>) -> Body {
+    // An empty `m.mentions` turns off the search for names in the text.
+    let event = json!({
+        "msgtype": "m.text", "body": format!("{}\n{}", content.title, content.plain(true)), "m.mentions": {},
+        "format": "org.matrix.custom.html", "formatted_body": content.html("<br>"),
+    });
+    Body::limited(event, EVENT_SIZE_MAX)
+}
+
 impl Rooms {
-    pub(super) async fn send(
+    pub(crate) async fn send(
         &self,
         client: &Client,
         receiver: Receiver<'_>,
@@ -46,29 +65,29 @@ impl Rooms {
         key: &str,
         event: &Value,
     ) -> Result<(), WebhookError> {
-        let address = to.address();
+        let cache_key = serde_json::to_string(to).unwrap_or_default();
         // The server drops an event whose transaction it knows.
         let transaction = hex::encode(Sha256::digest(key));
         let put = async |Room { api, token, id }: &Room| {
             let url = format!("{api}/rooms/{}/send/m.room.message/{transaction}", encoded(id));
             let secrets = [receiver.secrets, std::slice::from_ref(token)].concat();
-            Receiver { secrets: &secrets, ..receiver }.ask(client.put(url).bearer_auth(token), event.to_string()).await
+            Receiver { secrets: &secrets, ..receiver }.send(client.put(url).bearer_auth(token), event.to_string()).await
         };
-        let known = self.lock().get(&address).cloned();
+        let known = self.lock().get(&cache_key).cloned();
         if let Some(room) = known {
             match put(&room).await {
                 // The login has ended, or the account has left the room.
-                Err(WebhookError::Refused { .. }) => drop(self.lock().remove(&address)),
+                Err(WebhookError::Refused { .. }) => drop(self.lock().remove(&cache_key)),
                 // The domain may name another server by the next attempt.
                 Err(error @ WebhookError::Temporary { wait: None, .. }) => {
-                    self.lock().remove(&address);
+                    self.lock().remove(&cache_key);
                     return Err(error);
                 }
                 result => return result.map(drop),
             }
         }
         let room = Box::pin(enter(client, receiver, to)).await?;
-        self.lock().insert(address, room.clone());
+        self.lock().insert(cache_key, room.clone());
         put(&room).await.map(drop)
     }
 
@@ -104,8 +123,8 @@ async fn enter(client: &Client, receiver: Receiver<'_>, to: &Destination) -> Res
             result => return result,
         }
     }
-    let answer = receiver.ask(client.post(format!("{api}/login")), login.to_string()).await?;
-    join(kept.insert(receiver.member(&answer, "/access_token")?)).await
+    let response = receiver.send(client.post(format!("{api}/login")), login.to_string()).await?;
+    join(kept.insert(receiver.member(&response, "/access_token")?)).await
 }
 
 fn kept_token(account: String) -> KeptToken {
@@ -137,14 +156,14 @@ impl Session<'_> {
     }
 
     async fn join(&self, name: &str) -> Result<String, WebhookError> {
-        let joined = self.ask(Method::POST, &format!("join/{}", encoded(name)), "{}".into()).await?;
+        let joined = self.send(Method::POST, &format!("join/{}", encoded(name)), "{}".into()).await?;
         self.receiver.member(&joined, "/room_id")
     }
 
     /// Returns the room for direct messages to a user. Creates it if the account has none.
     async fn direct_room(&self, user: &str) -> Result<String, WebhookError> {
         let path = format!("user/{}/account_data/m.direct", encoded(&self.own_id().await?));
-        let mut rooms = match self.ask(Method::GET, &path, String::new()).await {
+        let mut rooms = match self.send(Method::GET, &path, String::new()).await {
             Ok(Value::Object(rooms)) => rooms,
             Ok(_) => return Err(self.receiver.refused("without a readable list of direct chats".into())),
             Err(WebhookError::Refused { status: Some(StatusCode::NOT_FOUND), .. }) => Map::new(),
@@ -155,19 +174,19 @@ impl Session<'_> {
         }
 
         let room = json!({"is_direct": true, "preset": "trusted_private_chat", "invite": [user]});
-        let created = self.ask(Method::POST, "createRoom", room.to_string()).await?;
+        let created = self.send(Method::POST, "createRoom", room.to_string()).await?;
         let id = self.receiver.member(&created, "/room_id")?;
         rooms.insert(user.to_owned(), json!([id]));
-        self.ask(Method::PUT, &path, Value::Object(rooms).to_string()).await?;
+        self.send(Method::PUT, &path, Value::Object(rooms).to_string()).await?;
         Ok(id)
     }
 
     async fn own_id(&self) -> Result<String, WebhookError> {
-        self.receiver.member(&self.ask(Method::GET, "account/whoami", String::new()).await?, "/user_id")
+        self.receiver.member(&self.send(Method::GET, "account/whoami", String::new()).await?, "/user_id")
     }
 
-    async fn ask(&self, method: Method, path: &str, json: String) -> Result<Value, WebhookError> {
+    async fn send(&self, method: Method, path: &str, json: String) -> Result<Value, WebhookError> {
         let request = self.client.request(method, format!("{}/{path}", self.api)).bearer_auth(self.token);
-        Box::pin(self.receiver.ask(request, json)).await
+        Box::pin(self.receiver.send(request, json)).await
     }
 }

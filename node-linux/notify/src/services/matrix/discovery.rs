@@ -5,7 +5,7 @@ use serde_json::Value;
 use symphony_model::alert::Destination;
 use url::Url;
 
-use super::{Receiver, WebhookError};
+use crate::receiver::{Receiver, WebhookError};
 
 /// Most redirects on the way to the file that names the server.
 const REDIRECTS_MAX: usize = 3;
@@ -16,8 +16,8 @@ pub(super) async fn server(client: &Client, receiver: Receiver<'_>, to: &Destina
     if to.options.contains_key(Destination::NO_DISCOVERY) {
         return Ok(host.clone());
     }
-    let own = receiver.ask(client.get(format!("{host}/_matrix/client/versions")), String::new()).await;
-    if own.as_ref().is_ok_and(|answer| answer.get("versions").is_some()) {
+    let own = receiver.send(client.get(format!("{host}/_matrix/client/versions")), String::new()).await;
+    if own.as_ref().is_ok_and(|response| response.get("versions").is_some()) {
         return Ok(host.clone());
     }
 

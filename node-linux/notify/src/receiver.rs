@@ -1,0 +1,126 @@
+//! Sends one request to a webhook or a service, and decides by the response whether it is done, retried or refused.
+
+use std::time::Duration;
+
+use reqwest::{
+    RequestBuilder, Response, StatusCode,
+    header::{CONTENT_TYPE, HeaderMap},
+};
+use serde_json::Value;
+use symphony_model::alert::destination::Service;
+use symphony_protocols::tls;
+use thiserror::Error;
+use tokio::time::timeout;
+
+use crate::refusal;
+
+/// Longest delivery.
+pub const TIMEOUT: Duration = Duration::from_secs(10);
+
+/// Most bytes of a response that are read.
+const RESPONSE_SIZE_MAX: usize = 16 << 10;
+
+/// The errors of Slack's API that are worth a retry.
+const SLACK_OUTAGES: [&str; 6] =
+    ["fatal_error", "internal_error", "rate_limited", "ratelimited", "request_timeout", "service_unavailable"];
+
+/// Why a receiver did not take a request. It never shows the URL, whose path is often a secret.
+#[derive(Debug, Error)]
+pub enum WebhookError {
+    /// Another attempt may succeed.
+    #[error("{receiver} is not available: {reason}")]
+    Temporary {
+        /// The service, or "the webhook".
+        receiver: &'static str,
+        /// The error, or the status of the response.
+        reason: String,
+        /// The pause that the receiver asks for.
+        wait: Option<Duration>,
+    },
+    /// The receiver would refuse it again.
+    #[error("{receiver} answers {response}: check the URL and the receiver")]
+    Refused {
+        /// The service, or "the webhook".
+        receiver: &'static str,
+        /// The status of the refusal, if it has one.
+        status: Option<StatusCode>,
+        /// The status, and the receiver's reason.
+        response: String,
+    },
+}
+
+/// The service of a receiver, unless it is a webhook, and the secrets that no error may repeat.
+#[derive(Clone, Copy)]
+pub(crate) struct Receiver<'a> {
+    pub(crate) service: Option<Service>,
+    pub(crate) secrets: &'a [String],
+}
+
+impl Receiver<'_> {
+    /// Sends a request with JSON, unless that is empty. Returns the JSON of a successful response, or else null.
+    pub(crate) async fn send(self, request: RequestBuilder, json: String) -> Result<Value, WebhookError> {
+        let request =
+            if json.is_empty() { request } else { request.header(CONTENT_TYPE, "application/json").body(json) };
+        self.read(request.send().await.map_err(|error| self.failure(error))?).await
+    }
+
+    pub(crate) async fn read(self, mut response: Response) -> Result<Value, WebhookError> {
+        let mut body = Vec::new();
+        // The status decides. A body that never ends must not cause a second message.
+        let _ = timeout(TIMEOUT / 5, async {
+            while let Some(chunk) = response.chunk().await.ok().flatten().filter(|_| body.len() < RESPONSE_SIZE_MAX) {
+                body.extend(chunk);
+            }
+        })
+        .await;
+        self.judge(response.status(), response.headers(), &String::from_utf8_lossy(&body))
+    }
+
+    /// Returns the JSON of a response, unless it says that the request had no effect.
+    pub(crate) fn judge(self, status: StatusCode, headers: &HeaderMap, body: &str) -> Result<Value, WebhookError> {
+        let json: Value = serde_json::from_str(body).unwrap_or_default();
+        let response =
+            refusal::reason(body, self.secrets).map_or(status.to_string(), |it| format!("{status} ({it:?})"));
+        let is_outage = json.get("error").and_then(Value::as_str).is_some_and(|it| SLACK_OUTAGES.contains(&it));
+        let later = || Err(self.temporary(format!("it answers {response}"), refusal::wait(headers, body)));
+        let refused = |response| Err(WebhookError::Refused { receiver: self.name(), status: Some(status), response });
+        match (self.service, status.as_u16()) {
+            // With 424, a service behind the Apprise server has failed.
+            (_, 408 | 409 | 425 | 429 | 500..) | (Some(Service::Apprise), 424) => later(),
+            (Some(Service::Apprise), 204) => refused(format!("{status}, as it has no configuration for this key")),
+            (Some(Service::Slack), _) if is_outage => later(),
+            _ if !status.is_success() => refused(response),
+            // Slack's API refuses with the status 200.
+            (Some(_), _) if json.get("ok") == Some(&Value::Bool(false)) => refused(response),
+            (Some(_), _) if is_web_page(body) => refused("with a web page, such as the login of a proxy".into()),
+            _ => Ok(json),
+        }
+    }
+
+    /// Returns the text at a JSON pointer of a response.
+    pub(crate) fn member(self, response: &Value, pointer: &str) -> Result<String, WebhookError> {
+        let text = response.pointer(pointer).and_then(Value::as_str).map(str::to_owned);
+        text.ok_or_else(|| self.refused(format!("without `{}`", pointer.trim_start_matches('/'))))
+    }
+
+    fn name(self) -> &'static str {
+        self.service.map_or("the webhook", Service::name)
+    }
+
+    pub(crate) fn refused(self, response: String) -> WebhookError {
+        WebhookError::Refused { receiver: self.name(), status: None, response }
+    }
+
+    pub(crate) fn temporary(self, reason: String, wait: Option<Duration>) -> WebhookError {
+        WebhookError::Temporary { receiver: self.name(), reason, wait }
+    }
+
+    pub(crate) fn failure(self, error: reqwest::Error) -> WebhookError {
+        self.temporary(tls::describe(&error.without_url()), None)
+    }
+}
+
+fn is_web_page(body: &str) -> bool {
+    let body = body.trim_start().to_ascii_lowercase();
+    body.starts_with("<!doctype html") || body.starts_with("<html")
+}
