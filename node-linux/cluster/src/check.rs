@@ -66,7 +66,8 @@ fn shell(check: &str, status: &Status) -> Command {
 
 async fn execute(mut command: Command, settings: &config::Node) -> Result<(), String> {
     let mut tree = ProcessTree::spawn(&mut command).map_err(|error| format!("/bin/sh: {error}"))?;
-    let (stderr, mut head) = (tree.take_stderr(), Vec::new());
+    let stderr = tree.take_stderr();
+    let mut head = Vec::new();
     // A child that stays behind may keep the pipe open, so its end is not awaited.
     let ended = tokio::select! {
         biased;

@@ -123,7 +123,8 @@ pub async fn launch(
 ) -> Result<Started, ElectionError> {
     let node = &book.node;
     let (store, state) = stored.map_or_else(|| Store::open(&node.state), Ok)?;
-    let (cluster, saved_id) = (cluster_id(&node.cluster), state.id().map(|id| id.0));
+    let cluster = cluster_id(&node.cluster);
+    let saved_id = state.id().map(|id| id.0);
     if state.document().version() >= DocumentVersion::FIRST {
         warn_of_differences(book, &state);
     }
@@ -221,7 +222,8 @@ async fn follow_names(mut status: watch::Receiver<Status>, book: AddressBook, na
 
 /// Warns if `node.members` differs from the state file, because somebody may expect an edit to take effect.
 fn warn_of_differences(book: &AddressBook, state: &State) {
-    let (configured, document) = (&book.node.members, state.document());
+    let configured = &book.node.members;
+    let document = state.document();
     let addresses = Directory::decode_addresses(document.value()).names();
     let changed = configured.iter().filter_map(|old| {
         let id = old.id;

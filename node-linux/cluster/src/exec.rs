@@ -95,7 +95,8 @@ impl Program {
                 claim = claimant.claim(finished_term) => claim,
             };
             let Some(mut claim) = claim else { return };
-            let (term, started) = (claim.hold.term(), Instant::now());
+            let term = claim.hold.term();
+            let started = Instant::now();
             tracing::info!(term, "starting the program");
             condition.record_launch(term);
             running.set(1);

@@ -124,7 +124,8 @@ impl Keeper {
     /// Keeps the addresses for the time of one claim, and drops it when they are gone.
     async fn keep(&mut self, mut hold: LeaseHold) {
         let mut tenancy = Tenancy::new(self.condition.settings());
-        let (mut holders, mut is_ending) = (None::<Arc<Holders>>, false);
+        let mut holders = None::<Arc<Holders>>;
+        let mut is_ending = false;
         while hold.lease().is_some() {
             is_ending |= hold.is_release_requested();
             if is_ending && holders.is_none() {

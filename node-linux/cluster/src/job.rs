@@ -148,7 +148,8 @@ impl Condition {
 
     /// Tells the election whether this node is reluctant, until the election ends.
     pub(crate) async fn steer(self, mut status: watch::Receiver<Status>, commander: Commander) {
-        let (mut state, mut told) = (self.state.subscribe(), None);
+        let mut state = self.state.subscribe();
+        let mut told = None;
         loop {
             let now = Instant::now();
             let led_term = Some(status.borrow_and_update()).and_then(|status| status.lease.and(Some(status.term)));

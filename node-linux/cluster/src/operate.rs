@@ -135,7 +135,8 @@ impl Cluster {
         path: &str,
         timeout: Duration,
     ) -> Result<T, Problem> {
-        let (client, path) = (self.client.for_reading(), format!("{path}?node={}", member.id));
+        let client = self.client.for_reading();
+        let path = format!("{path}?node={}", member.id);
         client.get_json(url_of(member)?, &path, timeout).await.map_err(|error| relayed(member, error))
     }
 }

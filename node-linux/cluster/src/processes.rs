@@ -17,7 +17,8 @@ pub(crate) fn descendants(root: Pid, except: Option<Pid>) -> Vec<Pid> {
     // Not every kernel lists children. Reading all processes instead takes long on a large machine.
     let everybody: Option<Vec<_>> = (!Path::new("/proc/thread-self/children").exists())
         .then(|| all().filter_map(|process| Some((process, stat(process)?.parent?))).collect());
-    let (mut found, mut parents) = (Vec::new(), vec![root]);
+    let mut found = Vec::new();
+    let mut parents = vec![root];
     while let Some(next) = parents.pop() {
         let children = match &everybody {
             Some(pairs) => pairs.iter().filter(|(_, parent)| *parent == next).map(|(child, _)| *child).collect(),
@@ -80,7 +81,10 @@ fn stat(process: Pid) -> Option<Stat> {
     let stat = fs::read(format!("/proc/{}/stat", process.as_raw_nonzero())).ok()?;
     let stat = String::from_utf8_lossy(&stat);
     let mut fields = stat.rsplit_once(") ")?.1.split(' ');
-    let (state, parent, session, threads) = (fields.next()?, fields.next()?, fields.nth(1)?, fields.nth(13)?);
+    let state = fields.next()?;
+    let parent = fields.next()?;
+    let session = fields.nth(1)?;
+    let threads = fields.nth(13)?;
     let has_ended = matches!(state, "Z" | "X") && matches!(threads, "0" | "1");
     Some(Stat { has_ended, parent: parse(parent), session: parse(session) })
 }

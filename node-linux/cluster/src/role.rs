@@ -37,7 +37,8 @@ pub async fn run(config: &Config, job: Option<Job>, shutdown: CancellationToken)
     let started = RunningNode::start(prepared, config, None, &tls, &health, listener, &shutdown).await?;
     let Some((node, listener)) = started else { return Ok(()) };
     let mut node = node.with_release_time(if hook.is_some() { HOOK_TIME_MAX } else { Duration::ZERO });
-    let (condition, leases) = (node.condition.clone(), node.leases.clone());
+    let condition = node.condition.clone();
+    let leases = node.leases.clone();
     if program.is_some() {
         condition.add_program();
     }

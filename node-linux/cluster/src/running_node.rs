@@ -85,8 +85,10 @@ impl RunningNode {
         let Started { driver, keys, origin } = started?;
         let membership = election::report_membership(driver.status(), health);
         election::rivals::watch(&driver, &book, &client, health);
-        let (health, expiries) = (health.clone(), tls.expiries());
-        let (condition, release_time) = (Condition::new(config.node.clone()), Duration::ZERO);
+        let health = health.clone();
+        let expiries = tls.expiries();
+        let condition = Condition::new(config.node.clone());
+        let release_time = Duration::ZERO;
         task::spawn(condition.clone().steer(driver.status(), driver.commander()));
         let floating = has_addresses.then(|| floating::start(&driver, condition.clone(), &health));
         let (leases, floating) = floating.transpose().map_err(ServiceError::system("start a thread"))?.unzip();

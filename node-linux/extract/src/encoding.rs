@@ -84,7 +84,9 @@ fn of_meta(mut rest: &[u8]) -> Option<&'static Encoding> {
             continue;
         }
         let tag = take_until(&mut rest, |byte| byte.is_ascii_whitespace() || matches!(byte, b'/' | b'>'));
-        let (mut charset, mut content, mut is_content_type) = (None, None, false);
+        let mut charset = None;
+        let mut content = None;
+        let mut is_content_type = false;
         while let Some((name, value)) = take_attribute(&mut rest) {
             if name.eq_ignore_ascii_case(b"charset") {
                 charset = charset.or(Some(value));
@@ -160,7 +162,8 @@ fn is_mostly_utf8(body: &[u8]) -> bool {
     if Encoding::ascii_valid_up_to(body) == body.len() || str::from_utf8(body).is_ok() {
         return true;
     }
-    let (mut valid, mut invalid) = (0, 0);
+    let mut valid = 0;
+    let mut invalid = 0;
     for chunk in body.utf8_chunks() {
         valid += chunk.valid().chars().filter(|c| !c.is_ascii()).count();
         invalid += usize::from(!chunk.invalid().is_empty());

@@ -156,8 +156,8 @@ mod tests {
             "<!--a--b--><!x><?xml a?></ b><svg viewbox=1><![CDATA[<a>]]><a/><title><p></title></svg><![CDATA[a]]>",
             "<table>a<b>b<tr><td>c</table>d</b><template><td>e</template><a href=",
         ] {
-            let (found, expected) =
-                (parse(page, Deadline::after(Duration::from_secs(3600))).unwrap(), Html::parse_document(page));
+            let found = parse(page, Deadline::after(Duration::from_secs(3600))).unwrap();
+            let expected = Html::parse_document(page);
             assert_eq!((found.html(), found.quirks_mode), (expected.html(), expected.quirks_mode));
         }
     }

@@ -124,7 +124,8 @@ impl Line {
     }
 
     fn push(&mut self, c: char, look: Look) {
-        let (edge, space) = (self.edge.take(), self.space.take());
+        let edge = self.edge.take();
+        let space = self.space.take();
         if !self.text.is_empty() {
             self.text.extend(edge.into_iter().chain(space.filter(|_| edge != Some('\n'))));
         }

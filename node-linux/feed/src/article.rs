@@ -44,7 +44,8 @@ impl Article<'_> {
             Field::Other(value) => value,
         };
         let fields = self.fields.into_iter().map(|(name, field)| (name.to_owned(), value(field))).collect();
-        let (url, title) = (self.url.to_owned(), self.title.to_owned());
+        let url = self.url.to_owned();
+        let title = self.title.to_owned();
         Item { id: hex::encode(self.id), site: feed.to_owned(), url, title, fields, scraped_at_ms: 0 }
     }
 }

@@ -92,7 +92,8 @@ fn read(
     report: &mut ListReport,
 ) -> Result<CheckedList, Refusal> {
     let (size_max, rows_read) = if scope == Scope::Whole { (UNPACKED_SIZE_MAX, usize::MAX) } else { (16 << 20, 200) };
-    let (mut table, mut remarks) = (Table::open(content, settings, size_max)?, Remarks::default());
+    let mut table = Table::open(content, settings, size_max)?;
+    let mut remarks = Remarks::default();
     let Found { view, rows, headings, left_out, .. } = sheets::choose(&mut table, settings, memory, &mut remarks)?;
     report.format = table.describe(&view);
     report.first_rows = rows.iter().take(FIRST_ROWS).map(shown).collect();
@@ -184,7 +185,9 @@ impl CheckedList {
     fn find_faults(&mut self, rows_read: usize, report: &mut ListReport, remarks: &mut Remarks) -> Result<(), Refusal> {
         let Self { table, view, layout, keys, has_damaged_key, news } = self;
         let last_shown = report.first_rows.last().map_or(0, |shown| shown.row);
-        let (mut shown, mut sums, mut rows) = (Vec::new(), Sums::default(), 0);
+        let mut shown = Vec::new();
+        let mut sums = Sums::default();
+        let mut rows = 0;
         lines::visit(table, view, &layout.headings, |line| {
             let outcome = sums.add(layout, line.row, layout.read(line));
             match &outcome {

@@ -107,7 +107,8 @@ fn is_garbled(text: &str) -> bool {
 /// Returns the first cells that are not ASCII, wherever they are in the file.
 fn sample(source: &mut Source) -> Result<Vec<u8>, Refusal> {
     let mut reader = BufReader::new(source.reader()?);
-    let (mut sample, mut part) = (Vec::new(), Vec::new());
+    let mut sample = Vec::new();
+    let mut part = Vec::new();
     while sample.len() < SAMPLE_SIZE_MAX && reader.by_ref().take(64 * 1024).read_to_end(&mut part)? > 0 {
         // Finishes a character that the part has cut.
         while let Some(&byte @ 0x80..0xc0) = reader.fill_buf()?.first().filter(|_| part.len() < 64 * 1024 + 3) {

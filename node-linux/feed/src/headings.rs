@@ -200,7 +200,8 @@ fn with_neighbour(rows: &[Row], row: &Row) -> Vec<Row> {
         return vec![row.clone(), lower.clone()];
     }
     let upper = at(row.number.saturating_sub(1)).map(|upper| {
-        let (mut kept, left) = (upper.clone(), row.filled().next().map_or(0, |(column, _)| column));
+        let mut kept = upper.clone();
+        let left = row.filled().next().map_or(0, |(column, _)| column);
         // A title starts at the left, and a heading stands over words that need it.
         for (column, cell) in kept.cells.iter_mut().enumerate() {
             let is_needed = column > left && row.cell(column).is_some_and(|lower| is_qualifier(&lower.text));
@@ -246,7 +247,8 @@ fn join(upper: &Row, mut lower: Row) -> Row {
     lower.cells.resize_with(lower.cells.len().max(upper.cells.len()), Cell::default);
     let mut covering: Option<(&Cell, usize)> = None;
     for (column, cell) in lower.cells.iter_mut().enumerate() {
-        let (is_own, role) = (!cell.text.is_empty() && !cell.is_merged, role_of(&cell.text));
+        let is_own = !cell.text.is_empty() && !cell.is_merged;
+        let role = role_of(&cell.text);
         let above = match upper.cell(column) {
             Some(above) => {
                 let end =

@@ -104,7 +104,8 @@ impl Key {
     /// # Errors
     /// The key is damaged, so the row may be about any item.
     pub(crate) fn id(&self, feed: &str, row: &Row) -> Result<Option<Id>, CellProblem> {
-        let (mut hash, mut is_empty) = (Sha256::new().chain_update("feed\0").chain_update(feed), true);
+        let mut hash = Sha256::new().chain_update("feed\0").chain_update(feed);
+        let mut is_empty = true;
         for (column, role) in self.parts_in(row) {
             hash.update([0]);
             let Some(cell) = row.cell(*column) else { continue };
@@ -124,7 +125,8 @@ impl Key {
     /// Returns what the feed remembers of it.
     pub(crate) fn describe(&self, headings: &Headings) -> ListKey {
         let column = |(column, role): &Part| KeyColumn { heading: headings.setting(*column), role: *role };
-        let (columns, spare) = (self.parts.iter().map(column).collect(), self.spare.as_ref().map(column));
+        let columns = self.parts.iter().map(column).collect();
+        let spare = self.spare.as_ref().map(column);
         ListKey { columns, spare, is_set: !headings.key.is_empty() }
     }
 
@@ -186,9 +188,11 @@ impl Key {
         let variants: Vec<_> =
             headings.variants.iter().copied().filter(|it| headings.group.is_some() || is_used(it)).collect();
         let with_variants = |column: usize| key(&[&[column], variants.as_slice()].concat(), None);
-        let (sku, gtin, name) =
-            (numbers.first().copied(), roles.get(&ColumnRole::Gtin).copied(), roles.get(&ColumnRole::Name).copied());
-        let (number, others) = (sku.into_iter().chain(gtin).find(is_used), numbers.iter().copied().chain(gtin));
+        let sku = numbers.first().copied();
+        let gtin = roles.get(&ColumnRole::Gtin).copied();
+        let name = roles.get(&ColumnRole::Name).copied();
+        let number = sku.into_iter().chain(gtin).find(is_used);
+        let others = numbers.iter().copied().chain(gtin);
         let singles: Vec<_> = others.take(if is_sku_set { 1 } else { usize::MAX }).map(|it| key(&[it], None)).collect();
         let spares = || {
             gtin.into_iter()
@@ -224,7 +228,8 @@ impl Key {
     }
 
     fn faults(&self, sample: &Sample) -> Faults {
-        let (mut seen, mut faults) = (HashSet::new(), Faults { empty: 0, repeated: 0 });
+        let mut seen = HashSet::new();
+        let mut faults = Faults { empty: 0, repeated: 0 };
         for row in 0..sample.rows {
             let own =
                 sample.hash(row, self.first()).map(|_| hash(self.columns().map(|column| sample.hash(row, column))));
@@ -240,7 +245,8 @@ impl Key {
 /// Gives the roles of the labels to columns that are filled. Returns the columns with article numbers, the best first.
 fn assign_labels(headings: &Headings, sample: &Sample, settings: &FeedSettings, roles: &mut Roles) -> Vec<usize> {
     let candidates = &headings.candidates;
-    let (mut numbers, mut names) = (candidates.of(ColumnRole::Sku).to_vec(), candidates.of(ColumnRole::Name).to_vec());
+    let mut numbers = candidates.of(ColumnRole::Sku).to_vec();
+    let mut names = candidates.of(ColumnRole::Name).to_vec();
     let holds_numbers = |column: &usize| {
         let counts = sample.counts(*column);
         names.contains(column)

@@ -136,8 +136,12 @@ impl Layout {
         settings: &FeedSettings,
         rows_read: usize,
     ) -> Result<(), Refusal> {
-        let (mut evidence, mut lines, mut footer, mut has_prices) = (Evidence::default(), 0, None, false);
-        let (headings, mut note_sign) = (&self.headings, None);
+        let mut evidence = Evidence::default();
+        let mut lines = 0;
+        let mut footer = None;
+        let mut has_prices = false;
+        let headings = &self.headings;
+        let mut note_sign = None;
         let mut used: BTreeMap<usize, &str> =
             headings.row.filled().map(|(column, cell)| (column, &*cell.text)).collect();
         let len = if headings.parts.is_empty() { self.width_max } else { headings.row.width };
@@ -151,7 +155,8 @@ impl Layout {
                 for (_, cell) in self.price_cells(row) {
                     if let Some(written) = amount_of(cell) {
                         evidence.add(&written, self.cell(row, ColumnRole::Currency));
-                        (footer, has_prices) = (None, true);
+                        footer = None;
+                        has_prices = true;
                     }
                 }
                 for (column, _) in row.filled().filter(|(column, _)| row.width == 0 || *column < len) {
@@ -181,7 +186,8 @@ impl Layout {
         }
         self.others = field_names(&used, &self.roles);
         self.prices = evidence.decide(separator, signs.into_iter().flatten());
-        (self.lines, self.footer) = (lines, footer.filter(|_| has_prices));
+        self.lines = lines;
+        self.footer = footer.filter(|_| has_prices);
         Ok(())
     }
 }

@@ -72,7 +72,8 @@ pub(crate) fn visit(
     mut visit: impl FnMut(&Line<'_>) -> ControlFlow<()>,
 ) -> Result<(), Refusal> {
     let offsets = blocks(headings);
-    let (mut columns, mut above) = (Columns::Same, (headings.row.number, 0));
+    let mut columns = Columns::Same;
+    let mut above = (headings.row.number, 0);
     let mut products = vec![Row::default(); offsets.len()];
     table.visit(view, &mut |row| {
         if row.number <= headings.row.number {

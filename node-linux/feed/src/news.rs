@@ -84,7 +84,9 @@ impl News {
     pub(crate) fn add(&mut self, line: &Line<'_>, article: &Article<'_>, fingerprint: i64) {
         let Article { id, title, .. } = article;
         if start(id).checked_rem(self.distance) == Some(0) && self.sample.len() < PRICES_COMPARED_MAX {
-            let (item_id, title, price) = (hex::encode(id), format!("{title:.100}"), article.price().cloned());
+            let item_id = hex::encode(id);
+            let title = format!("{title:.100}");
+            let price = article.price().cloned();
             self.sample.push(((*id, line.origin()), ListedPrice { item_id, title, price }));
         }
         if self.changed.is_some() && !self.is_stored(id, fingerprint) {

@@ -182,7 +182,8 @@ impl Chooser<'_> {
     fn name_choice(&mut self, best: &Candidate, rivals: &[Candidate]) {
         let Self { headings, sample, .. } = *self;
         let (column, heading) = *best;
-        let (name, counts) = (headings.name_of(column), sample.counts(column));
+        let name = headings.name_of(column);
+        let counts = sample.counts(column);
         let is_in_shop = roles::find(&headings.row, SHOP).is_some();
         let is_list_price = matches!(heading.kind, Kind::List | Kind::Recommended);
         let is_plainly_worse = |(column, rival): &Candidate| {
@@ -260,7 +261,8 @@ impl Chooser<'_> {
         let usual = self.headings.name_of(choice.column);
         match (choice.sale, sales.find(|(column, _)| is_filled(column))) {
             (Some(sale), _) if !is_set && is_filled(&sale) => {
-                let (name, setting) = (self.headings.name_of(sale), self.headings.setting(sale));
+                let name = self.headings.name_of(sale);
+                let setting = self.headings.setting(sale);
                 let text = format!("the sale price in column {name} counts where it is filled, and else {usual}");
                 let mut dates = self.headings.row.filled().filter(|(_, cell)| is_about_sale_dates(&cell.text));
                 if dates.any(|(column, _)| self.sample.counts(column).with_digit > 0) {
@@ -283,7 +285,8 @@ impl Chooser<'_> {
     fn scale(&mut self, choice: &mut PriceChoice) {
         let Self { headings, sample, settings, .. } = *self;
         if let Some(per) = settings.price_per {
-            (choice.scale, choice.is_scale_set) = (Scale { is_in_cents: false, per: Some(per) }, true);
+            choice.scale = Scale { is_in_cents: false, per: Some(per) };
+            choice.is_scale_set = true;
             return;
         }
         choice.scale = Scale::of_heading(headings.text(choice.column));
@@ -305,7 +308,8 @@ impl Chooser<'_> {
                 roles::find(&headings.row, SALES_UNIT).filter(|_| !is_set && choice.scale.per.is_none());
             return;
         };
-        let (name, counts) = (headings.name_of(*unit), sample.counts(*unit));
+        let name = headings.name_of(*unit);
+        let counts = sample.counts(*unit);
         // Datanorm writes 0, 1, 2 and 3 for 1, 10, 100 and 1,000 pieces.
         if !is_set && counts.large == 0 && counts.amounts > counts.zeros + counts.ones {
             let remedy = "set `columns.price_unit` if they are numbers of pieces";

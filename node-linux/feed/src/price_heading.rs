@@ -167,11 +167,13 @@ impl PriceHeading {
         let words =
             Some(heading).filter(|it| it.len() < 30 * WORDS_MAX).map(words).filter(|it| it.len() <= WORDS_MAX)?;
         let has = |list| words.iter().any(|word| is_in(list, word));
-        let (has_price, has_unknown) = (has(PRICE), words.iter().any(|word| !is_known(word)));
+        let has_price = has(PRICE);
+        let has_unknown = words.iter().any(|word| !is_known(word));
         if has_unknown && !has_price {
             return None;
         }
-        let (sign, scale) = (currency_in(heading), Scale::of_words(&words));
+        let sign = currency_in(heading);
+        let scale = Scale::of_words(&words);
         // "Price incl. 19 % VAT" and "Price without shipping" are prices.
         let qualified = words.iter().position(|word| is_in(WITH, word) || is_in(WITHOUT, word)).unwrap_or(words.len());
         let subject = words.iter().take(qualified).filter(|word| *word != "percent" || !has(TAX));
@@ -242,7 +244,8 @@ impl Scale {
     fn of_words(words: &[String]) -> Self {
         let word = |at: usize| words.get(at).map_or("", String::as_str);
         let per = (0..words.len()).find_map(|at| {
-            let (before, after) = (at.checked_sub(1).map_or("", word), word(at + 1));
+            let before = at.checked_sub(1).map_or("", word);
+            let after = word(at + 1);
             let count = count_of(word(at)).filter(|count| *count > 1 && !(1990..=2100).contains(count))?;
             // "Price 100 pcs" may hold from 100 pieces on, and "Price 01/10" from a day.
             let is_per = is_in(PER, before) && (before != "/" || count >= 100 || is_unit(after));
@@ -364,7 +367,8 @@ fn words(text: &str) -> Vec<String> {
     let is_digit = |at: usize| chars.get(at).is_some_and(char::is_ascii_digit);
     let is_letter = |at: usize| chars.get(at).is_some_and(|char| char.is_alphabetic());
     let is_initial = |at: usize| is_letter(at) && !is_letter(at.wrapping_sub(1)) && !is_letter(at + 1);
-    let (mut spaced, mut last) = (String::new(), ' ');
+    let mut spaced = String::new();
+    let mut last = ' ';
     for (at, char) in chars.iter().copied().enumerate() {
         let groups_digits = last.is_ascii_digit() && (1..=3).all(|step| is_digit(at + step)) && !is_digit(at + 4);
         match char {

@@ -71,7 +71,8 @@ fn split_escaped(text: &[u8], separator: u8) -> Split<'_> {
 }
 
 fn split_with(text: &[u8], separator: u8, escape: Escape) -> Split<'_> {
-    let (mut row, mut rest) = (Split::default(), text);
+    let mut row = Split::default();
+    let mut rest = text;
     let up_to_end = |text| <[u8]>::split_at(text, memchr3(separator, b'\r', b'\n', text).unwrap_or(text.len()));
     loop {
         while let Some(after) = rest.strip_prefix(b" ").filter(|_| separator != b' ') {
@@ -94,7 +95,8 @@ fn split_with(text: &[u8], separator: u8, escape: Escape) -> Split<'_> {
             cell = inside;
         } else {
             if opened.is_some() {
-                (row.is_damaged, row.effort) = (true, text.len());
+                row.is_damaged = true;
+                row.effort = text.len();
             }
             let plain;
             (plain, rest) = up_to_end(rest);
@@ -116,7 +118,8 @@ fn split_with(text: &[u8], separator: u8, escape: Escape) -> Split<'_> {
 
 /// Returns the text up to the closing mark, and what follows that.
 fn unquote(mut rest: &[u8], escape: Escape) -> Option<(Cow<'_, [u8]>, &[u8])> {
-    let (lead, mut text) = (if escape == Escape::Backslash { b'\\' } else { b'"' }, Vec::new());
+    let lead = if escape == Escape::Backslash { b'\\' } else { b'"' };
+    let mut text = Vec::new();
     loop {
         let (before, from) = rest.split_at(memchr2(b'"', lead, rest)?);
         let kept;

@@ -69,9 +69,12 @@ impl Records {
 
     /// Visits the headings, and then the products.
     pub(crate) fn visit(&mut self, visit: Visitor<'_>) -> Result<(), Refusal> {
-        let (room, text) = (self.text.room(), self.text.reader()?);
+        let room = self.text.room();
+        let text = self.text.reader()?;
         let Some((outline, plan)) = &mut self.plan else { return finish(bmecat::visit(text, visit)) };
-        let (mut row, mut open, mut size) = (Row::default(), Vec::<Product>::new(), 0);
+        let mut row = Row::default();
+        let mut open = Vec::<Product>::new();
+        let mut size = 0;
         outline.walk(text, |event| {
             if row.number == 0 {
                 pass_headings(&mut row, plan.headings.iter().map(String::as_str), visit)?;

@@ -78,7 +78,8 @@ impl Remarks {
             let grave = self.rows.keys().filter(|doubt| doubt.is_grave()).map(|doubt| doubt.sentence().to_owned());
             reading.doubts = self.warnings.iter().cloned().chain(grave).collect();
         }
-        (report.warnings, report.notes) = (self.warnings, self.notes);
+        report.warnings = self.warnings;
+        report.notes = self.notes;
         for (doubt, (count, first)) in self.rows {
             let texts = if doubt == Doubt::Rounded { &mut report.notes } else { &mut report.warnings };
             texts.push(match count {

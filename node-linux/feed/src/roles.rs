@@ -56,7 +56,8 @@ pub(crate) struct Candidates {
 impl Candidates {
     /// Reads a row of headings. The columns in `set` have their roles from the `settings`.
     pub(crate) fn of_row(row: &Row, settings: &FeedSettings, set: &BTreeMap<ColumnRole, usize>) -> Self {
-        let (mut ranked, mut prices) = (Vec::new(), Vec::new());
+        let mut ranked = Vec::new();
+        let mut prices = Vec::new();
         // In a feed for Google or Meta, `id` is the article number. Elsewhere it may only count the rows.
         let is_merchant_feed = find(row, "title gtitle").is_some() && find(row, "link glink imagelink").is_some();
         for (column, cell) in row.filled() {
@@ -178,7 +179,8 @@ fn place_of(heading: &str) -> Option<(bool, Place)> {
     // Two languages on two lines of a cell have only a space between them.
     heading.match_indices(' ').find_map(|(at, _)| {
         let (first, second) = heading.split_at(at);
-        let (first, second) = (place_of_whole(first)?, place_of_whole(second)?);
+        let first = place_of_whole(first)?;
+        let second = place_of_whole(second)?;
         // "Product description" is no name.
         (first.role == second.role && first.group.abs_diff(second.group) != 1).then_some((false, first.min(second)))
     })

@@ -91,7 +91,8 @@ impl Layout {
         if let Some(what) = why_no_item.filter(|what| !is_short || *what != NO_PRODUCT) {
             return Outcome::Skipped(what);
         }
-        let (headings, has_headings) = (self.headings.row.width, !self.headings.parts.is_empty());
+        let headings = self.headings.row.width;
+        let has_headings = !self.headings.parts.is_empty();
         if row.width > self.width_max || (has_headings && row.width > 0 && row.cells.len() > headings) {
             let expected = if has_headings {
                 format!("there are {headings} headings")
@@ -241,7 +242,8 @@ impl Layout {
 
     /// Reads a row that is meant as an item.
     pub(crate) fn article<'r>(&'r self, id: Id, row: &'r Row) -> Result<(Article<'r>, Vec<Doubt>), CellProblem> {
-        let (mut fields, mut doubts) = (BTreeMap::new(), Vec::new());
+        let mut fields = BTreeMap::new();
+        let mut doubts = Vec::new();
         let mut add = |name, field| drop(fields.insert(name, field));
         let mut doubt = |doubt, applies: bool| doubts.extend(applies.then_some(doubt));
         if let Some((column, sku)) = self.located(row, ColumnRole::Sku) {
@@ -291,8 +293,8 @@ impl Layout {
         doubt(Doubt::Characters, row.cells.iter().any(|cell| cell.text.contains(char::REPLACEMENT_CHARACTER)));
         doubt(Doubt::Hidden, row.is_hidden);
         let key = || self.key.columns_in(row).find_map(|column| Some(row.cell(column)?.text.as_str()));
-        let (title, url) =
-            (text(ColumnRole::Name).or_else(key).unwrap_or_default(), text(ColumnRole::Url).unwrap_or_default());
+        let title = text(ColumnRole::Name).or_else(key).unwrap_or_default();
+        let url = text(ColumnRole::Url).unwrap_or_default();
         Ok((Article { id, title, url, fields }, doubts))
     }
 }

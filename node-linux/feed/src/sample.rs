@@ -74,7 +74,8 @@ impl Sample {
             amounts: compared.take(COMPARED_COLUMNS_MAX).map(|column| (*column, Vec::new())).collect(),
             ..Self::default()
         };
-        let (mut seen, mut left) = (HashSet::new(), SAMPLE_ROWS_MAX.min(rows_read));
+        let mut seen = HashSet::new();
+        let mut left = SAMPLE_ROWS_MAX.min(rows_read);
         lines::visit(table, view, headings, |line| {
             let row = line.row;
             let mut own_labels = labels.iter().filter_map(|column| row.cell(*column)).peekable();

@@ -35,7 +35,9 @@ pub(crate) fn name(separator: u8) -> String {
 
 /// Visits the rows of a text in UTF-8.
 pub(crate) fn visit(mut text: impl Read, separator: u8, visit: Visitor<'_>) -> Step {
-    let (mut buffer, mut start, mut reread) = (Vec::new(), 0, 0);
+    let mut buffer = Vec::new();
+    let mut start = 0;
+    let mut reread = 0;
     // How the text has ended. The rows before a fault are still of use.
     let mut end: Option<Result<(), Refusal>> = None;
     let mut row = Row::default();
@@ -68,7 +70,8 @@ pub(crate) fn visit(mut text: impl Read, separator: u8, visit: Visitor<'_>) -> S
             row.set(*column, Cell::of_text(&String::from_utf8_lossy(text)))?;
         }
         if !row.cells.is_empty() {
-            (row.width, row.fault) = (split.width, split.is_damaged.then_some(STRAY_MARK));
+            row.width = split.width;
+            row.fault = split.is_damaged.then_some(STRAY_MARK);
         }
         row.pass_to(visit)?;
         start += match rest.get(split.len..).unwrap_or_default() {

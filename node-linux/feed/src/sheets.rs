@@ -53,7 +53,8 @@ pub(crate) fn choose(
     memory: &FeedMemory,
     remarks: &mut Remarks,
 ) -> Result<Found, Refusal> {
-    let (mut best, mut sheets) = (None::<Found>, Vec::new());
+    let mut best = None::<Found>;
+    let mut sheets = Vec::new();
     for view in table.views(settings)? {
         let found = read(table, view, settings);
         sheets.extend(Sheet::of(&found));
@@ -81,7 +82,8 @@ pub(crate) fn choose(
 }
 
 fn read(table: &mut Table, view: View, settings: &FeedSettings) -> Found {
-    let (mut rows, wanted) = (Vec::new(), settings.heading_rows.as_deref().unwrap_or_default());
+    let mut rows = Vec::new();
+    let wanted = settings.heading_rows.as_deref().unwrap_or_default();
     let read = table.visit(&view, &mut |row| {
         let is_early = wanted.first().is_some_and(|first| row.number < *first);
         if !is_early || rows.len() < TITLE_ROWS_MAX / 2 {
@@ -89,7 +91,8 @@ fn read(table: &mut Table, view: View, settings: &FeedSettings) -> Found {
         }
         if rows.len() < TITLE_ROWS_MAX { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
     });
-    let ((mut score, mut headings), is_unreadable) = (headings::find(&rows, settings), read.is_err());
+    let (mut score, mut headings) = headings::find(&rows, settings);
+    let is_unreadable = read.is_err();
     // With good headings, the next reading meets the fault again. It may also come from the wrong separator.
     if let (Err(fault), (false, 0, _)) = (read, score) {
         headings = Err(fault);

@@ -140,7 +140,8 @@ impl Shapes {
         let shapes: Vec<_> = row.cells.iter().map(shape).collect();
         let cost = |at: usize, shape: &Option<Shape>| shape.map_or(0, |shape| self.misfit(at, shape, true));
         // How much better the cells from each place on fit further right.
-        let (missing, mut gain) = (self.width - row.width, 0);
+        let missing = self.width - row.width;
+        let mut gain = 0;
         shapes.iter().enumerate().rev().any(|(at, shape)| {
             gain += i64::from(cost(at, shape)) - i64::from(cost(at + missing, shape));
             gain > 0 || (gain == 0 && is_rare && at <= price)

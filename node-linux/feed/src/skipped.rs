@@ -26,14 +26,16 @@ impl Layout {
     /// Returns what a row below the headings is, unless it is meant as an item or has a price that would be lost.
     pub(crate) fn why_no_item(&self, row: &Row) -> Option<&'static str> {
         let keys = || self.key.columns_in(row).filter_map(|column| row.cell(column));
-        let (has_key, has_price) = (keys().next().is_some(), self.price_cells(row).next().is_some());
+        let has_key = keys().next().is_some();
+        let has_price = self.price_cells(row).next().is_some();
         let starts_as_total = |cell: &Cell| cell.text.split([' ', ':']).next().is_some_and(is_total);
         // "Total Quartz" is an oil if the list knows products by their names, or if the row has more than a label.
         let labels = KEYS.map(|role| self.cell(row, role));
         let is_label = matches!(labels, [Some(label), None, None] if starts_as_total(label))
             && self.roles.contains_key(&ColumnRole::Name);
         let lacks_key = row.cell(self.key.first()).is_none();
-        let (own, headings) = (row.filled().count(), &self.headings);
+        let own = row.filled().count();
+        let headings = &self.headings;
         let is_copy = |cell: &Cell| cell.is_merged;
         // A row with several facts about a product has lost its key.
         let facts = [ColumnRole::Gtin, ColumnRole::Name, ColumnRole::Availability, ColumnRole::Url];
@@ -82,7 +84,8 @@ impl Layout {
     fn is_note(&self, row: &Row) -> bool {
         let Some((column, first)) = row.filled().next() else { return false };
         let is_in_footer = self.footer.is_some_and(|footer| row.number >= footer);
-        let (words, has_digit) = (first.text.split(' ').count(), has_digit(first));
+        let words = first.text.split(' ').count();
+        let has_digit = has_digit(first);
         let is_label = first.text.ends_with(':') || first.text.starts_with('*');
         let is_number_column =
             [ColumnRole::Sku, ColumnRole::Gtin].iter().any(|role| self.roles.get(role) == Some(&column));

@@ -88,7 +88,8 @@ pub(crate) fn choose(
         remarks.note(format!("column {name} is read as the stock; `columns.availability = \"\"` makes it a text"));
     }
     if let Some(column) = ordered.first().filter(|_| best.is_none()) {
-        let (name, setting) = (headings.name_of(*column), headings.setting(*column));
+        let name = headings.name_of(*column);
+        let setting = headings.setting(*column);
         remarks.note(format!(
             "column {name} seems to be for an order; `columns.availability = {setting:?}` makes it the stock"
         ));

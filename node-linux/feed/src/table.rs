@@ -201,7 +201,8 @@ impl Table {
     /// Opens a file. Its bytes tell the format.
     pub(crate) fn open(content: Bytes, settings: &FeedSettings, size_max: u64) -> Result<Self, Refusal> {
         let mut source = Source::open(content, settings.file.as_deref(), size_max)?;
-        let (head, packing) = (source.head()?, source.describe());
+        let head = source.head()?;
+        let packing = source.describe();
         let charset = settings.encoding.as_deref().and_then(Charset::of_label);
         let workbook = |workbook| Self::Workbook(Box::new(workbook), packing);
         if head.starts_with(archive::ZIP) || head.starts_with(workbook::XLS) {

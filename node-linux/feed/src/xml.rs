@@ -52,7 +52,9 @@ fn visit_all(text: Box<dyn Read + '_>, visit: &mut dyn FnMut(Token<'_>) -> Step)
     // Feeds are often put together from strings: "Black & Decker".
     reader.config_mut().allow_dangling_amp = true;
     reader.config_mut().expand_empty_elements = true;
-    let (mut buffer, mut levels, mut line) = (Vec::new(), 0, 1);
+    let mut buffer = Vec::new();
+    let mut levels = 0;
+    let mut line = 1;
     loop {
         line += memchr::memchr_iter(b'\n', &buffer).count();
         buffer.clear();

@@ -11,8 +11,11 @@ use crate::{
 
 /// Returns the page. `base` is the URL of the shop.
 pub(crate) fn page(product: Product<'_>, now: Moment, base: &str) -> String {
-    let (department, name, description) = (product.shelf.department, product.name(), escape(&product.description()));
-    let (price, stock_count) = (Price::of(product, now.period), supply::stock(product, now.season));
+    let department = product.shelf.department;
+    let name = product.name();
+    let description = escape(&product.description());
+    let price = Price::of(product, now.period);
+    let stock_count = supply::stock(product, now.season);
     let saving = price.percent_off().map(|percent| format!("<span class=\"badge\">−{percent}%</span>"));
     let (stock_class, stock) = match stock_count {
         0 => ("none", "Sold out".to_owned()),

@@ -40,8 +40,10 @@ pub fn site(url: &str) -> config::Site {
     let url = url.trim_end_matches('/');
     let field = |selector: &str, attribute: Option<&str>, kind, required| {
         let mut field = config::Field::default();
-        (field.selector, field.attribute) = (Some(selector.to_owned()), attribute.map(str::to_owned));
-        (field.kind, field.required) = (kind, required);
+        field.selector = Some(selector.to_owned());
+        field.attribute = attribute.map(str::to_owned);
+        field.kind = kind;
+        field.required = required;
         field
     };
     let fields = [
@@ -170,7 +172,8 @@ async fn sitemap(
     headers: HeaderMap,
 ) -> Response {
     let ShopState { catalogue, clock, .. } = &*shop;
-    let (now, base) = (clock.now(), &shop.base(&headers));
+    let now = clock.now();
+    let base = &shop.base(&headers);
     let Some(xml) = (Sitemap { catalogue, clock, now, base }).file(query.part) else { return not_found(catalogue) };
     Document::new("application/xml; charset=utf-8", xml, clock.changed_at(catalogue.products(), now)).answer(&headers)
 }

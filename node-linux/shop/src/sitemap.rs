@@ -50,7 +50,8 @@ impl Sitemap<'_> {
 
     /// Lists products. The front page and the departments come before the first of all.
     fn urls(&self, products: Range<usize>) -> String {
-        let (mut entries, base) = (String::new(), self.base);
+        let mut entries = String::new();
+        let base = self.base;
         if products.start == 0 {
             let _ = writeln!(entries, "<url><loc>{base}/</loc></url>");
             for shelf in self.catalogue.shelves() {

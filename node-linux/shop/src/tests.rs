@@ -50,12 +50,14 @@ fn text(page: &Html, selector: &str) -> Option<String> {
 async fn the_json_ld_of_a_product_says_what_its_page_shows() {
     let shop = Shop::open(64).await;
     let sitemap = shop.text("/sitemap.xml").await;
-    let (mut gtins, mut kinds) = (HashSet::new(), HashSet::new());
+    let mut gtins = HashSet::new();
+    let mut kinds = HashSet::new();
     for url in contents(&sitemap, "loc").into_iter().filter(|url| url.contains("/product/")) {
         let page = Html::parse_document(&shop.text(url).await);
         let data: Value = serde_json::from_str(&text(&page, "script[type='application/ld+json']").unwrap()).unwrap();
         let euros = |offer: &Value| offer["price"].as_str().map(|price| format!("€{price}"));
-        let (offer, is_sold_out) = (&data["offers"], text(&page, ".stock.none").is_some());
+        let offer = &data["offers"];
+        let is_sold_out = text(&page, ".stock.none").is_some();
         assert_eq!((&data["@type"], &offer["priceCurrency"]), (&"Product".into(), &"EUR".into()));
         assert_eq!(data["name"], text(&page, "h1").unwrap());
         assert_eq!(data["sku"], text(&page, "[itemprop=sku]").unwrap());
@@ -84,7 +86,8 @@ async fn a_sitemap_of_more_than_50_000_urls_is_an_index() {
     let shop = Shop::open(49_992).await;
     let index = shop.text("/sitemap.xml").await;
     assert!(index.contains("<sitemapindex "));
-    let (mut urls, mut dated) = (HashSet::new(), 0);
+    let mut urls = HashSet::new();
+    let mut dated = 0;
     for (part, changed_at) in contents(&index, "loc").into_iter().zip(contents(&index, "lastmod")) {
         let part = shop.text(part).await;
         let times = contents(&part, "lastmod");

@@ -82,7 +82,8 @@ impl Newcomer<'_> {
             search.note_recovery(answer);
         }
         let own = self.book.joining_address().filter(|_| self.saved_id.is_none());
-        let (mut logged, mut predecessor) = (BTreeSet::new(), None);
+        let mut logged = BTreeSet::new();
+        let mut predecessor = None;
         loop {
             let found = search.find().await;
             if may_found && found.is_err() {
@@ -158,7 +159,8 @@ impl Newcomer<'_> {
             tracing::warn!(id = old.id, "removed the member that had this address, because its state file is gone");
         }
         let (kind, priority) = predecessor.as_ref().map_or_else(|| self.listed_kind(), |old| (&old.kind, old.priority));
-        let (address, url) = (Some(own.udp.clone()), Some(own.url()));
+        let address = Some(own.udp.clone());
+        let url = Some(own.url());
         let member = MemberInfo { kind: kind.into(), priority, address, url, ..MemberInfo::default() };
         let members = self.client.add_member(leader, &member).await?;
         let id = members.member_at(&own.udp).ok_or_else(|| wait("this node was removed again".into()))?.id;

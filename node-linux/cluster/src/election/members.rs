@@ -230,7 +230,8 @@ async fn commit(
                 return Err(unavailable(&"the leader has changed, so the change may or may not take effect"));
             }
         } else if view.status.leader == Some(view.status.id) {
-            let (version, before) = (view.status.document, directory(&view, &election.book));
+            let version = view.status.document;
+            let before = directory(&view, &election.book);
             let mut after = before.clone();
             let member = plan(&members, &mut after).map_err(conflict)?;
             let writes_value = match (Directory::decode(&view.status.value), purpose) {
@@ -300,7 +301,8 @@ fn is_voter(view: &ClusterView) -> bool {
 /// The first change writes all addresses into the value. If they are too much for a member, only an empty value can
 /// undo that change.
 fn is_dispensable(view: &ClusterView, book: &AddressBook, directory: &Directory) -> bool {
-    let (status, listed) = (&view.status, &book.node.members);
+    let status = &view.status;
+    let listed = &book.node.members;
     !view.is_committed()
         && status.document.term.0 == status.term
         && !status.value.is_empty()

@@ -51,7 +51,8 @@ pub async fn prepare(node: &config::Node) -> Result<Prepared, ElectionError> {
     let socket =
         udp::bind(node.listen).await.map_err(|source| ElectionError::Socket { address: node.listen, source })?;
     let stored = open_existing(&node.state)?.map(|(store, state)| (store, covering_orphaned_program(state)));
-    let (cluster, timing) = (cluster_id(&node.cluster), timing(node));
+    let cluster = cluster_id(&node.cluster);
+    let timing = timing(node);
     let config = match &stored {
         Some((_, state)) if state.document().version() >= DocumentVersion::FIRST => {
             let id = state.id().map_or(node.id, |id| id.0);

@@ -56,7 +56,8 @@ impl<'a> Survey<'a> {
 
     /// Asks all others. One that does not answer may be down, still starting, or a board. Its earlier answer stays.
     pub(super) async fn ask(&mut self) {
-        let (book, client) = (self.book, &self.client);
+        let book = self.book;
+        let client = &self.client;
         let has_address = book.node.address.is_some();
         let timeout = if has_address { ANSWER_TIMEOUT_WITH_ADDRESS } else { ANSWER_TIMEOUT };
         let asked = book.listed_others().map(|(member, url)| async move {

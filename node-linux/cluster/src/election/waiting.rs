@@ -89,8 +89,10 @@ struct LeaderEvent {
 
 /// Answers `/leader`: 200 as soon as the node leads, or 503 when the wait is over or the server stops.
 pub async fn leader(mut source: impl Standings, query: LeaderQuery, stopping: Stopping) -> Response {
-    let (deadline, stopping) = (Instant::now() + query.wait.min(LEADER_WAIT_MAX), token(stopping));
-    let (mut place, mut is_running) = (None, true);
+    let deadline = Instant::now() + query.wait.min(LEADER_WAIT_MAX);
+    let stopping = token(stopping);
+    let mut place = None;
+    let mut is_running = true;
     loop {
         let Standing { term, leader, lease, elected_at, .. } = source.standing();
         let led_for = elected_at.map_or(Duration::ZERO, |elected| BootTime::now().saturating_since(elected));
@@ -118,8 +120,10 @@ pub fn events(source: impl Standings, stopping: Stopping) -> Response {
             pause(&mut source, interval).await.then_some(())?;
         }
         // The time comes first, so that `at_ms + lease_ms` is never later than the end of the lease.
-        let (at_ms, Standing { node, term, leader, lease, .. }) = (now_ms(), source.standing());
-        let (leader, lease_ms) = (leader.map(|leader| leader.node), lease.unwrap_or_default().as_millis());
+        let at_ms = now_ms();
+        let Standing { node, term, leader, lease, .. } = source.standing();
+        let leader = leader.map(|leader| leader.node);
+        let lease_ms = lease.unwrap_or_default().as_millis();
         let event = LeaderEvent { node, term, leader, leads: lease.is_some(), lease_ms, at_ms };
         let text = format!("data: {}\n\n", serde_json::to_string(&event).ok()?);
         let interval = lease.map_or(EVENT_INTERVAL_MAX, |lease| lease / EVENTS_PER_LEASE);

@@ -59,7 +59,8 @@ fn own_folder() -> Option<PathBuf> {
     let mounts = fs::read_to_string("/proc/self/mountinfo").ok()?;
     mounts.lines().rev().filter(|mount| mount.contains(" - cgroup2 ")).find_map(|mount| {
         let mut fields = mount.split(' ').skip(3);
-        let (root, mount_point) = (fields.next()?, fields.next()?);
+        let root = fields.next()?;
+        let mount_point = fields.next()?;
         Some(Path::new(mount_point).join(own.strip_prefix(root).ok()?))
     })
 }

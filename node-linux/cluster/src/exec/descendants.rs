@@ -40,7 +40,8 @@ pub(super) fn reap() -> Vec<(Pid, u8)> {
 
 /// Kills descendants until the kernel confirms that there is no child. A list alone could miss a process that forks.
 pub(super) fn kill_all(on_stuck: impl FnOnce()) {
-    let (began, mut on_stuck) = (Instant::now(), Some(on_stuck));
+    let began = Instant::now();
+    let mut on_stuck = Some(on_stuck);
     let mut backoff = Backoff::new(KILL_INTERVAL_MIN, KILL_INTERVAL_MAX);
     while let Ok(reaped) = wait(WaitOptions::NOHANG) {
         if reaped.is_none() {

@@ -140,7 +140,8 @@ struct Guard {
 impl Guard {
     /// Starts the gate and the sentinel.
     fn prepare(node: Link, no_cgroup: bool, command: &[OsString]) -> io::Result<Self> {
-        let (timer, ended_children) = (WakeTimer::new()?, signals::signal(SignalKind::child())?);
+        let timer = WakeTimer::new()?;
+        let ended_children = signals::signal(SignalKind::child())?;
         let (gate, gates_socket) = UnixStream::pair()?;
         let gate = Some(Link::new(gate)?);
         let program = Pid::from_child(
@@ -184,7 +185,8 @@ impl Guard {
 
     /// Asks all processes to stop. Returns when they have, after `time`, or when the lease is about to end.
     async fn stop(&mut self, time: Duration) {
-        let (began, sentinel) = (now(), Some(Pid::from_child(&self.sentinel)));
+        let began = now();
+        let sentinel = Some(Pid::from_child(&self.sentinel));
         let mut left = descendants::list(sentinel);
         processes::signal(&left, Signal::TERM);
         // A stopped process cannot handle the signal.

@@ -133,7 +133,8 @@ impl Run<'_> {
 
     /// Reads the guard's reports until it has ended.
     async fn listen(&self, guard: OwnedReadHalf, term: u64) -> Reports {
-        let (mut lines, mut reports) = (BufReader::new(guard).lines(), Reports::default());
+        let mut lines = BufReader::new(guard).lines();
+        let mut reports = Reports::default();
         while let Ok(Some(line)) = lines.next_line().await {
             match GuardReport::parse(&line) {
                 GuardReport::Cgroup(path) => reports.cgroup = Some(path.into()),

@@ -27,7 +27,8 @@ impl WakeTimer {
         }
         // SAFETY: this struct of C is valid with all bytes zero.
         let mut event: libc::sigevent = unsafe { mem::zeroed() };
-        (event.sigev_notify, event.sigev_signo) = (libc::SIGEV_SIGNAL, libc::SIGCONT);
+        event.sigev_notify = libc::SIGEV_SIGNAL;
+        event.sigev_signo = libc::SIGCONT;
         let mut id = ptr::null_mut();
         // SAFETY: both pointers are valid during the call.
         if unsafe { libc::timer_create(libc::CLOCK_BOOTTIME, &raw mut event, &raw mut id) } != 0 {

@@ -132,11 +132,14 @@ impl Addresses {
     /// whether one was not there.
     pub(super) fn set(&mut self, seconds: u32, left: impl Fn() -> Duration) -> Result<bool, AddressError> {
         let interfaces = &mut Kernel::of(&mut self.kernel)?.interfaces;
-        let (present, began, mut is_new) = (interfaces.addresses()?, BootTime::now(), false);
+        let present = interfaces.addresses()?;
+        let began = BootTime::now();
+        let mut is_new = false;
         self.added.retain(|address| is_own(address, &present));
         let lifetime = Duration::from_secs(seconds.into());
         for &Place { address, .. } in &self.places {
-            let (ip, is_renewal) = (address.net.addr(), self.added.contains(&address));
+            let ip = address.net.addr();
+            let is_renewal = self.added.contains(&address);
             refuse_foreign(ip, &present, &self.added)?;
             let others =
                 present.iter().map(|(it, _)| it).filter(|it| it.link == address.link && !self.added.contains(it));

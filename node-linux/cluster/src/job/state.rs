@@ -191,13 +191,17 @@ impl State {
         self.called_until = None;
         self.enter(ProgramState::Starting, now);
         if let Some(program) = &mut self.program {
-            (program.runs, program.launched_at, program.term) = (program.runs + 1, now, Some(term));
+            program.runs = program.runs + 1;
+            program.launched_at = now;
+            program.term = Some(term);
         }
         if let Some(check) = &mut self.check {
-            (check.began_unhealthy, check.is_excused) = (check.state == CheckState::Failing, is_called);
+            check.began_unhealthy = check.state == CheckState::Failing;
+            check.is_excused = is_called;
             check.has_passed_in_run = false;
             if check.state == CheckState::Idle {
-                (check.state, check.detail) = (CheckState::Pending, None);
+                check.state = CheckState::Pending;
+                check.detail = None;
             }
         }
     }
@@ -207,7 +211,8 @@ impl State {
             self.enter(ProgramState::Running, now);
         }
         if let Some(check) = &mut self.check {
-            (check.passes, check.failures) = (0, 0);
+            check.passes = 0;
+            check.failures = 0;
         }
         self.note(JobEventKind::ProgramStarted, None);
     }
@@ -221,7 +226,8 @@ impl State {
 
     pub(super) fn end(&mut self, now: Instant, end: RunEnd) {
         let Some(program) = &mut self.program else { return };
-        let (why, run_time) = (program.detail.take(), now - program.launched_at);
+        let why = program.detail.take();
+        let run_time = now - program.launched_at;
         self.latest_stop = Some((if program.state == ProgramState::Stopping { program.since } else { now }, now));
         let (state, kind, detail) = match end {
             RunEnd::Stopped => (ProgramState::Standby, JobEventKind::ProgramStopped, why),
@@ -235,7 +241,8 @@ impl State {
         self.enter(state, now);
         self.note(kind, detail);
         if let Some(check) = self.check.as_mut().filter(|_| self.settings.check_scope == CheckScope::Program) {
-            (check.state, check.detail) = (CheckState::Idle, None);
+            check.state = CheckState::Idle;
+            check.detail = None;
         }
     }
 
@@ -259,7 +266,8 @@ impl State {
         match result {
             Ok(()) => check.pass(run.is_some(), self.settings.check_passes),
             Err(detail) => {
-                (check.passes, check.detail) = (0, Some(detail));
+                check.passes = 0;
+                check.detail = Some(detail);
                 if !check.has_passed_in_run && in_run_for.is_some_and(|time| time < self.settings.check_grace) {
                     return;
                 }
@@ -269,7 +277,8 @@ impl State {
                 }
             }
         }
-        let (after, detail) = (check.state, check.detail.clone());
+        let after = check.state;
+        let detail = check.detail.clone();
         metrics::gauge!("symphony_check_failing").set(u8::from(after == CheckState::Failing));
         if after == CheckState::Failing && before != after {
             tracing::warn!(error = detail, "the check fails, so this node leads only if no healthy one can");
@@ -325,7 +334,8 @@ impl State {
 
     fn enter(&mut self, state: ProgramState, now: Instant) {
         if let Some(program) = self.program.as_mut().filter(|program| program.state != state) {
-            (program.state, program.since) = (state, now);
+            program.state = state;
+            program.since = now;
         }
     }
 
@@ -347,7 +357,8 @@ impl State {
 
 impl CheckRecord {
     fn pass(&mut self, is_in_run: bool, passes_min: u16) {
-        (self.passes, self.failures) = (self.passes.saturating_add(1), 0);
+        self.passes = self.passes.saturating_add(1);
+        self.failures = 0;
         self.has_passed_in_run |= is_in_run;
         if self.state == CheckState::Failing {
             // A program that has just started needs only one pass.
@@ -356,7 +367,9 @@ impl CheckRecord {
             }
             self.needs_program = is_in_run && self.began_unhealthy;
         }
-        (self.state, self.detail, self.began_unhealthy) = (CheckState::Passing, None, false);
+        self.state = CheckState::Passing;
+        self.detail = None;
+        self.began_unhealthy = false;
     }
 }
 
@@ -396,7 +409,8 @@ mod tests {
 
     #[test]
     fn only_results_in_a_row_change_the_health() {
-        let (mut state, now) = (with_check(CheckScope::Node), Instant::now());
+        let mut state = with_check(CheckScope::Node);
+        let now = Instant::now();
         assert!(state.is_reluctant(now));
         for (results, is_reluctant) in [
             (&[true][..], false),
@@ -413,7 +427,8 @@ mod tests {
     #[test]
     fn the_grace_ends_with_its_time_or_with_the_first_pass() {
         for (later, results) in [(31, &[false; 3][..]), (2, &[true, false, false, false])] {
-            let (mut state, now) = (with_check(CheckScope::Program), Instant::now());
+            let mut state = with_check(CheckScope::Program);
+            let now = Instant::now();
             assert!(!state.is_reluctant(now));
             start(&mut state, now);
             count(&mut state, now + SECOND, &[false; 10]);
@@ -426,7 +441,8 @@ mod tests {
     #[test]
     fn without_a_program_the_grace_begins_with_each_leadership() {
         let settings = config::Node { check: Some("true".to_owned()), ..config::Node::default() };
-        let (mut state, mut now) = (State::new(Arc::new(settings)), Instant::now());
+        let mut state = State::new(Arc::new(settings));
+        let mut now = Instant::now();
         for term in [1, 2] {
             count(&mut state, now, &[true, true]);
             state.lead(now, Some(term));
@@ -442,7 +458,8 @@ mod tests {
     #[test]
     fn a_repair_starts_a_program_that_has_finished_or_is_about_to() {
         for is_early in [false, true] {
-            let (mut state, now) = (with_program(config::Node::default()), Instant::now());
+            let mut state = with_program(config::Node::default());
+            let now = Instant::now();
             start(&mut state, now);
             state.begin_stop(now, "its first process has ended");
             state.call(now, is_early);
@@ -455,7 +472,8 @@ mod tests {
 
     #[test]
     fn a_slow_or_repeated_failure_makes_a_node_reluctant_for_longer() {
-        let (mut state, mut now) = (with_program(config::Node::default()), Instant::now());
+        let mut state = with_program(config::Node::default());
+        let mut now = Instant::now();
         for (runs_for, reluctant_for) in [(1, 60), (1, 120), (300, 3000), (1, 3600)] {
             start(&mut state, now);
             now += runs_for * SECOND;
@@ -468,7 +486,8 @@ mod tests {
     #[test]
     fn a_call_suspends_the_reluctance_and_a_repair_ends_it() {
         for is_repaired in [false, true] {
-            let (mut state, now) = (with_program(config::Node::default()), Instant::now());
+            let mut state = with_program(config::Node::default());
+            let now = Instant::now();
             start(&mut state, now);
             state.end(now, RunEnd::Failed("exit status: 1".to_owned()));
             state.call(now + SECOND, is_repaired);

@@ -77,7 +77,8 @@ impl Cluster {
 
     pub(super) async fn recording(&self, id: u16) -> Result<NodeRecording, Problem> {
         if id != self.id {
-            let (member, path) = (self.member(id).await?, format!("/v1/cluster/nodes/{id}/recording?node={id}"));
+            let member = self.member(id).await?;
+            let path = format!("/v1/cluster/nodes/{id}/recording?node={id}");
             let answer = self.client.get_json(url_of(&member)?, &path, RECORDING_TIMEOUT).await;
             return answer.map_err(|error| relayed(&member, error));
         }

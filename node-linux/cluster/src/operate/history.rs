@@ -63,7 +63,9 @@ impl Cluster {
 
     /// Updates the history after every change, until the driver ends.
     pub(super) async fn keep_history(self) {
-        let (mut status, mut records, mut first) = (self.status.clone(), self.records.subscribe(), self.status.clone());
+        let mut status = self.status.clone();
+        let mut records = self.records.subscribe();
+        let mut first = self.status.clone();
         let catch_up = async {
             if first.wait_for(|status| status.leader.is_some()).await.is_ok() {
                 // It fails only if the driver has ended.

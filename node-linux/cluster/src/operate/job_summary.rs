@@ -107,7 +107,8 @@ impl MemberReport {
     pub fn job_problems(&self) -> Vec<String> {
         let program =
             self.program.as_ref().filter(|program| program.state != ProgramState::Standby).and_then(|program| {
-                let (ago, why) = (format_span(program.failed_ms_ago?), program.last_failure.as_ref()?);
+                let ago = format_span(program.failed_ms_ago?);
+                let why = program.last_failure.as_ref()?;
                 Some(format!(
                     "the program failed {ago} ago: {why} (failures since the node started: {})",
                     program.failures

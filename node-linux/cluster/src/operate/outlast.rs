@@ -15,7 +15,8 @@ const LOOK_EVERY: Duration = Duration::from_millis(100);
 impl Cluster {
     /// Returns when no program on another node needs this one's vote to stop in peace.
     pub(crate) async fn outlast_program(&self) {
-        let (began, mut has_seen_stop) = (Instant::now(), false);
+        let began = Instant::now();
+        let mut has_seen_stop = false;
         let leader = self.status.borrow().leader.map(|leader| leader.0).filter(|leader| *leader != self.id);
         let members = self.members().await.unwrap_or_default();
         let has_vote = members.iter().any(|member| member.id == self.id && member.kind != "observer");

@@ -80,7 +80,8 @@ fn change(old: Option<&TenureReport>, new: &TenureReport) -> LeaderChange {
     // The new leader's measurements say nothing about a leader that it has never heard.
     let takeover = new.takeover.filter(|takeover| takeover.previous_term == old.map(|old| old.term));
     let end = old.and_then(|old| old.end.as_ref());
-    let (from, to) = (old.map(|old| old.leader), new.leader);
+    let from = old.map(|old| old.leader);
+    let to = new.leader;
     let silence = takeover.and_then(|takeover| takeover.silent_ms).map(format_span);
     let (code, reason) = match (from, silence, end.map(|end| &end.reason)) {
         (None, ..) if takeover.is_some() => (ReasonCode::ClusterStarted, "the cluster started".to_owned()),
@@ -138,7 +139,8 @@ mod tests {
 
     #[test]
     fn each_kind_of_change_has_its_code() {
-        let (nothing, ended) = (&json!({}), &ended());
+        let nothing = &json!({});
+        let ended = &ended();
         let first = &json!({ "takeover": {} });
         let asked = &json!({ "takeover": { "previous_term": 1 } });
         let waited = &json!({ "takeover": { "previous_term": 1, "silent_ms": 400 } });
@@ -175,7 +177,8 @@ mod tests {
         let mut change = json!({ "at_ms": 0, "term": 2, "to": 1, "reason": "node 2 was stopped by an operator" });
         let read = |change: &Value| LeaderChange::deserialize(change).map(|read| (read.reason_code, read.end_code));
         assert_eq!(read(&change).unwrap(), (None, None));
-        (change["reason_code"], change["end_code"]) = (json!("eclipse"), json!("sunrise"));
+        change["reason_code"] = json!("eclipse");
+        change["end_code"] = json!("sunrise");
         assert_eq!(read(&change).unwrap(), (Some(ReasonCode::Other), Some(EndCode::Other)));
     }
 }

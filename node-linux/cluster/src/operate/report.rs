@@ -268,7 +268,8 @@ impl Cluster {
     /// Asks all members. A leader that does not answer may be a board, or may just have died. So the others are asked
     /// again, until they have heard it anew or it counts as silent.
     async fn ask_all(&self, members: &[MemberInfo]) -> Vec<Result<NodeReport, Problem>> {
-        let (began, mut asked_after) = (Instant::now(), Duration::ZERO);
+        let began = Instant::now();
+        let mut asked_after = Duration::ZERO;
         let mut answers = join_all(members.iter().map(|member| self.report_of(member))).await;
         let heartbeat = self.book.node.heartbeat;
         while let Some((_, ago)) = unanswering_leader(&answers.iter().flatten().collect::<Vec<_>>())

@@ -94,7 +94,8 @@ impl Cluster {
     /// Carries out a switchover on the leader, where one clock can measure the whole gap. With `begun_in`, only waits
     /// for the one that was begun in that term.
     pub(super) async fn hand_over(&self, to: Option<u16>, begun_in: Option<u64>) -> Result<Switchover, Problem> {
-        let (from, deadline) = (self.id, Instant::now() + HANDOVER_TIMEOUT);
+        let from = self.id;
+        let deadline = Instant::now() + HANDOVER_TIMEOUT;
         let old_term = begun_in.unwrap_or_else(|| self.status.borrow().term);
         let resume = format!("/v1/cluster/switchover?from={from}{}", query(to, Some(old_term)));
         if to == Some(from) {
@@ -144,7 +145,8 @@ impl Cluster {
             // The operator vouches for this node. If it does not hear that, it may still be willing.
             self.call(&self.member(to).await?, true).await;
         }
-        let (deadline, mut has_called) = (deadline.min(Instant::now() + 4 * self.election_timeout_max), to.is_some());
+        let deadline = deadline.min(Instant::now() + 4 * self.election_timeout_max);
+        let mut has_called = to.is_some();
         loop {
             let now = Instant::now();
             match self.commander.command(Command::Transfer(to.map(NodeId))).await {
@@ -163,7 +165,9 @@ impl Cluster {
 
     /// Returns the next term and its leader.
     async fn until_elected(&self, old_term: u64, deadline: Instant, resume: &str) -> Result<(u64, u16), Problem> {
-        let (from, mut status, mut led_at) = (self.id, self.status.clone(), Instant::now());
+        let from = self.id;
+        let mut status = self.status.clone();
+        let mut led_at = Instant::now();
         loop {
             let elected = status.wait_for(|status| status.term > old_term && status.leader.is_some());
             let elected = timeout(RETRY_INTERVAL, elected).await.map(|new| new.ok().map(|new| (new.term, new.leader)));
@@ -192,7 +196,8 @@ impl Cluster {
 
     /// Waits until the new leader accepts writes and, if it has a program, until that runs.
     async fn until_working(&self, leader: u16, term: u64, deadline: Instant, resume: &str) -> Result<Arrival, Problem> {
-        let (member, start) = (self.member(leader).await?, Instant::now());
+        let member = self.member(leader).await?;
+        let start = Instant::now();
         let works = |node: &NodeReport| {
             node.accepts_writes && node.term >= term && node.floating.as_ref().is_none_or(|floating| floating.active)
         };

@@ -23,7 +23,8 @@ impl Piece {
     pub(super) fn push(&mut self, page: &str, bytes: &[u8]) {
         let offset = bytes.as_ptr().addr().wrapping_sub(page.as_ptr().addr());
         if self.is_empty() && offset < page.len() {
-            (self.start, self.end) = (offset, offset);
+            self.start = offset;
+            self.end = offset;
         }
         let rest = page.as_bytes().get(self.end..).unwrap_or_default();
         if self.copy.is_empty() && (offset == self.end && bytes.len() <= rest.len() || rest.starts_with(bytes)) {
@@ -37,7 +38,8 @@ impl Piece {
 
     /// Returns the text and starts anew. `page` has the same bytes as in [`Self::push`].
     pub(super) fn take(&mut self, page: &StrTendril) -> StrTendril {
-        let (start, length) = (self.start, self.end - self.start);
+        let start = self.start;
+        let length = self.end - self.start;
         self.start = self.end;
         if self.copy.is_empty() {
             let range = u32::try_from(start).ok().zip(u32::try_from(length).ok());

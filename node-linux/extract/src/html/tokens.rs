@@ -86,7 +86,8 @@ impl Tokens<'_> {
 
     fn init_tag(&mut self, is_end_tag: bool) {
         self.parts.name.clear();
-        (self.parts.is_end_tag, self.parts.self_closing) = (is_end_tag, false);
+        self.parts.is_end_tag = is_end_tag;
+        self.parts.self_closing = false;
     }
 
     fn finish_attribute(&mut self) {

@@ -92,10 +92,13 @@ impl Amount {
         if let Some((own, rest)) =
             strip_suffix(after, sign, &numeral, next.filter(|it| !is_quantity(line.after(it.end))))
         {
-            (sign, after) = (Some(own), rest);
+            sign = Some(own);
+            after = rest;
         } else if let Some((whole, rest)) = strip_subunit(after).filter(|_| sign.is_none() && numeral.digits.len() <= 2)
         {
-            (sign, exponent, after) = (Some(whole), -2, rest);
+            sign = Some(whole);
+            exponent = -2;
+            after = rest;
         }
         let inside = line.between(start, numeral.start);
         Self {
@@ -115,7 +118,8 @@ impl Amount {
 
     fn read_labels(&mut self, line: &Line, previous: Option<&Self>) {
         let from = previous.map_or(0, |previous| previous.end);
-        let (before, after) = (line.between(from, self.start), line.after(self.end));
+        let before = line.between(from, self.start);
+        let after = line.after(self.end);
         // The dash of `12,-` is no minus.
         self.negative &= line.between(from, self.numeral.start).contains(DASHES);
         self.per_unit = starts_with_unit(after);
@@ -173,7 +177,8 @@ impl Amount {
             previous.sign_follows |= previous.sign.is_none() && self.sign_follows;
             previous.sign = sign.or(previous.sign).or(self.sign);
             previous.strange &= self.strange;
-            (self.ends_range, self.role) = (true, previous.role);
+            self.ends_range = true;
+            self.role = previous.role;
         }
     }
 
@@ -182,7 +187,8 @@ impl Amount {
         if is_percentage || self.sign.is_some() {
             return is_percentage;
         }
-        let (before, after) = (line.before(self.start), line.after(self.end));
+        let before = line.before(self.start);
+        let after = line.after(self.end);
         let is_digit = |c: char| c.is_ascii_digit();
         // `4.5/5`, `12:30` and `25/03/27`, but not `2.50/100 g`
         let is_linked = before.strip_suffix(['/', ':']).is_some_and(|it| it.ends_with(is_digit))

@@ -21,7 +21,8 @@ const DIGITS_MAX: usize = 24;
 pub(super) fn read(line: &Line, locale: &Locale<'_>, stated: Option<Sign>, any_role: bool) -> Reading {
     let prices = candidates(line, locale, stated);
     let Some(first) = prices.iter().min_by_key(|it| it.amount.role) else { return Reading::default() };
-    let (role, value) = (first.amount.role, first.money.value());
+    let role = first.amount.role;
+    let value = first.money.value();
     let mut rivals = prices.iter().filter(|it| it.money != first.money && it.amount.role < Role::CrossedOut);
     let contested = rivals.any(|rival| match rival.amount.role {
         other if other == role => true,
@@ -104,7 +105,8 @@ fn candidates(line: &Line, locale: &Locale<'_>, stated: Option<Sign>) -> Vec<Pri
     if let Some(shown) = prices.iter().find(|it| !is_spoken(it) && it.amount.role < Role::Secondary) {
         let digits = shown.amount.numeral.digits.replace(['.', ',', ' '], "");
         let copy = prices.iter().find(|it| is_spoken(it) && it.money.amount.replace('.', "") == digits);
-        let (wrong, right) = (shown.money.clone(), copy.map(|it| (it.money.clone(), it.doubt)));
+        let wrong = shown.money.clone();
+        let right = copy.map(|it| (it.money.clone(), it.doubt));
         let shown: HashSet<StatedPrice> =
             prices.iter().filter(|it| !is_spoken(it)).map(|it| it.money.clone()).collect();
         prices.retain(|it| !is_spoken(it) || it.amount.role > Role::Plain || shown.contains(&it.money));

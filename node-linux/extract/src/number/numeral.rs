@@ -44,12 +44,14 @@ pub(crate) fn find(line: &Line, purpose: Purpose) -> Vec<Numeral> {
         offset = next.end;
         if let Some(last) = found.last_mut().filter(|last| last.digits.len() <= JOINED_MAX) {
             let between = line.between(last.end, next.start);
-            let (before, after) = (line.before(last.start), line.after(next.end));
+            let before = line.before(last.start);
+            let after = line.after(next.end);
             match (Pair { left: last, right: &next, before, between, after, purpose }).join() {
                 Join::No => {}
                 Join::Unlikely => (last.guessed, next.guessed) = (true, true),
                 Join::Yes { digits, guessed } => {
-                    (last.digits, last.end) = (digits, next.end);
+                    last.digits = digits;
+                    last.end = next.end;
                     last.guessed |= guessed;
                     last.sign = last.sign.or_else(|| Some(Sign::starting(between.trim_start_matches(is_gap))?.0));
                     continue;
@@ -124,7 +126,8 @@ struct Pair<'a> {
 impl Pair<'_> {
     fn join(&self) -> Join {
         let sure = |digits| Join::Yes { digits, guessed: false };
-        let (left, right) = (self.left.look, self.right.look);
+        let left = self.left.look;
+        let right = self.right.look;
         let differs = |role| (left.role == role) != (right.role == role);
         let apart = differs(Role::CrossedOut) || differs(Role::Secondary) || left.spoken != right.spoken;
         if apart && (!self.is_raised() || self.is_spaced() || right.role == Role::Secondary) {
@@ -245,7 +248,8 @@ impl Pair<'_> {
 
     /// `1 299`, `1'299` and `<b>1</b> <b>299</b>`
     fn thousands(&self) -> Option<Join> {
-        let (left, right) = (&self.left.digits, &self.right.digits);
+        let left = &self.left.digits;
+        let right = &self.right.digits;
         let fits = !left.contains(['.', ','])
             && left.rsplit(' ').next()?.len() <= 3
             && right.split(['.', ',']).next()?.len() == 3;

@@ -110,7 +110,8 @@ fn read(outline: &Outline<'_>, piece: usize, follows_amount: bool, locale: &Loca
         }
     };
     let reading = if reading.price.is_none() { of_text(outline.text(&pieces), locale) } else { reading };
-    let (old_price, has_currency) = (reading.old_price.clone(), has_currency(outline.text(&pieces)));
+    let old_price = reading.old_price.clone();
+    let has_currency = has_currency(outline.text(&pieces));
     Some(Amount { piece, pieces, price: positive(reading)?, old_price, has_currency })
 }
 

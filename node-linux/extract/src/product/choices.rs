@@ -48,7 +48,8 @@ pub fn shown_amounts(
 
 /// Returns none if a field with the selector would read anything but this amount.
 fn choice(html: &Html, page: &Page<'_>, amount: &Amount, locale: &Locale<'_>) -> Option<ShownAmount> {
-    let (outline, pieces) = (&page.outline, &amount.pieces);
+    let outline = &page.outline;
+    let pieces = &amount.pieces;
     let holds_it = |part: &&Part<'_>| part.pieces.start <= pieces.start && pieces.end <= part.pieces.end;
     let element = outline.around(amount.piece).find(holds_it)?.element;
     let price = money::of_matches([element].into_iter(), locale).price.filter(|price| *price == amount.price.money)?;
@@ -74,7 +75,8 @@ fn choice(html: &Html, page: &Page<'_>, amount: &Amount, locale: &Locale<'_>) ->
 
 /// Returns selectors from the names of an element and of one ancestor, the nearest first.
 fn by_names(element: ElementRef<'_>) -> impl Iterator<Item = String> {
-    let (own, tag) = (names(element), element.value().name().to_owned());
+    let own = names(element);
+    let tag = element.value().name().to_owned();
     let inner = own.last().cloned().unwrap_or(tag);
     let outer = upwards(element).skip(1).take(ANCESTORS_MAX).flat_map(names);
     own.into_iter().chain(outer.map(move |outer| format!("{outer} {inner}")))
@@ -123,7 +125,8 @@ mod tests {
     use crate::locale::Settings;
 
     fn choices(body: &str) -> Vec<(String, String, bool)> {
-        let (deadline, url) = (Deadline::after(Duration::from_secs(600)), Url::parse("https://a.example/p").unwrap());
+        let deadline = Deadline::after(Duration::from_secs(600));
+        let url = Url::parse("https://a.example/p").unwrap();
         let html = crate::html::parse(body, deadline).unwrap();
         let amounts = shown_amounts(&html, &url, &Locale::of_page(&html, &url, Settings::default()), deadline).unwrap();
         amounts.into_iter().map(|it| (it.price.amount, it.selector, it.is_positional)).collect()

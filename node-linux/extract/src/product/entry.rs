@@ -118,7 +118,8 @@ impl Entry {
 
     /// Returns the variant with its detail, which tells it from others with the same identifier.
     pub(super) fn refined(&self) -> Option<String> {
-        let (variant, detail) = (self.variant.as_deref().unwrap_or_default(), self.detail.as_ref()?);
+        let variant = self.variant.as_deref().unwrap_or_default();
+        let detail = self.detail.as_ref()?;
         (!variant.ends_with(detail)).then(|| format!("{variant}/{detail}"))
     }
 

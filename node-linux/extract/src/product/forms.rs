@@ -28,7 +28,8 @@ pub(super) fn lists(
     locale: &Locale<'_>,
     deadline: Deadline,
 ) -> Result<Vec<Vec<Entry>>, Unreadable> {
-    let (page, base) = (evidence.page, &evidence.addresses.base);
+    let page = evidence.page;
+    let base = &evidence.addresses.base;
     let mut lists = Vec::new();
     let mut own = page.outline.parts.iter().filter(|part| part.tag() == "form" && !page.layout.is_foreign(part.index));
     if let Some(json) = own.clone().find_map(|part| part.element.attr("data-product_variations")) {
@@ -67,12 +68,14 @@ pub(super) fn expand(entries: &mut Vec<Entry>, mut variants: Vec<Entry>) {
         heir.inherit(product, &["gtin"]);
         heir.stock_dispute = product.stock_dispute;
     }
-    (heir.former, heir.price) = (Some(product.variant.clone().unwrap_or_default()), product.price.clone());
+    heir.former = Some(product.variant.clone().unwrap_or_default());
+    heir.price = product.price.clone();
     heir.old_price = heir.old_price.or_else(|| product.old_price.clone());
     for variant in &mut variants {
         // The known price has confirmed the unit and the currency.
         if let Some((own, _)) = &mut variant.price {
-            (own.money.currency, own.doubt) = (price.money.currency, price.doubt);
+            own.money.currency = price.money.currency;
+            own.doubt = price.doubt;
             own.dispute.take_if(|(reason, _)| *reason == Reason::Rival);
         }
     }
@@ -91,8 +94,10 @@ pub(super) fn expand(entries: &mut Vec<Entry>, mut variants: Vec<Entry>) {
 /// Returns the pages of the product's variants: links after a label such as "Variants", or in an element of that name.
 /// Returns none if there is neither such a link nor such a label.
 pub(super) fn links(evidence: &Evidence<'_>) -> Option<Vec<Url>> {
-    let (page, addresses) = (evidence.page, evidence.addresses);
-    let (outline, layout) = (&page.outline, &page.layout);
+    let page = evidence.page;
+    let addresses = evidence.addresses;
+    let outline = &page.outline;
+    let layout = &page.layout;
     let is_label = |text| VARIANT_LABEL.strip(text).is_some_and(|rest| !rest.contains(char::is_alphanumeric));
     let mut row_end = None;
     let mut urls = Vec::new();
@@ -147,7 +152,8 @@ fn priced_option(
     base: &Url,
     locale: &Locale<'_>,
 ) -> Option<Entry> {
-    let (id, text) = (clean(option.attr("value")?)?, text_of(option));
+    let id = clean(option.attr("value")?)?;
+    let text = text_of(option);
     let written = [" - ", " – ", " — ", " (", ": "].iter().filter_map(|mark| text.rsplit_once(mark));
     let written = written.into_iter().find(|(_, amount)| has_currency(amount) && !amount.contains('+'));
     let price = match written {
@@ -162,6 +168,8 @@ fn priced_option(
     entry.add("availability", stock.or(product.get("availability")), Source::Page);
     let mut url = base.clone();
     url.query_pairs_mut().clear().append_pair(select.attr("name").filter(|it| *it != "id").unwrap_or("variant"), &id);
-    (entry.variant, entry.detail, entry.url) = (entry.id().or(Some(id.clone())), Some(id), Some(url));
+    entry.variant = entry.id().or(Some(id.clone()));
+    entry.detail = Some(id);
+    entry.url = Some(url);
     Some(entry)
 }

@@ -15,7 +15,9 @@ pub(super) const WEIGHT_OF_OBJECT: usize = 8;
 
 /// Returns the values of the scripts, with keys as [`term`] returns them, and whether there was room for all.
 pub(super) fn read(scripts: &[ElementRef<'_>], deadline: Deadline) -> Result<(Vec<Value>, bool), Unreadable> {
-    let (mut values, mut room, mut is_whole) = (Vec::new(), WEIGHT_MAX, true);
+    let mut values = Vec::new();
+    let mut room = WEIGHT_MAX;
+    let mut is_whole = true;
     for text in scripts.iter().filter_map(|script| script.text().next()) {
         deadline.check()?;
         // The repair may add a comma before any string.
@@ -60,7 +62,8 @@ fn normalize(value: Value) -> Value {
 /// Removes comments, surplus commas and all text between the outermost values, and mends strings.
 fn repair(text: &str) -> String {
     let text = text.replace("<![CDATA[", "");
-    let (mut json, mut depth) = (String::new(), 0_usize);
+    let mut json = String::new();
+    let mut depth = 0_usize;
     let mut chars = text.chars().peekable();
     while let Some(char) = chars.next() {
         match char {

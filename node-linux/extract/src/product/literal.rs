@@ -59,7 +59,8 @@ fn scan_level(text: &str, level: usize, deadline: Deadline, take: &mut dyn FnMut
     while let Some(at) = parser.rest.bytes().position(|byte| matches!(byte, b'{' | b'[' | b'(' | b'=')) {
         deadline.check()?;
         parser.skip(at);
-        (parser.room, parser.is_broken) = (WEIGHT_MAX, false);
+        parser.room = WEIGHT_MAX;
+        parser.is_broken = false;
         if parser.eat('(') || parser.eat('=') {
             // `JSON.parse("…")`
             parser.skip_space();

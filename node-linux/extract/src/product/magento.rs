@@ -62,23 +62,29 @@ fn variant(id: &str, prices: &Value, data: &Value, product: &Entry, base: &Url, 
     };
     // Only a shop that shows sold-out variants fills this.
     let salable = data.get("salable").filter(|it| it.is_object());
-    let (mut labels, mut url, mut is_offered) = (Vec::new(), base.clone(), true);
+    let mut labels = Vec::new();
+    let mut url = base.clone();
+    let mut is_offered = true;
     url.set_query(None);
     for (key, choice) in data.get("index")?.get(id)?.as_object()?.iter().take(ATTRIBUTES_MAX) {
-        let (attribute, choice) = (data.get("attributes")?.get(key)?, text(choice)?);
+        let attribute = data.get("attributes")?.get(key)?;
+        let choice = text(choice)?;
         let options = attribute.get("options")?.as_array()?;
         let option = options.iter().find(|it| it.get("id").and_then(text).as_ref() == Some(&choice))?;
         labels.push(option.get("label")?.as_str()?);
         url.query_pairs_mut().append_pair(attribute.get("code")?.as_str()?, &choice);
         is_offered &= has_variant(salable.map_or(option.get("products"), |it| it.get(key)?.get(&choice)));
     }
-    let (mut entry, source) = (Entry::default(), Source::Script);
+    let mut entry = Entry::default();
+    let source = Source::Script;
     entry.set_price(Some(price("finalPrice")?), source);
     entry.old_price = price("oldPrice").map(|it| (it.money, source));
     entry.add("sku", data.get("sku").and_then(|skus| clean(&text(skus.get(id)?)?)), source);
     entry.add("availability", (!is_offered).then(|| Stock::OutOfStock.name()), source);
     entry.inherit(product, &["availability"]);
     entry.name_variant(product.get("name"), clean(&labels.join(", ")), source);
-    (entry.variant, entry.detail, entry.url) = (entry.id().or_else(|| clean(id)), clean(id), Some(url));
+    entry.variant = entry.id().or_else(|| clean(id));
+    entry.detail = clean(id);
+    entry.url = Some(url);
     Some(entry)
 }

@@ -112,7 +112,8 @@ impl<'a> Outline<'a> {
     }
 
     fn open(&mut self, element: ElementRef<'a>, parent: Option<usize>) -> usize {
-        let (index, first) = (self.parts.len(), self.pieces.len());
+        let index = self.parts.len();
+        let first = self.pieces.len();
         self.parts.push(Part { element, index, parent, end: index, pieces: first..first, names: names(element) });
         index
     }

@@ -77,7 +77,8 @@ impl<'a> Page<'a> {
         own.sort_by_key(|piece| page.distance(*piece));
         own.truncate(3000);
         page.own = own;
-        let (identifiers, skus) = (addresses.identifiers(), page.find_skus().take(10).collect::<Vec<_>>());
+        let identifiers = addresses.identifiers();
+        let skus = page.find_skus().take(10).collect::<Vec<_>>();
         page.sku = skus.iter().find(|sku| identifiers.contains(sku)).or(skus.first()).cloned();
         page.statement = page.find_statement();
         page.is_notice = page.has_notice_heading();

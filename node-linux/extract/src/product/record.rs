@@ -157,12 +157,15 @@ impl<'a, 'b> Reader<'a, 'b> {
         } else {
             url.query_pairs_mut().clear().extend_pairs(attributes);
         }
-        (entry.url, entry.detail) = (Some(url), id);
+        entry.url = Some(url);
+        entry.detail = id;
         Some(entry)
     }
 
     fn entry(&self, node: &'a Value, outer: Unit<'a>) -> Entry {
-        let (mut entry, source, unit) = (Entry::default(), Source::Script, unit(node, outer));
+        let mut entry = Entry::default();
+        let source = Source::Script;
+        let unit = unit(node, outer);
         entry.add("sku", members(node, SKUS).find_map(|it| clean(&text(it)?)), source);
         entry.add("gtin", members(node, GTINS).find_map(|it| gtin(&text(it)?)), source);
         let image =
@@ -274,7 +277,8 @@ fn currency(node: &Value) -> Option<&str> {
 }
 
 fn only_currency(root: &Value) -> Option<&str> {
-    let (mut open, mut only) = (vec![root], None);
+    let mut open = vec![root];
+    let mut only = None;
     while let Some(value) = open.pop() {
         if currency(value).is_some_and(|code| *only.get_or_insert(code) != code) {
             return None;

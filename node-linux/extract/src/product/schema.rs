@@ -270,7 +270,8 @@ impl<'a> Graph<'a, '_> {
             let amount =
                 ["price", "minprice"].into_iter().find_map(|key| self.price(node, key, stated.as_deref().or(currency)));
             let Some(amount) = amount else { continue };
-            let (kind, terms) = (self.raw(node, "pricetype").map(|it| term(&it)), Terms::of(node));
+            let kind = self.raw(node, "pricetype").map(|it| term(&it));
+            let terms = Terms::of(node);
             let rank = match kind.as_deref() {
                 Some("listprice" | "strikethroughprice" | "msrp" | "srp") => {
                     entry.old_price = Some((amount.money, self.source));

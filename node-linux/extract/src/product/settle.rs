@@ -21,7 +21,8 @@ const TAX: RangeInclusive<f64> = 1.02..=1.28;
 
 /// Lets a clear visible price win over a declared one that the page does not show as current.
 pub(super) fn price(entry: &mut Entry, guessed: &Entry, evidence: &Evidence<'_>) {
-    let (page, shown) = (evidence.page, evidence.shown);
+    let page = evidence.page;
+    let shown = evidence.shown;
     let is_sold_out = entry.is_sold_out();
     let Some((declared, source)) = &mut entry.price else {
         if shown.best().is_some_and(|best| best.is_clear() || !is_sold_out) {
@@ -37,7 +38,8 @@ pub(super) fn price(entry: &mut Entry, guessed: &Entry, evidence: &Evidence<'_>)
         declared.dispute = None;
     }
     let Some(best) = shown.best().filter(|best| !is_same(best.money(), &declared.money)) else { return };
-    let (money, is_guess) = (declared.money.clone(), source.is_guess());
+    let money = declared.money.clone();
+    let is_guess = source.is_guess();
     let is_firm = best.is_clear() || best.is_at_button();
     if let Some(place) = place.filter(|it| !it.is_denied) {
         if is_firm && best.outweighs(place) {

@@ -165,7 +165,8 @@ struct Context<'a> {
 impl<'a> Context<'a> {
     /// Takes neighbouring texts as labels if a small element holds them together with the amount.
     fn of(page: &'a Page<'_>, amount: &Amount, close: &[&Part<'_>]) -> Self {
-        let (outline, pieces) = (&page.outline, &amount.pieces);
+        let outline = &page.outline;
+        let pieces = &amount.pieces;
         let holder = |extra| close.iter().rev().find(|it| it.pieces.len() <= pieces.len() + extra).map(|it| &it.pieces);
         let earlier = page.amounts.get(..page.amounts.partition_point(|it| it.piece < amount.piece));
         let free = earlier.and_then(<[_]>::last).map_or(0, |it| it.pieces.end);
@@ -223,7 +224,8 @@ impl<'a> Context<'a> {
 
 /// Scores an amount: names and a button count for it, other words and the distance from the heading against it.
 fn judge<'a>(page: &Page<'_>, amount: &'a Amount) -> Option<Candidate<'a>> {
-    let (outline, layout) = (&page.outline, &page.layout);
+    let outline = &page.outline;
+    let layout = &page.layout;
     let owner = outline.around(amount.piece).next().filter(|part| !layout.is_foreign(part.index))?;
     let heading = page.heading().map(|heading| heading.pieces.start);
     if heading == Some(amount.piece) {

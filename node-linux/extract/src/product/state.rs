@@ -55,7 +55,8 @@ pub(super) fn read(
 ) -> Result<State, Unreadable> {
     let mut search = Search::new(evidence, locale);
     let is_wanted = |text: &str| needles.iter().all(|it| memmem::find(text.as_bytes(), it.as_bytes()).is_some());
-    let (mut flight, mut is_whole) = (String::new(), true);
+    let mut flight = String::new();
+    let mut is_whole = true;
     for script in &evidence.metadata.states {
         let text = script.text().next().unwrap_or_default();
         if let Some(part) = text.trim_start().strip_prefix(FLIGHT) {

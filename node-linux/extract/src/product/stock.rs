@@ -58,7 +58,8 @@ impl Page<'_> {
 
     fn statement_at(&self, piece: usize) -> Option<Statement> {
         let outline = &self.outline;
-        let (text, lower) = (outline.text(&only(piece)), outline.lower(&only(piece)));
+        let text = outline.text(&only(piece));
+        let lower = outline.lower(&only(piece));
         if text.chars().nth(CHARS_MAX).is_some()
             || text.ends_with('?')
             || (ELSEWHERE.occur_in(lower) && !lower.contains("online"))

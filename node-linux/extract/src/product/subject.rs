@@ -55,7 +55,8 @@ impl<'a> Evidence<'a> {
 
     /// Returns whether the page is that of a product, although no structured data says so.
     pub(super) fn shows_product(&self, open_graph: &Entry, has_identifier: bool) -> bool {
-        let (page, best) = (self.page, self.shown.best());
+        let page = self.page;
+        let best = self.shown.best();
         if (page.is_notice && (best.is_none() || page.sku.is_none())) || self.is_list() {
             return false;
         }
@@ -66,7 +67,8 @@ impl<'a> Evidence<'a> {
             return true;
         }
         let Some(heading) = page.heading() else { return false };
-        let (has_button, has_sku) = (!page.buttons.is_empty(), page.sku.is_some());
+        let has_button = !page.buttons.is_empty();
+        let has_sku = page.sku.is_some();
         let is_apart = page.layout.teasers.iter().all(|it| page.distance(*it) > NEAR / 3);
         let is_declared = self.metadata.has_type("product") && is_apart;
         let count = |signs: &[bool]| signs.iter().filter(|it| **it).count();
@@ -108,7 +110,8 @@ impl<'a> Evidence<'a> {
 
     /// Returns how well a description fits the page, unless it is that of another product.
     fn rank(&self, product: &Described, title: &[&str], is_lone: bool) -> Option<f64> {
-        let (page, best) = (self.page, self.shown.best());
+        let page = self.page;
+        let best = self.shown.best();
         let name = product.common.get("name").unwrap_or_default().to_lowercase();
         let words = word_set(&name);
         let is_titled = likeness(&words, title) >= 0.9;
@@ -151,7 +154,8 @@ impl<'a> Evidence<'a> {
 
     /// Returns whether other products are the content of the page: teasers follow the heading before any price does.
     fn is_list(&self) -> bool {
-        let (page, teasers) = (self.page, &self.page.layout.teasers);
+        let page = self.page;
+        let teasers = &self.page.layout.teasers;
         if self.addresses.is_front_page() && !(teasers.is_empty() && self.addresses.declared.is_empty()) {
             return true;
         }
@@ -171,9 +175,11 @@ impl<'a> Evidence<'a> {
 
     /// Returns whether the best amount belongs to one offer that a list presents above the others.
     fn has_featured_offer(&self) -> bool {
-        let (page, outline) = (self.page, &self.page.outline);
+        let page = self.page;
+        let outline = &self.page.outline;
         let (Some(best), Some(heading)) = (self.shown.best(), page.heading()) else { return false };
-        let (piece, name) = (best.amount.piece, outline.lower(&heading.pieces));
+        let piece = best.amount.piece;
+        let name = outline.lower(&heading.pieces);
         let mut following = page.layout.teasers.iter().filter(|it| **it > piece);
         if following.next().is_none_or(|first| first - piece > NEAR / 3) || following.count() < 2 {
             return false;
@@ -202,7 +208,8 @@ impl<'a> Evidence<'a> {
     /// Returns whether the page shows the name of a product as a link to another page.
     fn is_linked(&self, product: &Described) -> bool {
         let texts = self.link_texts.get_or_init(|| {
-            let (outline, layout) = (&self.page.outline, &self.page.layout);
+            let outline = &self.page.outline;
+            let layout = &self.page.layout;
             let links = outline.parts.iter().filter(|part| part.pieces.len() <= 3 && layout.is_linked(part.index));
             links.map(|part| outline.text(&part.pieces).to_owned()).collect()
         });

@@ -15,7 +15,8 @@ use crate::{html::parse, locale::Settings};
 const ADDRESS: &str = "https://shop.example/p/kettle";
 
 fn read_at(url: &str, page: &str) -> Products {
-    let (url, deadline) = (Url::parse(url).unwrap(), Deadline::after(Duration::from_secs(600)));
+    let url = Url::parse(url).unwrap();
+    let deadline = Deadline::after(Duration::from_secs(600));
     let html = parse(page, deadline).unwrap();
     read(&html, &url, &Locale::of_page(&html, &url, Settings::default()), deadline).unwrap()
 }

@@ -60,7 +60,8 @@ pub(super) fn of(own: &[&Described], evidence: &Evidence<'_>) -> Vec<Entry> {
         }
     }
 
-    let (url, sku) = (&evidence.addresses.requested, evidence.page.sku.as_deref());
+    let url = &evidence.addresses.requested;
+    let sku = evidence.page.sku.as_deref();
     let selection = |entry: &Entry| {
         let is_here = entry.url.as_ref().is_some_and(|it| it.path() == url.path());
         let is_new = entry.terms < Terms::Used;

@@ -66,7 +66,8 @@ pub(super) fn is_it(text: impl Read) -> Result<bool, Refusal> {
 
 /// Visits the headings, and then the products.
 pub(super) fn visit(text: impl Read, visit: Visitor<'_>) -> Step {
-    let (mut catalogue, mut skipper) = (Catalogue::default(), Skipper::default());
+    let mut catalogue = Catalogue::default();
+    let mut skipper = Skipper::default();
     pass_headings(&mut catalogue.row, COLUMNS.map(|(heading, _)| heading), visit)?;
     // These hold the numbers, names and prices of other things.
     let is_aside = |name: &str| {
@@ -82,7 +83,8 @@ impl Catalogue {
             Token::Text(text) => return Ok(append(&mut self.text, text)?),
             Token::Open("ARTICLE" | "PRODUCT", tag) => {
                 self.row.number = self.row.number.saturating_add(1);
-                (self.is_in_product, self.row.fault) = (tag.get("mode").as_deref() != Some("delete"), None);
+                self.is_in_product = tag.get("mode").as_deref() != Some("delete");
+                self.row.fault = None;
             }
             Token::Open("ARTICLE_PRICE" | "PRODUCT_PRICE", tag) if self.is_in_product => {
                 let kind = tag.get("price_type").unwrap_or_default();

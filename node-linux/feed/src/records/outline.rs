@@ -218,11 +218,14 @@ impl Outline {
             return Err(Refusal("the XML has more than the limit of 5,000 different elements: ask for CSV".to_owned()));
         }
         let own = names::plain(name);
-        let (labels, is_field) = (names::labels(&own), names::is_field(&own) && !label.is_empty());
+        let labels = names::labels(&own);
+        let is_field = names::is_field(&own) && !label.is_empty();
         let plain = if is_field { names::plain(label) } else { own };
         let is_amount = names::is_value(&plain) || names::is_in("net gross netto brutto", &plain);
         let is_price = names::is_price(&plain) || (is_amount && self.path(parent).is_price);
-        let (name, label, is_prose) = (name.to_owned(), label.to_owned(), names::is_prose(&plain));
+        let name = name.to_owned();
+        let label = label.to_owned();
+        let is_prose = names::is_prose(&plain);
         self.paths.push(Path { parent, name, plain, label, has_prefix, is_price, is_prose, labels, ..Path::default() });
         self.paths.get_mut(parent).into_iter().for_each(|parent| parent.children.push(path));
         Ok(path)

@@ -74,7 +74,8 @@ impl Outline {
 
     /// Returns the paths with a text that belong to this one itself, and not to an entry within it.
     fn fields(&self, path: usize) -> Vec<usize> {
-        let (mut fields, mut left) = (Vec::new(), vec![path]);
+        let mut fields = Vec::new();
+        let mut left = vec![path];
         while let Some(next) = left.pop() {
             let own = self.path(next);
             fields.extend(own.sample.as_ref().map(|_| next));

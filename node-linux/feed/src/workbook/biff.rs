@@ -79,15 +79,18 @@ impl<R: Read + Seek> Records<R> {
 
     /// Reads a shared text. `fonts` has the look of each font.
     pub(super) fn rich_text(&mut self, fonts: &[Look], text: &mut RichText) -> Result<(), Refusal> {
-        let (len, flags) = (self.u16()?, self.u8()?);
+        let len = self.u16()?;
+        let flags = self.u8()?;
         let runs = if flags & 0x08 == 0 { 0 } else { self.u16()? };
         let phonetic_size = if flags & 0x04 == 0 { 0 } else { self.u32()? };
         let units = self.units(len, flags)?;
-        let (mut start, mut look) = (0, Look::Inherited);
+        let mut start = 0;
+        let mut look = Look::Inherited;
         for _ in 0..runs {
             let end = usize::from(self.u16()?).clamp(start, units.len());
             text.push(&String::from_utf16_lossy(units.get(start..end).unwrap_or_default()), look)?;
-            (start, look) = (end, fonts.get(usize::from(self.u16()?)).copied().unwrap_or_default());
+            start = end;
+            look = fonts.get(usize::from(self.u16()?)).copied().unwrap_or_default();
         }
         (0..phonetic_size).try_for_each(|_| self.u8().map(drop))?;
         text.push(&String::from_utf16_lossy(units.get(start..).unwrap_or_default()), look)

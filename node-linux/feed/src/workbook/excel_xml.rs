@@ -42,7 +42,9 @@ struct Sheet {
 
 impl ExcelXml {
     pub(super) fn open(mut text: Text, contents: &mut Contents) -> Result<Self, Refusal> {
-        let (mut styles, mut name, mut style) = (BTreeMap::new(), String::new(), Style::default());
+        let mut styles = BTreeMap::new();
+        let mut name = String::new();
+        let mut style = Style::default();
         xml::read(text.reader()?, |token| {
             match token {
                 Token::Open("Style", tag) => {
@@ -67,7 +69,9 @@ impl ExcelXml {
     }
 
     pub(super) fn visit(&mut self, number: usize, grid: &mut Grid<'_>) -> Result<(), Refusal> {
-        let (mut sheet, mut skipper, mut started) = (Sheet::default(), Skipper::default(), 0);
+        let mut sheet = Sheet::default();
+        let mut skipper = Skipper::default();
+        let mut started = 0;
         xml::read(self.text.reader()?, |token| {
             started += usize::from(matches!(token, Token::Open("Worksheet", _)));
             if started <= number || skipper.skips(token, |name| name == "Comment") {
@@ -106,7 +110,8 @@ impl Sheet {
                 self.column = self.column.saturating_add(self.span.right as usize).saturating_add(1);
             }
             (Token::Open("Row", tag), _) => {
-                (self.column, self.row_style) = (0, style(tag));
+                self.column = 0;
+                self.row_style = style(tag);
                 self.rows = tag.number("Span").unwrap_or(0_u32).saturating_add(1);
                 grid.start_row(tag.number("Index").unwrap_or(grid.number().saturating_add(1)), tag.is("Hidden"))?;
             }
@@ -127,7 +132,8 @@ impl Sheet {
     }
 
     fn take_cell(&mut self) -> Cell {
-        let (style, cell) = (self.style, self.text.take_cell(self.style.is_struck));
+        let style = self.style;
+        let cell = self.text.take_cell(self.style.is_struck);
         match self.kind.take().as_deref() {
             None | Some("Number") if self.has_formula && cell.text.is_empty() => style.no_result(),
             Some("Number") => cell.text.parse().map_or(cell, |number| style.number(number, Epoch::default())),

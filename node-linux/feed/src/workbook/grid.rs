@@ -58,7 +58,8 @@ impl<'a> Grid<'a> {
         }
         if number > self.row.number {
             self.end_row(1)?;
-            (self.row.number, self.row.is_hidden) = (number, is_hidden);
+            self.row.number = number;
+            self.row.is_hidden = is_hidden;
             self.merged.retain(|_, (last, _)| *last >= number);
         }
         Ok(())

@@ -103,7 +103,9 @@ pub(crate) fn visit(text: impl Read, room: Room, visit: Visitor<'_>) -> Step {
         text: RichText::default(),
         inner: Vec::new(),
     };
-    let (token_size, mut tag, mut has_stopped) = (Counter::new(0), Tag::default(), false);
+    let token_size = Counter::new(0);
+    let mut tag = Tag::default();
+    let mut has_stopped = false;
     let mut emitter = CallbackEmitter::new(|event: CallbackEvent<'_>, _: html5gum::Span<()>| {
         if has_stopped || matches!(event, CallbackEvent::Error(_)) {
             return None;
@@ -163,7 +165,9 @@ impl Page<'_> {
                     self.grid.start_row(1, false)?;
                     self.grid.set(0, self.text.take_cell(false), Span::default())?;
                 }
-                (self.has_table, self.has_data, self.columns) = (true, false, 0);
+                self.has_table = true;
+                self.has_data = false;
+                self.columns = 0;
             }
             "col" => {
                 let last = self.columns.saturating_add(further("span").unwrap_or_default() as usize);
@@ -232,7 +236,10 @@ impl Page<'_> {
 
     fn start_row(&mut self, css: Css) -> Step {
         self.end_row()?;
-        (self.has_table, self.row, self.column, self.filled) = (true, Some(css), 0, 0);
+        self.has_table = true;
+        self.row = Some(css);
+        self.column = 0;
+        self.filled = 0;
         self.grid.start_row(self.grid.number().saturating_add(1), css.is_hidden)
     }
 

@@ -49,8 +49,10 @@ impl Format {
     /// Reads a code such as `00000`, `#,##0.00 "€"` or `[$€-407] 0.00`.
     pub(super) fn of(code: &str) -> Self {
         // What is shown as it is, and what stands for a part of the number.
-        let (mut shown, mut pattern) = (String::new(), String::new());
-        let (mut chars, mut has_condition) = (code.chars().take(255), false);
+        let mut shown = String::new();
+        let mut pattern = String::new();
+        let mut chars = code.chars().take(255);
+        let mut has_condition = false;
         while let Some(char) = chars.next() {
             match char {
                 // The formats of negative numbers follow.

@@ -66,7 +66,8 @@ struct OpenCell {
 
 impl Ods {
     pub(super) fn open(mut file: File, contents: &mut Contents) -> Result<Self, Refusal> {
-        let (mut styles, mut is_spreadsheet) = (Styles::default(), false);
+        let mut styles = Styles::default();
+        let mut is_spreadsheet = false;
         if let File::Zip(zip) = &mut file
             && zip.find(STYLES).is_some()
         {
@@ -141,13 +142,15 @@ impl Sheet<'_, '_> {
                 self.looks.pop();
             }
             Token::Open("table-row", tag) => {
-                (self.column, self.row_style) = (0, style(tag));
+                self.column = 0;
+                self.row_style = style(tag);
                 self.rows = tag.number("number-rows-repeated").unwrap_or(1);
                 self.grid.start_row(self.grid.number().saturating_add(1), is_hidden(tag))?;
             }
             Token::Close("table-row") => self.grid.end_row(self.rows)?,
             Token::Open("table-column", tag) => {
-                let (first, style) = (self.column_styles.len(), style(tag).unwrap_or_default());
+                let first = self.column_styles.len();
+                let style = style(tag).unwrap_or_default();
                 let end = first.saturating_add(tag.number("number-columns-repeated").unwrap_or(1)).min(COLUMNS_MAX);
                 self.column_styles.resize(end, style);
                 if is_hidden(tag) && end > first {
@@ -204,7 +207,8 @@ impl Sheet<'_, '_> {
         };
         let [columns, down, right] =
             [columns, down, right].map(|it| it.and_then(|it| it.parse().ok()).unwrap_or(1_u32));
-        let (columns, span) = (columns as usize, Span { down: down.saturating_sub(1), right: right.saturating_sub(1) });
+        let columns = columns as usize;
+        let span = Span { down: down.saturating_sub(1), right: right.saturating_sub(1) };
         OpenCell { value, fallback, is_struck: style.is_struck, columns, span }
     }
 

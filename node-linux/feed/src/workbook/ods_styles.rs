@@ -76,7 +76,8 @@ impl Styles {
             (Token::Close("number-style" | "currency-style"), ..) => {
                 if let Some((name, format, shown)) = self.format.take() {
                     let shown = shown.replace(['.', ',', '-', '(', ')'], "");
-                    let (sign, is_percent) = (Sign::whole(shown.trim()), shown.trim() == "%");
+                    let sign = Sign::whole(shown.trim());
+                    let is_percent = shown.trim() == "%";
                     self.formats.insert(name, Format { sign, is_percent, ..format });
                 }
             }

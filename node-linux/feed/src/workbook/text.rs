@@ -94,7 +94,9 @@ fn cell(marked: &str, is_font_struck: bool) -> Cell {
     if !has_marks(marked) {
         return Cell { is_struck: is_font_struck, ..Cell::of_text(marked) };
     }
-    let (mut all, mut valid, mut look) = (String::new(), String::new(), Look::Inherited);
+    let mut all = String::new();
+    let mut valid = String::new();
+    let mut look = Look::Inherited;
     for mut char in marked.chars() {
         if let Some(next) = Look::of_mark(char) {
             look = next;

@@ -133,7 +133,9 @@ impl Shared {
         setting: Option<Charset>,
         contents: &mut Contents,
     ) -> Result<Self, Refusal> {
-        let (mut shared, mut fonts, mut formats) = (Self::default(), Vec::new(), BTreeMap::new());
+        let mut shared = Self::default();
+        let mut fonts = Vec::new();
+        let mut formats = BTreeMap::new();
         let mut styles = Vec::new();
         loop {
             match records.advance()? {
@@ -163,7 +165,8 @@ impl Shared {
                 }
                 XF => contents.room.push(&mut styles, (records.u16()?, records.u16()?))?,
                 BOUND_SHEET => {
-                    let (start, [state, kind, len]) = (records.u32()?, records.bytes()?);
+                    let start = records.u32()?;
+                    let [state, kind, len] = records.bytes()?;
                     if kind == 0 {
                         contents.add_sheet(&records.string(len.into())?, state & 0x03 != 0)?;
                         shared.starts.push(start);
@@ -171,7 +174,8 @@ impl Shared {
                 }
                 SST => {
                     // The counts at its start are often wrong.
-                    let (_counts, mut text) = (records.bytes::<8>()?, RichText::default());
+                    let _counts = records.bytes::<8>()?;
+                    let mut text = RichText::default();
                     while records.has_more()? {
                         records.rich_text(&fonts, &mut text)?;
                         shared.texts.add(&mut text, &mut contents.room)?;
@@ -193,7 +197,8 @@ impl Shared {
 impl Sheet {
     fn read(mut records: Records<impl Read + Seek>, mut room: Room) -> Result<Self, Refusal> {
         // A chart in the sheet has its own start and end.
-        let (mut sheet, mut levels) = (Self::default(), 0_u32);
+        let mut sheet = Self::default();
+        let mut levels = 0_u32;
         loop {
             match records.advance()? {
                 BOF => levels = levels.saturating_add(1),
@@ -221,18 +226,22 @@ impl Sheet {
                 self.cells.last_mut().into_iter().for_each(|(_, value)| *value = text);
             }
             MUL_RK => {
-                let (row, first) = (records.u16()?, records.u16()?);
+                let row = records.u16()?;
+                let first = records.u16()?;
                 for column in (first..=u16::MAX).take(records.left() / 6) {
                     room.push(&mut self.cells, (Place { row, column, style: records.u16()? }, rk(records.u32()?)))?;
                 }
             }
             ROW if records.left() >= 13 => {
-                let (row, [.., flags]) = (records.u16()?, records.bytes::<11>()?);
+                let row = records.u16()?;
+                let [.., flags] = records.bytes::<11>()?;
                 self.hidden_rows.extend((flags & 0x20 != 0).then_some(row));
             }
             COL_INFO if records.left() >= 9 => {
-                let (first, last, width, [_, _, flags]) =
-                    (records.u16()?, records.u16()?, records.u16()?, records.bytes()?);
+                let first = records.u16()?;
+                let last = records.u16()?;
+                let width = records.u16()?;
+                let [_, _, flags] = records.bytes()?;
                 if width == 0 || flags & 0x01 != 0 {
                     room.push(&mut self.hidden_columns, first.into()..=last.into())?;
                 }
@@ -275,7 +284,8 @@ impl Sheet {
     }
 
     fn text(&mut self, records: &mut Records<impl Read + Seek>, room: &mut Room) -> Result<Value, Refusal> {
-        let (len, mut text) = (records.u16()?, RichText::default());
+        let len = records.u16()?;
+        let mut text = RichText::default();
         text.push(&records.string(len)?, Look::Inherited)?;
         self.texts.add(&mut text, room).map(Value::Text)
     }

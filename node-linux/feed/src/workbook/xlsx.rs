@@ -70,7 +70,8 @@ impl Xlsx {
         let main = find(&links(&mut zip, "", &mut contents.room)?, "officeDocument");
         let main = main.unwrap_or_else(|| "xl/workbook.xml".to_owned());
         let links = links(&mut zip, &main, &mut contents.room)?;
-        let (mut parts, mut shared) = (Vec::new(), Shared::default());
+        let mut parts = Vec::new();
+        let mut shared = Shared::default();
         read(&mut zip, &main, contents.room, |token| {
             match token {
                 Token::Open("workbookPr", tag) if tag.is("date1904") => shared.epoch = Epoch::Of1904,
@@ -111,7 +112,8 @@ impl Xlsx {
         let Some(part) = parts.get(sheet) else { return Ok(()) };
         let known = spans.take().filter(|(known, _)| *known == sheet);
         let (_, spans) = spans.insert(known.map_or_else(|| read_spans(zip, part, room).map(|it| (sheet, it)), Ok)?);
-        let (mut cell, mut next_column) = (OpenCell::default(), 0);
+        let mut cell = OpenCell::default();
+        let mut next_column = 0;
         read(zip, part, room, |token| {
             match token {
                 Token::Open("c", tag) => {
@@ -146,8 +148,11 @@ impl Xlsx {
 impl OpenCell {
     /// Begins a cell. Returns its row if it states one.
     fn start(&mut self, tag: Tag<'_>, column: u32, shared: &Shared) -> Option<u32> {
-        let (mut row, mut style) = (None, 0);
-        (self.column, self.has_value, self.has_formula) = (column, false, false);
+        let mut row = None;
+        let mut style = 0;
+        self.column = column;
+        self.has_value = false;
+        self.has_formula = false;
         self.kind.clear();
         self.value.clear();
         self.runs.text.clear();
@@ -164,7 +169,8 @@ impl OpenCell {
     }
 
     fn end(&mut self, shared: &Shared) -> Result<Cell, Refusal> {
-        let (style, value) = (self.style, self.value.trim());
+        let style = self.style;
+        let value = self.value.trim();
         Ok(match self.kind.as_str() {
             _ if self.runs.text.len() > 0 => self.runs.text.take_cell(style.is_struck),
             "str" if self.has_value => style.text(&unescaped(value)),
@@ -206,7 +212,8 @@ fn read(zip: &mut Zip, part: &str, room: Room, visit: impl FnMut(Token<'_>) -> S
 /// Returns the parts that a part refers to. The package itself has an empty name.
 fn links(zip: &mut Zip, part: &str, room: &mut Room) -> Result<Links, Refusal> {
     let (folder, file) = part.split_at(part.rfind('/').map_or(0, |slash| slash + 1));
-    let (part, mut links) = (format!("{folder}_rels/{file}.rels"), Links::new());
+    let part = format!("{folder}_rels/{file}.rels");
+    let mut links = Links::new();
     if zip.find(&part).is_none() {
         return Ok(links);
     }
@@ -227,7 +234,9 @@ fn links(zip: &mut Zip, part: &str, room: &mut Room) -> Result<Links, Refusal> {
 }
 
 fn read_styles(zip: &mut Zip, part: &str, room: &mut Room) -> Result<Vec<Style>, Refusal> {
-    let (mut formats, mut struck_fonts, mut styles) = (BTreeMap::new(), Vec::new(), Vec::new());
+    let mut formats = BTreeMap::new();
+    let mut struck_fonts = Vec::new();
+    let mut styles = Vec::new();
     let mut section = "";
     read(zip, part, *room, |token| {
         match (section, token) {
@@ -301,7 +310,8 @@ fn unescaped(text: &str) -> Cow<'_, str> {
     if !text.contains("_x00") {
         return text.into();
     }
-    let (mut plain, mut rest) = (String::new(), text);
+    let mut plain = String::new();
+    let mut rest = text;
     while let Some((before, after)) = rest.split_once("_x00") {
         let code = after.get(..3).and_then(|it| u8::from_str_radix(it.strip_suffix('_')?, 16).ok());
         plain.push_str(before);

@@ -106,7 +106,8 @@ fn a_variant_that_declares_the_former_price_gets_the_shown_one() {
 #[test]
 fn variants_are_told_apart_by_what_is_their_own() {
     let two = |a: &str, b: &str| kettle(&format!(r#""offers":[{{{a},"price":1}},{{{b},"price":2}}]"#));
-    let (first, second) = (r#""gtin":"4006381333931""#, r#""gtin":"2000000000015""#);
+    let first = r#""gtin":"4006381333931""#;
+    let second = r#""gtin":"2000000000015""#;
     let one_sku = two(&format!(r#""sku":"K",{first}"#), &format!(r#""sku":"K",{second}"#));
     let one_gtin = two(&format!(r#""sku":"A",{first}"#), &format!(r#""sku":"B",{first}"#));
     check("gtin", &[(one_sku, "4006381333931, 2000000000015"), (one_gtin, "-, -")]);

@@ -67,7 +67,8 @@ fn a_former_price_is_the_old_price() {
 #[test]
 fn teasers_before_or_after_the_product_do_not_count() {
     for card in CARDS {
-        let (teasers, main) = (cards(card), "<h1>Steel kettle</h1><p>€30</p><button>Buy</button>");
+        let teasers = cards(card);
+        let main = "<h1>Steel kettle</h1><p>€30</p><button>Buy</button>";
         let pages = [format!("<div>{teasers}</div><div>{main}</div>"), format!("{main}<div>{teasers}</div>")];
         check("price", &pages.map(|main| (framed("Steel kettle", &main), "30.00 EUR")));
     }
