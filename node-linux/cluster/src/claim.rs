@@ -8,7 +8,8 @@ use symphony_protocols::{
 };
 use tokio::sync::watch;
 
-use crate::floating::RENEW_EVERY;
+/// Time between two renewals of the floating addresses, for each second of their lifetime.
+pub(crate) const RENEW_EVERY: Duration = Duration::from_millis(100);
 
 /// Where claims come from.
 #[derive(Clone)]

@@ -8,13 +8,12 @@
 mod addresses;
 
 use std::{
-    fmt, io,
+    io,
     sync::{Arc, Weak},
     thread,
     time::Duration,
 };
 
-use serde::{Deserialize, Serialize};
 use symphony_config as config;
 use symphony_protocols::{
     backoff::Backoff,
@@ -31,10 +30,11 @@ use tokio::{
 
 use self::addresses::Addresses;
 pub use self::addresses::{AddressError, check};
-use crate::{claim::Leases, job::Condition};
+use crate::{
+    claim::{Leases, RENEW_EVERY},
+    job::{Condition, FloatingReport},
+};
 
-/// Time between two renewals, for each second of the lifetime.
-pub(crate) const RENEW_EVERY: Duration = Duration::from_millis(100);
 /// Time between two looks of a node without the addresses. A leader that has failed tries again after it.
 const LOOK_EVERY: Duration = Duration::from_millis(500);
 /// How long a node that has failed stays reluctant. A look does not show whether it would fail again.
@@ -43,17 +43,6 @@ const FAILURE_COUNTS_FOR: Duration = Duration::from_secs(60);
 const SHORT_LEASE_MAX: Duration = Duration::from_secs(2);
 /// Backoff between announcements.
 const ANNOUNCE_BACKOFF: (Duration, Duration) = (Duration::from_millis(100), Duration::from_secs(60));
-
-/// `node.floating` on one node.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-pub struct FloatingReport {
-    /// The addresses.
-    pub addresses: Vec<String>,
-    /// Whether the node has them now.
-    pub active: bool,
-    /// Why it cannot have them.
-    pub problem: Option<String>,
-}
 
 /// Starts to keep the addresses, until the election ends. Returns the leases for program and hook.
 ///
@@ -226,10 +215,4 @@ impl Tenancy {
 
 fn first_announcement() -> (Instant, Backoff) {
     (Instant::now(), Backoff::new(ANNOUNCE_BACKOFF.0, ANNOUNCE_BACKOFF.1))
-}
-
-impl fmt::Display for FloatingReport {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.addresses.join(", "))
-    }
 }

@@ -18,11 +18,9 @@ use tokio::{
     time::{Instant, sleep_until},
 };
 
-pub use report::{CheckReport, CheckState, JobEvent, JobEventKind, ProgramReport, ProgramState};
+pub use report::{CheckReport, CheckState, FloatingReport, JobEvent, JobEventKind, ProgramReport, ProgramState};
 pub(crate) use state::RunEnd;
 use state::State;
-
-use crate::floating::FloatingReport;
 
 /// Why a node hands over, as a code and in the words of the history.
 pub(crate) type Motive = (EndCode, &'static str);

@@ -19,6 +19,7 @@
 
 mod check;
 mod claim;
+mod duration;
 pub mod election;
 mod error;
 pub mod exec;

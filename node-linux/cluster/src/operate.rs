@@ -188,11 +188,3 @@ fn unavailable(error: impl ToString) -> Problem {
 fn conflict(error: impl ToString) -> Problem {
     Problem::new(StatusCode::CONFLICT).with_detail(error.to_string())
 }
-
-pub(crate) fn millis(time: Duration) -> u64 {
-    micros(time) / 1000
-}
-
-fn micros(time: Duration) -> u64 {
-    u64::try_from(time.as_micros()).unwrap_or(u64::MAX)
-}

@@ -10,6 +10,7 @@ mod apollo;
 mod choices;
 mod details;
 mod entry;
+mod evidence;
 mod forms;
 mod json_ld;
 mod layout;
@@ -20,6 +21,7 @@ mod metadata;
 mod microdata;
 mod outline;
 mod page;
+mod react;
 mod record;
 mod reveal;
 mod schema;
@@ -44,8 +46,8 @@ pub use symphony_model::item::Source;
 use url::Url;
 
 use self::{
-    address::Addresses, entry::Entry, metadata::Metadata, page::Page, schema::Structured, shown::Shown,
-    subject::Evidence,
+    address::Addresses, entry::Entry, evidence::Evidence, metadata::Metadata, page::Page, schema::Structured,
+    shown::Shown,
 };
 pub use self::{choices::shown_amounts, entry::gtin};
 use crate::{

@@ -114,3 +114,8 @@ pub fn fold(text: &str) -> String {
     }
     folded
 }
+
+/// Returns at most `bytes` of the start of a text.
+pub(crate) fn prefix(text: &str, bytes: usize) -> &str {
+    text.get(..text.floor_char_boundary(bytes)).unwrap_or_default()
+}

@@ -10,6 +10,7 @@ use symphony_model::{
 };
 
 use crate::{
+    cell::Row,
     key::Id,
     layout::Layout,
     lines,
@@ -18,8 +19,9 @@ use crate::{
     remarks::{Doubt, Remarks},
     row::{Outcome, UNIT_FIELD},
     sheets::{self, Found},
-    skipped::{NOTE, Sums},
-    table::{Row, Table, View},
+    skipped::NOTE,
+    table::{Table, View},
+    totals::Sums,
     twins::{Fate, Keys},
 };
 

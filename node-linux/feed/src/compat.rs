@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use symphony_model::feed::{ColumnRole, FeedSettings};
 
-use crate::{roles::KEYS, table::Row, vocabulary::compact};
+use crate::{cell::Row, roles::KEYS, vocabulary::compact};
 
 /// The headings of each role but the price. Those of an earlier group are preferred.
 const HEADINGS: [(ColumnRole, &[&str]); 6] = [

@@ -6,11 +6,11 @@ use symphony_extract::locale::Sign;
 use symphony_model::feed::{ColumnRole, FeedSettings};
 
 use crate::{
+    cell::{Cell, Row},
     price::{amount_of, has_amount, has_digit, is_withheld},
     price_heading::{Kind, PriceHeading, currency_of_word, pieces},
     refusal::{Refusal, quoted, start_of},
     roles::{self, Candidates, column_at, column_with, letter, role_of},
-    table::{Cell, Row},
     vocabulary::{PRODUCT_GROUP, VARIANT, compact},
 };
 

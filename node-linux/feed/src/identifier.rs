@@ -2,7 +2,10 @@
 
 use symphony_extract::product;
 
-use crate::{refusal::start_of, row::NOT_COMPUTED, table::Cell};
+use crate::{
+    cell::{Cell, NOT_COMPUTED},
+    refusal::start_of,
+};
 
 /// The errors of spreadsheets that do not end in `!` or `?`.
 const ERRORS: [&str; 7] = ["#N/A", "#NV", "#N/D", "#N/B", "#N/DISP", "#Н/Д", "#NA"];

@@ -6,13 +6,12 @@ use sha2::{Digest as _, Sha256};
 use symphony_model::feed::{ColumnRole, FeedMemory, FeedSettings, KeyColumn, ListKey};
 
 use crate::{
+    cell::{CellProblem, Row},
     headings::Headings,
     identifier::{gtin, intact},
     remarks::Remarks,
     roles::{self, KEYS, first_choice},
-    row::CellProblem,
     sample::{Sample, hash},
-    table::Row,
     vocabulary::ARTICLE,
 };
 

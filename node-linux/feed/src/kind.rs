@@ -1,8 +1,8 @@
 //! Tells the format of a file by its first bytes, because suppliers call all kinds of files `.xls`.
 
 use crate::{
+    cell::Stop,
     refusal::Refusal,
-    table::Stop,
     xml::{self, Token},
 };
 

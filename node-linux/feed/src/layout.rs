@@ -9,6 +9,7 @@ use symphony_model::{
 };
 
 use crate::{
+    cell::{Cell, Row},
     compat,
     headings::Headings,
     key::{self, Key, Roles},
@@ -20,8 +21,8 @@ use crate::{
     remarks::Remarks,
     roles::letter,
     sample::Sample,
-    stock,
-    table::{Cell, Row, Table, View},
+    stock_choice,
+    table::{Table, View},
 };
 
 /// Most rows of a list. Empty ones do not count.
@@ -68,7 +69,7 @@ impl Layout {
         roles.retain(|role, _| matches!(role, ColumnRole::Currency | ColumnRole::Url));
         roles.extend(price.as_ref().map(|price| (ColumnRole::Price, price.column)));
         let key = Key::choose(&headings, &sample, (settings, memory), &mut roles, remarks);
-        stock::choose(&headings, &sample, (settings, memory), &mut roles, remarks);
+        stock_choice::choose(&headings, &sample, (settings, memory), &mut roles, remarks);
         let block_len = lines::blocks(&headings).get(1).copied();
         let mut layout = Self {
             feed: settings.name.clone(),

@@ -17,6 +17,7 @@
 mod amount;
 mod archive;
 mod article;
+mod cell;
 mod charset;
 mod check;
 mod compat;
@@ -44,7 +45,9 @@ mod sheets;
 mod shift;
 mod skipped;
 mod stock;
+mod stock_choice;
 mod table;
+mod totals;
 mod twins;
 mod vocabulary;
 mod workbook;

@@ -7,12 +7,13 @@ use std::{borrow::Cow, ops::ControlFlow};
 use symphony_model::{feed::ColumnRole, stock::Stock};
 
 use crate::{
+    cell::{Cell, Row},
     headings::Headings,
     price::{has_amount, has_digit, is_withheld},
     price_heading::{Kind, PriceHeading},
     refusal::Refusal,
     roles::{Candidates, role_of},
-    table::{Cell, Row, Table, View},
+    table::{Table, View},
     vocabulary::compact,
 };
 

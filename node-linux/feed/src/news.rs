@@ -2,7 +2,7 @@
 
 use symphony_model::item::Money;
 
-use crate::{article::Article, key::Id, lines::Line, table::Row};
+use crate::{article::Article, cell::Row, key::Id, lines::Line};
 
 /// Most stored items whose fingerprints are held. They take 16 MB. The rows of the others count as changed.
 const STORED_MAX: usize = 1_000_000;

@@ -5,10 +5,9 @@ use symphony_model::item::Money;
 
 use crate::{
     amount::Amount,
+    cell::{Cell, NOT_COMPUTED, Row},
     price_heading::{pieces_of_suffix, starts_suffix},
     refusal::start_of,
-    row::NOT_COMPUTED,
-    table::{Cell, Row},
     vocabulary::says_no_price,
 };
 

@@ -6,6 +6,7 @@ use symphony_extract::locale::Sign;
 use symphony_model::feed::{ColumnRole, FeedSettings};
 
 use crate::{
+    cell::Cell,
     headings::Headings,
     lines,
     price_heading::{Kind, PriceHeading, Scale, Tax, currency_in, is_about_sale_dates, is_in_thousands},
@@ -13,7 +14,6 @@ use crate::{
     remarks::Remarks,
     roles::{self, KEYS, role_of},
     sample::Sample,
-    table::Cell,
     vocabulary::{DISCOUNT, SALES_UNIT, SHOP, compact},
 };
 

@@ -6,7 +6,7 @@ use std::borrow::Cow;
 
 use memchr::{memchr, memchr2, memchr3, memmem};
 
-use crate::table::COLUMNS_MAX;
+use crate::cell::COLUMNS_MAX;
 
 /// The cells of a row.
 #[derive(Default)]

@@ -18,10 +18,10 @@ use self::{
     plan::{Plan, Target},
 };
 use crate::{
+    cell::{Cell, Row, Step, Visitor, finish},
     encoding::Text,
     refusal::Refusal,
     room::{LINE_SIZE_MAX, append, long_text},
-    table::{Cell, Row, Step, Visitor, finish},
 };
 
 /// An open XML file.

@@ -11,8 +11,8 @@ use symphony_model::{
 };
 
 use crate::{
+    cell::Row,
     price_heading::{PriceHeading, currency_of_word, pieces},
-    table::Row,
     vocabulary::{HEADINGS, MEASURES, PIECES, compact, is_in},
 };
 

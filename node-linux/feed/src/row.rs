@@ -11,6 +11,7 @@ use symphony_model::{
 
 use crate::{
     article::{Article, Field},
+    cell::{Cell, CellProblem, NOT_COMPUTED, Row},
     identifier::{gtin, intact},
     key::Id,
     layout::Layout,
@@ -21,11 +22,7 @@ use crate::{
     remarks::Doubt,
     skipped::NO_PRODUCT,
     stock,
-    table::{Cell, Row},
 };
-
-/// The problem of a formula without a result.
-pub(crate) const NOT_COMPUTED: &str = "its formula has no result: open the file in a spreadsheet, and save it again";
 
 /// The field for the unit that follows a price in its cell.
 pub(crate) const UNIT_FIELD: &str = "price_per";
@@ -52,9 +49,6 @@ impl Outcome<Article<'_>> {
         }
     }
 }
-
-/// A problem with the cell of a column.
-pub(crate) type CellProblem = (usize, String);
 
 impl Layout {
     /// Reads a line below the headings.

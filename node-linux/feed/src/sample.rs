@@ -9,12 +9,13 @@ use std::{
 use symphony_model::feed::ColumnRole;
 
 use crate::{
+    cell::{Cell, Row},
     headings::Headings,
     lines::{self, Place},
     price::{amount_of, has_digit, is_withheld},
     refusal::Refusal,
     shift::Shapes,
-    table::{Cell, Row, Table, View},
+    table::{Table, View},
     vocabulary::is_total,
 };
 

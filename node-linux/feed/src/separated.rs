@@ -3,10 +3,10 @@
 use std::io::Read;
 
 use crate::{
+    cell::{Cell, Row, Step, Visitor},
     quotes,
     refusal::Refusal,
     room::LINE_SIZE_MAX,
-    table::{Cell, Row, Step, Visitor},
 };
 
 /// The separators of text files, with their names.

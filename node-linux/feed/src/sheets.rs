@@ -8,12 +8,13 @@ use symphony_model::{
 };
 
 use crate::{
+    cell::Row,
     headings::{self, Headings, Score},
     price::amount_of,
     refusal::{Refusal, quoted},
     remarks::Remarks,
     roles::{KEYS, first_choice},
-    table::{Row, Table, View},
+    table::{Table, View},
     vocabulary::FREIGHT,
 };
 

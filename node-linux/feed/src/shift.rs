@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 
 use crate::{
+    cell::{Cell, Row},
     headings::Headings,
     lines::Line,
     price::{amount_of, is_withheld},
-    table::{Cell, Row},
 };
 
 /// The cost of a text among numbers, or of a number among texts. A number of another shape costs 1.

@@ -1,16 +1,14 @@
 //! Tells the rows that are not meant as items: totals, titles of sections, and notes.
 
-use symphony_model::{feed::ColumnRole, item::Money};
+use symphony_model::feed::ColumnRole;
 
 use crate::{
-    article::Article,
+    cell::{Cell, Row},
     layout::Layout,
     price::{amount_of, has_amount, has_digit, is_withheld},
     price_heading::Scale,
     remarks::Doubt,
     roles::KEYS,
-    row::Outcome,
-    table::{Cell, Row},
     vocabulary::is_total,
 };
 
@@ -20,7 +18,8 @@ pub(crate) const NOTE: &str = "a note";
 /// What a row is called that has neither a key nor a price.
 pub(crate) const NO_PRODUCT: &str = "no product with a price";
 
-const TOTAL: &str = "a total";
+/// What a row with a sum is called.
+pub(crate) const TOTAL: &str = "a total";
 
 impl Layout {
     /// Returns what a row below the headings is, unless it is meant as an item or has a price that would be lost.
@@ -113,55 +112,5 @@ impl Layout {
         !is_on_request
             && !has_stock
             && if is_in_footer { is_no_number || is_unlike_items } else { is_no_number && !has_cents }
-    }
-}
-
-/// The prices so far, by which a sum without a label is told from the price of a product whose key is lost.
-#[derive(Default)]
-pub(crate) struct Sums {
-    all: Sum,
-    section: Sum,
-}
-
-#[derive(Clone, Copy, Default)]
-struct Sum {
-    micros: i64,
-    prices: u32,
-}
-
-impl Sums {
-    /// Notes what became of a row. Returns that, unless the row is a sum.
-    pub(crate) fn add<'r>(
-        &mut self,
-        layout: &Layout,
-        row: &Row,
-        mut outcome: Outcome<Article<'r>>,
-    ) -> Outcome<Article<'r>> {
-        let own = || layout.price(row).ok().flatten().and_then(|(_, price)| price.money.micros());
-        let is_sum =
-            |least: u32| [self.all, self.section].iter().any(|it| it.prices >= least && own() == Some(it.micros));
-        let has_only_numbers = || row.filled().all(|(_, cell)| amount_of(cell).is_some());
-        let has_plain_label = || row.filled().any(|(_, cell)| is_total(&cell.text));
-        match outcome {
-            Outcome::Bad(_, true) if has_only_numbers() && is_sum(2) && layout.id(row) == Ok(None) => {
-                outcome = Outcome::Skipped(TOTAL);
-            }
-            // "Total Quartz" may be an oil after all.
-            Outcome::Skipped(TOTAL) if own().is_some() && !is_sum(1) && !has_plain_label() => {
-                outcome = Outcome::Skipped(NOTE);
-            }
-            _ => {}
-        }
-        match &outcome {
-            Outcome::Item(article, _) => {
-                let price = article.price().and_then(Money::micros).unwrap_or_default();
-                for sum in [&mut self.all, &mut self.section] {
-                    *sum = Sum { micros: sum.micros.saturating_add(price), prices: sum.prices + 1 };
-                }
-            }
-            Outcome::Skipped(_) => self.section = Sum::default(),
-            Outcome::Bad(..) => {}
-        }
-        outcome
     }
 }

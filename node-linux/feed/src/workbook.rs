@@ -16,17 +16,17 @@ mod xls;
 mod xlsx;
 
 use bytes::Bytes;
-pub(crate) use number::plain as plain_number;
 
+pub(crate) use self::number::plain as plain_number;
 use self::{excel_xml::ExcelXml, grid::Grid, ods::Ods, xls::Xls, xlsx::Xlsx};
 use crate::{
     archive::Zip,
+    cell::Visitor,
     charset::Charset,
     encoding::Text,
     kind::foreign,
     refusal::{Refusal, quoted},
     room::Room,
-    table::Visitor,
 };
 
 /// The first bytes of an XLS file, and of a workbook with a password.

@@ -13,9 +13,9 @@ use quick_xml::{
 };
 
 use crate::{
+    cell::{Step, finish},
     refusal::{Refusal, start_of},
     room::{LINE_SIZE_MAX, long_text},
-    table::{Step, finish},
 };
 
 /// Most elements within each other.

@@ -4,16 +4,14 @@ use std::time::Duration;
 
 use time::OffsetDateTime;
 
-use crate::{catalogue::Product, price, supply};
+use crate::{
+    catalogue::Product,
+    period::{Period, Season},
+    price, supply,
+};
 
 /// Shortest season. A product stays away for long enough that a scraper notices, even if prices change much faster.
 const SEASON_MIN: Duration = Duration::from_secs(20);
-
-/// Number of price periods since the shop opened.
-pub(crate) type Period = u64;
-
-/// Number of seasons since the shop opened.
-pub(crate) type Season = u64;
 
 /// The time that a page shows.
 #[derive(Clone, Copy)]

@@ -9,6 +9,7 @@ mod image;
 mod json_ld;
 mod listing;
 mod page;
+mod period;
 mod price;
 mod product;
 mod server;

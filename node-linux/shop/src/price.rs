@@ -2,7 +2,7 @@
 
 use crate::{
     catalogue::{Product, mix},
-    clock::Period,
+    period::Period,
 };
 
 /// The price of a product in a period.

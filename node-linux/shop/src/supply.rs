@@ -2,7 +2,7 @@
 
 use crate::{
     catalogue::{Product, mix},
-    clock::Season,
+    period::Season,
 };
 
 /// Seasons for which a dropped product stays away. `dev` scrapes at least once in that time.

@@ -3,17 +3,17 @@
 //! They answer GET, HEAD and OPTIONS, which is what HAProxy sends by default.
 
 use axum::{
-    Json, Router,
+    Router,
     extract::{Query, State},
-    http::{StatusCode, header},
-    response::{IntoResponse as _, Response},
+    response::Response,
     routing::get,
 };
 use symphony_model::api::LeaderInfo;
-use symphony_protocols::{driver::Status, http::Problem, lease::Lease};
+use symphony_protocols::{driver::Status, lease::Lease};
 use symphony_service::openapi::Operation;
 use tokio::sync::watch;
 
+pub use super::waiting::answer;
 use super::waiting::{self, LeaderQuery, Standing, Standings, Stopping};
 
 impl Standings for watch::Receiver<Status> {
@@ -56,18 +56,6 @@ pub(crate) fn routes<S: Standings + Clone + Sync>(source: S) -> Router {
         .route("/leader/events", get(events::<S>))
         .route("/follower", get(follower::<S>).options(follower::<S>))
         .with_state(source)
-}
-
-/// Returns 200 or 503, with the leader that this node knows.
-pub fn answer(has_role: bool, term: u64, leader: Option<LeaderInfo>) -> Response {
-    let code = if has_role { StatusCode::OK } else { StatusCode::SERVICE_UNAVAILABLE };
-    match leader {
-        Some(leader) => (code, [(header::CACHE_CONTROL, "no-store")], Json(leader)).into_response(),
-        None => Problem::new(StatusCode::SERVICE_UNAVAILABLE)
-            .with_detail("no leader is known")
-            .with("term", term)
-            .into_response(),
-    }
 }
 
 async fn leader<S: Standings>(

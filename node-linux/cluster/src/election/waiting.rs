@@ -3,7 +3,7 @@
 use std::{convert::Infallible, time::Duration};
 
 use axum::{
-    Extension,
+    Extension, Json,
     body::Body,
     http::{HeaderName, StatusCode, header},
     response::{IntoResponse as _, Response},
@@ -17,8 +17,6 @@ use tokio::{
     time::{Instant, sleep, timeout},
 };
 use tokio_util::sync::CancellationToken;
-
-use super::probes::answer;
 
 /// Longest wait of a request. The server ends every request a little later.
 const LEADER_WAIT_MAX: Duration = Duration::from_secs(55);
@@ -137,6 +135,18 @@ pub fn events(source: impl Standings, stopping: Stopping) -> Response {
         (HeaderName::from_static("x-accel-buffering"), "no"),
     ];
     (headers, Body::from_stream(events)).into_response()
+}
+
+/// Returns 200 or 503, with the leader that this node knows.
+pub fn answer(has_role: bool, term: u64, leader: Option<LeaderInfo>) -> Response {
+    let code = if has_role { StatusCode::OK } else { StatusCode::SERVICE_UNAVAILABLE };
+    match leader {
+        Some(leader) => (code, [(header::CACHE_CONTROL, "no-store")], Json(leader)).into_response(),
+        None => Problem::new(StatusCode::SERVICE_UNAVAILABLE)
+            .with_detail("no leader is known")
+            .with("term", term)
+            .into_response(),
+    }
 }
 
 /// Waits for a change, for at most `time`. Returns false when the election has ended.

@@ -147,3 +147,20 @@ impl fmt::Display for JobEvent {
         self.detail.iter().try_for_each(|detail| write!(f, ": {detail}"))
     }
 }
+
+/// `node.floating` on one node.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct FloatingReport {
+    /// The addresses.
+    pub addresses: Vec<String>,
+    /// Whether the node has them now.
+    pub active: bool,
+    /// Why it cannot have them.
+    pub problem: Option<String>,
+}
+
+impl fmt::Display for FloatingReport {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.addresses.join(", "))
+    }
+}

@@ -7,10 +7,10 @@ use symphony_protocols::unix_time::now_ms;
 use tokio::time::Instant;
 
 use super::{
-    ADDRESS_FAILED, CHECK_FAILED, CHECK_PENDING, CheckReport, CheckState, JobEvent, JobEventKind, Motive,
-    PROGRAM_FAILED, ProgramReport, ProgramState,
+    ADDRESS_FAILED, CHECK_FAILED, CHECK_PENDING, CheckReport, CheckState, FloatingReport, JobEvent, JobEventKind,
+    Motive, PROGRAM_FAILED, ProgramReport, ProgramState,
 };
-use crate::{floating::FloatingReport, operate::millis};
+use crate::duration::millis;
 
 /// How long a node is reluctant after a failure of its program. The time doubles when it fails again afterwards.
 const RELUCTANCE_MIN: Duration = Duration::from_secs(60);

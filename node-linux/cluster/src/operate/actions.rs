@@ -7,8 +7,8 @@ use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use symphony_protocols::http::Problem;
 use tokio::time::timeout;
 
-use super::{Cluster, MemberReport, VERSION, conflict, micros, relayed, report::obstacles, unavailable, url_of};
-use crate::job::ProgramState;
+use super::{Cluster, MemberReport, VERSION, conflict, relayed, report::obstacles, unavailable, url_of};
+use crate::{duration::micros, job::ProgramState};
 
 /// The member of a refusal that names a path, if the action is not over. A `POST` to it goes on waiting.
 pub const RESUME: &str = "resume";

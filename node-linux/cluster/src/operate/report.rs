@@ -17,10 +17,10 @@ use symphony_protocols::{
 use symphony_raft::Role;
 use tokio::time::{Instant, sleep};
 
-use super::{Cluster, ReasonCode, VERSION, format_span, micros, millis, unavailable};
+use super::{Cluster, ReasonCode, VERSION, format_span, unavailable};
 use crate::{
-    floating::FloatingReport,
-    job::{CheckReport, ProgramReport, ProgramState},
+    duration::{micros, millis},
+    job::{CheckReport, FloatingReport, ProgramReport, ProgramState},
 };
 
 /// Longest wait for a member. It is short, because a dead host must not hold up the news of the next leader.

@@ -13,10 +13,13 @@ use tokio::time::{Instant, sleep, timeout};
 use super::{
     Cluster, ClusterReport, MemberReport, MemberState,
     actions::{HANDOVER_TIMEOUT, unfinished},
-    conflict, millis,
+    conflict,
     report::{NodeReport, obstacles},
 };
-use crate::job::{CheckState, ProgramReport, ProgramState};
+use crate::{
+    duration::millis,
+    job::{CheckState, ProgramReport, ProgramState},
+};
 
 /// Longest wait for the successor, once it is elected.
 const SUCCESSOR_TIMEOUT: Duration = Duration::from_secs(30);

@@ -6,10 +6,11 @@ use symphony_model::text::Phrases;
 use super::{
     address::Addresses,
     entry::{clean, gtin, web_address},
-    outline::{only, prefix},
+    outline::only,
     page::Page,
     vocabulary::{BRAND, GTIN, SKU},
 };
+use crate::text::prefix;
 
 impl Page<'_> {
     /// Returns the SKU that attributes state, if they all agree.

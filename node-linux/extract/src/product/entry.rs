@@ -10,11 +10,11 @@ use symphony_model::{
 };
 use url::Url;
 
-use super::{Product, Source, outline::prefix, terms::Terms};
+use super::{Product, Source};
 use crate::{
     locale::Currency,
     money::{Doubt, Reading, StatedPrice},
-    text::fold,
+    text::{fold, prefix},
 };
 
 /// Longest text of a field, in bytes.
@@ -48,6 +48,24 @@ impl Price {
         let (reason, other) = self.dispute.or(misread.map(|reason| (reason, None)))?;
         Some(item::Doubt::new(reason, self.money.to_json(), other.map(|it| it.to_json())))
     }
+}
+
+/// How well an offer answers "what does it cost now?". Earlier ones are preferred.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Terms {
+    /// One new piece, for everybody, today.
+    #[default]
+    Ordinary,
+    /// It has expired, or is not valid yet. Many shops never renew the date.
+    OtherTime,
+    /// The price of a pack, with its size for the unit price.
+    Pack,
+    /// It needs a minimum quantity.
+    Bulk,
+    /// The product is used, refurbished or damaged.
+    Used,
+    /// It is for members, for one unit of measure, an instalment, a rent or a fee. It is never the price.
+    Other,
 }
 
 /// A product under construction.

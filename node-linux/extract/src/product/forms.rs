@@ -7,11 +7,11 @@ use url::Url;
 use super::{
     Source, VARIANTS_MAX,
     entry::{Entry, clean, is_same, positive, web_address},
+    evidence::Evidence,
     literal, magento,
     outline::only,
     page::NEAR,
     record,
-    subject::Evidence,
     vocabulary::{VARIANT_LABEL, VARIANT_NAME},
 };
 use crate::{

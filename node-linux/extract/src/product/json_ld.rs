@@ -5,7 +5,10 @@ use std::{iter::Peekable, str::Chars};
 use scraper::ElementRef;
 use serde_json::{Deserializer, Map, Value};
 
-use crate::html::{Deadline, Unreadable};
+use crate::{
+    html::{Deadline, Unreadable},
+    text::prefix,
+};
 
 /// Most values that are read from the JSON-LD of a page, or from one script. They take about 40 MB.
 pub(super) const WEIGHT_MAX: usize = 400_000;
@@ -122,4 +125,23 @@ fn ends_string(rest: impl Iterator<Item = char>) -> bool {
         Some('/') => matches!(rest.next(), Some('/' | '*')),
         next => matches!(next, None | Some(':' | '}' | ']' | '\n')),
     }
+}
+
+/// Returns the values of a property, which may be one value or an array.
+pub(super) fn list(value: Option<&Value>) -> &[Value] {
+    match value {
+        Some(Value::Array(values)) => values,
+        Some(Value::Null) | None => &[],
+        Some(value) => std::slice::from_ref(value),
+    }
+}
+
+/// Returns the types of a node, as [`term`] writes them.
+pub(super) fn types(node: &Value) -> Vec<String> {
+    list(node.get("@type").or(node.get("type")))
+        .iter()
+        .take(10)
+        .filter_map(Value::as_str)
+        .map(|it| term(prefix(it, 200)))
+        .collect()
 }

@@ -7,9 +7,9 @@ use url::Url;
 use super::{
     Source, VARIANTS_MAX,
     entry::{Entry, clean, positive},
+    evidence::Evidence,
     literal,
     record::text,
-    subject::Evidence,
 };
 use crate::{
     html::{Deadline, Unreadable},

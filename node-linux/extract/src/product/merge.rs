@@ -5,8 +5,8 @@ use std::collections::HashSet;
 use super::{
     Source,
     entry::{Entry, Price},
+    evidence::Evidence,
     forms, settle,
-    subject::Evidence,
     variants::{self, cheapest},
     words::{shared, word_set},
 };

@@ -9,10 +9,9 @@ use url::Url;
 use super::{
     Source,
     entry::{Entry, availability, clean, gtin, positive, web_address},
-    outline::prefix,
-    reveal,
+    react,
 };
-use crate::{locale::Locale, money::of_data};
+use crate::{locale::Locale, money::of_data, text::prefix};
 
 /// Most addresses of a page in other languages.
 const TRANSLATIONS_MAX: usize = 100;
@@ -66,7 +65,7 @@ impl<'a> Metadata<'a> {
                     for (name, value) in element.value().attrs() {
                         match name {
                             "itemtype" | "typeof" => it.has_items = true,
-                            "hidden" if reveal::number(element, "S:").is_some() => it.segments.push(element),
+                            "hidden" if react::segment_number(element, "S:").is_some() => it.segments.push(element),
                             "data-product" | "data-product-json" | "data-page" | "data-props"
                                 if value.starts_with('{') =>
                             {

@@ -3,12 +3,12 @@
 use scraper::{ElementRef, Html};
 use serde_json::{Map, Value, json};
 
-use super::{json_ld::term, outline::prefix};
+use super::json_ld::term;
 use crate::{
     html::{Deadline, Unreadable},
     locale::{Currency, Locale},
     money::{Doubt, is_crossed_out, of_element},
-    text::text_of,
+    text::{prefix, text_of},
 };
 
 /// Most items and values that are read from a page.

@@ -4,8 +4,11 @@ use std::ops::Range;
 
 use scraper::{ElementRef, Html, Node};
 
-use super::reveal::{self, Revealed};
-use crate::html::{Deadline, Unreadable};
+use super::{react, reveal::Revealed};
+use crate::{
+    html::{Deadline, Unreadable},
+    text::prefix,
+};
 
 /// Most bytes kept of a text node and of a naming attribute. Longer texts are prose.
 const PIECE_MAX: usize = 400;
@@ -74,8 +77,8 @@ impl<'a> Outline<'a> {
             } else if let Some(written) = ElementRef::wrap(node) {
                 outline.selects.extend((written.value().name() == "select").then_some((written, index)));
                 let Some(element) = revealed.shown(written) else { continue };
-                if element != written && reveal::number(written, "B:").is_some() {
-                    reveal::skip_fallback(children);
+                if element != written && react::segment_number(written, "B:").is_some() {
+                    react::skip_fallback(children);
                 }
                 if outline.parts.len().is_multiple_of(1024) {
                     deadline.check()?;
@@ -147,11 +150,6 @@ impl<'a> Outline<'a> {
 /// Returns the range of one piece.
 pub(super) fn only(piece: usize) -> Range<usize> {
     piece..piece + 1
-}
-
-/// Returns at most `bytes` of the start of a text.
-pub(super) fn prefix(text: &str, bytes: usize) -> &str {
-    text.get(..text.floor_char_boundary(bytes)).unwrap_or_default()
 }
 
 fn lower(char: char) -> char {

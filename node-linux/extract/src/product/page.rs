@@ -9,7 +9,7 @@ use super::{
     entry::clean,
     layout::Layout,
     metadata::Metadata,
-    outline::{Outline, Part, only, prefix},
+    outline::{Outline, Part, only},
     reveal::Revealed,
     stock::Statement,
     vocabulary::{BUY, BUY_NAME, CART, NOTICE},
@@ -17,7 +17,7 @@ use super::{
 use crate::{
     html::{Deadline, Unreadable},
     locale::Locale,
-    text::text_of,
+    text::{prefix, text_of},
 };
 
 /// The greatest [`Page::distance`] of what stands beside the heading.

@@ -6,12 +6,10 @@ use scraper::ElementRef;
 
 use super::{
     metadata::Metadata,
+    react::segment_number,
     words::{likeness, shared, word_set},
 };
-use crate::{
-    html::NodeRef,
-    text::{is_hidden, text_of},
-};
+use crate::text::{is_hidden, text_of};
 
 /// Most main headings that are examined.
 const HEADINGS_MAX: usize = 10;
@@ -28,7 +26,7 @@ pub(super) struct Revealed<'a> {
 
 impl<'a> Revealed<'a> {
     pub(super) fn of(metadata: &Metadata<'a>) -> Self {
-        let segments = metadata.segments.iter().filter_map(|it| Some((number(*it, "S:")?, *it))).collect();
+        let segments = metadata.segments.iter().filter_map(|it| Some((segment_number(*it, "S:")?, *it))).collect();
         Self { gates: gates(metadata), segments, placed: HashSet::new() }
     }
 
@@ -36,7 +34,7 @@ impl<'a> Revealed<'a> {
     pub(super) fn shown(&mut self, element: ElementRef<'a>) -> Option<ElementRef<'a>> {
         let marks: &[&str] = if element.value().name() == "template" { &["B:", "P:"] } else { &["S:"] };
         if !self.segments.is_empty()
-            && let Some(number) = marks.iter().find_map(|mark| number(element, mark))
+            && let Some(number) = marks.iter().find_map(|mark| segment_number(element, mark))
         {
             return self.segments.get(number).copied().filter(|_| self.placed.insert(number));
         }
@@ -46,26 +44,6 @@ impl<'a> Revealed<'a> {
             // Some pages hide their body until a script has run.
             "body" => Some(element),
             _ => Some(element).filter(|it| !is_hidden(*it) || self.gates.contains(it)),
-        }
-    }
-}
-
-/// Returns the number in the id of a streamed segment (`S:1f`) or of its placeholder.
-pub(super) fn number<'a>(element: ElementRef<'a>, mark: &str) -> Option<&'a str> {
-    let (_, number) = element.value().id()?.rsplit_once(mark)?;
-    Some(number).filter(|it| !it.is_empty() && it.bytes().all(|byte| byte.is_ascii_hexdigit()))
-}
-
-/// Skips the siblings after the placeholder of a segment that only stand in for it. React encloses them in comments.
-pub(super) fn skip_fallback<'a>(siblings: &mut impl Iterator<Item = NodeRef<'a>>) {
-    let mut depth = 1;
-    while depth > 0
-        && let Some(node) = siblings.next()
-    {
-        match node.value().as_comment().map(|it| &**it) {
-            Some("/$") => depth -= 1,
-            Some("$" | "$?" | "$!") => depth += 1,
-            _ => {}
         }
     }
 }
@@ -84,7 +62,7 @@ fn gates<'a>(metadata: &Metadata<'a>) -> Vec<ElementRef<'a>> {
             .any(|title| likeness(&words, title) >= 0.5 || (words.len() > 1 && shared(&words, title) == words.len()));
         let around = heading.ancestors().filter_map(ElementRef::wrap);
         let is_gate = |it: &ElementRef<'_>| {
-            !matches!(it.value().name(), "html" | "body") && is_hidden(*it) && number(*it, "S:").is_none()
+            !matches!(it.value().name(), "html" | "body") && is_hidden(*it) && segment_number(*it, "S:").is_none()
         };
         let hidden: Vec<_> = around.filter(is_gate).collect();
         // The name of the shop is a part of the title, too.

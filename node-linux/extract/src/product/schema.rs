@@ -8,15 +8,15 @@ use url::Url;
 
 use super::{
     Source,
-    entry::{Entry, Price, availability, clean, gtin, positive, web_address},
-    json_ld::term,
-    outline::prefix,
-    terms::{Terms, includes_tax, least_quantity},
+    entry::{Entry, Price, Terms, availability, clean, gtin, positive, web_address},
+    json_ld::{list, term, types},
+    terms::{includes_tax, least_quantity},
 };
 use crate::{
     html::{Deadline, Unreadable},
     locale::Locale,
     money::of_data,
+    text::prefix,
 };
 
 /// Most products that are read from a page, and most variants or offers of one product.
@@ -371,21 +371,4 @@ impl<'a> Graph<'a, '_> {
             id.and_then(|id| self.ids.get(id).copied()).unwrap_or(value)
         })
     }
-}
-
-pub(super) fn list(value: Option<&Value>) -> &[Value] {
-    match value {
-        Some(Value::Array(values)) => values,
-        Some(Value::Null) | None => &[],
-        Some(value) => std::slice::from_ref(value),
-    }
-}
-
-pub(super) fn types(node: &Value) -> Vec<String> {
-    list(node.get("@type").or(node.get("type")))
-        .iter()
-        .take(10)
-        .filter_map(Value::as_str)
-        .map(|it| term(prefix(it, 200)))
-        .collect()
 }

@@ -7,9 +7,9 @@ use symphony_model::{item::Reason, stock::Stock};
 use super::{
     Source,
     entry::{Entry, is_same, may_share_currency},
+    evidence::Evidence,
     page::NEAR,
     shown::Candidate,
-    subject::Evidence,
 };
 use crate::{
     locale::Currency,

@@ -10,16 +10,17 @@ use symphony_model::{item::Reason, text::Phrases};
 use super::{
     apollo,
     entry::{Entry, web_address},
+    evidence::Evidence,
     json_ld::WEIGHT_MAX,
     literal,
-    outline::{prefix, push_words},
+    outline::push_words,
     record::{self, Reader},
-    subject::Evidence,
     words::{likeness, word_set},
 };
 use crate::{
     html::{Deadline, Unreadable},
     locale::Locale,
+    text::prefix,
 };
 
 /// Most objects that are compared as descriptions of the product.

@@ -1,32 +1,17 @@
 //! Decides whether a page is about one product, and which of the described products that is.
 
-use std::{cell::OnceCell, collections::HashSet};
-
 use symphony_model::item::Reason;
 
 use super::{
-    address::Addresses,
     entry::{Entry, is_same},
-    metadata::Metadata,
+    evidence::Evidence,
     outline::Part,
-    page::{NEAR, Page},
-    schema::{Described, Structured},
-    shown::Shown,
+    page::NEAR,
+    schema::Described,
     vocabulary::{FEATURED_NAME, RESULTS},
     words::{likeness, shared, word_set},
 };
 use crate::html::{Deadline, Unreadable};
-
-/// Everything that is known about a page.
-pub(super) struct Evidence<'a> {
-    pub(super) page: &'a Page<'a>,
-    pub(super) shown: &'a Shown<'a>,
-    pub(super) metadata: &'a Metadata<'a>,
-    pub(super) addresses: &'a Addresses,
-    pub(super) structured: &'a Structured,
-    /// The texts of the links to other pages, collected when first needed.
-    pub(super) link_texts: OnceCell<HashSet<String>>,
-}
 
 impl<'a> Evidence<'a> {
     /// Returns the descriptions of the page's own product, the best first.

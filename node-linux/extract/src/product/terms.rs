@@ -4,27 +4,9 @@ use serde_json::Value;
 use time::{OffsetDateTime, format_description::well_known::Rfc3339};
 
 use super::{
-    json_ld::term,
-    schema::{list, types},
+    entry::Terms,
+    json_ld::{list, term, types},
 };
-
-/// How well an offer answers "what does it cost now?". Earlier ones are preferred.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Terms {
-    /// One new piece, for everybody, today.
-    #[default]
-    Ordinary,
-    /// It has expired, or is not valid yet. Many shops never renew the date.
-    OtherTime,
-    /// The price of a pack, with its size for the unit price.
-    Pack,
-    /// It needs a minimum quantity.
-    Bulk,
-    /// The product is used, refurbished or damaged.
-    Used,
-    /// It is for members, for one unit of measure, an instalment, a rent or a fee. It is never the price.
-    Other,
-}
 
 impl Terms {
     /// Returns the terms of an offer or a price specification.

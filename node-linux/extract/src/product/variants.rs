@@ -7,10 +7,9 @@ use url::Url;
 
 use super::{
     Source,
-    entry::{Entry, is_same},
+    entry::{Entry, Terms, is_same},
+    evidence::Evidence,
     schema::Described,
-    subject::Evidence,
-    terms::Terms,
 };
 use crate::money::StatedPrice;
 

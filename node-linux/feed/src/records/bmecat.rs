@@ -4,9 +4,9 @@ use std::io::Read;
 
 use super::{decimal, pass_headings};
 use crate::{
+    cell::{Cell, Row, Step, Stop, Visitor},
     refusal::Refusal,
     room::append,
-    table::{Cell, Row, Step, Stop, Visitor},
     workbook::plain_number,
     xml::{self, Skipper, Token},
 };

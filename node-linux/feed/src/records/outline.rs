@@ -4,9 +4,9 @@ use std::{borrow::Cow, collections::BTreeMap, io::Read, iter::successors};
 
 use super::names;
 use crate::{
+    cell::{Step, Stop},
     refusal::{Refusal, start_of},
     room::append,
-    table::{Step, Stop},
     xml::{self, Tag, Token},
 };
 

@@ -6,7 +6,7 @@ use super::{
     names,
     outline::{Outline, Path},
 };
-use crate::{refusal::start_of, table::COLUMNS_MAX};
+use crate::{cell::COLUMNS_MAX, refusal::start_of};
 
 /// How the elements of a document become rows.
 pub(super) struct Plan {

@@ -9,9 +9,9 @@ use super::{
     text::{Look, RichText},
 };
 use crate::{
+    cell::{COLUMNS_MAX, Cell, Step, Stop},
     encoding::Text,
     refusal::Refusal,
-    table::{COLUMNS_MAX, Cell, Step, Stop},
     xml::{self, Skipper, Tag, Token},
 };
 

@@ -3,9 +3,9 @@
 use std::{collections::BTreeMap, ops::RangeInclusive};
 
 use crate::{
+    cell::{COLUMNS_MAX, Cell, Row, Step, Visitor},
     refusal::Refusal,
     room::{LINE_SIZE_MAX, Room, long_text},
-    table::{COLUMNS_MAX, Cell, Row, Step, Visitor},
 };
 
 /// Gets the cells of a sheet from top to bottom. Rows count from 1, and columns from 0.

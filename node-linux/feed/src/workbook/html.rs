@@ -16,9 +16,9 @@ use super::{
     text::{Look, RichText},
 };
 use crate::{
+    cell::{COLUMNS_MAX, Step, Visitor},
     refusal::Refusal,
     room::{LINE_SIZE_MAX, Room, long_text},
-    table::{COLUMNS_MAX, Step, Visitor},
 };
 
 /// Most open elements within a cell, and most classes, whose look is remembered.

@@ -3,7 +3,7 @@
 use symphony_extract::locale::Sign;
 use time::{Duration, macros::datetime};
 
-use crate::table::{Cell, NO_RESULT};
+use crate::cell::{Cell, NO_RESULT};
 
 /// Whole numbers from here on have lost digits: a spreadsheet keeps 15.
 const EXACT_MAX: f64 = 1e15;

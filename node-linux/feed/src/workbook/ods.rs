@@ -11,11 +11,11 @@ use super::{
 };
 use crate::{
     archive::Zip,
+    cell::{COLUMNS_MAX, Cell, Step, Stop},
     encoding::Text,
     kind::foreign,
     refusal::Refusal,
     room::Room,
-    table::{COLUMNS_MAX, Cell, Step, Stop},
     xml::{self, Skipper, Tag, Token},
 };
 

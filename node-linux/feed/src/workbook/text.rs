@@ -1,9 +1,9 @@
 //! Texts whose parts look different: a struck-out price beside the new one, or raised cents.
 
 use crate::{
+    cell::Cell,
     refusal::Refusal,
     room::{Room, append},
-    table::Cell,
 };
 
 /// How a part of a text looks. In a text, the control character with its number marks the start of the part.

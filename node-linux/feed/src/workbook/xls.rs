@@ -19,11 +19,11 @@ use super::{
     text::{Look, RichText, Texts},
 };
 use crate::{
+    cell::{Step, finish},
     charset::Charset,
     kind::foreign,
     refusal::Refusal,
     room::{Limited, Room},
-    table::{Step, finish},
 };
 
 // The types of records (2.3).

@@ -12,9 +12,9 @@ use super::{
 };
 use crate::{
     archive::Zip,
+    cell::{Cell, Step},
     refusal::Refusal,
     room::{Room, append},
-    table::{Cell, Step},
     xml::{self, Tag, Token},
 };
 

@@ -1,0 +1,176 @@
+//! Cells and rows, which the readers of all formats produce, and the visitor that receives them.
+
+use std::{borrow::Cow, ops::ControlFlow};
+
+use symphony_extract::locale::Sign;
+
+use crate::refusal::Refusal;
+
+/// Most columns of a list.
+pub(crate) const COLUMNS_MAX: usize = 256;
+
+/// The size of a row from which the texts of its cells are cut, in bytes. Such a row is too large to become an item.
+const CUT_SIZE: usize = 96 * 1024;
+
+/// The text of a formula without a result.
+pub(crate) const NO_RESULT: &str = "#FORMULA";
+
+/// The problem of a formula without a result.
+pub(crate) const NOT_COMPUTED: &str = "its formula has no result: open the file in a spreadsheet, and save it again";
+
+/// A cell, without spaces around its text.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Cell {
+    pub(crate) text: String,
+    /// Whether a workbook holds it as a number. Its text then has a decimal point, and no other separator.
+    pub(crate) is_number: bool,
+    /// The currency that its format shows.
+    pub(crate) sign: Option<Sign>,
+    /// The decimal places that its format shows. The text has all of them: see [`Self::rounded`].
+    pub(crate) places: Option<u8>,
+    /// Whether its format shows it as a percentage. The text of 15 % is `0.15`.
+    pub(crate) is_percent: bool,
+    /// Whether it is a formula whose result the file lacks. Its text is then [`NO_RESULT`].
+    pub(crate) lacks_result: bool,
+    /// Whether all of its text is struck out. If only a part is, the text lacks that part.
+    pub(crate) is_struck: bool,
+    /// Whether it is merged with the cell above, and so a copy of that.
+    pub(crate) is_merged: bool,
+    /// How many columns to its right are merged with it. Their cells are empty.
+    pub(crate) columns_merged: u8,
+    /// Whether its column is hidden.
+    pub(crate) is_hidden: bool,
+}
+
+/// A row that is not empty.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Row {
+    /// Its number in a spreadsheet, from 1.
+    pub(crate) number: u32,
+    /// The cells up to the last that is not empty.
+    pub(crate) cells: Vec<Cell>,
+    /// The number of cells in a text file, empty ones included; 0 in other formats.
+    pub(crate) width: usize,
+    /// Whether a workbook hides it, by hand or by a filter.
+    pub(crate) is_hidden: bool,
+    /// Why its cells cannot be trusted, with the remedy.
+    pub(crate) fault: Option<&'static str>,
+    /// The size of the texts that were set, in bytes.
+    pub(crate) size: usize,
+}
+
+/// Gets each row, and says whether to go on.
+pub(crate) type Visitor<'a> = &'a mut dyn FnMut(&Row) -> ControlFlow<()>;
+
+/// Why a reader ends before its file.
+pub(crate) enum Stop {
+    /// The visitor has seen enough.
+    Enough,
+    Refused(Refusal),
+}
+
+/// Whether a reader goes on.
+pub(crate) type Step = Result<(), Stop>;
+
+impl From<Refusal> for Stop {
+    fn from(refusal: Refusal) -> Self {
+        Self::Refused(refusal)
+    }
+}
+
+/// Returns the result of a reader that has ended.
+pub(crate) fn finish(step: Step) -> Result<(), Refusal> {
+    match step {
+        Ok(()) | Err(Stop::Enough) => Ok(()),
+        Err(Stop::Refused(refusal)) => Err(refusal),
+    }
+}
+
+impl Cell {
+    /// Returns a cell with this text, in one line.
+    pub(crate) fn of_text(text: &str) -> Self {
+        let is_gap = |char: char| char.is_whitespace() || char.is_control() || matches!(char, '\u{feff}' | '\u{200b}');
+        let text = text.trim_matches(is_gap);
+        // Both keep a spreadsheet from taking digits for a number.
+        let formula = text.strip_prefix("=\"").and_then(|text| text.strip_suffix('"'));
+        let marked = text.strip_prefix('\'').filter(|text| text.starts_with(|char: char| char.is_ascii_digit()));
+        let text = formula.or(marked).unwrap_or(text);
+        let mut line = String::with_capacity(text.len());
+        for word in text.split(is_gap).filter(|word| !word.is_empty()) {
+            line.extend([if line.is_empty() { "" } else { " " }, word]);
+        }
+        // East Asian keyboards type wide digits and letters. Within a text of such a script, they stay.
+        if !line.is_ascii() && line.chars().map(narrow).all(|char| char.is_ascii()) {
+            line = line.chars().map(narrow).collect();
+        }
+        Self { text: line, ..Self::default() }
+    }
+
+    /// Returns the text, rounded to the places that the format shows, unless that makes it zero.
+    pub(crate) fn rounded(&self) -> Cow<'_, str> {
+        let rounded = self.places.and_then(|places| {
+            let (whole, fraction) = self.text.split_once('.')?;
+            // Digits are rounded, because 1.005 is less than that as a float.
+            let tenths: u64 = format!("{whole}{}", fraction.get(..=usize::from(places))?).parse().ok()?;
+            let units = Some(tenths.checked_add(5)? / 10).filter(|units| *units > 0)?;
+            let digits = format!("{units:0>len$}", len = usize::from(places) + 1);
+            let (whole, fraction) = digits.split_at_checked(digits.len() - usize::from(places))?;
+            Some(if places == 0 { whole.to_owned() } else { format!("{whole}.{fraction}") })
+        });
+        rounded.map_or(Cow::Borrowed(&self.text), Cow::Owned)
+    }
+}
+
+/// Returns the ASCII character for one of full width, and any other as it is.
+fn narrow(char: char) -> char {
+    match char {
+        '！'..='～' => char::from_u32(u32::from(char) - 0xfee0).unwrap_or(char),
+        _ => char,
+    }
+}
+
+impl Row {
+    /// Returns the cell of a column, unless it is empty.
+    pub(crate) fn cell(&self, column: usize) -> Option<&Cell> {
+        self.cells.get(column).filter(|cell| !cell.text.is_empty())
+    }
+
+    /// Returns the cells that are not empty, with their columns.
+    pub(crate) fn filled(&self) -> impl Iterator<Item = (usize, &Cell)> {
+        self.cells.iter().enumerate().filter(|(_, cell)| !cell.text.is_empty())
+    }
+
+    /// Adds a cell, unless it is empty.
+    pub(crate) fn set(&mut self, column: usize, mut cell: Cell) -> Result<(), Refusal> {
+        if cell.text.is_empty() {
+            return Ok(());
+        }
+        if column >= COLUMNS_MAX {
+            let row = self.number;
+            return Err(Refusal(format!("row {row} has more than the limit of {COLUMNS_MAX} columns: remove some")));
+        }
+        if self.cells.is_empty() {
+            self.size = 0;
+        }
+        cell.text.truncate(cell.text.floor_char_boundary(CUT_SIZE.saturating_sub(self.size).max(100)));
+        if cell.text.capacity() > cell.text.len() + 100 {
+            cell.text = cell.text.as_str().to_owned();
+        }
+        self.size += cell.text.len();
+        self.cells.resize_with(self.cells.len().max(column + 1), Cell::default);
+        if let Some(place) = self.cells.get_mut(column) {
+            *place = cell;
+        }
+        Ok(())
+    }
+
+    /// Shows the row to a visitor unless it is empty, and clears it.
+    pub(crate) fn pass_to(&mut self, visit: Visitor<'_>) -> Step {
+        let is_enough = !self.cells.is_empty() && visit(self).is_break();
+        self.cells.clear();
+        if is_enough { Err(Stop::Enough) } else { Ok(()) }
+    }
+}
+
+/// A problem with the cell of a column.
+pub(crate) type CellProblem = (usize, String);
