@@ -11,18 +11,21 @@ use symphony_model::{
 
 use crate::{
     cell::Row,
-    key::Id,
-    layout::Layout,
-    lines,
-    news::{ListedPrice, News, StoredItems},
+    columns::{
+        key::Id,
+        layout::{Layout, skipped_rows::NOTE},
+        lines,
+        sheets::{self, Found},
+    },
+    formats::table::{Table, View},
     refusal::{Refusal, start_of},
     remarks::{Doubt, Remarks},
-    row::{Outcome, UNIT_FIELD},
-    sheets::{self, Found},
-    skipped::NOTE,
-    table::{Table, View},
-    totals::Sums,
-    twins::{Fate, Keys},
+    rows::{
+        diff::{ListedPrice, News, StoredItems},
+        duplicates::{Fate, Keys},
+        parse::{Outcome, UNIT_FIELD},
+        totals::Sums,
+    },
 };
 
 /// Largest unpacked list, in bytes.

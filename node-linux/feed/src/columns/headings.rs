@@ -1,0 +1,293 @@
+//! Finds the headings among the first rows of a sheet or a text.
+
+use std::collections::BTreeMap;
+
+use symphony_extract::locale::Sign;
+use symphony_model::feed::{ColumnRole, FeedSettings};
+
+use super::roles::{self, Candidates, column_at, column_with, letter, role_of};
+use crate::{
+    cell::{Cell, Row},
+    refusal::{Refusal, quoted, start_of},
+    values::price::{amount_of, has_amount, has_digit, is_withheld},
+    vocabulary::{
+        PRODUCT_GROUP, VARIANT, compact,
+        price_heading::{Kind, PriceHeading, currency_of_word, pieces},
+    },
+};
+
+/// The headings of a list.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Headings {
+    /// The whole heading of each column, with the number of the last row of headings.
+    pub(crate) row: Row,
+    /// The rows of headings as they are in the file; none if it has no headings.
+    pub(crate) parts: Vec<Row>,
+    /// The number of columns that have a cell in the first rows.
+    pub(crate) width: usize,
+    pub(crate) candidates: Candidates,
+    /// The columns of the setting `key`.
+    pub(crate) key: Vec<usize>,
+    /// The columns that tell the variants of a product apart.
+    pub(crate) variants: Vec<usize>,
+    /// The column that all variants of a product share.
+    pub(crate) group: Option<usize>,
+    /// The only currency that the rows above name.
+    pub(crate) title_sign: Option<Sign>,
+}
+
+/// How well a row serves as headings: whether it may be them; the number of known ones; a last resort.
+pub(crate) type Score = (bool, usize, usize);
+
+/// Returns the best guess for the headings among the first rows.
+pub(crate) fn find(rows: &[Row], settings: &FeedSettings) -> (Score, Result<Headings, Refusal>) {
+    let width = rows.iter().map(|row| row.cells.len().max(row.width)).max().unwrap_or_default();
+    let lettered = settings.columns.get(&ColumnRole::Price).and_then(|heading| {
+        let is_heading = rows.iter().any(|row| !has_amount(row) && column_with(row, heading).is_some());
+        column_at(heading, width).filter(|_| !is_heading)
+    });
+    let (score, parts) = match (&settings.heading_rows, lettered) {
+        _ if rows.is_empty() => return ((false, 0, 0), Err(Refusal::empty())),
+        (Some(numbers), _) => {
+            let parts: Vec<_> = rows.iter().filter(|row| numbers.contains(&row.number)).cloned().collect();
+            if parts.len() < numbers.len() {
+                return ((false, 0, 0), Err(Refusal("`heading_rows` names an empty row: correct it".to_owned())));
+            }
+            (None, parts)
+        }
+        (None, Some(price)) => (None, above_prices(rows, price).map_or_else(Vec::new, |it| with_neighbour(rows, it))),
+        (None, None) => {
+            let (score, row) = by_words(rows, settings, width);
+            (Some(score), row.map_or_else(Vec::new, |row| with_neighbour(rows, row)))
+        }
+    };
+    let mut headings = Headings::of(parts, settings, width);
+    if let Ok(headings) = &mut headings {
+        let titles = rows.iter().take_while(|row| row.number < headings.first_row()).flat_map(Row::filled);
+        let mut signs = titles.flat_map(|(_, cell)| pieces(&cell.text).filter_map(currency_of_word));
+        headings.title_sign = signs.next().filter(|first| signs.all(|other| other == *first));
+    }
+    let score = match (score, &headings) {
+        (Some((_, known, last)), Ok(_)) => (true, known, last),
+        (Some(score), Err(_)) => score,
+        // The right separator gives the most prices.
+        (None, Ok(it)) => (true, it.candidates.best().len(), rows.iter().filter(|row| it.has_price(row)).count()),
+        (None, Err(_)) => (false, 0, width.min(2)),
+    };
+    (score, headings.map_err(|refusal| with_guess(refusal, rows, score)))
+}
+
+impl Headings {
+    /// Reads these rows as headings. Refuses them unless they have all columns that are needed.
+    fn of(parts: Vec<Row>, settings: &FeedSettings, width: usize) -> Result<Self, Refusal> {
+        let row = parts.iter().cloned().reduce(|upper, lower| join(&upper, lower)).unwrap_or_default();
+        let mut headings = Self { row, parts, width, ..Self::default() };
+        let named = |heading: &String, key: &str| {
+            headings.column(heading).ok_or_else(|| headings.lacks(&format!("is called {heading:?}"), key))
+        };
+        let mut set = BTreeMap::new();
+        for (role, heading) in settings.columns.iter().filter(|(_, heading)| !heading.is_empty()) {
+            set.insert(*role, named(heading, &format!("columns.{}", role.name()))?);
+        }
+        let candidates = Candidates::of_row(&headings.row, settings, &set);
+        let has = |role| !candidates.of(role).is_empty();
+        if !(has(ColumnRole::Price) || settings.changes_only && has(ColumnRole::Availability)) {
+            return Err(headings.lacks("is known as that of the price", "columns.price"));
+        }
+        headings.key = settings.key.iter().map(|heading| named(heading, "key")).collect::<Result<_, _>>()?;
+        headings.group = roles::find(&headings.row, PRODUCT_GROUP);
+        if headings.key.is_empty() && candidates.labels().next().is_none() && headings.group.is_none() {
+            return Err(headings.lacks("is known as that of the article number, the EAN or the name", "columns.sku"));
+        }
+        let variants = roles::find_all(&headings.row, VARIANT).chain(headings.key.iter().skip(1).copied());
+        headings.variants = variants.filter(|column| !candidates.labels().any(|it| it == *column)).collect();
+        headings.candidates = candidates;
+        Ok(headings)
+    }
+
+    /// Returns the column with a heading, or else with these letters.
+    pub(crate) fn column(&self, heading: &str) -> Option<usize> {
+        let mut rows = [&self.row].into_iter().chain(self.parts.iter().rev());
+        rows.find_map(|row| column_with(row, heading)).or_else(|| column_at(heading, self.width))
+    }
+
+    /// Returns the number of the first row of headings; 0 without any.
+    pub(crate) fn first_row(&self) -> u32 {
+        self.parts.first().map_or(0, |row| row.number)
+    }
+
+    /// Returns the heading of a column; an empty text without one.
+    pub(crate) fn text(&self, column: usize) -> &str {
+        self.row.cell(column).map_or("", |cell| &cell.text)
+    }
+
+    /// Returns what names a column in the settings: its heading if no column before has it, or else its letter.
+    pub(crate) fn setting(&self, column: usize) -> String {
+        let text = self.text(column);
+        if start_of(text) == text && column_with(&self.row, text) == Some(column) {
+            text.to_owned()
+        } else {
+            letter(column)
+        }
+    }
+
+    /// Names a column in a message: `D ("Price")`.
+    pub(crate) fn name_of(&self, column: usize) -> String {
+        self.name_in_block(column, 0)
+    }
+
+    /// Names a column of the block that is `offset` columns right of the first.
+    pub(crate) fn name_in_block(&self, column: usize, offset: usize) -> String {
+        let heading = self.row.cell(column).map(|cell| format!(" ({:?})", start_of(&cell.text)));
+        letter(column + offset) + &heading.unwrap_or_default()
+    }
+
+    /// Returns whether a row has an amount in a column that may be the price.
+    pub(crate) fn has_price(&self, row: &Row) -> bool {
+        let columns = self.candidates.of(ColumnRole::Price).iter().chain(self.candidates.of(ColumnRole::SalePrice));
+        columns.filter_map(|column| row.cell(*column)).any(|cell| amount_of(cell).is_some())
+    }
+
+    fn lacks(&self, what: &str, key: &str) -> Refusal {
+        let all = quoted(self.row.filled().map(|(_, cell)| &cell.text));
+        Refusal(match self.row.number {
+            0 => format!("no column {what}: set `{key}` to a letter from \"A\" to {:?}", letter(self.width.max(1) - 1)),
+            row => format!("no column {what}: set `{key}` to a letter or one of the headings; row {row} has {all}"),
+        })
+    }
+}
+
+/// Returns the row with the most known headings.
+fn by_words<'r>(rows: &'r [Row], settings: &FeedSettings, width: usize) -> (Score, Option<&'r Row>) {
+    let guesses = rows.iter().map(|row| {
+        let named = settings.columns.iter().filter_map(|(role, heading)| Some((*role, column_with(row, heading)?)));
+        let known = Candidates::of_row(row, settings, &named.collect()).best();
+        let is_complete = !known.is_empty() && Headings::of(vec![row.clone()], settings, width).is_ok();
+        // A row of items has "EUR" in its column of currencies.
+        let count = if !is_complete && has_amount(row) && known.len() == 1 { 0 } else { known.len() };
+        // Without a known heading, the first row of several cells is the best guess.
+        let width = if count == 0 { row.filled().count().min(2) } else { 0 };
+        let price = known.get(&ColumnRole::Price).and_then(|column| row.cell(*column)).map(|cell| compact(&cell.text));
+        ((count > 1 || is_complete, count, width), is_complete, price, row)
+    });
+    let guesses: Vec<_> = guesses.collect();
+    let Some((score, _, price, best)) =
+        guesses.iter().rev().max_by_key(|(score, is_complete, ..)| (*score, *is_complete))
+    else {
+        return ((false, 0, 0), None);
+    };
+    // A second table may have more known headings than the first.
+    let first = guesses.iter().find(|(_, is_complete, own, row)| {
+        let mut between = rows.iter().filter(|other| (row.number + 1..best.number).contains(&other.number));
+        *is_complete && own == price && between.any(has_amount)
+    });
+    (*score, Some(first.map_or(*best, |(.., row)| *row)))
+}
+
+/// Returns the row of headings for a column of prices that is given by its letter, if the list has one.
+fn above_prices(rows: &[Row], price: usize) -> Option<&Row> {
+    let is_item = |row: &Row| row.filled().count() > 1 && row.cell(price).and_then(amount_of).is_some();
+    let known = |row: &Row| Candidates::of_headings(row).best().len();
+    // Headings may be numbers, such as years or quantities.
+    let above = rows.iter().take_while(|row| !is_item(row) || known(row) > 1);
+    let has_heading = |row: &&Row| row.filled().count() > 1 && row.cell(price).is_some_and(|cell| !is_withheld(cell));
+    let by_words = above.clone().filter(|row| known(row) > 1).min_by_key(|row| usize::MAX - known(row));
+    by_words.or_else(|| above.filter(has_heading).last())
+}
+
+/// Returns a row of headings, with the row above or below if that is a part of them.
+fn with_neighbour(rows: &[Row], row: &Row) -> Vec<Row> {
+    let at = |number: u32| rows.iter().find(|other| other.number == number);
+    if let Some(lower) = at(row.number.saturating_add(1)).filter(|lower| continues(row, lower)) {
+        return vec![row.clone(), lower.clone()];
+    }
+    let upper = at(row.number.saturating_sub(1)).map(|upper| {
+        let mut kept = upper.clone();
+        let left = row.filled().next().map_or(0, |(column, _)| column);
+        // A title starts at the left, and a heading stands over words that need it.
+        for (column, cell) in kept.cells.iter_mut().enumerate() {
+            let is_needed = column > left && row.cell(column).is_some_and(|lower| is_qualifier(&lower.text));
+            if !is_needed || pieces(&cell.text).count() > 4 || amount_of(cell).is_some() {
+                *cell = Cell::default();
+            }
+        }
+        kept
+    });
+    upper.filter(|upper| upper.filled().next().is_some()).into_iter().chain([row.clone()]).collect()
+}
+
+/// Returns whether the `lower` row goes on with the headings of the `upper` one.
+fn continues(upper: &Row, lower: &Row) -> bool {
+    let own = Candidates::of_headings(upper);
+    let is_new = |column: usize| lower.cell(column).filter(|cell| !cell.is_merged);
+    let mut below_prices = own.of(ColumnRole::Price).iter().filter_map(|column| is_new(*column));
+    let has_label = own.labels().any(|column| is_new(column).is_some());
+    let is_item = own.labels().filter_map(is_new).any(has_digit);
+    let is_price_heading =
+        |cell: &Cell| PriceHeading::of(&cell.text).is_some_and(|it| !matches!(it.kind, Kind::Other | Kind::Sale));
+    if has_amount(lower) {
+        // Quantities or years stand side by side below one heading.
+        let spans = |column: &usize| upper.cell(column + 1).is_none() && is_new(column + 1).is_some();
+        let is_whole = |(_, cell): (usize, &Cell)| cell.is_merged || !cell.text.contains(['.', ',']);
+        return !has_label && own.of(ColumnRole::Price).iter().any(spans) && lower.filled().all(is_whole);
+    }
+    let is_split =
+        own.prices.is_empty() && Candidates::of_headings(&join(upper, lower.clone())).best().len() > own.best().len();
+    !is_item && (is_split || below_prices.any(|cell| is_price_heading(cell) || (!has_label && !is_withheld(cell))))
+}
+
+/// Returns whether a heading says too little without the one above it, as "net", "EUR" or "2027".
+fn is_qualifier(text: &str) -> bool {
+    let is_number = text.contains(|char: char| char.is_ascii_digit()) && pieces(text).count() <= 2 && text.len() <= 10;
+    let price = PriceHeading::of(text);
+    price.map_or(is_number && role_of(text).is_none(), |it| it.is_vague || currency_of_word(text).is_some())
+}
+
+/// Puts the headings of the `upper` row before those of the `lower` one. A heading also covers the columns to its right
+/// that have none.
+fn join(upper: &Row, mut lower: Row) -> Row {
+    lower.cells.resize_with(lower.cells.len().max(upper.cells.len()), Cell::default);
+    let mut covering: Option<(&Cell, usize)> = None;
+    for (column, cell) in lower.cells.iter_mut().enumerate() {
+        let is_own = !cell.text.is_empty() && !cell.is_merged;
+        let role = role_of(&cell.text);
+        let above = match upper.cell(column) {
+            Some(above) => {
+                let end =
+                    if above.columns_merged > 0 { column + usize::from(above.columns_merged) } else { usize::MAX };
+                covering = is_own.then_some((above, end));
+                Some(above)
+            }
+            None => {
+                covering = covering.filter(|(_, end)| is_own && role.is_none() && column <= *end);
+                covering.map(|(above, _)| above)
+            }
+        };
+        match above {
+            Some(above) if !is_own || above.text == cell.text => cell.clone_from(above),
+            Some(above) => {
+                let whole = format!("{} {}", above.text, cell.text);
+                if role_of(&whole).is_some() || role.or(role_of(&above.text)).is_none() {
+                    cell.text = whole;
+                } else if role.is_none() {
+                    cell.text.clone_from(&above.text);
+                }
+            }
+            None => {}
+        }
+    }
+    lower
+}
+
+/// Adds the settings for a list that seems to have no headings.
+fn with_guess(refusal: Refusal, rows: &[Row], (_, known, _): Score) -> Refusal {
+    let first = rows.iter().find(|row| row.filled().count() > 1).filter(|_| known == 0);
+    let amounts = first.into_iter().flat_map(Row::filled).skip(1).filter(|(_, cell)| amount_of(cell).is_some());
+    match amounts.min_by_key(|(_, cell)| cell.text.bytes().all(|byte| byte.is_ascii_digit())) {
+        Some((price, _)) => Refusal(format!(
+            "{refusal}. A list without headings needs letters, such as `columns = {{ sku = \"A\", price = {:?} }}`",
+            letter(price)
+        )),
+        None => refusal,
+    }
+}

@@ -1,0 +1,221 @@
+//! What holds for all rows of a list: the meaning of its columns, and the form of its prices.
+
+pub(crate) mod skipped_rows;
+
+use std::{collections::BTreeMap, ops::ControlFlow};
+
+use symphony_extract::locale::{Separator, Sign};
+use symphony_model::{
+    feed::{ColumnRole, FeedMemory, FeedSettings, ListColumn, ListReading},
+    text::fold,
+};
+
+use super::{
+    compat,
+    headings::Headings,
+    key::{self, Key, Roles},
+    lines::{self, Place},
+    price_choice::{self, PriceChoice},
+    roles::letter,
+    sample::Sample,
+    stock_choice,
+};
+use crate::{
+    cell::{Cell, Row},
+    formats::table::{Table, View},
+    refusal::{Refusal, start_of},
+    remarks::Remarks,
+    values::price::{Evidence, PriceColumn, amount_of},
+    vocabulary::price_heading::currency_of_sentence,
+};
+
+/// Most rows of a list. Empty ones do not count.
+const LIST_ROWS_MAX: usize = 2_000_000;
+
+/// Longest name of a field, in characters.
+const FIELD_NAME_LEN_MAX: usize = 60;
+
+/// The layout of a list.
+#[derive(Debug)]
+pub(crate) struct Layout {
+    pub(crate) feed: String,
+    pub(crate) headings: Headings,
+    pub(crate) sample: Sample,
+    /// The columns whose cells become the field of their role.
+    pub(crate) roles: Roles,
+    /// The names of the fields of the other columns.
+    pub(crate) others: BTreeMap<usize, String>,
+    pub(crate) key: Key,
+    pub(crate) price: Option<PriceChoice>,
+    pub(crate) prices: PriceColumn,
+    /// Whether a row has several blocks side by side.
+    pub(crate) has_blocks: bool,
+    /// Most cells that a row of a text file may have.
+    pub(crate) width_max: usize,
+    /// The first row that an empty one sets apart from the last price.
+    pub(crate) footer: Option<u32>,
+    /// The number of lines below the headings.
+    pub(crate) lines: usize,
+}
+
+impl Layout {
+    /// Reads up to `rows_read` rows.
+    pub(crate) fn survey(
+        (table, view): (&mut Table, &View),
+        headings: Headings,
+        (settings, memory): (&FeedSettings, &FeedMemory),
+        rows_read: usize,
+        remarks: &mut Remarks,
+    ) -> Result<Self, Refusal> {
+        let sample = Sample::take(table, view, &headings, rows_read)?;
+        let price = price_choice::choose(&headings, &sample, settings, remarks)?;
+        let mut roles = headings.candidates.best();
+        roles.retain(|role, _| matches!(role, ColumnRole::Currency | ColumnRole::Url));
+        roles.extend(price.as_ref().map(|price| (ColumnRole::Price, price.column)));
+        let key = Key::choose(&headings, &sample, (settings, memory), &mut roles, remarks);
+        stock_choice::choose(&headings, &sample, (settings, memory), &mut roles, remarks);
+        let block_len = lines::blocks(&headings).get(1).copied();
+        let mut layout = Self {
+            feed: settings.name.clone(),
+            width_max: sample.shapes.width_max(&headings),
+            has_blocks: block_len.is_some(),
+            prices: Evidence::default().decide(None, [].into_iter()),
+            others: BTreeMap::new(),
+            footer: None,
+            lines: 0,
+            headings,
+            sample,
+            roles,
+            key,
+            price,
+        };
+        layout.read_columns(table, view, settings, rows_read)?;
+        layout.others.retain(|column, _| block_len.is_none_or(|len| *column < len));
+        Ok(layout)
+    }
+
+    /// Returns the cell of a role, unless it is empty.
+    pub(crate) fn cell<'r>(&self, row: &'r Row, role: ColumnRole) -> Option<&'r Cell> {
+        row.cell(*self.roles.get(&role)?)
+    }
+
+    /// Returns the cells of a row that may give its price, with their columns, the best first.
+    pub(crate) fn price_cells<'r>(&self, row: &'r Row) -> impl Iterator<Item = (usize, &'r Cell)> + use<'r> {
+        let columns = self.price.as_ref().map(|it| [it.sale, Some(it.column), it.spare]);
+        columns.into_iter().flatten().flatten().filter_map(|column| Some((column, row.cell(column)?)))
+    }
+
+    /// Returns the columns for the report.
+    pub(crate) fn columns(&self) -> Vec<ListColumn> {
+        let roles = self.roles.iter().map(|(role, column)| (*column, role.name()));
+        let all: BTreeMap<_, _> =
+            self.others.iter().map(|(column, name)| (*column, name.as_str())).chain(roles).collect();
+        let describe = |(column, field): (usize, &str)| ListColumn {
+            letter: letter(column),
+            heading: start_of(self.headings.text(column)),
+            field: field.to_owned(),
+        };
+        all.into_iter().map(describe).collect()
+    }
+
+    /// Returns what the feed remembers of the columns.
+    pub(crate) fn reading(&self) -> ListReading {
+        let extra =
+            self.price.iter().flat_map(|it| [(ColumnRole::SalePrice, it.sale), (ColumnRole::PriceUnit, it.unit)]);
+        let roles = self.roles.clone().into_iter().chain(extra.filter_map(|(role, column)| Some((role, column?))));
+        let heading = |column| self.headings.row.cell(column).map_or_else(|| letter(column), |it| start_of(&it.text));
+        ListReading {
+            headings: roles.map(|(role, column)| (role.name().to_owned(), heading(column))).collect(),
+            key: self.key.describe(&self.headings),
+            decimal: self.prices.separator().map(|it| if it == Separator::Comma { "," } else { "." }.to_owned()),
+            divisor: self.price.as_ref().map(|it| it.scale.divisor()).filter(|divisor| *divisor > 1),
+            ..ListReading::default()
+        }
+    }
+
+    /// Finds out what only all rows can tell: the form of the prices, the columns in use, and where the table ends.
+    fn read_columns(
+        &mut self,
+        table: &mut Table,
+        view: &View,
+        settings: &FeedSettings,
+        rows_read: usize,
+    ) -> Result<(), Refusal> {
+        let mut evidence = Evidence::default();
+        let mut lines = 0;
+        let mut footer = None;
+        let mut has_prices = false;
+        let headings = &self.headings;
+        let mut note_sign = None;
+        let mut used: BTreeMap<usize, &str> =
+            headings.row.filled().map(|(column, cell)| (column, &*cell.text)).collect();
+        let len = if headings.parts.is_empty() { self.width_max } else { headings.row.width };
+        lines::visit(table, view, headings, |line| {
+            let row = line.row;
+            footer = footer.or(line.follows_gap.then_some(row.number));
+            let is_in_place = line.place == Place::Table && row.fault.is_none();
+            if is_in_place && self.why_no_item(row).is_some() {
+                note_sign = note_sign.or_else(|| currency_of_sentence(&row.filled().next()?.1.text));
+            } else if is_in_place {
+                for (_, cell) in self.price_cells(row) {
+                    if let Some(written) = amount_of(cell) {
+                        evidence.add(&written, self.cell(row, ColumnRole::Currency));
+                        footer = None;
+                        has_prices = true;
+                    }
+                }
+                for (column, _) in row.filled().filter(|(column, _)| row.width == 0 || *column < len) {
+                    used.entry(column).or_default();
+                }
+            }
+            lines += 1;
+            if lines > LIST_ROWS_MAX.min(rows_read) { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
+        })?;
+        if lines > LIST_ROWS_MAX {
+            return Err(Refusal(
+                "the list has more than the limit of 2,000,000 rows: split it into several feeds".to_owned(),
+            ));
+        }
+        let currency = settings.currency.as_deref().and_then(|code| code.parse().ok()).map(Sign::of_currency);
+        let separator =
+            settings.decimal.as_deref().map(|it| if it == "," { Separator::Comma } else { Separator::Point });
+        let signs = [self.price.as_ref().and_then(|it| it.sign), currency, headings.title_sign, note_sign];
+        let released = compat::released_columns(&headings.row, settings);
+        for (role, column) in &self.roles {
+            let is_guessed = *role != ColumnRole::Price && !settings.columns.contains_key(role);
+            // A manufacturer's number that is the key also stays under its heading, by which products are matched.
+            let is_mpn = *role == ColumnRole::Sku && !key::is_article_number(headings, *column);
+            if !is_mpn && (!is_guessed || released.as_ref().is_none_or(|columns| columns.contains(column))) {
+                used.remove(column);
+            }
+        }
+        self.others = field_names(&used, &self.roles);
+        self.prices = evidence.decide(separator, signs.into_iter().flatten());
+        self.lines = lines;
+        self.footer = footer.filter(|_| has_prices);
+        Ok(())
+    }
+}
+
+/// Returns a name for each column, which is the same in any spelling of its heading.
+fn field_names(columns: &BTreeMap<usize, &str>, roles: &Roles) -> BTreeMap<usize, String> {
+    // These names have a meaning, also for alerts.
+    let mut taken: Vec<_> = ["sku", "gtin", "name", "price", "availability"].map(str::to_owned).into();
+    taken.extend(roles.contains_key(&ColumnRole::Availability).then(|| "stock".to_owned()));
+    let mut names = BTreeMap::new();
+    for (column, heading) in columns {
+        let heading = fold(heading);
+        let words: Vec<_> =
+            heading.split(|char: char| !char.is_alphanumeric()).filter(|word| !word.is_empty()).collect();
+        let name: String = if words.is_empty() {
+            "unnamed".into()
+        } else {
+            words.join("_").chars().take(FIELD_NAME_LEN_MAX).collect()
+        };
+        let numbered = (2..).map(|number| format!("{name}_{number}"));
+        let free = [name.clone()].into_iter().chain(numbered).find(|name| !taken.contains(name)).unwrap_or_default();
+        taken.push(free.clone());
+        names.insert(*column, free);
+    }
+    names
+}

@@ -1,0 +1,305 @@
+//! Brings the rows below the headings into one form: one product a line, with each cell below its heading.
+//!
+//! A row may hold several blocks side by side, belong to a second table, or leave out what the row above has said.
+
+use std::{borrow::Cow, ops::ControlFlow};
+
+use symphony_model::{feed::ColumnRole, stock::Stock};
+
+use super::{
+    headings::Headings,
+    roles::{Candidates, role_of},
+};
+use crate::{
+    cell::{Cell, Row},
+    formats::table::{Table, View},
+    refusal::Refusal,
+    values::price::{has_amount, has_digit, is_withheld},
+    vocabulary::{
+        compact,
+        price_heading::{Kind, PriceHeading},
+    },
+};
+
+/// A row, or one block of it.
+pub(crate) struct Line<'r> {
+    /// Its cells. One that is taken from the row above counts as merged with that.
+    pub(crate) row: &'r Row,
+    /// How many columns its block is right of the first.
+    pub(crate) offset: usize,
+    /// Whether more blocks of the row may follow.
+    pub(crate) has_more: bool,
+    pub(crate) place: Place,
+    /// Whether an empty row is above it.
+    pub(crate) follows_gap: bool,
+    /// The number of cells in the row directly above, in a text file.
+    pub(crate) width_above: usize,
+}
+
+impl Line<'_> {
+    /// Returns its row and its offset.
+    pub(crate) fn origin(&self) -> (u32, usize) {
+        (self.row.number, self.offset)
+    }
+
+    /// Returns the last row that is complete with it.
+    pub(crate) fn complete_row(&self) -> u32 {
+        self.row.number - u32::from(self.has_more)
+    }
+}
+
+/// Where in the list a line is.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Place {
+    /// Among the items.
+    Table,
+    /// In a further row of headings.
+    Headings,
+    /// Below the other headings in this row. It may be about an item of the feed, or about something like freight.
+    OtherTable { headings: u32, may_be_item: bool },
+}
+
+/// The columns of the rows that follow.
+enum Columns {
+    Same,
+    /// For each column of the list, the one that has its cells now; and the cells that a row of text has now.
+    Moved(Vec<Option<usize>>, usize),
+    Other(Place),
+    /// Those of the rows above.
+    Unchanged,
+}
+
+/// Visits the lines below the headings.
+pub(crate) fn visit(
+    table: &mut Table,
+    view: &View,
+    headings: &Headings,
+    mut visit: impl FnMut(&Line<'_>) -> ControlFlow<()>,
+) -> Result<(), Refusal> {
+    let offsets = blocks(headings);
+    let mut columns = Columns::Same;
+    let mut above = (headings.row.number, 0);
+    let mut products = vec![Row::default(); offsets.len()];
+    table.visit(view, &mut |row| {
+        if row.number <= headings.row.number {
+            return ControlFlow::Continue(());
+        }
+        let follows_gap = row.number > above.0.saturating_add(1);
+        let width_above = if follows_gap { 0 } else { above.1 };
+        let new_columns = columns_of(row, headings, follows_gap || above.1 == 1);
+        above = (row.number, if row.width == 0 { usize::from(row.cells.len() == 1) } else { row.width });
+        let place = match (&new_columns, &columns) {
+            (Some(_), _) => Place::Headings,
+            (None, Columns::Other(place)) => *place,
+            (None, _) => Place::Table,
+        };
+        if let Some(new_columns) = new_columns.filter(|it| !matches!(it, Columns::Unchanged)) {
+            columns = new_columns;
+        }
+        if place != Place::Table {
+            return visit(&Line { row, offset: 0, has_more: false, place, follows_gap, width_above });
+        }
+        let whole = match &columns {
+            Columns::Moved(sources, width) => Cow::Owned(moved(row, sources, *width, headings)),
+            Columns::Same | Columns::Other(_) | Columns::Unchanged => Cow::Borrowed(row),
+        };
+        for (block, (offset, product)) in offsets.iter().copied().zip(&mut products).enumerate() {
+            let end = offsets.get(block + 1).copied();
+            let mut part =
+                if offsets.len() == 1 { Cow::Borrowed(&*whole) } else { Cow::Owned(cut(&whole, offset, end)) };
+            if !part.cells.is_empty() {
+                inherit(&mut part, product, headings);
+                let has_more = end.is_some_and(|end| whole.cells.len() > end);
+                visit(&Line { row: &part, offset, has_more, place, follows_gap, width_above })?;
+            }
+        }
+        ControlFlow::Continue(())
+    })
+}
+
+/// Returns how far each block is right of the first. Blocks have the same headings, with a price and a label among them.
+pub(crate) fn blocks(headings: &Headings) -> Vec<usize> {
+    let texts: Vec<_> = headings.row.cells.iter().map(|cell| compact(&cell.text)).collect();
+    let repeats = |offset: &usize, len: usize| {
+        (0..len).all(|column| {
+            texts.get(column).filter(|it| !it.is_empty()).is_none_or(|it| Some(it) == texts.get(column + offset))
+        })
+    };
+    let price = headings.candidates.of(ColumnRole::Price).iter().min().copied();
+    let label = headings.candidates.labels().chain(headings.key.iter().copied()).min();
+    let needed = price.zip(label).map_or(usize::MAX, |(price, label)| price.max(label) + 1);
+    let mut offsets = vec![0];
+    if let Some(len) = (needed..texts.len()).find(|len| repeats(len, *len)) {
+        for offset in (len..texts.len()).filter(|offset| repeats(offset, len)) {
+            offsets.extend(offsets.last().is_some_and(|last| offset >= last + len).then_some(offset));
+        }
+    }
+    offsets
+}
+
+fn cut(row: &Row, offset: usize, end: Option<usize>) -> Row {
+    let cells = row.cells.iter().take(end.unwrap_or(usize::MAX)).skip(offset);
+    with_cells(row, cells.cloned().collect())
+}
+
+fn moved(row: &Row, sources: &[Option<usize>], width: usize, headings: &Headings) -> Row {
+    let cell = |source: &Option<usize>| row.cell((*source)?).cloned();
+    let mut moved = with_cells(row, sources.iter().map(|source| cell(source).unwrap_or_default()).collect());
+    moved.width = headings.row.width;
+    if row.width != width {
+        moved.fault = row.fault.or(Some("it has another number of cells than the headings above it: correct the row"));
+    }
+    moved
+}
+
+fn with_cells(row: &Row, mut cells: Vec<Cell>) -> Row {
+    cells.truncate(cells.iter().rposition(|cell| !cell.text.is_empty()).map_or(0, |last| last + 1));
+    let mut other = row.clone();
+    other.cells = cells;
+    other
+}
+
+/// Fills the labels of a variant from the last `product`, or makes the row that product.
+fn inherit(row: &mut Cow<'_, Row>, product: &mut Row, headings: &Headings) {
+    let Headings { candidates, variants, group, key, .. } = headings;
+    if variants.is_empty() && group.is_none() {
+        return;
+    }
+    let names = candidates.of(ColumnRole::Name);
+    let set = key.first().filter(|column| !variants.contains(column));
+    let labels = || candidates.of(ColumnRole::Sku).iter().chain(names).chain(set).chain(group).copied();
+    let has = |column: usize| row.cell(column).is_some();
+    let in_group = |column| row.cell(column).zip(product.cell(column)).is_some_and(|(own, its)| own.text == its.text);
+    let inherited: Vec<_> = if group.is_some_and(in_group) {
+        names.iter().take(1).copied().collect()
+    } else if labels().any(has) {
+        product.clone_from(row);
+        return;
+    } else if variants.iter().copied().any(has) {
+        labels()
+            .chain(candidates.of(ColumnRole::Url).iter().chain(candidates.of(ColumnRole::Currency)).copied())
+            .collect()
+    } else {
+        return;
+    };
+    for column in inherited {
+        if let Some(cell) = product.cell(column).filter(|_| row.cell(column).is_none() && headings.has_price(row)) {
+            // The product's row has this column, so it is within the limit.
+            let _ = row.to_mut().set(column, Cell { is_merged: true, ..cell.clone() });
+        }
+    }
+}
+
+/// Returns the columns of the rows below, if a row has headings.
+fn columns_of(row: &Row, headings: &Headings, starts_section: bool) -> Option<Columns> {
+    let is_part_of =
+        |own: &Row| row.filled().all(|(column, cell)| own.cell(column).is_some_and(|it| it.text == cell.text));
+    let price = headings.candidates.of(ColumnRole::Price).iter().find_map(|column| row.cell(*column));
+    // Most rows end here.
+    let has_cents = |cell: &Cell| cell.text.contains(['.', ',']) && !cell.text.contains(char::is_alphabetic);
+    if row.filled().count() < 2 || price.is_some_and(has_cents) {
+        return None;
+    } else if headings.parts.iter().any(is_part_of) {
+        let has_label = headings.candidates.labels().any(|column| row.cell(column).is_some());
+        return Some(if has_label || headings.parts.len() == 1 { Columns::Same } else { Columns::Unchanged });
+    }
+    let labels = || headings.candidates.labels().filter_map(|column| Some((column, row.cell(column)?)));
+    // Headings may be numbers, such as years.
+    let has_own_headings = labels().filter(|(column, cell)| cell.text == headings.text(*column)).count() > 1;
+    if row.fault.is_some() || (has_amount(row) && !has_own_headings) {
+        return None;
+    }
+    if price.is_some_and(|cell| is_withheld(cell) || cell.text.starts_with('#')) {
+        return None;
+    }
+    let own_prices = headings.candidates.of(ColumnRole::Price);
+    let has_own_price =
+        row.filled().any(|(_, cell)| own_prices.iter().any(|column| headings.text(*column) == cell.text));
+    // Most rows without a price end here, before all their cells are looked up.
+    let has_label_heading = || row.filled().take(2).any(|(_, cell)| role_of(&cell.text).is_some());
+    if price.is_none() && !starts_section && !has_own_price && !has_label_heading() {
+        return None;
+    }
+    let other = Candidates::of_headings(row);
+    let has_price = other.prices.iter().any(|(_, it)| it.kind != Kind::Other || other.has_number());
+    // The cells of a product may say "special price" or "EUR".
+    let currencies = headings.candidates.of(ColumnRole::Currency);
+    let is_price_heading = |(column, heading): &(usize, PriceHeading)| {
+        let is_name = labels().any(|(label, _)| label == *column);
+        heading.kind != Kind::Other && !currencies.contains(column) && !is_name
+    };
+    let is_section = (starts_section || labels().next().is_none()) && !labels().any(|(_, cell)| has_digit(cell));
+    let has_price_heading =
+        has_own_price || (is_section && price.is_some() && other.prices.iter().any(is_price_heading));
+    let is_unknown = starts_section
+        && !row.cells.iter().any(has_digit)
+        && row.filled().count() >= headings.row.filled().count().clamp(3, 4)
+        && price.is_some_and(|cell| Stock::of_value(&cell.text.as_str().into()).is_none() && cell.text.len() < 25);
+    let is_known = has_price_heading
+        || has_own_headings
+        || (has_price && other.labels().next().is_some())
+        || other.best().len() > 2;
+    if !is_known && !is_unknown {
+        return None;
+    }
+    let may_be_item = !has_price || other.has_number() || !headings.candidates.has_number();
+    Some(match sources(row, &other, headings) {
+        Some(sources) if sources.iter().enumerate().all(|(column, it)| *it == Some(column)) => Columns::Same,
+        Some(sources) => Columns::Moved(sources, row.width),
+        None => Columns::Other(Place::OtherTable { headings: row.number, may_be_item }),
+    })
+}
+
+/// Returns for each column of the list the one that has its meaning below a further `row` of headings. Returns none unless
+/// the prices mean the same, and the items have the same labels.
+fn sources(row: &Row, other: &Candidates, headings: &Headings) -> Option<Vec<Option<usize>>> {
+    let own = &headings.candidates;
+    let mut sources = vec![None; headings.row.cells.len().max(row.cells.len())];
+    let texts: Vec<_> = row.filled().map(|(column, cell)| (column, compact(&cell.text))).collect();
+    let mut pairs = Vec::new();
+    for (column, cell) in headings.row.filled() {
+        let wanted = compact(&cell.text);
+        let is_alike = |source: usize| {
+            row.cell(source).is_some_and(|it| PriceHeading::of(&it.text) == PriceHeading::of(&cell.text))
+        };
+        pairs.extend(
+            texts
+                .iter()
+                .filter(|(source, text)| *text == wanted && is_alike(*source))
+                .map(|(source, _)| (column, *source)),
+        );
+    }
+    let best = other.best();
+    let roles = own.best().into_iter().filter(|(role, _)| *role != ColumnRole::Price);
+    pairs.extend(roles.filter_map(|(role, column)| Some((column, *best.get(&role)?))));
+    for (column, heading) in &own.prices {
+        let means_same = |it: &PriceHeading| {
+            *heading == PriceHeading { sign: it.sign.or(heading.sign), is_wordy: heading.is_wordy, ..*it }
+        };
+        pairs.extend(
+            other
+                .prices
+                .iter()
+                .filter(|(_, it)| it.kind != Kind::Other && means_same(it))
+                .map(|(source, _)| (*column, *source)),
+        );
+    }
+    // The name of a section may stand in the place of a heading.
+    let is_price =
+        |column: &usize| own.of(ColumnRole::Price).contains(column) || other.of(ColumnRole::Price).contains(column);
+    let is_unknown = |column: &usize| row.cell(*column).is_none_or(|cell| role_of(&cell.text).is_none());
+    let has_moved = pairs.iter().any(|(column, source)| column != source);
+    let kept = (0..sources.len()).filter(|column| !has_moved && !is_price(column) && is_unknown(column));
+    pairs.extend(kept.map(|column| (column, column)));
+    for (column, source) in pairs {
+        if !sources.contains(&Some(source)) {
+            sources.get_mut(column)?.get_or_insert(source);
+        }
+    }
+    let label = own.labels().next();
+    let mut needed =
+        own.of(ColumnRole::Price).iter().chain(own.of(ColumnRole::PriceUnit)).chain(&label).chain(&headings.key);
+    let mut new = other.of(ColumnRole::Price).iter().chain(other.of(ColumnRole::PriceUnit));
+    let is_complete = needed.all(|column| matches!(sources.get(*column), Some(Some(_))));
+    (is_complete && new.all(|source| sources.contains(&Some(*source)))).then_some(sources)
+}

@@ -1,0 +1,330 @@
+//! Chooses the columns with the buyer's price, by their headings and their cells.
+
+use std::ops::RangeInclusive;
+
+use symphony_extract::locale::Sign;
+use symphony_model::feed::{ColumnRole, FeedSettings};
+
+use super::{
+    headings::Headings,
+    lines,
+    roles::{self, KEYS, role_of},
+    sample::Sample,
+};
+use crate::{
+    cell::Cell,
+    refusal::{Refusal, quoted},
+    remarks::Remarks,
+    vocabulary::{
+        DISCOUNT, SALES_UNIT, SHOP, compact,
+        price_heading::{Kind, PriceHeading, Scale, Tax, currency_in, is_about_sale_dates, is_in_thousands},
+    },
+};
+
+/// What one price of a product may be of another. Beyond it, the column holds something else.
+const PLAUSIBLE: RangeInclusive<f64> = 0.2..=1.5;
+
+/// What a net price may be of the gross one.
+const NET_SHARE: RangeInclusive<f64> = 0.75..=1.0;
+
+/// The columns from which the price of a row is read.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct PriceChoice {
+    pub(crate) column: usize,
+    /// The column that replaces it where it is filled.
+    pub(crate) sale: Option<usize>,
+    /// The column that counts where both are empty.
+    pub(crate) spare: Option<usize>,
+    /// The column with the pieces that the price is for.
+    pub(crate) unit: Option<usize>,
+    /// Without that, the column with the unit of sale, which may say "per 100".
+    pub(crate) sales_unit: Option<usize>,
+    pub(crate) scale: Scale,
+    /// Whether the settings give the scale, so that no cell changes it.
+    pub(crate) is_scale_set: bool,
+    /// The currency that the heading names.
+    pub(crate) sign: Option<Sign>,
+}
+
+type Candidate = (usize, PriceHeading);
+
+struct Chooser<'a> {
+    headings: &'a Headings,
+    sample: &'a Sample,
+    settings: &'a FeedSettings,
+    remarks: &'a mut Remarks,
+}
+
+/// Returns none for a list without prices. Refuses one with several that are equally likely.
+pub(crate) fn choose(
+    headings: &Headings,
+    sample: &Sample,
+    settings: &FeedSettings,
+    remarks: &mut Remarks,
+) -> Result<Option<PriceChoice>, Refusal> {
+    let Some(first) = headings.candidates.of(ColumnRole::Price).first() else { return Ok(None) };
+    let mut chooser = Chooser { headings, sample, settings, remarks };
+    let mut choice = if settings.columns.contains_key(&ColumnRole::Price) {
+        chooser.name_other_block(*first);
+        PriceChoice { column: *first, ..PriceChoice::default() }
+    } else {
+        chooser.by_kind()?
+    };
+    choice.sale = headings.candidates.of(ColumnRole::SalePrice).first().copied().or(choice.sale);
+    choice.sign = currency_in(headings.text(choice.column));
+    chooser.scale(&mut choice);
+    chooser.name_sale(&choice);
+    Ok(Some(choice))
+}
+
+impl Chooser<'_> {
+    fn by_kind(&mut self) -> Result<PriceChoice, Refusal> {
+        let Self { headings, sample, settings, .. } = *self;
+        let offsets = lines::blocks(headings);
+        let in_first_block = |(column, _): &Candidate| offsets.get(1).is_none_or(|second| column < second);
+        let all: Vec<_> = headings.candidates.prices.iter().copied().filter(in_first_block).collect();
+        let mut filled: Vec<_> =
+            all.iter().copied().filter(|(column, _)| sample.counts(*column).has_prices()).collect();
+        if filled.is_empty() {
+            filled.extend(all.first());
+        }
+        let currency = settings.currency.as_deref().and_then(|code| code.parse().ok());
+        let is_foreign = |it: &PriceHeading| it.sign.zip(currency).is_some_and(|(sign, own)| !sign.stands_for(own));
+        let rank = |(column, it): &Candidate| (self.is_hidden(*column), is_foreign(it), it.rank());
+        filled.sort_by_key(rank);
+        let is_likely = |it: &&Candidate| !filled.iter().any(|other| self.disproves(other, it));
+        let best = *filled.iter().find(is_likely).or(filled.first()).ok_or_else(Refusal::empty)?;
+        let sale = all
+            .iter()
+            .filter(|it| self.is_sale_of(it, &best))
+            .min_by_key(|it| (it.1.tax != best.1.tax, !filled.contains(it)));
+        let sale = sale.map(|(column, _)| *column).filter(|_| !settings.columns.contains_key(&ColumnRole::SalePrice));
+        let is_copy = |column| {
+            Some(sample.ratios(column, best.0))
+                .is_some_and(|it| !it.is_empty() && it.iter().all(|it| (it - 1.0).abs() < 1e-9))
+        };
+        let rivals =
+            filled.iter().filter(|(column, _)| *column != best.0 && Some(*column) != sale && !is_copy(*column));
+        let rivals: Vec<_> = rivals.copied().collect();
+        if rivals.iter().any(|rival| rank(rival) == rank(&best) || self.may_be_weights(&best, rival)) {
+            let names = quoted([&best].into_iter().chain(&rivals).map(|(column, _)| headings.setting(*column)));
+            let row = headings.row.number;
+            return Err(Refusal(format!(
+                "row {row} has several columns with prices: set `columns.price` to one of {names}"
+            )));
+        }
+        self.name_choice(&best, &rivals);
+        // A list fills "Your price" or "New price" only where it differs.
+        let is_usual = |(column, it): &&Candidate| {
+            *column != best.0
+                && matches!(it.kind, Kind::Trade | Kind::Plain | Kind::List)
+                && it.scale == best.1.scale
+                && (it.tax != Tax::Gross || best.1.tax == Tax::Gross)
+                && it.sign.is_none_or(|_| best.1.sign.is_none_or(|own| it.sign == Some(own)))
+        };
+        let spare = filled.iter().find(is_usual).filter(|_| best.1.kind == Kind::Own || best.1.is_new);
+        Ok(PriceChoice { column: best.0, sale, spare: spare.map(|(column, _)| *column), ..PriceChoice::default() })
+    }
+
+    /// Returns whether the `clear` column shows that a doubtful one holds no prices.
+    fn disproves(&self, clear: &Candidate, doubtful: &Candidate) -> bool {
+        let counts = self.sample.counts(doubtful.0);
+        let is_packing_unit = compact(self.headings.text(doubtful.0)) == "pu" && counts.fractions + counts.cents == 0;
+        let is_comparable = clear.1.scale == doubtful.1.scale && !self.sample.ratios(doubtful.0, clear.0).is_empty();
+        // "Net" and "Gross" beside a price are weights.
+        let bare = self.headings.candidates.prices.iter().filter(|it| self.is_bare(it) && it.1.tax != Tax::Unstated);
+        let is_weight = self.is_bare(doubtful) && bare.count() > 1 && clear.1.kind != Kind::Recommended;
+        self.is_doubtful(doubtful)
+            && !self.is_doubtful(clear)
+            && !self.is_hidden(clear.0)
+            && clear.1.kind != Kind::Measure
+            && (is_packing_unit || is_weight || (is_comparable && !self.mostly(doubtful.0, clear.0, &PLAUSIBLE)))
+    }
+
+    /// Returns whether neither the heading nor a currency says clearly that a column holds prices.
+    fn is_doubtful(&self, (column, heading): &Candidate) -> bool {
+        (heading.is_vague && self.sample.counts(*column).with_currency == 0) || heading.kind == Kind::Other
+    }
+
+    /// Returns whether only a word such as "Net" says that a column holds prices.
+    fn is_bare(&self, candidate: &Candidate) -> bool {
+        candidate.1.is_vague && candidate.1.kind == Kind::Plain && self.is_doubtful(candidate)
+    }
+
+    /// Returns whether "Net" and "Gross" may as well be weights.
+    fn may_be_weights(&self, best: &Candidate, rival: &Candidate) -> bool {
+        let counts = self.sample.counts(best.0);
+        self.is_bare(best)
+            && self.is_bare(rival)
+            && (counts.cents + counts.fractions == 0 || !self.mostly(best.0, rival.0, &NET_SHARE))
+    }
+
+    fn is_sale_of(&self, (column, sale): &Candidate, (usual_column, usual): &Candidate) -> bool {
+        let counts = self.sample.counts(*column);
+        let fits = if self.sample.ratios(*column, *usual_column).is_empty() {
+            // Beside a purchase price, "Sale price" is what the buyer may ask.
+            usual.kind != Kind::Purchase && (counts.has_prices() || counts.filled == counts.zeros)
+        } else {
+            counts.has_prices() && self.mostly(*column, *usual_column, &(0.0..=1.0))
+        };
+        let is_alike = sale.sign.zip(usual.sign).is_none_or(|(own, its)| own == its)
+            && (sale.scale == Scale::default() || sale.scale == usual.scale)
+            && (sale.tax == Tax::Unstated || usual.tax == Tax::Unstated || sale.tax == usual.tax);
+        sale.kind == Kind::Sale && usual.kind != Kind::Sale && fits && is_alike && !self.is_hidden(*column)
+    }
+
+    /// Returns whether the amounts of a column are such a part of those of another in at least half of the rows.
+    fn mostly(&self, column: usize, other: usize, range: &RangeInclusive<f64>) -> bool {
+        let ratios = self.sample.ratios(column, other);
+        2 * ratios.iter().filter(|ratio| range.contains(ratio)).count() >= ratios.len()
+    }
+
+    fn is_hidden(&self, column: usize) -> bool {
+        self.headings.row.cell(column).is_some_and(|cell| cell.is_hidden)
+    }
+
+    fn name_choice(&mut self, best: &Candidate, rivals: &[Candidate]) {
+        let Self { headings, sample, .. } = *self;
+        let (column, heading) = *best;
+        let name = headings.name_of(column);
+        let counts = sample.counts(column);
+        let is_in_shop = roles::find(&headings.row, SHOP).is_some();
+        let is_list_price = matches!(heading.kind, Kind::List | Kind::Recommended);
+        let is_plainly_worse = |(column, rival): &Candidate| {
+            let is_for_others =
+                matches!(rival.kind, Kind::List | Kind::Measure | Kind::Recommended) && rival.kind > heading.kind;
+            let differs_in_tax = rival.kind == heading.kind && rival.tax == Tax::Gross && heading.tax != Tax::Gross;
+            let is_outdone = heading.kind == Kind::Own || heading.is_new || (is_in_shop && heading.kind <= Kind::Plain);
+            let is_outdone =
+                is_outdone || (rival.kind == Kind::Sale && self.settings.columns.contains_key(&ColumnRole::SalePrice));
+            !self.is_hidden(*column) && !self.is_doubtful(best) && (differs_in_tax || is_for_others || is_outdone)
+        };
+        // The buyer's price may stand under an unknown heading.
+        let is_unknown_price = |(other, cell): &(usize, &Cell)| {
+            let is_known =
+                headings.candidates.prices.iter().any(|(known, _)| known == other) || role_of(&cell.text).is_some();
+            is_list_price && !is_known && sample.counts(*other).with_currency > 0
+        };
+        let unknown: Vec<_> = headings.row.filled().filter(is_unknown_price).map(|(column, _)| column).collect();
+        let is_clear = unknown.is_empty() && rivals.iter().all(is_plainly_worse);
+        let others = rivals.iter().map(|(column, _)| column).chain(&unknown).take(10);
+        let others: Vec<_> = others
+            .map(|it| headings.name_of(*it) + if self.is_hidden(*it) { ", which is hidden" } else { "" })
+            .collect();
+        let remedy =
+            format!("confirm it with `columns = {{ price = {:?} }}`, or name another", headings.setting(column));
+        let caveat = if self.is_hidden(column) {
+            ", which is hidden"
+        } else if heading.kind == Kind::Recommended {
+            ", which seems to be a recommended one"
+        } else if heading.is_vague && counts.with_currency + counts.cents == 0 {
+            ", whose heading may also mean a weight or a count"
+        } else {
+            ""
+        };
+        let not = if others.is_empty() { String::new() } else { format!(", and not from {}", others.join(" or ")) };
+        if !caveat.is_empty() || !is_clear {
+            self.remarks.warn(format!("the price is read from column {name}{caveat}{not}: {remedy}"));
+        } else if !others.is_empty() {
+            self.remarks.note(format!("the price is read from column {name}{not}"));
+        }
+        let is_final = matches!(heading.kind, Kind::Own | Kind::Sale)
+            || rivals.iter().any(|(other, _)| self.mostly(column, *other, &(0.0..=0.999)));
+        let has_discounts = |it: &usize| sample.counts(*it).with_digit > sample.counts(*it).zeros;
+        if let Some(discount) = roles::find_all(&headings.row, DISCOUNT).find(has_discounts).filter(|_| !is_final) {
+            let discount = headings.name_of(discount);
+            self.remarks
+                .warn(format!("the discount in column {discount} is not taken off the price in {name}: {remedy}"));
+        }
+    }
+
+    /// Warns of a price with its own label right of the `set` one, in a block whose headings differ.
+    fn name_other_block(&mut self, set: usize) {
+        let Self { headings, sample, .. } = *self;
+        let is_label = |column| role_of(headings.text(column)).is_some_and(|role| KEYS.contains(&role));
+        let has_label = |price: usize| ((set + 1).max(price.saturating_sub(3))..price).any(is_label);
+        let mut prices = headings.candidates.prices.iter().map(|(column, _)| *column);
+        let other = prices.find(|column| has_label(*column) && sample.counts(*column).has_prices());
+        if let Some(other) = other.filter(|_| (0..set).any(is_label) && lines::blocks(headings).len() == 1) {
+            let name = headings.name_of(other);
+            self.remarks.warn(format!(
+                "column {name} may belong to a second block, which is read only if it has the same headings"
+            ));
+        }
+    }
+
+    fn name_sale(&mut self, choice: &PriceChoice) {
+        let is_filled = |column: &usize| self.sample.counts(*column).has_prices();
+        let is_set = self.settings.columns.contains_key(&ColumnRole::SalePrice);
+        let mut sales = self
+            .headings
+            .candidates
+            .prices
+            .iter()
+            .filter(|(it, heading)| heading.kind == Kind::Sale && *it != choice.column);
+        let usual = self.headings.name_of(choice.column);
+        match (choice.sale, sales.find(|(column, _)| is_filled(column))) {
+            (Some(sale), _) if !is_set && is_filled(&sale) => {
+                let name = self.headings.name_of(sale);
+                let setting = self.headings.setting(sale);
+                let text = format!("the sale price in column {name} counts where it is filled, and else {usual}");
+                let mut dates = self.headings.row.filled().filter(|(_, cell)| is_about_sale_dates(&cell.text));
+                if dates.any(|(column, _)| self.sample.counts(column).with_digit > 0) {
+                    let remedy = format!("set `columns.sale_price` to {setting:?} to confirm that, or to \"\"");
+                    self.remarks.warn(format!("{text}, also outside its dates: {remedy}"));
+                } else {
+                    self.remarks.note(text);
+                }
+            }
+            (None, Some((sale, _))) if !is_set && self.settings.columns.contains_key(&ColumnRole::Price) => {
+                let sale = self.headings.name_of(*sale);
+                self.remarks
+                    .note(format!("the sale price in column {sale} counts only if `columns.sale_price` names it"));
+            }
+            _ => {}
+        }
+    }
+
+    /// Finds out for how many pieces the prices are, and whether they are in cents.
+    fn scale(&mut self, choice: &mut PriceChoice) {
+        let Self { headings, sample, settings, .. } = *self;
+        if let Some(per) = settings.price_per {
+            choice.scale = Scale { is_in_cents: false, per: Some(per) };
+            choice.is_scale_set = true;
+            return;
+        }
+        choice.scale = Scale::of_heading(headings.text(choice.column));
+        if let divisor @ 2.. = choice.scale.divisor() {
+            let name = headings.name_of(choice.column);
+            self.remarks
+                .note(format!("the prices in column {name} are divided by {divisor}; `price_per = 1` keeps them"));
+        }
+        if is_in_thousands(headings.text(choice.column)) {
+            let name = headings.name_of(choice.column);
+            self.remarks.warn(format!(
+                "column {name} seems to be in thousands, but is read as it is: confirm it with `price_per = 1`"
+            ));
+        }
+        let is_set = settings.columns.contains_key(&ColumnRole::PriceUnit);
+        let is_unit = |column: &&usize| is_set || sample.counts(**column).fractions == 0;
+        let Some(unit) = headings.candidates.of(ColumnRole::PriceUnit).iter().find(is_unit) else {
+            choice.sales_unit =
+                roles::find(&headings.row, SALES_UNIT).filter(|_| !is_set && choice.scale.per.is_none());
+            return;
+        };
+        let name = headings.name_of(*unit);
+        let counts = sample.counts(*unit);
+        // Datanorm writes 0, 1, 2 and 3 for 1, 10, 100 and 1,000 pieces.
+        if !is_set && counts.large == 0 && counts.amounts > counts.zeros + counts.ones {
+            let remedy = "set `columns.price_unit` if they are numbers of pieces";
+            return self.remarks.warn(format!("column {name} may hold codes, so no price is divided by it: {remedy}"));
+        }
+        choice.unit = Some(*unit);
+        let text = format!("each price is divided by the pieces in column {name}; `price_per = 1` keeps it");
+        if !is_set && counts.amounts > counts.zeros + counts.tens {
+            self.remarks.warn(text + ", and `columns.price_unit` confirms it");
+        } else if !is_set && (counts.large > 0 || counts.with_digit > counts.amounts) {
+            self.remarks.note(text);
+        }
+    }
+}

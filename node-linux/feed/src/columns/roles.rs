@@ -1,0 +1,213 @@
+//! The roles that the headings of a row allow for their columns. The cells below decide among them.
+
+use std::{
+    collections::{BTreeMap, HashMap},
+    sync::LazyLock,
+};
+
+use symphony_model::{
+    feed::{ColumnRole, FeedSettings},
+    text::fold,
+};
+
+use crate::{
+    cell::Row,
+    vocabulary::{
+        HEADINGS, MEASURES, PIECES, compact, is_in,
+        price_heading::{PriceHeading, currency_of_word, pieces},
+    },
+};
+
+/// The roles that can identify an item, the best first.
+pub(crate) const KEYS: [ColumnRole; 3] = [ColumnRole::Sku, ColumnRole::Gtin, ColumnRole::Name];
+
+/// Longest heading that is looked up, in bytes.
+const HEADING_SIZE_MAX: usize = 200;
+
+/// The place of each heading in [`HEADINGS`].
+static PLACES: LazyLock<HashMap<&str, Place>> = LazyLock::new(|| {
+    let mut places = HashMap::new();
+    for (role, groups) in HEADINGS {
+        for (group, list) in groups.iter().enumerate() {
+            let bar = list.split(' ').position(|word| word == "|").unwrap_or(usize::MAX);
+            let place = |at| Place { role, group, at, is_first_choice: at < bar };
+            places.extend(list.split(' ').enumerate().map(|(at, word)| (word, place(at))));
+        }
+    }
+    places
+});
+
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Place {
+    role: ColumnRole,
+    group: usize,
+    at: usize,
+    /// Whether it chooses the key of a feed that remembers none.
+    is_first_choice: bool,
+}
+
+/// The columns that may have each role.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Candidates {
+    /// The best come first. A role that the settings name has only that column.
+    by_role: BTreeMap<ColumnRole, Vec<usize>>,
+    /// The columns whose headings are those of prices.
+    pub(crate) prices: Vec<(usize, PriceHeading)>,
+}
+
+impl Candidates {
+    /// Reads a row of headings. The columns in `set` have their roles from the `settings`.
+    pub(crate) fn of_row(row: &Row, settings: &FeedSettings, set: &BTreeMap<ColumnRole, usize>) -> Self {
+        let mut ranked = Vec::new();
+        let mut prices = Vec::new();
+        // In a feed for Google or Meta, `id` is the article number. Elsewhere it may only count the rows.
+        let is_merchant_feed = find(row, "title gtitle").is_some() && find(row, "link glink imagelink").is_some();
+        for (column, cell) in row.filled() {
+            match place_of(&cell.text) {
+                _ if set.iter().any(|(role, taken)| *taken == column && *role != ColumnRole::Price) => {}
+                Some((_, place)) if is_merchant_feed && is_in("id gid", &compact(&cell.text)) => {
+                    ranked.push((place.role, (false, 1, 0), column));
+                }
+                Some((is_loose, place)) => ranked.push((place.role, (is_loose, place.group, place.at), column)),
+                None => prices.extend(PriceHeading::of(&cell.text).map(|heading| (column, heading))),
+            }
+        }
+        ranked.sort_unstable();
+        prices.sort_by_key(|(_, heading)| heading.rank());
+        let mut by_role: BTreeMap<_, _> = set.iter().map(|(role, column)| (*role, vec![*column])).collect();
+        let ranked = ranked.into_iter().map(|(role, _, column)| (role, column));
+        for (role, column) in ranked.chain(prices.iter().map(|(column, _)| (ColumnRole::Price, *column))) {
+            if !settings.columns.contains_key(&role) && !set.values().any(|taken| *taken == column) {
+                by_role.entry(role).or_default().push(column);
+            }
+        }
+        Self { by_role, prices }
+    }
+
+    /// Reads a row of headings without settings.
+    pub(crate) fn of_headings(row: &Row) -> Self {
+        Self::of_row(row, &FeedSettings::default(), &BTreeMap::new())
+    }
+
+    /// Returns the columns that may have a role, the best first.
+    pub(crate) fn of(&self, role: ColumnRole) -> &[usize] {
+        self.by_role.get(&role).map_or(&[], Vec::as_slice)
+    }
+
+    /// Returns the best column of each role.
+    pub(crate) fn best(&self) -> BTreeMap<ColumnRole, usize> {
+        self.by_role.iter().filter_map(|(role, columns)| Some((*role, *columns.first()?))).collect()
+    }
+
+    /// Returns the columns that may identify an item.
+    pub(crate) fn labels(&self) -> impl Iterator<Item = usize> {
+        KEYS.iter().flat_map(|role| self.of(*role)).copied()
+    }
+
+    /// Returns whether a column may hold article numbers or EANs.
+    pub(crate) fn has_number(&self) -> bool {
+        self.by_role.contains_key(&ColumnRole::Sku) || self.by_role.contains_key(&ColumnRole::Gtin)
+    }
+}
+
+/// Returns the role that a heading names, unless it is that of a price.
+pub(crate) fn role_of(heading: &str) -> Option<ColumnRole> {
+    place_of(heading).map(|(_, place)| place.role)
+}
+
+/// Returns the column with a role for a feed that remembers no key. Ids depend on this, so it must never change.
+pub(crate) fn first_choice(row: &Row, role: ColumnRole, is_free: impl Fn(usize) -> bool) -> Option<usize> {
+    let ranked = row.filled().filter(|(column, _)| is_free(*column)).filter_map(|(column, cell)| {
+        let places = forms(&cell.text).into_iter().filter_map(|form| PLACES.get(form.as_str()));
+        Some((places.filter(|it| it.role == role && it.is_first_choice).min_by_key(|it| it.group)?, column))
+    });
+    ranked.min().map(|(_, column)| column)
+}
+
+/// Returns the columns whose headings are in a list of the vocabulary.
+pub(crate) fn find_all<'r>(row: &'r Row, list: &'r str) -> impl Iterator<Item = usize> {
+    let is_listed = move |heading: &str| forms(heading).iter().any(|form| is_in(list, form));
+    let short = row.filled().filter(|(_, cell)| cell.text.len() <= HEADING_SIZE_MAX);
+    short
+        .filter(move |(_, cell)| {
+            is_listed(&cell.text) || (cell.text.contains(" / ") && cell.text.split('/').any(is_listed))
+        })
+        .map(|(column, _)| column)
+}
+
+/// Returns the first of [`find_all`].
+pub(crate) fn find(row: &Row, list: &str) -> Option<usize> {
+    find_all(row, list).next()
+}
+
+/// Returns the column with a heading from the settings.
+pub(crate) fn column_with(row: &Row, heading: &str) -> Option<usize> {
+    let plain = |text: &str| fold(text).split_whitespace().collect::<String>();
+    let by = |form: &dyn Fn(&str) -> String| {
+        let wanted = Some(form(heading)).filter(|wanted| !wanted.is_empty())?;
+        row.filled().find(|(_, cell)| form(&cell.text) == wanted).map(|(column, _)| column)
+    };
+    by(&plain).or_else(|| by(&compact))
+}
+
+/// Returns the letters of a column, which counts from 0.
+pub(crate) fn letter(column: usize) -> String {
+    let last = ('A'..='Z').nth(column % 26).unwrap_or_default();
+    if column < 26 { last.into() } else { format!("{}{last}", letter(column / 26 - 1)) }
+}
+
+/// Returns the column with these letters, among the first `width`.
+pub(crate) fn column_at(letters: &str, width: usize) -> Option<usize> {
+    (0..width).find(|column| letter(*column) == letters)
+}
+
+/// Returns the place of a heading, and whether only a part of it is known.
+fn place_of(heading: &str) -> Option<(bool, Place)> {
+    if heading.len() > HEADING_SIZE_MAX {
+        return None;
+    }
+    // "Price/unit" is a price, and "Price unit" is none.
+    if let Some(place) = place_of_whole(heading) {
+        return (place.role != ColumnRole::PriceUnit || !heading.contains('/')).then_some((false, place));
+    }
+    let parts: Vec<_> = heading.split(['/', '|', '(', ')', '\\']).filter(|part| !part.trim().is_empty()).collect();
+    let known: Vec<_> = parts.iter().filter_map(|part| place_of_whole(part)).collect();
+    if let Some(best) = known.iter().min().filter(|best| known.iter().all(|other| other.role == best.role)) {
+        // A path of XML, such as `brand/name`, has no spaces and no other script.
+        let is_translated = heading.contains(" / ") || heading.contains(" | ") || !fold(heading).is_ascii();
+        let is_whole = known.len() == parts.len();
+        return (is_whole || (is_translated && PriceHeading::of(heading).is_none())).then_some((!is_whole, *best));
+    }
+    // Two languages on two lines of a cell have only a space between them.
+    heading.match_indices(' ').find_map(|(at, _)| {
+        let (first, second) = heading.split_at(at);
+        let first = place_of_whole(first)?;
+        let second = place_of_whole(second)?;
+        // "Product description" is no name.
+        (first.role == second.role && first.group.abs_diff(second.group) != 1).then_some((false, first.min(second)))
+    })
+}
+
+fn place_of_whole(heading: &str) -> Option<Place> {
+    let known = |form: &String| PLACES.get(form.as_str()).copied();
+    forms(heading).iter().find_map(known).or_else(|| {
+        let mut words: Vec<_> = pieces(heading).map(compact).collect();
+        words.drain(..usize::from(words.first().is_some_and(|word| is_in("g variant", word))));
+        known(&words.concat()).or_else(|| {
+            // "Stock in pcs" is the stock, but "Qty/box" is not.
+            while words.pop_if(|word| is_in(PIECES, word) || is_in(MEASURES, word) || is_in("in m", word)).is_some() {}
+            known(&words.concat()).filter(|place| place.role == ColumnRole::Availability && !heading.contains('/'))
+        })
+    })
+}
+
+/// Returns a heading as it is, without its currency, and without its brackets: "Stock (today)" is also "stock".
+fn forms(heading: &str) -> [String; 4] {
+    let without_currency = |text: &str| {
+        let kept = pieces(text).filter(|word| !word.eq_ignore_ascii_case("in") && !word.eq_ignore_ascii_case("en"));
+        compact(&kept.filter(|word| currency_of_word(word).is_none()).collect::<String>())
+    };
+    let before_brackets = heading.split(['(', '[']).next().unwrap_or_default();
+    let numbered = heading.replace('#', "no");
+    [compact(&numbered), compact(heading), without_currency(heading), without_currency(before_brackets)]
+}

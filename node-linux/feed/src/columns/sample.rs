@@ -1,0 +1,176 @@
+//! What the first rows of a list show about its columns.
+
+use std::{
+    collections::{BTreeMap, HashSet},
+    hash::{DefaultHasher, Hash, Hasher as _},
+    ops::ControlFlow,
+};
+
+use symphony_model::feed::ColumnRole;
+
+use super::{
+    headings::Headings,
+    lines::{self, Place},
+    shifted_cells::Shapes,
+};
+use crate::{
+    cell::{Cell, Row},
+    formats::table::{Table, View},
+    refusal::Refusal,
+    values::price::{amount_of, has_digit, is_withheld},
+    vocabulary::is_total,
+};
+
+/// Most rows whose cells decide what the columns mean.
+const SAMPLE_ROWS_MAX: usize = 10_000;
+
+/// Most columns that are compared as keys, and most that are compared as prices.
+const COMPARED_COLUMNS_MAX: usize = 24;
+
+/// The first rows that have a label and a price; in a list without prices, those with a label.
+#[derive(Debug, Default)]
+pub(crate) struct Sample {
+    /// Their number, without repetitions.
+    pub(crate) rows: usize,
+    counts: Vec<Counts>,
+    /// For each column that may be a part of the key, a hash of each cell.
+    hashes: BTreeMap<usize, Vec<Option<u64>>>,
+    /// For each column that may be the price, each amount above 0.
+    amounts: BTreeMap<usize, Vec<Option<f64>>>,
+    pub(crate) shapes: Shapes,
+}
+
+/// Numbers of cells in a column.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Counts {
+    /// All but those that are empty, on request, or errors.
+    pub(crate) filled: usize,
+    pub(crate) amounts: usize,
+    pub(crate) zeros: usize,
+    pub(crate) ones: usize,
+    /// Amounts of 1, 10, 100 or 1,000.
+    pub(crate) tens: usize,
+    /// Amounts that are or may be above 3, like `1.000`.
+    pub(crate) large: usize,
+    pub(crate) fractions: usize,
+    /// Amounts with two decimal places.
+    pub(crate) cents: usize,
+    pub(crate) with_currency: usize,
+    pub(crate) with_digit: usize,
+    pub(crate) with_space: usize,
+    /// Cells that say `C`, which as a unit is 100.
+    pub(crate) roman_hundreds: usize,
+    /// Formulas without a result.
+    pub(crate) uncomputed: usize,
+}
+
+impl Sample {
+    /// Reads up to `rows_read` rows.
+    pub(crate) fn take(table: &mut Table, view: &View, headings: &Headings, rows_read: usize) -> Result<Self, Refusal> {
+        let Headings { candidates, group, key, variants, .. } = headings;
+        let labels: Vec<_> = candidates.labels().chain(*group).chain(key.iter().copied()).collect();
+        let keys = labels.iter().take(COMPARED_COLUMNS_MAX / 2).chain(variants).take(COMPARED_COLUMNS_MAX);
+        let prices = candidates.of(ColumnRole::Price);
+        let compared = prices.iter().chain(candidates.prices.iter().map(|(column, _)| column));
+        let mut sample = Self {
+            hashes: keys.map(|column| (*column, Vec::new())).collect(),
+            amounts: compared.take(COMPARED_COLUMNS_MAX).map(|column| (*column, Vec::new())).collect(),
+            ..Self::default()
+        };
+        let mut seen = HashSet::new();
+        let mut left = SAMPLE_ROWS_MAX.min(rows_read);
+        lines::visit(table, view, headings, |line| {
+            let row = line.row;
+            let mut own_labels = labels.iter().filter_map(|column| row.cell(*column)).peekable();
+            let is_product = own_labels.peek().is_some() && !own_labels.any(|cell| is_total(&cell.text));
+            let is_uncomputed = prices.iter().filter_map(|column| row.cell(*column)).any(|cell| cell.lacks_result);
+            let is_intact = row.fault.is_none()
+                && (row.width == 0 || headings.parts.is_empty() || row.cells.len() <= headings.row.width);
+            if line.place == Place::Table
+                && is_product
+                && is_intact
+                && (prices.is_empty() || is_uncomputed || headings.has_price(row))
+                && seen.insert(hash(row.filled().map(|(column, cell)| (column, &cell.text))))
+            {
+                sample.add(row, headings);
+            }
+            left = left.saturating_sub(1);
+            if left > 0 { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
+        })?;
+        sample.shapes.finish(headings);
+        Ok(sample)
+    }
+
+    pub(crate) fn counts(&self, column: usize) -> Counts {
+        self.counts.get(column).copied().unwrap_or_default()
+    }
+
+    /// Returns a hash of the cell in a row of the sample; none if it is empty.
+    pub(crate) fn hash(&self, row: usize, column: usize) -> Option<u64> {
+        *self.hashes.get(&column)?.get(row)?
+    }
+
+    /// Returns the amounts of a column divided by those of another, for the rows that have both.
+    pub(crate) fn ratios(&self, column: usize, other: usize) -> Vec<f64> {
+        let amounts = |column| self.amounts.get(&column).into_iter().flatten();
+        amounts(column).zip(amounts(other)).filter_map(|(own, other)| Some((*own)? / (*other)?)).collect()
+    }
+
+    fn add(&mut self, row: &Row, headings: &Headings) {
+        self.shapes.add(row, headings);
+        // A row that lacks a cell says nothing about the columns, unless many rows end early.
+        if row.width > 0 && row.width < headings.row.cells.len() && self.shapes.is_short_row_rare() {
+            return;
+        }
+        self.rows += 1;
+        self.counts.resize(self.counts.len().max(row.cells.len()), Counts::default());
+        for (counts, cell) in self.counts.iter_mut().zip(&row.cells).filter(|(_, cell)| !cell.text.is_empty()) {
+            counts.add(cell);
+        }
+        for (column, hashes) in &mut self.hashes {
+            hashes.push(
+                row.cell(*column).filter(|cell| !is_withheld(cell) && cell.text != "0").map(|cell| hash([&cell.text])),
+            );
+        }
+        for (column, amounts) in &mut self.amounts {
+            let amount = row.cell(*column).filter(|cell| !cell.is_struck).and_then(amount_of);
+            amounts.push(amount.map(|it| it.amount.roughly()).filter(|it| *it > 0.0));
+        }
+    }
+}
+
+impl Counts {
+    /// Returns whether most cells are amounts, and not all of them 0.
+    pub(crate) fn has_prices(self) -> bool {
+        (self.amounts > self.zeros && 2 * self.amounts >= self.filled) || self.uncomputed > 0
+    }
+
+    fn add(&mut self, cell: &Cell) {
+        self.uncomputed += usize::from(cell.lacks_result);
+        if cell.text.starts_with('#') || is_withheld(cell) {
+            return;
+        }
+        self.filled += 1;
+        self.roman_hundreds += usize::from(cell.text == "C");
+        self.with_digit += usize::from(has_digit(cell));
+        self.with_space += usize::from(cell.text.contains(' '));
+        let Some(written) = amount_of(cell).filter(|_| !cell.is_struck) else { return };
+        let value = written.amount.roughly();
+        let may_be_thousands = written.places == 3 && !cell.is_number;
+        self.amounts += 1;
+        self.zeros += usize::from(value == 0.0);
+        self.ones += usize::from((value - 1.0).abs() < f64::EPSILON);
+        self.large += usize::from(value > 3.0 || may_be_thousands);
+        self.tens += usize::from([1.0, 10.0, 100.0, 1000.0].contains(&value));
+        self.fractions += usize::from(value.fract() > 0.0);
+        self.cents += usize::from(written.places == 2);
+        self.with_currency += usize::from(written.sign.is_some());
+    }
+}
+
+/// Returns a hash of some values. It is not stored.
+pub(crate) fn hash<T: Hash>(values: impl IntoIterator<Item = T>) -> u64 {
+    let mut hasher = DefaultHasher::new();
+    values.into_iter().for_each(|value| value.hash(&mut hasher));
+    hasher.finish()
+}

@@ -1,0 +1,171 @@
+//! Chooses the sheet or the separator with which a file is read, and names the sheets that are left out.
+
+use std::ops::ControlFlow;
+
+use symphony_model::{
+    feed::{FeedMemory, FeedSettings},
+    text::fold,
+};
+
+use super::{
+    headings::{self, Headings, Score},
+    roles::{KEYS, first_choice},
+};
+use crate::{
+    cell::Row,
+    formats::table::{Table, View},
+    refusal::{Refusal, quoted},
+    remarks::Remarks,
+    values::price::amount_of,
+    vocabulary::FREIGHT,
+};
+
+/// Most rows that are searched for the headings. Empty ones do not count.
+const TITLE_ROWS_MAX: usize = 50;
+
+/// Most rows of a sheet without article numbers that gives way to one with them.
+const SMALL_SHEET_ROWS: usize = 10;
+
+/// The best guess for the headings in one view of a file.
+pub(crate) struct Found {
+    pub(crate) view: View,
+    /// The first rows.
+    pub(crate) rows: Vec<Row>,
+    pub(crate) headings: Result<Headings, Refusal>,
+    /// The other sheets that seem to have prices.
+    pub(crate) left_out: Vec<String>,
+    score: Score,
+    is_unreadable: bool,
+}
+
+/// What is kept of each sheet that seems to have prices.
+struct Sheet {
+    name: String,
+    has_headings: bool,
+    has_numbers: bool,
+    /// Whether it has a key for a feed that remembers none.
+    has_first_key: bool,
+    /// How many of its first rows have an amount beside a text.
+    priced_rows: usize,
+}
+
+/// Returns the view in which the headings are understood best.
+pub(crate) fn choose(
+    table: &mut Table,
+    settings: &FeedSettings,
+    memory: &FeedMemory,
+    remarks: &mut Remarks,
+) -> Result<Found, Refusal> {
+    let mut best = None::<Found>;
+    let mut sheets = Vec::new();
+    for view in table.views(settings)? {
+        let found = read(table, view, settings);
+        sheets.extend(Sheet::of(&found));
+        if best.as_ref().is_none_or(|best| found.score > best.score) {
+            best = Some(found);
+        }
+    }
+    let mut best = best.ok_or_else(Refusal::empty)?;
+    let Some(name) = main_sheet(&sheets, memory)? else { return Ok(best) };
+    if !matches!(&best.view, View::Sheet(own) if own == name) {
+        best = read(table, View::Sheet(name.to_owned()), settings);
+    }
+    best.left_out = sheets.iter().map(|sheet| sheet.name.clone()).filter(|other| other != name).collect();
+    if !best.left_out.is_empty() {
+        let others = quoted(&best.left_out);
+        remarks.warn(format!("only the sheet {name:?} is read, but not {others}: confirm or change that with `sheet`"));
+    }
+    let hidden = if settings.sheet.is_none() { table.hidden_views() } else { Vec::new() };
+    let hidden = hidden.into_iter().filter_map(|view| Sheet::of(&read(table, view, settings)));
+    let hidden: Vec<_> = hidden.filter(|sheet| sheet.has_headings).map(|sheet| sheet.name).collect();
+    if !hidden.is_empty() {
+        remarks.note(format!("hidden sheets with prices are not read unless `sheet` names one: {}", quoted(hidden)));
+    }
+    Ok(best)
+}
+
+fn read(table: &mut Table, view: View, settings: &FeedSettings) -> Found {
+    let mut rows = Vec::new();
+    let wanted = settings.heading_rows.as_deref().unwrap_or_default();
+    let read = table.visit(&view, &mut |row| {
+        let is_early = wanted.first().is_some_and(|first| row.number < *first);
+        if !is_early || rows.len() < TITLE_ROWS_MAX / 2 {
+            rows.push(row.clone());
+        }
+        if rows.len() < TITLE_ROWS_MAX { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
+    });
+    let (mut score, mut headings) = headings::find(&rows, settings);
+    let is_unreadable = read.is_err();
+    // With good headings, the next reading meets the fault again. It may also come from the wrong separator.
+    if let (Err(fault), (false, 0, _)) = (read, score) {
+        headings = Err(fault);
+        // A fault in the first row says more than the single cell that another separator finds there.
+        if rows.is_empty() {
+            score = (false, 2, 0);
+        }
+    }
+    Found { view, rows, headings, left_out: Vec::new(), score, is_unreadable }
+}
+
+impl Sheet {
+    /// Returns none for a text, and for a sheet without prices, such as a cover.
+    fn of(found: &Found) -> Option<Self> {
+        let View::Sheet(name) = &found.view else { return None };
+        let amounts = |row: &Row| row.filled().filter(|(_, cell)| amount_of(cell).is_some()).count();
+        let priced: Vec<_> = found.rows.iter().filter(|row| amounts(row) > 0 && row.filled().count() > 1).collect();
+        let mut cells = priced.iter().flat_map(|row| row.filled()).filter(|(_, cell)| amount_of(cell).is_some());
+        let has_money = cells.any(|(_, cell)| cell.sign.is_some() || cell.text.parse::<u64>().is_err());
+        // A cover has a few numbers beside their labels.
+        let has_headings =
+            |first: &&Row| found.rows.iter().any(|row| row.number == first.number - 1 && row.filled().count() > 1);
+        let is_table = priced.first().is_some_and(has_headings)
+            || priced.len() > 3
+            || priced.iter().any(|row| row.filled().count() > 2)
+            || is_freight(name);
+        let headings = found.headings.as_ref().ok();
+        let has_first_key = |row: &Row| KEYS.iter().any(|role| first_choice(row, *role, |_| true).is_some());
+        (headings.is_some() || found.is_unreadable || has_money || (is_table && !priced.is_empty())).then(|| Self {
+            name: name.clone(),
+            has_headings: headings.is_some(),
+            has_numbers: headings.is_some_and(|it| it.candidates.has_number()),
+            has_first_key: headings.is_some_and(|it| it.parts.iter().any(has_first_key)),
+            priced_rows: priced.len(),
+        })
+    }
+}
+
+/// Returns the sheet with the goods; none if no sheet has headings.
+fn main_sheet<'s>(sheets: &'s [Sheet], memory: &FeedMemory) -> Result<Option<&'s str>, Refusal> {
+    let is_known_as_other = |sheet: &Sheet| match memory {
+        FeedMemory::New => false,
+        FeedMemory::Items => !sheet.has_first_key,
+        FeedMemory::Reading(last) => last.other_sheets.contains(&sheet.name),
+    };
+    let is_small = |sheet: &Sheet| !sheet.has_numbers && sheet.priced_rows <= SMALL_SHEET_ROWS;
+    let reasons: [&dyn Fn(&Sheet) -> bool; 3] = [&is_known_as_other, &|sheet| is_freight(&sheet.name), &is_small];
+    let mut left: Vec<_> = sheets.iter().filter(|sheet| sheet.has_headings).collect();
+    for gives_way in reasons {
+        if !left.iter().all(|sheet| gives_way(sheet)) {
+            left.retain(|sheet| !gives_way(sheet));
+        }
+    }
+    // The goods may be on a sheet whose headings are not known.
+    let is_outdone = |sheet: &Sheet| {
+        let mut unknown = sheets.iter().filter(|other| !other.has_headings);
+        *memory == FeedMemory::New
+            && unknown
+                .any(|other| is_freight(&sheet.name) || (is_small(sheet) && other.priced_rows > sheet.priced_rows))
+    };
+    match left.as_slice() {
+        [] => Ok(None),
+        [only] if !is_outdone(only) => Ok(Some(&only.name)),
+        _ => Err(Refusal(format!(
+            "several sheets have prices: set `sheet` to one of {}, and save any other that you need as a file of its own",
+            quoted(sheets.iter().map(|sheet| &sheet.name))
+        ))),
+    }
+}
+
+fn is_freight(name: &str) -> bool {
+    FREIGHT.occur_in(&fold(name))
+}

@@ -1,0 +1,16 @@
+//! Turns the bytes of a file into rows of cells. `table` is the entry point.
+//!
+//! - `archive`, `detect`, `encoding`, `charset`: unpack a file, and find its format and its encoding.
+//! - `csv`, `workbook`, `xml_products`: the readers. The last two share the tokenizer in `xml`.
+//! - `memory_budget`: the limits that all readers obey.
+
+mod archive;
+mod charset;
+mod csv;
+pub(crate) mod detect;
+mod encoding;
+mod memory_budget;
+pub(crate) mod table;
+mod workbook;
+mod xml;
+mod xml_products;

@@ -1,0 +1,142 @@
+//! Finds the list in a ZIP or gzip file, and limits its unpacked size.
+
+use std::io::{Cursor, Read};
+
+use bytes::Bytes;
+use flate2::read::MultiGzDecoder;
+use zip::ZipArchive;
+
+use super::memory_budget::{Limited, Room};
+use crate::refusal::{Refusal, quoted};
+
+pub(crate) const ZIP: &[u8] = b"PK\x03\x04";
+const GZIP: &[u8] = b"\x1f\x8b";
+
+/// Files that make a ZIP file a document of Microsoft Office, OpenDocument or Apple iWork.
+const DOCUMENT_PARTS: [&str; 4] = ["[Content_Types].xml", "mimetype", "META-INF/manifest.xml", "Index/Document.iwa"];
+
+/// The bytes of a list, which can be read several times.
+pub(crate) struct Source {
+    packing: Packing,
+    pub(crate) room: Room,
+}
+
+enum Packing {
+    None(Bytes),
+    Gzip(Bytes),
+    Zip(Zip, String),
+}
+
+/// An open ZIP file.
+pub(crate) struct Zip(ZipArchive<Cursor<Bytes>>);
+
+impl Source {
+    /// Opens a file. `name` chooses among the files of a ZIP archive.
+    pub(crate) fn open(content: Bytes, name: Option<&str>, size_max: u64) -> Result<Self, Refusal> {
+        let room = Room::new(content.len(), size_max);
+        let packing = if content.starts_with(GZIP) {
+            Packing::Gzip(content)
+        } else if content.starts_with(ZIP) {
+            let zip = Zip::open(content.clone())?;
+            if DOCUMENT_PARTS.iter().any(|part| zip.find(part).is_some()) {
+                Packing::None(content)
+            } else {
+                let name = choose(zip.0.file_names().flatten().map(Into::into).collect(), name)?;
+                Packing::Zip(zip, name)
+            }
+        } else {
+            Packing::None(content)
+        };
+        Ok(Self { packing, room })
+    }
+
+    /// Returns the packing in words, to follow the format.
+    pub(crate) fn describe(&self) -> String {
+        match &self.packing {
+            Packing::None(_) => String::new(),
+            Packing::Gzip(_) => ", in a gzip file".to_owned(),
+            Packing::Zip(_, name) => format!(", as {} in a ZIP file", quoted([name])),
+        }
+    }
+
+    /// Returns a reader from the first byte.
+    pub(crate) fn reader(&mut self) -> Result<impl Read + '_, Refusal> {
+        let inner: Box<dyn Read> = match &mut self.packing {
+            Packing::None(content) => Box::new(&content[..]),
+            Packing::Gzip(content) => Box::new(MultiGzDecoder::new(&content[..])),
+            Packing::Zip(zip, name) => Box::new(zip.part(name, self.room)?),
+        };
+        Ok(Limited::new(inner, self.room.size_max, self.room.too_large()))
+    }
+
+    /// Returns the first bytes.
+    pub(crate) fn head(&mut self) -> Result<Vec<u8>, Refusal> {
+        let mut head = Vec::new();
+        self.reader()?.take(4096).read_to_end(&mut head)?;
+        Ok(head)
+    }
+
+    /// Returns all bytes, and the room that they leave.
+    pub(crate) fn into_bytes(mut self) -> Result<(Bytes, Room), Refusal> {
+        let mut room = self.room;
+        let content = match &self.packing {
+            Packing::None(content) => content.clone(),
+            Packing::Gzip(_) | Packing::Zip(..) => room.hold(self.reader()?)?.into(),
+        };
+        Ok((content, room))
+    }
+}
+
+impl Zip {
+    pub(crate) fn open(content: Bytes) -> Result<Self, Refusal> {
+        ZipArchive::new(Limited::to_directory(Cursor::new(&content))).map_err(Refusal::damaged)?;
+        ZipArchive::new(Cursor::new(content)).map(Self).map_err(Refusal::damaged)
+    }
+
+    /// Returns the place of a file. Some programs write another case or backslashes.
+    pub(crate) fn find(&self, name: &str) -> Option<usize> {
+        let plain = |byte: &u8| if *byte == b'\\' { b'/' } else { byte.to_ascii_lowercase() };
+        let is_it = |own: &[u8]| own.iter().map(plain).eq(name.as_bytes().iter().map(plain));
+        self.0.index_for_name(name).or_else(|| self.0.file_names_raw().position(is_it))
+    }
+
+    /// Returns the unpacked size that a file states; 0 if it is missing.
+    pub(crate) fn size(&mut self, name: &str) -> u64 {
+        self.find(name).and_then(|place| self.0.by_index_raw(place).ok().map(|file| file.size())).unwrap_or_default()
+    }
+
+    /// Returns a reader of a file, which holds it to the size that it states.
+    pub(crate) fn part<'a>(&'a mut self, name: &str, room: Room) -> Result<impl Read + use<'a>, Refusal> {
+        let place = self.find(name).ok_or_else(|| Refusal::damaged(format_args!("it lacks {}", quoted([name]))))?;
+        let file = self.0.by_index(place).map_err(Refusal::damaged)?;
+        let size = Some(file.size()).filter(|size| *size <= room.size_max).ok_or_else(|| room.too_large())?;
+        Ok(Limited::new(file, size, Refusal::damaged("a part is larger than it states")))
+    }
+}
+
+/// Returns the name of the list in an archive.
+fn choose(mut names: Vec<String>, wanted: Option<&str>) -> Result<String, Refusal> {
+    let last = |name: &str| name.rsplit(['/', '\\']).next().unwrap_or_default().to_lowercase();
+    // macOS adds hidden files.
+    names.retain(|name| !last(name).is_empty() && !last(name).starts_with('.'));
+    if let Some(wanted) = wanted {
+        let found = names.iter().find(|name| *name == wanted || last(name) == wanted.to_lowercase());
+        let missing =
+            || Refusal(format!("the archive has no file {wanted:?}: set `file` to one of {}", quoted(&names)));
+        return found.cloned().ok_or_else(missing);
+    }
+    let with = |endings: &[&str]| -> Vec<_> {
+        names.iter().filter(|name| endings.iter().any(|ending| last(name).ends_with(ending))).collect()
+    };
+    let tables = with(&[".csv", ".tsv", ".xlsx", ".xlsm", ".xls"]);
+    let mut texts = with(&[".txt"]);
+    texts.retain(|name| !["readme", "liesmich", "licen"].iter().any(|start| last(name).starts_with(start)));
+    let lists = [tables, texts, with(&[".ods", ".xml", ".yml"]), with(&[".txt"]), with(&[""])];
+    match lists.iter().find(|lists| !lists.is_empty()).map(Vec::as_slice) {
+        Some([only]) => Ok((*only).clone()),
+        Some(several) => {
+            Err(Refusal(format!("the archive has several files: set `file` to one of {}", quoted(several))))
+        }
+        None => Err(Refusal("the archive is empty: upload it again with the list".to_owned())),
+    }
+}

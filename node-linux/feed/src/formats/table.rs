@@ -1,0 +1,111 @@
+//! The rows of a file of any format, in one form.
+
+use bytes::Bytes;
+use symphony_model::feed::FeedSettings;
+
+use super::{
+    archive::{self, Source},
+    charset::Charset,
+    csv,
+    detect::{self, Kind},
+    encoding::Text,
+    workbook::{self, Workbook, html},
+    xml_products::Records,
+};
+use crate::{
+    cell::{Visitor, finish},
+    refusal::Refusal,
+};
+
+/// A way to read a file: one of its sheets, its text with a separator, or the only way that it has.
+#[derive(Clone, Debug)]
+pub(crate) enum View {
+    Sheet(String),
+    Separated(u8),
+    Whole,
+}
+
+/// An open file.
+pub(crate) enum Table {
+    Text(Box<Text>),
+    Html(Box<Text>),
+    Xml(Box<Records>),
+    /// With its packing in words.
+    Workbook(Box<Workbook>, String),
+}
+
+impl Table {
+    /// Opens a file. Its bytes tell the format.
+    pub(crate) fn open(content: Bytes, settings: &FeedSettings, size_max: u64) -> Result<Self, Refusal> {
+        let mut source = Source::open(content, settings.file.as_deref(), size_max)?;
+        let head = source.head()?;
+        let packing = source.describe();
+        let charset = settings.encoding.as_deref().and_then(Charset::of_label);
+        let workbook = |workbook| Self::Workbook(Box::new(workbook), packing);
+        if head.starts_with(archive::ZIP) || head.starts_with(workbook::XLS) {
+            let (content, room) = source.into_bytes()?;
+            return Workbook::open(content, charset, room).map(workbook);
+        }
+        detect::refuse_foreign(&head)?;
+        let mut text = Text::open(source, charset)?;
+        let head = text.head()?;
+        let controls = head.chars().filter(|char| char.is_control() && !char.is_whitespace()).count();
+        match Kind::of(&head) {
+            Kind::Separated if controls > 2 + head.len() / 50 => Err(detect::foreign("binary data of an unknown kind")),
+            Kind::Separated => Ok(Self::Text(Box::new(text))),
+            Kind::Json => Err(detect::foreign("JSON")),
+            Kind::Html => Ok(Self::Html(Box::new(text))),
+            Kind::ExcelXml => Workbook::of_excel_xml(text).map(workbook),
+            Kind::FlatOds => Workbook::of_flat_ods(text).map(workbook),
+            Kind::Xml => Ok(Self::Xml(Box::new(Records::open(text, settings.sheet.as_deref())?))),
+        }
+    }
+
+    /// Returns the ways to read the file.
+    pub(crate) fn views(&mut self, settings: &FeedSettings) -> Result<Vec<View>, Refusal> {
+        Ok(match self {
+            Self::Workbook(workbook, _) => {
+                workbook.sheets(settings.sheet.as_deref())?.into_iter().map(View::Sheet).collect()
+            }
+            Self::Text(text) => csv::separators(&text.head()?).map(View::Separated).collect(),
+            Self::Html(_) | Self::Xml(_) => vec![View::Whole],
+        })
+    }
+
+    /// Returns the hidden sheets of a workbook, which are not among its views.
+    pub(crate) fn hidden_views(&self) -> Vec<View> {
+        match self {
+            Self::Workbook(workbook, _) => workbook.hidden_sheets().map(View::Sheet).collect(),
+            Self::Text(_) | Self::Html(_) | Self::Xml(_) => Vec::new(),
+        }
+    }
+
+    /// Returns the format in words.
+    pub(crate) fn describe(&self, view: &View) -> String {
+        let name = match view {
+            View::Sheet(name) => format!("sheet {name:?}"),
+            View::Separated(separator) => csv::name(*separator),
+            View::Whole => String::new(),
+        };
+        match self {
+            Self::Text(text) => format!("text with {name}, {}", text.describe()),
+            Self::Html(text) => format!("the tables of a web page, {}", text.describe()),
+            Self::Xml(records) => records.describe(),
+            Self::Workbook(_, packing) => format!("workbook, {name}{packing}"),
+        }
+    }
+
+    /// Visits the rows that are not empty.
+    pub(crate) fn visit(&mut self, view: &View, visit: Visitor<'_>) -> Result<(), Refusal> {
+        match (self, view) {
+            (Self::Workbook(workbook, _), View::Sheet(name)) => workbook.visit(name, visit),
+            (Self::Text(text), View::Separated(separator)) => finish(csv::visit(text.reader()?, *separator, visit)),
+            (Self::Html(text), _) => {
+                let room = text.room();
+                finish(html::visit(text.reader()?, room, visit))
+            }
+            (Self::Xml(records), _) => records.visit(visit),
+            _ => Ok(()),
+        }
+    }
+}

@@ -1,0 +1,157 @@
+//! Reads the sheets of a workbook as its user sees them.
+//!
+//! - `xlsx`, `xls` (with `biff`), `ods` (with `ods_styles`), `excel_xml`, `html`: the formats.
+//! - `number`, `text`: from a value and its style to a cell.
+//! - `grid`: from cells to rows.
+
+mod biff;
+mod excel_xml;
+mod grid;
+pub(crate) mod html;
+mod number;
+mod ods;
+mod ods_styles;
+mod rich_text;
+mod xls;
+mod xlsx;
+
+use bytes::Bytes;
+
+pub(crate) use self::number::plain as plain_number;
+use self::{excel_xml::ExcelXml, grid::Grid, ods::Ods, xls::Xls, xlsx::Xlsx};
+use super::{archive::Zip, charset::Charset, detect::foreign, encoding::Text, memory_budget::Room};
+use crate::{
+    cell::Visitor,
+    refusal::{Refusal, quoted},
+};
+
+/// The first bytes of an XLS file, and of a workbook with a password.
+pub(crate) const XLS: &[u8] = b"\xd0\xcf\x11\xe0";
+
+/// Most sheets that are searched for headings.
+const SHEETS_MAX: usize = 100;
+
+/// Most sheets of a workbook.
+const ALL_SHEETS_MAX: usize = 2000;
+
+/// ZIP files that are not read: a part of each, and its name.
+const FOREIGN: [(&str, &str); 4] = [
+    ("xl/workbook.bin", "a binary workbook (XLSB)"),
+    ("word/document.xml", "a Word document"),
+    ("ppt/presentation.xml", "a PowerPoint presentation"),
+    ("Index/Document.iwa", "a document of Apple Numbers or Pages"),
+];
+
+/// An open workbook.
+pub(crate) struct Workbook {
+    reader: Reader,
+    sheets: Vec<Sheet>,
+    room: Room,
+}
+
+enum Reader {
+    Xlsx(Xlsx),
+    Xls(Xls),
+    Ods(Ods),
+    ExcelXml(ExcelXml),
+}
+
+struct Sheet {
+    name: String,
+    is_hidden: bool,
+}
+
+/// What all formats collect when they open a workbook.
+struct Contents {
+    sheets: Vec<Sheet>,
+    room: Room,
+}
+
+impl Workbook {
+    /// Opens an XLS or ZIP file. `charset` is the setting, for XLS files before Excel 97.
+    pub(crate) fn open(content: Bytes, charset: Option<Charset>, room: Room) -> Result<Self, Refusal> {
+        Self::with(room, |contents| {
+            if content.starts_with(XLS) {
+                return Xls::open(content, charset, contents).map(Reader::Xls);
+            }
+            let zip = Zip::open(content)?;
+            if let Some((_, name)) = FOREIGN.iter().find(|(part, _)| zip.find(part).is_some()) {
+                Err(foreign(name))
+            } else if zip.find(ods::CONTENT).is_some() {
+                Ods::open(ods::File::Zip(zip), contents).map(Reader::Ods)
+            } else if zip.find("[Content_Types].xml").is_some() {
+                Xlsx::open(zip, contents).map(Reader::Xlsx)
+            } else if zip.find("mimetype").is_some() {
+                Err(password())
+            } else {
+                Err(foreign("an archive within an archive"))
+            }
+        })
+    }
+
+    pub(crate) fn of_excel_xml(text: Text) -> Result<Self, Refusal> {
+        Self::with(text.room(), |contents| ExcelXml::open(text, contents).map(Reader::ExcelXml))
+    }
+
+    pub(crate) fn of_flat_ods(text: Text) -> Result<Self, Refusal> {
+        Self::with(text.room(), |contents| Ods::open(ods::File::Flat(text), contents).map(Reader::Ods))
+    }
+
+    fn with(room: Room, open: impl FnOnce(&mut Contents) -> Result<Reader, Refusal>) -> Result<Self, Refusal> {
+        let mut contents = Contents { sheets: Vec::new(), room };
+        let reader = open(&mut contents)?;
+        Ok(Self { reader, sheets: contents.sheets, room: contents.room })
+    }
+
+    /// Returns the name of the `wanted` sheet, or else those of the visible ones.
+    pub(crate) fn sheets(&self, wanted: Option<&str>) -> Result<Vec<String>, Refusal> {
+        let plain = |name: &str| name.trim().to_lowercase();
+        let sheets =
+            self.sheets.iter().filter(|sheet| wanted.map_or(!sheet.is_hidden, |it| plain(&sheet.name) == plain(it)));
+        let names: Vec<_> = sheets.map(|sheet| sheet.name.clone()).collect();
+        let fault = match names.len() {
+            0 if self.sheets.is_empty() => return Err(Refusal::damaged("it has no sheet")),
+            0 => "no such sheet",
+            1..=SHEETS_MAX => return Ok(names),
+            _ => "more than 100 sheets",
+        };
+        let names = quoted(self.sheets.iter().map(|sheet| &sheet.name));
+        Err(Refusal(format!("the workbook has {fault}: set `sheet` to one of {names}")))
+    }
+
+    /// Returns the names of the hidden sheets.
+    pub(crate) fn hidden_sheets(&self) -> impl Iterator<Item = String> {
+        self.sheets.iter().filter(|sheet| sheet.is_hidden).take(SHEETS_MAX).map(|sheet| sheet.name.clone())
+    }
+
+    /// Visits the rows of a sheet that are not empty.
+    pub(crate) fn visit(&mut self, name: &str, visit: Visitor<'_>) -> Result<(), Refusal> {
+        let Some(sheet) = self.sheets.iter().position(|sheet| sheet.name == name) else { return Ok(()) };
+        let mut grid = Grid::new(visit, self.room);
+        match &mut self.reader {
+            Reader::Xlsx(reader) => reader.visit(sheet, self.room, &mut grid),
+            Reader::Xls(reader) => reader.visit(sheet, self.room, &mut grid),
+            Reader::Ods(reader) => reader.visit(sheet, self.room, &mut grid),
+            Reader::ExcelXml(reader) => reader.visit(sheet, &mut grid),
+        }
+    }
+}
+
+impl Contents {
+    fn add_sheet(&mut self, name: &str, is_hidden: bool) -> Result<(), Refusal> {
+        if self.sheets.len() == ALL_SHEETS_MAX {
+            return Err(Refusal("the workbook has more than the limit of 2,000 sheets: remove some".to_owned()));
+        }
+        let mut name: String = name.chars().take(100).collect();
+        // Only a name tells one sheet from another.
+        if self.sheets.iter().any(|sheet| sheet.name == name) {
+            name = format!("{name} ({})", self.sheets.len() + 1);
+        }
+        self.sheets.push(Sheet { name, is_hidden });
+        Ok(())
+    }
+}
+
+fn password() -> Refusal {
+    Refusal("the workbook is protected by a password: save it without one".to_owned())
+}

@@ -1,0 +1,158 @@
+//! Reads Excel's "XML Spreadsheet 2003", which many programs export as `.xls`.
+
+use std::collections::BTreeMap;
+
+use super::{
+    Contents,
+    grid::{Grid, Span},
+    number::{Epoch, Format, Style},
+    rich_text::{Look, RichText},
+};
+use crate::{
+    cell::{COLUMNS_MAX, Cell, Step, Stop},
+    formats::{
+        encoding::Text,
+        xml::{self, Skipper, Tag, Token},
+    },
+    refusal::Refusal,
+};
+
+/// An open spreadsheet.
+pub(super) struct ExcelXml {
+    text: Text,
+    styles: BTreeMap<String, Style>,
+}
+
+/// Reads the rows of a sheet.
+#[derive(Default)]
+struct Sheet {
+    /// The styles of cells that have none.
+    column_styles: Vec<Style>,
+    row_style: Option<Style>,
+    /// How many rows the current one stands for.
+    rows: u32,
+    column: usize,
+    style: Style,
+    span: Span,
+    has_formula: bool,
+    /// The type of the cell's value, if it has one.
+    kind: Option<String>,
+    text: RichText,
+    /// The looks of the open value, and of the elements in it.
+    looks: Vec<Look>,
+}
+
+impl ExcelXml {
+    pub(super) fn open(mut text: Text, contents: &mut Contents) -> Result<Self, Refusal> {
+        let mut styles = BTreeMap::new();
+        let mut name = String::new();
+        let mut style = Style::default();
+        xml::read(text.reader()?, |token| {
+            match token {
+                Token::Open("Style", tag) => {
+                    name = tag.get("ID").unwrap_or_default().into_owned();
+                    style = tag.get("Parent").and_then(|parent| styles.get(&*parent).copied()).unwrap_or_default();
+                }
+                Token::Open("Font", tag) => style.is_struck = tag.is("StrikeThrough"),
+                Token::Open("NumberFormat", tag) => style.format = format(&tag.get("Format").unwrap_or_default()),
+                Token::Close("Style") => {
+                    contents.room.take_entry(&[&name])?;
+                    styles.insert(std::mem::take(&mut name), style);
+                }
+                Token::Open("Worksheet", tag) => contents.add_sheet(&tag.get("Name").unwrap_or_default(), false)?,
+                Token::Text("SheetHidden" | "SheetVeryHidden") => {
+                    contents.sheets.last_mut().into_iter().for_each(|sheet| sheet.is_hidden = true);
+                }
+                _ => {}
+            }
+            Ok(())
+        })?;
+        Ok(Self { text, styles })
+    }
+
+    pub(super) fn visit(&mut self, number: usize, grid: &mut Grid<'_>) -> Result<(), Refusal> {
+        let mut sheet = Sheet::default();
+        let mut skipper = Skipper::default();
+        let mut started = 0;
+        xml::read(self.text.reader()?, |token| {
+            started += usize::from(matches!(token, Token::Open("Worksheet", _)));
+            if started <= number || skipper.skips(token, |name| name == "Comment") {
+                return Ok(());
+            }
+            sheet.add(token, &self.styles, grid)
+        })
+    }
+}
+
+impl Sheet {
+    fn add(&mut self, token: Token<'_>, styles: &BTreeMap<String, Style>, grid: &mut Grid<'_>) -> Step {
+        let style = |tag: Tag<'_>| tag.get("StyleID").and_then(|name| styles.get(&*name).copied());
+        let column = |tag: Tag<'_>| tag.number::<usize>("Index").and_then(|number| number.checked_sub(1));
+        match (token, self.looks.last().copied()) {
+            (Token::Text(text), Some(look)) => self.text.push(text, look)?,
+            (Token::Open("S", _), Some(_)) => self.looks.push(Look::Struck),
+            (Token::Open("Sup", _), Some(Look::Inherited | Look::Plain)) => self.looks.push(Look::Raised),
+            (Token::Open(..), Some(Look::Inherited)) => self.looks.push(Look::Plain),
+            (Token::Open(..), Some(look)) => self.looks.push(look),
+            (Token::Close(_), Some(_)) => drop(self.looks.pop()),
+            (Token::Open("Data", tag), _) => {
+                self.kind = Some(tag.get("Type").unwrap_or_default().into_owned());
+                self.looks.push(Look::Inherited);
+            }
+            (Token::Open("Cell", tag), _) => {
+                self.column = column(tag).unwrap_or(self.column);
+                let of_column = self.column_styles.get(self.column).copied();
+                self.style = style(tag).or(self.row_style).or(of_column).unwrap_or_default();
+                let further = |name| tag.number(name).unwrap_or_default();
+                self.span = Span { down: further("MergeDown"), right: further("MergeAcross") };
+                self.has_formula = tag.get("Formula").is_some();
+            }
+            (Token::Close("Cell"), _) => {
+                grid.set(self.column, self.take_cell(), self.span)?;
+                self.column = self.column.saturating_add(self.span.right as usize).saturating_add(1);
+            }
+            (Token::Open("Row", tag), _) => {
+                self.column = 0;
+                self.row_style = style(tag);
+                self.rows = tag.number("Span").unwrap_or(0_u32).saturating_add(1);
+                grid.start_row(tag.number("Index").unwrap_or(grid.number().saturating_add(1)), tag.is("Hidden"))?;
+            }
+            (Token::Close("Row"), _) => grid.end_row(self.rows)?,
+            (Token::Open("Column", tag), _) => {
+                let first = column(tag).unwrap_or(self.column_styles.len()).min(COLUMNS_MAX);
+                let last = first.saturating_add(tag.number("Span").unwrap_or_default()).min(COLUMNS_MAX);
+                self.column_styles.resize(first, Style::default());
+                self.column_styles.resize(last + 1, style(tag).unwrap_or_default());
+                if tag.is("Hidden") {
+                    grid.hide(first..=last);
+                }
+            }
+            (Token::Close("Table" | "Worksheet"), _) => return Err(Stop::Enough),
+            _ => {}
+        }
+        Ok(())
+    }
+
+    fn take_cell(&mut self) -> Cell {
+        let style = self.style;
+        let cell = self.text.take_cell(self.style.is_struck);
+        match self.kind.take().as_deref() {
+            None | Some("Number") if self.has_formula && cell.text.is_empty() => style.no_result(),
+            Some("Number") => cell.text.parse().map_or(cell, |number| style.number(number, Epoch::default())),
+            Some("DateTime") => style.iso_date(&cell.text),
+            Some("Boolean") => style.text(if cell.text == "0" { "false" } else { "true" }),
+            _ => cell,
+        }
+    }
+}
+
+/// Reads the code or the name of a number format.
+fn format(code: &str) -> Format {
+    Format::of(match code {
+        "Fixed" | "Standard" | "Currency" => "0.00",
+        "Euro Currency" => "0.00 €",
+        "Percent" => "0%",
+        "General Number" | "Scientific" | "Yes/No" | "True/False" | "On/Off" => "",
+        code => code,
+    })
+}

@@ -1,0 +1,109 @@
+//! Reads the styles of an OpenDocument spreadsheet (OpenDocument 1.3, part 3, section 16).
+
+use std::{collections::BTreeMap, iter::successors};
+
+use symphony_extract::locale::Sign;
+
+use super::{
+    number::{Format, Style},
+    rich_text::Look,
+};
+use crate::{
+    formats::{
+        memory_budget::{Room, append},
+        xml::Token,
+    },
+    refusal::Refusal,
+};
+
+/// Most styles from which a style inherits.
+const PARENTS_MAX: usize = 10;
+
+/// The styles and number formats, by their names.
+#[derive(Default)]
+pub(super) struct Styles {
+    styles: BTreeMap<String, Named>,
+    formats: BTreeMap<String, Format>,
+    /// The style that is being read.
+    style: Option<(String, Named)>,
+    /// The format that is being read, with the text that it shows.
+    format: Option<(String, Format, String)>,
+}
+
+#[derive(Default)]
+struct Named {
+    parent: Option<String>,
+    format: Option<String>,
+    look: Option<Look>,
+    hides_sheet: bool,
+}
+
+impl Styles {
+    /// Notes a token if it is part of a style.
+    pub(super) fn add(&mut self, token: Token<'_>, room: &mut Room) -> Result<(), Refusal> {
+        match (token, &mut self.style, &mut self.format) {
+            (Token::Open("style", tag), ..) => {
+                let [name, parent, format] =
+                    ["name", "parent-style-name", "data-style-name"].map(|name| tag.get(name).map(String::from));
+                room.take_entry(&[&name, &parent, &format].map(|name| name.as_deref().unwrap_or_default()))?;
+                // Drawings and paragraphs have styles with the same names.
+                let is_used = matches!(tag.get("family").as_deref(), None | Some("table-cell" | "table" | "text"));
+                self.style = name.filter(|_| is_used).map(|name| (name, Named { parent, format, ..Named::default() }));
+            }
+            (Token::Open("text-properties", tag), Some((_, style)), _) => {
+                let is_raised = |place: &str| !place.starts_with(['0', '-']) && !place.starts_with("sub");
+                // LibreOffice may write only one of the two.
+                let lines = ["text-line-through-style", "text-line-through-type"].map(|name| tag.get(name));
+                style.look = match lines.iter().flatten().map(|line| line != "none").min() {
+                    Some(true) => Some(Look::Struck),
+                    _ if tag.get("text-position").is_some_and(|place| is_raised(&place)) => Some(Look::Raised),
+                    line => line.map(|_| Look::Plain),
+                };
+            }
+            (Token::Open("table-properties", tag), Some((_, style)), _) => {
+                style.hides_sheet = tag.get("display").as_deref() == Some("false");
+            }
+            (Token::Close("style"), ..) => self.styles.extend(self.style.take()),
+            (Token::Open("number-style" | "currency-style", tag), ..) => {
+                let name = tag.get("name").unwrap_or_default();
+                room.take_entry(&[&name])?;
+                self.format = Some((name.into_owned(), Format::default(), String::new()));
+            }
+            (Token::Open("number", tag), _, Some((_, format, _))) => {
+                format.places = tag.number("decimal-places").filter(|_| tag.get("display-factor").is_none());
+                let digits = tag.number::<u8>("min-integer-digits").filter(|_| format.places.unwrap_or(0) == 0);
+                format.digits = digits.unwrap_or_default().min(30);
+            }
+            (Token::Text(text), _, Some((.., shown))) => append(shown, text)?,
+            (Token::Close("number-style" | "currency-style"), ..) => {
+                if let Some((name, format, shown)) = self.format.take() {
+                    let shown = shown.replace(['.', ',', '-', '(', ')'], "");
+                    let sign = Sign::whole(shown.trim());
+                    let is_percent = shown.trim() == "%";
+                    self.formats.insert(name, Format { sign, is_percent, ..format });
+                }
+            }
+            _ => {}
+        }
+        Ok(())
+    }
+
+    /// Returns the style of a cell.
+    pub(super) fn of_cell(&self, name: &str) -> Style {
+        let format = self.chain(name).find_map(|style| style.format.as_ref()).and_then(|name| self.formats.get(name));
+        Style { format: format.copied().unwrap_or_default(), is_struck: self.look(name) == Some(Look::Struck) }
+    }
+
+    /// Returns the look of a text, if its style states one.
+    pub(super) fn look(&self, name: &str) -> Option<Look> {
+        self.chain(name).find_map(|style| style.look)
+    }
+
+    pub(super) fn hides_sheet(&self, name: &str) -> bool {
+        self.chain(name).any(|style| style.hides_sheet)
+    }
+
+    fn chain(&self, name: &str) -> impl Iterator<Item = &Named> {
+        successors(self.styles.get(name), |style| self.styles.get(style.parent.as_ref()?)).take(PARENTS_MAX)
+    }
+}

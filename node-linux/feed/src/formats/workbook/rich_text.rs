@@ -1,0 +1,116 @@
+//! Texts whose parts look different: a struck-out price beside the new one, or raised cents.
+
+use crate::{
+    cell::Cell,
+    formats::memory_budget::{Room, append},
+    refusal::Refusal,
+};
+
+/// How a part of a text looks. In a text, the control character with its number marks the start of the part.
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
+pub(super) enum Look {
+    /// As the font of the cell.
+    #[default]
+    Inherited = 1,
+    Plain,
+    Struck,
+    Raised,
+}
+
+/// A text with marks where its look changes.
+#[derive(Default)]
+pub(super) struct RichText {
+    marked: String,
+    look: Look,
+}
+
+/// Many texts in little memory.
+#[derive(Default)]
+pub(super) struct Texts {
+    all: String,
+    ends: Vec<u32>,
+}
+
+impl Look {
+    fn of_mark(char: char) -> Option<Self> {
+        [Self::Inherited, Self::Plain, Self::Struck, Self::Raised]
+            .into_iter()
+            .find(|look| *look as u32 == u32::from(char))
+    }
+}
+
+impl RichText {
+    pub(super) fn push(&mut self, text: &str, look: Look) -> Result<(), Refusal> {
+        if std::mem::replace(&mut self.look, look) != look {
+            self.marked.push(char::from(look as u8));
+        }
+        if has_marks(text) {
+            return append(&mut self.marked, &text.replace(|char| Look::of_mark(char).is_some(), " "));
+        }
+        append(&mut self.marked, text)
+    }
+
+    pub(super) fn len(&self) -> usize {
+        self.marked.len()
+    }
+
+    /// Returns the cell with this text, and clears it.
+    pub(super) fn take_cell(&mut self, is_font_struck: bool) -> Cell {
+        let cell = cell(&self.marked, is_font_struck);
+        self.clear();
+        cell
+    }
+
+    pub(super) fn clear(&mut self) {
+        self.marked.clear();
+        self.look = Look::Inherited;
+    }
+}
+
+impl Texts {
+    /// Adds a text, and clears it. Returns its place.
+    pub(super) fn add(&mut self, text: &mut RichText, room: &mut Room) -> Result<u32, Refusal> {
+        room.take(text.len())?;
+        self.all.push_str(&text.marked);
+        text.clear();
+        let place = u32::try_from(self.ends.len()).unwrap_or(u32::MAX);
+        room.push(&mut self.ends, u32::try_from(self.all.len()).unwrap_or(u32::MAX)).map(|()| place)
+    }
+
+    pub(super) fn cell(&self, place: u32, is_font_struck: bool) -> Result<Cell, Refusal> {
+        let end = |place: u32| self.ends.get(place as usize).map(|end| *end as usize);
+        let start = place.checked_sub(1).and_then(end).unwrap_or_default();
+        let text = end(place).and_then(|end| self.all.get(start..end));
+        Ok(cell(text.ok_or_else(|| Refusal::damaged("the text of a cell is missing"))?, is_font_struck))
+    }
+}
+
+fn has_marks(text: &str) -> bool {
+    text.bytes().any(|byte| (Look::Inherited as u8..=Look::Raised as u8).contains(&byte))
+}
+
+/// Returns a cell without the parts that are struck out, unless there is nothing else.
+fn cell(marked: &str, is_font_struck: bool) -> Cell {
+    if !has_marks(marked) {
+        return Cell { is_struck: is_font_struck, ..Cell::of_text(marked) };
+    }
+    let mut all = String::new();
+    let mut valid = String::new();
+    let mut look = Look::Inherited;
+    for mut char in marked.chars() {
+        if let Some(next) = Look::of_mark(char) {
+            look = next;
+            continue;
+        }
+        // Raised cents or the number of a footnote must not continue an amount.
+        if look == Look::Raised && valid.ends_with(char::is_numeric) {
+            char = char.to_digit(10).and_then(|digit| "⁰¹²³⁴⁵⁶⁷⁸⁹".chars().nth(digit as usize)).unwrap_or(char);
+        }
+        all.push(char);
+        if look != Look::Struck && !(look == Look::Inherited && is_font_struck) {
+            valid.push(char);
+        }
+    }
+    let is_struck = !valid.contains(char::is_alphanumeric) && all.contains(char::is_alphanumeric);
+    Cell { is_struck, ..Cell::of_text(if is_struck { &all } else { &valid }) }
+}

@@ -1,0 +1,175 @@
+//! Reads XML as a table: a row for each product, and a column for each element or attribute in it.
+//!
+//! - `outline`, `products`: the paths of a document; which of them are products.
+//! - `plan`: their columns.
+//! - `names`: what the names of elements mean.
+//! - `bmecat`: BMEcat, whose prices need rules of their own.
+
+mod bmecat;
+mod columns;
+mod names;
+mod outline;
+mod products;
+
+use std::collections::BTreeMap;
+
+use self::{
+    columns::{Plan, Target},
+    outline::{Event, Outline},
+};
+use super::{
+    encoding::Text,
+    memory_budget::{LINE_SIZE_MAX, append, long_text},
+};
+use crate::{
+    cell::{Cell, Row, Step, Visitor, finish},
+    refusal::Refusal,
+};
+
+/// An open XML file.
+pub(crate) struct Records {
+    text: Text,
+    /// None for BMEcat.
+    plan: Option<(Outline, Plan)>,
+}
+
+/// The values of an open product, by their columns.
+#[derive(Clone, Default)]
+struct Product {
+    values: BTreeMap<usize, Value>,
+    /// The currencies that stand beside amounts.
+    signs: BTreeMap<usize, String>,
+    /// The size of all its texts, in bytes.
+    size: usize,
+    has_variants: bool,
+}
+
+#[derive(Clone)]
+struct Value {
+    text: String,
+    /// A value replaces one of a lower rank. What a variant inherits has rank 0.
+    rank: u8,
+    is_price: bool,
+}
+
+impl Records {
+    /// Reads the whole file for its columns. `element` is the setting that names the element of a product.
+    pub(crate) fn open(mut text: Text, element: Option<&str>) -> Result<Self, Refusal> {
+        if bmecat::is_it(text.reader()?)? {
+            return Ok(Self { text, plan: None });
+        }
+        let outline = Outline::read(text.reader()?)?;
+        let plan = Plan::new(&outline, &outline.products(element)?);
+        Ok(Self { text, plan: Some((outline, plan)) })
+    }
+
+    /// Returns the format in words.
+    pub(crate) fn describe(&self) -> String {
+        let name = self.plan.as_ref().map(|(_, plan)| format!("XML with a row for each <{}>", plan.element));
+        format!("{}, {}", name.as_deref().unwrap_or("BMEcat"), self.text.describe())
+    }
+
+    /// Visits the headings, and then the products.
+    pub(crate) fn visit(&mut self, visit: Visitor<'_>) -> Result<(), Refusal> {
+        let room = self.text.room();
+        let text = self.text.reader()?;
+        let Some((outline, plan)) = &mut self.plan else { return finish(bmecat::visit(text, visit)) };
+        let mut row = Row::default();
+        let mut open = Vec::<Product>::new();
+        let mut size = 0;
+        outline.walk(text, |event| {
+            if row.number == 0 {
+                pass_headings(&mut row, plan.headings.iter().map(String::as_str), visit)?;
+            }
+            match event {
+                Event::Open(path) if plan.is_product(path) => {
+                    if open.iter().map(|product| product.size).sum::<usize>() > LINE_SIZE_MAX {
+                        return Err(long_text().into());
+                    }
+                    let variant = open.last_mut().map(Product::variant);
+                    open.push(variant.unwrap_or_default());
+                }
+                Event::Value(path, text) => {
+                    if let Some((product, target)) = open.last_mut().zip(plan.target(path)) {
+                        product.add(target, text)?;
+                    }
+                }
+                Event::Close(path) if plan.is_product(path) => {
+                    let Some(product) = open.pop().filter(|product| !product.has_variants) else { return Ok(()) };
+                    // Many variants can inherit a long text.
+                    size += product.size as u64;
+                    if size > room.size_max {
+                        return Err(room.too_large().into());
+                    }
+                    product.fill(&mut row, plan)?;
+                    row.pass_to(visit)?;
+                }
+                Event::Open(_) | Event::Close(_) => {}
+            }
+            Ok(())
+        })
+    }
+}
+
+impl Product {
+    /// Returns a variant that has the values so far.
+    fn variant(&mut self) -> Self {
+        let mut variant = Self { has_variants: false, ..self.clone() };
+        variant.values.values_mut().for_each(|value| value.rank = 0);
+        self.has_variants = true;
+        variant
+    }
+
+    fn add(&mut self, target: Target, text: &str) -> Result<(), Refusal> {
+        self.size += text.len();
+        if self.size > LINE_SIZE_MAX {
+            return Err(long_text());
+        }
+        // A variant with a price of its own does not have the sale price of its product.
+        if matches!(target, Target::Cell { is_price: true, .. }) {
+            self.values.retain(|_, value| value.rank > 0 || !value.is_price);
+        }
+        match target {
+            Target::Sign(column) => drop(self.signs.insert(column, text.to_owned())),
+            Target::Cell { column, rank, is_single, is_price } => match self.values.get_mut(&column) {
+                Some(known) if known.rank == rank && !is_single && known.text != text => {
+                    [" | ", text].iter().try_for_each(|text| append(&mut known.text, text))?;
+                }
+                Some(known) if known.rank >= rank => {}
+                _ => drop(self.values.insert(column, Value { text: text.to_owned(), rank, is_price })),
+            },
+        }
+        Ok(())
+    }
+
+    fn fill(&self, row: &mut Row, plan: &Plan) -> Result<(), Refusal> {
+        row.number = row.number.saturating_add(1);
+        for (column, Value { text, .. }) in &self.values {
+            let sign = self.signs.get(column).filter(|_| text.bytes().all(|byte| b"0123456789., ".contains(&byte)));
+            let cell = match sign {
+                Some(sign) => Cell::of_text(&format!("{text} {sign}")),
+                None if plan.decimal_column == Some(*column) => decimal(text),
+                // Yandex still uses the code of the old rouble.
+                None if text == "RUR" => Cell::of_text("RUB"),
+                None => Cell::of_text(text),
+            };
+            row.set(*column, cell)?;
+        }
+        match &plan.currency {
+            Some((column, code)) if !row.cells.is_empty() => row.set(*column, Cell::of_text(code)),
+            _ => Ok(()),
+        }
+    }
+}
+
+fn pass_headings<'a>(row: &mut Row, headings: impl IntoIterator<Item = &'a str>, visit: Visitor<'_>) -> Step {
+    row.number = 1;
+    headings.into_iter().enumerate().try_for_each(|(column, heading)| row.set(column, Cell::of_text(heading)))?;
+    row.pass_to(visit)
+}
+
+/// Returns the cell of an amount in a format that prescribes the decimal point.
+fn decimal(text: &str) -> Cell {
+    let is_plain = text.bytes().all(|byte| byte.is_ascii_digit() || byte == b'.') && text.parse::<f64>().is_ok();
+    Cell { is_number: is_plain, ..Cell::of_text(text) }
+}

@@ -1,0 +1,51 @@
+//! What a row says of its item. It borrows the cells, so an unchanged row costs a fingerprint and no item.
+
+use std::{borrow::Cow, collections::BTreeMap};
+
+use serde_json::{Value, json};
+use symphony_model::item::{Fingerprint, Item, Money};
+
+use crate::columns::key::Id;
+
+/// The content of an item.
+pub(crate) struct Article<'r> {
+    pub(crate) id: Id,
+    pub(crate) title: &'r str,
+    pub(crate) url: &'r str,
+    pub(crate) fields: BTreeMap<&'r str, Field<'r>>,
+}
+
+/// The value of a field.
+pub(crate) enum Field<'r> {
+    Text(Cow<'r, str>),
+    Money(Money),
+    Other(Value),
+}
+
+impl Article<'_> {
+    pub(crate) fn price(&self) -> Option<&Money> {
+        if let Some(Field::Money(price)) = self.fields.get("price") { Some(price) } else { None }
+    }
+
+    /// Returns the fingerprint of its item, which lacks only the title.
+    pub(crate) fn fingerprint(&self) -> Fingerprint {
+        self.fields.iter().fold(Fingerprint::new(self.url), |hash, (name, field)| match field {
+            Field::Text(text) => hash.text(name, text),
+            Field::Money(Money { amount, currency }) => hash.money(name, amount, currency),
+            Field::Other(value) => hash.value(name, value),
+        })
+    }
+
+    /// Returns its item, without a time.
+    pub(crate) fn into_item(self, feed: &str) -> Item {
+        let value = |field| match field {
+            Field::Text(text) => text.into(),
+            Field::Money(money) => json!(money),
+            Field::Other(value) => value,
+        };
+        let fields = self.fields.into_iter().map(|(name, field)| (name.to_owned(), value(field))).collect();
+        let url = self.url.to_owned();
+        let title = self.title.to_owned();
+        Item { id: hex::encode(self.id), site: feed.to_owned(), url, title, fields, scraped_at_ms: 0 }
+    }
+}

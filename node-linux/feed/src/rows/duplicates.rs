@@ -1,0 +1,99 @@
+//! Remembers the key of each row, to find the rows that share one.
+
+use super::diff;
+use crate::columns::key::Id;
+
+/// The start of an id. Among 2,000,000 rows, two share it by chance in one of 10¹¹ lists.
+type Prefix = [u8; 10];
+
+/// The keys of a list.
+pub(crate) struct Keys {
+    /// Sorted once [`Self::compare`] has run.
+    entries: Vec<Entry>,
+    has_twins: bool,
+}
+
+/// What a line is.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Fate {
+    /// An item with a price.
+    Priced,
+    /// An item without one.
+    Unpriced,
+    /// It is bad or skipped, but mentions an item.
+    NoItem,
+    /// It has the key of another row, and the same values or no price.
+    Repetition,
+    /// It has the key of another row, and other values.
+    Conflict,
+}
+
+/// A line with a key. The longest list has 40 MB of them.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Entry {
+    id: Prefix,
+    row: u32,
+    /// See [`crate::columns::lines::Line::offset`].
+    offset: u8,
+    fate: Fate,
+    /// A hash of its values. In a conflict, the other row.
+    value: u32,
+}
+
+impl Keys {
+    pub(crate) fn with_capacity(lines: usize) -> Self {
+        Self { entries: Vec::with_capacity(lines), has_twins: false }
+    }
+
+    /// Notes a line by its row and its offset, with a hash of its values.
+    pub(crate) fn add(&mut self, id: &Id, (row, offset): (u32, usize), fate: Fate, hash: i64) {
+        let value = u32::try_from(hash.cast_unsigned() >> 32).unwrap_or_default();
+        self.entries.push(Entry { id: prefix(id), row, offset: narrow(offset), fate, value });
+    }
+
+    /// Finds the items that share a key. Shows each that is not used to `visit`, with its row and the other row.
+    pub(crate) fn compare(&mut self, mut visit: impl FnMut(Fate, u32, u32)) {
+        self.entries.sort_unstable();
+        for same in self.entries.chunk_by_mut(|one, other| one.id == other.id).filter(|same| same.len() > 1) {
+            // A shop repeats an article without its price for each language or picture.
+            let best = same.iter().map(|entry| entry.fate).min().filter(|fate| *fate != Fate::NoItem);
+            let mut rivals = same.iter().filter(|entry| Some(entry.fate) == best);
+            let Some(first) = rivals.next().copied() else { continue };
+            let second = rivals.find(|entry| entry.value != first.value).map(|entry| entry.row);
+            for entry in same.iter_mut().filter(|entry| entry.fate != Fate::NoItem) {
+                (entry.fate, entry.value) = match second.filter(|_| entry.fate == first.fate) {
+                    Some(second) => (Fate::Conflict, if entry.value == first.value { second } else { first.row }),
+                    None if *entry == first => continue,
+                    None => (Fate::Repetition, first.row),
+                };
+                self.has_twins = true;
+                visit(entry.fate, entry.row, entry.value);
+            }
+        }
+    }
+
+    /// Returns whether a row has this id.
+    pub(crate) fn contains(&self, id: &Id) -> bool {
+        self.entries.binary_search_by_key(&prefix(id), |entry| entry.id).is_ok()
+    }
+
+    /// Returns whether a row has an id with this [`diff::start`].
+    pub(crate) fn contains_start(&self, start: u64) -> bool {
+        self.entries.binary_search_by_key(&start, |entry| diff::start(&entry.id)).is_ok()
+    }
+
+    /// Returns why the item of a line is not used, and the other row with its key.
+    pub(crate) fn twin(&self, id: &Id, (row, offset): (u32, usize)) -> Option<(Fate, u32)> {
+        let entries = self.has_twins.then_some(&self.entries)?;
+        let at = entries.binary_search_by_key(&(prefix(id), row, narrow(offset)), |it| (it.id, it.row, it.offset));
+        entries.get(at.ok()?).filter(|entry| entry.fate > Fate::NoItem).map(|entry| (entry.fate, entry.value))
+    }
+}
+
+fn prefix(id: &Id) -> Prefix {
+    id.first_chunk().copied().unwrap_or_default()
+}
+
+fn narrow(offset: usize) -> u8 {
+    offset.try_into().unwrap_or(u8::MAX)
+}

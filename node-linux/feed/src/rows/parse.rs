@@ -1,0 +1,308 @@
+//! From a row to an item.
+
+use std::collections::BTreeMap;
+
+use serde_json::Value;
+use symphony_extract::product;
+use symphony_model::{
+    feed::{ColumnRole, RowProblem},
+    item::{Item, Money},
+};
+
+use super::article::{Article, Field};
+use crate::{
+    cell::{Cell, CellProblem, NOT_COMPUTED, Row},
+    columns::{
+        key::Id,
+        layout::{Layout, skipped_rows::NO_PRODUCT},
+        lines::{Line, Place},
+    },
+    refusal::{quoted, start_of},
+    remarks::Doubt,
+    values::{
+        identifier::{gtin, intact},
+        price::{Price, amount_of, has_amount, sign_of},
+        stock,
+    },
+    vocabulary::price_heading::{Scale, pieces_of_unit, starts_suffix},
+};
+
+/// The field for the unit that follows a price in its cell.
+pub(crate) const UNIT_FIELD: &str = "price_per";
+
+/// Largest row that becomes an item, in bytes.
+const ROW_SIZE_MAX: usize = 64 * 1024;
+
+/// What became of a line.
+pub(crate) enum Outcome<T> {
+    Item(T, Vec<Doubt>),
+    /// It is no item, but this.
+    Skipped(&'static str),
+    /// With whether it may be about any item, because its key is empty, damaged, or in another column.
+    Bad(RowProblem, bool),
+}
+
+impl Outcome<Article<'_>> {
+    /// Returns the same without the borrowed cells.
+    pub(crate) fn into_owned(self, feed: &str) -> Outcome<(Id, Item)> {
+        match self {
+            Self::Item(article, doubts) => Outcome::Item((article.id, article.into_item(feed)), doubts),
+            Self::Skipped(what) => Outcome::Skipped(what),
+            Self::Bad(problem, is_key_lost) => Outcome::Bad(problem, is_key_lost),
+        }
+    }
+}
+
+impl Layout {
+    /// Reads a line below the headings.
+    pub(crate) fn read<'r>(&'r self, line: &Line<'r>) -> Outcome<Article<'r>> {
+        let row = line.row;
+        let bad = |text, is_key_lost| Outcome::Bad(RowProblem { row: row.number, column: None, text }, is_key_lost);
+        let bad_cell = |(column, text), is_key_lost| {
+            let column = Some(self.headings.name_in_block(column, line.offset));
+            Outcome::Bad(RowProblem { row: row.number, column, text }, is_key_lost)
+        };
+        match (row.fault, line.place) {
+            (Some(fault), _) => return bad(fault.to_owned(), true),
+            (None, Place::Headings) => return Outcome::Skipped("the headings again"),
+            (None, Place::OtherTable { headings, may_be_item }) if has_amount(row) => {
+                let remedy =
+                    format!("give it the same ones, or read only that table with `heading_rows = [{headings}]`");
+                return bad(
+                    format!("it belongs to a table with other headings, in row {headings}: {remedy}"),
+                    may_be_item,
+                );
+            }
+            (None, Place::OtherTable { .. }) => return Outcome::Skipped(NO_PRODUCT),
+            (None, Place::Table) if self.is_unsplit(row) => {
+                return bad(
+                    "it is one cell: give it the separator of the other rows, and no quotes around it".to_owned(),
+                    true,
+                );
+            }
+            (None, Place::Table) => {}
+        }
+        // A row that lacks a cell may have its price in another column, and look like one without a price.
+        let is_short = row.width > 1 && row.width < self.headings.row.cells.len() && has_amount(row);
+        let why_no_item = self.why_no_item(row);
+        if let Some(what) = why_no_item.filter(|what| !is_short || *what != NO_PRODUCT) {
+            return Outcome::Skipped(what);
+        }
+        let headings = self.headings.row.width;
+        let has_headings = !self.headings.parts.is_empty();
+        if row.width > self.width_max || (has_headings && row.width > 0 && row.cells.len() > headings) {
+            let expected = if has_headings {
+                format!("there are {headings} headings")
+            } else {
+                format!("most rows have {}", self.width_max)
+            };
+            let text =
+                format!("it has {} cells, but {expected}: put cells that hold the separator in quotes", row.width);
+            // Without its line break, a row holds the next one.
+            return bad(text, self.key.columns().any(|column| column > 0) || row.width + 1 >= 2 * headings);
+        }
+        let price = self.price.as_ref().filter(|_| !self.has_blocks);
+        if let Some(text) = price.and_then(|price| self.sample.shapes.check(line, price.column)) {
+            // A row that only lacks its end, such as the title of a group, still starts with its key.
+            let has_moved = row.cells.iter().skip(1).any(|cell| amount_of(cell).is_some());
+            return bad(text, has_moved || self.key.columns().any(|column| column > 0));
+        } else if let Some(what) = why_no_item {
+            return Outcome::Skipped(what);
+        } else if row.cells.iter().map(|cell| cell.text.len()).sum::<usize>() > ROW_SIZE_MAX {
+            return bad(
+                "it is larger than the limit of 64 KiB: shorten its texts".to_owned(),
+                !matches!(self.id(row), Ok(Some(_))),
+            );
+        }
+        let no_key = "it is empty, so the item cannot be told from others: fill it in, or set `key` to other columns";
+        match self.id(row) {
+            Err(problem) => bad_cell(problem, true),
+            Ok(None) => bad_cell((self.key.first(), no_key.to_owned()), true),
+            Ok(Some(_))
+                if self.key.columns_in(row).filter_map(|column| row.cell(column)).all(|cell| cell.is_merged) =>
+            {
+                bad_cell(
+                    (self.key.first(), format!("the row continues the one above: {}", self.advice_on_key())),
+                    false,
+                )
+            }
+            Ok(Some(id)) => match self.article(id, row) {
+                Ok((article, doubts)) => Outcome::Item(article, doubts),
+                Err(problem) => bad_cell(problem, false),
+            },
+        }
+    }
+
+    /// Returns the id of the item that a row is about; see [`crate::columns::key::Key::id`].
+    pub(crate) fn id(&self, row: &Row) -> Result<Option<Id>, CellProblem> {
+        self.key.id(&self.feed, row)
+    }
+
+    /// Returns the remedy for rows with the same key.
+    pub(crate) fn advice_on_key(&self) -> String {
+        let is_new =
+            |column: &usize| self.sample.counts(*column).filled > 0 && !self.key.columns().any(|it| it == *column);
+        let more: Vec<_> = self.headings.variants.iter().copied().filter(is_new).collect();
+        let names = quoted(self.key.columns().chain(more.iter().copied()).map(|column| self.headings.setting(column)));
+        let example = if more.is_empty() { String::new() } else { format!(", such as `key = [{names}]`") };
+        format!("set `key` to columns that tell them apart{example}")
+    }
+
+    /// Returns the price of a row for one piece, and its column; none if the supplier gives none.
+    pub(crate) fn price<'r>(&self, row: &'r Row) -> Result<Option<(usize, Price<'r>)>, CellProblem> {
+        let Some(choice) = &self.price else { return Ok(None) };
+        let mut struck = None;
+        for (column, cell) in self.price_cells(row) {
+            if cell.is_struck {
+                struck = Some(column);
+                continue;
+            }
+            let unknown = |cell: &Cell| format!("{:?} is no currency: write a code such as EUR", start_of(&cell.text));
+            let sign = self
+                .located(row, ColumnRole::Currency)
+                .map(|(column, cell)| sign_of(cell).ok_or_else(|| (column, unknown(cell))));
+            let Some(mut price) = self.prices.read(cell, sign.transpose()?).map_err(|text| (column, text))? else {
+                if column == choice.column {
+                    break;
+                }
+                continue;
+            };
+            let mut scale = choice.scale;
+            if !choice.is_scale_set {
+                let in_column = choice.unit.and_then(|column| Some((column, row.cell(column)?)));
+                let in_column = in_column
+                    .map(|(column, cell)| self.pieces(column, cell).map_err(|text| (column, text)))
+                    .transpose()?;
+                let is_per = |cell: &&Cell| cell.text.split(' ').next().is_some_and(starts_suffix);
+                let in_words = || pieces_of_unit(&row.cell(choice.sales_unit?).filter(is_per)?.text);
+                let in_cell = price.unit.map(|(_, pieces)| pieces).filter(|it| *it > 1);
+                scale.per = in_cell.or(in_column).or_else(in_words).or(scale.per);
+            }
+            price.money = divided(price.money, scale).ok_or_else(|| {
+                (column, "the price of one piece is too small to be stored: set `price_per = 1`".to_owned())
+            })?;
+            return Ok(Some((column, price)));
+        }
+        match struck.filter(|column| Some(*column) != choice.sale) {
+            Some(column) => Err((column, "the price is struck out: remove the row, or enter the new price".to_owned())),
+            None => Ok(None),
+        }
+    }
+
+    /// Returns whether a row of text is a single cell that holds a whole row.
+    fn is_unsplit(&self, row: &Row) -> bool {
+        let [cell] = row.cells.as_slice() else { return false };
+        let columns = self.headings.row.cells.len();
+        let is_row = |separator: char| {
+            let parts = cell.text.split(separator);
+            parts.clone().count() >= columns.max(3)
+                && !cell.text.contains(", ")
+                && parts.map(Cell::of_text).any(|part| amount_of(&part).is_some())
+        };
+        row.width > 0 && [';', ',', '|'].into_iter().any(is_row)
+    }
+
+    /// Reads a cell of the column with the pieces that a price is for.
+    fn pieces(&self, column: usize, cell: &Cell) -> Result<u32, String> {
+        // Electrical wholesalers write C for 100 and M for 1,000, and others write M for a metre.
+        let pieces = match cell.text.as_str() {
+            "C" | "%" => Some(100),
+            "‰" => Some(1000),
+            "M" => (self.sample.counts(column).roman_hundreds > 0).then_some(1000),
+            _ if cell.lacks_result => return Err(NOT_COMPUTED.to_owned()),
+            text => match amount_of(cell) {
+                // Some programs write one piece as `1,000`.
+                Some(number) => {
+                    number.amount.whole(self.prices.separator()).and_then(|pieces| pieces.max(1).try_into().ok())
+                }
+                None => pieces_of_unit(text),
+            },
+        };
+        pieces.ok_or_else(|| {
+            format!("{:?} is no clear number of pieces: correct it, or set `price_per`", start_of(&cell.text))
+        })
+    }
+
+    /// Returns whether the unit of sale may say that the price is for 100 or 1,000 pieces.
+    fn has_bulk_unit(&self, row: &Row) -> bool {
+        let Some(column) = self.price.as_ref().and_then(|it| it.sales_unit) else { return false };
+        row.cell(column).is_some_and(|cell| match cell.text.as_str() {
+            "C" => true,
+            "M" => self.headings.text(column).eq_ignore_ascii_case("uom"),
+            text => text.starts_with('1') && matches!(pieces_of_unit(text), Some(100 | 1000)),
+        })
+    }
+
+    fn located<'r>(&self, row: &'r Row, role: ColumnRole) -> Option<(usize, &'r Cell)> {
+        self.roles.get(&role).and_then(|column| Some((*column, row.cell(*column)?)))
+    }
+
+    /// Reads a row that is meant as an item.
+    pub(crate) fn article<'r>(&'r self, id: Id, row: &'r Row) -> Result<(Article<'r>, Vec<Doubt>), CellProblem> {
+        let mut fields = BTreeMap::new();
+        let mut doubts = Vec::new();
+        let mut add = |name, field| drop(fields.insert(name, field));
+        let mut doubt = |doubt, applies: bool| doubts.extend(applies.then_some(doubt));
+        if let Some((column, sku)) = self.located(row, ColumnRole::Sku) {
+            add("sku", Field::Text(intact(sku).map_err(|text| (column, text))?.into()));
+        }
+        if let Some((column, number)) = self.located(row, ColumnRole::Gtin)
+            && let Some(number) = gtin(number).map_err(|text| (column, text))?
+        {
+            doubt(Doubt::CheckDigit, product::gtin(&number).is_none());
+            add("gtin", Field::Text(number.into()));
+        }
+        let text = |role| self.cell(row, role).filter(|cell| !cell.lacks_result).map(|cell| cell.text.as_str());
+        if let Some(name) = text(ColumnRole::Name) {
+            add("name", Field::Text(name.into()));
+        }
+        let price = self.price(row)?;
+        doubt(Doubt::NoPrice, price.is_none() && self.price.is_some());
+        if let Some((column, price)) = price {
+            doubt(Doubt::Currency, !price.is_certain);
+            doubt(Doubt::Rounded, row.cell(column).is_some_and(|cell| cell.rounded() != cell.text));
+            doubt(Doubt::Bulk, self.has_bulk_unit(row));
+            doubt(Doubt::OtherPrice, self.price.as_ref().is_some_and(|it| it.spare == Some(column)));
+            if let Some((unit, 1)) = price.unit {
+                add(UNIT_FIELD, Field::Text(unit.into()));
+            }
+            add("price", Field::Money(price.money));
+        }
+        // The flag comes last, because it overrules the count.
+        for role in [ColumnRole::Stock, ColumnRole::Availability] {
+            let Some((column, cell)) = self.located(row, role) else { continue };
+            if cell.lacks_result {
+                return Err((column, NOT_COMPUTED.to_owned()));
+            }
+            let (stock, detail) = stock::read(cell, self.prices.separator());
+            let is_flag = role == ColumnRole::Availability
+                && (self.roles.contains_key(&ColumnRole::Stock) || stock::is_question(self.headings.text(column)));
+            let is_count_given = role == ColumnRole::Availability && self.cell(row, ColumnRole::Stock).is_some();
+            stock.into_iter().for_each(|stock| add("availability", Field::Text(stock.name().into())));
+            let is_told = |it: &Value| !(is_count_given || (is_flag && matches!(it.as_i64(), Some(0 | 1))));
+            detail.filter(is_told).into_iter().for_each(|detail| add("stock", Field::Other(detail)));
+        }
+        for (column, name) in &self.others {
+            if let Some(cell) = row.cell(*column).filter(|cell| !cell.lacks_result) {
+                add(name, Field::Text(cell.text.as_str().into()));
+            }
+        }
+        doubt(Doubt::Characters, row.cells.iter().any(|cell| cell.text.contains(char::REPLACEMENT_CHARACTER)));
+        doubt(Doubt::Hidden, row.is_hidden);
+        let key = || self.key.columns_in(row).find_map(|column| Some(row.cell(column)?.text.as_str()));
+        let title = text(ColumnRole::Name).or_else(key).unwrap_or_default();
+        let url = text(ColumnRole::Url).unwrap_or_default();
+        Ok((Article { id, title, url, fields }, doubts))
+    }
+}
+
+/// Returns the price of one piece; none if that is less than a millionth.
+fn divided(money: Money, scale: Scale) -> Option<Money> {
+    match i64::from(scale.divisor()) {
+        ..=1 => Some(money),
+        divisor => {
+            let micros = (money.micros()? + divisor / 2) / divisor;
+            (micros > 0).then(|| Money::of_micros(micros, money.currency))
+        }
+    }
+}

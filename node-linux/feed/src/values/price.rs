@@ -1,0 +1,203 @@
+//! Reads the price of a row. Its decimal separator is that of the whole column.
+
+use symphony_extract::locale::{Currency, Separator, Sign};
+use symphony_model::item::Money;
+
+use super::amount::Amount;
+use crate::{
+    cell::{Cell, NOT_COMPUTED, Row},
+    refusal::start_of,
+    vocabulary::{
+        price_heading::{pieces_of_suffix, starts_suffix},
+        says_no_price,
+    },
+};
+
+/// Longest text that is read as a price, in bytes.
+const PRICE_SIZE_MAX: usize = 80;
+
+/// A price as a cell has it.
+pub(crate) struct Written<'c> {
+    pub(crate) amount: Amount,
+    pub(crate) sign: Option<Sign>,
+    /// The digits after its last separator.
+    pub(crate) places: usize,
+    /// What follows it, such as `/100 m`, and the number by which that divides it.
+    pub(crate) unit: Option<(&'c str, u32)>,
+}
+
+/// What the cells of a column have shown about all of them.
+#[derive(Debug, Default)]
+pub(crate) struct Evidence {
+    points: u64,
+    commas: u64,
+    /// The first two signs of currencies that differ.
+    signs: Vec<Sign>,
+}
+
+/// How the cells of a column are read.
+#[derive(Debug)]
+pub(crate) struct PriceColumn {
+    separator: Option<Separator>,
+    /// Whether some cells contradict the others.
+    is_mixed: bool,
+    /// The currencies for cells that name none, or only by a shared sign such as `$`. The best comes first.
+    hints: Vec<Sign>,
+}
+
+/// A price, and whether something has stated its currency.
+pub(crate) struct Price<'c> {
+    pub(crate) money: Money,
+    pub(crate) is_certain: bool,
+    /// See [`Written::unit`].
+    pub(crate) unit: Option<(&'c str, u32)>,
+}
+
+impl Evidence {
+    /// Notes the price of a row, and the cell of its currency.
+    pub(crate) fn add(&mut self, Written { amount, sign, .. }: &Written<'_>, currency: Option<&Cell>) {
+        match amount.separator() {
+            Some(Separator::Point) => self.points += 1,
+            Some(Separator::Comma) => self.commas += 1,
+            None => {}
+        }
+        if let Some(sign) =
+            currency.and_then(sign_of).or(*sign).filter(|sign| self.signs.len() < 2 && !self.signs.contains(sign))
+        {
+            self.signs.push(sign);
+        }
+    }
+
+    /// Decides. `setting` is the decimal separator of the settings, and `stated` are currencies for the whole column.
+    pub(crate) fn decide(self, setting: Option<Separator>, stated: impl Iterator<Item = Sign>) -> PriceColumn {
+        let Self { points, commas, signs } = self;
+        let usual = (points != commas).then_some(if points > commas { Separator::Point } else { Separator::Comma });
+        let common = Some(signs).filter(|signs| signs.len() == 1).unwrap_or_default();
+        let is_mixed = setting.is_none() && points > 0 && commas > 0;
+        PriceColumn { separator: setting.or(usual), is_mixed, hints: stated.chain(common).collect() }
+    }
+}
+
+impl PriceColumn {
+    /// Returns the decimal separator, if the column leaves no doubt.
+    pub(crate) fn separator(&self) -> Option<Separator> {
+        self.separator.filter(|_| !self.is_mixed)
+    }
+
+    /// Returns the price in a cell; none if the supplier gives none. The error is the problem with its remedy.
+    pub(crate) fn read<'c>(&self, cell: &'c Cell, currency: Option<Sign>) -> Result<Option<Price<'c>>, String> {
+        let text = || start_of(&cell.text);
+        let Some(Written { amount, sign, unit, .. }) = amount_of(cell) else {
+            return match cell {
+                _ if cell.lacks_result => Err(NOT_COMPUTED.to_owned()),
+                _ if cell.is_percent => Err("a percentage is no price: correct the cell or its format".to_owned()),
+                _ if is_withheld(cell) => Ok(None),
+                _ => Err(format!("{:?} is no price: correct the cell, or leave it empty", text())),
+            };
+        };
+        let own = amount.separator();
+        let Some(amount) = amount.value(self.separator.filter(|_| own.is_some() || !self.is_mixed)) else {
+            return Err(match (own, self.separator) {
+                (None, _) => {
+                    format!("{:?} may have a decimal or a thousands separator: set `decimal` to \",\" or \".\"", text())
+                }
+                (Some(_), None) => {
+                    format!("{:?}: the column has both decimal separators: correct it, or set `decimal`", text())
+                }
+                (Some(_), Some(_)) => {
+                    format!("{:?} has another decimal separator than the column: correct the cell", text())
+                }
+            });
+        };
+        // Lists have 0 for products whose price is on request.
+        if amount == "0.00" {
+            return Ok(None);
+        }
+        let stated = || sign.iter().chain(&currency);
+        let fits = |currency: &Currency| stated().all(|sign| sign.stands_for(*currency));
+        let exact = stated().chain(&self.hints).filter_map(|sign| sign.only_currency()).find(fits);
+        let usual = stated().chain(&self.hints).map(|sign| sign.usual_currency()).find(fits);
+        let Some(currency) = exact.or(usual).or_else(|| stated().next().is_none().then_some(Currency::UNKNOWN)) else {
+            return Err(format!("{:?} has another currency than the row's column of currencies: correct one", text()));
+        };
+        Ok(Some(Price {
+            money: Money { amount, currency: currency.code().to_owned() },
+            is_certain: exact.is_some(),
+            unit,
+        }))
+    }
+}
+
+/// Returns the currency in a cell of the column of currencies.
+pub(crate) fn sign_of(cell: &Cell) -> Option<Sign> {
+    // Yandex keeps the rouble's former code.
+    let code = if cell.text == "RUR" { "RUB" } else { &cell.text };
+    code.parse().map(Sign::of_currency).ok().or_else(|| Sign::whole(code))
+}
+
+/// Returns whether a cell says that there is no price, as "on request" or a dash does.
+pub(crate) fn is_withheld(cell: &Cell) -> bool {
+    let is_other = |char: char| char == '#' || char.is_ascii_digit();
+    cell.text.len() <= PRICE_SIZE_MAX && !cell.text.contains(is_other) && says_no_price(&cell.text)
+}
+
+pub(crate) fn has_digit(cell: &Cell) -> bool {
+    cell.text.contains(|char: char| char.is_ascii_digit())
+}
+
+/// Returns whether any cell of a row is an amount.
+pub(crate) fn has_amount(row: &Row) -> bool {
+    row.cells.iter().any(|cell| amount_of(cell).is_some())
+}
+
+/// Returns the price in a cell, as its format shows it; none if the cell holds anything else.
+pub(crate) fn amount_of(cell: &Cell) -> Option<Written<'_>> {
+    if cell.is_percent || cell.text.len() > PRICE_SIZE_MAX {
+        return None;
+    } else if cell.is_number {
+        let text = cell.rounded();
+        let places = cell.places.map_or_else(|| places(&text), |shown| usize::from(shown).max(places(&text)));
+        return Some(Written { amount: Amount::of_number(&text)?, sign: cell.sign, places, unit: None });
+    }
+    // A star points to a footnote.
+    let text = cell.text.trim_end_matches(['*', ' ']);
+    let digit = text.find(|char: char| char.is_ascii_digit())?;
+    let in_cents = || {
+        let number = ["cents", "cent", "Cent", "ct", "¢"].iter().find_map(|unit| text.strip_suffix(unit))?;
+        Some(Written { unit: Some(("", 100)), ..split(number.trim_end()).filter(|it| it.sign.is_none())? })
+    };
+    split(text).or_else(in_cents).or_else(|| {
+        let mut gaps = text.match_indices(['/', ' ']).filter(|(at, _)| *at > digit).map(|(at, _)| text.split_at(at));
+        let starts = |rest: &str| rest.starts_with('/') || rest.split_whitespace().next().is_some_and(starts_suffix);
+        let (price, suffix) = gaps.find(|(_, rest)| starts(rest))?;
+        let written = split(price.trim_end_matches(['*', ' ']))?;
+        Some(Written { unit: Some((suffix.trim_start_matches(['/', ' ']), pieces_of_suffix(suffix)?)), ..written })
+    })
+}
+
+fn places(number: &str) -> usize {
+    number.rsplit_once(['.', ',']).map_or(0, |(_, fraction)| fraction.len())
+}
+
+/// Splits a text into its amount and the sign of its currency. Returns none if it holds anything else.
+fn split(text: &str) -> Option<Written<'static>> {
+    let first = text.find(|char: char| char.is_ascii_digit())?;
+    let (before, _) = text.split_at(first);
+    // `.50` is an amount, but the dot of `Fr.50` belongs to its word.
+    let bare = before.strip_suffix(['.', ',']).filter(|rest| !rest.ends_with(char::is_alphabetic));
+    let (before, rest) = text.split_at(bare.map_or(first, str::len));
+    let (number, after) = rest.split_at(rest.rfind(|char: char| char.is_ascii_digit())? + 1);
+    // `12,-` is a whole amount, and tells the decimal separator.
+    let dash = after.strip_prefix([',', '.']).filter(|rest| rest.starts_with(['-', '–', '—']));
+    let unit = dash.map_or(after, |rest| rest.trim_start_matches(['-', '–', '—']));
+    let sign = match (before.trim(), unit.trim()) {
+        ("", "") => None,
+        (sign, "") | ("", sign) => Some(Sign::whole(sign)?),
+        (before, after) => Some(Sign::whole(&format!("{before} {after}"))?),
+    };
+    let amount = match dash.and(after.get(..1)) {
+        Some(separator) => Amount::of_text(&format!("{number}{separator}00"))?,
+        None => Amount::of_text(number).or_else(|| Amount::of_scientific(number))?,
+    };
+    Some(Written { amount, sign, places: if dash.is_some() { 2 } else { places(number) }, unit: None })
+}

@@ -1,0 +1,107 @@
+//! Reads the stock in a cell, such as `12 pcs`, `>5`, `yes` or `in 3 weeks`.
+
+use serde_json::Value;
+use symphony_extract::locale::Separator;
+use symphony_model::{
+    stock::Stock,
+    text::{Phrases, fold},
+};
+
+use super::amount::Amount;
+use crate::{
+    cell::Cell,
+    vocabulary::{is_in, is_unit},
+};
+
+/// Most days within which a product that is "available" counts as in stock.
+const PROMPT_DAYS_MAX: u32 = 2;
+
+/// Short answers that only lists give.
+const YES: &str = "y j x + ++ +++ ✓ ✔ wahr vrai sim tak да есть так є много мало";
+const NO: &str = "n falsch faux nee nao nie brak нет ні немає";
+
+static MORE: Phrases =
+    Phrases::new("more than|over|mehr als|uber|plus de|mas de|meer dan|oltre|ponad|более|больше|понад");
+static LESS: Phrases =
+    Phrases::new("less than|under|weniger als|unter|moins de|menos de|minder dan|менее|меньше|менше");
+static ON_ORDER: Phrases =
+    Phrases::new("on order|to order|auf bestellung|sur commande|op bestelling|na zamowienie|под заказ|під замовлення");
+static SHIPPING: Phrases =
+    Phrases::new("ship*|deliver*|dispatch*|versand*|lieferzeit|lieferung|livraison|expedi*|envio");
+static DAYS: Phrases =
+    Phrases::new("day*|tag|tage*|werktag*|arbeitstag*|jour*|dia|dias|dag|dagen|werkdag*|giorn*|dni|дн*|день");
+static WEEKS: Phrases = Phrases::new(
+    "week*|wk|wks|month*|woche*|kw|monat*|semaine*|mois|semana*|mes|meses|weken|maand*|settiman*|mesi|tygod*|tydzien|\
+     miesi*|недел*|месяц*|тижн*|тиждень|місяц*",
+);
+
+/// Returns whether a heading asks for yes or no, so that 1 is no number of pieces.
+pub(crate) fn is_question(heading: &str) -> bool {
+    heading.ends_with('?')
+        || heading.get(..3).is_some_and(|start| is_in("is_ is-", &start.to_lowercase().replace(' ', "_")))
+}
+
+/// Returns the stock in a cell, and what the cell says beyond that: a number of pieces, or its text.
+pub(crate) fn read(cell: &Cell, separator: Option<Separator>) -> (Option<Stock>, Option<Value>) {
+    // An apostrophe keeps a spreadsheet from taking `-3` for a formula.
+    let text = cell.text.strip_prefix('\'').unwrap_or(&cell.text);
+    let in_brackets = || text.strip_prefix('(')?.strip_suffix(')');
+    let negative = text.strip_prefix(['-', '−', '–']).or_else(|| text.strip_suffix('-')).or_else(in_brackets);
+    let digits = negative.unwrap_or(text);
+    if let Some(amount) = if cell.is_number { Amount::of_number(digits) } else { count(digits) } {
+        // Some programs write twelve pieces as `12,000`.
+        let pieces = amount.whole(separator).map(|pieces| if negative.is_some() { -pieces } else { pieces });
+        let stock = if negative.is_some() || amount.roughly() == 0.0 { Stock::OutOfStock } else { Stock::InStock };
+        return (Some(stock), Some(pieces.map_or_else(|| text.into(), Value::from)));
+    }
+    let folded = fold(text);
+    if let Some(stock) = of_bound(&folded) {
+        return (stock, Some(text.into()));
+    }
+    // "In stock, ships in 5 days" is in stock.
+    let is_there =
+        || Stock::of_statement(text).is_some() && (text.contains([',', ';', '(']) || SHIPPING.occur_in(&folded));
+    let is_later = || is_delayed(&folded) && !is_there();
+    match Stock::of_value(&text.into()) {
+        Some(Stock::InStock) | None if is_later() || ON_ORDER.occur_in(&folded) => {
+            (Some(Stock::Preorder), Some(text.into()))
+        }
+        Some(stock) => (Some(stock), None),
+        None if is_in(YES, &folded) => (Some(Stock::InStock), None),
+        None if is_in(NO, &folded) => (Some(Stock::OutOfStock), None),
+        None => (None, Some(text.into())),
+    }
+}
+
+/// Reads a number that may have a unit, as in "12 pcs".
+fn count(text: &str) -> Option<Amount> {
+    let (number, unit) = text.split_at(text.find(char::is_alphabetic).unwrap_or(text.len()));
+    let has_unit = unit.is_empty() || is_unit(fold(unit).trim_end_matches('.'));
+    Amount::of_text(number.trim_end()).filter(|_| has_unit && text.starts_with(|char: char| char.is_ascii_digit()))
+}
+
+/// Reads a bound such as ">0", "<1", "10+" or "1-5". The inner value is none if the bound allows both.
+fn of_bound(text: &str) -> Option<Option<Stock>> {
+    let value = |rest: &str| count(rest.trim()).map(|amount| amount.roughly());
+    let after = |signs: &[&str]| value(signs.iter().find_map(|sign| text.strip_prefix(sign))?);
+    let range =
+        || text.split_once(['-', '–']).filter(|(_, most)| value(most).is_some()).and_then(|(least, _)| value(least));
+    let of_truth = |is_in| Some(if is_in { Stock::InStock } else { Stock::OutOfStock });
+    if let Some(least) = after(&[">=", "=>", "≥"]).or_else(|| value(text.strip_suffix('+')?)).or_else(range) {
+        Some((least > 0.0).then_some(Stock::InStock))
+    } else if after(&[">", "+"]).or_else(|| value(MORE.strip(text)?)).is_some() {
+        Some(of_truth(true))
+    } else if let Some(most) = after(&["<=", "=<", "≤", "="]) {
+        Some(of_truth(most > 0.0))
+    } else {
+        after(&["<"]).or_else(|| value(LESS.strip(text)?)).map(|limit| of_truth(limit > 1.0))
+    }
+}
+
+/// Returns whether a folded text names a wait of several days or more.
+fn is_delayed(text: &str) -> bool {
+    let number = text.split(|char: char| !char.is_ascii_digit()).find_map(|digits| digits.parse::<u32>().ok());
+    // "Week 12.05" may be any date.
+    let counts_weeks = WEEKS.find(text).is_some_and(|(before, _)| !before.is_empty() || text.starts_with("kw"));
+    counts_weeks || (DAYS.occur_in(text) && number.is_some_and(|days| days > PROMPT_DAYS_MAX))
+}
