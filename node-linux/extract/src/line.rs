@@ -7,7 +7,7 @@ use scraper::{ElementRef, Node};
 
 use crate::{
     html::NodeRef,
-    look::{Look, has_no_text, is_hidden},
+    style::{Look, has_no_text, is_hidden},
     text::{TEXT_MAX, is_block},
 };
 

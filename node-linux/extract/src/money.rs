@@ -15,10 +15,10 @@ use symphony_model::item::Money;
 use crate::{
     line::Line,
     locale::{Currency, Locale, Separator, sign::Sign},
-    look::{announces_other_amount, is_hidden},
     number::decimal::{Decimal, ambiguous_separator},
+    style::{announces_other_amount, is_hidden},
 };
-pub use crate::{locale::sign::has_currency, look::is_crossed_out};
+pub use crate::{locale::sign::has_currency, style::is_crossed_out};
 
 /// Most crossed-out or hidden prices that are passed over among the matches of a selector.
 const PASSED_MAX: usize = 64;

@@ -13,7 +13,7 @@ use self::{
 use crate::{
     line::Line,
     locale::{Locale, Separator},
-    look::Role,
+    style::Role,
 };
 
 /// Returns the first number that an element shows, like [`of_text`]. Digits of different elements are different

@@ -4,38 +4,18 @@
 //! page's own, corrects a price that it contradicts, and supplies what is missing. Where neither has a price, the
 //! state of the page's scripts may. No rule names a shop.
 
-mod address;
-mod amounts;
-mod apollo;
-mod choices;
-mod details;
 mod entry;
 mod evidence;
-mod forms;
-mod json_ld;
-mod layout;
-mod literal;
-mod magento;
-mod merge;
 mod metadata;
-mod microdata;
-mod outline;
-mod page;
+mod page_urls;
 mod react;
-mod record;
-mod reveal;
-mod schema;
-mod settle;
-mod shown;
-mod state;
-mod stock;
-mod subject;
-mod terms;
+mod reconcile;
+mod scripts;
+mod similarity;
+mod structured;
 #[cfg(test)]
 mod tests;
-mod variants;
-mod vocabulary;
-mod words;
+mod visible;
 
 use std::{cell::OnceCell, collections::BTreeMap};
 
@@ -46,10 +26,16 @@ pub use symphony_model::item::Source;
 use url::Url;
 
 use self::{
-    address::Addresses, entry::Entry, evidence::Evidence, metadata::Metadata, page::Page, schema::Structured,
-    shown::Shown,
+    entry::Entry,
+    evidence::Evidence,
+    metadata::Metadata,
+    page_urls::Addresses,
+    reconcile::{form_variants, merge, variants},
+    scripts::state,
+    structured::{json_ld, microdata, schema_org::Structured},
+    visible::{page::Page, price_candidates::Shown},
 };
-pub use self::{choices::shown_amounts, entry::gtin};
+pub use self::{entry::gtin, visible::selectors::shown_amounts};
 use crate::{
     html::{Deadline, Unreadable},
     locale::Locale,
@@ -140,12 +126,12 @@ pub fn read(html: &Html, url: &Url, locale: &Locale<'_>, deadline: Deadline) -> 
     guessed.add("sku", page.stated_sku(), Source::Page);
     merge::complete(&mut own, &open_graph, &guessed, &evidence);
     if let [product] = own.as_slice() {
-        let mut lists = forms::lists(product, &evidence, locale, deadline)?;
+        let mut lists = form_variants::lists(product, &evidence, locale, deadline)?;
         if !needs_state && product.price.is_some() {
             let variants = state::read(&evidence, &["\"variants\"", "\"available"], locale, deadline)?.entries;
             lists.insert(0, variants.into_iter().filter(|it| it.get("availability").is_some()).collect());
         }
-        lists.into_iter().for_each(|list| forms::expand(&mut own, variants::distinct(list)));
+        lists.into_iter().for_each(|list| form_variants::expand(&mut own, variants::distinct(list)));
     }
     variants::finish(&mut own, &addresses.requested);
     if own.len() > VARIANTS_MAX {
@@ -153,7 +139,7 @@ pub fn read(html: &Html, url: &Url, locale: &Locale<'_>, deadline: Deadline) -> 
         omissions.push(format!("a product has more than {VARIANTS_MAX} variants, and the others are left out"));
     }
     let listed = if own.is_empty() { merge::listed(&evidence) } else { Vec::new() };
-    let variant_pages = if own.len() == 1 { forms::links(&evidence) } else { None };
+    let variant_pages = if own.len() == 1 { form_variants::links(&evidence) } else { None };
     let translations = metadata.translations.iter().filter(|_| !own.is_empty());
     let translations = translations.filter_map(|link| entry::web_address(link, base)).collect();
     deadline.check()?;

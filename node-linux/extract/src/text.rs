@@ -2,10 +2,10 @@
 
 use scraper::{ElementRef, Node};
 
-pub use crate::look::is_hidden;
+pub use crate::style::is_hidden;
 use crate::{
     html::NodeRef,
-    look::{has_no_text, is_code, is_hidden_inline},
+    style::{has_no_text, is_code, is_hidden_inline},
 };
 
 /// Longest text, in bytes. The rest is cut off.

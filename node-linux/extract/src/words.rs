@@ -2,7 +2,7 @@
 
 use crate::{
     line::{is_gap, is_letter},
-    look::Role,
+    style::Role,
 };
 
 /// Words in lower case, separated by spaces.

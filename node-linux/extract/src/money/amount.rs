@@ -3,11 +3,11 @@
 use crate::{
     line::{EDGE, FIXED_SPACE, Line, is_edge, is_gap, is_letter},
     locale::sign::Sign,
-    look::Role,
     number::{
         decimal::Decimal,
         numeral::{self, Numeral, Purpose, ends_in_minus},
     },
+    style::Role,
     words::{self, EACH, FOR, FREE, NO_PRICE, PER, PRICE, TO, first_word, is_label, is_quantity, words},
 };
 

@@ -9,8 +9,8 @@ use super::{
 use crate::{
     line::Line,
     locale::{Currency, Locale, Separator, sign::Sign},
-    look::Role,
     number::decimal::{Decimal, ambiguous_separator},
+    style::Role,
 };
 
 /// Longer numbers are no prices.

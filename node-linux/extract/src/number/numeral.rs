@@ -4,7 +4,7 @@ use super::decimal::{Decimal, ungroup};
 use crate::{
     line::{EDGE, FIXED_SPACE, Line, is_edge, is_gap},
     locale::sign::Sign,
-    look::{Look, Role},
+    style::{Look, Role},
     words::{EACH, first_word, is_label, is_quantity, words},
 };
 

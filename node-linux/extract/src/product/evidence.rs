@@ -2,7 +2,12 @@
 
 use std::{cell::OnceCell, collections::HashSet};
 
-use super::{address::Addresses, metadata::Metadata, page::Page, schema::Structured, shown::Shown};
+use super::{
+    metadata::Metadata,
+    page_urls::Addresses,
+    structured::schema_org::Structured,
+    visible::{page::Page, price_candidates::Shown},
+};
 
 /// Everything that is known about a page.
 pub(super) struct Evidence<'a> {

@@ -1,51 +1,52 @@
 //! The visible page: its heading, its amounts and the buttons that buy.
 
+mod details;
+mod stock;
+
 use scraper::Html;
 use symphony_model::stock::Stock;
 
+use self::stock::Statement;
 use super::{
-    address::Addresses,
     amounts::{self, Amount},
-    entry::clean,
+    hidden_content::Revealed,
     layout::Layout,
-    metadata::Metadata,
     outline::{Outline, Part, only},
-    reveal::Revealed,
-    stock::Statement,
     vocabulary::{BUY, BUY_NAME, CART, NOTICE},
 };
 use crate::{
     html::{Deadline, Unreadable},
     locale::Locale,
+    product::{entry::clean, metadata::Metadata, page_urls::Addresses},
     text::{prefix, text_of},
 };
 
 /// The greatest [`Page::distance`] of what stands beside the heading.
-pub(super) const NEAR: usize = 60;
+pub(crate) const NEAR: usize = 60;
 
 /// The visible content of a page.
-pub(super) struct Page<'a> {
-    pub(super) outline: Outline<'a>,
-    pub(super) layout: Layout,
-    pub(super) amounts: Vec<Amount>,
+pub(crate) struct Page<'a> {
+    pub(crate) outline: Outline<'a>,
+    pub(crate) layout: Layout,
+    pub(crate) amounts: Vec<Amount>,
     /// The pieces at which the buttons stand that buy the subject of the page.
-    pub(super) buttons: Vec<usize>,
+    pub(crate) buttons: Vec<usize>,
     /// Whether one of the buttons is not a link to another page.
-    pub(super) has_own_button: bool,
+    pub(crate) has_own_button: bool,
     /// Whether one of the buttons is not disabled.
-    pub(super) can_buy: bool,
+    pub(crate) can_buy: bool,
     /// The shop's identifier, as the page shows it. One that is also in the address is preferred to a nearer one.
-    pub(super) sku: Option<String>,
+    pub(crate) sku: Option<String>,
     /// Whether the heading announces the cart, or an error, a login or the like where nothing can be bought.
-    pub(super) is_notice: bool,
+    pub(crate) is_notice: bool,
     /// The nearest statement about the stock.
-    pub(super) statement: Option<Statement>,
+    pub(crate) statement: Option<Statement>,
     /// The pieces that are not foreign, the nearest to the heading first.
-    pub(super) own: Vec<usize>,
+    pub(crate) own: Vec<usize>,
 }
 
 impl<'a> Page<'a> {
-    pub(super) fn of(
+    pub(crate) fn of(
         html: &'a Html,
         metadata: &Metadata<'a>,
         addresses: &Addresses,
@@ -85,11 +86,11 @@ impl<'a> Page<'a> {
         Ok(page)
     }
 
-    pub(super) fn heading(&self) -> Option<&Part<'a>> {
+    pub(crate) fn heading(&self) -> Option<&Part<'a>> {
         self.outline.parts.get(self.layout.heading?)
     }
 
-    pub(super) fn name(&self) -> Option<String> {
+    pub(crate) fn name(&self) -> Option<String> {
         let heading = self.heading()?;
         // A heading with many texts also holds buttons or badges.
         if heading.pieces.len() > 4 {
@@ -100,7 +101,7 @@ impl<'a> Page<'a> {
     }
 
     /// Returns how many pieces of text lie between the heading and a piece. Those above the heading count threefold.
-    pub(super) fn distance(&self, piece: usize) -> usize {
+    pub(crate) fn distance(&self, piece: usize) -> usize {
         let heading = self.heading().map_or(0..0, |heading| heading.pieces.clone());
         piece.saturating_sub(heading.end) + 3 * heading.start.saturating_sub(piece)
     }
@@ -115,17 +116,17 @@ impl<'a> Page<'a> {
         })
     }
 
-    pub(super) fn is_sold_out(&self) -> bool {
+    pub(crate) fn is_sold_out(&self) -> bool {
         self.statement.is_some_and(|it| it.stock == Stock::OutOfStock)
     }
 
     /// Returns whether the text about the subject is too short for an article.
-    pub(super) fn is_brief(&self) -> bool {
+    pub(crate) fn is_brief(&self) -> bool {
         self.own.iter().map(|piece| self.outline.text(&only(*piece)).len()).sum::<usize>() < 1500
     }
 
     /// Returns the amounts in teasers and navigation.
-    pub(super) fn foreign_amounts(&self) -> impl Iterator<Item = &Amount> {
+    pub(crate) fn foreign_amounts(&self) -> impl Iterator<Item = &Amount> {
         self.amounts
             .iter()
             .filter(|it| self.outline.around(it.piece).next().is_some_and(|part| self.layout.is_foreign(part.index)))

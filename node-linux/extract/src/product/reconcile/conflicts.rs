@@ -4,23 +4,22 @@ use std::ops::RangeInclusive;
 
 use symphony_model::{item::Reason, stock::Stock};
 
-use super::{
-    Source,
-    entry::{Entry, is_same, may_share_currency},
-    evidence::Evidence,
-    page::NEAR,
-    shown::Candidate,
-};
 use crate::{
     locale::Currency,
     money::{Doubt, StatedPrice},
+    product::{
+        Source,
+        entry::{Entry, is_same, may_share_currency},
+        evidence::Evidence,
+        visible::{page::NEAR, price_candidates::Candidate},
+    },
 };
 
 /// The ratios of a price with tax to that without.
 const TAX: RangeInclusive<f64> = 1.02..=1.28;
 
 /// Lets a clear visible price win over a declared one that the page does not show as current.
-pub(super) fn price(entry: &mut Entry, guessed: &Entry, evidence: &Evidence<'_>) {
+pub(crate) fn price(entry: &mut Entry, guessed: &Entry, evidence: &Evidence<'_>) {
     let page = evidence.page;
     let shown = evidence.shown;
     let is_sold_out = entry.is_sold_out();
@@ -72,7 +71,7 @@ pub(super) fn price(entry: &mut Entry, guessed: &Entry, evidence: &Evidence<'_>)
 }
 
 /// Notes that OpenGraph contradicts a price which the page does not show.
-pub(super) fn compare_with_open_graph(entry: &mut Entry, open_graph: &Entry, evidence: &Evidence<'_>) {
+pub(crate) fn compare_with_open_graph(entry: &mut Entry, open_graph: &Entry, evidence: &Evidence<'_>) {
     let (Some((price, _)), Some(other)) = (&entry.price, open_graph.money()) else { return };
     let differs =
         may_share_currency(&price.money, other) && !is_same(&price.money, other) && !is_in_cents(other, &price.money);
@@ -82,7 +81,7 @@ pub(super) fn compare_with_open_graph(entry: &mut Entry, open_graph: &Entry, evi
 }
 
 /// Compares the variants with the visible price. That belongs to the first, if to any.
-pub(super) fn prices_of_variants(entries: &mut [Entry], evidence: &Evidence<'_>) {
+pub(crate) fn prices_of_variants(entries: &mut [Entry], evidence: &Evidence<'_>) {
     let Some(best) = evidence.shown.best() else { return };
     let is_shown = |money: &StatedPrice| evidence.shown.find(money).is_some();
     if entries.iter().filter_map(Entry::money).any(is_shown) {
@@ -114,7 +113,7 @@ pub(super) fn prices_of_variants(entries: &mut [Entry], evidence: &Evidence<'_>)
 
 /// Compares the declared stock with the visible words. Those win only if they clearly say that nothing can be bought:
 /// scripts replace many a "Sold out" on a button, and a wrong "in stock" raises an alert.
-pub(super) fn stock(entry: &mut Entry, evidence: &Evidence<'_>) {
+pub(crate) fn stock(entry: &mut Entry, evidence: &Evidence<'_>) {
     let page = evidence.page;
     let Some((declared, source)) = entry.texts.get("availability") else { return };
     let (Some(declared), is_guess) = (Stock::from_name(declared), *source == Source::Page) else { return };

@@ -4,7 +4,6 @@ use symphony_model::{item::Reason, text::Phrases};
 
 use super::{
     amounts::Amount,
-    entry::{Price, is_same},
     outline::{Part, only},
     page::{NEAR, Page},
     vocabulary::{
@@ -12,7 +11,10 @@ use super::{
         FORMER, FORMER_NAME, OTHER_AMOUNT_NAME, PRICE, PRICE_NAME, REGULAR, UNCONDITIONAL, UPSELL_NAME,
     },
 };
-use crate::money::{StatedPrice, is_crossed_out};
+use crate::{
+    money::{StatedPrice, is_crossed_out},
+    product::entry::{Price, is_same},
+};
 
 /// The least score of a price.
 const SCORE_MIN: f64 = -1.5;
@@ -21,13 +23,13 @@ const SCORE_MIN: f64 = -1.5;
 const BESIDE: usize = 6;
 
 /// An amount that is not foreign.
-pub(super) struct Candidate<'a> {
-    pub(super) amount: &'a Amount,
+pub(crate) struct Candidate<'a> {
+    pub(crate) amount: &'a Amount,
     /// Whether an element's name or a label calls it a price.
-    pub(super) is_named: bool,
-    pub(super) distance: usize,
+    pub(crate) is_named: bool,
+    pub(crate) distance: usize,
     /// Whether words or names call it something else than the price for everybody.
-    pub(super) is_denied: bool,
+    pub(crate) is_denied: bool,
     /// Whether they set a condition, such as a membership.
     is_conditional: bool,
     /// Whether a button that buys is next to it.
@@ -41,44 +43,44 @@ pub(super) struct Candidate<'a> {
 }
 
 /// The amounts that may belong to the subject of a page.
-pub(super) struct Shown<'a> {
+pub(crate) struct Shown<'a> {
     candidates: Vec<Candidate<'a>>,
 }
 
 impl Candidate<'_> {
-    pub(super) fn money(&self) -> &StatedPrice {
+    pub(crate) fn money(&self) -> &StatedPrice {
         &self.amount.price.money
     }
 
     /// Returns whether it is called a price, stands close to the heading, and nothing speaks against it.
-    pub(super) fn is_clear(&self) -> bool {
+    pub(crate) fn is_clear(&self) -> bool {
         self.is_named && self.distance <= NEAR / 3 && self.score >= 0.5
     }
 
     /// Returns whether it is called a price, and stands in or next to the nearest button that buys.
-    pub(super) fn is_at_button(&self) -> bool {
+    pub(crate) fn is_at_button(&self) -> bool {
         self.is_named && self.is_beside_button && self.score >= 0.0
     }
 
     /// Returns whether it is an amount with a currency and no other words.
-    pub(super) fn is_plain(&self) -> bool {
+    pub(crate) fn is_plain(&self) -> bool {
         self.amount.has_currency && self.is_bare && !self.is_denied
     }
 
     /// Returns whether it is far likelier the price than another amount.
-    pub(super) fn outweighs(&self, other: &Self) -> bool {
+    pub(crate) fn outweighs(&self, other: &Self) -> bool {
         self.score > other.score + 1.0
     }
 
     /// Returns whether it may be the price of a subject that is sold out, and not that of a substitute further down.
-    pub(super) fn may_be_sold_out(&self, page: &Page<'_>) -> bool {
+    pub(crate) fn may_be_sold_out(&self, page: &Page<'_>) -> bool {
         let follows_notice = page.statement.is_some_and(|it| self.amount.piece > it.piece + 3);
         !follows_notice && (self.is_clear() || self.distance <= 5)
     }
 }
 
 impl<'a> Shown<'a> {
-    pub(super) fn of(page: &'a Page<'_>) -> Self {
+    pub(crate) fn of(page: &'a Page<'_>) -> Self {
         let mut candidates: Vec<_> = page.amounts.iter().filter_map(|amount| judge(page, amount)).collect();
         // A former price vouches for the lower amount that follows it.
         for at in 1..candidates.len() {
@@ -95,7 +97,7 @@ impl<'a> Shown<'a> {
     }
 
     /// Returns the likeliest price. Of two side by side it is the lower, because a style may cross out the other.
-    pub(super) fn best(&self) -> Option<&Candidate<'a>> {
+    pub(crate) fn best(&self) -> Option<&Candidate<'a>> {
         let best = self.current().rev().max_by(|a, b| a.score.total_cmp(&b.score))?;
         let is_reduced = |it: &&Candidate<'_>| {
             let is_next =
@@ -109,7 +111,7 @@ impl<'a> Shown<'a> {
     }
 
     /// Returns the price of a candidate, in doubt if another amount is about as likely.
-    pub(super) fn price(&self, chosen: &Candidate<'_>) -> Price {
+    pub(crate) fn price(&self, chosen: &Candidate<'_>) -> Price {
         let rivals = self.current().filter(|it| it.score > chosen.score - 0.25 && !is_same(it.money(), chosen.money()));
         let rival = rivals.max_by(|a, b| a.score.total_cmp(&b.score));
         let dispute = rival.map(|it| (Reason::Rival, Some(it.money().clone())));
@@ -120,7 +122,7 @@ impl<'a> Shown<'a> {
     }
 
     /// Returns the likeliest place where an amount is shown and not crossed out.
-    pub(super) fn find(&self, money: &StatedPrice) -> Option<&Candidate<'a>> {
+    pub(crate) fn find(&self, money: &StatedPrice) -> Option<&Candidate<'a>> {
         let is_equal = |it: &Candidate<'_>| {
             is_same(it.money(), money) || (it.amount.price.doubt.is_some() && it.money().cmp_amount(money).is_eq())
         };
@@ -132,12 +134,12 @@ impl<'a> Shown<'a> {
     }
 
     /// Returns whether the page shows this amount with another currency.
-    pub(super) fn has_in_other_currency(&self, money: &StatedPrice) -> bool {
+    pub(crate) fn has_in_other_currency(&self, money: &StatedPrice) -> bool {
         self.candidates.iter().any(|it| it.money().cmp_amount(money).is_eq() && !is_same(it.money(), money))
     }
 
     /// Returns the former price beside a price.
-    pub(super) fn old_price(&self, price: &Candidate<'_>) -> Option<StatedPrice> {
+    pub(crate) fn old_price(&self, price: &Candidate<'_>) -> Option<StatedPrice> {
         let gap = |it: &Candidate<'_>| it.amount.piece.abs_diff(price.amount.piece);
         let former = self
             .candidates

@@ -3,7 +3,7 @@
 use symphony_model::text::Phrases;
 
 /// The text of a button that buys.
-pub(super) static BUY: Phrases = Phrases::new(
+pub(crate) static BUY: Phrases = Phrases::new(
     "add to cart|add to basket|add to bag|add to trolley|add to shopping|add to my|add to order|buy|order now|\
      pre-order|preorder|purchase|in den warenkorb|in den einkaufswagen|zum warenkorb hinzu*|kaufen|bestellen|\
      vorbestellen|ajouter au panier|ajouter à mon panier|acheter|j'achète|commander|añadir a*|agregar a*|comprar|\
@@ -16,7 +16,7 @@ pub(super) static BUY: Phrases = Phrases::new(
 );
 
 /// The label of the shop's identifier for a product.
-pub(super) static SKU: Phrases = Phrases::new(
+pub(crate) static SKU: Phrases = Phrases::new(
     "sku|asin|product code|product id|product number|product no|product #|item code|item id|item number|item no|\
      item #|item#|article number|article no|article code|art. no|art.no|art no|catalogue number|cat no|stock code|\
      stock number|style code|style number|style no|style #|web id|web code|ref|reference|code|artikelnummer|\
@@ -30,30 +30,30 @@ pub(super) static SKU: Phrases = Phrases::new(
 );
 
 /// The label of a barcode number.
-pub(super) static GTIN: Phrases =
+pub(crate) static GTIN: Phrases =
     Phrases::new("ean|ean13|ean-13|ean code|ean kód|kod ean|gtin|gtin-13|upc|isbn|isbn-13|barcode|штрихкод|janコード");
 
 /// The label of a brand.
-pub(super) static BRAND: Phrases = Phrases::new(
+pub(crate) static BRAND: Phrases = Phrases::new(
     "brand|brand name|manufacturer|marke|hersteller|marque|marca|merk|marka|producent|značka|výrobce|výrobca|márka|\
      varumärke|бренд|производитель|виробник|מותג|ブランド|品牌|브랜드",
 );
 
 /// The label of a price.
-pub(super) static PRICE: Phrases = Phrases::new(
+pub(crate) static PRICE: Phrases = Phrases::new(
     "price|now|preis|jetzt|prix|precio|preço|por|prezzo|prijs|cena|ár|preț|pret|pris|hinta|hind|kaina|fiyat*|цена|\
      ціна|τιμή|מחיר|السعر|価|价|價|판매가|giá|harga|ราคา",
 );
 
 /// The label of a former or recommended price.
-pub(super) static FORMER: Phrases = Phrases::new(
+pub(crate) static FORMER: Phrases = Phrases::new(
     "was|list price|rrp|msrp|mrp|m.r.p|compare at|old price|original price|previous price|retail price|reg|uvp|statt|\
      vorher|prix conseillé|ancien prix|au lieu de|antes|de:|pvp|precio recomendado|prezzo consigliato|\
      prezzo di listino|adviesprijs|původní cena|pôvodná cena|běžná cena|старая цена|定価|原价|原價|定價|建議售價|市價|정가",
 );
 
 /// Words before an amount that is not the price: delivery, savings, instalments, thresholds and totals.
-pub(super) static BEFORE_OTHER_AMOUNT: Phrases = Phrases::new(
+pub(crate) static BEFORE_OTHER_AMOUNT: Phrases = Phrases::new(
     "shipping|delivery|postage|save|saving*|discount|coupon|voucher|over|above|under|spend|deposit|payments|\
      instalment*|installment*|monthly|warranty|subtotal|total|versand*|lieferung|spar*|ersparnis|rabatt|gutschein|\
      grundpreis|pfand|livraison|économi*|dont|envío|ahorr*|cuotas|frete|economi*|spedizione|risparmi*|verzend*|\
@@ -62,7 +62,7 @@ pub(super) static BEFORE_OTHER_AMOUNT: Phrases = Phrases::new(
 );
 
 /// Words beside a price that only some customers pay, or that is for something else than one new product.
-pub(super) static CONDITIONAL: Phrases = Phrases::new(
+pub(crate) static CONDITIONAL: Phrases = Phrases::new(
     "member|members|membership|club|clubcard|clubpreis|loyalty|cardholder*|with card|with code|with coupon|with prime|\
      prime price|vip|subscribe|subscription|subscriber*|autoship|auto-ship|trade-in|trade in|used|pre-owned|preowned|\
      open box|open-box|refurbished|renewed|bundle|mitglied*|kundenkarte|spar-abo|gebraucht*|b-ware|generalüberholt|\
@@ -71,17 +71,17 @@ pub(super) static CONDITIONAL: Phrases = Phrases::new(
 );
 
 /// Words that lift a word of [`CONDITIONAL`], as in "non-member price".
-pub(super) static UNCONDITIONAL: Phrases =
+pub(crate) static UNCONDITIONAL: Phrases =
     Phrases::new("non|without|no|new|neu|neuf|nuevo|novo|nuovo|nieuw|ohne|nicht|sans|sin|sem|senza|niet|без|非");
 
 /// The name of an element with such a price.
-pub(super) static CONDITIONAL_NAME: Phrases = Phrases::new(
+pub(crate) static CONDITIONAL_NAME: Phrases = Phrases::new(
     "member price|members price|club price|clubcard|loyalty|price member|price club|subscription price|used|open box|\
      openbox|refurbished|trade in|bundle|protection|insurance|plan selector|addon*|add on|add ons",
 );
 
 /// The title of a box with other products or with services.
-pub(super) static OTHER_OFFERS: Phrases = Phrases::new(
+pub(crate) static OTHER_OFFERS: Phrases = Phrases::new(
     "consider this|consider these|similar item*|similar product*|related product*|related item*|alternative*|\
      you may also|you might also|customers also|customers who|also bought|also viewed|bought together|\
      recommended for you|recommended item*|recommended product*|recently viewed|pairs well|pair it with|goes well with|\
@@ -93,64 +93,64 @@ pub(super) static OTHER_OFFERS: Phrases = Phrases::new(
 );
 
 /// The label of the stock.
-pub(super) static STOCK_LABEL: Phrases = Phrases::new(
+pub(crate) static STOCK_LABEL: Phrases = Phrases::new(
     "availability|stock|stock status|verfügbarkeit|lieferbarkeit|lagerbestand|disponibilité|disponibilidad|\
      disponibilidade|disponibilità|beschikbaarheid|voorraad|dostępność|dostupnost|lagerstatus|наличие|在庫状況",
 );
 
 /// Words with which a stock is that of a store, of some variants, or of other products.
-pub(super) static ELSEWHERE: Phrases = Phrases::new(
+pub(crate) static ELSEWHERE: Phrases = Phrases::new(
     "in store|in-store|in stores|store stock|pickup|pick up|pick-up|collect|nearby|your store|filiale*|markt|abholung|\
      magasin*|tienda*|negozio|winkel|other sizes|other colo*|some sizes|similar|alternative*",
 );
 
 /// The text of a button that asks for a notice when the product is back.
-pub(super) static NOTIFY: Phrases = Phrases::new(
+pub(crate) static NOTIFY: Phrases = Phrases::new(
     "notify me|email me|alert me|waitlist|benachrichtig*|prévenez|prévenir|m'alerter|avísame|avise-me|avvisami|powiadom*",
 );
 
 /// The heading of the results of a search.
-pub(super) static RESULTS: Phrases =
+pub(crate) static RESULTS: Phrases =
     Phrases::new("results|search|suchergebnis*|ergebnisse|treffer|résultats|resultados|risultati|resultaten|wyniki");
 
 /// The name of an element that presents one offer above a list.
-pub(super) static FEATURED_NAME: Phrases =
+pub(crate) static FEATURED_NAME: Phrases =
     Phrases::new("featured|spotlight|promoted|top offer|top pick|top deal|teaser");
 
 /// The whole label of a row of links to variants.
-pub(super) static VARIANT_LABEL: Phrases = Phrases::new(
+pub(crate) static VARIANT_LABEL: Phrases = Phrases::new(
     "variants|variant|variations|versions|sizes|size|colours|colour|colors|color|other colours|other colors|varianten|\
      variante|variantes|varianti|warianty|варианты|ausführungen|größe|farbe|taille|couleur|talla",
 );
 
 /// The name of an element or a field with variants.
-pub(super) static VARIANT_NAME: Phrases =
+pub(crate) static VARIANT_NAME: Phrases =
     Phrases::new("variant|variants|variation|variations|swatch|swatches|siblings");
 
 /// The name of an element that may offer something else, or the product on other terms.
-pub(super) static UPSELL_NAME: Phrases = Phrases::new("upsell*|up sell*");
+pub(crate) static UPSELL_NAME: Phrases = Phrases::new("upsell*|up sell*");
 
 /// Phrases that may stand before the price, although they have a word of [`BEFORE_OTHER_AMOUNT`].
-pub(super) static BADGE: Phrases = Phrases::new(
+pub(crate) static BADGE: Phrases = Phrases::new(
     "free delivery|free shipping|discount price|kostenloser versand|versandkostenfrei|livraison gratuite|envío gratis|\
      frete grátis|spedizione gratuita|gratis verzending|darmowa dostawa|doprava zdarma|бесплатная доставка",
 );
 
 /// The label or name of a price without a reduction.
-pub(super) static REGULAR: Phrases = Phrases::new("regular|normal*|standard");
+pub(crate) static REGULAR: Phrases = Phrases::new("regular|normal*|standard");
 
 /// The name of an element that shows the total of the cart.
-pub(super) static CART_NAME: Phrases = Phrases::new("cart|basket|bag");
+pub(crate) static CART_NAME: Phrases = Phrases::new("cart|basket|bag");
 
 /// Words right after an amount that is not the price.
-pub(super) static AFTER_OTHER_AMOUNT: Phrases = Phrases::new(
+pub(crate) static AFTER_OTHER_AMOUNT: Phrases = Phrases::new(
     "off|shipping|delivery|cashback|or more|per month|a month|/mo|/ mo|/month|/ month|/kg|/ kg|/l|/ l|/100|/ 100|/oz|\
      / oz|/ ounce|/ count|per kg|per 100|versand*|rabatt|gespart|mtl|/monat|pro monat|livraison|/mois|par mois|/mes|\
      /mês|de descuento|de desconto|spedizione|di spedizione|korting|/мес|в месяц|적립*",
 );
 
 /// The heading of a page that shows a message or a form instead of a product.
-pub(super) static NOTICE: Phrases = Phrases::new(
+pub(crate) static NOTICE: Phrases = Phrases::new(
     "404|not found|error|oops|sorry|maintenance|back soon|be right back|access denied|unavailable|\
      no longer available|log in|login|sign in|search|results|delivery|shipping|\
      nicht gefunden|fehler|wartung*|anmelden|suche|suchergebnis*|versand*|introuvable|erreur|connexion|recherche|\
@@ -159,41 +159,41 @@ pub(super) static NOTICE: Phrases = Phrases::new(
 );
 
 /// The whole heading of the cart.
-pub(super) static CART: Phrases = Phrases::new(
+pub(crate) static CART: Phrases = Phrases::new(
     "cart|your cart|my cart|shopping cart|your shopping cart|your basket|my basket|shopping basket|your bag|checkout|\
      warenkorb|ihr warenkorb|dein warenkorb|mon panier|votre panier|carrito|carrinho|carrello|winkelwagen|koszyk|корзина",
 );
 
 /// The name of an element with navigation or with other products.
-pub(super) static FOREIGN_NAME: Phrases = Phrases::new(
+pub(crate) static FOREIGN_NAME: Phrases = Phrases::new(
     "related|crosssell*|cross sell*|xsell|recommend*|similar*|recently|also bought|also like|\
      also viewed|sponsored|bestsellers|minicart|mini cart|minibasket|mini basket|cart drawer|filter|filters|facet*|\
      breadcrumb*|crumbs|navbar|megamenu|cookie*|newsletter|modal|popover|tooltip",
 );
 
 /// The name of an element that presents one product of many.
-pub(super) static CARD_NAME: Phrases = Phrases::new("card|tile|teaser|item|result");
+pub(crate) static CARD_NAME: Phrases = Phrases::new("card|tile|teaser|item|result");
 
 /// The name of an element with a price.
-pub(super) static PRICE_NAME: Phrases =
+pub(crate) static PRICE_NAME: Phrases =
     Phrases::new("price*|ourprice|saleprice|productprice|preis*|prix|precio|preco|prezzo|prijs|cena|pris|fiyat|cost");
 
 /// The name of an element with the price to pay, where there are several.
-pub(super) static CURRENT_NAME: Phrases =
+pub(crate) static CURRENT_NAME: Phrases =
     Phrases::new("sale|sales|saleprice|special|final|current|now|new|actual|our*");
 
 /// The name of an element with a former price.
-pub(super) static FORMER_NAME: Phrases = Phrases::new(
+pub(crate) static FORMER_NAME: Phrases = Phrases::new(
     "old|oldprice|was|wasprice|original|strike*|crossed|line through|compare at|compare price|price compare|\
      list price|listprice|rrp|msrp|uvp|previous",
 );
 
 /// The name of an element with an amount that is not the price.
-pub(super) static OTHER_AMOUNT_NAME: Phrases = Phrases::new(
+pub(crate) static OTHER_AMOUNT_NAME: Phrases = Phrases::new(
     "shipping*|delivery|saving*|save|installment*|instalment*|monthly|financ*|klarna|afterpay|affirm|coupon|warranty|\
      per unit|price unit|subtotal",
 );
 
 /// The name of a button that buys.
-pub(super) static BUY_NAME: Phrases =
+pub(crate) static BUY_NAME: Phrases =
     Phrases::new("add to cart|addtocart|add cart|add to basket|addtobasket|add to bag|addtobag|buy|tocart");

@@ -4,9 +4,10 @@ use std::ops::Range;
 
 use scraper::{ElementRef, Html, Node};
 
-use super::{react, reveal::Revealed};
+use super::hidden_content::Revealed;
 use crate::{
     html::{Deadline, Unreadable},
+    product::react,
     text::prefix,
 };
 
@@ -14,33 +15,33 @@ use crate::{
 const PIECE_MAX: usize = 400;
 
 /// A visible element.
-pub(super) struct Part<'a> {
-    pub(super) element: ElementRef<'a>,
+pub(crate) struct Part<'a> {
+    pub(crate) element: ElementRef<'a>,
     /// The position in [`Outline::parts`].
-    pub(super) index: usize,
-    pub(super) parent: Option<usize>,
+    pub(crate) index: usize,
+    pub(crate) parent: Option<usize>,
     /// The position after the last descendant.
-    pub(super) end: usize,
+    pub(crate) end: usize,
     /// The pieces inside.
-    pub(super) pieces: Range<usize>,
+    pub(crate) pieces: Range<usize>,
     /// The words of `class`, `id` and similar attributes: `sale price` for `salePrice`.
-    pub(super) names: String,
+    pub(crate) names: String,
 }
 
 /// A visible text node that is not blank.
-pub(super) struct Piece {
+pub(crate) struct Piece {
     /// The part that is its parent.
-    pub(super) owner: usize,
+    pub(crate) owner: usize,
     bytes: Range<usize>,
 }
 
 /// The visible content of a page, in the order of the document.
 #[derive(Default)]
-pub(super) struct Outline<'a> {
-    pub(super) parts: Vec<Part<'a>>,
-    pub(super) pieces: Vec<Piece>,
+pub(crate) struct Outline<'a> {
+    pub(crate) parts: Vec<Part<'a>>,
+    pub(crate) pieces: Vec<Piece>,
     /// The `select` elements, each with the part that is its parent. Their texts are no pieces.
-    pub(super) selects: Vec<(ElementRef<'a>, usize)>,
+    pub(crate) selects: Vec<(ElementRef<'a>, usize)>,
     /// All pieces, with a space after each.
     text: String,
     /// The text in lower case, with the same offsets.
@@ -48,21 +49,21 @@ pub(super) struct Outline<'a> {
 }
 
 impl Part<'_> {
-    pub(super) fn tag(&self) -> &str {
+    pub(crate) fn tag(&self) -> &str {
         self.element.value().name()
     }
 
-    pub(super) fn contains(&self, other: usize) -> bool {
+    pub(crate) fn contains(&self, other: usize) -> bool {
         (self.index..self.end).contains(&other)
     }
 
-    pub(super) fn is_heading(&self) -> bool {
+    pub(crate) fn is_heading(&self) -> bool {
         matches!(self.tag(), "h1" | "h2" | "h3" | "h4" | "h5" | "h6")
     }
 }
 
 impl<'a> Outline<'a> {
-    pub(super) fn of(html: &'a Html, mut revealed: Revealed<'a>, deadline: Deadline) -> Result<Self, Unreadable> {
+    pub(crate) fn of(html: &'a Html, mut revealed: Revealed<'a>, deadline: Deadline) -> Result<Self, Unreadable> {
         let mut outline = Self::default();
         let mut open = vec![(outline.open(html.root_element(), None), html.root_element().children())];
         while let Some((index, children)) = open.last_mut() {
@@ -90,22 +91,22 @@ impl<'a> Outline<'a> {
     }
 
     /// Returns the text of some pieces, separated by spaces.
-    pub(super) fn text(&self, pieces: &Range<usize>) -> &str {
+    pub(crate) fn text(&self, pieces: &Range<usize>) -> &str {
         self.text.get(self.bytes(pieces)).unwrap_or_default()
     }
 
     /// Returns [`Self::text`] in lower case, with the same length.
-    pub(super) fn lower(&self, pieces: &Range<usize>) -> &str {
+    pub(crate) fn lower(&self, pieces: &Range<usize>) -> &str {
         self.lower.get(self.bytes(pieces)).unwrap_or_default()
     }
 
     /// Returns a part and its ancestors, from the inside.
-    pub(super) fn lineage(&self, part: usize) -> impl Iterator<Item = &Part<'a>> {
+    pub(crate) fn lineage(&self, part: usize) -> impl Iterator<Item = &Part<'a>> {
         std::iter::successors(self.parts.get(part), |part| self.parts.get(part.parent?))
     }
 
     /// Returns the parts around a piece, from the inside.
-    pub(super) fn around(&self, piece: usize) -> impl Iterator<Item = &Part<'a>> {
+    pub(crate) fn around(&self, piece: usize) -> impl Iterator<Item = &Part<'a>> {
         self.lineage(self.pieces.get(piece).map_or(usize::MAX, |piece| piece.owner))
     }
 
@@ -148,7 +149,7 @@ impl<'a> Outline<'a> {
 }
 
 /// Returns the range of one piece.
-pub(super) fn only(piece: usize) -> Range<usize> {
+pub(crate) fn only(piece: usize) -> Range<usize> {
     piece..piece + 1
 }
 
@@ -170,7 +171,7 @@ fn names(element: ElementRef<'_>) -> String {
 }
 
 /// Appends the words of a name in lower case, with a space after each: `sale price ` for `salePrice`.
-pub(super) fn push_words(words: &mut String, name: &str) {
+pub(crate) fn push_words(words: &mut String, name: &str) {
     words.reserve(name.len().min(PIECE_MAX) + 4);
     let mut previous = b' ';
     for byte in name.bytes().take(PIECE_MAX).chain(*b" ") {

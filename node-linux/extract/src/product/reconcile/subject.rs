@@ -2,20 +2,24 @@
 
 use symphony_model::item::Reason;
 
-use super::{
-    entry::{Entry, is_same},
-    evidence::Evidence,
-    outline::Part,
-    page::NEAR,
-    schema::Described,
-    vocabulary::{FEATURED_NAME, RESULTS},
-    words::{likeness, shared, word_set},
+use crate::{
+    html::{Deadline, Unreadable},
+    product::{
+        entry::{Entry, is_same},
+        evidence::Evidence,
+        similarity::{likeness, shared, word_set},
+        structured::schema_org::Described,
+        visible::{
+            outline::Part,
+            page::NEAR,
+            vocabulary::{FEATURED_NAME, RESULTS},
+        },
+    },
 };
-use crate::html::{Deadline, Unreadable};
 
 impl<'a> Evidence<'a> {
     /// Returns the descriptions of the page's own product, the best first.
-    pub(super) fn own(&self, deadline: Deadline) -> Result<Vec<&'a Described>, Unreadable> {
+    pub(crate) fn own(&self, deadline: Deadline) -> Result<Vec<&'a Described>, Unreadable> {
         let title = self.page.name().or_else(|| self.metadata.title.clone()).unwrap_or_default().to_lowercase();
         let title = word_set(&title);
         let products = || self.structured.products.iter().filter(|it| it.common.get("name").is_some() || has_price(it));
@@ -39,7 +43,7 @@ impl<'a> Evidence<'a> {
     }
 
     /// Returns whether the page is that of a product, although no structured data says so.
-    pub(super) fn shows_product(&self, open_graph: &Entry, has_identifier: bool) -> bool {
+    pub(crate) fn shows_product(&self, open_graph: &Entry, has_identifier: bool) -> bool {
         let page = self.page;
         let best = self.shown.best();
         if (page.is_notice && (best.is_none() || page.sku.is_none())) || self.is_list() {
@@ -85,7 +89,7 @@ impl<'a> Evidence<'a> {
     }
 
     /// Returns whether the page may be that of a product whose price only its scripts have.
-    pub(super) fn may_hide_product(&self, own: &[Entry]) -> bool {
+    pub(crate) fn may_hide_product(&self, own: &[Entry]) -> bool {
         let is_shown = self.shown.best().is_some_and(|best| best.is_clear() || best.is_at_button());
         if own.is_empty() {
             return !(self.page.is_notice || self.is_list() || self.is_article() || self.addresses.is_front_page());

@@ -5,16 +5,18 @@ use std::collections::{HashMap, HashSet};
 use symphony_model::item::Reason;
 use url::Url;
 
-use super::{
-    Source,
-    entry::{Entry, Terms, is_same},
-    evidence::Evidence,
-    schema::Described,
+use crate::{
+    money::StatedPrice,
+    product::{
+        Source,
+        entry::{Entry, Terms, is_same},
+        evidence::Evidence,
+        structured::schema_org::Described,
+    },
 };
-use crate::money::StatedPrice;
 
 /// Returns the variants in the descriptions of the page's product, the selected one first.
-pub(super) fn of(own: &[&Described], evidence: &Evidence<'_>) -> Vec<Entry> {
+pub(crate) fn of(own: &[&Described], evidence: &Evidence<'_>) -> Vec<Entry> {
     let offers = offers(own);
     let best = evidence.shown.best();
     let is_shown = |entry: &Entry| entry.money().zip(best).is_some_and(|(money, best)| is_same(money, best.money()));
@@ -78,7 +80,7 @@ pub(super) fn of(own: &[&Described], evidence: &Evidence<'_>) -> Vec<Entry> {
 
 /// Returns the variants of a form or a script, each with a `variant` of its own. Those without a SKU often have that
 /// of their product.
-pub(super) fn distinct(mut entries: Vec<Entry>) -> Vec<Entry> {
+pub(crate) fn distinct(mut entries: Vec<Entry>) -> Vec<Entry> {
     let shared = shared(&entries, |it| it.variant.as_deref());
     let mut seen = HashSet::new();
     entries.retain_mut(|entry| {
@@ -92,7 +94,7 @@ pub(super) fn distinct(mut entries: Vec<Entry>) -> Vec<Entry> {
 }
 
 /// Puts the variants first that the address selects, and removes the barcodes that are not a variant's own.
-pub(super) fn finish(entries: &mut Vec<Entry>, url: &Url) {
+pub(crate) fn finish(entries: &mut Vec<Entry>, url: &Url) {
     let mut seen = HashSet::new();
     entries.retain(|entry| seen.insert(entry.variant.clone()));
     let shared = shared(entries, |it| it.get("gtin"));
@@ -124,7 +126,7 @@ fn shared(entries: &[Entry], value: impl Fn(&Entry) -> Option<&str>) -> HashSet<
 }
 
 /// Returns the offer that counts among those of several sellers: the cheapest in the first currency that can be bought.
-pub(super) fn cheapest<'a>(offers: impl Iterator<Item = &'a Entry>) -> Option<&'a Entry> {
+pub(crate) fn cheapest<'a>(offers: impl Iterator<Item = &'a Entry>) -> Option<&'a Entry> {
     let currency = |it: &Entry| it.money().map(|money| money.currency);
     let mut offers = offers.peekable();
     let first = currency(offers.peek()?);

@@ -4,25 +4,26 @@ use scraper::ElementRef;
 use symphony_model::{item::Reason, stock::Stock};
 use url::Url;
 
-use super::{
-    Source, VARIANTS_MAX,
-    entry::{Entry, clean, is_same, positive, web_address},
-    evidence::Evidence,
-    literal, magento,
-    outline::only,
-    page::NEAR,
-    record,
-    vocabulary::{VARIANT_LABEL, VARIANT_NAME},
-};
 use crate::{
     html::{Deadline, Unreadable},
     locale::Locale,
     money::{has_currency, of_data, of_text},
+    product::{
+        Source, VARIANTS_MAX,
+        entry::{Entry, clean, is_same, positive, web_address},
+        evidence::Evidence,
+        scripts::{literal, magento, product_object},
+        visible::{
+            outline::only,
+            page::NEAR,
+            vocabulary::{VARIANT_LABEL, VARIANT_NAME},
+        },
+    },
     text::text_of,
 };
 
 /// Returns the lists of variants with prices in the forms of the page. One of them may be that of its product.
-pub(super) fn lists(
+pub(crate) fn lists(
     product: &Entry,
     evidence: &Evidence<'_>,
     locale: &Locale<'_>,
@@ -35,7 +36,7 @@ pub(super) fn lists(
     if let Some(json) = own.clone().find_map(|part| part.element.attr("data-product_variations")) {
         literal::scan(json, deadline, &mut |list| {
             if lists.is_empty() {
-                lists.push(record::variations(&list, product, base, locale));
+                lists.push(product_object::variations(&list, product, base, locale));
             }
         })?;
     }
@@ -54,7 +55,7 @@ pub(super) fn lists(
 }
 
 /// Replaces the only entry of a product by its variants, if one of them has its price. That one continues its item.
-pub(super) fn expand(entries: &mut Vec<Entry>, mut variants: Vec<Entry>) {
+pub(crate) fn expand(entries: &mut Vec<Entry>, mut variants: Vec<Entry>) {
     let [product] = entries.as_slice() else { return };
     let Some((price, _)) = product.price.as_ref().filter(|_| variants.len() > 1) else { return };
     let has_price = |it: &Entry| it.money().is_some_and(|money| is_same(money, &price.money));
@@ -93,7 +94,7 @@ pub(super) fn expand(entries: &mut Vec<Entry>, mut variants: Vec<Entry>) {
 
 /// Returns the pages of the product's variants: links after a label such as "Variants", or in an element of that name.
 /// Returns none if there is neither such a link nor such a label.
-pub(super) fn links(evidence: &Evidence<'_>) -> Option<Vec<Url>> {
+pub(crate) fn links(evidence: &Evidence<'_>) -> Option<Vec<Url>> {
     let page = evidence.page;
     let addresses = evidence.addresses;
     let outline = &page.outline;

@@ -4,11 +4,12 @@ use scraper::{ElementRef, Html, Selector};
 use symphony_model::{item::Money, steering::preview::ShownAmount};
 use url::Url;
 
-use super::{address::Addresses, amounts::Amount, metadata::Metadata, outline::Part, page::Page};
+use super::{amounts::Amount, outline::Part, page::Page};
 use crate::{
     html::{Deadline, Unreadable},
     locale::Locale,
     money::{self, is_crossed_out},
+    product::{metadata::Metadata, page_urls::Addresses},
 };
 
 /// Most amounts that are offered, and most that are tried for that.

@@ -11,13 +11,13 @@ use crate::{
 };
 
 /// Most values that are read from the JSON-LD of a page, or from one script. They take about 40 MB.
-pub(super) const WEIGHT_MAX: usize = 400_000;
+pub(crate) const WEIGHT_MAX: usize = 400_000;
 
 /// The number of plain values that take as much memory as an object.
-pub(super) const WEIGHT_OF_OBJECT: usize = 8;
+pub(crate) const WEIGHT_OF_OBJECT: usize = 8;
 
 /// Returns the values of the scripts, with keys as [`term`] returns them, and whether there was room for all.
-pub(super) fn read(scripts: &[ElementRef<'_>], deadline: Deadline) -> Result<(Vec<Value>, bool), Unreadable> {
+pub(crate) fn read(scripts: &[ElementRef<'_>], deadline: Deadline) -> Result<(Vec<Value>, bool), Unreadable> {
     let mut values = Vec::new();
     let mut room = WEIGHT_MAX;
     let mut is_whole = true;
@@ -47,7 +47,7 @@ pub(super) fn read(scripts: &[ElementRef<'_>], deadline: Deadline) -> Result<(Ve
 }
 
 /// Returns a type or property in lower case and without its vocabulary: `product` for `https://schema.org/Product`.
-pub(super) fn term(name: &str) -> String {
+pub(crate) fn term(name: &str) -> String {
     name.trim().trim_end_matches('/').rsplit(['/', ':', '#']).next().unwrap_or_default().to_ascii_lowercase()
 }
 
@@ -128,7 +128,7 @@ fn ends_string(rest: impl Iterator<Item = char>) -> bool {
 }
 
 /// Returns the values of a property, which may be one value or an array.
-pub(super) fn list(value: Option<&Value>) -> &[Value] {
+pub(crate) fn list(value: Option<&Value>) -> &[Value] {
     match value {
         Some(Value::Array(values)) => values,
         Some(Value::Null) | None => &[],
@@ -137,7 +137,7 @@ pub(super) fn list(value: Option<&Value>) -> &[Value] {
 }
 
 /// Returns the types of a node, as [`term`] writes them.
-pub(super) fn types(node: &Value) -> Vec<String> {
+pub(crate) fn types(node: &Value) -> Vec<String> {
     list(node.get("@type").or(node.get("type")))
         .iter()
         .take(10)

@@ -8,18 +8,19 @@ use serde_json::{Map, Value};
 use symphony_model::{item::Reason, text::Phrases};
 
 use super::{
-    apollo,
-    entry::{Entry, web_address},
-    evidence::Evidence,
-    json_ld::WEIGHT_MAX,
-    literal,
-    outline::push_words,
-    record::{self, Reader},
-    words::{likeness, word_set},
+    apollo, literal,
+    product_object::{self, Reader},
 };
 use crate::{
     html::{Deadline, Unreadable},
     locale::Locale,
+    product::{
+        entry::{Entry, web_address},
+        evidence::Evidence,
+        similarity::{likeness, word_set},
+        structured::json_ld::WEIGHT_MAX,
+        visible::outline::push_words,
+    },
     text::prefix,
 };
 
@@ -40,15 +41,15 @@ const ADDRESS_KEYS: &[&str] = &["handle", "slug", "urlkey", "url", "canonicalurl
 
 /// What the scripts say about the page's product.
 #[derive(Default)]
-pub(super) struct State {
+pub(crate) struct State {
     /// Its variants, or else one entry. Each has a price.
-    pub(super) entries: Vec<Entry>,
+    pub(crate) entries: Vec<Entry>,
     /// Whether data were too large to be read.
-    pub(super) is_cut: bool,
+    pub(crate) is_cut: bool,
 }
 
 /// Reads the scripts that have all of `needles`.
-pub(super) fn read(
+pub(crate) fn read(
     evidence: &Evidence<'_>,
     needles: &[&str],
     locale: &Locale<'_>,
@@ -142,18 +143,19 @@ impl<'a, 'b> Search<'a, 'b> {
         outer: Option<&Map<String, Value>>,
         reader: &Reader<'v, '_>,
     ) -> Option<Match> {
-        if !record::may_have_price(node) {
+        if !product_object::may_have_price(node) {
             return None;
         }
-        let name = record::name(node).unwrap_or_default().to_lowercase();
+        let name = product_object::name(node).unwrap_or_default().to_lowercase();
         let words = word_set(&name);
         let titles = self.names.iter().filter(|title| words.iter().any(|word| title.contains(word)));
         let likeness = titles.map(|title| likeness(&words, &word_set(title))).fold(0.0, f64::max);
         let is_named = likeness >= 0.9;
         let addresses = self.evidence.addresses;
         let is_here = node.as_object()?.iter().any(|(key, value)| {
-            let is_address = record::is_one_of(key, ADDRESS_KEYS);
-            let text = (is_address || record::is_identifier(key)).then(|| record::text(value)).flatten();
+            let is_address = product_object::is_one_of(key, ADDRESS_KEYS);
+            let text =
+                (is_address || product_object::is_identifier(key)).then(|| product_object::text(value)).flatten();
             let Some(text) = text else { return false };
             let is_link = is_address && text.contains('/');
             self.codes.contains(&text)

@@ -4,18 +4,20 @@ use std::collections::{HashMap, HashSet};
 
 use scraper::ElementRef;
 
-use super::{
-    metadata::Metadata,
-    react::segment_number,
-    words::{likeness, shared, word_set},
+use crate::{
+    product::{
+        metadata::Metadata,
+        react::segment_number,
+        similarity::{likeness, shared, word_set},
+    },
+    text::{is_hidden, text_of},
 };
-use crate::text::{is_hidden, text_of};
 
 /// Most main headings that are examined.
 const HEADINGS_MAX: usize = 10;
 
 /// The hidden content of a page that is meant to be seen.
-pub(super) struct Revealed<'a> {
+pub(crate) struct Revealed<'a> {
     /// The hidden elements around the main heading.
     gates: Vec<ElementRef<'a>>,
     /// React's streamed segments by their numbers.
@@ -25,13 +27,13 @@ pub(super) struct Revealed<'a> {
 }
 
 impl<'a> Revealed<'a> {
-    pub(super) fn of(metadata: &Metadata<'a>) -> Self {
+    pub(crate) fn of(metadata: &Metadata<'a>) -> Self {
         let segments = metadata.segments.iter().filter_map(|it| Some((segment_number(*it, "S:")?, *it))).collect();
         Self { gates: gates(metadata), segments, placed: HashSet::new() }
     }
 
     /// Returns the element that a visitor sees in the place of this one, if any. A segment stands for its placeholder.
-    pub(super) fn shown(&mut self, element: ElementRef<'a>) -> Option<ElementRef<'a>> {
+    pub(crate) fn shown(&mut self, element: ElementRef<'a>) -> Option<ElementRef<'a>> {
         let marks: &[&str] = if element.value().name() == "template" { &["B:", "P:"] } else { &["S:"] };
         if !self.segments.is_empty()
             && let Some(number) = marks.iter().find_map(|mark| segment_number(element, mark))

@@ -7,15 +7,17 @@ use symphony_model::item::Reason;
 use url::Url;
 
 use super::{
-    Source,
-    entry::{Entry, Price, Terms, availability, clean, gtin, positive, web_address},
     json_ld::{list, term, types},
-    terms::{includes_tax, least_quantity},
+    offer_terms::{includes_tax, least_quantity},
 };
 use crate::{
     html::{Deadline, Unreadable},
     locale::Locale,
     money::of_data,
+    product::{
+        Source,
+        entry::{Entry, Price, Terms, availability, clean, gtin, positive, web_address},
+    },
     text::prefix,
 };
 
@@ -36,29 +38,29 @@ const ASIDE: &[&str] =
     &["isrelatedto", "issimilarto", "isaccessoryorsparepartfor", "isconsumablefor", "itemreviewed", "mentions"];
 
 /// A product as structured data describes it.
-pub(super) struct Described {
+pub(crate) struct Described {
     /// The values that all offers share.
-    pub(super) common: Entry,
+    pub(crate) common: Entry,
     /// One entry for each offer or variant, and at least one. Sellers of the same thing have the same `variant`.
-    pub(super) offers: Vec<Entry>,
-    pub(super) source: Source,
+    pub(crate) offers: Vec<Entry>,
+    pub(crate) source: Source,
     /// Whether it is an element of a list.
-    pub(super) is_listed: bool,
+    pub(crate) is_listed: bool,
     /// Whether its price is the lowest of several.
-    pub(super) is_aggregate: bool,
+    pub(crate) is_aggregate: bool,
 }
 
 /// The structured data of a page.
 #[derive(Default)]
-pub(super) struct Structured {
-    pub(super) products: Vec<Described>,
+pub(crate) struct Structured {
+    pub(crate) products: Vec<Described>,
     /// Whether the page declares an article.
-    pub(super) has_article: bool,
+    pub(crate) has_article: bool,
 }
 
 impl Structured {
     /// Adds what some values describe.
-    pub(super) fn add(
+    pub(crate) fn add(
         &mut self,
         values: &[Value],
         source: Source,

@@ -2,7 +2,7 @@
 
 use serde_json::{Map, Value};
 
-use super::json_ld::WEIGHT_OF_OBJECT;
+use crate::product::structured::json_ld::WEIGHT_OF_OBJECT;
 
 const TYPE: &str = "__typename";
 
@@ -14,7 +14,7 @@ const DEPTH_MAX: usize = 16;
 
 /// Returns `node` with the objects of `cache` in place of its references. Returns none if it is no object of such a
 /// cache, or if the values exceed `room`, which is reduced by them.
-pub(super) fn restore(node: &Value, cache: &Map<String, Value>, room: &mut usize) -> Option<Value> {
+pub(crate) fn restore(node: &Value, cache: &Map<String, Value>, room: &mut usize) -> Option<Value> {
     Restorer { cache, types: vec![node.get(TYPE)?], room }.value(node, 0)
 }
 

@@ -5,14 +5,18 @@ use std::collections::HashMap;
 use symphony_model::text::Phrases;
 
 use super::{
-    address::Addresses,
     amounts::Amount,
-    metadata::Metadata,
     outline::{Outline, Part, Piece, only},
     vocabulary::{BUY, CARD_NAME, FOREIGN_NAME, OTHER_OFFERS, UPSELL_NAME},
-    words::{likeness, word_set},
 };
-use crate::html::{Deadline, Unreadable};
+use crate::{
+    html::{Deadline, Unreadable},
+    product::{
+        metadata::Metadata,
+        page_urls::Addresses,
+        similarity::{likeness, word_set},
+    },
+};
 
 /// Most pieces of text in a teaser.
 const TEASER_PIECES_MAX: usize = 80;
@@ -24,13 +28,13 @@ static TITLE_NAME: Phrases = Phrases::new("title|name|heading");
 static LOGO_NAME: Phrases = Phrases::new("logo|site title|site name");
 
 /// The roles of the parts of a page.
-pub(super) struct Layout {
+pub(crate) struct Layout {
     /// The part that names the subject of the page.
-    pub(super) heading: Option<usize>,
+    pub(crate) heading: Option<usize>,
     /// Whether the heading has nothing in common with the titles of the page.
-    pub(super) has_stray_heading: bool,
+    pub(crate) has_stray_heading: bool,
     /// The pieces at which the teasers start.
-    pub(super) teasers: Vec<usize>,
+    pub(crate) teasers: Vec<usize>,
     /// For each part, whether it is navigation or belongs to another product.
     foreign: Vec<bool>,
     /// For each part, whether it is in a link to another page.
@@ -51,7 +55,7 @@ struct Content {
 }
 
 impl Layout {
-    pub(super) fn of(
+    pub(crate) fn of(
         outline: &Outline<'_>,
         amounts: &[Amount],
         metadata: &Metadata<'_>,
@@ -92,15 +96,15 @@ impl Layout {
         Ok(layout)
     }
 
-    pub(super) fn is_foreign(&self, part: usize) -> bool {
+    pub(crate) fn is_foreign(&self, part: usize) -> bool {
         is_set(&self.foreign, Some(part))
     }
 
-    pub(super) fn is_linked(&self, part: usize) -> bool {
+    pub(crate) fn is_linked(&self, part: usize) -> bool {
         is_set(&self.linked, Some(part))
     }
 
-    pub(super) fn holds_heading(&self, part: &Part<'_>) -> bool {
+    pub(crate) fn holds_heading(&self, part: &Part<'_>) -> bool {
         self.heading.is_some_and(|heading| part.contains(heading))
     }
 

@@ -4,17 +4,16 @@ use serde_json::Value;
 use symphony_model::stock::Stock;
 use url::Url;
 
-use super::{
-    Source, VARIANTS_MAX,
-    entry::{Entry, clean, positive},
-    evidence::Evidence,
-    literal,
-    record::text,
-};
+use super::{literal, product_object::text};
 use crate::{
     html::{Deadline, Unreadable},
     locale::Locale,
     money::of_data,
+    product::{
+        Source, VARIANTS_MAX,
+        entry::{Entry, clean, positive},
+        evidence::Evidence,
+    },
 };
 
 /// The member with the prices of the variants, by their ids.
@@ -24,7 +23,7 @@ const PRICES: &str = "optionPrices";
 const ATTRIBUTES_MAX: usize = 10;
 
 /// Returns the variants of the product with the id `parent`. Teasers have such data too, with other ids.
-pub(super) fn variants(
+pub(crate) fn variants(
     parent: &str,
     product: &Entry,
     evidence: &Evidence<'_>,

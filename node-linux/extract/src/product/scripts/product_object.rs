@@ -7,13 +7,13 @@ use serde_json::Value;
 use symphony_model::{item::Reason, stock::Stock};
 use url::Url;
 
-use super::{
-    Source, VARIANTS_MAX,
-    entry::{Entry, Price, clean, gtin, positive, web_address},
-};
 use crate::{
     locale::{Currency, Locale},
     money::{has_currency, of_data, of_text},
+    product::{
+        Source, VARIANTS_MAX,
+        entry::{Entry, Price, clean, gtin, positive, web_address},
+    },
 };
 
 /// Deepest nesting of the objects around an amount.
@@ -99,7 +99,7 @@ const IN_STOCK: &[&str] = &[
 const SOLD_OUT: &[&str] = &["soldout", "issoldout", "outofstock", "isoutofstock"];
 
 /// Reads the objects of one state.
-pub(super) struct Reader<'a, 'b> {
+pub(crate) struct Reader<'a, 'b> {
     locale: &'a Locale<'b>,
     base: &'a Url,
     root: &'a Value,
@@ -116,12 +116,12 @@ struct Unit<'a> {
 }
 
 impl<'a, 'b> Reader<'a, 'b> {
-    pub(super) fn new(locale: &'a Locale<'b>, base: &'a Url, root: &'a Value) -> Self {
+    pub(crate) fn new(locale: &'a Locale<'b>, base: &'a Url, root: &'a Value) -> Self {
         Self { locale, base, root, currency: OnceCell::new() }
     }
 
     /// Returns the variants of a product that have a price, or else the product itself if it has one.
-    pub(super) fn product(&self, node: &'a Value) -> Vec<Entry> {
+    pub(crate) fn product(&self, node: &'a Value) -> Vec<Entry> {
         let mut common = self.entry(node, Unit::default());
         common.add("name", name(node).and_then(clean), Source::Script);
         let brand = members(node, &["brand", "brandname", "vendor"]).find_map(|it| clean(it.as_str().or(name(it))?));
@@ -228,34 +228,34 @@ impl<'a, 'b> Reader<'a, 'b> {
 }
 
 /// Returns the variants in WooCommerce's attribute `data-product_variations`.
-pub(super) fn variations(list: &Value, product: &Entry, base: &Url, locale: &Locale<'_>) -> Vec<Entry> {
+pub(crate) fn variations(list: &Value, product: &Entry, base: &Url, locale: &Locale<'_>) -> Vec<Entry> {
     let reader = Reader::new(locale, base, list);
     let nodes = list.as_array().into_iter().flatten().take(5 * VARIANTS_MAX);
     nodes.filter_map(|node| reader.variant(node, product, Unit { currency: None, digits: Some(0) })).collect()
 }
 
 /// Returns whether an object has a member that may lead to a price.
-pub(super) fn may_have_price(node: &Value) -> bool {
+pub(crate) fn may_have_price(node: &Value) -> bool {
     let mut keys = node.as_object().into_iter().flat_map(|map| map.keys());
     keys.any(|key| key.contains("ric") || key.contains("etail") || is_one_of(key, VARIANTS))
 }
 
-pub(super) fn name(node: &Value) -> Option<&str> {
+pub(crate) fn name(node: &Value) -> Option<&str> {
     members(node, NAMES).find_map(Value::as_str)
 }
 
 /// Returns whether a key may be that of a product's own identifier. Shops name it in many ways, such as `asin`.
-pub(super) fn is_identifier(key: &str) -> bool {
+pub(crate) fn is_identifier(key: &str) -> bool {
     key.len() <= 4 || is_one_of(key, SKUS) || is_one_of(key, &["productid", "itemid", "skuid", "productcode"])
 }
 
-pub(super) fn is_one_of(key: &str, names: &[&str]) -> bool {
+pub(crate) fn is_one_of(key: &str, names: &[&str]) -> bool {
     let letters = || key.bytes().filter(|byte| *byte != b'_').map(|byte| byte.to_ascii_lowercase());
     names.iter().any(|name| letters().eq(name.bytes()))
 }
 
 /// Returns a string or a number as text.
-pub(super) fn text(value: &Value) -> Option<String> {
+pub(crate) fn text(value: &Value) -> Option<String> {
     value.as_str().map(str::to_owned).or_else(|| Some(value.as_number()?.to_string()))
 }
 

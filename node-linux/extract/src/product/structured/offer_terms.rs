@@ -3,14 +3,12 @@
 use serde_json::Value;
 use time::{OffsetDateTime, format_description::well_known::Rfc3339};
 
-use super::{
-    entry::Terms,
-    json_ld::{list, term, types},
-};
+use super::json_ld::{list, term, types};
+use crate::product::entry::Terms;
 
 impl Terms {
     /// Returns the terms of an offer or a price specification.
-    pub(super) fn of(node: &Value) -> Self {
+    pub(crate) fn of(node: &Value) -> Self {
         let says =
             |key, words: &[&str]| text(node, key).is_some_and(|it| words.iter().any(|word| term(it).contains(word)));
         let quantity = first(node, "referencequantity").filter(|it| !is_one_piece(it));
@@ -34,13 +32,13 @@ impl Terms {
 }
 
 /// Returns the least number of pieces for which a price holds.
-pub(super) fn least_quantity(node: &Value) -> f64 {
+pub(crate) fn least_quantity(node: &Value) -> f64 {
     let quantity = first(node, "eligiblequantity");
     quantity.and_then(|it| number(it, "minvalue")).unwrap_or(1.0)
 }
 
 /// Returns whether a price includes the tax, if it says so.
-pub(super) fn includes_tax(node: &Value) -> Option<bool> {
+pub(crate) fn includes_tax(node: &Value) -> Option<bool> {
     let value = first(node, "valueaddedtaxincluded")?;
     value.as_bool().or_else(|| term(value.as_str()?).parse().ok())
 }

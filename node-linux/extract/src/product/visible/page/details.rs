@@ -3,18 +3,22 @@
 use scraper::Html;
 use symphony_model::text::Phrases;
 
-use super::{
-    address::Addresses,
-    entry::{clean, gtin, web_address},
-    outline::only,
-    page::Page,
-    vocabulary::{BRAND, GTIN, SKU},
+use super::Page;
+use crate::{
+    product::{
+        entry::{clean, gtin, web_address},
+        page_urls::Addresses,
+        visible::{
+            outline::only,
+            vocabulary::{BRAND, GTIN, SKU},
+        },
+    },
+    text::prefix,
 };
-use crate::text::prefix;
 
 impl Page<'_> {
     /// Returns the SKU that attributes state, if they all agree.
-    pub(super) fn stated_sku(&self) -> Option<String> {
+    pub(crate) fn stated_sku(&self) -> Option<String> {
         let parts = self.outline.parts.iter().filter(|part| !self.layout.is_foreign(part.index));
         let mut values = parts.filter_map(|part| {
             let get = |name| part.element.attr(name);
@@ -26,7 +30,7 @@ impl Page<'_> {
     }
 
     /// Returns whether a code is a word of the text about the subject.
-    pub(super) fn shows(&self, code: &str) -> bool {
+    pub(crate) fn shows(&self, code: &str) -> bool {
         self.own.iter().any(|piece| {
             let text = self.outline.text(&only(*piece));
             text.split_once(code).is_some_and(|(before, after)| {
@@ -36,7 +40,7 @@ impl Page<'_> {
     }
 
     /// Returns the identifiers that are labelled as the shop's, or in an element named `sku`, the nearest first.
-    pub(super) fn find_skus(&self) -> impl Iterator<Item = String> {
+    pub(crate) fn find_skus(&self) -> impl Iterator<Item = String> {
         self.own.iter().filter_map(|piece| {
             let is_named =
                 || self.outline.around(*piece).next().is_some_and(|part| part.names.split(' ').any(|it| it == "sku"));
@@ -47,11 +51,11 @@ impl Page<'_> {
         })
     }
 
-    pub(super) fn gtin(&self) -> Option<String> {
+    pub(crate) fn gtin(&self) -> Option<String> {
         self.own.iter().find_map(|piece| gtin(self.value_of(&GTIN, *piece)?.split([' ', ',']).next()?))
     }
 
-    pub(super) fn brand(&self) -> Option<String> {
+    pub(crate) fn brand(&self) -> Option<String> {
         self.own.iter().find_map(|piece| {
             let label = self.outline.lower(&only(*piece));
             let rest = BRAND.strip(label)?.trim_start();
@@ -62,7 +66,7 @@ impl Page<'_> {
     }
 
     /// Returns the first image that is described with the words of the heading.
-    pub(super) fn image(&self, addresses: &Addresses) -> Option<url::Url> {
+    pub(crate) fn image(&self, addresses: &Addresses) -> Option<url::Url> {
         let name = prefix(self.outline.text(&self.heading()?.pieces), 30);
         let images = self.outline.parts.iter().filter(|it| it.tag() == "img" && !self.layout.is_foreign(it.index));
         let mut images = images.filter(|it| it.element.attr("alt").is_some_and(|alt| alt.contains(name)));
@@ -72,7 +76,7 @@ impl Page<'_> {
     }
 
     /// Returns an identifier from the address, and whether an attribute of the page repeats it.
-    pub(super) fn identifier(&self, html: &Html, addresses: &Addresses) -> Option<(String, bool)> {
+    pub(crate) fn identifier(&self, html: &Html, addresses: &Addresses) -> Option<(String, bool)> {
         let identifiers = addresses.identifiers();
         let name = self.heading().map_or("", |heading| prefix(self.outline.lower(&heading.pieces), 400));
         // Words of the name, such as a model or a size, do not identify the product in the shop.

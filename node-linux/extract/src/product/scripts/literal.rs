@@ -4,8 +4,10 @@ use std::collections::HashMap;
 
 use serde_json::{Map, Value};
 
-use super::json_ld::{WEIGHT_MAX, WEIGHT_OF_OBJECT};
-use crate::html::{Deadline, Unreadable};
+use crate::{
+    html::{Deadline, Unreadable},
+    product::structured::json_ld::{WEIGHT_MAX, WEIGHT_OF_OBJECT},
+};
 
 /// Deepest nesting of values.
 const DEPTH_MAX: usize = 100;
@@ -17,17 +19,17 @@ const LEVELS_MAX: usize = 2;
 const STRING_MAX: usize = 500;
 
 /// Passes each outermost object or list of a script to `take`. Returns false if one is cut for its size.
-pub(super) fn scan(script: &str, deadline: Deadline, take: &mut dyn FnMut(Value)) -> Result<bool, Unreadable> {
+pub(crate) fn scan(script: &str, deadline: Deadline, take: &mut dyn FnMut(Value)) -> Result<bool, Unreadable> {
     scan_level(script, 0, deadline, take)
 }
 
 /// Returns the string that a text starts with, in JavaScript's notation.
-pub(super) fn string(text: &str) -> Option<String> {
+pub(crate) fn string(text: &str) -> Option<String> {
     Parser::new(text).string()
 }
 
 /// Restores the tree that Nuxt 3 writes as a flat list, in which numbers refer to other entries.
-pub(super) fn unflatten(entries: &[Value]) -> Value {
+pub(crate) fn unflatten(entries: &[Value]) -> Value {
     fn entry(entries: &[Value], at: &Value, path: &mut Vec<u64>, room: &mut usize) -> Option<Value> {
         let index = at.as_u64().filter(|index| path.len() < DEPTH_MAX && !path.contains(index))?;
         let flat = entries.get(usize::try_from(index).ok()?)?;

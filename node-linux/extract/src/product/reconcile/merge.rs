@@ -3,16 +3,18 @@
 use std::collections::HashSet;
 
 use super::{
+    conflicts, form_variants,
+    variants::{self, cheapest},
+};
+use crate::product::{
     Source,
     entry::{Entry, Price},
     evidence::Evidence,
-    forms, settle,
-    variants::{self, cheapest},
-    words::{shared, word_set},
+    similarity::{shared, word_set},
 };
 
 /// Adds what the state of the scripts says about a product for which nothing else declares a price.
-pub(super) fn adopt(own: &mut Vec<Entry>, state: Vec<Entry>, guessed: &Entry, evidence: &Evidence<'_>) {
+pub(crate) fn adopt(own: &mut Vec<Entry>, state: Vec<Entry>, guessed: &Entry, evidence: &Evidence<'_>) {
     let mut state = variants::distinct(state);
     let is_shown = |it: &&Entry| it.money().is_some_and(|money| evidence.shown.find(money).is_some());
     let Some(first) = state.iter().find(is_shown).or(state.first()).cloned() else { return };
@@ -21,7 +23,7 @@ pub(super) fn adopt(own: &mut Vec<Entry>, state: Vec<Entry>, guessed: &Entry, ev
         [entry] => {
             entry.inherit(guessed, &["name", "sku"]);
             entry.complete(&first);
-            forms::expand(own, state);
+            form_variants::expand(own, state);
         }
         entries => {
             state.retain(|it| it.id().is_some());
@@ -35,7 +37,7 @@ pub(super) fn adopt(own: &mut Vec<Entry>, state: Vec<Entry>, guessed: &Entry, ev
 }
 
 /// Completes the entries of the page's product from OpenGraph and the visible page.
-pub(super) fn complete(entries: &mut [Entry], open_graph: &Entry, guessed: &Entry, evidence: &Evidence<'_>) {
+pub(crate) fn complete(entries: &mut [Entry], open_graph: &Entry, guessed: &Entry, evidence: &Evidence<'_>) {
     if let [entry] = entries {
         // An item that spans the whole page may take its name from a breadcrumb.
         if let (Some((name, Source::Microdata)), Some(heading)) = (entry.texts.get("name"), guessed.get("name"))
@@ -47,8 +49,8 @@ pub(super) fn complete(entries: &mut [Entry], open_graph: &Entry, guessed: &Entr
         // The title in OpenGraph often includes the name of the shop.
         entry.inherit(guessed, &["name"]);
         entry.complete(open_graph);
-        settle::price(entry, guessed, evidence);
-        settle::compare_with_open_graph(entry, open_graph, evidence);
+        conflicts::price(entry, guessed, evidence);
+        conflicts::compare_with_open_graph(entry, open_graph, evidence);
         // Customers know a product by the number that the page shows. Structured data often has an internal one.
         if let Some(shown) = &evidence.page.sku
             && entry.get("sku").is_some_and(|sku| sku != shown && !evidence.page.shows(sku))
@@ -56,16 +58,16 @@ pub(super) fn complete(entries: &mut [Entry], open_graph: &Entry, guessed: &Entr
         {
             entry.texts.insert("sku", (shown.clone(), Source::Page));
         }
-        entry.inherit(guessed, &super::FIELDS);
-        settle::stock(entry, evidence);
+        entry.inherit(guessed, &crate::product::FIELDS);
+        conflicts::stock(entry, evidence);
     } else {
-        settle::prices_of_variants(entries, evidence);
+        conflicts::prices_of_variants(entries, evidence);
         // The words are about one of the variants, so they only contradict a stock that all have.
         let stock = entries.first().and_then(|it| it.get("availability"));
         if entries.iter().all(|it| it.get("availability") == stock)
             && let Some(first) = entries.first_mut()
         {
-            settle::stock(first, evidence);
+            conflicts::stock(first, evidence);
         }
     }
     // Variants that only have a barcode share the number of their product, which is that in its address.
@@ -88,7 +90,7 @@ pub(super) fn complete(entries: &mut [Entry], open_graph: &Entry, guessed: &Entr
 }
 
 /// Returns the products that a page without a product of its own describes with a name, a price and an address.
-pub(super) fn listed(evidence: &Evidence<'_>) -> Vec<Entry> {
+pub(crate) fn listed(evidence: &Evidence<'_>) -> Vec<Entry> {
     let mut seen = HashSet::new();
     let entries = evidence.structured.products.iter().filter_map(|product| {
         let url = product.common.url.clone().filter(|url| !evidence.addresses.include(url))?;

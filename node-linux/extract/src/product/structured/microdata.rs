@@ -26,7 +26,7 @@ const TEXTS: &str = "name sku productid mpn gtin gtin8 gtin12 gtin13 gtin14 isbn
                      validfrom validthrough valueaddedtaxincluded minvalue value unitcode";
 
 /// Returns the outermost items of a page.
-pub(super) fn read(html: &Html, locale: &Locale<'_>, deadline: Deadline) -> Result<Vec<Value>, Unreadable> {
+pub(crate) fn read(html: &Html, locale: &Locale<'_>, deadline: Deadline) -> Result<Vec<Value>, Unreadable> {
     let mut reader = Reader { items: Vec::new(), room: VALUES_MAX, locale, deadline };
     reader.visit(html.root_element(), &mut Map::new(), 0)?;
     Ok(reader.items)

@@ -2,9 +2,9 @@
 
 use symphony_model::{stock::Stock, text::Phrases};
 
-use super::{
+use super::{NEAR, Page};
+use crate::product::visible::{
     outline::{Part, only},
-    page::{NEAR, Page},
     vocabulary::{CARD_NAME, ELSEWHERE, NOTIFY, STOCK_LABEL},
 };
 
@@ -21,18 +21,18 @@ static CHOICE_NAME: Phrases = Phrases::new("swatch*|size|sizes|option|badge");
 
 /// What the page says about the stock of its subject.
 #[derive(Clone, Copy)]
-pub(super) struct Statement {
-    pub(super) stock: Stock,
-    pub(super) piece: usize,
+pub(crate) struct Statement {
+    pub(crate) stock: Stock,
+    pub(crate) piece: usize,
     /// Whether it stands in an element for the stock, or after such a label.
-    pub(super) is_field: bool,
+    pub(crate) is_field: bool,
     /// Whether it is the text of a button.
-    pub(super) is_button: bool,
+    pub(crate) is_button: bool,
 }
 
 impl Page<'_> {
     /// Returns the nearest statement about the stock.
-    pub(super) fn find_statement(&self) -> Option<Statement> {
+    pub(crate) fn find_statement(&self) -> Option<Statement> {
         let button = self.buttons.iter().min_by_key(|it| self.distance(**it));
         let is_near =
             |piece: &usize| self.distance(*piece) <= NEAR || button.is_some_and(|it| it.abs_diff(*piece) <= BESIDE);

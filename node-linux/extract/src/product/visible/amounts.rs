@@ -5,7 +5,6 @@ use std::ops::Range;
 use symphony_model::text::Phrases;
 
 use super::{
-    entry::{Price, positive},
     outline::{Outline, Part, only},
     vocabulary::{PRICE, PRICE_NAME},
 };
@@ -13,6 +12,7 @@ use crate::{
     html::{Deadline, Unreadable},
     locale::Locale,
     money::{StatedPrice, has_currency, of_element, of_text},
+    product::entry::{Price, positive},
 };
 
 /// Longest text around a price, in characters. An amount in a longer one is a part of a sentence.
@@ -24,19 +24,19 @@ const AMOUNTS_MAX: usize = 3000;
 static CENTS_NAME: Phrases = Phrases::new("cent*|decimal*|fraction");
 
 /// An amount that the page shows.
-pub(super) struct Amount {
+pub(crate) struct Amount {
     /// The piece with its first digit.
-    pub(super) piece: usize,
+    pub(crate) piece: usize,
     /// All pieces that it is written in.
-    pub(super) pieces: Range<usize>,
-    pub(super) price: Price,
+    pub(crate) pieces: Range<usize>,
+    pub(crate) price: Price,
     /// A former price in the same text.
-    pub(super) old_price: Option<StatedPrice>,
-    pub(super) has_currency: bool,
+    pub(crate) old_price: Option<StatedPrice>,
+    pub(crate) has_currency: bool,
 }
 
 /// Returns the amounts in the order of the page.
-pub(super) fn find(outline: &Outline<'_>, locale: &Locale<'_>, deadline: Deadline) -> Result<Vec<Amount>, Unreadable> {
+pub(crate) fn find(outline: &Outline<'_>, locale: &Locale<'_>, deadline: Deadline) -> Result<Vec<Amount>, Unreadable> {
     let mut amounts: Vec<Amount> = Vec::new();
     for piece in 0..outline.pieces.len() {
         let text = outline.text(&only(piece));
