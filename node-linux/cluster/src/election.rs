@@ -3,14 +3,14 @@
 pub mod api;
 mod compat;
 pub mod directory;
+mod discovery;
 mod join;
 pub mod leader_search;
 pub mod members;
 pub mod prepare;
 pub mod probes;
-pub(crate) mod rivals;
+pub(crate) mod split_brain;
 mod state;
-mod survey;
 pub mod waiting;
 
 use symphony_client::WebClient;
@@ -36,8 +36,8 @@ use self::{
     join::{Entry, JoinError, Newcomer},
 };
 pub use self::{
+    discovery::may_found,
     prepare::{Prepared, prepare},
-    survey::may_found,
 };
 use crate::keys::{KeyFileError, LiveKeys};
 

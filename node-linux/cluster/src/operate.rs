@@ -5,10 +5,10 @@
 
 mod actions;
 mod api;
+mod follower_shutdown;
 mod history;
 mod history_file;
 mod job_summary;
-mod outlast;
 mod reason_code;
 mod records;
 mod report;
@@ -32,20 +32,21 @@ use tokio::{
     time::Instant,
 };
 
+pub use self::{
+    actions::{ACTION_TIMEOUT, NodeRecording, Pause, RESUME},
+    api::describe,
+    history::History,
+    job_summary::ProgramSummary,
+    reason_code::ReasonCode,
+    records::LeaderChange,
+    report::{ClusterReport, MemberReport, MemberState},
+    switchover::Switchover,
+};
+use self::{history_file::HistoryFile, records::Records};
 use crate::{
     election::{directory::AddressBook, members},
     job::Condition,
 };
-pub use actions::{ACTION_TIMEOUT, NodeRecording, Pause, RESUME};
-pub use api::describe;
-pub use history::History;
-use history_file::HistoryFile;
-pub use job_summary::ProgramSummary;
-pub use reason_code::ReasonCode;
-pub use records::LeaderChange;
-use records::Records;
-pub use report::{ClusterReport, MemberReport, MemberState};
-pub use switchover::Switchover;
 
 /// The version of this program.
 pub const VERSION: &str = env!("CARGO_PKG_VERSION");

@@ -84,7 +84,7 @@ impl RunningNode {
         let Some((started, listener)) = launched else { return Ok(None) };
         let Started { driver, keys, origin } = started?;
         let membership = election::report_membership(driver.status(), health);
-        election::rivals::watch(&driver, &book, &client, health);
+        election::split_brain::watch(&driver, &book, &client, health);
         let health = health.clone();
         let expiries = tls.expiries();
         let condition = Condition::new(config.node.clone());

@@ -11,8 +11,8 @@ use tokio::time::sleep;
 
 use super::{
     directory::{Address, AddressBook},
+    discovery::Survey,
     leader_search::LeaderSearch,
-    survey::Survey,
 };
 
 /// Time between two requests of a node that waits to become a member.

@@ -60,6 +60,9 @@ const MOVES: &[(&str, &str)] = &[
     ("symphony_adapters::database", "symphony_store"),
     ("symphony_adapters::database::items::order", "symphony_store::items::messages"),
     ("symphony_adapters::database::open", "symphony_store::schema::open"),
+    ("symphony_cluster::election::rivals", "symphony_cluster::election::split_brain"),
+    ("symphony_cluster::election::survey", "symphony_cluster::election::discovery"),
+    ("symphony_cluster::operate::outlast", "symphony_cluster::operate::follower_shutdown"),
 ];
 
 /// Returns the directives that give moved modules the levels of their old names. Of two directives for one module the

@@ -18,7 +18,7 @@ use symphony_protocols::{
 use symphony_raft::Term;
 use tokio::{sync::watch, time::sleep};
 
-use super::{directory::AddressBook, members, survey::is_from};
+use super::{directory::AddressBook, discovery::is_from, members};
 
 /// Time between two rounds of questions.
 const INTERVAL: Duration = Duration::from_secs(2);
