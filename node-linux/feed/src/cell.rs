@@ -173,4 +173,9 @@ impl Row {
 }
 
 /// A problem with the cell of a column.
-pub(crate) type CellProblem = (usize, String);
+#[derive(PartialEq, Eq)]
+pub(crate) struct CellProblem {
+    pub(crate) column: usize,
+    /// The problem and its remedy, for the user.
+    pub(crate) text: String,
+}

@@ -1,4 +1,4 @@
-//! Reads a whole list for its faults, before any of its items is used.
+//! Checks a whole list and reports its problems, before any of its items is used.
 
 use std::{collections::BTreeMap, ops::ControlFlow};
 
@@ -14,7 +14,7 @@ use crate::{
     columns::{
         key::Id,
         layout::{Layout, skipped_rows::NOTE},
-        lines,
+        lines::{self, Position},
         sheets::{self, Found},
     },
     formats::table::{Table, View},
@@ -22,7 +22,7 @@ use crate::{
     remarks::{Doubt, Remarks},
     rows::{
         diff::{ListedPrice, News, StoredItems},
-        duplicates::{Fate, Keys},
+        duplicates::{Duplicate, Fate, Keys},
         parse::{Outcome, UNIT_FIELD},
         totals::Sums,
     },
@@ -30,6 +30,10 @@ use crate::{
 
 /// Largest unpacked list, in bytes.
 const UNPACKED_SIZE_MAX: u64 = 512 << 20;
+
+/// The unpacked bytes and the rows that [`Scope::Glance`] reads at most.
+const GLANCE_SIZE: u64 = 16 << 20;
+const GLANCE_ROWS: usize = 200;
 
 /// Most bad rows that a report lists.
 const LISTED_ROWS_MAX: usize = 1000;
@@ -69,17 +73,18 @@ pub fn check_next(
     scope: Scope,
     memory: &FeedMemory,
 ) -> (ListReport, Option<CheckedList>) {
-    report_on(|report| read(content, (settings, memory), scope, || None, report))
+    report_on(|report| read(content, settings, memory, scope, || None, report))
 }
 
 /// Reads a whole list like [`check_next`]. Its [items](CheckedList::items) are only those that differ from the `stored` ones,
 /// which are asked for as late as possible.
 pub fn check_news(
     content: Bytes,
-    feed: (&FeedSettings, &FeedMemory),
+    settings: &FeedSettings,
+    memory: &FeedMemory,
     stored: impl FnOnce() -> StoredItems,
 ) -> (ListReport, Option<CheckedList>) {
-    report_on(|report| read(content, feed, Scope::Whole, || Some(stored()), report))
+    report_on(|report| read(content, settings, memory, Scope::Whole, || Some(stored()), report))
 }
 
 fn report_on(read: impl FnOnce(&mut ListReport) -> Result<CheckedList, Refusal>) -> (ListReport, Option<CheckedList>) {
@@ -91,20 +96,48 @@ fn report_on(read: impl FnOnce(&mut ListReport) -> Result<CheckedList, Refusal>)
 
 fn read(
     content: Bytes,
-    feed @ (settings, memory): (&FeedSettings, &FeedMemory),
+    settings: &FeedSettings,
+    memory: &FeedMemory,
     scope: Scope,
     stored: impl FnOnce() -> Option<StoredItems>,
     report: &mut ListReport,
 ) -> Result<CheckedList, Refusal> {
-    let (size_max, rows_read) = if scope == Scope::Whole { (UNPACKED_SIZE_MAX, usize::MAX) } else { (16 << 20, 200) };
+    let size_max = if scope == Scope::Whole { UNPACKED_SIZE_MAX } else { GLANCE_SIZE };
+    let rows_read = if scope == Scope::Whole { usize::MAX } else { GLANCE_ROWS };
     let mut table = Table::open(content, settings, size_max)?;
     let mut remarks = Remarks::default();
     let Found { view, rows, headings, left_out, .. } = sheets::choose(&mut table, settings, memory, &mut remarks)?;
     report.format = table.describe(&view);
     report.first_rows = rows.iter().take(FIRST_ROWS).map(shown).collect();
-    let layout = Layout::survey((&mut table, &view), headings?, feed, rows_read, &mut remarks)?;
+    let layout = Layout::survey(&mut table, &view, headings?, settings, memory, rows_read, &mut remarks)?;
     report.columns = layout.columns();
     report.reading = Some(ListReading { other_sheets: left_out, ..layout.reading() });
+    report_titles(rows, &layout, settings, report, &mut remarks);
+    if layout.sample.shapes.are_all_short() {
+        remarks.warn("every row has fewer cells than there are headings: check that each is below its own".to_owned());
+    }
+    let keys = Keys::with_capacity(layout.lines);
+    let news = stored().map(|stored| News::new(stored, layout.lines)).unwrap_or_default();
+    let mut list = CheckedList { table, view, layout, keys, has_damaged_key: false, news };
+    list.check_rows(rows_read, report, &mut remarks)?;
+    remarks.report(report);
+    if list.has_damaged_key {
+        report.warnings.push("no item is marked as gone, because a row with a damaged key may be about it".to_owned());
+    }
+    match report.problems.first() {
+        Some(first) if report.items == 0 => Err(Refusal(format!("no row can be read; {first}"))),
+        _ => Ok(list),
+    }
+}
+
+/// Labels the headings and the titles above them in the report. Warns of prices among the titles.
+fn report_titles(
+    rows: Vec<Row>,
+    layout: &Layout,
+    settings: &FeedSettings,
+    report: &mut ListReport,
+    remarks: &mut Remarks,
+) {
     for row in rows.into_iter().take_while(|row| row.number <= layout.headings.row.number) {
         let is_title = row.number < layout.headings.first_row();
         if let Some(shown) = report.first_rows.iter_mut().find(|shown| shown.row == row.number) {
@@ -119,21 +152,6 @@ fn read(
                 .for_each(|it| remarks.count(row.number, it));
         }
     }
-    if layout.sample.shapes.are_all_short() {
-        remarks.warn("every row has fewer cells than there are headings: check that each is below its own".to_owned());
-    }
-    let keys = Keys::with_capacity(layout.lines);
-    let news = stored().map(|stored| News::new(stored, layout.lines)).unwrap_or_default();
-    let mut list = CheckedList { table, view, layout, keys, has_damaged_key: false, news };
-    list.find_faults(rows_read, report, &mut remarks)?;
-    remarks.report(report);
-    if list.has_damaged_key {
-        report.warnings.push("no item is marked as gone, because a row with a damaged key may be about it".to_owned());
-    }
-    match report.problems.first() {
-        Some(first) if report.items == 0 => Err(Refusal(format!("no row can be read; {first}"))),
-        _ => Ok(list),
-    }
 }
 
 impl CheckedList {
@@ -145,12 +163,13 @@ impl CheckedList {
 
     /// Returns the number of the stored items, if it is certain that the list mentions all of them.
     pub fn count_if_all_mentioned(&self) -> Option<u64> {
-        self.news.count_if_all(|start| self.keys.contains_start(start))
+        self.news.count_if_all(|short_id| self.keys.contains_start(short_id))
     }
 
     /// Returns an even sample of the prices, after [`check_news`].
     pub fn prices(&self) -> impl Iterator<Item = &ListedPrice> {
-        self.news.sample.iter().filter(|((id, place), _)| self.keys.twin(id, *place).is_none()).map(|(_, price)| price)
+        let used = self.news.sample.iter().filter(|price| self.keys.twin(&price.id, price.position).is_none());
+        used.map(|price| &price.listed)
     }
 
     /// Returns whether a row may be about an item that the list does not [mention](Self::mentions).
@@ -167,18 +186,26 @@ impl CheckedList {
         names.chain(self.layout.others.values().cloned()).collect()
     }
 
-    /// Visits the items below row `after`, each with the last row that is complete with it. They have no time.
+    /// Visits the items below row `after`. Their `scraped_at_ms` is 0.
+    ///
+    /// With each item, `visit` gets the value of `after` with which a later call can resume.
     pub fn items(&mut self, after: u32, mut visit: impl FnMut(u32, Item) -> ControlFlow<()>) -> Result<(), Refusal> {
         let Self { table, view, layout, keys, news, .. } = self;
         if let Some(changed) = &news.changed {
-            let used = changed.iter().filter(|((id, place), ..)| place.0 > after && keys.twin(id, *place).is_none());
-            let mut articles = used.filter_map(|((id, _), last, row)| Some((*last, layout.article(*id, row).ok()?.0)));
-            let _ = articles.try_for_each(|(last, article)| visit(last, article.into_item(&layout.feed)));
+            let used =
+                changed.iter().filter(|line| line.position.row > after && keys.twin(&line.id, line.position).is_none());
+            for line in used {
+                if let Ok((article, _)) = layout.article(line.id, &line.row)
+                    && visit(line.complete_row, article.into_item(&layout.feed)).is_break()
+                {
+                    break;
+                }
+            }
             return Ok(());
         }
         lines::visit(table, view, &layout.headings, |line| match (line.row.number > after).then(|| layout.read(line)) {
             Some(Outcome::Item(article, _))
-                if keys.twin(&article.id, line.origin()).is_none()
+                if keys.twin(&article.id, line.position()).is_none()
                     && !news.is_stored(&article.id, article.fingerprint().finish(article.title)) =>
             {
                 visit(line.complete_row(), article.into_item(&layout.feed))
@@ -187,7 +214,8 @@ impl CheckedList {
         })
     }
 
-    fn find_faults(&mut self, rows_read: usize, report: &mut ListReport, remarks: &mut Remarks) -> Result<(), Refusal> {
+    /// Reads each line, counts it in the report, and records its key and whether it has changed.
+    fn check_rows(&mut self, rows_read: usize, report: &mut ListReport, remarks: &mut Remarks) -> Result<(), Refusal> {
         let Self { table, view, layout, keys, has_damaged_key, news } = self;
         let last_shown = report.first_rows.last().map_or(0, |shown| shown.row);
         let mut shown = Vec::new();
@@ -201,7 +229,7 @@ impl CheckedList {
                     doubts.iter().for_each(|doubt| remarks.count(line.row.number, *doubt));
                     let fate = if article.price().is_some() { Fate::Priced } else { Fate::Unpriced };
                     let fingerprint = article.fingerprint();
-                    keys.add(&article.id, line.origin(), fate, fingerprint.clone().finish(""));
+                    keys.add(&article.id, line.position(), fate, fingerprint.clone().finish(""));
                     news.add(line, article, fingerprint.finish(article.title));
                 }
                 Outcome::Skipped(what) => {
@@ -210,7 +238,7 @@ impl CheckedList {
                     let doubt = layout.doubt_of_note(line.row).or(is_charge.then_some(Doubt::Charge));
                     doubt.into_iter().for_each(|doubt| remarks.count(line.row.number, doubt));
                 }
-                Outcome::Bad(problem, is_key_lost) => {
+                Outcome::Bad { problem, is_key_lost } => {
                     *has_damaged_key |= is_key_lost;
                     report.bad_rows += 1;
                     report.problems.extend((report.problems.len() < LISTED_ROWS_MAX).then(|| problem.clone()));
@@ -219,17 +247,33 @@ impl CheckedList {
             if !matches!(outcome, Outcome::Item(..))
                 && let Ok(Some(id)) = layout.id(line.row)
             {
-                keys.add(&id, line.origin(), Fate::NoItem, 0);
+                keys.add(&id, line.position(), Fate::NoItem, 0);
             }
-            shown.extend((line.row.number <= last_shown).then(|| (line.origin(), outcome.into_owned(&layout.feed))));
+            shown.extend((line.row.number <= last_shown).then(|| (line.position(), outcome.into_owned(&layout.feed))));
             rows += 1;
             if rows < rows_read { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
         })?;
+
+        self.report_duplicates(report);
+        for (position, outcome) in shown {
+            if let Some(shown) = report.first_rows.iter_mut().find(|shown| shown.row == position.row) {
+                self.explain(position, outcome, shown);
+            }
+        }
+        Ok(())
+    }
+
+    /// Counts the rows with a duplicate key as bad or skipped, instead of as items.
+    fn report_duplicates(&mut self, report: &mut ListReport) {
         let mut conflicts = BTreeMap::new();
-        keys.compare(|fate, row, other| {
+        self.keys.compare(|fate, row, other| {
             report.items -= 1;
-            *if fate == Fate::Conflict { &mut report.bad_rows } else { &mut report.skipped_rows } += 1;
-            conflicts.extend((fate == Fate::Conflict).then_some((row, other)));
+            if fate == Fate::Conflict {
+                report.bad_rows += 1;
+                conflicts.insert(row, other);
+            } else {
+                report.skipped_rows += 1;
+            }
             if conflicts.len() > LISTED_ROWS_MAX {
                 conflicts.pop_last();
             }
@@ -237,12 +281,6 @@ impl CheckedList {
         report.problems.extend(conflicts.into_iter().map(|(row, other)| self.conflict(row, other)));
         report.problems.sort_by_key(|problem| problem.row);
         report.problems.truncate(LISTED_ROWS_MAX);
-        for (place, outcome) in shown {
-            if let Some(shown) = report.first_rows.iter_mut().find(|shown| shown.row == place.0) {
-                self.explain(place, outcome, shown);
-            }
-        }
-        Ok(())
     }
 
     fn conflict(&self, row: u32, other: u32) -> RowProblem {
@@ -253,17 +291,17 @@ impl CheckedList {
     }
 
     /// Notes what became of a line in one of the first rows.
-    fn explain(&self, place: (u32, usize), outcome: Outcome<(Id, Item)>, shown: &mut ShownRow) {
+    fn explain(&self, position: Position, outcome: Outcome<(Id, Item)>, shown: &mut ShownRow) {
         let text = match outcome {
             Outcome::Skipped(what) => what.to_owned(),
-            Outcome::Bad(problem, _) => {
+            Outcome::Bad { problem, .. } => {
                 shown.is_bad = true;
                 problem.text
             }
-            Outcome::Item((id, item), _) => match self.keys.twin(&id, place) {
-                Some((Fate::Conflict, other)) => {
+            Outcome::Item((id, item), _) => match self.keys.twin(&id, position) {
+                Some(Duplicate { fate: Fate::Conflict, other_row }) => {
                     shown.is_bad = true;
-                    self.conflict(place.0, other).text
+                    self.conflict(position.row, other_row).text
                 }
                 Some(_) => "a repetition".to_owned(),
                 None => {

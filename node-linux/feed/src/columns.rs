@@ -9,7 +9,7 @@ mod headings;
 pub(crate) mod key;
 pub(crate) mod layout;
 pub(crate) mod lines;
-mod price_choice;
+pub(crate) mod price_choice;
 mod roles;
 mod sample;
 pub(crate) mod sheets;

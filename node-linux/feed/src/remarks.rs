@@ -25,8 +25,13 @@ pub(crate) enum Doubt {
 pub(crate) struct Remarks {
     warnings: Vec<String>,
     notes: Vec<String>,
-    /// For each doubt, the number of its rows and the first of them.
-    rows: BTreeMap<Doubt, (u64, u32)>,
+    rows: BTreeMap<Doubt, AffectedRows>,
+}
+
+/// The rows that have one doubt.
+struct AffectedRows {
+    count: u64,
+    first: u32,
 }
 
 impl Doubt {
@@ -69,7 +74,7 @@ impl Remarks {
 
     /// Counts a row with a doubt.
     pub(crate) fn count(&mut self, row: u32, doubt: Doubt) {
-        self.rows.entry(doubt).or_insert((0, row)).0 += 1;
+        self.rows.entry(doubt).or_insert(AffectedRows { count: 0, first: row }).count += 1;
     }
 
     /// Writes them into a report.
@@ -80,7 +85,7 @@ impl Remarks {
         }
         report.warnings = self.warnings;
         report.notes = self.notes;
-        for (doubt, (count, first)) in self.rows {
+        for (doubt, AffectedRows { count, first }) in self.rows {
             let texts = if doubt == Doubt::Rounded { &mut report.notes } else { &mut report.warnings };
             texts.push(match count {
                 1 => format!("{} (row {first})", doubt.sentence()),

@@ -36,8 +36,16 @@ pub(crate) struct Headings {
     pub(crate) title_sign: Option<Sign>,
 }
 
-/// How well a row serves as headings: whether it may be them; the number of known ones; a last resort.
-pub(crate) type Score = (bool, usize, usize);
+/// How well a row serves as headings. A greater score is better; the fields are compared from first to last.
+#[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Score {
+    /// Whether the row has all needed headings, or at least two known ones.
+    pub(crate) is_plausible: bool,
+    /// The number of known headings.
+    pub(crate) known: usize,
+    /// Decides between otherwise equal rows, by a number of cells or prices.
+    pub(crate) tiebreak: usize,
+}
 
 /// Returns the best guess for the headings among the first rows.
 pub(crate) fn find(rows: &[Row], settings: &FeedSettings) -> (Score, Result<Headings, Refusal>) {
@@ -47,11 +55,11 @@ pub(crate) fn find(rows: &[Row], settings: &FeedSettings) -> (Score, Result<Head
         column_at(heading, width).filter(|_| !is_heading)
     });
     let (score, parts) = match (&settings.heading_rows, lettered) {
-        _ if rows.is_empty() => return ((false, 0, 0), Err(Refusal::empty())),
+        _ if rows.is_empty() => return (Score::default(), Err(Refusal::empty())),
         (Some(numbers), _) => {
             let parts: Vec<_> = rows.iter().filter(|row| numbers.contains(&row.number)).cloned().collect();
             if parts.len() < numbers.len() {
-                return ((false, 0, 0), Err(Refusal("`heading_rows` names an empty row: correct it".to_owned())));
+                return (Score::default(), Err(Refusal("`heading_rows` names an empty row: correct it".to_owned())));
             }
             (None, parts)
         }
@@ -68,11 +76,15 @@ pub(crate) fn find(rows: &[Row], settings: &FeedSettings) -> (Score, Result<Head
         headings.title_sign = signs.next().filter(|first| signs.all(|other| other == *first));
     }
     let score = match (score, &headings) {
-        (Some((_, known, last)), Ok(_)) => (true, known, last),
+        (Some(score), Ok(_)) => Score { is_plausible: true, ..score },
         (Some(score), Err(_)) => score,
         // The right separator gives the most prices.
-        (None, Ok(it)) => (true, it.candidates.best().len(), rows.iter().filter(|row| it.has_price(row)).count()),
-        (None, Err(_)) => (false, 0, width.min(2)),
+        (None, Ok(it)) => Score {
+            is_plausible: true,
+            known: it.candidates.best().len(),
+            tiebreak: rows.iter().filter(|row| it.has_price(row)).count(),
+        },
+        (None, Err(_)) => Score { tiebreak: width.min(2), ..Score::default() },
     };
     (score, headings.map_err(|refusal| with_guess(refusal, rows, score)))
 }
@@ -157,6 +169,16 @@ impl Headings {
     }
 }
 
+/// A row that is tried as the headings.
+struct Guess<'r> {
+    row: &'r Row,
+    score: Score,
+    /// Whether the row has all needed headings.
+    is_complete: bool,
+    /// The compact heading of the price.
+    price: Option<String>,
+}
+
 /// Returns the row with the most known headings.
 fn by_words<'r>(rows: &'r [Row], settings: &FeedSettings, width: usize) -> (Score, Option<&'r Row>) {
     let guesses = rows.iter().map(|row| {
@@ -168,20 +190,19 @@ fn by_words<'r>(rows: &'r [Row], settings: &FeedSettings, width: usize) -> (Scor
         // Without a known heading, the first row of several cells is the best guess.
         let width = if count == 0 { row.filled().count().min(2) } else { 0 };
         let price = known.get(&ColumnRole::Price).and_then(|column| row.cell(*column)).map(|cell| compact(&cell.text));
-        ((count > 1 || is_complete, count, width), is_complete, price, row)
+        let score = Score { is_plausible: count > 1 || is_complete, known: count, tiebreak: width };
+        Guess { row, score, is_complete, price }
     });
     let guesses: Vec<_> = guesses.collect();
-    let Some((score, _, price, best)) =
-        guesses.iter().rev().max_by_key(|(score, is_complete, ..)| (*score, *is_complete))
-    else {
-        return ((false, 0, 0), None);
+    let Some(best) = guesses.iter().rev().max_by_key(|guess| (guess.score, guess.is_complete)) else {
+        return (Score::default(), None);
     };
     // A second table may have more known headings than the first.
-    let first = guesses.iter().find(|(_, is_complete, own, row)| {
-        let mut between = rows.iter().filter(|other| (row.number + 1..best.number).contains(&other.number));
-        *is_complete && own == price && between.any(has_amount)
+    let first = guesses.iter().find(|guess| {
+        let mut between = rows.iter().filter(|other| (guess.row.number + 1..best.row.number).contains(&other.number));
+        guess.is_complete && guess.price == best.price && between.any(has_amount)
     });
-    (*score, Some(first.map_or(*best, |(.., row)| *row)))
+    (best.score, Some(first.unwrap_or(best).row))
 }
 
 /// Returns the row of headings for a column of prices that is given by its letter, if the list has one.
@@ -280,8 +301,8 @@ fn join(upper: &Row, mut lower: Row) -> Row {
 }
 
 /// Adds the settings for a list that seems to have no headings.
-fn with_guess(refusal: Refusal, rows: &[Row], (_, known, _): Score) -> Refusal {
-    let first = rows.iter().find(|row| row.filled().count() > 1).filter(|_| known == 0);
+fn with_guess(refusal: Refusal, rows: &[Row], score: Score) -> Refusal {
+    let first = rows.iter().find(|row| row.filled().count() > 1).filter(|_| score.known == 0);
     let amounts = first.into_iter().flat_map(Row::filled).skip(1).filter(|(_, cell)| amount_of(cell).is_some());
     match amounts.min_by_key(|(_, cell)| cell.text.bytes().all(|byte| byte.is_ascii_digit())) {
         Some((price, _)) => Refusal(format!(

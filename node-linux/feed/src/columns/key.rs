@@ -24,7 +24,11 @@ pub(crate) type Id = [u8; 16];
 pub(crate) type Roles = BTreeMap<ColumnRole, usize>;
 
 /// A column, and the role that it has in a key.
-type Part = (usize, Option<ColumnRole>);
+#[derive(Clone, Copy, Debug)]
+struct Part {
+    column: usize,
+    role: Option<ColumnRole>,
+}
 
 /// The columns that identify an item.
 #[derive(Clone, Debug, Default)]
@@ -47,7 +51,8 @@ impl Key {
     pub(crate) fn choose(
         headings: &Headings,
         sample: &Sample,
-        (settings, memory): (&FeedSettings, &FeedMemory),
+        settings: &FeedSettings,
+        memory: &FeedMemory,
         roles: &mut Roles,
         remarks: &mut Remarks,
     ) -> Self {
@@ -56,7 +61,7 @@ impl Key {
             _ if !headings.key.is_empty() => Some(Self::of_setting(headings, settings, memory, roles)),
             FeedMemory::New => None,
             FeedMemory::Items => {
-                let part = |role| Some((first_column(headings, settings, role)?, Some(role)));
+                let part = |role| Some(Part { column: first_column(headings, settings, role)?, role: Some(role) });
                 KEYS.into_iter().find_map(part).map(|part| Self { parts: vec![part], spare: None })
             }
             FeedMemory::Reading(last) => Self::remembered(&last.key, headings, settings, roles),
@@ -69,7 +74,8 @@ impl Key {
                 || key.first() != numbers.first().copied().unwrap_or(key.first())
             {
                 let names: Vec<_> = key.columns().map(|column| headings.name_of(column)).collect();
-                let spare = key.spare.map(|(it, _)| format!(", or by {} where that is empty", headings.name_of(it)));
+                let spare =
+                    key.spare.map(|part| format!(", or by {} where that is empty", headings.name_of(part.column)));
                 remarks.note(format!(
                     "an item is identified by column {}{}",
                     names.join(" and "),
@@ -78,7 +84,7 @@ impl Key {
             }
             key
         });
-        if let Some((column, _)) = key.parts.iter().find(|(_, role)| *role == Some(ColumnRole::Sku)) {
+        if let Some(Part { column, .. }) = key.parts.iter().find(|part| part.role == Some(ColumnRole::Sku)) {
             roles.retain(|_, taken| taken != column);
             roles.insert(ColumnRole::Sku, *column);
         }
@@ -87,7 +93,7 @@ impl Key {
 
     /// Returns its columns, without the spare one.
     pub(crate) fn columns(&self) -> impl Iterator<Item = usize> {
-        self.parts.iter().map(|(column, _)| *column)
+        self.parts.iter().map(|part| part.column)
     }
 
     /// Returns its first column.
@@ -97,7 +103,7 @@ impl Key {
 
     /// Returns the columns that identify a row.
     pub(crate) fn columns_in(&self, row: &Row) -> impl Iterator<Item = usize> {
-        self.parts_in(row).iter().map(|(column, _)| *column)
+        self.parts_in(row).iter().map(|part| part.column)
     }
 
     /// Returns the id of the item that a row is about, even if the row is bad; none if its key is empty.
@@ -107,7 +113,7 @@ impl Key {
     pub(crate) fn id(&self, feed: &str, row: &Row) -> Result<Option<Id>, CellProblem> {
         let mut hash = Sha256::new().chain_update("feed\0").chain_update(feed);
         let mut is_empty = true;
-        for (column, role) in self.parts_in(row) {
+        for Part { column, role } in self.parts_in(row) {
             hash.update([0]);
             let Some(cell) = row.cell(*column) else { continue };
             let key = if *role == Some(ColumnRole::Gtin) {
@@ -115,7 +121,7 @@ impl Key {
             } else {
                 intact(cell).map(|it| Some(it.to_owned()))
             };
-            if let Some(key) = key.map_err(|text| (*column, text))? {
+            if let Some(key) = key.map_err(|text| CellProblem { column: *column, text })? {
                 is_empty &= is_filler(&key);
                 hash.update(key);
             }
@@ -125,7 +131,7 @@ impl Key {
 
     /// Returns what the feed remembers of it.
     pub(crate) fn describe(&self, headings: &Headings) -> ListKey {
-        let column = |(column, role): &Part| KeyColumn { heading: headings.setting(*column), role: *role };
+        let column = |Part { column, role }: &Part| KeyColumn { heading: headings.setting(*column), role: *role };
         let columns = self.parts.iter().map(column).collect();
         let spare = self.spare.as_ref().map(column);
         ListKey { columns, spare, is_set: !headings.key.is_empty() }
@@ -150,7 +156,10 @@ impl Key {
             was_gtin.unwrap_or(roles.get(&ColumnRole::Gtin) == Some(&column))
         };
         let role = |column| role_in(roles, column).filter(|role| *role != ColumnRole::Gtin);
-        let part = |column: &usize| (*column, if is_gtin(*column) { Some(ColumnRole::Gtin) } else { role(*column) });
+        let part = |column: &usize| {
+            let role = if is_gtin(*column) { Some(ColumnRole::Gtin) } else { role(*column) };
+            Part { column: *column, role }
+        };
         Self { parts: headings.key.iter().map(part).collect(), spare: None }
     }
 
@@ -159,7 +168,8 @@ impl Key {
         let part = |KeyColumn { heading, role }: &KeyColumn| {
             let by_role = role.and_then(|role| roles.get(&role).copied());
             let is_set = role.is_some_and(|role| settings.columns.contains_key(&role));
-            Some((if is_set { by_role } else { headings.column(heading).or(by_role) }?, *role))
+            let column = if is_set { by_role } else { headings.column(heading).or(by_role) }?;
+            Some(Part { column, role: *role })
         };
         let parts = last.columns.iter().map(part).collect::<Option<Vec<_>>>()?;
         let key = Self { parts, spare: last.spare.as_ref().and_then(part) };
@@ -178,9 +188,9 @@ impl Key {
                     .first()
                     .is_some_and(|it| sample.counts(*it).filled > 0 && is_article_number(headings, *it)) =>
             {
-                (column, Some(ColumnRole::Sku))
+                Part { column, role: Some(ColumnRole::Sku) }
             }
-            role => (column, role),
+            role => Part { column, role },
         };
         let key = |columns: &[usize], spare: Option<usize>| Self {
             parts: columns.iter().copied().map(part).collect(),
@@ -202,30 +212,35 @@ impl Key {
                 .filter_map(|it| Some(key(&[number?], Some(it))))
         };
         let by_variant = number.into_iter().chain(headings.group).map(with_variants);
+
+        let by_name = name.into_iter().flat_map(|name| [key(&[name], None), with_variants(name)]);
+        let by_name: Vec<_> =
+            by_name.chain(number.zip(name).map(|(number, name)| key(&[number, name], None))).collect();
+        let by_number: Vec<_> = singles.iter().cloned().chain(by_variant).chain(spares()).collect();
+
+        Self::best(&by_number, sample)
+            .or_else(|| Self::best(&by_name, sample))
+            .or_else(|| by_number.into_iter().chain(by_name).next())
+            .unwrap_or_default()
+    }
+
+    /// Returns the first key without faults in the sample, or else the usable key with the fewest repetitions.
+    fn best(keys: &[Self], sample: &Sample) -> Option<Self> {
         // A few faults are mistakes in the list, and no reason to identify its items by their names.
         let is_usable = |Faults { empty, repeated }: Faults| {
             (empty < 2 || 10 * empty <= sample.rows)
                 && empty < sample.rows
                 && (sample.rows < 4 || 2 * repeated < sample.rows)
         };
-        let by_name = name.into_iter().flat_map(|name| [key(&[name], None), with_variants(name)]);
-        let by_name: Vec<_> =
-            by_name.chain(number.zip(name).map(|(number, name)| key(&[number, name], None))).collect();
-        let by_number: Vec<_> = singles.iter().cloned().chain(by_variant).chain(spares()).collect();
-        let best_of = |keys: &[Self]| {
-            let mut usable = Vec::new();
-            for key in keys {
-                match key.faults(sample) {
-                    Faults { empty: 0, repeated: 0 } => return Some(key.clone()),
-                    faults => usable.extend(is_usable(faults).then_some((key, faults.repeated))),
-                }
+
+        let mut usable = Vec::new();
+        for key in keys {
+            match key.faults(sample) {
+                Faults { empty: 0, repeated: 0 } => return Some(key.clone()),
+                faults => usable.extend(is_usable(faults).then_some((key, faults.repeated))),
             }
-            usable.into_iter().min_by_key(|(_, repeated)| repeated / (1 + sample.rows / 50)).map(|(key, _)| key.clone())
-        };
-        best_of(&by_number)
-            .or_else(|| best_of(&by_name))
-            .or_else(|| by_number.into_iter().chain(by_name).next())
-            .unwrap_or_default()
+        }
+        usable.into_iter().min_by_key(|(_, repeated)| repeated / (1 + sample.rows / 50)).map(|(key, _)| key.clone())
     }
 
     fn faults(&self, sample: &Sample) -> Faults {
@@ -234,7 +249,7 @@ impl Key {
         for row in 0..sample.rows {
             let own =
                 sample.hash(row, self.first()).map(|_| hash(self.columns().map(|column| sample.hash(row, column))));
-            match own.or_else(|| sample.hash(row, self.spare?.0)) {
+            match own.or_else(|| sample.hash(row, self.spare?.column)) {
                 Some(hash) => faults.repeated += usize::from(!seen.insert(hash)),
                 None => faults.empty += 1,
             }

@@ -59,11 +59,13 @@ pub(crate) struct Layout {
 }
 
 impl Layout {
-    /// Reads up to `rows_read` rows.
+    /// Finds the layout from the headings and up to `rows_read` rows.
     pub(crate) fn survey(
-        (table, view): (&mut Table, &View),
+        table: &mut Table,
+        view: &View,
         headings: Headings,
-        (settings, memory): (&FeedSettings, &FeedMemory),
+        settings: &FeedSettings,
+        memory: &FeedMemory,
         rows_read: usize,
         remarks: &mut Remarks,
     ) -> Result<Self, Refusal> {
@@ -72,8 +74,8 @@ impl Layout {
         let mut roles = headings.candidates.best();
         roles.retain(|role, _| matches!(role, ColumnRole::Currency | ColumnRole::Url));
         roles.extend(price.as_ref().map(|price| (ColumnRole::Price, price.column)));
-        let key = Key::choose(&headings, &sample, (settings, memory), &mut roles, remarks);
-        stock_choice::choose(&headings, &sample, (settings, memory), &mut roles, remarks);
+        let key = Key::choose(&headings, &sample, settings, memory, &mut roles, remarks);
+        stock_choice::choose(&headings, &sample, settings, memory, &mut roles, remarks);
         let block_len = lines::blocks(&headings).get(1).copied();
         let mut layout = Self {
             feed: settings.name.clone(),
@@ -180,6 +182,17 @@ impl Layout {
         let separator =
             settings.decimal.as_deref().map(|it| if it == "," { Separator::Comma } else { Separator::Point });
         let signs = [self.price.as_ref().and_then(|it| it.sign), currency, headings.title_sign, note_sign];
+        self.remove_columns_with_roles(&mut used, settings);
+        self.others = field_names(&used, &self.roles);
+        self.prices = evidence.decide(separator, signs.into_iter().flatten());
+        self.lines = lines;
+        self.footer = footer.filter(|_| has_prices);
+        Ok(())
+    }
+
+    /// Removes the columns that have a role from `used`. The rest become text fields.
+    fn remove_columns_with_roles(&self, used: &mut BTreeMap<usize, &str>, settings: &FeedSettings) {
+        let headings = &self.headings;
         let released = compat::released_columns(&headings.row, settings);
         for (role, column) in &self.roles {
             let is_guessed = *role != ColumnRole::Price && !settings.columns.contains_key(role);
@@ -189,11 +202,6 @@ impl Layout {
                 used.remove(column);
             }
         }
-        self.others = field_names(&used, &self.roles);
-        self.prices = evidence.decide(separator, signs.into_iter().flatten());
-        self.lines = lines;
-        self.footer = footer.filter(|_| has_prices);
-        Ok(())
     }
 }
 

@@ -8,7 +8,7 @@ use symphony_model::{feed::ColumnRole, stock::Stock};
 
 use super::{
     headings::Headings,
-    roles::{Candidates, role_of},
+    roles::{Candidates, PriceCandidate, role_of},
 };
 use crate::{
     cell::{Cell, Row},
@@ -36,13 +36,20 @@ pub(crate) struct Line<'r> {
     pub(crate) width_above: usize,
 }
 
+/// Where a line starts in the file.
+#[derive(Clone, Copy)]
+pub(crate) struct Position {
+    pub(crate) row: u32,
+    /// See [`Line::offset`].
+    pub(crate) offset: usize,
+}
+
 impl Line<'_> {
-    /// Returns its row and its offset.
-    pub(crate) fn origin(&self) -> (u32, usize) {
-        (self.row.number, self.offset)
+    pub(crate) fn position(&self) -> Position {
+        Position { row: self.row.number, offset: self.offset }
     }
 
-    /// Returns the last row that is complete with it.
+    /// Returns the last row of which all blocks have been visited. An interrupted import resumes below that row.
     pub(crate) fn complete_row(&self) -> u32 {
         self.row.number - u32::from(self.has_more)
     }
@@ -61,9 +68,16 @@ pub(crate) enum Place {
 
 /// The columns of the rows that follow.
 enum Columns {
+    /// As in the first headings.
     Same,
-    /// For each column of the list, the one that has its cells now; and the cells that a row of text has now.
-    Moved(Vec<Option<usize>>, usize),
+    /// In another order.
+    Moved {
+        /// For each column of the list, the column that has its cells now.
+        sources: Vec<Option<usize>>,
+        /// The number of cells that a row of a text file has now.
+        width: usize,
+    },
+    /// Those of an unrelated table.
     Other(Place),
     /// Those of the rows above.
     Unchanged,
@@ -78,16 +92,19 @@ pub(crate) fn visit(
 ) -> Result<(), Refusal> {
     let offsets = blocks(headings);
     let mut columns = Columns::Same;
-    let mut above = (headings.row.number, 0);
+    let mut previous_number = headings.row.number;
+    let mut previous_width = 0;
     let mut products = vec![Row::default(); offsets.len()];
     table.visit(view, &mut |row| {
         if row.number <= headings.row.number {
             return ControlFlow::Continue(());
         }
-        let follows_gap = row.number > above.0.saturating_add(1);
-        let width_above = if follows_gap { 0 } else { above.1 };
-        let new_columns = columns_of(row, headings, follows_gap || above.1 == 1);
-        above = (row.number, if row.width == 0 { usize::from(row.cells.len() == 1) } else { row.width });
+        let follows_gap = row.number > previous_number.saturating_add(1);
+        let width_above = if follows_gap { 0 } else { previous_width };
+        let new_columns = columns_of(row, headings, follows_gap || previous_width == 1);
+        previous_number = row.number;
+        previous_width = if row.width == 0 { usize::from(row.cells.len() == 1) } else { row.width };
+
         let place = match (&new_columns, &columns) {
             (Some(_), _) => Place::Headings,
             (None, Columns::Other(place)) => *place,
@@ -100,7 +117,7 @@ pub(crate) fn visit(
             return visit(&Line { row, offset: 0, has_more: false, place, follows_gap, width_above });
         }
         let whole = match &columns {
-            Columns::Moved(sources, width) => Cow::Owned(moved(row, sources, *width, headings)),
+            Columns::Moved { sources, width } => Cow::Owned(moved(row, sources, *width, headings)),
             Columns::Same | Columns::Other(_) | Columns::Unchanged => Cow::Borrowed(row),
         };
         for (block, (offset, product)) in offsets.iter().copied().zip(&mut products).enumerate() {
@@ -221,10 +238,10 @@ fn columns_of(row: &Row, headings: &Headings, starts_section: bool) -> Option<Co
         return None;
     }
     let other = Candidates::of_headings(row);
-    let has_price = other.prices.iter().any(|(_, it)| it.kind != Kind::Other || other.has_number());
+    let has_price = other.prices.iter().any(|it| it.heading.kind != Kind::Other || other.has_number());
     // The cells of a product may say "special price" or "EUR".
     let currencies = headings.candidates.of(ColumnRole::Currency);
-    let is_price_heading = |(column, heading): &(usize, PriceHeading)| {
+    let is_price_heading = |PriceCandidate { column, heading }: &PriceCandidate| {
         let is_name = labels().any(|(label, _)| label == *column);
         heading.kind != Kind::Other && !currencies.contains(column) && !is_name
     };
@@ -245,7 +262,7 @@ fn columns_of(row: &Row, headings: &Headings, starts_section: bool) -> Option<Co
     let may_be_item = !has_price || other.has_number() || !headings.candidates.has_number();
     Some(match sources(row, &other, headings) {
         Some(sources) if sources.iter().enumerate().all(|(column, it)| *it == Some(column)) => Columns::Same,
-        Some(sources) => Columns::Moved(sources, row.width),
+        Some(sources) => Columns::Moved { sources, width: row.width },
         None => Columns::Other(Place::OtherTable { headings: row.number, may_be_item }),
     })
 }
@@ -255,35 +272,8 @@ fn columns_of(row: &Row, headings: &Headings, starts_section: bool) -> Option<Co
 fn sources(row: &Row, other: &Candidates, headings: &Headings) -> Option<Vec<Option<usize>>> {
     let own = &headings.candidates;
     let mut sources = vec![None; headings.row.cells.len().max(row.cells.len())];
-    let texts: Vec<_> = row.filled().map(|(column, cell)| (column, compact(&cell.text))).collect();
-    let mut pairs = Vec::new();
-    for (column, cell) in headings.row.filled() {
-        let wanted = compact(&cell.text);
-        let is_alike = |source: usize| {
-            row.cell(source).is_some_and(|it| PriceHeading::of(&it.text) == PriceHeading::of(&cell.text))
-        };
-        pairs.extend(
-            texts
-                .iter()
-                .filter(|(source, text)| *text == wanted && is_alike(*source))
-                .map(|(source, _)| (column, *source)),
-        );
-    }
-    let best = other.best();
-    let roles = own.best().into_iter().filter(|(role, _)| *role != ColumnRole::Price);
-    pairs.extend(roles.filter_map(|(role, column)| Some((column, *best.get(&role)?))));
-    for (column, heading) in &own.prices {
-        let means_same = |it: &PriceHeading| {
-            *heading == PriceHeading { sign: it.sign.or(heading.sign), is_wordy: heading.is_wordy, ..*it }
-        };
-        pairs.extend(
-            other
-                .prices
-                .iter()
-                .filter(|(_, it)| it.kind != Kind::Other && means_same(it))
-                .map(|(source, _)| (*column, *source)),
-        );
-    }
+    let mut pairs = matching_columns(row, other, headings);
+
     // The name of a section may stand in the place of a heading.
     let is_price =
         |column: &usize| own.of(ColumnRole::Price).contains(column) || other.of(ColumnRole::Price).contains(column);
@@ -302,4 +292,39 @@ fn sources(row: &Row, other: &Candidates, headings: &Headings) -> Option<Vec<Opt
     let mut new = other.of(ColumnRole::Price).iter().chain(other.of(ColumnRole::PriceUnit));
     let is_complete = needed.all(|column| matches!(sources.get(*column), Some(Some(_))));
     (is_complete && new.all(|source| sources.contains(&Some(*source)))).then_some(sources)
+}
+
+/// Pairs the columns of the list with those of a further `row` of headings that have the same text or role.
+fn matching_columns(row: &Row, other: &Candidates, headings: &Headings) -> Vec<(usize, usize)> {
+    let own = &headings.candidates;
+    let texts: Vec<_> = row.filled().map(|(column, cell)| (column, compact(&cell.text))).collect();
+    let mut pairs = Vec::new();
+    for (column, cell) in headings.row.filled() {
+        let wanted = compact(&cell.text);
+        let is_alike = |source: usize| {
+            row.cell(source).is_some_and(|it| PriceHeading::of(&it.text) == PriceHeading::of(&cell.text))
+        };
+        pairs.extend(
+            texts
+                .iter()
+                .filter(|(source, text)| *text == wanted && is_alike(*source))
+                .map(|(source, _)| (column, *source)),
+        );
+    }
+    let best = other.best();
+    let roles = own.best().into_iter().filter(|(role, _)| *role != ColumnRole::Price);
+    pairs.extend(roles.filter_map(|(role, column)| Some((column, *best.get(&role)?))));
+    for PriceCandidate { column, heading } in &own.prices {
+        let means_same = |it: &PriceHeading| {
+            *heading == PriceHeading { sign: it.sign.or(heading.sign), is_wordy: heading.is_wordy, ..*it }
+        };
+        pairs.extend(
+            other
+                .prices
+                .iter()
+                .filter(|it| it.heading.kind != Kind::Other && means_same(&it.heading))
+                .map(|source| (*column, source.column)),
+        );
+    }
+    pairs
 }

@@ -8,7 +8,7 @@ use symphony_model::feed::{ColumnRole, FeedSettings};
 use super::{
     headings::Headings,
     lines,
-    roles::{self, KEYS, role_of},
+    roles::{self, KEYS, PriceCandidate, role_of},
     sample::Sample,
 };
 use crate::{
@@ -21,10 +21,10 @@ use crate::{
     },
 };
 
-/// What one price of a product may be of another. Beyond it, the column holds something else.
+/// The plausible ratios of two prices of one product. Outside this range, one column holds something else.
 const PLAUSIBLE: RangeInclusive<f64> = 0.2..=1.5;
 
-/// What a net price may be of the gross one.
+/// The plausible ratios of a net price to the gross price.
 const NET_SHARE: RangeInclusive<f64> = 0.75..=1.0;
 
 /// The columns from which the price of a row is read.
@@ -46,8 +46,7 @@ pub(crate) struct PriceChoice {
     pub(crate) sign: Option<Sign>,
 }
 
-type Candidate = (usize, PriceHeading);
-
+/// The inputs that all steps of the choice share.
 struct Chooser<'a> {
     headings: &'a Headings,
     sample: &'a Sample,
@@ -65,7 +64,7 @@ pub(crate) fn choose(
     let Some(first) = headings.candidates.of(ColumnRole::Price).first() else { return Ok(None) };
     let mut chooser = Chooser { headings, sample, settings, remarks };
     let mut choice = if settings.columns.contains_key(&ColumnRole::Price) {
-        chooser.name_other_block(*first);
+        chooser.warn_of_other_block(*first);
         PriceChoice { column: *first, ..PriceChoice::default() }
     } else {
         chooser.by_kind()?
@@ -73,99 +72,102 @@ pub(crate) fn choose(
     choice.sale = headings.candidates.of(ColumnRole::SalePrice).first().copied().or(choice.sale);
     choice.sign = currency_in(headings.text(choice.column));
     chooser.scale(&mut choice);
-    chooser.name_sale(&choice);
+    chooser.report_sale(&choice);
     Ok(Some(choice))
 }
 
 impl Chooser<'_> {
+    /// Chooses by the kinds of the headings, when the settings name no column.
     fn by_kind(&mut self) -> Result<PriceChoice, Refusal> {
         let Self { headings, sample, settings, .. } = *self;
         let offsets = lines::blocks(headings);
-        let in_first_block = |(column, _): &Candidate| offsets.get(1).is_none_or(|second| column < second);
+        let in_first_block = |it: &PriceCandidate| offsets.get(1).is_none_or(|second| it.column < *second);
         let all: Vec<_> = headings.candidates.prices.iter().copied().filter(in_first_block).collect();
-        let mut filled: Vec<_> =
-            all.iter().copied().filter(|(column, _)| sample.counts(*column).has_prices()).collect();
+        let mut filled: Vec<_> = all.iter().copied().filter(|it| sample.counts(it.column).has_prices()).collect();
         if filled.is_empty() {
             filled.extend(all.first());
         }
         let currency = settings.currency.as_deref().and_then(|code| code.parse().ok());
         let is_foreign = |it: &PriceHeading| it.sign.zip(currency).is_some_and(|(sign, own)| !sign.stands_for(own));
-        let rank = |(column, it): &Candidate| (self.is_hidden(*column), is_foreign(it), it.rank());
+        let rank = |PriceCandidate { column, heading: it }: &PriceCandidate| {
+            (self.is_hidden(*column), is_foreign(it), it.rank())
+        };
         filled.sort_by_key(rank);
-        let is_likely = |it: &&Candidate| !filled.iter().any(|other| self.disproves(other, it));
+        let is_likely = |it: &&PriceCandidate| !filled.iter().any(|other| self.disproves(other, it));
         let best = *filled.iter().find(is_likely).or(filled.first()).ok_or_else(Refusal::empty)?;
         let sale = all
             .iter()
             .filter(|it| self.is_sale_of(it, &best))
-            .min_by_key(|it| (it.1.tax != best.1.tax, !filled.contains(it)));
-        let sale = sale.map(|(column, _)| *column).filter(|_| !settings.columns.contains_key(&ColumnRole::SalePrice));
+            .min_by_key(|it| (it.heading.tax != best.heading.tax, !filled.contains(it)));
+        let sale = sale.map(|it| it.column).filter(|_| !settings.columns.contains_key(&ColumnRole::SalePrice));
         let is_copy = |column| {
-            Some(sample.ratios(column, best.0))
+            Some(sample.ratios(column, best.column))
                 .is_some_and(|it| !it.is_empty() && it.iter().all(|it| (it - 1.0).abs() < 1e-9))
         };
         let rivals =
-            filled.iter().filter(|(column, _)| *column != best.0 && Some(*column) != sale && !is_copy(*column));
+            filled.iter().filter(|it| it.column != best.column && Some(it.column) != sale && !is_copy(it.column));
         let rivals: Vec<_> = rivals.copied().collect();
         if rivals.iter().any(|rival| rank(rival) == rank(&best) || self.may_be_weights(&best, rival)) {
-            let names = quoted([&best].into_iter().chain(&rivals).map(|(column, _)| headings.setting(*column)));
+            let names = quoted([&best].into_iter().chain(&rivals).map(|it| headings.setting(it.column)));
             let row = headings.row.number;
             return Err(Refusal(format!(
                 "row {row} has several columns with prices: set `columns.price` to one of {names}"
             )));
         }
-        self.name_choice(&best, &rivals);
-        // A list fills "Your price" or "New price" only where it differs.
-        let is_usual = |(column, it): &&Candidate| {
-            *column != best.0
-                && matches!(it.kind, Kind::Trade | Kind::Plain | Kind::List)
-                && it.scale == best.1.scale
-                && (it.tax != Tax::Gross || best.1.tax == Tax::Gross)
-                && it.sign.is_none_or(|_| best.1.sign.is_none_or(|own| it.sign == Some(own)))
-        };
-        let spare = filled.iter().find(is_usual).filter(|_| best.1.kind == Kind::Own || best.1.is_new);
-        Ok(PriceChoice { column: best.0, sale, spare: spare.map(|(column, _)| *column), ..PriceChoice::default() })
+        self.report_choice(&best, &rivals);
+        self.warn_of_discount(&best, &rivals);
+        let spare = fallback_price(&filled, &best);
+        Ok(PriceChoice { column: best.column, sale, spare, ..PriceChoice::default() })
     }
 
     /// Returns whether the `clear` column shows that a doubtful one holds no prices.
-    fn disproves(&self, clear: &Candidate, doubtful: &Candidate) -> bool {
-        let counts = self.sample.counts(doubtful.0);
-        let is_packing_unit = compact(self.headings.text(doubtful.0)) == "pu" && counts.fractions + counts.cents == 0;
-        let is_comparable = clear.1.scale == doubtful.1.scale && !self.sample.ratios(doubtful.0, clear.0).is_empty();
+    fn disproves(&self, clear: &PriceCandidate, doubtful: &PriceCandidate) -> bool {
+        let counts = self.sample.counts(doubtful.column);
+        let is_packing_unit =
+            compact(self.headings.text(doubtful.column)) == "pu" && counts.fractions + counts.cents == 0;
+        let is_comparable = clear.heading.scale == doubtful.heading.scale
+            && !self.sample.ratios(doubtful.column, clear.column).is_empty();
         // "Net" and "Gross" beside a price are weights.
-        let bare = self.headings.candidates.prices.iter().filter(|it| self.is_bare(it) && it.1.tax != Tax::Unstated);
-        let is_weight = self.is_bare(doubtful) && bare.count() > 1 && clear.1.kind != Kind::Recommended;
+        let bare =
+            self.headings.candidates.prices.iter().filter(|it| self.is_bare(it) && it.heading.tax != Tax::Unstated);
+        let is_weight = self.is_bare(doubtful) && bare.count() > 1 && clear.heading.kind != Kind::Recommended;
         self.is_doubtful(doubtful)
             && !self.is_doubtful(clear)
-            && !self.is_hidden(clear.0)
-            && clear.1.kind != Kind::Measure
-            && (is_packing_unit || is_weight || (is_comparable && !self.mostly(doubtful.0, clear.0, &PLAUSIBLE)))
+            && !self.is_hidden(clear.column)
+            && clear.heading.kind != Kind::Measure
+            && (is_packing_unit
+                || is_weight
+                || (is_comparable && !self.has_ratios_in(doubtful.column, clear.column, &PLAUSIBLE)))
     }
 
     /// Returns whether neither the heading nor a currency says clearly that a column holds prices.
-    fn is_doubtful(&self, (column, heading): &Candidate) -> bool {
+    fn is_doubtful(&self, PriceCandidate { column, heading }: &PriceCandidate) -> bool {
         (heading.is_vague && self.sample.counts(*column).with_currency == 0) || heading.kind == Kind::Other
     }
 
     /// Returns whether only a word such as "Net" says that a column holds prices.
-    fn is_bare(&self, candidate: &Candidate) -> bool {
-        candidate.1.is_vague && candidate.1.kind == Kind::Plain && self.is_doubtful(candidate)
+    fn is_bare(&self, candidate: &PriceCandidate) -> bool {
+        candidate.heading.is_vague && candidate.heading.kind == Kind::Plain && self.is_doubtful(candidate)
     }
 
     /// Returns whether "Net" and "Gross" may as well be weights.
-    fn may_be_weights(&self, best: &Candidate, rival: &Candidate) -> bool {
-        let counts = self.sample.counts(best.0);
+    fn may_be_weights(&self, best: &PriceCandidate, rival: &PriceCandidate) -> bool {
+        let counts = self.sample.counts(best.column);
         self.is_bare(best)
             && self.is_bare(rival)
-            && (counts.cents + counts.fractions == 0 || !self.mostly(best.0, rival.0, &NET_SHARE))
+            && (counts.cents + counts.fractions == 0 || !self.has_ratios_in(best.column, rival.column, &NET_SHARE))
     }
 
-    fn is_sale_of(&self, (column, sale): &Candidate, (usual_column, usual): &Candidate) -> bool {
+    /// Returns whether a column holds the sale prices for the `best` column.
+    fn is_sale_of(&self, candidate: &PriceCandidate, best: &PriceCandidate) -> bool {
+        let PriceCandidate { column, heading: sale } = candidate;
+        let PriceCandidate { column: usual_column, heading: usual } = best;
         let counts = self.sample.counts(*column);
         let fits = if self.sample.ratios(*column, *usual_column).is_empty() {
             // Beside a purchase price, "Sale price" is what the buyer may ask.
             usual.kind != Kind::Purchase && (counts.has_prices() || counts.filled == counts.zeros)
         } else {
-            counts.has_prices() && self.mostly(*column, *usual_column, &(0.0..=1.0))
+            counts.has_prices() && self.has_ratios_in(*column, *usual_column, &(0.0..=1.0))
         };
         let is_alike = sale.sign.zip(usual.sign).is_none_or(|(own, its)| own == its)
             && (sale.scale == Scale::default() || sale.scale == usual.scale)
@@ -174,7 +176,7 @@ impl Chooser<'_> {
     }
 
     /// Returns whether the amounts of a column are such a part of those of another in at least half of the rows.
-    fn mostly(&self, column: usize, other: usize, range: &RangeInclusive<f64>) -> bool {
+    fn has_ratios_in(&self, column: usize, other: usize, range: &RangeInclusive<f64>) -> bool {
         let ratios = self.sample.ratios(column, other);
         2 * ratios.iter().filter(|ratio| range.contains(ratio)).count() >= ratios.len()
     }
@@ -183,14 +185,15 @@ impl Chooser<'_> {
         self.headings.row.cell(column).is_some_and(|cell| cell.is_hidden)
     }
 
-    fn name_choice(&mut self, best: &Candidate, rivals: &[Candidate]) {
+    /// Tells the user which column was chosen: in a warning if the choice is doubtful, and else in a note.
+    fn report_choice(&mut self, best: &PriceCandidate, rivals: &[PriceCandidate]) {
         let Self { headings, sample, .. } = *self;
-        let (column, heading) = *best;
+        let PriceCandidate { column, heading } = *best;
         let name = headings.name_of(column);
         let counts = sample.counts(column);
         let is_in_shop = roles::find(&headings.row, SHOP).is_some();
         let is_list_price = matches!(heading.kind, Kind::List | Kind::Recommended);
-        let is_plainly_worse = |(column, rival): &Candidate| {
+        let is_plainly_worse = |PriceCandidate { column, heading: rival }: &PriceCandidate| {
             let is_for_others =
                 matches!(rival.kind, Kind::List | Kind::Measure | Kind::Recommended) && rival.kind > heading.kind;
             let differs_in_tax = rival.kind == heading.kind && rival.tax == Tax::Gross && heading.tax != Tax::Gross;
@@ -202,17 +205,16 @@ impl Chooser<'_> {
         // The buyer's price may stand under an unknown heading.
         let is_unknown_price = |(other, cell): &(usize, &Cell)| {
             let is_known =
-                headings.candidates.prices.iter().any(|(known, _)| known == other) || role_of(&cell.text).is_some();
+                headings.candidates.prices.iter().any(|known| known.column == *other) || role_of(&cell.text).is_some();
             is_list_price && !is_known && sample.counts(*other).with_currency > 0
         };
         let unknown: Vec<_> = headings.row.filled().filter(is_unknown_price).map(|(column, _)| column).collect();
         let is_clear = unknown.is_empty() && rivals.iter().all(is_plainly_worse);
-        let others = rivals.iter().map(|(column, _)| column).chain(&unknown).take(10);
+        let others = rivals.iter().map(|it| &it.column).chain(&unknown).take(10);
         let others: Vec<_> = others
             .map(|it| headings.name_of(*it) + if self.is_hidden(*it) { ", which is hidden" } else { "" })
             .collect();
-        let remedy =
-            format!("confirm it with `columns = {{ price = {:?} }}`, or name another", headings.setting(column));
+        let remedy = price_remedy(headings, column);
         let caveat = if self.is_hidden(column) {
             ", which is hidden"
         } else if heading.kind == Kind::Recommended {
@@ -228,22 +230,30 @@ impl Chooser<'_> {
         } else if !others.is_empty() {
             self.remarks.note(format!("the price is read from column {name}{not}"));
         }
+    }
+
+    /// Warns of a column with discounts, unless the chosen price seems to include them.
+    fn warn_of_discount(&mut self, best: &PriceCandidate, rivals: &[PriceCandidate]) {
+        let Self { headings, sample, .. } = *self;
+        let PriceCandidate { column, heading } = *best;
         let is_final = matches!(heading.kind, Kind::Own | Kind::Sale)
-            || rivals.iter().any(|(other, _)| self.mostly(column, *other, &(0.0..=0.999)));
+            || rivals.iter().any(|rival| self.has_ratios_in(column, rival.column, &(0.0..=0.999)));
         let has_discounts = |it: &usize| sample.counts(*it).with_digit > sample.counts(*it).zeros;
         if let Some(discount) = roles::find_all(&headings.row, DISCOUNT).find(has_discounts).filter(|_| !is_final) {
             let discount = headings.name_of(discount);
+            let name = headings.name_of(column);
+            let remedy = price_remedy(headings, column);
             self.remarks
                 .warn(format!("the discount in column {discount} is not taken off the price in {name}: {remedy}"));
         }
     }
 
     /// Warns of a price with its own label right of the `set` one, in a block whose headings differ.
-    fn name_other_block(&mut self, set: usize) {
+    fn warn_of_other_block(&mut self, set: usize) {
         let Self { headings, sample, .. } = *self;
         let is_label = |column| role_of(headings.text(column)).is_some_and(|role| KEYS.contains(&role));
         let has_label = |price: usize| ((set + 1).max(price.saturating_sub(3))..price).any(is_label);
-        let mut prices = headings.candidates.prices.iter().map(|(column, _)| *column);
+        let mut prices = headings.candidates.prices.iter().map(|it| it.column);
         let other = prices.find(|column| has_label(*column) && sample.counts(*column).has_prices());
         if let Some(other) = other.filter(|_| (0..set).any(is_label) && lines::blocks(headings).len() == 1) {
             let name = headings.name_of(other);
@@ -253,7 +263,8 @@ impl Chooser<'_> {
         }
     }
 
-    fn name_sale(&mut self, choice: &PriceChoice) {
+    /// Tells the user whether a column with sale prices is used.
+    fn report_sale(&mut self, choice: &PriceChoice) {
         let is_filled = |column: &usize| self.sample.counts(*column).has_prices();
         let is_set = self.settings.columns.contains_key(&ColumnRole::SalePrice);
         let mut sales = self
@@ -261,9 +272,9 @@ impl Chooser<'_> {
             .candidates
             .prices
             .iter()
-            .filter(|(it, heading)| heading.kind == Kind::Sale && *it != choice.column);
+            .filter(|it| it.heading.kind == Kind::Sale && it.column != choice.column);
         let usual = self.headings.name_of(choice.column);
-        match (choice.sale, sales.find(|(column, _)| is_filled(column))) {
+        match (choice.sale, sales.find(|it| is_filled(&it.column))) {
             (Some(sale), _) if !is_set && is_filled(&sale) => {
                 let name = self.headings.name_of(sale);
                 let setting = self.headings.setting(sale);
@@ -276,8 +287,8 @@ impl Chooser<'_> {
                     self.remarks.note(text);
                 }
             }
-            (None, Some((sale, _))) if !is_set && self.settings.columns.contains_key(&ColumnRole::Price) => {
-                let sale = self.headings.name_of(*sale);
+            (None, Some(sale)) if !is_set && self.settings.columns.contains_key(&ColumnRole::Price) => {
+                let sale = self.headings.name_of(sale.column);
                 self.remarks
                     .note(format!("the sale price in column {sale} counts only if `columns.sale_price` names it"));
             }
@@ -327,4 +338,22 @@ impl Chooser<'_> {
             self.remarks.note(text);
         }
     }
+}
+
+/// Returns the column that gives the price where the `best` column is empty.
+fn fallback_price(filled: &[PriceCandidate], best: &PriceCandidate) -> Option<usize> {
+    // A list fills "Your price" or "New price" only where it differs.
+    let is_usual = |PriceCandidate { column, heading: it }: &&PriceCandidate| {
+        *column != best.column
+            && matches!(it.kind, Kind::Trade | Kind::Plain | Kind::List)
+            && it.scale == best.heading.scale
+            && (it.tax != Tax::Gross || best.heading.tax == Tax::Gross)
+            && it.sign.is_none_or(|_| best.heading.sign.is_none_or(|own| it.sign == Some(own)))
+    };
+    let spare = filled.iter().find(is_usual).filter(|_| best.heading.kind == Kind::Own || best.heading.is_new);
+    spare.map(|it| it.column)
+}
+
+fn price_remedy(headings: &Headings, column: usize) -> String {
+    format!("confirm it with `columns = {{ price = {:?} }}`, or name another", headings.setting(column))
 }

@@ -52,7 +52,14 @@ pub(crate) struct Candidates {
     /// The best come first. A role that the settings name has only that column.
     by_role: BTreeMap<ColumnRole, Vec<usize>>,
     /// The columns whose headings are those of prices.
-    pub(crate) prices: Vec<(usize, PriceHeading)>,
+    pub(crate) prices: Vec<PriceCandidate>,
+}
+
+/// A column whose heading is that of a price.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct PriceCandidate {
+    pub(crate) column: usize,
+    pub(crate) heading: PriceHeading,
 }
 
 impl Candidates {
@@ -69,14 +76,14 @@ impl Candidates {
                     ranked.push((place.role, (false, 1, 0), column));
                 }
                 Some((is_loose, place)) => ranked.push((place.role, (is_loose, place.group, place.at), column)),
-                None => prices.extend(PriceHeading::of(&cell.text).map(|heading| (column, heading))),
+                None => prices.extend(PriceHeading::of(&cell.text).map(|heading| PriceCandidate { column, heading })),
             }
         }
         ranked.sort_unstable();
-        prices.sort_by_key(|(_, heading)| heading.rank());
+        prices.sort_by_key(|price| price.heading.rank());
         let mut by_role: BTreeMap<_, _> = set.iter().map(|(role, column)| (*role, vec![*column])).collect();
         let ranked = ranked.into_iter().map(|(role, _, column)| (role, column));
-        for (role, column) in ranked.chain(prices.iter().map(|(column, _)| (ColumnRole::Price, *column))) {
+        for (role, column) in ranked.chain(prices.iter().map(|price| (ColumnRole::Price, price.column))) {
             if !settings.columns.contains_key(&role) && !set.values().any(|taken| *taken == column) {
                 by_role.entry(role).or_default().push(column);
             }

@@ -71,7 +71,7 @@ impl Sample {
         let labels: Vec<_> = candidates.labels().chain(*group).chain(key.iter().copied()).collect();
         let keys = labels.iter().take(COMPARED_COLUMNS_MAX / 2).chain(variants).take(COMPARED_COLUMNS_MAX);
         let prices = candidates.of(ColumnRole::Price);
-        let compared = prices.iter().chain(candidates.prices.iter().map(|(column, _)| column));
+        let compared = prices.iter().chain(candidates.prices.iter().map(|price| &price.column));
         let mut sample = Self {
             hashes: keys.map(|column| (*column, Vec::new())).collect(),
             amounts: compared.take(COMPARED_COLUMNS_MAX).map(|column| (*column, Vec::new())).collect(),

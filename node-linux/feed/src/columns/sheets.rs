@@ -97,11 +97,14 @@ fn read(table: &mut Table, view: View, settings: &FeedSettings) -> Found {
     let (mut score, mut headings) = headings::find(&rows, settings);
     let is_unreadable = read.is_err();
     // With good headings, the next reading meets the fault again. It may also come from the wrong separator.
-    if let (Err(fault), (false, 0, _)) = (read, score) {
+    if let Err(fault) = read
+        && !score.is_plausible
+        && score.known == 0
+    {
         headings = Err(fault);
         // A fault in the first row says more than the single cell that another separator finds there.
         if rows.is_empty() {
-            score = (false, 2, 0);
+            score = Score { known: 2, ..Score::default() };
         }
     }
     Found { view, rows, headings, left_out: Vec::new(), score, is_unreadable }

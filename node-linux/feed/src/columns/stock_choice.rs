@@ -13,7 +13,8 @@ use crate::{
 pub(crate) fn choose(
     headings: &Headings,
     sample: &Sample,
-    (settings, memory): (&FeedSettings, &FeedMemory),
+    settings: &FeedSettings,
+    memory: &FeedMemory,
     roles: &mut Roles,
     remarks: &mut Remarks,
 ) {

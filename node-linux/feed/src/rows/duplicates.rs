@@ -1,7 +1,9 @@
-//! Remembers the key of each row, to find the rows that share one.
+//! Finds the rows of a list that have the same key.
+//!
+//! Of rows with equal values, the first is used. Rows with different values conflict, and none of them is used.
 
 use super::diff;
-use crate::columns::key::Id;
+use crate::columns::{key::Id, lines::Position};
 
 /// The start of an id. Among 2,000,000 rows, two share it by chance in one of 10¹¹ lists.
 type Prefix = [u8; 10];
@@ -28,6 +30,13 @@ pub(crate) enum Fate {
     Conflict,
 }
 
+/// A line that is not used, because another row has its key.
+pub(crate) struct Duplicate {
+    /// A repetition or a conflict.
+    pub(crate) fate: Fate,
+    pub(crate) other_row: u32,
+}
+
 /// A line with a key. The longest list has 40 MB of them.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct Entry {
@@ -46,7 +55,7 @@ impl Keys {
     }
 
     /// Notes a line by its row and its offset, with a hash of its values.
-    pub(crate) fn add(&mut self, id: &Id, (row, offset): (u32, usize), fate: Fate, hash: i64) {
+    pub(crate) fn add(&mut self, id: &Id, Position { row, offset }: Position, fate: Fate, hash: i64) {
         let value = u32::try_from(hash.cast_unsigned() >> 32).unwrap_or_default();
         self.entries.push(Entry { id: prefix(id), row, offset: narrow(offset), fate, value });
     }
@@ -77,16 +86,19 @@ impl Keys {
         self.entries.binary_search_by_key(&prefix(id), |entry| entry.id).is_ok()
     }
 
-    /// Returns whether a row has an id with this [`diff::start`].
-    pub(crate) fn contains_start(&self, start: u64) -> bool {
-        self.entries.binary_search_by_key(&start, |entry| diff::start(&entry.id)).is_ok()
+    /// Returns whether a row has an id with this [`diff::short_id`].
+    pub(crate) fn contains_start(&self, short_id: u64) -> bool {
+        self.entries.binary_search_by_key(&short_id, |entry| diff::short_id(&entry.id)).is_ok()
     }
 
     /// Returns why the item of a line is not used, and the other row with its key.
-    pub(crate) fn twin(&self, id: &Id, (row, offset): (u32, usize)) -> Option<(Fate, u32)> {
+    pub(crate) fn twin(&self, id: &Id, Position { row, offset }: Position) -> Option<Duplicate> {
         let entries = self.has_twins.then_some(&self.entries)?;
         let at = entries.binary_search_by_key(&(prefix(id), row, narrow(offset)), |it| (it.id, it.row, it.offset));
-        entries.get(at.ok()?).filter(|entry| entry.fate > Fate::NoItem).map(|entry| (entry.fate, entry.value))
+        entries
+            .get(at.ok()?)
+            .filter(|entry| entry.fate > Fate::NoItem)
+            .map(|entry| Duplicate { fate: entry.fate, other_row: entry.value })
     }
 }
 

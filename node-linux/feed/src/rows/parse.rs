@@ -16,12 +16,13 @@ use crate::{
         key::Id,
         layout::{Layout, skipped_rows::NO_PRODUCT},
         lines::{Line, Place},
+        price_choice::PriceChoice,
     },
     refusal::{quoted, start_of},
     remarks::Doubt,
     values::{
         identifier::{gtin, intact},
-        price::{Price, amount_of, has_amount, sign_of},
+        price::{Price, Unit, amount_of, has_amount, sign_of},
         stock,
     },
     vocabulary::price_heading::{Scale, pieces_of_unit, starts_suffix},
@@ -36,10 +37,20 @@ const ROW_SIZE_MAX: usize = 64 * 1024;
 /// What became of a line.
 pub(crate) enum Outcome<T> {
     Item(T, Vec<Doubt>),
-    /// It is no item, but this.
+    /// The line is no item. The text says what it is, such as "a total".
     Skipped(&'static str),
-    /// With whether it may be about any item, because its key is empty, damaged, or in another column.
-    Bad(RowProblem, bool),
+    Bad {
+        problem: RowProblem,
+        /// Whether the key is empty, damaged or in another column, so that the line may be about any item.
+        is_key_lost: bool,
+    },
+}
+
+impl<T> Outcome<T> {
+    /// Returns the outcome of a row that is bad as a whole.
+    fn bad_row(row: &Row, text: String, is_key_lost: bool) -> Self {
+        Self::Bad { problem: RowProblem { row: row.number, column: None, text }, is_key_lost }
+    }
 }
 
 impl Outcome<Article<'_>> {
@@ -48,7 +59,7 @@ impl Outcome<Article<'_>> {
         match self {
             Self::Item(article, doubts) => Outcome::Item((article.id, article.into_item(feed)), doubts),
             Self::Skipped(what) => Outcome::Skipped(what),
-            Self::Bad(problem, is_key_lost) => Outcome::Bad(problem, is_key_lost),
+            Self::Bad { problem, is_key_lost } => Outcome::Bad { problem, is_key_lost },
         }
     }
 }
@@ -57,37 +68,65 @@ impl Layout {
     /// Reads a line below the headings.
     pub(crate) fn read<'r>(&'r self, line: &Line<'r>) -> Outcome<Article<'r>> {
         let row = line.row;
-        let bad = |text, is_key_lost| Outcome::Bad(RowProblem { row: row.number, column: None, text }, is_key_lost);
-        let bad_cell = |(column, text), is_key_lost| {
-            let column = Some(self.headings.name_in_block(column, line.offset));
-            Outcome::Bad(RowProblem { row: row.number, column, text }, is_key_lost)
-        };
-        match (row.fault, line.place) {
-            (Some(fault), _) => return bad(fault.to_owned(), true),
-            (None, Place::Headings) => return Outcome::Skipped("the headings again"),
-            (None, Place::OtherTable { headings, may_be_item }) if has_amount(row) => {
-                let remedy =
-                    format!("give it the same ones, or read only that table with `heading_rows = [{headings}]`");
-                return bad(
-                    format!("it belongs to a table with other headings, in row {headings}: {remedy}"),
-                    may_be_item,
-                );
-            }
-            (None, Place::OtherTable { .. }) => return Outcome::Skipped(NO_PRODUCT),
-            (None, Place::Table) if self.is_unsplit(row) => {
-                return bad(
-                    "it is one cell: give it the separator of the other rows, and no quotes around it".to_owned(),
-                    true,
-                );
-            }
-            (None, Place::Table) => {}
+        if let Some(outcome) = self.check_section(line) {
+            return outcome;
         }
+
         // A row that lacks a cell may have its price in another column, and look like one without a price.
         let is_short = row.width > 1 && row.width < self.headings.row.cells.len() && has_amount(row);
         let why_no_item = self.why_no_item(row);
         if let Some(what) = why_no_item.filter(|what| !is_short || *what != NO_PRODUCT) {
             return Outcome::Skipped(what);
         }
+        if let Some(outcome) = self.check_width(row) {
+            return outcome;
+        }
+
+        let price = self.price.as_ref().filter(|_| !self.has_blocks);
+        if let Some(text) = price.and_then(|price| self.sample.shapes.check(line, price.column)) {
+            // A row that only lacks its end, such as the title of a group, still starts with its key.
+            let has_moved = row.cells.iter().skip(1).any(|cell| amount_of(cell).is_some());
+            return Outcome::bad_row(row, text, has_moved || self.key.columns().any(|column| column > 0));
+        } else if let Some(what) = why_no_item {
+            return Outcome::Skipped(what);
+        } else if row.cells.iter().map(|cell| cell.text.len()).sum::<usize>() > ROW_SIZE_MAX {
+            return Outcome::bad_row(
+                row,
+                "it is larger than the limit of 64 KiB: shorten its texts".to_owned(),
+                !matches!(self.id(row), Ok(Some(_))),
+            );
+        }
+
+        self.read_item(line)
+    }
+
+    /// Returns the outcome of a line that is damaged or outside the table of items; none for any other line.
+    fn check_section<T>(&self, line: &Line<'_>) -> Option<Outcome<T>> {
+        let row = line.row;
+        Some(match (row.fault, line.place) {
+            (Some(fault), _) => Outcome::bad_row(row, fault.to_owned(), true),
+            (None, Place::Headings) => Outcome::Skipped("the headings again"),
+            (None, Place::OtherTable { headings, may_be_item }) if has_amount(row) => {
+                let remedy =
+                    format!("give it the same ones, or read only that table with `heading_rows = [{headings}]`");
+                Outcome::bad_row(
+                    row,
+                    format!("it belongs to a table with other headings, in row {headings}: {remedy}"),
+                    may_be_item,
+                )
+            }
+            (None, Place::OtherTable { .. }) => Outcome::Skipped(NO_PRODUCT),
+            (None, Place::Table) if self.is_unsplit(row) => Outcome::bad_row(
+                row,
+                "it is one cell: give it the separator of the other rows, and no quotes around it".to_owned(),
+                true,
+            ),
+            (None, Place::Table) => return None,
+        })
+    }
+
+    /// Returns the outcome of a row with too many cells; none for any other row.
+    fn check_width<T>(&self, row: &Row) -> Option<Outcome<T>> {
         let headings = self.headings.row.width;
         let has_headings = !self.headings.parts.is_empty();
         if row.width > self.width_max || (has_headings && row.width > 0 && row.cells.len() > headings) {
@@ -99,32 +138,29 @@ impl Layout {
             let text =
                 format!("it has {} cells, but {expected}: put cells that hold the separator in quotes", row.width);
             // Without its line break, a row holds the next one.
-            return bad(text, self.key.columns().any(|column| column > 0) || row.width + 1 >= 2 * headings);
+            let is_key_lost = self.key.columns().any(|column| column > 0) || row.width + 1 >= 2 * headings;
+            return Some(Outcome::bad_row(row, text, is_key_lost));
         }
-        let price = self.price.as_ref().filter(|_| !self.has_blocks);
-        if let Some(text) = price.and_then(|price| self.sample.shapes.check(line, price.column)) {
-            // A row that only lacks its end, such as the title of a group, still starts with its key.
-            let has_moved = row.cells.iter().skip(1).any(|cell| amount_of(cell).is_some());
-            return bad(text, has_moved || self.key.columns().any(|column| column > 0));
-        } else if let Some(what) = why_no_item {
-            return Outcome::Skipped(what);
-        } else if row.cells.iter().map(|cell| cell.text.len()).sum::<usize>() > ROW_SIZE_MAX {
-            return bad(
-                "it is larger than the limit of 64 KiB: shorten its texts".to_owned(),
-                !matches!(self.id(row), Ok(Some(_))),
-            );
-        }
+        None
+    }
+
+    /// Reads the key and the fields of a line whose cells are in the right columns.
+    fn read_item<'r>(&'r self, line: &Line<'r>) -> Outcome<Article<'r>> {
+        let row = line.row;
+        let bad_cell = |CellProblem { column, text }, is_key_lost| {
+            let column = Some(self.headings.name_in_block(column, line.offset));
+            Outcome::Bad { problem: RowProblem { row: row.number, column, text }, is_key_lost }
+        };
+
         let no_key = "it is empty, so the item cannot be told from others: fill it in, or set `key` to other columns";
         match self.id(row) {
             Err(problem) => bad_cell(problem, true),
-            Ok(None) => bad_cell((self.key.first(), no_key.to_owned()), true),
+            Ok(None) => bad_cell(CellProblem { column: self.key.first(), text: no_key.to_owned() }, true),
             Ok(Some(_))
                 if self.key.columns_in(row).filter_map(|column| row.cell(column)).all(|cell| cell.is_merged) =>
             {
-                bad_cell(
-                    (self.key.first(), format!("the row continues the one above: {}", self.advice_on_key())),
-                    false,
-                )
+                let text = format!("the row continues the one above: {}", self.advice_on_key());
+                bad_cell(CellProblem { column: self.key.first(), text }, false)
             }
             Ok(Some(id)) => match self.article(id, row) {
                 Ok((article, doubts)) => Outcome::Item(article, doubts),
@@ -160,33 +196,45 @@ impl Layout {
             let unknown = |cell: &Cell| format!("{:?} is no currency: write a code such as EUR", start_of(&cell.text));
             let sign = self
                 .located(row, ColumnRole::Currency)
-                .map(|(column, cell)| sign_of(cell).ok_or_else(|| (column, unknown(cell))));
-            let Some(mut price) = self.prices.read(cell, sign.transpose()?).map_err(|text| (column, text))? else {
+                .map(|(column, cell)| sign_of(cell).ok_or_else(|| CellProblem { column, text: unknown(cell) }));
+            let Some(mut price) =
+                self.prices.read(cell, sign.transpose()?).map_err(|text| CellProblem { column, text })?
+            else {
                 if column == choice.column {
                     break;
                 }
                 continue;
             };
-            let mut scale = choice.scale;
-            if !choice.is_scale_set {
-                let in_column = choice.unit.and_then(|column| Some((column, row.cell(column)?)));
-                let in_column = in_column
-                    .map(|(column, cell)| self.pieces(column, cell).map_err(|text| (column, text)))
-                    .transpose()?;
-                let is_per = |cell: &&Cell| cell.text.split(' ').next().is_some_and(starts_suffix);
-                let in_words = || pieces_of_unit(&row.cell(choice.sales_unit?).filter(is_per)?.text);
-                let in_cell = price.unit.map(|(_, pieces)| pieces).filter(|it| *it > 1);
-                scale.per = in_cell.or(in_column).or_else(in_words).or(scale.per);
-            }
-            price.money = divided(price.money, scale).ok_or_else(|| {
-                (column, "the price of one piece is too small to be stored: set `price_per = 1`".to_owned())
+            let scale = self.scale(choice, row, &price)?;
+            price.money = divided(price.money, scale).ok_or_else(|| CellProblem {
+                column,
+                text: "the price of one piece is too small to be stored: set `price_per = 1`".to_owned(),
             })?;
             return Ok(Some((column, price)));
         }
         match struck.filter(|column| Some(*column) != choice.sale) {
-            Some(column) => Err((column, "the price is struck out: remove the row, or enter the new price".to_owned())),
+            Some(column) => Err(CellProblem {
+                column,
+                text: "the price is struck out: remove the row, or enter the new price".to_owned(),
+            }),
             None => Ok(None),
         }
+    }
+
+    /// Returns the scale of a price. A unit in its cell wins over a column of units, which wins over the heading.
+    fn scale(&self, choice: &PriceChoice, row: &Row, price: &Price<'_>) -> Result<Scale, CellProblem> {
+        let mut scale = choice.scale;
+        if !choice.is_scale_set {
+            let in_column = choice.unit.and_then(|column| Some((column, row.cell(column)?)));
+            let in_column = in_column
+                .map(|(column, cell)| self.pieces(column, cell).map_err(|text| CellProblem { column, text }))
+                .transpose()?;
+            let is_per = |cell: &&Cell| cell.text.split(' ').next().is_some_and(starts_suffix);
+            let in_words = || pieces_of_unit(&row.cell(choice.sales_unit?).filter(is_per)?.text);
+            let in_cell = price.unit.map(|unit| unit.divisor).filter(|it| *it > 1);
+            scale.per = in_cell.or(in_column).or_else(in_words).or(scale.per);
+        }
+        Ok(scale)
     }
 
     /// Returns whether a row of text is a single cell that holds a whole row.
@@ -244,10 +292,10 @@ impl Layout {
         let mut add = |name, field| drop(fields.insert(name, field));
         let mut doubt = |doubt, applies: bool| doubts.extend(applies.then_some(doubt));
         if let Some((column, sku)) = self.located(row, ColumnRole::Sku) {
-            add("sku", Field::Text(intact(sku).map_err(|text| (column, text))?.into()));
+            add("sku", Field::Text(intact(sku).map_err(|text| CellProblem { column, text })?.into()));
         }
         if let Some((column, number)) = self.located(row, ColumnRole::Gtin)
-            && let Some(number) = gtin(number).map_err(|text| (column, text))?
+            && let Some(number) = gtin(number).map_err(|text| CellProblem { column, text })?
         {
             doubt(Doubt::CheckDigit, product::gtin(&number).is_none());
             add("gtin", Field::Text(number.into()));
@@ -263,25 +311,13 @@ impl Layout {
             doubt(Doubt::Rounded, row.cell(column).is_some_and(|cell| cell.rounded() != cell.text));
             doubt(Doubt::Bulk, self.has_bulk_unit(row));
             doubt(Doubt::OtherPrice, self.price.as_ref().is_some_and(|it| it.spare == Some(column)));
-            if let Some((unit, 1)) = price.unit {
+            if let Some(Unit { text: unit, divisor: 1 }) = price.unit {
                 add(UNIT_FIELD, Field::Text(unit.into()));
             }
             add("price", Field::Money(price.money));
         }
-        // The flag comes last, because it overrules the count.
-        for role in [ColumnRole::Stock, ColumnRole::Availability] {
-            let Some((column, cell)) = self.located(row, role) else { continue };
-            if cell.lacks_result {
-                return Err((column, NOT_COMPUTED.to_owned()));
-            }
-            let (stock, detail) = stock::read(cell, self.prices.separator());
-            let is_flag = role == ColumnRole::Availability
-                && (self.roles.contains_key(&ColumnRole::Stock) || stock::is_question(self.headings.text(column)));
-            let is_count_given = role == ColumnRole::Availability && self.cell(row, ColumnRole::Stock).is_some();
-            stock.into_iter().for_each(|stock| add("availability", Field::Text(stock.name().into())));
-            let is_told = |it: &Value| !(is_count_given || (is_flag && matches!(it.as_i64(), Some(0 | 1))));
-            detail.filter(is_told).into_iter().for_each(|detail| add("stock", Field::Other(detail)));
-        }
+
+        self.read_stock(row, &mut add)?;
         for (column, name) in &self.others {
             if let Some(cell) = row.cell(*column).filter(|cell| !cell.lacks_result) {
                 add(name, Field::Text(cell.text.as_str().into()));
@@ -293,6 +329,25 @@ impl Layout {
         let title = text(ColumnRole::Name).or_else(key).unwrap_or_default();
         let url = text(ColumnRole::Url).unwrap_or_default();
         Ok((Article { id, title, url, fields }, doubts))
+    }
+
+    /// Passes the fields `availability` and `stock` of a row to `add`.
+    fn read_stock<'r>(&self, row: &Row, mut add: impl FnMut(&'r str, Field<'r>)) -> Result<(), CellProblem> {
+        // The flag comes last, because it overrules the count.
+        for role in [ColumnRole::Stock, ColumnRole::Availability] {
+            let Some((column, cell)) = self.located(row, role) else { continue };
+            if cell.lacks_result {
+                return Err(CellProblem { column, text: NOT_COMPUTED.to_owned() });
+            }
+            let (stock, detail) = stock::read(cell, self.prices.separator());
+            let is_flag = role == ColumnRole::Availability
+                && (self.roles.contains_key(&ColumnRole::Stock) || stock::is_question(self.headings.text(column)));
+            let is_count_given = role == ColumnRole::Availability && self.cell(row, ColumnRole::Stock).is_some();
+            stock.into_iter().for_each(|stock| add("availability", Field::Text(stock.name().into())));
+            let is_informative = |it: &Value| !(is_count_given || (is_flag && matches!(it.as_i64(), Some(0 | 1))));
+            detail.filter(is_informative).into_iter().for_each(|detail| add("stock", Field::Other(detail)));
+        }
+        Ok(())
     }
 }
 

@@ -27,7 +27,9 @@ struct Sum {
 }
 
 impl Sums {
-    /// Notes what became of a row. Returns that, unless the row is a sum.
+    /// Adds the price of a row to the sums.
+    ///
+    /// Returns `outcome`, corrected if the sums show that the row is or is not a total.
     pub(crate) fn add<'r>(
         &mut self,
         layout: &Layout,
@@ -40,7 +42,7 @@ impl Sums {
         let has_only_numbers = || row.filled().all(|(_, cell)| amount_of(cell).is_some());
         let has_plain_label = || row.filled().any(|(_, cell)| is_total(&cell.text));
         match outcome {
-            Outcome::Bad(_, true) if has_only_numbers() && is_sum(2) && layout.id(row) == Ok(None) => {
+            Outcome::Bad { is_key_lost: true, .. } if has_only_numbers() && is_sum(2) && layout.id(row) == Ok(None) => {
                 outcome = Outcome::Skipped(TOTAL);
             }
             // "Total Quartz" may be an oil after all.
@@ -57,7 +59,7 @@ impl Sums {
                 }
             }
             Outcome::Skipped(_) => self.section = Sum::default(),
-            Outcome::Bad(..) => {}
+            Outcome::Bad { .. } => {}
         }
         outcome
     }

@@ -22,11 +22,18 @@ pub(crate) struct Written<'c> {
     pub(crate) sign: Option<Sign>,
     /// The digits after its last separator.
     pub(crate) places: usize,
-    /// What follows it, such as `/100 m`, and the number by which that divides it.
-    pub(crate) unit: Option<(&'c str, u32)>,
+    pub(crate) unit: Option<Unit<'c>>,
 }
 
-/// What the cells of a column have shown about all of them.
+/// The unit after an amount, such as `100 m` in `12.50/100 m`.
+#[derive(Clone, Copy)]
+pub(crate) struct Unit<'c> {
+    pub(crate) text: &'c str,
+    /// The amount is divided by this to give the price of one piece.
+    pub(crate) divisor: u32,
+}
+
+/// Counts the decimal separators and collects the currencies in a column of prices.
 #[derive(Debug, Default)]
 pub(crate) struct Evidence {
     points: u64,
@@ -49,8 +56,7 @@ pub(crate) struct PriceColumn {
 pub(crate) struct Price<'c> {
     pub(crate) money: Money,
     pub(crate) is_certain: bool,
-    /// See [`Written::unit`].
-    pub(crate) unit: Option<(&'c str, u32)>,
+    pub(crate) unit: Option<Unit<'c>>,
 }
 
 impl Evidence {
@@ -68,7 +74,9 @@ impl Evidence {
         }
     }
 
-    /// Decides. `setting` is the decimal separator of the settings, and `stated` are currencies for the whole column.
+    /// Decides how the column is read.
+    ///
+    /// `setting` is the decimal separator of the settings, and `stated` are currencies for the whole column.
     pub(crate) fn decide(self, setting: Option<Separator>, stated: impl Iterator<Item = Sign>) -> PriceColumn {
         let Self { points, commas, signs } = self;
         let usual = (points != commas).then_some(if points > commas { Separator::Point } else { Separator::Comma });
@@ -164,14 +172,18 @@ pub(crate) fn amount_of(cell: &Cell) -> Option<Written<'_>> {
     let digit = text.find(|char: char| char.is_ascii_digit())?;
     let in_cents = || {
         let number = ["cents", "cent", "Cent", "ct", "¢"].iter().find_map(|unit| text.strip_suffix(unit))?;
-        Some(Written { unit: Some(("", 100)), ..split(number.trim_end()).filter(|it| it.sign.is_none())? })
+        Some(Written {
+            unit: Some(Unit { text: "", divisor: 100 }),
+            ..split(number.trim_end()).filter(|it| it.sign.is_none())?
+        })
     };
     split(text).or_else(in_cents).or_else(|| {
         let mut gaps = text.match_indices(['/', ' ']).filter(|(at, _)| *at > digit).map(|(at, _)| text.split_at(at));
         let starts = |rest: &str| rest.starts_with('/') || rest.split_whitespace().next().is_some_and(starts_suffix);
         let (price, suffix) = gaps.find(|(_, rest)| starts(rest))?;
         let written = split(price.trim_end_matches(['*', ' ']))?;
-        Some(Written { unit: Some((suffix.trim_start_matches(['/', ' ']), pieces_of_suffix(suffix)?)), ..written })
+        let unit = Unit { text: suffix.trim_start_matches(['/', ' ']), divisor: pieces_of_suffix(suffix)? };
+        Some(Written { unit: Some(unit), ..written })
     })
 }
 

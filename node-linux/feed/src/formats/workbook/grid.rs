@@ -13,11 +13,17 @@ pub(super) struct Grid<'a> {
     visit: Visitor<'a>,
     row: Row,
     hidden: [bool; COLUMNS_MAX],
-    /// The merged cells that reach into this row, by their first columns, and each with its last row.
-    merged: BTreeMap<usize, (u32, Cell)>,
+    /// The merged cells that reach into this row, by their first columns.
+    merged: BTreeMap<usize, MergedCell>,
     room: Room,
     /// The size of the rows so far as text. A small file can repeat a text or a row without end.
     size: u64,
+}
+
+/// A cell that is copied into the rows below it, down to `last_row`.
+struct MergedCell {
+    cell: Cell,
+    last_row: u32,
 }
 
 /// How many rows below a cell, and columns to its right, are merged with it.
@@ -27,9 +33,16 @@ pub(super) struct Span {
     pub(super) right: u32,
 }
 
-/// The merged cells of a format that lists them after all rows: row, column and span.
+/// The position of a cell, which sorts by row and then by column.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct CellRef {
+    pub(super) row: u32,
+    pub(super) column: u32,
+}
+
+/// The merged cells of a format that lists them after all rows, each by its top left cell.
 #[derive(Default)]
-pub(super) struct Spans(Vec<(u32, u32, Span)>);
+pub(super) struct Spans(Vec<(CellRef, Span)>);
 
 impl<'a> Grid<'a> {
     pub(super) fn new(visit: Visitor<'a>, room: Room) -> Self {
@@ -60,14 +73,14 @@ impl<'a> Grid<'a> {
             self.end_row(1)?;
             self.row.number = number;
             self.row.is_hidden = is_hidden;
-            self.merged.retain(|_, (last, _)| *last >= number);
+            self.merged.retain(|_, merged| merged.last_row >= number);
         }
         Ok(())
     }
 
     /// Adds a cell to the current row, unless it is empty or a merged cell covers it.
     pub(super) fn set(&mut self, column: usize, mut cell: Cell, span: Span) -> Step {
-        let covers = |(left, (_, cell)): (&usize, &(u32, Cell))| column - left <= cell.columns_merged.into();
+        let covers = |(left, merged): (&usize, &MergedCell)| column - left <= merged.cell.columns_merged.into();
         if cell.text.is_empty() || self.merged.range(..=column).next_back().is_some_and(covers) {
             return Ok(());
         }
@@ -75,11 +88,11 @@ impl<'a> Grid<'a> {
         cell.is_hidden |= self.hidden.iter().skip(column).take(usize::from(cell.columns_merged) + 1).all(|it| *it);
         self.spend(cell.text.len())?;
         if span.down > 0 || span.right > 0 {
-            if self.merged.values().map(|(_, cell)| cell.text.len()).sum::<usize>() > LINE_SIZE_MAX {
+            if self.merged.values().map(|merged| merged.cell.text.len()).sum::<usize>() > LINE_SIZE_MAX {
                 return Err(long_text().into());
             }
             let copy = Cell { is_merged: true, ..cell.clone() };
-            self.merged.insert(column, (self.row.number.saturating_add(span.down), copy));
+            self.merged.insert(column, MergedCell { cell: copy, last_row: self.row.number.saturating_add(span.down) });
         }
         Ok(self.row.set(column, cell)?)
     }
@@ -91,7 +104,7 @@ impl<'a> Grid<'a> {
             return Ok(());
         }
         let mut copied = 0;
-        for (column, (_, cell)) in &self.merged {
+        for (column, MergedCell { cell, .. }) in &self.merged {
             if self.row.cell(*column).is_none() {
                 copied += cell.text.len();
                 self.row.set(*column, cell.clone())?;
@@ -113,19 +126,19 @@ impl<'a> Grid<'a> {
 }
 
 impl Spans {
-    /// Adds the cells between two corners, each a row and a column.
-    pub(super) fn add(&mut self, first: (u32, u32), last: (u32, u32), room: &mut Room) -> Result<(), Refusal> {
-        let span = Span { down: last.0.saturating_sub(first.0), right: last.1.saturating_sub(first.1) };
-        room.push(&mut self.0, (first.0, first.1, span))
+    /// Adds the cells between two corners.
+    pub(super) fn add(&mut self, first: CellRef, last: CellRef, room: &mut Room) -> Result<(), Refusal> {
+        let span = Span { down: last.row.saturating_sub(first.row), right: last.column.saturating_sub(first.column) };
+        room.push(&mut self.0, (first, span))
     }
 
     /// Prepares for [`Self::at`].
     pub(super) fn sort(&mut self) {
-        self.0.sort_unstable_by_key(|(row, column, _)| (*row, *column));
+        self.0.sort_unstable_by_key(|(first, _)| *first);
     }
 
     pub(super) fn at(&self, row: u32, column: u32) -> Span {
-        let place = self.0.binary_search_by_key(&(row, column), |(row, column, _)| (*row, *column));
+        let place = self.0.binary_search_by_key(&CellRef { row, column }, |(first, _)| *first);
         place.ok().and_then(|place| self.0.get(place)).map(|(.., span)| *span).unwrap_or_default()
     }
 }

@@ -26,8 +26,15 @@ pub(super) struct Styles {
     formats: BTreeMap<String, Format>,
     /// The style that is being read.
     style: Option<(String, Named)>,
-    /// The format that is being read, with the text that it shows.
-    format: Option<(String, Format, String)>,
+    /// The format that is being read.
+    format: Option<OpenFormat>,
+}
+
+struct OpenFormat {
+    name: String,
+    format: Format,
+    /// The text around the number, such as `€`.
+    shown: String,
 }
 
 #[derive(Default)]
@@ -67,16 +74,17 @@ impl Styles {
             (Token::Open("number-style" | "currency-style", tag), ..) => {
                 let name = tag.get("name").unwrap_or_default();
                 room.take_entry(&[&name])?;
-                self.format = Some((name.into_owned(), Format::default(), String::new()));
+                self.format =
+                    Some(OpenFormat { name: name.into_owned(), format: Format::default(), shown: String::new() });
             }
-            (Token::Open("number", tag), _, Some((_, format, _))) => {
+            (Token::Open("number", tag), _, Some(OpenFormat { format, .. })) => {
                 format.places = tag.number("decimal-places").filter(|_| tag.get("display-factor").is_none());
                 let digits = tag.number::<u8>("min-integer-digits").filter(|_| format.places.unwrap_or(0) == 0);
                 format.digits = digits.unwrap_or_default().min(30);
             }
-            (Token::Text(text), _, Some((.., shown))) => append(shown, text)?,
+            (Token::Text(text), _, Some(OpenFormat { shown, .. })) => append(shown, text)?,
             (Token::Close("number-style" | "currency-style"), ..) => {
-                if let Some((name, format, shown)) = self.format.take() {
+                if let Some(OpenFormat { name, format, shown }) = self.format.take() {
                     let shown = shown.replace(['.', ',', '-', '(', ')'], "");
                     let sign = Sign::whole(shown.trim());
                     let is_percent = shown.trim() == "%";

@@ -13,7 +13,7 @@ use encoding_rs::WINDOWS_1252;
 use super::{
     Contents,
     biff::Records,
-    grid::{Grid, Spans},
+    grid::{CellRef, Grid, Spans},
     number::{Epoch, Format, Style},
     password,
     rich_text::{Look, RichText, Texts},
@@ -148,17 +148,7 @@ impl Shared {
                 }
                 FILE_PASS => return Err(password()),
                 DATE_1904 if records.u16()? == 1 => shared.epoch = Epoch::Of1904,
-                FONT => {
-                    let look = match records.bytes::<9>()? {
-                        [_, _, flags, ..] if flags & 0x08 != 0 => Look::Struck,
-                        [_, _, _, _, _, _, _, _, 1] => Look::Raised,
-                        _ => Look::Plain,
-                    };
-                    // No font has the number 4.
-                    for _ in 0..=usize::from(fonts.len() == 4) {
-                        contents.room.push(&mut fonts, look)?;
-                    }
-                }
+                FONT => read_font(&mut records, &mut fonts, &mut contents.room)?,
                 FORMAT => {
                     let id = records.u16()?;
                     let len = if records.charset.is_some() { records.u8()?.into() } else { records.u16()? };
@@ -252,7 +242,11 @@ impl Sheet {
                 for _ in 0..usize::from(records.u16()?).min(records.left() / 8) {
                     let [top, bottom, left, right] =
                         [records.u16()?, records.u16()?, records.u16()?, records.u16()?].map(u32::from);
-                    self.spans.add((top + 1, left), (bottom + 1, right), room)?;
+                    self.spans.add(
+                        CellRef { row: top + 1, column: left },
+                        CellRef { row: bottom + 1, column: right },
+                        room,
+                    )?;
                 }
             }
             _ => {}
@@ -309,6 +303,20 @@ impl Sheet {
         }
         grid.end_row(1)
     }
+}
+
+/// Reads a font record, and adds its style to `fonts`.
+fn read_font(records: &mut Records<impl Read + Seek>, fonts: &mut Vec<Look>, room: &mut Room) -> Result<(), Refusal> {
+    let look = match records.bytes::<9>()? {
+        [_, _, flags, ..] if flags & 0x08 != 0 => Look::Struck,
+        [_, _, _, _, _, _, _, _, 1] => Look::Raised,
+        _ => Look::Plain,
+    };
+    // No font has the number 4.
+    for _ in 0..=usize::from(fonts.len() == 4) {
+        room.push(fonts, look)?;
+    }
+    Ok(())
 }
 
 /// Returns a number from its short form (2.5.217).

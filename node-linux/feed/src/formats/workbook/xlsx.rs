@@ -6,7 +6,7 @@ use encoding_rs_io::DecodeReaderBytesBuilder;
 
 use super::{
     Contents,
-    grid::{Grid, Spans},
+    grid::{CellRef, Grid, Spans},
     number::{Epoch, Format, Style},
     rich_text::{Look, RichText, Texts},
 };
@@ -40,8 +40,15 @@ struct Shared {
     is_uncomputed: bool,
 }
 
-/// The parts that a part refers to, by their ids: the end of the type, and the name.
-type Links = BTreeMap<String, (String, String)>;
+/// The parts that a part refers to, by their ids.
+type Links = BTreeMap<String, Link>;
+
+/// A relationship to another part of the package.
+struct Link {
+    /// The end of the type, such as `worksheet`.
+    kind: String,
+    part: String,
+}
 
 /// Reads a text with its runs.
 #[derive(Default)]
@@ -68,7 +75,7 @@ struct OpenCell {
 
 impl Xlsx {
     pub(super) fn open(mut zip: Zip, contents: &mut Contents) -> Result<Self, Refusal> {
-        let find = |links: &Links, kind: &str| links.values().find(|it| it.0 == kind).map(|it| it.1.clone());
+        let find = |links: &Links, kind: &str| links.values().find(|it| it.kind == kind).map(|it| it.part.clone());
         let main = find(&links(&mut zip, "", &mut contents.room)?, "officeDocument");
         let main = main.unwrap_or_else(|| "xl/workbook.xml".to_owned());
         let links = links(&mut zip, &main, &mut contents.room)?;
@@ -79,8 +86,8 @@ impl Xlsx {
                 Token::Open("workbookPr", tag) if tag.is("date1904") => shared.epoch = Epoch::Of1904,
                 Token::Open("calcPr", tag) => shared.is_uncomputed = tag.is("fullCalcOnLoad"),
                 Token::Open("sheet", tag) => {
-                    let link = tag.get("id").and_then(|id| links.get(&*id)).filter(|(kind, _)| kind == "worksheet");
-                    let Some((_, part)) = link else { return Ok(()) };
+                    let link = tag.get("id").and_then(|id| links.get(&*id)).filter(|link| link.kind == "worksheet");
+                    let Some(Link { part, .. }) = link else { return Ok(()) };
                     let is_hidden = tag.get("state").is_some_and(|state| state != "visible");
                     contents.add_sheet(&tag.get("name").unwrap_or_default(), is_hidden)?;
                     contents.room.take_entry(&[part])?;
@@ -124,7 +131,10 @@ impl Xlsx {
                     }
                     next_column = cell.column.saturating_add(1);
                 }
-                Token::Open("v", _) => (cell.has_value, cell.is_in_value) = (true, true),
+                Token::Open("v", _) => {
+                    cell.has_value = true;
+                    cell.is_in_value = true;
+                }
                 Token::Text(text) if cell.is_in_value => append(&mut cell.value, text)?,
                 Token::Close("v") => cell.is_in_value = false,
                 Token::Close("c") => {
@@ -160,7 +170,11 @@ impl OpenCell {
         self.runs.text.clear();
         for (name, value) in tag.attributes() {
             match name {
-                "r" => (row, self.column) = position(&value).map_or((None, column), |it| (Some(it.0), it.1)),
+                "r" => {
+                    let stated = position(&value);
+                    row = stated.map(|it| it.row);
+                    self.column = stated.map_or(column, |it| it.column);
+                }
                 "s" => style = value.parse().unwrap_or_default(),
                 "t" => value.as_ref().clone_into(&mut self.kind),
                 _ => {}
@@ -229,7 +243,8 @@ fn links(zip: &mut Zip, part: &str, room: &mut Room) -> Result<Links, Refusal> {
             None => format!("{folder}{target}"),
         };
         room.take_entry(&[&id, &kind, &name])?;
-        links.insert(id.into_owned(), (kind.rsplit('/').next().unwrap_or_default().to_owned(), name));
+        let kind = kind.rsplit('/').next().unwrap_or_default().to_owned();
+        links.insert(id.into_owned(), Link { kind, part: name });
         Ok(())
     })?;
     Ok(links)
@@ -301,10 +316,10 @@ fn is_on(tag: Tag<'_>) -> bool {
 }
 
 /// Returns the row and the column of a name such as `AB12`.
-fn position(name: &str) -> Option<(u32, u32)> {
+fn position(name: &str) -> Option<CellRef> {
     let (letters, digits) = name.split_at(name.bytes().position(|byte| !byte.is_ascii_alphabetic())?);
     let add = |sum: u32, letter: u8| sum.checked_mul(26)?.checked_add(u32::from(letter & 0x1f));
-    Some((digits.parse().ok()?, letters.bytes().try_fold(0, add)?.checked_sub(1)?))
+    Some(CellRef { row: digits.parse().ok()?, column: letters.bytes().try_fold(0, add)?.checked_sub(1)? })
 }
 
 /// Replaces the form in which Excel writes control characters, such as `_x000D_`.

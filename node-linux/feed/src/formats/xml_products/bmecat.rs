@@ -139,7 +139,10 @@ impl Catalogue {
                     self.row.fault = Some(SEVERAL_PRICES);
                 }
             }
-            _ => (self.best, self.row.fault) = (Some(price), None),
+            _ => {
+                self.best = Some(price);
+                self.row.fault = None;
+            }
         }
     }
 

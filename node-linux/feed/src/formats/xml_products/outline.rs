@@ -51,8 +51,10 @@ pub(super) struct Path {
     /// The children by name; by label for the variations of this path.
     by_name: BTreeMap<String, usize>,
     by_label: BTreeMap<String, usize>,
-    /// The serial number of the parent in which it last occurred, and how often it did there.
-    last: (u64, u32),
+    /// The serial number of the parent in which the path last occurred.
+    last_parent: u64,
+    /// How often the path has occurred in that parent.
+    count_in_parent: u32,
 }
 
 /// What a walk through the document meets, with the number of its path.
@@ -151,9 +153,9 @@ impl Outline {
             }
             path = self.variation(path, label)?;
         }
-        let turn = self.count(path, parent.serial);
-        if turn > 1 && level > 2 && self.path(path).is_price && !self.has_number(path) {
-            path = self.variation(path, &turn.min(SAME_PRICES_MAX).to_string())?;
+        let occurrence = self.count(path, parent.serial);
+        if occurrence > 1 && level > 2 && self.path(path).is_price && !self.has_number(path) {
+            path = self.variation(path, &occurrence.min(SAME_PRICES_MAX).to_string())?;
         }
         self.serial += 1;
         visit(Event::Open(path))?;
@@ -177,10 +179,11 @@ impl Outline {
     /// Counts an occurrence of a path. Returns which one it is in its parent, from 1.
     fn count(&mut self, path: usize, parent: u64) -> u32 {
         let Some(own) = self.paths.get_mut(path) else { return 1 };
-        own.last = (parent, if own.last.0 == parent { own.last.1.saturating_add(1) } else { 1 });
+        own.count_in_parent = if own.last_parent == parent { own.count_in_parent.saturating_add(1) } else { 1 };
+        own.last_parent = parent;
         own.count += 1;
-        own.is_repeated |= own.last.1 > 1;
-        own.last.1
+        own.is_repeated |= own.count_in_parent > 1;
+        own.count_in_parent
     }
 
     fn value(&mut self, path: usize, text: &str, visit: &mut impl FnMut(Event<'_>) -> Step) -> Step {

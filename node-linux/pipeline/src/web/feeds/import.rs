@@ -137,7 +137,7 @@ impl Import<'_> {
         database.count_list_attempts(token, list.id, list.attempts + 1).await?;
         let (settings, (sender, stored)) = (list.settings.clone(), oneshot::channel());
         let stored = || stored.blocking_recv().unwrap_or_default();
-        let checking = task::blocking(move || symphony_feed::check_news(content, (&settings, &memory), stored));
+        let checking = task::blocking(move || symphony_feed::check_changes(content, &settings, &memory, stored));
         let loading = async {
             let mut stored = StoredItems::default();
             // A list of changes may be much shorter than its feed.
