@@ -88,7 +88,7 @@ pub(crate) fn finish(step: Step) -> Result<(), Refusal> {
 
 impl Cell {
     /// Returns a cell with this text, in one line.
-    pub(crate) fn of_text(text: &str) -> Self {
+    pub(crate) fn from_text(text: &str) -> Self {
         let is_gap = |char: char| char.is_whitespace() || char.is_control() || matches!(char, '\u{feff}' | '\u{200b}');
         let text = text.trim_matches(is_gap);
         // Both keep a spreadsheet from taking digits for a number.

@@ -12,17 +12,17 @@ use symphony_model::{
 use crate::{
     cell::Row,
     columns::{
-        key::Id,
+        key::ItemId,
         layout::{Layout, skipped_rows::NOTE},
         lines::{self, Position},
-        sheets::{self, Found},
+        sheets::{self, ExaminedView},
     },
     formats::table::{Table, View},
-    refusal::{Refusal, start_of},
+    refusal::{Refusal, excerpt},
     remarks::{Doubt, Remarks},
     rows::{
-        diff::{ListedPrice, News, StoredItems},
-        duplicates::{Duplicate, Fate, Keys},
+        diff::{Diff, ListedPrice, StoredItems},
+        duplicates::{Duplicate, Keys, LineKind},
         parse::{Outcome, UNIT_FIELD},
         totals::Sums,
     },
@@ -58,7 +58,7 @@ pub struct CheckedList {
     /// The keys of all rows, good or bad.
     keys: Keys,
     has_damaged_key: bool,
-    news: News,
+    diff: Diff,
 }
 
 /// Reads the first list of a feed. Returns it unless the report has a refusal. This takes seconds for a large file.
@@ -78,7 +78,7 @@ pub fn check_next(
 
 /// Reads a whole list like [`check_next`]. Its [items](CheckedList::items) are only those that differ from the `stored` ones,
 /// which are asked for as late as possible.
-pub fn check_news(
+pub fn check_changes(
     content: Bytes,
     settings: &FeedSettings,
     memory: &FeedMemory,
@@ -103,13 +103,14 @@ fn read(
     report: &mut ListReport,
 ) -> Result<CheckedList, Refusal> {
     let size_max = if scope == Scope::Whole { UNPACKED_SIZE_MAX } else { GLANCE_SIZE };
-    let rows_read = if scope == Scope::Whole { usize::MAX } else { GLANCE_ROWS };
+    let row_limit = if scope == Scope::Whole { usize::MAX } else { GLANCE_ROWS };
     let mut table = Table::open(content, settings, size_max)?;
     let mut remarks = Remarks::default();
-    let Found { view, rows, headings, left_out, .. } = sheets::choose(&mut table, settings, memory, &mut remarks)?;
+    let ExaminedView { view, rows, headings, left_out, .. } =
+        sheets::choose(&mut table, settings, memory, &mut remarks)?;
     report.format = table.describe(&view);
     report.first_rows = rows.iter().take(FIRST_ROWS).map(shown).collect();
-    let layout = Layout::survey(&mut table, &view, headings?, settings, memory, rows_read, &mut remarks)?;
+    let layout = Layout::detect(&mut table, &view, headings?, settings, memory, row_limit, &mut remarks)?;
     report.columns = layout.columns();
     report.reading = Some(ListReading { other_sheets: left_out, ..layout.reading() });
     report_titles(rows, &layout, settings, report, &mut remarks);
@@ -117,9 +118,9 @@ fn read(
         remarks.warn("every row has fewer cells than there are headings: check that each is below its own".to_owned());
     }
     let keys = Keys::with_capacity(layout.lines);
-    let news = stored().map(|stored| News::new(stored, layout.lines)).unwrap_or_default();
-    let mut list = CheckedList { table, view, layout, keys, has_damaged_key: false, news };
-    list.check_rows(rows_read, report, &mut remarks)?;
+    let diff = stored().map(|stored| Diff::new(stored, layout.lines)).unwrap_or_default();
+    let mut list = CheckedList { table, view, layout, keys, has_damaged_key: false, diff };
+    list.check_rows(row_limit, report, &mut remarks)?;
     remarks.report(report);
     if list.has_damaged_key {
         report.warnings.push("no item is marked as gone, because a row with a damaged key may be about it".to_owned());
@@ -157,18 +158,18 @@ fn report_titles(
 impl CheckedList {
     /// Returns whether the list has a row about the item with this id. A bad row counts.
     pub fn mentions(&self, item_id: &str) -> bool {
-        let mut id = Id::default();
+        let mut id = ItemId::default();
         hex::decode_to_slice(item_id, &mut id).is_ok() && self.keys.contains(&id)
     }
 
     /// Returns the number of the stored items, if it is certain that the list mentions all of them.
     pub fn count_if_all_mentioned(&self) -> Option<u64> {
-        self.news.count_if_all(|short_id| self.keys.contains_start(short_id))
+        self.diff.count_if_all(|short_id| self.keys.contains_short_id(short_id))
     }
 
-    /// Returns an even sample of the prices, after [`check_news`].
+    /// Returns an even sample of the prices, after [`check_changes`].
     pub fn prices(&self) -> impl Iterator<Item = &ListedPrice> {
-        let used = self.news.sample.iter().filter(|price| self.keys.twin(&price.id, price.position).is_none());
+        let used = self.diff.sample.iter().filter(|price| self.keys.duplicate(&price.id, price.position).is_none());
         used.map(|price| &price.listed)
     }
 
@@ -190,10 +191,11 @@ impl CheckedList {
     ///
     /// With each item, `visit` gets the value of `after` with which a later call can resume.
     pub fn items(&mut self, after: u32, mut visit: impl FnMut(u32, Item) -> ControlFlow<()>) -> Result<(), Refusal> {
-        let Self { table, view, layout, keys, news, .. } = self;
-        if let Some(changed) = &news.changed {
-            let used =
-                changed.iter().filter(|line| line.position.row > after && keys.twin(&line.id, line.position).is_none());
+        let Self { table, view, layout, keys, diff, .. } = self;
+        if let Some(changed) = &diff.changed {
+            let used = changed
+                .iter()
+                .filter(|line| line.position.row > after && keys.duplicate(&line.id, line.position).is_none());
             for line in used {
                 if let Ok((article, _)) = layout.article(line.id, &line.row)
                     && visit(line.complete_row, article.into_item(&layout.feed)).is_break()
@@ -205,8 +207,8 @@ impl CheckedList {
         }
         lines::visit(table, view, &layout.headings, |line| match (line.row.number > after).then(|| layout.read(line)) {
             Some(Outcome::Item(article, _))
-                if keys.twin(&article.id, line.position()).is_none()
-                    && !news.is_stored(&article.id, article.fingerprint().finish(article.title)) =>
+                if keys.duplicate(&article.id, line.position()).is_none()
+                    && !diff.is_stored(&article.id, article.fingerprint().finish(article.title)) =>
             {
                 visit(line.complete_row(), article.into_item(&layout.feed))
             }
@@ -215,8 +217,8 @@ impl CheckedList {
     }
 
     /// Reads each line, counts it in the report, and records its key and whether it has changed.
-    fn check_rows(&mut self, rows_read: usize, report: &mut ListReport, remarks: &mut Remarks) -> Result<(), Refusal> {
-        let Self { table, view, layout, keys, has_damaged_key, news } = self;
+    fn check_rows(&mut self, row_limit: usize, report: &mut ListReport, remarks: &mut Remarks) -> Result<(), Refusal> {
+        let Self { table, view, layout, keys, has_damaged_key, diff } = self;
         let last_shown = report.first_rows.last().map_or(0, |shown| shown.row);
         let mut shown = Vec::new();
         let mut sums = Sums::default();
@@ -227,10 +229,10 @@ impl CheckedList {
                 Outcome::Item(article, doubts) => {
                     report.items += 1;
                     doubts.iter().for_each(|doubt| remarks.count(line.row.number, *doubt));
-                    let fate = if article.price().is_some() { Fate::Priced } else { Fate::Unpriced };
+                    let kind = if article.price().is_some() { LineKind::Priced } else { LineKind::Unpriced };
                     let fingerprint = article.fingerprint();
-                    keys.add(&article.id, line.position(), fate, fingerprint.clone().finish(""));
-                    news.add(line, article, fingerprint.finish(article.title));
+                    keys.add(&article.id, line.position(), kind, fingerprint.clone().finish(""));
+                    diff.add(line, article, fingerprint.finish(article.title));
                 }
                 Outcome::Skipped(what) => {
                     report.skipped_rows += 1;
@@ -247,11 +249,11 @@ impl CheckedList {
             if !matches!(outcome, Outcome::Item(..))
                 && let Ok(Some(id)) = layout.id(line.row)
             {
-                keys.add(&id, line.position(), Fate::NoItem, 0);
+                keys.add(&id, line.position(), LineKind::NoItem, 0);
             }
             shown.extend((line.row.number <= last_shown).then(|| (line.position(), outcome.into_owned(&layout.feed))));
             rows += 1;
-            if rows < rows_read { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
+            if rows < row_limit { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
         })?;
 
         self.report_duplicates(report);
@@ -266,9 +268,9 @@ impl CheckedList {
     /// Counts the rows with a duplicate key as bad or skipped, instead of as items.
     fn report_duplicates(&mut self, report: &mut ListReport) {
         let mut conflicts = BTreeMap::new();
-        self.keys.compare(|fate, row, other| {
+        self.keys.compare(|kind, row, other| {
             report.items -= 1;
-            if fate == Fate::Conflict {
+            if kind == LineKind::Conflict {
                 report.bad_rows += 1;
                 conflicts.insert(row, other);
             } else {
@@ -291,15 +293,15 @@ impl CheckedList {
     }
 
     /// Notes what became of a line in one of the first rows.
-    fn explain(&self, position: Position, outcome: Outcome<(Id, Item)>, shown: &mut ShownRow) {
+    fn explain(&self, position: Position, outcome: Outcome<(ItemId, Item)>, shown: &mut ShownRow) {
         let text = match outcome {
             Outcome::Skipped(what) => what.to_owned(),
             Outcome::Bad { problem, .. } => {
                 shown.is_bad = true;
                 problem.text
             }
-            Outcome::Item((id, item), _) => match self.keys.twin(&id, position) {
-                Some(Duplicate { fate: Fate::Conflict, other_row }) => {
+            Outcome::Item((id, item), _) => match self.keys.duplicate(&id, position) {
+                Some(Duplicate { kind: LineKind::Conflict, other_row }) => {
                     shown.is_bad = true;
                     self.conflict(position.row, other_row).text
                 }
@@ -317,6 +319,6 @@ impl CheckedList {
 }
 
 fn shown(row: &Row) -> ShownRow {
-    let cells = row.cells.iter().map(|cell| start_of(&cell.text)).collect();
+    let cells = row.cells.iter().map(|cell| excerpt(&cell.text)).collect();
     ShownRow { row: row.number, cells, outcome: String::new(), item_id: None, is_bad: false }
 }

@@ -23,7 +23,7 @@ mod values;
 mod vocabulary;
 
 pub use self::{
-    check::{CheckedList, Scope, check, check_news, check_next},
+    check::{CheckedList, Scope, check, check_changes, check_next},
     formats::detect::{has_list_name, is_list},
     refusal::Refusal,
     rows::diff::{ListedPrice, StoredItems},

@@ -1,4 +1,4 @@
-//! Why a whole list cannot be used.
+//! The error for a list that cannot be used at all, and helpers that quote the file in messages.
 
 use std::io;
 
@@ -34,12 +34,12 @@ impl From<io::Error> for Refusal {
 
 /// Returns names in quotes, with commas between them.
 pub(crate) fn quoted<T: AsRef<str>>(names: impl IntoIterator<Item = T>) -> String {
-    let names = names.into_iter().take(20).map(|name| format!("{:?}", start_of(name.as_ref())));
+    let names = names.into_iter().take(20).map(|name| format!("{:?}", excerpt(name.as_ref())));
     names.collect::<Vec<_>>().join(", ")
 }
 
 /// Returns as much of a text from the file as a message shows.
-pub(crate) fn start_of(text: &str) -> String {
+pub(crate) fn excerpt(text: &str) -> String {
     match text.char_indices().nth(60) {
         Some((end, _)) => format!("{}…", text.split_at(end).0),
         None => text.to_owned(),

@@ -1,4 +1,4 @@
-//! What a report says about a list that can be used.
+//! Collects the warnings and notes for the report on a list.
 
 use std::collections::BTreeMap;
 
@@ -56,7 +56,7 @@ impl Doubt {
     }
 
     /// Returns whether prices may be wrong or lost, which deserves a mail.
-    fn is_grave(self) -> bool {
+    fn is_serious(self) -> bool {
         !matches!(self, Self::Currency | Self::CheckDigit | Self::Characters | Self::NoPrice | Self::Rounded)
     }
 }
@@ -77,11 +77,11 @@ impl Remarks {
         self.rows.entry(doubt).or_insert(AffectedRows { count: 0, first: row }).count += 1;
     }
 
-    /// Writes them into a report.
+    /// Writes the warnings and notes into a report.
     pub(crate) fn report(self, report: &mut ListReport) {
         if let Some(reading) = &mut report.reading {
-            let grave = self.rows.keys().filter(|doubt| doubt.is_grave()).map(|doubt| doubt.sentence().to_owned());
-            reading.doubts = self.warnings.iter().cloned().chain(grave).collect();
+            let serious = self.rows.keys().filter(|doubt| doubt.is_serious()).map(|doubt| doubt.sentence().to_owned());
+            reading.doubts = self.warnings.iter().cloned().chain(serious).collect();
         }
         report.warnings = self.warnings;
         report.notes = self.notes;

@@ -1,4 +1,6 @@
-//! The headings that release 0.2 knows. Any other column is a text field there, so it stays one beside its role.
+//! The headings that release 0.2 knows.
+//!
+//! That release stored any other column as a text field. Such a column keeps its text field, even if it now has a role.
 
 use std::collections::BTreeMap;
 

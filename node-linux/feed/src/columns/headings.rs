@@ -8,11 +8,11 @@ use symphony_model::feed::{ColumnRole, FeedSettings};
 use super::roles::{self, Candidates, column_at, column_with, letter, role_of};
 use crate::{
     cell::{Cell, Row},
-    refusal::{Refusal, quoted, start_of},
+    refusal::{Refusal, excerpt, quoted},
     values::price::{amount_of, has_amount, has_digit, is_withheld},
     vocabulary::{
         PRODUCT_GROUP, VARIANT, compact,
-        price_heading::{Kind, PriceHeading, currency_of_word, pieces},
+        price_heading::{PriceHeading, PriceKind, currency_of_word, split_words},
     },
 };
 
@@ -69,10 +69,10 @@ pub(crate) fn find(rows: &[Row], settings: &FeedSettings) -> (Score, Result<Head
             (Some(score), row.map_or_else(Vec::new, |row| with_neighbour(rows, row)))
         }
     };
-    let mut headings = Headings::of(parts, settings, width);
+    let mut headings = Headings::from_rows(parts, settings, width);
     if let Ok(headings) = &mut headings {
         let titles = rows.iter().take_while(|row| row.number < headings.first_row()).flat_map(Row::filled);
-        let mut signs = titles.flat_map(|(_, cell)| pieces(&cell.text).filter_map(currency_of_word));
+        let mut signs = titles.flat_map(|(_, cell)| split_words(&cell.text).filter_map(currency_of_word));
         headings.title_sign = signs.next().filter(|first| signs.all(|other| other == *first));
     }
     let score = match (score, &headings) {
@@ -91,25 +91,27 @@ pub(crate) fn find(rows: &[Row], settings: &FeedSettings) -> (Score, Result<Head
 
 impl Headings {
     /// Reads these rows as headings. Refuses them unless they have all columns that are needed.
-    fn of(parts: Vec<Row>, settings: &FeedSettings, width: usize) -> Result<Self, Refusal> {
+    fn from_rows(parts: Vec<Row>, settings: &FeedSettings, width: usize) -> Result<Self, Refusal> {
         let row = parts.iter().cloned().reduce(|upper, lower| join(&upper, lower)).unwrap_or_default();
         let mut headings = Self { row, parts, width, ..Self::default() };
         let named = |heading: &String, key: &str| {
-            headings.column(heading).ok_or_else(|| headings.lacks(&format!("is called {heading:?}"), key))
+            headings.column(heading).ok_or_else(|| headings.missing_column(&format!("is called {heading:?}"), key))
         };
         let mut set = BTreeMap::new();
         for (role, heading) in settings.columns.iter().filter(|(_, heading)| !heading.is_empty()) {
             set.insert(*role, named(heading, &format!("columns.{}", role.name()))?);
         }
-        let candidates = Candidates::of_row(&headings.row, settings, &set);
-        let has = |role| !candidates.of(role).is_empty();
+        let candidates = Candidates::from_row(&headings.row, settings, &set);
+        let has = |role| !candidates.for_role(role).is_empty();
         if !(has(ColumnRole::Price) || settings.changes_only && has(ColumnRole::Availability)) {
-            return Err(headings.lacks("is known as that of the price", "columns.price"));
+            return Err(headings.missing_column("is known as that of the price", "columns.price"));
         }
         headings.key = settings.key.iter().map(|heading| named(heading, "key")).collect::<Result<_, _>>()?;
         headings.group = roles::find(&headings.row, PRODUCT_GROUP);
         if headings.key.is_empty() && candidates.labels().next().is_none() && headings.group.is_none() {
-            return Err(headings.lacks("is known as that of the article number, the EAN or the name", "columns.sku"));
+            return Err(
+                headings.missing_column("is known as that of the article number, the EAN or the name", "columns.sku")
+            );
         }
         let variants = roles::find_all(&headings.row, VARIANT).chain(headings.key.iter().skip(1).copied());
         headings.variants = variants.filter(|column| !candidates.labels().any(|it| it == *column)).collect();
@@ -136,7 +138,7 @@ impl Headings {
     /// Returns what names a column in the settings: its heading if no column before has it, or else its letter.
     pub(crate) fn setting(&self, column: usize) -> String {
         let text = self.text(column);
-        if start_of(text) == text && column_with(&self.row, text) == Some(column) {
+        if excerpt(text) == text && column_with(&self.row, text) == Some(column) {
             text.to_owned()
         } else {
             letter(column)
@@ -150,17 +152,18 @@ impl Headings {
 
     /// Names a column of the block that is `offset` columns right of the first.
     pub(crate) fn name_in_block(&self, column: usize, offset: usize) -> String {
-        let heading = self.row.cell(column).map(|cell| format!(" ({:?})", start_of(&cell.text)));
+        let heading = self.row.cell(column).map(|cell| format!(" ({:?})", excerpt(&cell.text)));
         letter(column + offset) + &heading.unwrap_or_default()
     }
 
     /// Returns whether a row has an amount in a column that may be the price.
     pub(crate) fn has_price(&self, row: &Row) -> bool {
-        let columns = self.candidates.of(ColumnRole::Price).iter().chain(self.candidates.of(ColumnRole::SalePrice));
+        let columns =
+            self.candidates.for_role(ColumnRole::Price).iter().chain(self.candidates.for_role(ColumnRole::SalePrice));
         columns.filter_map(|column| row.cell(*column)).any(|cell| amount_of(cell).is_some())
     }
 
-    fn lacks(&self, what: &str, key: &str) -> Refusal {
+    fn missing_column(&self, what: &str, key: &str) -> Refusal {
         let all = quoted(self.row.filled().map(|(_, cell)| &cell.text));
         Refusal(match self.row.number {
             0 => format!("no column {what}: set `{key}` to a letter from \"A\" to {:?}", letter(self.width.max(1) - 1)),
@@ -183,8 +186,8 @@ struct Guess<'r> {
 fn by_words<'r>(rows: &'r [Row], settings: &FeedSettings, width: usize) -> (Score, Option<&'r Row>) {
     let guesses = rows.iter().map(|row| {
         let named = settings.columns.iter().filter_map(|(role, heading)| Some((*role, column_with(row, heading)?)));
-        let known = Candidates::of_row(row, settings, &named.collect()).best();
-        let is_complete = !known.is_empty() && Headings::of(vec![row.clone()], settings, width).is_ok();
+        let known = Candidates::from_row(row, settings, &named.collect()).best();
+        let is_complete = !known.is_empty() && Headings::from_rows(vec![row.clone()], settings, width).is_ok();
         // A row of items has "EUR" in its column of currencies.
         let count = if !is_complete && has_amount(row) && known.len() == 1 { 0 } else { known.len() };
         // Without a known heading, the first row of several cells is the best guess.
@@ -208,7 +211,7 @@ fn by_words<'r>(rows: &'r [Row], settings: &FeedSettings, width: usize) -> (Scor
 /// Returns the row of headings for a column of prices that is given by its letter, if the list has one.
 fn above_prices(rows: &[Row], price: usize) -> Option<&Row> {
     let is_item = |row: &Row| row.filled().count() > 1 && row.cell(price).and_then(amount_of).is_some();
-    let known = |row: &Row| Candidates::of_headings(row).best().len();
+    let known = |row: &Row| Candidates::from_headings(row).best().len();
     // Headings may be numbers, such as years or quantities.
     let above = rows.iter().take_while(|row| !is_item(row) || known(row) > 1);
     let has_heading = |row: &&Row| row.filled().count() > 1 && row.cell(price).is_some_and(|cell| !is_withheld(cell));
@@ -228,7 +231,7 @@ fn with_neighbour(rows: &[Row], row: &Row) -> Vec<Row> {
         // A title starts at the left, and a heading stands over words that need it.
         for (column, cell) in kept.cells.iter_mut().enumerate() {
             let is_needed = column > left && row.cell(column).is_some_and(|lower| is_qualifier(&lower.text));
-            if !is_needed || pieces(&cell.text).count() > 4 || amount_of(cell).is_some() {
+            if !is_needed || split_words(&cell.text).count() > 4 || amount_of(cell).is_some() {
                 *cell = Cell::default();
             }
         }
@@ -239,28 +242,30 @@ fn with_neighbour(rows: &[Row], row: &Row) -> Vec<Row> {
 
 /// Returns whether the `lower` row goes on with the headings of the `upper` one.
 fn continues(upper: &Row, lower: &Row) -> bool {
-    let own = Candidates::of_headings(upper);
+    let own = Candidates::from_headings(upper);
     let is_new = |column: usize| lower.cell(column).filter(|cell| !cell.is_merged);
-    let mut below_prices = own.of(ColumnRole::Price).iter().filter_map(|column| is_new(*column));
+    let mut below_prices = own.for_role(ColumnRole::Price).iter().filter_map(|column| is_new(*column));
     let has_label = own.labels().any(|column| is_new(column).is_some());
     let is_item = own.labels().filter_map(is_new).any(has_digit);
-    let is_price_heading =
-        |cell: &Cell| PriceHeading::of(&cell.text).is_some_and(|it| !matches!(it.kind, Kind::Other | Kind::Sale));
+    let is_price_heading = |cell: &Cell| {
+        PriceHeading::parse(&cell.text).is_some_and(|it| !matches!(it.kind, PriceKind::Other | PriceKind::Sale))
+    };
     if has_amount(lower) {
         // Quantities or years stand side by side below one heading.
         let spans = |column: &usize| upper.cell(column + 1).is_none() && is_new(column + 1).is_some();
         let is_whole = |(_, cell): (usize, &Cell)| cell.is_merged || !cell.text.contains(['.', ',']);
-        return !has_label && own.of(ColumnRole::Price).iter().any(spans) && lower.filled().all(is_whole);
+        return !has_label && own.for_role(ColumnRole::Price).iter().any(spans) && lower.filled().all(is_whole);
     }
     let is_split =
-        own.prices.is_empty() && Candidates::of_headings(&join(upper, lower.clone())).best().len() > own.best().len();
+        own.prices.is_empty() && Candidates::from_headings(&join(upper, lower.clone())).best().len() > own.best().len();
     !is_item && (is_split || below_prices.any(|cell| is_price_heading(cell) || (!has_label && !is_withheld(cell))))
 }
 
 /// Returns whether a heading says too little without the one above it, as "net", "EUR" or "2027".
 fn is_qualifier(text: &str) -> bool {
-    let is_number = text.contains(|char: char| char.is_ascii_digit()) && pieces(text).count() <= 2 && text.len() <= 10;
-    let price = PriceHeading::of(text);
+    let is_number =
+        text.contains(|char: char| char.is_ascii_digit()) && split_words(text).count() <= 2 && text.len() <= 10;
+    let price = PriceHeading::parse(text);
     price.map_or(is_number && role_of(text).is_none(), |it| it.is_vague || currency_of_word(text).is_some())
 }
 

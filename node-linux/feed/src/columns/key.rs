@@ -18,14 +18,14 @@ use crate::{
 };
 
 /// The id of an item.
-pub(crate) type Id = [u8; 16];
+pub(crate) type ItemId = [u8; 16];
 
 /// The column of each role.
 pub(crate) type Roles = BTreeMap<ColumnRole, usize>;
 
 /// A column, and the role that it has in a key.
 #[derive(Clone, Copy, Debug)]
-struct Part {
+struct KeyPart {
     column: usize,
     role: Option<ColumnRole>,
 }
@@ -33,9 +33,9 @@ struct Part {
 /// The columns that identify an item.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Key {
-    parts: Vec<Part>,
-    /// The column that identifies a row in which they are empty.
-    spare: Option<Part>,
+    parts: Vec<KeyPart>,
+    /// The column that identifies a row in which all `parts` are empty.
+    spare: Option<KeyPart>,
 }
 
 /// The rows of a sample that a key fails to tell apart.
@@ -58,10 +58,10 @@ impl Key {
     ) -> Self {
         let numbers = assign_labels(headings, sample, settings, roles);
         let known = match memory {
-            _ if !headings.key.is_empty() => Some(Self::of_setting(headings, settings, memory, roles)),
+            _ if !headings.key.is_empty() => Some(Self::from_setting(headings, settings, memory, roles)),
             FeedMemory::New => None,
             FeedMemory::Items => {
-                let part = |role| Some(Part { column: first_column(headings, settings, role)?, role: Some(role) });
+                let part = |role| Some(KeyPart { column: first_column(headings, settings, role)?, role: Some(role) });
                 KEYS.into_iter().find_map(part).map(|part| Self { parts: vec![part], spare: None })
             }
             FeedMemory::Reading(last) => Self::remembered(&last.key, headings, settings, roles),
@@ -84,7 +84,7 @@ impl Key {
             }
             key
         });
-        if let Some(Part { column, .. }) = key.parts.iter().find(|part| part.role == Some(ColumnRole::Sku)) {
+        if let Some(KeyPart { column, .. }) = key.parts.iter().find(|part| part.role == Some(ColumnRole::Sku)) {
             roles.retain(|_, taken| taken != column);
             roles.insert(ColumnRole::Sku, *column);
         }
@@ -110,10 +110,10 @@ impl Key {
     ///
     /// # Errors
     /// The key is damaged, so the row may be about any item.
-    pub(crate) fn id(&self, feed: &str, row: &Row) -> Result<Option<Id>, CellProblem> {
+    pub(crate) fn id(&self, feed: &str, row: &Row) -> Result<Option<ItemId>, CellProblem> {
         let mut hash = Sha256::new().chain_update("feed\0").chain_update(feed);
         let mut is_empty = true;
-        for Part { column, role } in self.parts_in(row) {
+        for KeyPart { column, role } in self.parts_in(row) {
             hash.update([0]);
             let Some(cell) = row.cell(*column) else { continue };
             let key = if *role == Some(ColumnRole::Gtin) {
@@ -129,20 +129,20 @@ impl Key {
         Ok(hash.finalize().first_chunk().copied().filter(|_| !is_empty))
     }
 
-    /// Returns what the feed remembers of it.
+    /// Returns the key in the form that is stored for the next list of the feed.
     pub(crate) fn describe(&self, headings: &Headings) -> ListKey {
-        let column = |Part { column, role }: &Part| KeyColumn { heading: headings.setting(*column), role: *role };
+        let column = |KeyPart { column, role }: &KeyPart| KeyColumn { heading: headings.setting(*column), role: *role };
         let columns = self.parts.iter().map(column).collect();
         let spare = self.spare.as_ref().map(column);
         ListKey { columns, spare, is_set: !headings.key.is_empty() }
     }
 
-    fn parts_in(&self, row: &Row) -> &[Part] {
+    fn parts_in(&self, row: &Row) -> &[KeyPart] {
         let is_empty = |column| row.cell(column).is_none_or(|cell| is_filler(&cell.text));
         if self.spare.is_some() && self.columns().all(is_empty) { self.spare.as_slice() } else { &self.parts }
     }
 
-    fn of_setting(headings: &Headings, settings: &FeedSettings, memory: &FeedMemory, roles: &Roles) -> Self {
+    fn from_setting(headings: &Headings, settings: &FeedSettings, memory: &FeedMemory, roles: &Roles) -> Self {
         // Only the role of a GTIN changes the id.
         let is_gtin = |column: usize| {
             let was_gtin = match memory {
@@ -158,7 +158,7 @@ impl Key {
         let role = |column| role_in(roles, column).filter(|role| *role != ColumnRole::Gtin);
         let part = |column: &usize| {
             let role = if is_gtin(*column) { Some(ColumnRole::Gtin) } else { role(*column) };
-            Part { column: *column, role }
+            KeyPart { column: *column, role }
         };
         Self { parts: headings.key.iter().map(part).collect(), spare: None }
     }
@@ -169,7 +169,7 @@ impl Key {
             let by_role = role.and_then(|role| roles.get(&role).copied());
             let is_set = role.is_some_and(|role| settings.columns.contains_key(&role));
             let column = if is_set { by_role } else { headings.column(heading).or(by_role) }?;
-            Some(Part { column, role: *role })
+            Some(KeyPart { column, role: *role })
         };
         let parts = last.columns.iter().map(part).collect::<Option<Vec<_>>>()?;
         let key = Self { parts, spare: last.spare.as_ref().and_then(part) };
@@ -188,9 +188,9 @@ impl Key {
                     .first()
                     .is_some_and(|it| sample.counts(*it).filled > 0 && is_article_number(headings, *it)) =>
             {
-                Part { column, role: Some(ColumnRole::Sku) }
+                KeyPart { column, role: Some(ColumnRole::Sku) }
             }
-            role => Part { column, role },
+            role => KeyPart { column, role },
         };
         let key = |columns: &[usize], spare: Option<usize>| Self {
             parts: columns.iter().copied().map(part).collect(),
@@ -261,8 +261,8 @@ impl Key {
 /// Gives the roles of the labels to columns that are filled. Returns the columns with article numbers, the best first.
 fn assign_labels(headings: &Headings, sample: &Sample, settings: &FeedSettings, roles: &mut Roles) -> Vec<usize> {
     let candidates = &headings.candidates;
-    let mut numbers = candidates.of(ColumnRole::Sku).to_vec();
-    let mut names = candidates.of(ColumnRole::Name).to_vec();
+    let mut numbers = candidates.for_role(ColumnRole::Sku).to_vec();
+    let mut names = candidates.for_role(ColumnRole::Name).to_vec();
     let holds_numbers = |column: &usize| {
         let counts = sample.counts(*column);
         names.contains(column)
@@ -277,7 +277,7 @@ fn assign_labels(headings: &Headings, sample: &Sample, settings: &FeedSettings, 
         numbers.push(column);
         names.retain(|name| *name != column);
     }
-    for (role, columns) in KEYS.into_iter().zip([numbers.as_slice(), candidates.of(ColumnRole::Gtin), &names]) {
+    for (role, columns) in KEYS.into_iter().zip([numbers.as_slice(), candidates.for_role(ColumnRole::Gtin), &names]) {
         let best = columns.iter().find(|column| sample.counts(**column).filled > 0).or(columns.first());
         roles.extend(best.map(|column| (role, *column)));
     }

@@ -1,4 +1,4 @@
-//! What holds for all rows of a list: the meaning of its columns, and the form of its prices.
+//! Detects the layout of a list: the meaning of each column, and the notation of the prices.
 
 pub(crate) mod skipped_rows;
 
@@ -14,7 +14,7 @@ use super::{
     compat,
     headings::Headings,
     key::{self, Key, Roles},
-    lines::{self, Place},
+    lines::{self, Section},
     price_choice::{self, PriceChoice},
     roles::letter,
     sample::Sample,
@@ -23,9 +23,9 @@ use super::{
 use crate::{
     cell::{Cell, Row},
     formats::table::{Table, View},
-    refusal::{Refusal, start_of},
+    refusal::{Refusal, excerpt},
     remarks::Remarks,
-    values::price::{Evidence, PriceColumn, amount_of},
+    values::price::{PriceColumn, PriceStatistics, amount_of},
     vocabulary::price_heading::currency_of_sentence,
 };
 
@@ -59,17 +59,17 @@ pub(crate) struct Layout {
 }
 
 impl Layout {
-    /// Finds the layout from the headings and up to `rows_read` rows.
-    pub(crate) fn survey(
+    /// Finds the layout from the headings and up to `row_limit` rows.
+    pub(crate) fn detect(
         table: &mut Table,
         view: &View,
         headings: Headings,
         settings: &FeedSettings,
         memory: &FeedMemory,
-        rows_read: usize,
+        row_limit: usize,
         remarks: &mut Remarks,
     ) -> Result<Self, Refusal> {
-        let sample = Sample::take(table, view, &headings, rows_read)?;
+        let sample = Sample::take(table, view, &headings, row_limit)?;
         let price = price_choice::choose(&headings, &sample, settings, remarks)?;
         let mut roles = headings.candidates.best();
         roles.retain(|role, _| matches!(role, ColumnRole::Currency | ColumnRole::Url));
@@ -81,7 +81,7 @@ impl Layout {
             feed: settings.name.clone(),
             width_max: sample.shapes.width_max(&headings),
             has_blocks: block_len.is_some(),
-            prices: Evidence::default().decide(None, [].into_iter()),
+            prices: PriceStatistics::default().decide(None, [].into_iter()),
             others: BTreeMap::new(),
             footer: None,
             lines: 0,
@@ -91,7 +91,7 @@ impl Layout {
             key,
             price,
         };
-        layout.read_columns(table, view, settings, rows_read)?;
+        layout.read_columns(table, view, settings, row_limit)?;
         layout.others.retain(|column, _| block_len.is_none_or(|len| *column < len));
         Ok(layout)
     }
@@ -103,7 +103,7 @@ impl Layout {
 
     /// Returns the cells of a row that may give its price, with their columns, the best first.
     pub(crate) fn price_cells<'r>(&self, row: &'r Row) -> impl Iterator<Item = (usize, &'r Cell)> + use<'r> {
-        let columns = self.price.as_ref().map(|it| [it.sale, Some(it.column), it.spare]);
+        let columns = self.price.as_ref().map(|it| [it.sale, Some(it.column), it.fallback]);
         columns.into_iter().flatten().flatten().filter_map(|column| Some((column, row.cell(column)?)))
     }
 
@@ -114,7 +114,7 @@ impl Layout {
             self.others.iter().map(|(column, name)| (*column, name.as_str())).chain(roles).collect();
         let describe = |(column, field): (usize, &str)| ListColumn {
             letter: letter(column),
-            heading: start_of(self.headings.text(column)),
+            heading: excerpt(self.headings.text(column)),
             field: field.to_owned(),
         };
         all.into_iter().map(describe).collect()
@@ -125,7 +125,7 @@ impl Layout {
         let extra =
             self.price.iter().flat_map(|it| [(ColumnRole::SalePrice, it.sale), (ColumnRole::PriceUnit, it.unit)]);
         let roles = self.roles.clone().into_iter().chain(extra.filter_map(|(role, column)| Some((role, column?))));
-        let heading = |column| self.headings.row.cell(column).map_or_else(|| letter(column), |it| start_of(&it.text));
+        let heading = |column| self.headings.row.cell(column).map_or_else(|| letter(column), |it| excerpt(&it.text));
         ListReading {
             headings: roles.map(|(role, column)| (role.name().to_owned(), heading(column))).collect(),
             key: self.key.describe(&self.headings),
@@ -141,9 +141,9 @@ impl Layout {
         table: &mut Table,
         view: &View,
         settings: &FeedSettings,
-        rows_read: usize,
+        row_limit: usize,
     ) -> Result<(), Refusal> {
-        let mut evidence = Evidence::default();
+        let mut statistics = PriceStatistics::default();
         let mut lines = 0;
         let mut footer = None;
         let mut has_prices = false;
@@ -155,13 +155,13 @@ impl Layout {
         lines::visit(table, view, headings, |line| {
             let row = line.row;
             footer = footer.or(line.follows_gap.then_some(row.number));
-            let is_in_place = line.place == Place::Table && row.fault.is_none();
-            if is_in_place && self.why_no_item(row).is_some() {
+            let is_in_place = line.section == Section::Table && row.fault.is_none();
+            if is_in_place && self.skip_reason(row).is_some() {
                 note_sign = note_sign.or_else(|| currency_of_sentence(&row.filled().next()?.1.text));
             } else if is_in_place {
                 for (_, cell) in self.price_cells(row) {
                     if let Some(written) = amount_of(cell) {
-                        evidence.add(&written, self.cell(row, ColumnRole::Currency));
+                        statistics.add(&written, self.cell(row, ColumnRole::Currency));
                         footer = None;
                         has_prices = true;
                     }
@@ -171,7 +171,7 @@ impl Layout {
                 }
             }
             lines += 1;
-            if lines > LIST_ROWS_MAX.min(rows_read) { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
+            if lines > LIST_ROWS_MAX.min(row_limit) { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
         })?;
         if lines > LIST_ROWS_MAX {
             return Err(Refusal(
@@ -184,7 +184,7 @@ impl Layout {
         let signs = [self.price.as_ref().and_then(|it| it.sign), currency, headings.title_sign, note_sign];
         self.remove_columns_with_roles(&mut used, settings);
         self.others = field_names(&used, &self.roles);
-        self.prices = evidence.decide(separator, signs.into_iter().flatten());
+        self.prices = statistics.decide(separator, signs.into_iter().flatten());
         self.lines = lines;
         self.footer = footer.filter(|_| has_prices);
         Ok(())
@@ -205,7 +205,7 @@ impl Layout {
     }
 }
 
-/// Returns a name for each column, which is the same in any spelling of its heading.
+/// Returns a name for each column, which is the same whatever the case and punctuation of its heading.
 fn field_names(columns: &BTreeMap<usize, &str>, roles: &Roles) -> BTreeMap<usize, String> {
     // These names have a meaning, also for alerts.
     let mut taken: Vec<_> = ["sku", "gtin", "name", "price", "availability"].map(str::to_owned).into();

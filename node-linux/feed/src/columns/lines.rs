@@ -17,7 +17,7 @@ use crate::{
     values::price::{has_amount, has_digit, is_withheld},
     vocabulary::{
         compact,
-        price_heading::{Kind, PriceHeading},
+        price_heading::{PriceHeading, PriceKind},
     },
 };
 
@@ -29,7 +29,7 @@ pub(crate) struct Line<'r> {
     pub(crate) offset: usize,
     /// Whether more blocks of the row may follow.
     pub(crate) has_more: bool,
-    pub(crate) place: Place,
+    pub(crate) section: Section,
     /// Whether an empty row is above it.
     pub(crate) follows_gap: bool,
     /// The number of cells in the row directly above, in a text file.
@@ -57,7 +57,7 @@ impl Line<'_> {
 
 /// Where in the list a line is.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Place {
+pub(crate) enum Section {
     /// Among the items.
     Table,
     /// In a further row of headings.
@@ -78,7 +78,7 @@ enum Columns {
         width: usize,
     },
     /// Those of an unrelated table.
-    Other(Place),
+    Other(Section),
     /// Those of the rows above.
     Unchanged,
 }
@@ -105,16 +105,16 @@ pub(crate) fn visit(
         previous_number = row.number;
         previous_width = if row.width == 0 { usize::from(row.cells.len() == 1) } else { row.width };
 
-        let place = match (&new_columns, &columns) {
-            (Some(_), _) => Place::Headings,
-            (None, Columns::Other(place)) => *place,
-            (None, _) => Place::Table,
+        let section = match (&new_columns, &columns) {
+            (Some(_), _) => Section::Headings,
+            (None, Columns::Other(section)) => *section,
+            (None, _) => Section::Table,
         };
         if let Some(new_columns) = new_columns.filter(|it| !matches!(it, Columns::Unchanged)) {
             columns = new_columns;
         }
-        if place != Place::Table {
-            return visit(&Line { row, offset: 0, has_more: false, place, follows_gap, width_above });
+        if section != Section::Table {
+            return visit(&Line { row, offset: 0, has_more: false, section, follows_gap, width_above });
         }
         let whole = match &columns {
             Columns::Moved { sources, width } => Cow::Owned(moved(row, sources, *width, headings)),
@@ -127,7 +127,7 @@ pub(crate) fn visit(
             if !part.cells.is_empty() {
                 inherit(&mut part, product, headings);
                 let has_more = end.is_some_and(|end| whole.cells.len() > end);
-                visit(&Line { row: &part, offset, has_more, place, follows_gap, width_above })?;
+                visit(&Line { row: &part, offset, has_more, section, follows_gap, width_above })?;
             }
         }
         ControlFlow::Continue(())
@@ -142,7 +142,7 @@ pub(crate) fn blocks(headings: &Headings) -> Vec<usize> {
             texts.get(column).filter(|it| !it.is_empty()).is_none_or(|it| Some(it) == texts.get(column + offset))
         })
     };
-    let price = headings.candidates.of(ColumnRole::Price).iter().min().copied();
+    let price = headings.candidates.for_role(ColumnRole::Price).iter().min().copied();
     let label = headings.candidates.labels().chain(headings.key.iter().copied()).min();
     let needed = price.zip(label).map_or(usize::MAX, |(price, label)| price.max(label) + 1);
     let mut offsets = vec![0];
@@ -182,9 +182,9 @@ fn inherit(row: &mut Cow<'_, Row>, product: &mut Row, headings: &Headings) {
     if variants.is_empty() && group.is_none() {
         return;
     }
-    let names = candidates.of(ColumnRole::Name);
+    let names = candidates.for_role(ColumnRole::Name);
     let set = key.first().filter(|column| !variants.contains(column));
-    let labels = || candidates.of(ColumnRole::Sku).iter().chain(names).chain(set).chain(group).copied();
+    let labels = || candidates.for_role(ColumnRole::Sku).iter().chain(names).chain(set).chain(group).copied();
     let has = |column: usize| row.cell(column).is_some();
     let in_group = |column| row.cell(column).zip(product.cell(column)).is_some_and(|(own, its)| own.text == its.text);
     let inherited: Vec<_> = if group.is_some_and(in_group) {
@@ -194,7 +194,9 @@ fn inherit(row: &mut Cow<'_, Row>, product: &mut Row, headings: &Headings) {
         return;
     } else if variants.iter().copied().any(has) {
         labels()
-            .chain(candidates.of(ColumnRole::Url).iter().chain(candidates.of(ColumnRole::Currency)).copied())
+            .chain(
+                candidates.for_role(ColumnRole::Url).iter().chain(candidates.for_role(ColumnRole::Currency)).copied(),
+            )
             .collect()
     } else {
         return;
@@ -211,7 +213,7 @@ fn inherit(row: &mut Cow<'_, Row>, product: &mut Row, headings: &Headings) {
 fn columns_of(row: &Row, headings: &Headings, starts_section: bool) -> Option<Columns> {
     let is_part_of =
         |own: &Row| row.filled().all(|(column, cell)| own.cell(column).is_some_and(|it| it.text == cell.text));
-    let price = headings.candidates.of(ColumnRole::Price).iter().find_map(|column| row.cell(*column));
+    let price = headings.candidates.for_role(ColumnRole::Price).iter().find_map(|column| row.cell(*column));
     // Most rows end here.
     let has_cents = |cell: &Cell| cell.text.contains(['.', ',']) && !cell.text.contains(char::is_alphabetic);
     if row.filled().count() < 2 || price.is_some_and(has_cents) {
@@ -229,7 +231,7 @@ fn columns_of(row: &Row, headings: &Headings, starts_section: bool) -> Option<Co
     if price.is_some_and(|cell| is_withheld(cell) || cell.text.starts_with('#')) {
         return None;
     }
-    let own_prices = headings.candidates.of(ColumnRole::Price);
+    let own_prices = headings.candidates.for_role(ColumnRole::Price);
     let has_own_price =
         row.filled().any(|(_, cell)| own_prices.iter().any(|column| headings.text(*column) == cell.text));
     // Most rows without a price end here, before all their cells are looked up.
@@ -237,13 +239,13 @@ fn columns_of(row: &Row, headings: &Headings, starts_section: bool) -> Option<Co
     if price.is_none() && !starts_section && !has_own_price && !has_label_heading() {
         return None;
     }
-    let other = Candidates::of_headings(row);
-    let has_price = other.prices.iter().any(|it| it.heading.kind != Kind::Other || other.has_number());
+    let other = Candidates::from_headings(row);
+    let has_price = other.prices.iter().any(|it| it.heading.kind != PriceKind::Other || other.has_number());
     // The cells of a product may say "special price" or "EUR".
-    let currencies = headings.candidates.of(ColumnRole::Currency);
+    let currencies = headings.candidates.for_role(ColumnRole::Currency);
     let is_price_heading = |PriceCandidate { column, heading }: &PriceCandidate| {
         let is_name = labels().any(|(label, _)| label == *column);
-        heading.kind != Kind::Other && !currencies.contains(column) && !is_name
+        heading.kind != PriceKind::Other && !currencies.contains(column) && !is_name
     };
     let is_section = (starts_section || labels().next().is_none()) && !labels().any(|(_, cell)| has_digit(cell));
     let has_price_heading =
@@ -263,7 +265,7 @@ fn columns_of(row: &Row, headings: &Headings, starts_section: bool) -> Option<Co
     Some(match sources(row, &other, headings) {
         Some(sources) if sources.iter().enumerate().all(|(column, it)| *it == Some(column)) => Columns::Same,
         Some(sources) => Columns::Moved { sources, width: row.width },
-        None => Columns::Other(Place::OtherTable { headings: row.number, may_be_item }),
+        None => Columns::Other(Section::OtherTable { headings: row.number, may_be_item }),
     })
 }
 
@@ -275,8 +277,9 @@ fn sources(row: &Row, other: &Candidates, headings: &Headings) -> Option<Vec<Opt
     let mut pairs = matching_columns(row, other, headings);
 
     // The name of a section may stand in the place of a heading.
-    let is_price =
-        |column: &usize| own.of(ColumnRole::Price).contains(column) || other.of(ColumnRole::Price).contains(column);
+    let is_price = |column: &usize| {
+        own.for_role(ColumnRole::Price).contains(column) || other.for_role(ColumnRole::Price).contains(column)
+    };
     let is_unknown = |column: &usize| row.cell(*column).is_none_or(|cell| role_of(&cell.text).is_none());
     let has_moved = pairs.iter().any(|(column, source)| column != source);
     let kept = (0..sources.len()).filter(|column| !has_moved && !is_price(column) && is_unknown(column));
@@ -287,9 +290,13 @@ fn sources(row: &Row, other: &Candidates, headings: &Headings) -> Option<Vec<Opt
         }
     }
     let label = own.labels().next();
-    let mut needed =
-        own.of(ColumnRole::Price).iter().chain(own.of(ColumnRole::PriceUnit)).chain(&label).chain(&headings.key);
-    let mut new = other.of(ColumnRole::Price).iter().chain(other.of(ColumnRole::PriceUnit));
+    let mut needed = own
+        .for_role(ColumnRole::Price)
+        .iter()
+        .chain(own.for_role(ColumnRole::PriceUnit))
+        .chain(&label)
+        .chain(&headings.key);
+    let mut new = other.for_role(ColumnRole::Price).iter().chain(other.for_role(ColumnRole::PriceUnit));
     let is_complete = needed.all(|column| matches!(sources.get(*column), Some(Some(_))));
     (is_complete && new.all(|source| sources.contains(&Some(*source)))).then_some(sources)
 }
@@ -302,7 +309,7 @@ fn matching_columns(row: &Row, other: &Candidates, headings: &Headings) -> Vec<(
     for (column, cell) in headings.row.filled() {
         let wanted = compact(&cell.text);
         let is_alike = |source: usize| {
-            row.cell(source).is_some_and(|it| PriceHeading::of(&it.text) == PriceHeading::of(&cell.text))
+            row.cell(source).is_some_and(|it| PriceHeading::parse(&it.text) == PriceHeading::parse(&cell.text))
         };
         pairs.extend(
             texts
@@ -322,7 +329,7 @@ fn matching_columns(row: &Row, other: &Candidates, headings: &Headings) -> Vec<(
             other
                 .prices
                 .iter()
-                .filter(|it| it.heading.kind != Kind::Other && means_same(&it.heading))
+                .filter(|it| it.heading.kind != PriceKind::Other && means_same(&it.heading))
                 .map(|source| (*column, source.column)),
         );
     }

@@ -17,7 +17,7 @@ use crate::{
     remarks::Remarks,
     vocabulary::{
         DISCOUNT, SALES_UNIT, SHOP, compact,
-        price_heading::{Kind, PriceHeading, Scale, Tax, currency_in, is_about_sale_dates, is_in_thousands},
+        price_heading::{PriceHeading, PriceKind, Scale, Tax, currency_in, is_about_sale_dates, is_in_thousands},
     },
 };
 
@@ -31,13 +31,13 @@ const NET_SHARE: RangeInclusive<f64> = 0.75..=1.0;
 #[derive(Clone, Debug, Default)]
 pub(crate) struct PriceChoice {
     pub(crate) column: usize,
-    /// The column that replaces it where it is filled.
+    /// The column of the sale price, which wins where it is filled.
     pub(crate) sale: Option<usize>,
-    /// The column that counts where both are empty.
-    pub(crate) spare: Option<usize>,
+    /// The column that is used where the price and the sale price are empty.
+    pub(crate) fallback: Option<usize>,
     /// The column with the pieces that the price is for.
     pub(crate) unit: Option<usize>,
-    /// Without that, the column with the unit of sale, which may say "per 100".
+    /// Without `unit`, the column with the unit of sale, which may say "per 100".
     pub(crate) sales_unit: Option<usize>,
     pub(crate) scale: Scale,
     /// Whether the settings give the scale, so that no cell changes it.
@@ -54,14 +54,14 @@ struct Chooser<'a> {
     remarks: &'a mut Remarks,
 }
 
-/// Returns none for a list without prices. Refuses one with several that are equally likely.
+/// Chooses the price. Returns none for a list without prices, and refuses one with several columns that are equally likely.
 pub(crate) fn choose(
     headings: &Headings,
     sample: &Sample,
     settings: &FeedSettings,
     remarks: &mut Remarks,
 ) -> Result<Option<PriceChoice>, Refusal> {
-    let Some(first) = headings.candidates.of(ColumnRole::Price).first() else { return Ok(None) };
+    let Some(first) = headings.candidates.for_role(ColumnRole::Price).first() else { return Ok(None) };
     let mut chooser = Chooser { headings, sample, settings, remarks };
     let mut choice = if settings.columns.contains_key(&ColumnRole::Price) {
         chooser.warn_of_other_block(*first);
@@ -69,7 +69,7 @@ pub(crate) fn choose(
     } else {
         chooser.by_kind()?
     };
-    choice.sale = headings.candidates.of(ColumnRole::SalePrice).first().copied().or(choice.sale);
+    choice.sale = headings.candidates.for_role(ColumnRole::SalePrice).first().copied().or(choice.sale);
     choice.sign = currency_in(headings.text(choice.column));
     chooser.scale(&mut choice);
     chooser.report_sale(&choice);
@@ -89,9 +89,7 @@ impl Chooser<'_> {
         }
         let currency = settings.currency.as_deref().and_then(|code| code.parse().ok());
         let is_foreign = |it: &PriceHeading| it.sign.zip(currency).is_some_and(|(sign, own)| !sign.stands_for(own));
-        let rank = |PriceCandidate { column, heading: it }: &PriceCandidate| {
-            (self.is_hidden(*column), is_foreign(it), it.rank())
-        };
+        let rank = |it: &PriceCandidate| (self.is_hidden(it.column), is_foreign(&it.heading), it.heading.rank());
         filled.sort_by_key(rank);
         let is_likely = |it: &&PriceCandidate| !filled.iter().any(|other| self.disproves(other, it));
         let best = *filled.iter().find(is_likely).or(filled.first()).ok_or_else(Refusal::empty)?;
@@ -116,8 +114,8 @@ impl Chooser<'_> {
         }
         self.report_choice(&best, &rivals);
         self.warn_of_discount(&best, &rivals);
-        let spare = fallback_price(&filled, &best);
-        Ok(PriceChoice { column: best.column, sale, spare, ..PriceChoice::default() })
+        let fallback = fallback_price(&filled, &best);
+        Ok(PriceChoice { column: best.column, sale, fallback, ..PriceChoice::default() })
     }
 
     /// Returns whether the `clear` column shows that a doubtful one holds no prices.
@@ -130,11 +128,11 @@ impl Chooser<'_> {
         // "Net" and "Gross" beside a price are weights.
         let bare =
             self.headings.candidates.prices.iter().filter(|it| self.is_bare(it) && it.heading.tax != Tax::Unstated);
-        let is_weight = self.is_bare(doubtful) && bare.count() > 1 && clear.heading.kind != Kind::Recommended;
+        let is_weight = self.is_bare(doubtful) && bare.count() > 1 && clear.heading.kind != PriceKind::Recommended;
         self.is_doubtful(doubtful)
             && !self.is_doubtful(clear)
             && !self.is_hidden(clear.column)
-            && clear.heading.kind != Kind::Measure
+            && clear.heading.kind != PriceKind::Measure
             && (is_packing_unit
                 || is_weight
                 || (is_comparable && !self.has_ratios_in(doubtful.column, clear.column, &PLAUSIBLE)))
@@ -142,12 +140,12 @@ impl Chooser<'_> {
 
     /// Returns whether neither the heading nor a currency says clearly that a column holds prices.
     fn is_doubtful(&self, PriceCandidate { column, heading }: &PriceCandidate) -> bool {
-        (heading.is_vague && self.sample.counts(*column).with_currency == 0) || heading.kind == Kind::Other
+        (heading.is_vague && self.sample.counts(*column).with_currency == 0) || heading.kind == PriceKind::Other
     }
 
     /// Returns whether only a word such as "Net" says that a column holds prices.
     fn is_bare(&self, candidate: &PriceCandidate) -> bool {
-        candidate.heading.is_vague && candidate.heading.kind == Kind::Plain && self.is_doubtful(candidate)
+        candidate.heading.is_vague && candidate.heading.kind == PriceKind::Plain && self.is_doubtful(candidate)
     }
 
     /// Returns whether "Net" and "Gross" may as well be weights.
@@ -165,14 +163,14 @@ impl Chooser<'_> {
         let counts = self.sample.counts(*column);
         let fits = if self.sample.ratios(*column, *usual_column).is_empty() {
             // Beside a purchase price, "Sale price" is what the buyer may ask.
-            usual.kind != Kind::Purchase && (counts.has_prices() || counts.filled == counts.zeros)
+            usual.kind != PriceKind::Purchase && (counts.has_prices() || counts.filled == counts.zeros)
         } else {
             counts.has_prices() && self.has_ratios_in(*column, *usual_column, &(0.0..=1.0))
         };
         let is_alike = sale.sign.zip(usual.sign).is_none_or(|(own, its)| own == its)
             && (sale.scale == Scale::default() || sale.scale == usual.scale)
             && (sale.tax == Tax::Unstated || usual.tax == Tax::Unstated || sale.tax == usual.tax);
-        sale.kind == Kind::Sale && usual.kind != Kind::Sale && fits && is_alike && !self.is_hidden(*column)
+        sale.kind == PriceKind::Sale && usual.kind != PriceKind::Sale && fits && is_alike && !self.is_hidden(*column)
     }
 
     /// Returns whether the amounts of a column are such a part of those of another in at least half of the rows.
@@ -192,14 +190,15 @@ impl Chooser<'_> {
         let name = headings.name_of(column);
         let counts = sample.counts(column);
         let is_in_shop = roles::find(&headings.row, SHOP).is_some();
-        let is_list_price = matches!(heading.kind, Kind::List | Kind::Recommended);
+        let is_list_price = matches!(heading.kind, PriceKind::List | PriceKind::Recommended);
         let is_plainly_worse = |PriceCandidate { column, heading: rival }: &PriceCandidate| {
-            let is_for_others =
-                matches!(rival.kind, Kind::List | Kind::Measure | Kind::Recommended) && rival.kind > heading.kind;
+            let is_for_others = matches!(rival.kind, PriceKind::List | PriceKind::Measure | PriceKind::Recommended)
+                && rival.kind > heading.kind;
             let differs_in_tax = rival.kind == heading.kind && rival.tax == Tax::Gross && heading.tax != Tax::Gross;
-            let is_outdone = heading.kind == Kind::Own || heading.is_new || (is_in_shop && heading.kind <= Kind::Plain);
             let is_outdone =
-                is_outdone || (rival.kind == Kind::Sale && self.settings.columns.contains_key(&ColumnRole::SalePrice));
+                heading.kind == PriceKind::Own || heading.is_new || (is_in_shop && heading.kind <= PriceKind::Plain);
+            let is_outdone = is_outdone
+                || (rival.kind == PriceKind::Sale && self.settings.columns.contains_key(&ColumnRole::SalePrice));
             !self.is_hidden(*column) && !self.is_doubtful(best) && (differs_in_tax || is_for_others || is_outdone)
         };
         // The buyer's price may stand under an unknown heading.
@@ -217,7 +216,7 @@ impl Chooser<'_> {
         let remedy = price_remedy(headings, column);
         let caveat = if self.is_hidden(column) {
             ", which is hidden"
-        } else if heading.kind == Kind::Recommended {
+        } else if heading.kind == PriceKind::Recommended {
             ", which seems to be a recommended one"
         } else if heading.is_vague && counts.with_currency + counts.cents == 0 {
             ", whose heading may also mean a weight or a count"
@@ -236,7 +235,7 @@ impl Chooser<'_> {
     fn warn_of_discount(&mut self, best: &PriceCandidate, rivals: &[PriceCandidate]) {
         let Self { headings, sample, .. } = *self;
         let PriceCandidate { column, heading } = *best;
-        let is_final = matches!(heading.kind, Kind::Own | Kind::Sale)
+        let is_final = matches!(heading.kind, PriceKind::Own | PriceKind::Sale)
             || rivals.iter().any(|rival| self.has_ratios_in(column, rival.column, &(0.0..=0.999)));
         let has_discounts = |it: &usize| sample.counts(*it).with_digit > sample.counts(*it).zeros;
         if let Some(discount) = roles::find_all(&headings.row, DISCOUNT).find(has_discounts).filter(|_| !is_final) {
@@ -272,7 +271,7 @@ impl Chooser<'_> {
             .candidates
             .prices
             .iter()
-            .filter(|it| it.heading.kind == Kind::Sale && it.column != choice.column);
+            .filter(|it| it.heading.kind == PriceKind::Sale && it.column != choice.column);
         let usual = self.headings.name_of(choice.column);
         match (choice.sale, sales.find(|it| is_filled(&it.column))) {
             (Some(sale), _) if !is_set && is_filled(&sale) => {
@@ -304,7 +303,7 @@ impl Chooser<'_> {
             choice.is_scale_set = true;
             return;
         }
-        choice.scale = Scale::of_heading(headings.text(choice.column));
+        choice.scale = Scale::from_heading(headings.text(choice.column));
         if let divisor @ 2.. = choice.scale.divisor() {
             let name = headings.name_of(choice.column);
             self.remarks
@@ -318,7 +317,7 @@ impl Chooser<'_> {
         }
         let is_set = settings.columns.contains_key(&ColumnRole::PriceUnit);
         let is_unit = |column: &&usize| is_set || sample.counts(**column).fractions == 0;
-        let Some(unit) = headings.candidates.of(ColumnRole::PriceUnit).iter().find(is_unit) else {
+        let Some(unit) = headings.candidates.for_role(ColumnRole::PriceUnit).iter().find(is_unit) else {
             choice.sales_unit =
                 roles::find(&headings.row, SALES_UNIT).filter(|_| !is_set && choice.scale.per.is_none());
             return;
@@ -345,13 +344,13 @@ fn fallback_price(filled: &[PriceCandidate], best: &PriceCandidate) -> Option<us
     // A list fills "Your price" or "New price" only where it differs.
     let is_usual = |PriceCandidate { column, heading: it }: &&PriceCandidate| {
         *column != best.column
-            && matches!(it.kind, Kind::Trade | Kind::Plain | Kind::List)
+            && matches!(it.kind, PriceKind::Trade | PriceKind::Plain | PriceKind::List)
             && it.scale == best.heading.scale
             && (it.tax != Tax::Gross || best.heading.tax == Tax::Gross)
             && it.sign.is_none_or(|_| best.heading.sign.is_none_or(|own| it.sign == Some(own)))
     };
-    let spare = filled.iter().find(is_usual).filter(|_| best.heading.kind == Kind::Own || best.heading.is_new);
-    spare.map(|it| it.column)
+    let fallback = filled.iter().find(is_usual).filter(|_| best.heading.kind == PriceKind::Own || best.heading.is_new);
+    fallback.map(|it| it.column)
 }
 
 fn price_remedy(headings: &Headings, column: usize) -> String {

@@ -1,4 +1,6 @@
-//! The roles that the headings of a row allow for their columns. The cells below decide among them.
+//! Looks headings up in the vocabulary, to find the candidates for each role. "Art. no." may be the SKU, for example.
+//!
+//! A *label* is a column that can identify an item: the SKU, the GTIN or the name.
 
 use std::{
     collections::{BTreeMap, HashMap},
@@ -14,7 +16,7 @@ use crate::{
     cell::Row,
     vocabulary::{
         HEADINGS, MEASURES, PIECES, compact, is_in,
-        price_heading::{PriceHeading, currency_of_word, pieces},
+        price_heading::{PriceHeading, currency_of_word, split_words},
     },
 };
 
@@ -24,21 +26,21 @@ pub(crate) const KEYS: [ColumnRole; 3] = [ColumnRole::Sku, ColumnRole::Gtin, Col
 /// Longest heading that is looked up, in bytes.
 const HEADING_SIZE_MAX: usize = 200;
 
-/// The place of each heading in [`HEADINGS`].
-static PLACES: LazyLock<HashMap<&str, Place>> = LazyLock::new(|| {
-    let mut places = HashMap::new();
+/// The entry of each heading in [`HEADINGS`].
+static ENTRIES: LazyLock<HashMap<&str, VocabularyEntry>> = LazyLock::new(|| {
+    let mut entries = HashMap::new();
     for (role, groups) in HEADINGS {
         for (group, list) in groups.iter().enumerate() {
             let bar = list.split(' ').position(|word| word == "|").unwrap_or(usize::MAX);
-            let place = |at| Place { role, group, at, is_first_choice: at < bar };
-            places.extend(list.split(' ').enumerate().map(|(at, word)| (word, place(at))));
+            let entry = |at| VocabularyEntry { role, group, at, is_first_choice: at < bar };
+            entries.extend(list.split(' ').enumerate().map(|(at, word)| (word, entry(at))));
         }
     }
-    places
+    entries
 });
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-struct Place {
+struct VocabularyEntry {
     role: ColumnRole,
     group: usize,
     at: usize,
@@ -64,19 +66,21 @@ pub(crate) struct PriceCandidate {
 
 impl Candidates {
     /// Reads a row of headings. The columns in `set` have their roles from the `settings`.
-    pub(crate) fn of_row(row: &Row, settings: &FeedSettings, set: &BTreeMap<ColumnRole, usize>) -> Self {
+    pub(crate) fn from_row(row: &Row, settings: &FeedSettings, set: &BTreeMap<ColumnRole, usize>) -> Self {
         let mut ranked = Vec::new();
         let mut prices = Vec::new();
         // In a feed for Google or Meta, `id` is the article number. Elsewhere it may only count the rows.
         let is_merchant_feed = find(row, "title gtitle").is_some() && find(row, "link glink imagelink").is_some();
         for (column, cell) in row.filled() {
-            match place_of(&cell.text) {
+            match look_up(&cell.text) {
                 _ if set.iter().any(|(role, taken)| *taken == column && *role != ColumnRole::Price) => {}
-                Some((_, place)) if is_merchant_feed && is_in("id gid", &compact(&cell.text)) => {
-                    ranked.push((place.role, (false, 1, 0), column));
+                Some((_, entry)) if is_merchant_feed && is_in("id gid", &compact(&cell.text)) => {
+                    ranked.push((entry.role, (false, 1, 0), column));
                 }
-                Some((is_loose, place)) => ranked.push((place.role, (is_loose, place.group, place.at), column)),
-                None => prices.extend(PriceHeading::of(&cell.text).map(|heading| PriceCandidate { column, heading })),
+                Some((is_loose, entry)) => ranked.push((entry.role, (is_loose, entry.group, entry.at), column)),
+                None => {
+                    prices.extend(PriceHeading::parse(&cell.text).map(|heading| PriceCandidate { column, heading }))
+                }
             }
         }
         ranked.sort_unstable();
@@ -92,12 +96,12 @@ impl Candidates {
     }
 
     /// Reads a row of headings without settings.
-    pub(crate) fn of_headings(row: &Row) -> Self {
-        Self::of_row(row, &FeedSettings::default(), &BTreeMap::new())
+    pub(crate) fn from_headings(row: &Row) -> Self {
+        Self::from_row(row, &FeedSettings::default(), &BTreeMap::new())
     }
 
     /// Returns the columns that may have a role, the best first.
-    pub(crate) fn of(&self, role: ColumnRole) -> &[usize] {
+    pub(crate) fn for_role(&self, role: ColumnRole) -> &[usize] {
         self.by_role.get(&role).map_or(&[], Vec::as_slice)
     }
 
@@ -108,7 +112,7 @@ impl Candidates {
 
     /// Returns the columns that may identify an item.
     pub(crate) fn labels(&self) -> impl Iterator<Item = usize> {
-        KEYS.iter().flat_map(|role| self.of(*role)).copied()
+        KEYS.iter().flat_map(|role| self.for_role(*role)).copied()
     }
 
     /// Returns whether a column may hold article numbers or EANs.
@@ -119,14 +123,14 @@ impl Candidates {
 
 /// Returns the role that a heading names, unless it is that of a price.
 pub(crate) fn role_of(heading: &str) -> Option<ColumnRole> {
-    place_of(heading).map(|(_, place)| place.role)
+    look_up(heading).map(|(_, entry)| entry.role)
 }
 
 /// Returns the column with a role for a feed that remembers no key. Ids depend on this, so it must never change.
 pub(crate) fn first_choice(row: &Row, role: ColumnRole, is_free: impl Fn(usize) -> bool) -> Option<usize> {
     let ranked = row.filled().filter(|(column, _)| is_free(*column)).filter_map(|(column, cell)| {
-        let places = forms(&cell.text).into_iter().filter_map(|form| PLACES.get(form.as_str()));
-        Some((places.filter(|it| it.role == role && it.is_first_choice).min_by_key(|it| it.group)?, column))
+        let entries = forms(&cell.text).into_iter().filter_map(|form| ENTRIES.get(form.as_str()));
+        Some((entries.filter(|it| it.role == role && it.is_first_choice).min_by_key(|it| it.group)?, column))
     });
     ranked.min().map(|(_, column)| column)
 }
@@ -168,42 +172,42 @@ pub(crate) fn column_at(letters: &str, width: usize) -> Option<usize> {
     (0..width).find(|column| letter(*column) == letters)
 }
 
-/// Returns the place of a heading, and whether only a part of it is known.
-fn place_of(heading: &str) -> Option<(bool, Place)> {
+/// Returns the entry of a heading, and whether only a part of it is known.
+fn look_up(heading: &str) -> Option<(bool, VocabularyEntry)> {
     if heading.len() > HEADING_SIZE_MAX {
         return None;
     }
     // "Price/unit" is a price, and "Price unit" is none.
-    if let Some(place) = place_of_whole(heading) {
-        return (place.role != ColumnRole::PriceUnit || !heading.contains('/')).then_some((false, place));
+    if let Some(entry) = look_up_whole(heading) {
+        return (entry.role != ColumnRole::PriceUnit || !heading.contains('/')).then_some((false, entry));
     }
     let parts: Vec<_> = heading.split(['/', '|', '(', ')', '\\']).filter(|part| !part.trim().is_empty()).collect();
-    let known: Vec<_> = parts.iter().filter_map(|part| place_of_whole(part)).collect();
+    let known: Vec<_> = parts.iter().filter_map(|part| look_up_whole(part)).collect();
     if let Some(best) = known.iter().min().filter(|best| known.iter().all(|other| other.role == best.role)) {
         // A path of XML, such as `brand/name`, has no spaces and no other script.
         let is_translated = heading.contains(" / ") || heading.contains(" | ") || !fold(heading).is_ascii();
         let is_whole = known.len() == parts.len();
-        return (is_whole || (is_translated && PriceHeading::of(heading).is_none())).then_some((!is_whole, *best));
+        return (is_whole || (is_translated && PriceHeading::parse(heading).is_none())).then_some((!is_whole, *best));
     }
     // Two languages on two lines of a cell have only a space between them.
     heading.match_indices(' ').find_map(|(at, _)| {
         let (first, second) = heading.split_at(at);
-        let first = place_of_whole(first)?;
-        let second = place_of_whole(second)?;
+        let first = look_up_whole(first)?;
+        let second = look_up_whole(second)?;
         // "Product description" is no name.
         (first.role == second.role && first.group.abs_diff(second.group) != 1).then_some((false, first.min(second)))
     })
 }
 
-fn place_of_whole(heading: &str) -> Option<Place> {
-    let known = |form: &String| PLACES.get(form.as_str()).copied();
+fn look_up_whole(heading: &str) -> Option<VocabularyEntry> {
+    let known = |form: &String| ENTRIES.get(form.as_str()).copied();
     forms(heading).iter().find_map(known).or_else(|| {
-        let mut words: Vec<_> = pieces(heading).map(compact).collect();
+        let mut words: Vec<_> = split_words(heading).map(compact).collect();
         words.drain(..usize::from(words.first().is_some_and(|word| is_in("g variant", word))));
         known(&words.concat()).or_else(|| {
             // "Stock in pcs" is the stock, but "Qty/box" is not.
             while words.pop_if(|word| is_in(PIECES, word) || is_in(MEASURES, word) || is_in("in m", word)).is_some() {}
-            known(&words.concat()).filter(|place| place.role == ColumnRole::Availability && !heading.contains('/'))
+            known(&words.concat()).filter(|entry| entry.role == ColumnRole::Availability && !heading.contains('/'))
         })
     })
 }
@@ -211,7 +215,8 @@ fn place_of_whole(heading: &str) -> Option<Place> {
 /// Returns a heading as it is, without its currency, and without its brackets: "Stock (today)" is also "stock".
 fn forms(heading: &str) -> [String; 4] {
     let without_currency = |text: &str| {
-        let kept = pieces(text).filter(|word| !word.eq_ignore_ascii_case("in") && !word.eq_ignore_ascii_case("en"));
+        let kept =
+            split_words(text).filter(|word| !word.eq_ignore_ascii_case("in") && !word.eq_ignore_ascii_case("en"));
         compact(&kept.filter(|word| currency_of_word(word).is_none()).collect::<String>())
     };
     let before_brackets = heading.split(['(', '[']).next().unwrap_or_default();

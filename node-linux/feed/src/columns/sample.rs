@@ -1,4 +1,4 @@
-//! What the first rows of a list show about its columns.
+//! Collects statistics on each column from the first rows of a list, such as how many cells are amounts.
 
 use std::{
     collections::{BTreeMap, HashSet},
@@ -10,7 +10,7 @@ use symphony_model::feed::ColumnRole;
 
 use super::{
     headings::Headings,
-    lines::{self, Place},
+    lines::{self, Section},
     shifted_cells::Shapes,
 };
 use crate::{
@@ -30,7 +30,7 @@ const COMPARED_COLUMNS_MAX: usize = 24;
 /// The first rows that have a label and a price; in a list without prices, those with a label.
 #[derive(Debug, Default)]
 pub(crate) struct Sample {
-    /// Their number, without repetitions.
+    /// The number of distinct rows.
     pub(crate) rows: usize,
     counts: Vec<Counts>,
     /// For each column that may be a part of the key, a hash of each cell.
@@ -43,7 +43,7 @@ pub(crate) struct Sample {
 /// Numbers of cells in a column.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Counts {
-    /// All but those that are empty, on request, or errors.
+    /// Cells that are not empty, on request, or errors.
     pub(crate) filled: usize,
     pub(crate) amounts: usize,
     pub(crate) zeros: usize,
@@ -65,12 +65,12 @@ pub(crate) struct Counts {
 }
 
 impl Sample {
-    /// Reads up to `rows_read` rows.
-    pub(crate) fn take(table: &mut Table, view: &View, headings: &Headings, rows_read: usize) -> Result<Self, Refusal> {
+    /// Reads up to `row_limit` rows.
+    pub(crate) fn take(table: &mut Table, view: &View, headings: &Headings, row_limit: usize) -> Result<Self, Refusal> {
         let Headings { candidates, group, key, variants, .. } = headings;
         let labels: Vec<_> = candidates.labels().chain(*group).chain(key.iter().copied()).collect();
         let keys = labels.iter().take(COMPARED_COLUMNS_MAX / 2).chain(variants).take(COMPARED_COLUMNS_MAX);
-        let prices = candidates.of(ColumnRole::Price);
+        let prices = candidates.for_role(ColumnRole::Price);
         let compared = prices.iter().chain(candidates.prices.iter().map(|price| &price.column));
         let mut sample = Self {
             hashes: keys.map(|column| (*column, Vec::new())).collect(),
@@ -78,7 +78,7 @@ impl Sample {
             ..Self::default()
         };
         let mut seen = HashSet::new();
-        let mut left = SAMPLE_ROWS_MAX.min(rows_read);
+        let mut left = SAMPLE_ROWS_MAX.min(row_limit);
         lines::visit(table, view, headings, |line| {
             let row = line.row;
             let mut own_labels = labels.iter().filter_map(|column| row.cell(*column)).peekable();
@@ -86,7 +86,7 @@ impl Sample {
             let is_uncomputed = prices.iter().filter_map(|column| row.cell(*column)).any(|cell| cell.lacks_result);
             let is_intact = row.fault.is_none()
                 && (row.width == 0 || headings.parts.is_empty() || row.cells.len() <= headings.row.width);
-            if line.place == Place::Table
+            if line.section == Section::Table
                 && is_product
                 && is_intact
                 && (prices.is_empty() || is_uncomputed || headings.has_price(row))
@@ -134,7 +134,7 @@ impl Sample {
         }
         for (column, amounts) in &mut self.amounts {
             let amount = row.cell(*column).filter(|cell| !cell.is_struck).and_then(amount_of);
-            amounts.push(amount.map(|it| it.amount.roughly()).filter(|it| *it > 0.0));
+            amounts.push(amount.map(|it| it.amount.approximate()).filter(|it| *it > 0.0));
         }
     }
 }
@@ -155,7 +155,7 @@ impl Counts {
         self.with_digit += usize::from(has_digit(cell));
         self.with_space += usize::from(cell.text.contains(' '));
         let Some(written) = amount_of(cell).filter(|_| !cell.is_struck) else { return };
-        let value = written.amount.roughly();
+        let value = written.amount.approximate();
         let may_be_thousands = written.places == 3 && !cell.is_number;
         self.amounts += 1;
         self.zeros += usize::from(value == 0.0);

@@ -27,7 +27,7 @@ const TITLE_ROWS_MAX: usize = 50;
 const SMALL_SHEET_ROWS: usize = 10;
 
 /// The best guess for the headings in one view of a file.
-pub(crate) struct Found {
+pub(crate) struct ExaminedView {
     pub(crate) view: View,
     /// The first rows.
     pub(crate) rows: Vec<Row>,
@@ -39,7 +39,7 @@ pub(crate) struct Found {
 }
 
 /// What is kept of each sheet that seems to have prices.
-struct Sheet {
+struct PricedSheet {
     name: String,
     has_headings: bool,
     has_numbers: bool,
@@ -55,12 +55,12 @@ pub(crate) fn choose(
     settings: &FeedSettings,
     memory: &FeedMemory,
     remarks: &mut Remarks,
-) -> Result<Found, Refusal> {
-    let mut best = None::<Found>;
+) -> Result<ExaminedView, Refusal> {
+    let mut best = None::<ExaminedView>;
     let mut sheets = Vec::new();
     for view in table.views(settings)? {
         let found = read(table, view, settings);
-        sheets.extend(Sheet::of(&found));
+        sheets.extend(PricedSheet::from_view(&found));
         if best.as_ref().is_none_or(|best| found.score > best.score) {
             best = Some(found);
         }
@@ -76,7 +76,7 @@ pub(crate) fn choose(
         remarks.warn(format!("only the sheet {name:?} is read, but not {others}: confirm or change that with `sheet`"));
     }
     let hidden = if settings.sheet.is_none() { table.hidden_views() } else { Vec::new() };
-    let hidden = hidden.into_iter().filter_map(|view| Sheet::of(&read(table, view, settings)));
+    let hidden = hidden.into_iter().filter_map(|view| PricedSheet::from_view(&read(table, view, settings)));
     let hidden: Vec<_> = hidden.filter(|sheet| sheet.has_headings).map(|sheet| sheet.name).collect();
     if !hidden.is_empty() {
         remarks.note(format!("hidden sheets with prices are not read unless `sheet` names one: {}", quoted(hidden)));
@@ -84,7 +84,7 @@ pub(crate) fn choose(
     Ok(best)
 }
 
-fn read(table: &mut Table, view: View, settings: &FeedSettings) -> Found {
+fn read(table: &mut Table, view: View, settings: &FeedSettings) -> ExaminedView {
     let mut rows = Vec::new();
     let wanted = settings.heading_rows.as_deref().unwrap_or_default();
     let read = table.visit(&view, &mut |row| {
@@ -107,12 +107,12 @@ fn read(table: &mut Table, view: View, settings: &FeedSettings) -> Found {
             score = Score { known: 2, ..Score::default() };
         }
     }
-    Found { view, rows, headings, left_out: Vec::new(), score, is_unreadable }
+    ExaminedView { view, rows, headings, left_out: Vec::new(), score, is_unreadable }
 }
 
-impl Sheet {
+impl PricedSheet {
     /// Returns none for a text, and for a sheet without prices, such as a cover.
-    fn of(found: &Found) -> Option<Self> {
+    fn from_view(found: &ExaminedView) -> Option<Self> {
         let View::Sheet(name) = &found.view else { return None };
         let amounts = |row: &Row| row.filled().filter(|(_, cell)| amount_of(cell).is_some()).count();
         let priced: Vec<_> = found.rows.iter().filter(|row| amounts(row) > 0 && row.filled().count() > 1).collect();
@@ -138,14 +138,14 @@ impl Sheet {
 }
 
 /// Returns the sheet with the goods; none if no sheet has headings.
-fn main_sheet<'s>(sheets: &'s [Sheet], memory: &FeedMemory) -> Result<Option<&'s str>, Refusal> {
-    let is_known_as_other = |sheet: &Sheet| match memory {
+fn main_sheet<'s>(sheets: &'s [PricedSheet], memory: &FeedMemory) -> Result<Option<&'s str>, Refusal> {
+    let is_known_as_other = |sheet: &PricedSheet| match memory {
         FeedMemory::New => false,
         FeedMemory::Items => !sheet.has_first_key,
         FeedMemory::Reading(last) => last.other_sheets.contains(&sheet.name),
     };
-    let is_small = |sheet: &Sheet| !sheet.has_numbers && sheet.priced_rows <= SMALL_SHEET_ROWS;
-    let reasons: [&dyn Fn(&Sheet) -> bool; 3] = [&is_known_as_other, &|sheet| is_freight(&sheet.name), &is_small];
+    let is_small = |sheet: &PricedSheet| !sheet.has_numbers && sheet.priced_rows <= SMALL_SHEET_ROWS;
+    let reasons: [&dyn Fn(&PricedSheet) -> bool; 3] = [&is_known_as_other, &|sheet| is_freight(&sheet.name), &is_small];
     let mut left: Vec<_> = sheets.iter().filter(|sheet| sheet.has_headings).collect();
     for gives_way in reasons {
         if !left.iter().all(|sheet| gives_way(sheet)) {
@@ -153,7 +153,7 @@ fn main_sheet<'s>(sheets: &'s [Sheet], memory: &FeedMemory) -> Result<Option<&'s
         }
     }
     // The goods may be on a sheet whose headings are not known.
-    let is_outdone = |sheet: &Sheet| {
+    let is_outdone = |sheet: &PricedSheet| {
         let mut unknown = sheets.iter().filter(|other| !other.has_headings);
         *memory == FeedMemory::New
             && unknown

@@ -1,4 +1,6 @@
-//! Tells whether the cells of a row have moved, by comparing their shapes with those in other rows.
+//! Detects a row whose cells are in the wrong columns, as after a missing separator.
+//!
+//! The shape of each cell (text, whole number, money) is compared with the shapes in its column.
 
 use std::collections::BTreeMap;
 
@@ -149,8 +151,8 @@ impl Shapes {
 
     /// Returns how badly a shape fits a column; 0 if the column has it.
     fn misfit(&self, column: usize, shape: Shape, in_all_rows: bool) -> u32 {
-        let of = |shapes: &[u8]| shapes.get(column).copied().unwrap_or_default();
-        let shapes = of(&self.in_full_rows) | if in_all_rows { of(&self.in_padded_rows) } else { 0 };
+        let in_column = |shapes: &[u8]| shapes.get(column).copied().unwrap_or_default();
+        let shapes = in_column(&self.in_full_rows) | if in_all_rows { in_column(&self.in_padded_rows) } else { 0 };
         match shapes {
             _ if shapes & shape as u8 != 0 => 0,
             0 => 2 * u32::from(in_all_rows),

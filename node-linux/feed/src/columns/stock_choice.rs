@@ -18,7 +18,7 @@ pub(crate) fn choose(
     roles: &mut Roles,
     remarks: &mut Remarks,
 ) {
-    let mut all = headings.candidates.of(ColumnRole::Availability).to_vec();
+    let mut all = headings.candidates.for_role(ColumnRole::Availability).to_vec();
     all.retain(|column| !roles.values().any(|taken| taken == column));
     let is_set = settings.columns.contains_key(&ColumnRole::Availability);
     let quantities: Vec<_> = roles::find_all(&headings.row, QUANTITY).collect();
@@ -46,7 +46,7 @@ pub(crate) fn choose(
     let (ordered, all): (Vec<_>, Vec<_>) = all.iter().copied().partition(is_ordered);
     let count = all.iter().copied().filter(is_count).min_by_key(|column| sample.counts(*column).filled == 0);
     let best = if is_set { all.first().copied() } else { flag.or(count).or(all.first().copied()) };
-    let set_count = headings.candidates.of(ColumnRole::Stock).first().copied();
+    let set_count = headings.candidates.for_role(ColumnRole::Stock).first().copied();
     let count = if settings.columns.contains_key(&ColumnRole::Stock) { set_count } else { count };
     roles.extend(best.or(count).map(|column| (ColumnRole::Availability, column)));
     roles.extend(count.filter(|count| best.is_some_and(|best| best != *count)).map(|it| (ColumnRole::Stock, it)));

@@ -6,7 +6,7 @@ use bytes::Bytes;
 use flate2::read::MultiGzDecoder;
 use zip::ZipArchive;
 
-use super::memory_budget::{Limited, Room};
+use super::memory_budget::{LimitedReader, MemoryBudget};
 use crate::refusal::{Refusal, quoted};
 
 pub(crate) const ZIP: &[u8] = b"PK\x03\x04";
@@ -18,7 +18,7 @@ const DOCUMENT_PARTS: [&str; 4] = ["[Content_Types].xml", "mimetype", "META-INF/
 /// The bytes of a list, which can be read several times.
 pub(crate) struct Source {
     packing: Packing,
-    pub(crate) room: Room,
+    pub(crate) budget: MemoryBudget,
 }
 
 enum Packing {
@@ -33,7 +33,7 @@ pub(crate) struct Zip(ZipArchive<Cursor<Bytes>>);
 impl Source {
     /// Opens a file. `name` chooses among the files of a ZIP archive.
     pub(crate) fn open(content: Bytes, name: Option<&str>, size_max: u64) -> Result<Self, Refusal> {
-        let room = Room::new(content.len(), size_max);
+        let budget = MemoryBudget::new(content.len(), size_max);
         let packing = if content.starts_with(GZIP) {
             Packing::Gzip(content)
         } else if content.starts_with(ZIP) {
@@ -47,7 +47,7 @@ impl Source {
         } else {
             Packing::None(content)
         };
-        Ok(Self { packing, room })
+        Ok(Self { packing, budget })
     }
 
     /// Returns the packing in words, to follow the format.
@@ -64,9 +64,9 @@ impl Source {
         let inner: Box<dyn Read> = match &mut self.packing {
             Packing::None(content) => Box::new(&content[..]),
             Packing::Gzip(content) => Box::new(MultiGzDecoder::new(&content[..])),
-            Packing::Zip(zip, name) => Box::new(zip.part(name, self.room)?),
+            Packing::Zip(zip, name) => Box::new(zip.part(name, self.budget)?),
         };
-        Ok(Limited::new(inner, self.room.size_max, self.room.too_large()))
+        Ok(LimitedReader::new(inner, self.budget.size_max, self.budget.too_large()))
     }
 
     /// Returns the first bytes.
@@ -76,20 +76,20 @@ impl Source {
         Ok(head)
     }
 
-    /// Returns all bytes, and the room that they leave.
-    pub(crate) fn into_bytes(mut self) -> Result<(Bytes, Room), Refusal> {
-        let mut room = self.room;
+    /// Returns all bytes, and the memory budget that they leave.
+    pub(crate) fn into_bytes(mut self) -> Result<(Bytes, MemoryBudget), Refusal> {
+        let mut budget = self.budget;
         let content = match &self.packing {
             Packing::None(content) => content.clone(),
-            Packing::Gzip(_) | Packing::Zip(..) => room.hold(self.reader()?)?.into(),
+            Packing::Gzip(_) | Packing::Zip(..) => budget.hold(self.reader()?)?.into(),
         };
-        Ok((content, room))
+        Ok((content, budget))
     }
 }
 
 impl Zip {
     pub(crate) fn open(content: Bytes) -> Result<Self, Refusal> {
-        ZipArchive::new(Limited::to_directory(Cursor::new(&content))).map_err(Refusal::damaged)?;
+        ZipArchive::new(LimitedReader::to_directory(Cursor::new(&content))).map_err(Refusal::damaged)?;
         ZipArchive::new(Cursor::new(content)).map(Self).map_err(Refusal::damaged)
     }
 
@@ -106,11 +106,11 @@ impl Zip {
     }
 
     /// Returns a reader of a file, which holds it to the size that it states.
-    pub(crate) fn part<'a>(&'a mut self, name: &str, room: Room) -> Result<impl Read + use<'a>, Refusal> {
+    pub(crate) fn part<'a>(&'a mut self, name: &str, budget: MemoryBudget) -> Result<impl Read + use<'a>, Refusal> {
         let place = self.find(name).ok_or_else(|| Refusal::damaged(format_args!("it lacks {}", quoted([name]))))?;
         let file = self.0.by_index(place).map_err(Refusal::damaged)?;
-        let size = Some(file.size()).filter(|size| *size <= room.size_max).ok_or_else(|| room.too_large())?;
-        Ok(Limited::new(file, size, Refusal::damaged("a part is larger than it states")))
+        let size = Some(file.size()).filter(|size| *size <= budget.size_max).ok_or_else(|| budget.too_large())?;
+        Ok(LimitedReader::new(file, size, Refusal::damaged("a part is larger than it states")))
     }
 }
 

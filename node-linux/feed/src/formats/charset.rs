@@ -19,7 +19,7 @@ pub(crate) enum Charset {
 
 impl Charset {
     /// Reads the setting `encoding`.
-    pub(crate) fn of_label(label: &str) -> Option<Self> {
+    pub(crate) fn from_label(label: &str) -> Option<Self> {
         let web = Encoding::for_label(label.as_bytes()).map(Self::Web);
         web.or(label.eq_ignore_ascii_case(DOS_ENCODING).then_some(Self::Dos))
     }

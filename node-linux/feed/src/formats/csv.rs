@@ -1,4 +1,4 @@
-//! Reads the rows of a text whose cells have a separator between them.
+//! Reads CSV and similar text, with semicolons, tabs, commas or vertical bars between the cells.
 
 mod quotes;
 
@@ -55,7 +55,7 @@ pub(crate) fn visit(mut text: impl Read, separator: u8, visit: Visitor<'_>) -> S
         let rest = buffer.get(start..).unwrap_or_default();
         let split = quotes::split(rest.get(..=LINE_SIZE_MAX).unwrap_or(rest), separator, row.width);
         row.number = row.number.saturating_add(1);
-        reread += split.effort - split.len;
+        reread += split.examined_len - split.len;
         if split.len > LINE_SIZE_MAX || reread > REREAD_SIZE_MAX {
             let number = row.number;
             return Err(
@@ -63,12 +63,12 @@ pub(crate) fn visit(mut text: impl Read, separator: u8, visit: Visitor<'_>) -> S
             );
         }
         match &end {
-            Some(Err(fault)) if split.effort == rest.len() => return Err(fault.clone().into()),
+            Some(Err(fault)) if split.examined_len == rest.len() => return Err(fault.clone().into()),
             Some(Ok(())) if rest.is_empty() => return Ok(()),
             _ => {}
         }
         for (column, text) in &split.cells {
-            row.set(*column, Cell::of_text(&String::from_utf8_lossy(text)))?;
+            row.set(*column, Cell::from_text(&String::from_utf8_lossy(text)))?;
         }
         if !row.cells.is_empty() {
             row.width = split.width;

@@ -8,7 +8,7 @@ const ENDINGS: [&str; 16] =
     ["csv", "tsv", "tab", "txt", "dat", "xlsx", "xlsm", "xlsb", "xls", "ods", "fods", "xml", "yml", "rss", "zip", "gz"];
 
 /// Formats that are not read: a place, the bytes there, and the name.
-const FOREIGN: [(usize, &[u8], &str); 22] = [
+const UNSUPPORTED: [(usize, &[u8], &str); 22] = [
     (0, b"%PDF", "a PDF document"),
     (0, b"{\\rtf", "an RTF document"),
     (0, b"MIME-Version:", "a mail or a web archive (MHTML)"),
@@ -39,7 +39,7 @@ const HTML_STARTS: &str = "html head body meta title style link script table div
 
 /// The format of a file that is text.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Kind {
+pub(crate) enum TextFormat {
     Separated,
     Json,
     Html,
@@ -55,43 +55,43 @@ pub fn has_list_name(path: &str) -> bool {
     ENDINGS.contains(&ending(path).as_str())
 }
 
-/// Returns whether a file with these first bytes is meant as a list, and not as a saved web page or answer in JSON.
+/// Returns whether a file with these first bytes is meant as a list, and not as a saved web page or JSON response.
 pub fn is_list(path: &str, head: &[u8]) -> bool {
     let text = String::from_utf8_lossy(head).to_ascii_lowercase();
     match ending(path).as_str() {
         "html" | "htm" | "xhtml" | "json" => false,
         "csv" | "tsv" | "xlsx" | "xlsm" | "xls" | "ods" | "zip" | "gz" => true,
-        _ => match Kind::of(&text) {
-            Kind::Html | Kind::Json => false,
-            Kind::Separated => has_list_name(path) || !text.contains("<html"),
+        _ => match TextFormat::detect(&text) {
+            TextFormat::Html | TextFormat::Json => false,
+            TextFormat::Separated => has_list_name(path) || !text.contains("<html"),
             // A part of a page can begin with any element.
-            Kind::Xml => {
+            TextFormat::Xml => {
                 !["<a ", "<li>", "<li ", "<div", "<span"].iter().any(|tag| text.contains(tag))
                     || text.contains("<?xml")
                     || ending(path) == "xml"
             }
-            Kind::ExcelXml | Kind::FlatOds => true,
+            TextFormat::ExcelXml | TextFormat::FlatOds => true,
         },
     }
 }
 
 /// Refuses a format that is known by its first bytes, and is not read.
-pub(crate) fn refuse_foreign(head: &[u8]) -> Result<(), Refusal> {
+pub(crate) fn refuse_unsupported(head: &[u8]) -> Result<(), Refusal> {
     if let [0x09, 0x00 | 0x02 | 0x04 | 0x08, 0x04 | 0x06 | 0x08 | 0x10, 0x00, ..] = head {
-        return Err(foreign("a worksheet of Excel 4 or older"));
+        return Err(unsupported("a worksheet of Excel 4 or older"));
     }
-    let found = FOREIGN.iter().find(|(place, bytes, _)| head.get(*place..).is_some_and(|it| it.starts_with(bytes)));
-    found.map_or(Ok(()), |(.., name)| Err(foreign(name)))
+    let found = UNSUPPORTED.iter().find(|(place, bytes, _)| head.get(*place..).is_some_and(|it| it.starts_with(bytes)));
+    found.map_or(Ok(()), |(.., name)| Err(unsupported(name)))
 }
 
 /// Returns the refusal of a format with this name.
-pub(crate) fn foreign(name: &str) -> Refusal {
+pub(crate) fn unsupported(name: &str) -> Refusal {
     Refusal(format!("the file is {name}, which Symphony does not read: save it as CSV, XLSX or XML, or ask for that"))
 }
 
-impl Kind {
+impl TextFormat {
     /// Tells the format by the start of the text.
-    pub(crate) fn of(head: &str) -> Self {
+    pub(crate) fn detect(head: &str) -> Self {
         let head = head.trim_start_matches(|char: char| char.is_whitespace() || char == '\u{feff}');
         let is_array = |rest: &str| rest.trim_start().starts_with(['{', '[', ']', '"']);
         if head.starts_with('{') || head.strip_prefix('[').is_some_and(is_array) {

@@ -4,7 +4,7 @@ use std::io::{BufRead as _, BufReader, Read};
 
 use encoding_rs::{Encoding, MACINTOSH, UTF_8, UTF_16BE, UTF_16LE, WINDOWS_1252};
 
-use super::{archive::Source, charset::Charset, memory_budget::Room};
+use super::{archive::Source, charset::Charset, memory_budget::MemoryBudget};
 use crate::refusal::Refusal;
 
 /// Most bytes of cells with other characters than ASCII that are examined.
@@ -35,8 +35,8 @@ impl Text {
         Ok(self.charset.decode(&self.source.head()?))
     }
 
-    pub(crate) fn room(&self) -> Room {
-        self.source.room
+    pub(crate) fn budget(&self) -> MemoryBudget {
+        self.source.budget
     }
 
     /// Returns the encoding and the packing in words.

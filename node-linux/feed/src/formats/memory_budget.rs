@@ -14,27 +14,29 @@ pub(crate) const LINE_SIZE_MAX: usize = 1 << 20;
 /// Largest directory of a ZIP or XLS file, in bytes. Its entries take ten times as much memory.
 const DIRECTORY_SIZE_MAX: u64 = 1 << 20;
 
-/// The memory that is left for a file. A copy counts what is held for a short time.
+/// The memory that reading a file may still use.
+///
+/// To count temporary data, such as the cells of one sheet, pass a copy. The original budget then stays unchanged.
 #[derive(Clone, Copy)]
-pub(crate) struct Room {
+pub(crate) struct MemoryBudget {
     left: u64,
     /// Largest unpacked list, in bytes.
     pub(crate) size_max: u64,
 }
 
 /// A reader that fails beyond a size.
-pub(crate) struct Limited<R> {
+pub(crate) struct LimitedReader<R> {
     inner: R,
     left: u64,
     refusal: Refusal,
 }
 
-impl Room {
+impl MemoryBudget {
     pub(crate) fn new(file_size: usize, size_max: u64) -> Self {
         Self { left: HELD_SIZE_MAX.min(size_max).saturating_sub(file_size as u64), size_max }
     }
 
-    /// Counts bytes that are held.
+    /// Subtracts bytes from the budget. Refuses the file if too few are left.
     pub(crate) fn take(&mut self, size: usize) -> Result<(), Refusal> {
         self.left = self.left.checked_sub(size as u64).ok_or_else(|| self.full())?;
         Ok(())
@@ -55,7 +57,7 @@ impl Room {
     /// Returns all bytes of a reader, and counts them.
     pub(crate) fn hold(&mut self, reader: impl Read) -> Result<Vec<u8>, Refusal> {
         let mut content = Vec::new();
-        Limited::new(reader, self.left, self.full()).read_to_end(&mut content)?;
+        LimitedReader::new(reader, self.left, self.full()).read_to_end(&mut content)?;
         self.take(content.len())?;
         Ok(content)
     }
@@ -72,7 +74,7 @@ impl Room {
     }
 }
 
-impl<R> Limited<R> {
+impl<R> LimitedReader<R> {
     pub(crate) fn new(inner: R, size_max: u64, refusal: Refusal) -> Self {
         Self { inner, left: size_max, refusal }
     }
@@ -83,7 +85,7 @@ impl<R> Limited<R> {
     }
 }
 
-impl<R: Read> Read for Limited<R> {
+impl<R: Read> Read for LimitedReader<R> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         let len = self.inner.read(buffer)?;
         self.left = self.left.checked_sub(len as u64).ok_or_else(|| self.refusal.clone())?;
@@ -91,7 +93,7 @@ impl<R: Read> Read for Limited<R> {
     }
 }
 
-impl<R: Seek> Seek for Limited<R> {
+impl<R: Seek> Seek for LimitedReader<R> {
     fn seek(&mut self, place: SeekFrom) -> io::Result<u64> {
         self.inner.seek(place)
     }

@@ -1,4 +1,4 @@
-//! The rows of a file of any format, in one form.
+//! Opens a file of any supported format, and passes its rows to a visitor.
 
 use bytes::Bytes;
 use symphony_model::feed::FeedSettings;
@@ -7,10 +7,10 @@ use super::{
     archive::{self, Source},
     charset::Charset,
     csv,
-    detect::{self, Kind},
+    detect::{self, TextFormat},
     encoding::Text,
     workbook::{self, Workbook, html},
-    xml_products::Records,
+    xml_products::XmlProducts,
 };
 use crate::{
     cell::{Visitor, finish},
@@ -29,7 +29,7 @@ pub(crate) enum View {
 pub(crate) enum Table {
     Text(Box<Text>),
     Html(Box<Text>),
-    Xml(Box<Records>),
+    Xml(Box<XmlProducts>),
     /// With its packing in words.
     Workbook(Box<Workbook>, String),
 }
@@ -40,24 +40,26 @@ impl Table {
         let mut source = Source::open(content, settings.file.as_deref(), size_max)?;
         let head = source.head()?;
         let packing = source.describe();
-        let charset = settings.encoding.as_deref().and_then(Charset::of_label);
+        let charset = settings.encoding.as_deref().and_then(Charset::from_label);
         let workbook = |workbook| Self::Workbook(Box::new(workbook), packing);
         if head.starts_with(archive::ZIP) || head.starts_with(workbook::XLS) {
-            let (content, room) = source.into_bytes()?;
-            return Workbook::open(content, charset, room).map(workbook);
+            let (content, budget) = source.into_bytes()?;
+            return Workbook::open(content, charset, budget).map(workbook);
         }
-        detect::refuse_foreign(&head)?;
+        detect::refuse_unsupported(&head)?;
         let mut text = Text::open(source, charset)?;
         let head = text.head()?;
         let controls = head.chars().filter(|char| char.is_control() && !char.is_whitespace()).count();
-        match Kind::of(&head) {
-            Kind::Separated if controls > 2 + head.len() / 50 => Err(detect::foreign("binary data of an unknown kind")),
-            Kind::Separated => Ok(Self::Text(Box::new(text))),
-            Kind::Json => Err(detect::foreign("JSON")),
-            Kind::Html => Ok(Self::Html(Box::new(text))),
-            Kind::ExcelXml => Workbook::of_excel_xml(text).map(workbook),
-            Kind::FlatOds => Workbook::of_flat_ods(text).map(workbook),
-            Kind::Xml => Ok(Self::Xml(Box::new(Records::open(text, settings.sheet.as_deref())?))),
+        match TextFormat::detect(&head) {
+            TextFormat::Separated if controls > 2 + head.len() / 50 => {
+                Err(detect::unsupported("binary data of an unknown kind"))
+            }
+            TextFormat::Separated => Ok(Self::Text(Box::new(text))),
+            TextFormat::Json => Err(detect::unsupported("JSON")),
+            TextFormat::Html => Ok(Self::Html(Box::new(text))),
+            TextFormat::ExcelXml => Workbook::from_excel_xml(text).map(workbook),
+            TextFormat::FlatOds => Workbook::from_flat_ods(text).map(workbook),
+            TextFormat::Xml => Ok(Self::Xml(Box::new(XmlProducts::open(text, settings.sheet.as_deref())?))),
         }
     }
 
@@ -90,7 +92,7 @@ impl Table {
         match self {
             Self::Text(text) => format!("text with {name}, {}", text.describe()),
             Self::Html(text) => format!("the tables of a web page, {}", text.describe()),
-            Self::Xml(records) => records.describe(),
+            Self::Xml(products) => products.describe(),
             Self::Workbook(_, packing) => format!("workbook, {name}{packing}"),
         }
     }
@@ -101,10 +103,10 @@ impl Table {
             (Self::Workbook(workbook, _), View::Sheet(name)) => workbook.visit(name, visit),
             (Self::Text(text), View::Separated(separator)) => finish(csv::visit(text.reader()?, *separator, visit)),
             (Self::Html(text), _) => {
-                let room = text.room();
-                finish(html::visit(text.reader()?, room, visit))
+                let budget = text.budget();
+                finish(html::visit(text.reader()?, budget, visit))
             }
-            (Self::Xml(records), _) => records.visit(visit),
+            (Self::Xml(products), _) => products.visit(visit),
             _ => Ok(()),
         }
     }

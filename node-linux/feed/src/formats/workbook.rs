@@ -1,7 +1,7 @@
 //! Reads the sheets of a workbook as its user sees them.
 //!
 //! - `xlsx`, `xls` (with `biff`), `ods` (with `ods_styles`), `excel_xml`, `html`: the formats.
-//! - `number`, `text`: from a value and its style to a cell.
+//! - `number`, `rich_text`: from a value and its style to a cell.
 //! - `grid`: from cells to rows.
 
 mod biff;
@@ -19,7 +19,7 @@ use bytes::Bytes;
 
 pub(crate) use self::number::plain as plain_number;
 use self::{excel_xml::ExcelXml, grid::Grid, ods::Ods, xls::Xls, xlsx::Xlsx};
-use super::{archive::Zip, charset::Charset, detect::foreign, encoding::Text, memory_budget::Room};
+use super::{archive::Zip, charset::Charset, detect::unsupported, encoding::Text, memory_budget::MemoryBudget};
 use crate::{
     cell::Visitor,
     refusal::{Refusal, quoted},
@@ -35,7 +35,7 @@ const SHEETS_MAX: usize = 100;
 const ALL_SHEETS_MAX: usize = 2000;
 
 /// ZIP files that are not read: a part of each, and its name.
-const FOREIGN: [(&str, &str); 4] = [
+const UNSUPPORTED: [(&str, &str); 4] = [
     ("xl/workbook.bin", "a binary workbook (XLSB)"),
     ("word/document.xml", "a Word document"),
     ("ppt/presentation.xml", "a PowerPoint presentation"),
@@ -46,7 +46,7 @@ const FOREIGN: [(&str, &str); 4] = [
 pub(crate) struct Workbook {
     reader: Reader,
     sheets: Vec<Sheet>,
-    room: Room,
+    budget: MemoryBudget,
 }
 
 enum Reader {
@@ -64,19 +64,19 @@ struct Sheet {
 /// What all formats collect when they open a workbook.
 struct Contents {
     sheets: Vec<Sheet>,
-    room: Room,
+    budget: MemoryBudget,
 }
 
 impl Workbook {
     /// Opens an XLS or ZIP file. `charset` is the setting, for XLS files before Excel 97.
-    pub(crate) fn open(content: Bytes, charset: Option<Charset>, room: Room) -> Result<Self, Refusal> {
-        Self::with(room, |contents| {
+    pub(crate) fn open(content: Bytes, charset: Option<Charset>, budget: MemoryBudget) -> Result<Self, Refusal> {
+        Self::with(budget, |contents| {
             if content.starts_with(XLS) {
                 return Xls::open(content, charset, contents).map(Reader::Xls);
             }
             let zip = Zip::open(content)?;
-            if let Some((_, name)) = FOREIGN.iter().find(|(part, _)| zip.find(part).is_some()) {
-                Err(foreign(name))
+            if let Some((_, name)) = UNSUPPORTED.iter().find(|(part, _)| zip.find(part).is_some()) {
+                Err(unsupported(name))
             } else if zip.find(ods::CONTENT).is_some() {
                 Ods::open(ods::File::Zip(zip), contents).map(Reader::Ods)
             } else if zip.find("[Content_Types].xml").is_some() {
@@ -84,23 +84,26 @@ impl Workbook {
             } else if zip.find("mimetype").is_some() {
                 Err(password())
             } else {
-                Err(foreign("an archive within an archive"))
+                Err(unsupported("an archive within an archive"))
             }
         })
     }
 
-    pub(crate) fn of_excel_xml(text: Text) -> Result<Self, Refusal> {
-        Self::with(text.room(), |contents| ExcelXml::open(text, contents).map(Reader::ExcelXml))
+    pub(crate) fn from_excel_xml(text: Text) -> Result<Self, Refusal> {
+        Self::with(text.budget(), |contents| ExcelXml::open(text, contents).map(Reader::ExcelXml))
     }
 
-    pub(crate) fn of_flat_ods(text: Text) -> Result<Self, Refusal> {
-        Self::with(text.room(), |contents| Ods::open(ods::File::Flat(text), contents).map(Reader::Ods))
+    pub(crate) fn from_flat_ods(text: Text) -> Result<Self, Refusal> {
+        Self::with(text.budget(), |contents| Ods::open(ods::File::Flat(text), contents).map(Reader::Ods))
     }
 
-    fn with(room: Room, open: impl FnOnce(&mut Contents) -> Result<Reader, Refusal>) -> Result<Self, Refusal> {
-        let mut contents = Contents { sheets: Vec::new(), room };
+    fn with(
+        budget: MemoryBudget,
+        open: impl FnOnce(&mut Contents) -> Result<Reader, Refusal>,
+    ) -> Result<Self, Refusal> {
+        let mut contents = Contents { sheets: Vec::new(), budget };
         let reader = open(&mut contents)?;
-        Ok(Self { reader, sheets: contents.sheets, room: contents.room })
+        Ok(Self { reader, sheets: contents.sheets, budget: contents.budget })
     }
 
     /// Returns the name of the `wanted` sheet, or else those of the visible ones.
@@ -127,11 +130,11 @@ impl Workbook {
     /// Visits the rows of a sheet that are not empty.
     pub(crate) fn visit(&mut self, name: &str, visit: Visitor<'_>) -> Result<(), Refusal> {
         let Some(sheet) = self.sheets.iter().position(|sheet| sheet.name == name) else { return Ok(()) };
-        let mut grid = Grid::new(visit, self.room);
+        let mut grid = Grid::new(visit, self.budget);
         match &mut self.reader {
-            Reader::Xlsx(reader) => reader.visit(sheet, self.room, &mut grid),
-            Reader::Xls(reader) => reader.visit(sheet, self.room, &mut grid),
-            Reader::Ods(reader) => reader.visit(sheet, self.room, &mut grid),
+            Reader::Xlsx(reader) => reader.visit(sheet, self.budget, &mut grid),
+            Reader::Xls(reader) => reader.visit(sheet, self.budget, &mut grid),
+            Reader::Ods(reader) => reader.visit(sheet, self.budget, &mut grid),
             Reader::ExcelXml(reader) => reader.visit(sheet, &mut grid),
         }
     }

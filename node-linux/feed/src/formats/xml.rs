@@ -15,7 +15,7 @@ use quick_xml::{
 use super::memory_budget::{LINE_SIZE_MAX, long_text};
 use crate::{
     cell::{Step, finish},
-    refusal::{Refusal, start_of},
+    refusal::{Refusal, excerpt},
 };
 
 /// Most elements within each other.
@@ -86,7 +86,7 @@ fn visit_all(text: Box<dyn Read + '_>, visit: &mut dyn FnMut(Token<'_>) -> Step)
                 let refusal = error.get_ref().and_then(|cause| cause.downcast_ref::<Refusal>()).cloned();
                 return Err(refusal.unwrap_or_else(|| Refusal::damaged(&error)).into());
             }
-            Err(error) => return Err(invalid(&start_of(&error.to_string())).into()),
+            Err(error) => return Err(invalid(&excerpt(&error.to_string())).into()),
         }
     }
 }
@@ -152,7 +152,7 @@ fn local(name: &str) -> &str {
 fn entity(name: &BytesRef<'_>) -> Cow<'static, str> {
     resolve_xml_entity(name).map_or_else(
         || {
-            let written = format!("&{};", start_of(name));
+            let written = format!("&{};", excerpt(name));
             let texts = html5gum::Tokenizer::new(written.as_str()).flatten().filter_map(|token| match token {
                 html5gum::Token::String(text) => Some(String::from_utf8_lossy(&text).into_owned()),
                 _ => None,

@@ -1,7 +1,7 @@
 //! Reads XML as a table: a row for each product, and a column for each element or attribute in it.
 //!
 //! - `outline`, `products`: the paths of a document; which of them are products.
-//! - `plan`: their columns.
+//! - `columns`: their columns.
 //! - `names`: what the names of elements mean.
 //! - `bmecat`: BMEcat, whose prices need rules of their own.
 
@@ -14,7 +14,7 @@ mod products;
 use std::collections::BTreeMap;
 
 use self::{
-    columns::{Plan, Target},
+    columns::{ColumnMap, Target},
     outline::{Event, Outline},
 };
 use super::{
@@ -27,10 +27,10 @@ use crate::{
 };
 
 /// An open XML file.
-pub(crate) struct Records {
+pub(crate) struct XmlProducts {
     text: Text,
     /// None for BMEcat.
-    plan: Option<(Outline, Plan)>,
+    columns: Option<(Outline, ColumnMap)>,
 }
 
 /// The values of an open product, by their columns.
@@ -52,37 +52,37 @@ struct Value {
     is_price: bool,
 }
 
-impl Records {
+impl XmlProducts {
     /// Reads the whole file for its columns. `element` is the setting that names the element of a product.
     pub(crate) fn open(mut text: Text, element: Option<&str>) -> Result<Self, Refusal> {
-        if bmecat::is_it(text.reader()?)? {
-            return Ok(Self { text, plan: None });
+        if bmecat::is_catalogue(text.reader()?)? {
+            return Ok(Self { text, columns: None });
         }
         let outline = Outline::read(text.reader()?)?;
-        let plan = Plan::new(&outline, &outline.products(element)?);
-        Ok(Self { text, plan: Some((outline, plan)) })
+        let columns = ColumnMap::new(&outline, &outline.products(element)?);
+        Ok(Self { text, columns: Some((outline, columns)) })
     }
 
     /// Returns the format in words.
     pub(crate) fn describe(&self) -> String {
-        let name = self.plan.as_ref().map(|(_, plan)| format!("XML with a row for each <{}>", plan.element));
+        let name = self.columns.as_ref().map(|(_, columns)| format!("XML with a row for each <{}>", columns.element));
         format!("{}, {}", name.as_deref().unwrap_or("BMEcat"), self.text.describe())
     }
 
     /// Visits the headings, and then the products.
     pub(crate) fn visit(&mut self, visit: Visitor<'_>) -> Result<(), Refusal> {
-        let room = self.text.room();
+        let budget = self.text.budget();
         let text = self.text.reader()?;
-        let Some((outline, plan)) = &mut self.plan else { return finish(bmecat::visit(text, visit)) };
+        let Some((outline, columns)) = &mut self.columns else { return finish(bmecat::visit(text, visit)) };
         let mut row = Row::default();
         let mut open = Vec::<Product>::new();
         let mut size = 0;
         outline.walk(text, |event| {
             if row.number == 0 {
-                pass_headings(&mut row, plan.headings.iter().map(String::as_str), visit)?;
+                pass_headings(&mut row, columns.headings.iter().map(String::as_str), visit)?;
             }
             match event {
-                Event::Open(path) if plan.is_product(path) => {
+                Event::Open(path) if columns.is_product(path) => {
                     if open.iter().map(|product| product.size).sum::<usize>() > LINE_SIZE_MAX {
                         return Err(long_text().into());
                     }
@@ -90,18 +90,18 @@ impl Records {
                     open.push(variant.unwrap_or_default());
                 }
                 Event::Value(path, text) => {
-                    if let Some((product, target)) = open.last_mut().zip(plan.target(path)) {
+                    if let Some((product, target)) = open.last_mut().zip(columns.target(path)) {
                         product.add(target, text)?;
                     }
                 }
-                Event::Close(path) if plan.is_product(path) => {
+                Event::Close(path) if columns.is_product(path) => {
                     let Some(product) = open.pop().filter(|product| !product.has_variants) else { return Ok(()) };
                     // Many variants can inherit a long text.
                     size += product.size as u64;
-                    if size > room.size_max {
-                        return Err(room.too_large().into());
+                    if size > budget.size_max {
+                        return Err(budget.too_large().into());
                     }
-                    product.fill(&mut row, plan)?;
+                    product.fill(&mut row, columns)?;
                     row.pass_to(visit)?;
                 }
                 Event::Open(_) | Event::Close(_) => {}
@@ -142,21 +142,21 @@ impl Product {
         Ok(())
     }
 
-    fn fill(&self, row: &mut Row, plan: &Plan) -> Result<(), Refusal> {
+    fn fill(&self, row: &mut Row, columns: &ColumnMap) -> Result<(), Refusal> {
         row.number = row.number.saturating_add(1);
         for (column, Value { text, .. }) in &self.values {
             let sign = self.signs.get(column).filter(|_| text.bytes().all(|byte| b"0123456789., ".contains(&byte)));
             let cell = match sign {
-                Some(sign) => Cell::of_text(&format!("{text} {sign}")),
-                None if plan.decimal_column == Some(*column) => decimal(text),
+                Some(sign) => Cell::from_text(&format!("{text} {sign}")),
+                None if columns.decimal_column == Some(*column) => decimal(text),
                 // Yandex still uses the code of the old rouble.
-                None if text == "RUR" => Cell::of_text("RUB"),
-                None => Cell::of_text(text),
+                None if text == "RUR" => Cell::from_text("RUB"),
+                None => Cell::from_text(text),
             };
             row.set(*column, cell)?;
         }
-        match &plan.currency {
-            Some((column, code)) if !row.cells.is_empty() => row.set(*column, Cell::of_text(code)),
+        match &columns.currency {
+            Some((column, code)) if !row.cells.is_empty() => row.set(*column, Cell::from_text(code)),
             _ => Ok(()),
         }
     }
@@ -164,12 +164,12 @@ impl Product {
 
 fn pass_headings<'a>(row: &mut Row, headings: impl IntoIterator<Item = &'a str>, visit: Visitor<'_>) -> Step {
     row.number = 1;
-    headings.into_iter().enumerate().try_for_each(|(column, heading)| row.set(column, Cell::of_text(heading)))?;
+    headings.into_iter().enumerate().try_for_each(|(column, heading)| row.set(column, Cell::from_text(heading)))?;
     row.pass_to(visit)
 }
 
 /// Returns the cell of an amount in a format that prescribes the decimal point.
 fn decimal(text: &str) -> Cell {
     let is_plain = text.bytes().all(|byte| byte.is_ascii_digit() || byte == b'.') && text.parse::<f64>().is_ok();
-    Cell { is_number: is_plain, ..Cell::of_text(text) }
+    Cell { is_number: is_plain, ..Cell::from_text(text) }
 }

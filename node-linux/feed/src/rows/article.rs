@@ -1,15 +1,17 @@
-//! What a row says of its item. It borrows the cells, so an unchanged row costs a fingerprint and no item.
+//! The content of an item, borrowed from the cells of its row.
+//!
+//! An article can be fingerprinted without copying its texts. Only changed articles become owned items.
 
 use std::{borrow::Cow, collections::BTreeMap};
 
 use serde_json::{Value, json};
 use symphony_model::item::{Fingerprint, Item, Money};
 
-use crate::columns::key::Id;
+use crate::columns::key::ItemId;
 
 /// The content of an item.
 pub(crate) struct Article<'r> {
-    pub(crate) id: Id,
+    pub(crate) id: ItemId,
     pub(crate) title: &'r str,
     pub(crate) url: &'r str,
     pub(crate) fields: BTreeMap<&'r str, Field<'r>>,

@@ -8,7 +8,7 @@ use super::article::Article;
 use crate::{
     cell::Row,
     columns::{
-        key::Id,
+        key::ItemId,
         lines::{Line, Position},
     },
 };
@@ -59,7 +59,7 @@ pub(crate) struct Diff {
 
 /// A line whose item is new or has changed.
 pub(crate) struct ChangedLine {
-    pub(crate) id: Id,
+    pub(crate) id: ItemId,
     pub(crate) position: Position,
     /// See [`Line::complete_row`].
     pub(crate) complete_row: u32,
@@ -68,7 +68,7 @@ pub(crate) struct ChangedLine {
 
 /// A price that will be compared with the stored price, to notice a list in which most prices jump.
 pub(crate) struct SampledPrice {
-    pub(crate) id: Id,
+    pub(crate) id: ItemId,
     pub(crate) position: Position,
     pub(crate) listed: ListedPrice,
 }
@@ -77,14 +77,14 @@ impl StoredItems {
     /// Adds an item, with its fingerprint if that is known.
     pub fn add(&mut self, item_id: &str, fingerprint: Option<i64>) {
         self.count += 1;
-        let mut id = Id::default();
+        let mut id = ItemId::default();
         if self.entries.len() < STORED_MAX && hex::decode_to_slice(item_id, &mut id).is_ok() {
             self.entries.push((short_id(&id), fingerprint.unwrap_or_default()));
         }
     }
 }
 
-impl News {
+impl Diff {
     /// Returns an empty diff for a list with this many lines.
     pub(crate) fn new(mut stored: StoredItems, lines: usize) -> Self {
         stored.entries.sort_unstable();
@@ -93,7 +93,7 @@ impl News {
     }
 
     /// Returns whether an item is stored as it is.
-    pub(crate) fn is_stored(&self, id: &Id, fingerprint: i64) -> bool {
+    pub(crate) fn is_stored(&self, id: &ItemId, fingerprint: i64) -> bool {
         self.stored.entries.binary_search(&(short_id(id), fingerprint)).is_ok()
     }
 

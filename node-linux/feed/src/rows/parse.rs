@@ -1,4 +1,4 @@
-//! From a row to an item.
+//! Parses a line into an article, or says why the line is skipped or bad.
 
 use std::collections::BTreeMap;
 
@@ -13,12 +13,12 @@ use super::article::{Article, Field};
 use crate::{
     cell::{Cell, CellProblem, NOT_COMPUTED, Row},
     columns::{
-        key::Id,
+        key::ItemId,
         layout::{Layout, skipped_rows::NO_PRODUCT},
-        lines::{Line, Place},
+        lines::{Line, Section},
         price_choice::PriceChoice,
     },
-    refusal::{quoted, start_of},
+    refusal::{excerpt, quoted},
     remarks::Doubt,
     values::{
         identifier::{gtin, intact},
@@ -55,7 +55,7 @@ impl<T> Outcome<T> {
 
 impl Outcome<Article<'_>> {
     /// Returns the same without the borrowed cells.
-    pub(crate) fn into_owned(self, feed: &str) -> Outcome<(Id, Item)> {
+    pub(crate) fn into_owned(self, feed: &str) -> Outcome<(ItemId, Item)> {
         match self {
             Self::Item(article, doubts) => Outcome::Item((article.id, article.into_item(feed)), doubts),
             Self::Skipped(what) => Outcome::Skipped(what),
@@ -74,8 +74,8 @@ impl Layout {
 
         // A row that lacks a cell may have its price in another column, and look like one without a price.
         let is_short = row.width > 1 && row.width < self.headings.row.cells.len() && has_amount(row);
-        let why_no_item = self.why_no_item(row);
-        if let Some(what) = why_no_item.filter(|what| !is_short || *what != NO_PRODUCT) {
+        let skip_reason = self.skip_reason(row);
+        if let Some(what) = skip_reason.filter(|what| !is_short || *what != NO_PRODUCT) {
             return Outcome::Skipped(what);
         }
         if let Some(outcome) = self.check_width(row) {
@@ -87,7 +87,7 @@ impl Layout {
             // A row that only lacks its end, such as the title of a group, still starts with its key.
             let has_moved = row.cells.iter().skip(1).any(|cell| amount_of(cell).is_some());
             return Outcome::bad_row(row, text, has_moved || self.key.columns().any(|column| column > 0));
-        } else if let Some(what) = why_no_item {
+        } else if let Some(what) = skip_reason {
             return Outcome::Skipped(what);
         } else if row.cells.iter().map(|cell| cell.text.len()).sum::<usize>() > ROW_SIZE_MAX {
             return Outcome::bad_row(
@@ -103,10 +103,10 @@ impl Layout {
     /// Returns the outcome of a line that is damaged or outside the table of items; none for any other line.
     fn check_section<T>(&self, line: &Line<'_>) -> Option<Outcome<T>> {
         let row = line.row;
-        Some(match (row.fault, line.place) {
+        Some(match (row.fault, line.section) {
             (Some(fault), _) => Outcome::bad_row(row, fault.to_owned(), true),
-            (None, Place::Headings) => Outcome::Skipped("the headings again"),
-            (None, Place::OtherTable { headings, may_be_item }) if has_amount(row) => {
+            (None, Section::Headings) => Outcome::Skipped("the headings again"),
+            (None, Section::OtherTable { headings, may_be_item }) if has_amount(row) => {
                 let remedy =
                     format!("give it the same ones, or read only that table with `heading_rows = [{headings}]`");
                 Outcome::bad_row(
@@ -115,13 +115,13 @@ impl Layout {
                     may_be_item,
                 )
             }
-            (None, Place::OtherTable { .. }) => Outcome::Skipped(NO_PRODUCT),
-            (None, Place::Table) if self.is_unsplit(row) => Outcome::bad_row(
+            (None, Section::OtherTable { .. }) => Outcome::Skipped(NO_PRODUCT),
+            (None, Section::Table) if self.is_unsplit(row) => Outcome::bad_row(
                 row,
                 "it is one cell: give it the separator of the other rows, and no quotes around it".to_owned(),
                 true,
             ),
-            (None, Place::Table) => return None,
+            (None, Section::Table) => return None,
         })
     }
 
@@ -170,7 +170,7 @@ impl Layout {
     }
 
     /// Returns the id of the item that a row is about; see [`crate::columns::key::Key::id`].
-    pub(crate) fn id(&self, row: &Row) -> Result<Option<Id>, CellProblem> {
+    pub(crate) fn id(&self, row: &Row) -> Result<Option<ItemId>, CellProblem> {
         self.key.id(&self.feed, row)
     }
 
@@ -193,9 +193,9 @@ impl Layout {
                 struck = Some(column);
                 continue;
             }
-            let unknown = |cell: &Cell| format!("{:?} is no currency: write a code such as EUR", start_of(&cell.text));
+            let unknown = |cell: &Cell| format!("{:?} is no currency: write a code such as EUR", excerpt(&cell.text));
             let sign = self
-                .located(row, ColumnRole::Currency)
+                .cell_with_column(row, ColumnRole::Currency)
                 .map(|(column, cell)| sign_of(cell).ok_or_else(|| CellProblem { column, text: unknown(cell) }));
             let Some(mut price) =
                 self.prices.read(cell, sign.transpose()?).map_err(|text| CellProblem { column, text })?
@@ -245,7 +245,7 @@ impl Layout {
             let parts = cell.text.split(separator);
             parts.clone().count() >= columns.max(3)
                 && !cell.text.contains(", ")
-                && parts.map(Cell::of_text).any(|part| amount_of(&part).is_some())
+                && parts.map(Cell::from_text).any(|part| amount_of(&part).is_some())
         };
         row.width > 0 && [';', ',', '|'].into_iter().any(is_row)
     }
@@ -267,7 +267,7 @@ impl Layout {
             },
         };
         pieces.ok_or_else(|| {
-            format!("{:?} is no clear number of pieces: correct it, or set `price_per`", start_of(&cell.text))
+            format!("{:?} is no clear number of pieces: correct it, or set `price_per`", excerpt(&cell.text))
         })
     }
 
@@ -281,20 +281,20 @@ impl Layout {
         })
     }
 
-    fn located<'r>(&self, row: &'r Row, role: ColumnRole) -> Option<(usize, &'r Cell)> {
+    fn cell_with_column<'r>(&self, row: &'r Row, role: ColumnRole) -> Option<(usize, &'r Cell)> {
         self.roles.get(&role).and_then(|column| Some((*column, row.cell(*column)?)))
     }
 
     /// Reads a row that is meant as an item.
-    pub(crate) fn article<'r>(&'r self, id: Id, row: &'r Row) -> Result<(Article<'r>, Vec<Doubt>), CellProblem> {
+    pub(crate) fn article<'r>(&'r self, id: ItemId, row: &'r Row) -> Result<(Article<'r>, Vec<Doubt>), CellProblem> {
         let mut fields = BTreeMap::new();
         let mut doubts = Vec::new();
         let mut add = |name, field| drop(fields.insert(name, field));
         let mut doubt = |doubt, applies: bool| doubts.extend(applies.then_some(doubt));
-        if let Some((column, sku)) = self.located(row, ColumnRole::Sku) {
+        if let Some((column, sku)) = self.cell_with_column(row, ColumnRole::Sku) {
             add("sku", Field::Text(intact(sku).map_err(|text| CellProblem { column, text })?.into()));
         }
-        if let Some((column, number)) = self.located(row, ColumnRole::Gtin)
+        if let Some((column, number)) = self.cell_with_column(row, ColumnRole::Gtin)
             && let Some(number) = gtin(number).map_err(|text| CellProblem { column, text })?
         {
             doubt(Doubt::CheckDigit, product::gtin(&number).is_none());
@@ -310,7 +310,7 @@ impl Layout {
             doubt(Doubt::Currency, !price.is_certain);
             doubt(Doubt::Rounded, row.cell(column).is_some_and(|cell| cell.rounded() != cell.text));
             doubt(Doubt::Bulk, self.has_bulk_unit(row));
-            doubt(Doubt::OtherPrice, self.price.as_ref().is_some_and(|it| it.spare == Some(column)));
+            doubt(Doubt::OtherPrice, self.price.as_ref().is_some_and(|it| it.fallback == Some(column)));
             if let Some(Unit { text: unit, divisor: 1 }) = price.unit {
                 add(UNIT_FIELD, Field::Text(unit.into()));
             }
@@ -335,7 +335,7 @@ impl Layout {
     fn read_stock<'r>(&self, row: &Row, mut add: impl FnMut(&'r str, Field<'r>)) -> Result<(), CellProblem> {
         // The flag comes last, because it overrules the count.
         for role in [ColumnRole::Stock, ColumnRole::Availability] {
-            let Some((column, cell)) = self.located(row, role) else { continue };
+            let Some((column, cell)) = self.cell_with_column(row, role) else { continue };
             if cell.lacks_result {
                 return Err(CellProblem { column, text: NOT_COMPUTED.to_owned() });
             }

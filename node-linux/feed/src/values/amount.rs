@@ -1,4 +1,6 @@
-//! Reads a number with both decimal separators, so that its column can decide.
+//! Parses a number both with a decimal point and with a decimal comma.
+//!
+//! `1.234` may be 1.234 or 1234. The other cells of its column decide later which value counts.
 
 use symphony_extract::locale::Separator;
 use symphony_model::item::Money;
@@ -18,25 +20,25 @@ pub(crate) struct Amount {
 
 impl Amount {
     /// Reads digits and separators. Returns none if they are no number either way.
-    pub(crate) fn of_text(text: &str) -> Option<Self> {
+    pub(crate) fn from_text(text: &str) -> Option<Self> {
         let amount = Self { with_point: read(text, '.', ','), with_comma: read(text, ',', '.') };
         (amount.with_point.is_some() || amount.with_comma.is_some()).then_some(amount)
     }
 
     /// Reads a number of a workbook.
-    pub(crate) fn of_number(text: &str) -> Option<Self> {
+    pub(crate) fn from_number(text: &str) -> Option<Self> {
         let value = read(text, '.', ',')?;
         Some(Self { with_point: Some(value.clone()), with_comma: Some(value) })
     }
 
     /// Reads a number such as `1.29950E+03`. Returns none if it lacks the digits of the cents, which rounding may have
     /// dropped.
-    pub(crate) fn of_scientific(text: &str) -> Option<Self> {
+    pub(crate) fn from_scientific(text: &str) -> Option<Self> {
         let (digits, power) = text.split_once(['E', 'e'])?;
         let (whole, fraction) = digits.split_once(['.', ','])?;
         let has_cents = i64::try_from(fraction.len()).ok()? >= i64::from(power.parse::<i8>().ok()?) + 2;
         let number = format!("{whole}.{fraction}e{power}").parse::<f64>().ok().filter(|_| has_cents)?;
-        Self::of_number(&number.to_string())
+        Self::from_number(&number.to_string())
     }
 
     /// Returns the separator if only one is possible.
@@ -49,7 +51,7 @@ impl Amount {
     }
 
     /// Returns its value for comparisons. With two possible values, it is the smaller one.
-    pub(crate) fn roughly(&self) -> f64 {
+    pub(crate) fn approximate(&self) -> f64 {
         let values = [&self.with_point, &self.with_comma].into_iter().flatten().filter_map(|value| value.parse().ok());
         values.reduce(f64::min).unwrap_or_default()
     }

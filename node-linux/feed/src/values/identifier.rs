@@ -4,7 +4,7 @@ use symphony_extract::product;
 
 use crate::{
     cell::{Cell, NOT_COMPUTED},
-    refusal::start_of,
+    refusal::excerpt,
 };
 
 /// The errors of spreadsheets that do not end in `!` or `?`.
@@ -26,7 +26,7 @@ pub(crate) fn intact(cell: &Cell) -> Result<&str, String> {
     }
     let is_error = text.starts_with('#') && (text.ends_with(['!', '?']) || text.starts_with("###"));
     if is_error || ERRORS.contains(&text) || text.starts_with("Err:5") {
-        return Err(format!("{:?} is an error of the spreadsheet: correct the cell", start_of(text)));
+        return Err(format!("{:?} is an error of the spreadsheet: correct the cell", excerpt(text)));
     }
     Ok(text)
 }
@@ -34,7 +34,7 @@ pub(crate) fn intact(cell: &Cell) -> Result<&str, String> {
 fn lost_digits(text: &str) -> String {
     format!(
         "{:?} has lost digits in a spreadsheet: format the column as text, and enter or export it again",
-        start_of(text)
+        excerpt(text)
     )
 }
 

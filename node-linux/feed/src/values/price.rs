@@ -6,7 +6,7 @@ use symphony_model::item::Money;
 use super::amount::Amount;
 use crate::{
     cell::{Cell, NOT_COMPUTED, Row},
-    refusal::start_of,
+    refusal::excerpt,
     vocabulary::{
         price_heading::{pieces_of_suffix, starts_suffix},
         says_no_price,
@@ -17,7 +17,7 @@ use crate::{
 const PRICE_SIZE_MAX: usize = 80;
 
 /// A price as a cell has it.
-pub(crate) struct Written<'c> {
+pub(crate) struct CellPrice<'c> {
     pub(crate) amount: Amount,
     pub(crate) sign: Option<Sign>,
     /// The digits after its last separator.
@@ -35,7 +35,7 @@ pub(crate) struct Unit<'c> {
 
 /// Counts the decimal separators and collects the currencies in a column of prices.
 #[derive(Debug, Default)]
-pub(crate) struct Evidence {
+pub(crate) struct PriceStatistics {
     points: u64,
     commas: u64,
     /// The first two signs of currencies that differ.
@@ -59,9 +59,9 @@ pub(crate) struct Price<'c> {
     pub(crate) unit: Option<Unit<'c>>,
 }
 
-impl Evidence {
+impl PriceStatistics {
     /// Notes the price of a row, and the cell of its currency.
-    pub(crate) fn add(&mut self, Written { amount, sign, .. }: &Written<'_>, currency: Option<&Cell>) {
+    pub(crate) fn add(&mut self, CellPrice { amount, sign, .. }: &CellPrice<'_>, currency: Option<&Cell>) {
         match amount.separator() {
             Some(Separator::Point) => self.points += 1,
             Some(Separator::Comma) => self.commas += 1,
@@ -94,8 +94,8 @@ impl PriceColumn {
 
     /// Returns the price in a cell; none if the supplier gives none. The error is the problem with its remedy.
     pub(crate) fn read<'c>(&self, cell: &'c Cell, currency: Option<Sign>) -> Result<Option<Price<'c>>, String> {
-        let text = || start_of(&cell.text);
-        let Some(Written { amount, sign, unit, .. }) = amount_of(cell) else {
+        let text = || excerpt(&cell.text);
+        let Some(CellPrice { amount, sign, unit, .. }) = amount_of(cell) else {
             return match cell {
                 _ if cell.lacks_result => Err(NOT_COMPUTED.to_owned()),
                 _ if cell.is_percent => Err("a percentage is no price: correct the cell or its format".to_owned()),
@@ -159,20 +159,20 @@ pub(crate) fn has_amount(row: &Row) -> bool {
 }
 
 /// Returns the price in a cell, as its format shows it; none if the cell holds anything else.
-pub(crate) fn amount_of(cell: &Cell) -> Option<Written<'_>> {
+pub(crate) fn amount_of(cell: &Cell) -> Option<CellPrice<'_>> {
     if cell.is_percent || cell.text.len() > PRICE_SIZE_MAX {
         return None;
     } else if cell.is_number {
         let text = cell.rounded();
         let places = cell.places.map_or_else(|| places(&text), |shown| usize::from(shown).max(places(&text)));
-        return Some(Written { amount: Amount::of_number(&text)?, sign: cell.sign, places, unit: None });
+        return Some(CellPrice { amount: Amount::from_number(&text)?, sign: cell.sign, places, unit: None });
     }
     // A star points to a footnote.
     let text = cell.text.trim_end_matches(['*', ' ']);
     let digit = text.find(|char: char| char.is_ascii_digit())?;
     let in_cents = || {
         let number = ["cents", "cent", "Cent", "ct", "¢"].iter().find_map(|unit| text.strip_suffix(unit))?;
-        Some(Written {
+        Some(CellPrice {
             unit: Some(Unit { text: "", divisor: 100 }),
             ..split(number.trim_end()).filter(|it| it.sign.is_none())?
         })
@@ -183,7 +183,7 @@ pub(crate) fn amount_of(cell: &Cell) -> Option<Written<'_>> {
         let (price, suffix) = gaps.find(|(_, rest)| starts(rest))?;
         let written = split(price.trim_end_matches(['*', ' ']))?;
         let unit = Unit { text: suffix.trim_start_matches(['/', ' ']), divisor: pieces_of_suffix(suffix)? };
-        Some(Written { unit: Some(unit), ..written })
+        Some(CellPrice { unit: Some(unit), ..written })
     })
 }
 
@@ -192,7 +192,7 @@ fn places(number: &str) -> usize {
 }
 
 /// Splits a text into its amount and the sign of its currency. Returns none if it holds anything else.
-fn split(text: &str) -> Option<Written<'static>> {
+fn split(text: &str) -> Option<CellPrice<'static>> {
     let first = text.find(|char: char| char.is_ascii_digit())?;
     let (before, _) = text.split_at(first);
     // `.50` is an amount, but the dot of `Fr.50` belongs to its word.
@@ -208,8 +208,8 @@ fn split(text: &str) -> Option<Written<'static>> {
         (before, after) => Some(Sign::whole(&format!("{before} {after}"))?),
     };
     let amount = match dash.and(after.get(..1)) {
-        Some(separator) => Amount::of_text(&format!("{number}{separator}00"))?,
-        None => Amount::of_text(number).or_else(|| Amount::of_scientific(number))?,
+        Some(separator) => Amount::from_text(&format!("{number}{separator}00"))?,
+        None => Amount::from_text(number).or_else(|| Amount::from_scientific(number))?,
     };
-    Some(Written { amount, sign, places: if dash.is_some() { 2 } else { places(number) }, unit: None })
+    Some(CellPrice { amount, sign, places: if dash.is_some() { 2 } else { places(number) }, unit: None })
 }

@@ -48,14 +48,14 @@ pub(crate) fn read(cell: &Cell, separator: Option<Separator>) -> (Option<Stock>,
     let in_brackets = || text.strip_prefix('(')?.strip_suffix(')');
     let negative = text.strip_prefix(['-', '−', '–']).or_else(|| text.strip_suffix('-')).or_else(in_brackets);
     let digits = negative.unwrap_or(text);
-    if let Some(amount) = if cell.is_number { Amount::of_number(digits) } else { count(digits) } {
+    if let Some(amount) = if cell.is_number { Amount::from_number(digits) } else { count(digits) } {
         // Some programs write twelve pieces as `12,000`.
         let pieces = amount.whole(separator).map(|pieces| if negative.is_some() { -pieces } else { pieces });
-        let stock = if negative.is_some() || amount.roughly() == 0.0 { Stock::OutOfStock } else { Stock::InStock };
+        let stock = if negative.is_some() || amount.approximate() == 0.0 { Stock::OutOfStock } else { Stock::InStock };
         return (Some(stock), Some(pieces.map_or_else(|| text.into(), Value::from)));
     }
     let folded = fold(text);
-    if let Some(stock) = of_bound(&folded) {
+    if let Some(stock) = parse_bound(&folded) {
         return (stock, Some(text.into()));
     }
     // "In stock, ships in 5 days" is in stock.
@@ -77,24 +77,24 @@ pub(crate) fn read(cell: &Cell, separator: Option<Separator>) -> (Option<Stock>,
 fn count(text: &str) -> Option<Amount> {
     let (number, unit) = text.split_at(text.find(char::is_alphabetic).unwrap_or(text.len()));
     let has_unit = unit.is_empty() || is_unit(fold(unit).trim_end_matches('.'));
-    Amount::of_text(number.trim_end()).filter(|_| has_unit && text.starts_with(|char: char| char.is_ascii_digit()))
+    Amount::from_text(number.trim_end()).filter(|_| has_unit && text.starts_with(|char: char| char.is_ascii_digit()))
 }
 
 /// Reads a bound such as ">0", "<1", "10+" or "1-5". The inner value is none if the bound allows both.
-fn of_bound(text: &str) -> Option<Option<Stock>> {
-    let value = |rest: &str| count(rest.trim()).map(|amount| amount.roughly());
+fn parse_bound(text: &str) -> Option<Option<Stock>> {
+    let value = |rest: &str| count(rest.trim()).map(|amount| amount.approximate());
     let after = |signs: &[&str]| value(signs.iter().find_map(|sign| text.strip_prefix(sign))?);
     let range =
         || text.split_once(['-', '–']).filter(|(_, most)| value(most).is_some()).and_then(|(least, _)| value(least));
-    let of_truth = |is_in| Some(if is_in { Stock::InStock } else { Stock::OutOfStock });
+    let stock_if = |is_in| Some(if is_in { Stock::InStock } else { Stock::OutOfStock });
     if let Some(least) = after(&[">=", "=>", "≥"]).or_else(|| value(text.strip_suffix('+')?)).or_else(range) {
         Some((least > 0.0).then_some(Stock::InStock))
     } else if after(&[">", "+"]).or_else(|| value(MORE.strip(text)?)).is_some() {
-        Some(of_truth(true))
+        Some(stock_if(true))
     } else if let Some(most) = after(&["<=", "=<", "≤", "="]) {
-        Some(of_truth(most > 0.0))
+        Some(stock_if(most > 0.0))
     } else {
-        after(&["<"]).or_else(|| value(LESS.strip(text)?)).map(|limit| of_truth(limit > 1.0))
+        after(&["<"]).or_else(|| value(LESS.strip(text)?)).map(|limit| stock_if(limit > 1.0))
     }
 }
 

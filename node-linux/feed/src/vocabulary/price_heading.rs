@@ -1,4 +1,5 @@
-//! What the words of a heading say about a price: whose it is, with or without tax, and for how many pieces.
+//! Parses the heading of a price, such as "Dealer price net per 100": who pays it, with or without tax, and for how
+//! many pieces.
 
 use std::{collections::HashSet, sync::LazyLock};
 
@@ -25,53 +26,56 @@ const SHORT_FOR_PRICE: &str = "cost tarif tarifa tariffa coste costo custo ст�
                                srp msrp pvp pvpr pvd ppc ррц ht ttc puht";
 
 /// The words of each kind. The first kind that occurs counts.
-static KINDS: [(Kind, Phrases); 10] = [
+static KINDS: [(PriceKind, Phrases); 10] = [
     (
-        Kind::Recommended,
+        PriceKind::Recommended,
         Phrases::new(
             "rrp|srp|msrp|map|recommended|suggested|retail|consumer|uvp|evp|empf*|unverbindlich*|endkunden|endverbraucher|\
              laden|public|conseille|pvp|pvpr|ppc|publico|recomendado|sugerido|advies*|consumenten|consigliato|pubblico|\
              sugerowana|detaliczna|ррц|рекоменд*|розни*|роздріб*",
         ),
     ),
-    (Kind::Measure, Phrases::new("grund|ppu|comparison")),
+    (PriceKind::Measure, Phrases::new("grund|ppu|comparison")),
     (
-        Kind::Sale,
+        PriceKind::Sale,
         Phrases::new(
             "sale|special|offer|promo*|deal|discounted|reduced|clearance|angebot*|aktion*|sonder|rabattiert*|reduziert*|\
              solde|reduit|oferta|rebajado|actie|aanbieding*|offerta|scontato|акци*|акці*",
         ),
     ),
-    (Kind::List, Phrases::new("base price")),
+    (PriceKind::List, Phrases::new("base price")),
     (
-        Kind::Own,
+        PriceKind::Own,
         Phrases::new(
             "your|customer|contract|agreed|ihr|kunden|votre|client|su|tu|cliente|uw|klant|vostro|tuo|seu|twoja|ваша",
         ),
     ),
     (
-        Kind::Trade,
+        PriceKind::Trade,
         Phrases::new(
             "trade|dealer|reseller|distributor|ek|hek|handler|haendler|fachhandel*|wiederverkaufer|revendeur|pvd|\
              distribuidor|rivenditore|revenda|revendedor|hurt*|опт*|дилер*|гурт*",
         ),
     ),
     (
-        Kind::Purchase,
+        PriceKind::Purchase,
         Phrases::new(
             "cost|purchase|buying|wholesale|einkauf*|grosshandel*|achat|dachat|compra|coste|costo|custo|mayorista|inkoop|\
              acquisto|ingrosso|atacado|zakupu|закуп*",
         ),
     ),
     (
-        Kind::List,
+        PriceKind::List,
         Phrases::new(
             "list|liste|listen|lista|listino|lijst|catalog*|katalog*|base|basis|original|tabela|before discount|vor rabatt|\
              avant remise|sin descuento|без скидки",
         ),
     ),
-    (Kind::Selling, Phrases::new("selling|sales|vk|vp|verkauf*|vente|venta|verkoop|vendita|venda|sprzedazy|продаж*")),
-    (Kind::Plain, Phrases::new("tarif|tarifa|tariffa|pu|puht|стоимость|вартість")),
+    (
+        PriceKind::Selling,
+        Phrases::new("selling|sales|vk|vp|verkauf*|vente|venta|verkoop|vendita|venda|sprzedazy|продаж*"),
+    ),
+    (PriceKind::Plain, Phrases::new("tarif|tarifa|tariffa|pu|puht|стоимость|вартість")),
 ];
 
 /// Words that make a heading that of something else than today's price, unless they follow one of [`WITH`] or [`WITHOUT`].
@@ -113,7 +117,7 @@ const FILLERS: &str = "variant default regular normal standard search product ar
 
 /// Whose price a column has. The buyer most likely pays the first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Kind {
+pub(crate) enum PriceKind {
     Own,
     Trade,
     Plain,
@@ -140,7 +144,7 @@ pub(crate) enum Tax {
 /// The meaning of a heading over prices.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct PriceHeading {
-    pub(crate) kind: Kind,
+    pub(crate) kind: PriceKind,
     pub(crate) tax: Tax,
     pub(crate) is_new: bool,
     /// Whether it may be about something else, as "Net" about a weight, or "PU" about a packing unit.
@@ -163,7 +167,7 @@ pub(crate) struct Scale {
 
 impl PriceHeading {
     /// Reads a heading. Returns none if it is not that of a price which holds today.
-    pub(crate) fn of(heading: &str) -> Option<Self> {
+    pub(crate) fn parse(heading: &str) -> Option<Self> {
         let words =
             Some(heading).filter(|it| it.len() < 30 * WORDS_MAX).map(words).filter(|it| it.len() <= WORDS_MAX)?;
         let has = |list| words.iter().any(|word| is_in(list, word));
@@ -173,7 +177,7 @@ impl PriceHeading {
             return None;
         }
         let sign = currency_in(heading);
-        let scale = Scale::of_words(&words);
+        let scale = Scale::from_words(&words);
         // "Price incl. 19 % VAT" and "Price without shipping" are prices.
         let qualified = words.iter().position(|word| is_in(WITH, word) || is_in(WITHOUT, word)).unwrap_or(words.len());
         let subject = words.iter().take(qualified).filter(|word| *word != "percent" || !has(TAX));
@@ -182,11 +186,13 @@ impl PriceHeading {
         }
         let text = words.join(" ");
         let mut kind = KINDS.iter().find(|(_, phrases)| phrases.occur_in(&text)).map(|(kind, _)| *kind);
-        if let Some(discount) = words.iter().position(|word| is_in(DISCOUNT, word)).filter(|_| kind != Some(Kind::List))
+        if let Some(discount) =
+            words.iter().position(|word| is_in(DISCOUNT, word)).filter(|_| kind != Some(PriceKind::List))
         {
             // "Discount price" and "Price after discount" are prices, but "Price discount" is none.
             let price = words.iter().position(|word| is_in(PRICE, word))?;
-            kind = (price > discount || qualified < discount || words.get(discount)? == "remise").then_some(Kind::Sale);
+            kind = (price > discount || qualified < discount || words.get(discount)? == "remise")
+                .then_some(PriceKind::Sale);
             kind?;
         }
         let tax = match (has(NET), has(GROSS), has(TAX)) {
@@ -201,14 +207,15 @@ impl PriceHeading {
         let has_unknown = has_unknown && !has_known_half(heading);
         let is_per_measure = has(MEASURES);
         let is_bare = kind.is_none() && tax == Tax::Unstated && sign.is_none() && !has(SHORT_FOR_PRICE);
-        let is_flag = !is_money && matches!(kind, Some(Kind::Sale | Kind::Own | Kind::Selling | Kind::Measure));
+        let is_flag = !is_money
+            && matches!(kind, Some(PriceKind::Sale | PriceKind::Own | PriceKind::Selling | PriceKind::Measure));
         if !has_price && (is_bare || is_flag || (is_per_measure && !is_money)) {
             return None;
         }
         let kind = match kind {
-            None | Some(Kind::Plain) if is_per_measure => Kind::Measure,
-            None | Some(Kind::Plain) if has_unknown || has(OTHER_UNITS) => Kind::Other,
-            kind => kind.unwrap_or(Kind::Plain),
+            None | Some(PriceKind::Plain) if is_per_measure => PriceKind::Measure,
+            None | Some(PriceKind::Plain) if has_unknown || has(OTHER_UNITS) => PriceKind::Other,
+            kind => kind.unwrap_or(PriceKind::Plain),
         };
         let mut numbers = words.iter().filter_map(|word| word.parse().ok()).filter(|it| Some(*it) != scale.per);
         let step = numbers.next_back().filter(|_| !has("percent")).map_or(0, |it: u32| match it {
@@ -231,17 +238,17 @@ impl PriceHeading {
 
 impl Scale {
     /// Reads the heading of a column of prices.
-    pub(crate) fn of_heading(heading: &str) -> Self {
-        Self::of_words(&words(heading))
+    pub(crate) fn from_heading(heading: &str) -> Self {
+        Self::from_words(&words(heading))
     }
 
     /// Reads a sentence such as "All prices per 100 pieces". Returns none unless it gives prices a scale.
-    pub(crate) fn of_sentence(text: &str) -> Option<Self> {
+    pub(crate) fn from_sentence(text: &str) -> Option<Self> {
         let words = words(text);
-        Some(Self::of_words(&words)).filter(|it| it.divisor() > 1 && words.iter().any(|word| is_in(PRICE, word)))
+        Some(Self::from_words(&words)).filter(|it| it.divisor() > 1 && words.iter().any(|word| is_in(PRICE, word)))
     }
 
-    fn of_words(words: &[String]) -> Self {
+    fn from_words(words: &[String]) -> Self {
         let word = |at: usize| words.get(at).map_or("", String::as_str);
         let per = (0..words.len()).find_map(|at| {
             let before = at.checked_sub(1).map_or("", word);
@@ -297,12 +304,12 @@ pub(crate) fn pieces_of_suffix(suffix: &str) -> Option<u32> {
 
 /// Returns whether a heading says that its amounts are thousands.
 pub(crate) fn is_in_thousands(heading: &str) -> bool {
-    Scale::of_heading(heading).per.is_none() && words(heading).iter().any(|word| is_in(THOUSANDS, word))
+    Scale::from_heading(heading).per.is_none() && words(heading).iter().any(|word| is_in(THOUSANDS, word))
 }
 
 /// Returns the first currency that a heading names.
 pub(crate) fn currency_in(text: &str) -> Option<Sign> {
-    pieces(text).find_map(money_word)
+    split_words(text).find_map(money_word)
 }
 
 /// Returns the currency that a sentence about prices names, as "All prices in CHF" does.
@@ -313,12 +320,13 @@ pub(crate) fn currency_of_sentence(text: &str) -> Option<Sign> {
 /// Returns whether a heading is that of the days on which a sale price holds.
 pub(crate) fn is_about_sale_dates(heading: &str) -> bool {
     let words = words(heading);
-    let is_about_sale = |(kind, phrases): &(Kind, Phrases)| *kind == Kind::Sale && phrases.occur_in(&words.join(" "));
+    let is_about_sale =
+        |(kind, phrases): &(PriceKind, Phrases)| *kind == PriceKind::Sale && phrases.occur_in(&words.join(" "));
     words.iter().any(|word| is_in(DATES, word)) && KINDS.iter().any(is_about_sale)
 }
 
 /// Returns the parts of a text between spaces and punctuation.
-pub(crate) fn pieces(text: &str) -> impl Iterator<Item = &str> {
+pub(crate) fn split_words(text: &str) -> impl Iterator<Item = &str> {
     text.split(|char: char| char.is_whitespace() || "()[]_-/,.:;*".contains(char)).filter(|word| !word.is_empty())
 }
 

@@ -1,4 +1,4 @@
-//! Tells the rows that are not meant as items: totals, titles of sections, and notes.
+//! Recognizes the rows that are not items: totals, titles of sections, and notes.
 
 use symphony_model::feed::ColumnRole;
 
@@ -22,7 +22,7 @@ pub(crate) const TOTAL: &str = "a total";
 
 impl Layout {
     /// Returns what a row below the headings is, unless it is meant as an item or has a price that would be lost.
-    pub(crate) fn why_no_item(&self, row: &Row) -> Option<&'static str> {
+    pub(crate) fn skip_reason(&self, row: &Row) -> Option<&'static str> {
         let keys = || self.key.columns_in(row).filter_map(|column| row.cell(column));
         let has_key = keys().next().is_some();
         let has_price = self.price_cells(row).next().is_some();
@@ -75,7 +75,7 @@ impl Layout {
     pub(crate) fn doubt_of_note(&self, row: &Row) -> Option<Doubt> {
         self.price.as_ref().filter(|it| it.scale == Scale::default() && it.unit.is_none())?;
         let mut sentences = row.filled().take(3).filter(|(_, cell)| cell.text.len() < 300);
-        sentences.find_map(|(_, cell)| Scale::of_sentence(&cell.text)).map(|_| Doubt::Scale)
+        sentences.find_map(|(_, cell)| Scale::from_sentence(&cell.text)).map(|_| Doubt::Scale)
     }
 
     /// Returns whether a row is a sentence that a separator has split, or a label with its value.

@@ -18,7 +18,7 @@ pub(crate) struct Split<'a> {
     /// Its bytes, without the end of the line.
     pub(crate) len: usize,
     /// The bytes that were examined for it.
-    pub(crate) effort: usize,
+    pub(crate) examined_len: usize,
     /// Whether a quotation mark may have moved its cells.
     pub(crate) is_damaged: bool,
     /// Whether a quotation mark stands where the RFC allows none.
@@ -41,7 +41,7 @@ pub(crate) fn split(text: &[u8], separator: u8, usual_width: usize) -> Split<'_>
     let first = split_escaped(first, separator);
     let last = all.rsplit(|byte| b"\r\n".contains(byte)).next().unwrap_or_default();
     if row.is_damaged || are_rows(&first, &split_escaped(last, separator), [row.width, usual_width], separator) {
-        return Split { effort: row.effort, is_damaged: true, ..first };
+        return Split { examined_len: row.examined_len, is_damaged: true, ..first };
     }
     row
 }
@@ -64,8 +64,8 @@ fn split_escaped(text: &[u8], separator: u8) -> Split<'_> {
     let row = split_with(text, separator, Escape::Doubled);
     if row.is_irregular && memmem::find(text.get(..row.len).unwrap_or_default(), b"\\\"").is_some() {
         let other = split_with(text, separator, Escape::Backslash);
-        let effort = row.effort.max(other.effort);
-        return Split { effort, ..if other.is_irregular { row } else { other } };
+        let examined_len = row.examined_len.max(other.examined_len);
+        return Split { examined_len, ..if other.is_irregular { row } else { other } };
     }
     row
 }
@@ -79,7 +79,7 @@ fn split_with(text: &[u8], separator: u8, escape: Escape) -> Split<'_> {
             rest = after;
         }
         // A mark that is not closed counts as text, and is the last that is examined.
-        let is_open = row.effort == text.len();
+        let is_open = row.examined_len == text.len();
         let opened = rest.strip_prefix(b"\"").filter(|_| !is_open);
         let cell;
         if let Some((mut inside, after)) = opened.and_then(|rest| unquote(rest, escape)) {
@@ -96,7 +96,7 @@ fn split_with(text: &[u8], separator: u8, escape: Escape) -> Split<'_> {
         } else {
             if opened.is_some() {
                 row.is_damaged = true;
-                row.effort = text.len();
+                row.examined_len = text.len();
             }
             let plain;
             (plain, rest) = up_to_end(rest);
@@ -112,7 +112,7 @@ fn split_with(text: &[u8], separator: u8, escape: Escape) -> Split<'_> {
         rest = after;
     }
     row.len = text.len() - rest.len();
-    row.effort = row.effort.max(row.len);
+    row.examined_len = row.examined_len.max(row.len);
     row
 }
 

@@ -2,7 +2,7 @@
 
 use std::io::{BufReader, Read, Seek};
 
-use super::rich_text::{Look, RichText};
+use super::rich_text::{RichText, TextStyle};
 use crate::{formats::charset::Charset, refusal::Refusal};
 
 /// The type of a record that continues the one before.
@@ -77,23 +77,23 @@ impl<R: Read + Seek> Records<R> {
         Ok(String::from_utf16_lossy(&self.units(len, flags)?))
     }
 
-    /// Reads a shared text. `fonts` has the look of each font.
-    pub(super) fn rich_text(&mut self, fonts: &[Look], text: &mut RichText) -> Result<(), Refusal> {
+    /// Reads a shared text. `fonts` has the style of each font.
+    pub(super) fn rich_text(&mut self, fonts: &[TextStyle], text: &mut RichText) -> Result<(), Refusal> {
         let len = self.u16()?;
         let flags = self.u8()?;
         let runs = if flags & 0x08 == 0 { 0 } else { self.u16()? };
         let phonetic_size = if flags & 0x04 == 0 { 0 } else { self.u32()? };
         let units = self.units(len, flags)?;
         let mut start = 0;
-        let mut look = Look::Inherited;
+        let mut text_style = TextStyle::Inherited;
         for _ in 0..runs {
             let end = usize::from(self.u16()?).clamp(start, units.len());
-            text.push(&String::from_utf16_lossy(units.get(start..end).unwrap_or_default()), look)?;
+            text.push(&String::from_utf16_lossy(units.get(start..end).unwrap_or_default()), text_style)?;
             start = end;
-            look = fonts.get(usize::from(self.u16()?)).copied().unwrap_or_default();
+            text_style = fonts.get(usize::from(self.u16()?)).copied().unwrap_or_default();
         }
         (0..phonetic_size).try_for_each(|_| self.u8().map(drop))?;
-        text.push(&String::from_utf16_lossy(units.get(start..).unwrap_or_default()), look)
+        text.push(&String::from_utf16_lossy(units.get(start..).unwrap_or_default()), text_style)
     }
 
     /// Reads characters of one or two bytes. Each record that continues them states their size anew.

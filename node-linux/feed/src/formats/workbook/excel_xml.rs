@@ -6,7 +6,7 @@ use super::{
     Contents,
     grid::{Grid, Span},
     number::{Epoch, Format, Style},
-    rich_text::{Look, RichText},
+    rich_text::{RichText, TextStyle},
 };
 use crate::{
     cell::{COLUMNS_MAX, Cell, Step, Stop},
@@ -25,7 +25,7 @@ pub(super) struct ExcelXml {
 
 /// Reads the rows of a sheet.
 #[derive(Default)]
-struct Sheet {
+struct XmlSheet {
     /// The styles of cells that have none.
     column_styles: Vec<Style>,
     row_style: Option<Style>,
@@ -38,8 +38,8 @@ struct Sheet {
     /// The type of the cell's value, if it has one.
     kind: Option<String>,
     text: RichText,
-    /// The looks of the open value, and of the elements in it.
-    looks: Vec<Look>,
+    /// The styles of the open value, and of the elements in it.
+    text_styles: Vec<TextStyle>,
 }
 
 impl ExcelXml {
@@ -56,7 +56,7 @@ impl ExcelXml {
                 Token::Open("Font", tag) => style.is_struck = tag.is("StrikeThrough"),
                 Token::Open("NumberFormat", tag) => style.format = format(&tag.get("Format").unwrap_or_default()),
                 Token::Close("Style") => {
-                    contents.room.take_entry(&[&name])?;
+                    contents.budget.take_entry(&[&name])?;
                     styles.insert(std::mem::take(&mut name), style);
                 }
                 Token::Open("Worksheet", tag) => contents.add_sheet(&tag.get("Name").unwrap_or_default(), false)?,
@@ -71,7 +71,7 @@ impl ExcelXml {
     }
 
     pub(super) fn visit(&mut self, number: usize, grid: &mut Grid<'_>) -> Result<(), Refusal> {
-        let mut sheet = Sheet::default();
+        let mut sheet = XmlSheet::default();
         let mut skipper = Skipper::default();
         let mut started = 0;
         xml::read(self.text.reader()?, |token| {
@@ -84,25 +84,27 @@ impl ExcelXml {
     }
 }
 
-impl Sheet {
+impl XmlSheet {
     fn add(&mut self, token: Token<'_>, styles: &BTreeMap<String, Style>, grid: &mut Grid<'_>) -> Step {
         let style = |tag: Tag<'_>| tag.get("StyleID").and_then(|name| styles.get(&*name).copied());
         let column = |tag: Tag<'_>| tag.number::<usize>("Index").and_then(|number| number.checked_sub(1));
-        match (token, self.looks.last().copied()) {
-            (Token::Text(text), Some(look)) => self.text.push(text, look)?,
-            (Token::Open("S", _), Some(_)) => self.looks.push(Look::Struck),
-            (Token::Open("Sup", _), Some(Look::Inherited | Look::Plain)) => self.looks.push(Look::Raised),
-            (Token::Open(..), Some(Look::Inherited)) => self.looks.push(Look::Plain),
-            (Token::Open(..), Some(look)) => self.looks.push(look),
-            (Token::Close(_), Some(_)) => drop(self.looks.pop()),
+        match (token, self.text_styles.last().copied()) {
+            (Token::Text(text), Some(text_style)) => self.text.push(text, text_style)?,
+            (Token::Open("S", _), Some(_)) => self.text_styles.push(TextStyle::Struck),
+            (Token::Open("Sup", _), Some(TextStyle::Inherited | TextStyle::Plain)) => {
+                self.text_styles.push(TextStyle::Raised)
+            }
+            (Token::Open(..), Some(TextStyle::Inherited)) => self.text_styles.push(TextStyle::Plain),
+            (Token::Open(..), Some(text_style)) => self.text_styles.push(text_style),
+            (Token::Close(_), Some(_)) => drop(self.text_styles.pop()),
             (Token::Open("Data", tag), _) => {
                 self.kind = Some(tag.get("Type").unwrap_or_default().into_owned());
-                self.looks.push(Look::Inherited);
+                self.text_styles.push(TextStyle::Inherited);
             }
             (Token::Open("Cell", tag), _) => {
                 self.column = column(tag).unwrap_or(self.column);
-                let of_column = self.column_styles.get(self.column).copied();
-                self.style = style(tag).or(self.row_style).or(of_column).unwrap_or_default();
+                let column_style = self.column_styles.get(self.column).copied();
+                self.style = style(tag).or(self.row_style).or(column_style).unwrap_or_default();
                 let further = |name| tag.number(name).unwrap_or_default();
                 self.span = Span { down: further("MergeDown"), right: further("MergeAcross") };
                 self.has_formula = tag.get("Formula").is_some();
@@ -148,7 +150,7 @@ impl Sheet {
 
 /// Reads the code or the name of a number format.
 fn format(code: &str) -> Format {
-    Format::of(match code {
+    Format::parse(match code {
         "Fixed" | "Standard" | "Currency" => "0.00",
         "Euro Currency" => "0.00 €",
         "Percent" => "0%",

@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, ops::RangeInclusive};
 
 use crate::{
     cell::{COLUMNS_MAX, Cell, Row, Step, Visitor},
-    formats::memory_budget::{LINE_SIZE_MAX, Room, long_text},
+    formats::memory_budget::{LINE_SIZE_MAX, MemoryBudget, long_text},
     refusal::Refusal,
 };
 
@@ -15,7 +15,7 @@ pub(super) struct Grid<'a> {
     hidden: [bool; COLUMNS_MAX],
     /// The merged cells that reach into this row, by their first columns.
     merged: BTreeMap<usize, MergedCell>,
-    room: Room,
+    budget: MemoryBudget,
     /// The size of the rows so far as text. A small file can repeat a text or a row without end.
     size: u64,
 }
@@ -45,8 +45,8 @@ pub(super) struct CellRef {
 pub(super) struct Spans(Vec<(CellRef, Span)>);
 
 impl<'a> Grid<'a> {
-    pub(super) fn new(visit: Visitor<'a>, room: Room) -> Self {
-        Self { visit, row: Row::default(), hidden: [false; COLUMNS_MAX], merged: BTreeMap::new(), room, size: 0 }
+    pub(super) fn new(visit: Visitor<'a>, budget: MemoryBudget) -> Self {
+        Self { visit, row: Row::default(), hidden: [false; COLUMNS_MAX], merged: BTreeMap::new(), budget, size: 0 }
     }
 
     pub(super) fn hide(&mut self, columns: RangeInclusive<usize>) {
@@ -121,15 +121,15 @@ impl<'a> Grid<'a> {
 
     fn spend(&mut self, size: usize) -> Result<(), Refusal> {
         self.size += size as u64;
-        if self.size > self.room.size_max { Err(self.room.too_large()) } else { Ok(()) }
+        if self.size > self.budget.size_max { Err(self.budget.too_large()) } else { Ok(()) }
     }
 }
 
 impl Spans {
     /// Adds the cells between two corners.
-    pub(super) fn add(&mut self, first: CellRef, last: CellRef, room: &mut Room) -> Result<(), Refusal> {
+    pub(super) fn add(&mut self, first: CellRef, last: CellRef, budget: &mut MemoryBudget) -> Result<(), Refusal> {
         let span = Span { down: last.row.saturating_sub(first.row), right: last.column.saturating_sub(first.column) };
-        room.push(&mut self.0, (first, span))
+        budget.push(&mut self.0, (first, span))
     }
 
     /// Prepares for [`Self::at`].

@@ -13,16 +13,16 @@ use html5gum::{
 
 use super::{
     grid::{Grid, Span},
-    rich_text::{Look, RichText},
+    rich_text::{RichText, TextStyle},
 };
 use crate::{
     cell::{COLUMNS_MAX, Step, Visitor},
-    formats::memory_budget::{LINE_SIZE_MAX, Room, long_text},
+    formats::memory_budget::{LINE_SIZE_MAX, MemoryBudget, long_text},
     refusal::Refusal,
 };
 
-/// Most open elements within a cell, and most classes, whose look is remembered.
-const LOOKS_MAX: usize = 1000;
+/// Most open elements within a cell, and most classes, whose style is remembered.
+const STYLES_MAX: usize = 1000;
 
 /// The size from which no more text joins the title above the first table, in bytes.
 const TITLE_SIZE: usize = 500;
@@ -43,7 +43,7 @@ struct Css {
 
 /// The start tag that is being read.
 #[derive(Default)]
-struct Tag {
+struct StartTag {
     name: String,
     attributes: BTreeMap<&'static str, String>,
     /// The attribute whose value follows.
@@ -53,7 +53,7 @@ struct Tag {
 /// An open element within a cell.
 struct Inner {
     name: String,
-    look: Look,
+    text_style: TextStyle,
     is_hidden: bool,
 }
 
@@ -86,9 +86,9 @@ struct Metered<'a, R> {
 }
 
 /// Visits the rows of a page in UTF-8.
-pub(crate) fn visit(text: impl Read, room: Room, visit: Visitor<'_>) -> Step {
+pub(crate) fn visit(text: impl Read, budget: MemoryBudget, visit: Visitor<'_>) -> Step {
     let mut page = Page {
-        grid: Grid::new(visit, room),
+        grid: Grid::new(visit, budget),
         classes: BTreeMap::new(),
         raw: None,
         has_table: false,
@@ -104,7 +104,7 @@ pub(crate) fn visit(text: impl Read, room: Room, visit: Visitor<'_>) -> Step {
         inner: Vec::new(),
     };
     let token_size = Counter::new(0);
-    let mut tag = Tag::default();
+    let mut tag = StartTag::default();
     let mut has_stopped = false;
     let mut emitter = CallbackEmitter::new(|event: CallbackEvent<'_>, _: html5gum::Span<()>| {
         if has_stopped || matches!(event, CallbackEvent::Error(_)) {
@@ -128,11 +128,11 @@ pub(crate) fn visit(text: impl Read, room: Room, visit: Visitor<'_>) -> Step {
 }
 
 impl Page<'_> {
-    fn add(&mut self, event: &CallbackEvent<'_>, tag: &mut Tag) -> Step {
+    fn add(&mut self, event: &CallbackEvent<'_>, tag: &mut StartTag) -> Step {
         let text = String::from_utf8_lossy;
         match *event {
             CallbackEvent::OpenStartTag { name } => {
-                *tag = Tag { name: text(name).chars().take(20).collect(), ..Tag::default() };
+                *tag = StartTag { name: text(name).chars().take(20).collect(), ..StartTag::default() };
             }
             CallbackEvent::AttributeName { name } => {
                 tag.last = ATTRIBUTES.into_iter().find(|known| known.as_bytes() == name);
@@ -153,7 +153,7 @@ impl Page<'_> {
         Ok(())
     }
 
-    fn open(&mut self, tag: &Tag) -> Step {
+    fn open(&mut self, tag: &StartTag) -> Step {
         let css = self.css(tag);
         let further = |name| tag.attributes.get(name).and_then(|it| it.trim().parse::<u32>().ok()?.checked_sub(1));
         match tag.name.as_str() {
@@ -191,14 +191,14 @@ impl Page<'_> {
                 self.raw =
                     ["script", "style", "title", "xml", "comment"].into_iter().find(|raw| *raw == name).or(self.raw);
                 self.push(if INLINE.contains(&name) { "" } else { " " })?;
-                let (outer, is_hidden) = self.inner.last().map(|it| (it.look, it.is_hidden)).unwrap_or_default();
-                let look = match name {
-                    _ if css.is_struck || matches!(name, "s" | "del" | "strike") => Look::Struck,
-                    "sup" if outer != Look::Struck => Look::Raised,
+                let (outer, is_hidden) = self.inner.last().map(|it| (it.text_style, it.is_hidden)).unwrap_or_default();
+                let text_style = match name {
+                    _ if css.is_struck || matches!(name, "s" | "del" | "strike") => TextStyle::Struck,
+                    "sup" if outer != TextStyle::Struck => TextStyle::Raised,
                     _ => outer,
                 };
-                if self.cell.is_some() && self.inner.len() < LOOKS_MAX {
-                    self.inner.push(Inner { name: name.to_owned(), look, is_hidden: is_hidden || css.is_hidden });
+                if self.cell.is_some() && self.inner.len() < STYLES_MAX {
+                    self.inner.push(Inner { name: name.to_owned(), text_style, is_hidden: is_hidden || css.is_hidden });
                 }
             }
         }
@@ -217,7 +217,7 @@ impl Page<'_> {
             }
             name => {
                 self.raw = self.raw.filter(|raw| *raw != name);
-                self.inner.truncate(self.inner.iter().rposition(|it| it.name == name).unwrap_or(LOOKS_MAX));
+                self.inner.truncate(self.inner.iter().rposition(|it| it.name == name).unwrap_or(STYLES_MAX));
                 self.push(if INLINE.contains(&name) { "" } else { " " })?;
             }
         }
@@ -228,8 +228,8 @@ impl Page<'_> {
         let is_title = !self.has_table && self.text.len() < TITLE_SIZE && !text.trim().is_empty();
         match self.inner.last() {
             Some(Inner { is_hidden: true, .. }) => Ok(()),
-            inner if self.cell.is_some() => self.text.push(text, inner.map(|it| it.look).unwrap_or_default()),
-            _ if is_title => [text, " "].iter().try_for_each(|text| self.text.push(text, Look::Plain)),
+            inner if self.cell.is_some() => self.text.push(text, inner.map(|it| it.text_style).unwrap_or_default()),
+            _ if is_title => [text, " "].iter().try_for_each(|text| self.text.push(text, TextStyle::Plain)),
             _ => Ok(()),
         }
     }
@@ -264,9 +264,9 @@ impl Page<'_> {
         Ok(())
     }
 
-    fn css(&self, tag: &Tag) -> Css {
+    fn css(&self, tag: &StartTag) -> Css {
         let classes = tag.attributes.get("class").into_iter().flat_map(|names| names.split_whitespace());
-        let own = tag.attributes.get("style").map(|style| Css::of(style));
+        let own = tag.attributes.get("style").map(|style| Css::parse(style));
         let start = Css { is_struck: false, is_hidden: tag.attributes.contains_key("hidden") };
         classes.filter_map(|name| self.classes.get(name).copied()).chain(own).fold(start, |all, css| Css {
             is_struck: all.is_struck || css.is_struck,
@@ -277,10 +277,10 @@ impl Page<'_> {
     /// Notes the rules of a style sheet for single classes, such as `td.old`.
     fn add_classes(&mut self, sheet: &str) {
         for (selectors, rules) in sheet.split('}').filter_map(|rule| rule.split_once('{')) {
-            let css = Css::of(rules);
+            let css = Css::parse(rules);
             let names = selectors.split(',').filter_map(|selector| Some(selector.rsplit_once('.')?.1.trim()));
             for name in names.filter(|name| (css.is_struck || css.is_hidden) && name.len() < 100) {
-                if self.classes.len() < LOOKS_MAX && !selectors.contains('@') {
+                if self.classes.len() < STYLES_MAX && !selectors.contains('@') {
                     self.classes.insert(name.to_owned(), css);
                 }
             }
@@ -289,7 +289,7 @@ impl Page<'_> {
 }
 
 impl Css {
-    fn of(rules: &str) -> Self {
+    fn parse(rules: &str) -> Self {
         let rules = rules.to_ascii_lowercase().replace(char::is_whitespace, "");
         let is_struck = rules.replace("line-through:none", "").contains("line-through");
         Self { is_struck, is_hidden: rules.split(';').any(|rule| rule.starts_with("display:none")) }

@@ -30,14 +30,14 @@ pub(super) struct Format {
 #[derive(Clone, Copy, Default)]
 pub(super) enum Epoch {
     #[default]
-    Of1900,
-    Of1904,
+    Year1900,
+    Year1904,
 }
 
 impl Format {
     /// Returns a format that a workbook need not define (ECMA-376, part 1, 18.8.30).
     pub(super) fn built_in(id: u32) -> Self {
-        Self::of(match id {
+        Self::parse(match id {
             1 | 3 | 5 | 6 | 37 | 38 | 41 | 42 => "0",
             2 | 4 | 7 | 8 | 39 | 40 | 43 | 44 => "0.00",
             9 | 10 => "0%",
@@ -47,7 +47,7 @@ impl Format {
     }
 
     /// Reads a code such as `00000`, `#,##0.00 "€"` or `[$€-407] 0.00`.
-    pub(super) fn of(code: &str) -> Self {
+    pub(super) fn parse(code: &str) -> Self {
         // What is shown as it is, and what stands for a part of the number.
         let mut shown = String::new();
         let mut pattern = String::new();
@@ -57,7 +57,7 @@ impl Format {
             match char {
                 // The formats of negative numbers follow.
                 ';' => break,
-                // These reserve the room of the next character, or fill the cell with it.
+                // These reserve the width of the next character, or fill the cell with it.
                 '_' | '*' => drop(chars.next()),
                 '\\' => shown.extend(chars.next()),
                 '"' => shown.extend(chars.by_ref().take_while(|char| *char != '"')),
@@ -118,7 +118,7 @@ impl Style {
     }
 
     pub(super) fn text(self, text: &str) -> Cell {
-        Cell { is_struck: self.is_struck, ..Cell::of_text(text) }
+        Cell { is_struck: self.is_struck, ..Cell::from_text(text) }
     }
 
     /// Returns the cell of a formula without a result.
@@ -139,9 +139,9 @@ pub(crate) fn plain(number: f64) -> String {
 fn date(days: f64, epoch: Epoch) -> Option<String> {
     let start = match epoch {
         // Excel takes 1900 for a leap year.
-        Epoch::Of1900 if days < 60.0 => datetime!(1899-12-31 0:00),
-        Epoch::Of1900 => datetime!(1899-12-30 0:00),
-        Epoch::Of1904 => datetime!(1904-01-01 0:00),
+        Epoch::Year1900 if days < 60.0 => datetime!(1899-12-31 0:00),
+        Epoch::Year1900 => datetime!(1899-12-30 0:00),
+        Epoch::Year1904 => datetime!(1904-01-01 0:00),
     };
     let time = start.checked_add(Duration::checked_seconds_f64((days * 86_400.0).round())?)?;
     let (hour, minute, second) = time.as_hms();

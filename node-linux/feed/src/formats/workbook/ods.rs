@@ -7,15 +7,15 @@ use super::{
     grid::{Grid, Span},
     number::{Epoch, Style},
     ods_styles::Styles,
-    rich_text::{Look, RichText},
+    rich_text::{RichText, TextStyle},
 };
 use crate::{
     cell::{COLUMNS_MAX, Cell, Step, Stop},
     formats::{
         archive::Zip,
-        detect::foreign,
+        detect::unsupported,
         encoding::Text,
-        memory_budget::Room,
+        memory_budget::MemoryBudget,
         xml::{self, Skipper, Tag, Token},
     },
     refusal::Refusal,
@@ -39,7 +39,7 @@ pub(super) enum File {
 }
 
 /// Reads the rows of a sheet.
-struct Sheet<'a, 'g> {
+struct OdsSheet<'a, 'g> {
     styles: &'a Styles,
     grid: &'a mut Grid<'g>,
     /// The styles of cells that have none.
@@ -48,14 +48,14 @@ struct Sheet<'a, 'g> {
     /// How many rows the current one stands for.
     rows: u32,
     column: usize,
-    cell: Option<OpenCell>,
+    cell: Option<OdsCell>,
     text: RichText,
-    /// The looks of the open paragraph, and of the spans in it.
-    looks: Vec<Look>,
+    /// The styles of the open paragraph, and of the spans in it.
+    text_styles: Vec<TextStyle>,
 }
 
 /// The cell that is being read.
-struct OpenCell {
+struct OdsCell {
     /// Its value, unless that is a text.
     value: Option<Cell>,
     /// What it is without a text.
@@ -73,25 +73,25 @@ impl Ods {
         if let File::Zip(zip) = &mut file
             && zip.find(STYLES).is_some()
         {
-            xml::read(zip.part(STYLES, contents.room)?, |token| Ok(styles.add(token, &mut contents.room)?))?;
+            xml::read(zip.part(STYLES, contents.budget)?, |token| Ok(styles.add(token, &mut contents.budget)?))?;
         }
-        file.read(contents.room, |token| {
+        file.read(contents.budget, |token| {
             match token {
                 Token::Open("spreadsheet", _) => is_spreadsheet = true,
                 Token::Open("table", tag) if is_spreadsheet => {
                     let is_hidden = styles.hides_sheet(&tag.get("style-name").unwrap_or_default());
                     contents.add_sheet(&tag.get("name").unwrap_or_default(), is_hidden)?;
                 }
-                token if !is_spreadsheet => styles.add(token, &mut contents.room)?,
+                token if !is_spreadsheet => styles.add(token, &mut contents.budget)?,
                 _ => {}
             }
             Ok(())
         })?;
-        if is_spreadsheet { Ok(Self { file, styles }) } else { Err(foreign("an OpenDocument text or drawing")) }
+        if is_spreadsheet { Ok(Self { file, styles }) } else { Err(unsupported("an OpenDocument text or drawing")) }
     }
 
-    pub(super) fn visit(&mut self, number: usize, room: Room, grid: &mut Grid<'_>) -> Result<(), Refusal> {
-        let mut sheet = Sheet {
+    pub(super) fn visit(&mut self, number: usize, budget: MemoryBudget, grid: &mut Grid<'_>) -> Result<(), Refusal> {
+        let mut sheet = OdsSheet {
             styles: &self.styles,
             grid,
             column_styles: Vec::new(),
@@ -100,10 +100,10 @@ impl Ods {
             column: 0,
             cell: None,
             text: RichText::default(),
-            looks: Vec::new(),
+            text_styles: Vec::new(),
         };
         let mut started = 0;
-        self.file.read(room, |token| {
+        self.file.read(budget, |token| {
             started += usize::from(matches!(token, Token::Open("table", _)));
             if started > number { sheet.add(token) } else { Ok(()) }
         })
@@ -112,36 +112,36 @@ impl Ods {
 
 impl File {
     /// Visits the tokens of the content, without comments, drawings, and the copies of linked data.
-    fn read(&mut self, room: Room, mut visit: impl FnMut(Token<'_>) -> Step) -> Result<(), Refusal> {
+    fn read(&mut self, budget: MemoryBudget, mut visit: impl FnMut(Token<'_>) -> Step) -> Result<(), Refusal> {
         let mut skipper = Skipper::default();
         let is_aside = |name: &str| {
             matches!(name, "annotation" | "frame" | "shapes" | "custom-shape" | "dde-links" | "master-styles")
         };
         let visit = |token: Token<'_>| if skipper.skips(token, is_aside) { Ok(()) } else { visit(token) };
         match self {
-            Self::Zip(zip) => xml::read(zip.part(CONTENT, room)?, visit),
+            Self::Zip(zip) => xml::read(zip.part(CONTENT, budget)?, visit),
             Self::Flat(text) => xml::read(text.reader()?, visit),
         }
     }
 }
 
-impl Sheet<'_, '_> {
+impl OdsSheet<'_, '_> {
     fn add(&mut self, token: Token<'_>) -> Step {
         let is_hidden = |tag: Tag<'_>| tag.get("visibility").is_some_and(|it| it != "visible");
-        let style = |tag: Tag<'_>| tag.get("default-cell-style-name").map(|name| self.styles.of_cell(&name));
+        let style = |tag: Tag<'_>| tag.get("default-cell-style-name").map(|name| self.styles.cell_style(&name));
         match token {
             Token::Open("table-cell" | "covered-table-cell", tag) => self.cell = Some(self.start_cell(tag)),
             Token::Close(name @ ("table-cell" | "covered-table-cell")) => self.end_cell(name == "table-cell")?,
-            Token::Open("p" | "h", _) => self.looks.push(Look::Inherited),
+            Token::Open("p" | "h", _) => self.text_styles.push(TextStyle::Inherited),
             Token::Open("span", tag) => {
-                let own = tag.get("style-name").and_then(|name| self.styles.look(&name));
-                self.looks.push(own.or(self.looks.last().copied()).unwrap_or_default());
+                let own = tag.get("style-name").and_then(|name| self.styles.text_style(&name));
+                self.text_styles.push(own.or(self.text_styles.last().copied()).unwrap_or_default());
             }
             Token::Text(text) => self.push(text)?,
             Token::Open("s" | "tab" | "line-break", _) => self.push(" ")?,
             Token::Close(name @ ("p" | "h" | "span")) => {
                 self.push(if name == "span" { "" } else { " " })?;
-                self.looks.pop();
+                self.text_styles.pop();
             }
             Token::Open("table-row", tag) => {
                 self.column = 0;
@@ -166,13 +166,13 @@ impl Sheet<'_, '_> {
     }
 
     fn push(&mut self, text: &str) -> Result<(), Refusal> {
-        match (self.looks.last(), &self.cell) {
-            (Some(look), Some(OpenCell { value: None, .. })) => self.text.push(text, *look),
+        match (self.text_styles.last(), &self.cell) {
+            (Some(text_style), Some(OdsCell { value: None, .. })) => self.text.push(text, *text_style),
             _ => Ok(()),
         }
     }
 
-    fn start_cell(&self, tag: Tag<'_>) -> OpenCell {
+    fn start_cell(&self, tag: Tag<'_>) -> OdsCell {
         let [kind, number, own, formula, text, columns, down, right] = tag.get_all([
             "value-type",
             "value",
@@ -183,7 +183,7 @@ impl Sheet<'_, '_> {
             "number-rows-spanned",
             "number-columns-spanned",
         ]);
-        let own = own.map(|name| self.styles.of_cell(&name));
+        let own = own.map(|name| self.styles.cell_style(&name));
         let mut style = own.or(self.row_style).or(self.column_styles.get(self.column).copied()).unwrap_or_default();
         if kind.as_deref() == Some("currency") {
             let currency = tag.get("currency").and_then(|code| code.parse().ok()).map(Sign::of_currency);
@@ -211,11 +211,11 @@ impl Sheet<'_, '_> {
             [columns, down, right].map(|it| it.and_then(|it| it.parse().ok()).unwrap_or(1_u32));
         let columns = columns as usize;
         let span = Span { down: down.saturating_sub(1), right: right.saturating_sub(1) };
-        OpenCell { value, fallback, is_struck: style.is_struck, columns, span }
+        OdsCell { value, fallback, is_struck: style.is_struck, columns, span }
     }
 
     fn end_cell(&mut self, is_shown: bool) -> Step {
-        let Some(OpenCell { value, fallback, is_struck, columns, span }) = self.cell.take() else { return Ok(()) };
+        let Some(OdsCell { value, fallback, is_struck, columns, span }) = self.cell.take() else { return Ok(()) };
         let has_paragraph = self.text.len() > 0;
         let text = self.text.take_cell(is_struck);
         let cell = value.unwrap_or(if has_paragraph { text } else { fallback });

@@ -6,11 +6,11 @@ use symphony_extract::locale::Sign;
 
 use super::{
     number::{Format, Style},
-    rich_text::Look,
+    rich_text::TextStyle,
 };
 use crate::{
     formats::{
-        memory_budget::{Room, append},
+        memory_budget::{MemoryBudget, append},
         xml::Token,
     },
     refusal::Refusal,
@@ -22,10 +22,10 @@ const PARENTS_MAX: usize = 10;
 /// The styles and number formats, by their names.
 #[derive(Default)]
 pub(super) struct Styles {
-    styles: BTreeMap<String, Named>,
+    styles: BTreeMap<String, NamedStyle>,
     formats: BTreeMap<String, Format>,
     /// The style that is being read.
-    style: Option<(String, Named)>,
+    style: Option<(String, NamedStyle)>,
     /// The format that is being read.
     format: Option<OpenFormat>,
 }
@@ -38,33 +38,34 @@ struct OpenFormat {
 }
 
 #[derive(Default)]
-struct Named {
+struct NamedStyle {
     parent: Option<String>,
     format: Option<String>,
-    look: Option<Look>,
+    text_style: Option<TextStyle>,
     hides_sheet: bool,
 }
 
 impl Styles {
     /// Notes a token if it is part of a style.
-    pub(super) fn add(&mut self, token: Token<'_>, room: &mut Room) -> Result<(), Refusal> {
+    pub(super) fn add(&mut self, token: Token<'_>, budget: &mut MemoryBudget) -> Result<(), Refusal> {
         match (token, &mut self.style, &mut self.format) {
             (Token::Open("style", tag), ..) => {
                 let [name, parent, format] =
                     ["name", "parent-style-name", "data-style-name"].map(|name| tag.get(name).map(String::from));
-                room.take_entry(&[&name, &parent, &format].map(|name| name.as_deref().unwrap_or_default()))?;
+                budget.take_entry(&[&name, &parent, &format].map(|name| name.as_deref().unwrap_or_default()))?;
                 // Drawings and paragraphs have styles with the same names.
                 let is_used = matches!(tag.get("family").as_deref(), None | Some("table-cell" | "table" | "text"));
-                self.style = name.filter(|_| is_used).map(|name| (name, Named { parent, format, ..Named::default() }));
+                self.style =
+                    name.filter(|_| is_used).map(|name| (name, NamedStyle { parent, format, ..NamedStyle::default() }));
             }
             (Token::Open("text-properties", tag), Some((_, style)), _) => {
                 let is_raised = |place: &str| !place.starts_with(['0', '-']) && !place.starts_with("sub");
                 // LibreOffice may write only one of the two.
                 let lines = ["text-line-through-style", "text-line-through-type"].map(|name| tag.get(name));
-                style.look = match lines.iter().flatten().map(|line| line != "none").min() {
-                    Some(true) => Some(Look::Struck),
-                    _ if tag.get("text-position").is_some_and(|place| is_raised(&place)) => Some(Look::Raised),
-                    line => line.map(|_| Look::Plain),
+                style.text_style = match lines.iter().flatten().map(|line| line != "none").min() {
+                    Some(true) => Some(TextStyle::Struck),
+                    _ if tag.get("text-position").is_some_and(|place| is_raised(&place)) => Some(TextStyle::Raised),
+                    line => line.map(|_| TextStyle::Plain),
                 };
             }
             (Token::Open("table-properties", tag), Some((_, style)), _) => {
@@ -73,7 +74,7 @@ impl Styles {
             (Token::Close("style"), ..) => self.styles.extend(self.style.take()),
             (Token::Open("number-style" | "currency-style", tag), ..) => {
                 let name = tag.get("name").unwrap_or_default();
-                room.take_entry(&[&name])?;
+                budget.take_entry(&[&name])?;
                 self.format =
                     Some(OpenFormat { name: name.into_owned(), format: Format::default(), shown: String::new() });
             }
@@ -97,21 +98,24 @@ impl Styles {
     }
 
     /// Returns the style of a cell.
-    pub(super) fn of_cell(&self, name: &str) -> Style {
+    pub(super) fn cell_style(&self, name: &str) -> Style {
         let format = self.chain(name).find_map(|style| style.format.as_ref()).and_then(|name| self.formats.get(name));
-        Style { format: format.copied().unwrap_or_default(), is_struck: self.look(name) == Some(Look::Struck) }
+        Style {
+            format: format.copied().unwrap_or_default(),
+            is_struck: self.text_style(name) == Some(TextStyle::Struck),
+        }
     }
 
-    /// Returns the look of a text, if its style states one.
-    pub(super) fn look(&self, name: &str) -> Option<Look> {
-        self.chain(name).find_map(|style| style.look)
+    /// Returns the style of a text, if its style states one.
+    pub(super) fn text_style(&self, name: &str) -> Option<TextStyle> {
+        self.chain(name).find_map(|style| style.text_style)
     }
 
     pub(super) fn hides_sheet(&self, name: &str) -> bool {
         self.chain(name).any(|style| style.hides_sheet)
     }
 
-    fn chain(&self, name: &str) -> impl Iterator<Item = &Named> {
+    fn chain(&self, name: &str) -> impl Iterator<Item = &NamedStyle> {
         successors(self.styles.get(name), |style| self.styles.get(style.parent.as_ref()?)).take(PARENTS_MAX)
     }
 }

@@ -1,14 +1,14 @@
-//! Texts whose parts look different: a struck-out price beside the new one, or raised cents.
+//! Texts whose parts have different styles: a struck-out price beside the new one, or raised cents.
 
 use crate::{
     cell::Cell,
-    formats::memory_budget::{Room, append},
+    formats::memory_budget::{MemoryBudget, append},
     refusal::Refusal,
 };
 
 /// How a part of a text looks. In a text, the control character with its number marks the start of the part.
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
-pub(super) enum Look {
+pub(super) enum TextStyle {
     /// As the font of the cell.
     #[default]
     Inherited = 1,
@@ -17,11 +17,11 @@ pub(super) enum Look {
     Raised,
 }
 
-/// A text with marks where its look changes.
+/// A text with marks where its style changes.
 #[derive(Default)]
 pub(super) struct RichText {
     marked: String,
-    look: Look,
+    text_style: TextStyle,
 }
 
 /// Many texts in little memory.
@@ -31,21 +31,21 @@ pub(super) struct Texts {
     ends: Vec<u32>,
 }
 
-impl Look {
-    fn of_mark(char: char) -> Option<Self> {
+impl TextStyle {
+    fn from_mark(char: char) -> Option<Self> {
         [Self::Inherited, Self::Plain, Self::Struck, Self::Raised]
             .into_iter()
-            .find(|look| *look as u32 == u32::from(char))
+            .find(|text_style| *text_style as u32 == u32::from(char))
     }
 }
 
 impl RichText {
-    pub(super) fn push(&mut self, text: &str, look: Look) -> Result<(), Refusal> {
-        if std::mem::replace(&mut self.look, look) != look {
-            self.marked.push(char::from(look as u8));
+    pub(super) fn push(&mut self, text: &str, text_style: TextStyle) -> Result<(), Refusal> {
+        if std::mem::replace(&mut self.text_style, text_style) != text_style {
+            self.marked.push(char::from(text_style as u8));
         }
         if has_marks(text) {
-            return append(&mut self.marked, &text.replace(|char| Look::of_mark(char).is_some(), " "));
+            return append(&mut self.marked, &text.replace(|char| TextStyle::from_mark(char).is_some(), " "));
         }
         append(&mut self.marked, text)
     }
@@ -63,18 +63,18 @@ impl RichText {
 
     pub(super) fn clear(&mut self) {
         self.marked.clear();
-        self.look = Look::Inherited;
+        self.text_style = TextStyle::Inherited;
     }
 }
 
 impl Texts {
     /// Adds a text, and clears it. Returns its place.
-    pub(super) fn add(&mut self, text: &mut RichText, room: &mut Room) -> Result<u32, Refusal> {
-        room.take(text.len())?;
+    pub(super) fn add(&mut self, text: &mut RichText, budget: &mut MemoryBudget) -> Result<u32, Refusal> {
+        budget.take(text.len())?;
         self.all.push_str(&text.marked);
         text.clear();
         let place = u32::try_from(self.ends.len()).unwrap_or(u32::MAX);
-        room.push(&mut self.ends, u32::try_from(self.all.len()).unwrap_or(u32::MAX)).map(|()| place)
+        budget.push(&mut self.ends, u32::try_from(self.all.len()).unwrap_or(u32::MAX)).map(|()| place)
     }
 
     pub(super) fn cell(&self, place: u32, is_font_struck: bool) -> Result<Cell, Refusal> {
@@ -86,31 +86,31 @@ impl Texts {
 }
 
 fn has_marks(text: &str) -> bool {
-    text.bytes().any(|byte| (Look::Inherited as u8..=Look::Raised as u8).contains(&byte))
+    text.bytes().any(|byte| (TextStyle::Inherited as u8..=TextStyle::Raised as u8).contains(&byte))
 }
 
 /// Returns a cell without the parts that are struck out, unless there is nothing else.
 fn cell(marked: &str, is_font_struck: bool) -> Cell {
     if !has_marks(marked) {
-        return Cell { is_struck: is_font_struck, ..Cell::of_text(marked) };
+        return Cell { is_struck: is_font_struck, ..Cell::from_text(marked) };
     }
     let mut all = String::new();
     let mut valid = String::new();
-    let mut look = Look::Inherited;
+    let mut text_style = TextStyle::Inherited;
     for mut char in marked.chars() {
-        if let Some(next) = Look::of_mark(char) {
-            look = next;
+        if let Some(next) = TextStyle::from_mark(char) {
+            text_style = next;
             continue;
         }
         // Raised cents or the number of a footnote must not continue an amount.
-        if look == Look::Raised && valid.ends_with(char::is_numeric) {
+        if text_style == TextStyle::Raised && valid.ends_with(char::is_numeric) {
             char = char.to_digit(10).and_then(|digit| "⁰¹²³⁴⁵⁶⁷⁸⁹".chars().nth(digit as usize)).unwrap_or(char);
         }
         all.push(char);
-        if look != Look::Struck && !(look == Look::Inherited && is_font_struck) {
+        if text_style != TextStyle::Struck && !(text_style == TextStyle::Inherited && is_font_struck) {
             valid.push(char);
         }
     }
     let is_struck = !valid.contains(char::is_alphanumeric) && all.contains(char::is_alphanumeric);
-    Cell { is_struck, ..Cell::of_text(if is_struck { &all } else { &valid }) }
+    Cell { is_struck, ..Cell::from_text(if is_struck { &all } else { &valid }) }
 }

@@ -16,14 +16,14 @@ use super::{
     grid::{CellRef, Grid, Spans},
     number::{Epoch, Format, Style},
     password,
-    rich_text::{Look, RichText, Texts},
+    rich_text::{RichText, TextStyle, Texts},
 };
 use crate::{
     cell::{Step, finish},
     formats::{
         charset::Charset,
-        detect::foreign,
-        memory_budget::{Limited, Room},
+        detect::unsupported,
+        memory_budget::{LimitedReader, MemoryBudget},
     },
     refusal::Refusal,
 };
@@ -56,14 +56,14 @@ const BOF: u16 = 0x809;
 pub(super) struct Xls {
     file: CompoundFile<Cursor<Bytes>>,
     stream: &'static str,
-    shared: Shared,
+    shared: Globals,
     /// The sheet that was read last.
-    sheet: Option<(usize, Sheet)>,
+    sheet: Option<(usize, XlsSheet)>,
 }
 
 /// What the cells of all sheets refer to.
 #[derive(Default)]
-struct Shared {
+struct Globals {
     /// Where each sheet starts in the stream.
     starts: Vec<u32>,
     texts: Texts,
@@ -74,8 +74,8 @@ struct Shared {
 
 /// A sheet in memory, because its cells may come in any order.
 #[derive(Default)]
-struct Sheet {
-    cells: Vec<(Place, Value)>,
+struct XlsSheet {
+    cells: Vec<(CellHeader, CellValue)>,
     texts: Texts,
     spans: Spans,
     hidden_rows: BTreeSet<u16>,
@@ -83,14 +83,14 @@ struct Sheet {
 }
 
 #[derive(Clone, Copy)]
-struct Place {
+struct CellHeader {
     row: u16,
     column: u16,
     style: u16,
 }
 
 #[derive(Clone, Copy)]
-enum Value {
+enum CellValue {
     /// The bytes of a float, which need no padding.
     Number([u8; 8]),
     SharedText(u32),
@@ -103,33 +103,33 @@ enum Value {
 
 impl Xls {
     pub(super) fn open(content: Bytes, charset: Option<Charset>, contents: &mut Contents) -> Result<Self, Refusal> {
-        CompoundFile::open(Limited::to_directory(Cursor::new(&content))).map_err(Refusal::damaged)?;
+        CompoundFile::open(LimitedReader::to_directory(Cursor::new(&content))).map_err(Refusal::damaged)?;
         let mut file = CompoundFile::open(Cursor::new(content))?;
         let Some(stream) = ["Workbook", "Book"].into_iter().find(|name| file.is_stream(name)) else {
             return Err(match ["EncryptedPackage", "WordDocument"].map(|name| file.is_stream(name)) {
                 [true, _] => password(),
-                [_, true] => foreign("a Word document"),
-                _ => foreign("a document of Microsoft Office without sheets"),
+                [_, true] => unsupported("a Word document"),
+                _ => unsupported("a document of Microsoft Office without sheets"),
             });
         };
-        let shared = Shared::read(Records::new(file.open_stream(stream)?, None), charset, contents)?;
+        let shared = Globals::read(Records::new(file.open_stream(stream)?, None), charset, contents)?;
         Ok(Self { file, stream, shared, sheet: None })
     }
 
-    pub(super) fn visit(&mut self, number: usize, room: Room, grid: &mut Grid<'_>) -> Result<(), Refusal> {
+    pub(super) fn visit(&mut self, number: usize, budget: MemoryBudget, grid: &mut Grid<'_>) -> Result<(), Refusal> {
         let known = self.sheet.take().filter(|(known, _)| *known == number);
         let (_, sheet) = self.sheet.insert(if let Some(known) = known {
             known
         } else {
             let mut stream = self.file.open_stream(self.stream)?;
             stream.seek(SeekFrom::Start(self.shared.starts.get(number).copied().unwrap_or_default().into()))?;
-            (number, Sheet::read(Records::new(stream, self.shared.charset), room)?)
+            (number, XlsSheet::read(Records::new(stream, self.shared.charset), budget)?)
         });
         finish(sheet.visit(&self.shared, grid))
     }
 }
 
-impl Shared {
+impl Globals {
     fn read(
         mut records: Records<impl Read + Seek>,
         setting: Option<Charset>,
@@ -147,15 +147,15 @@ impl Shared {
                     records.charset = stated.map(Charset::Web).or(records.charset);
                 }
                 FILE_PASS => return Err(password()),
-                DATE_1904 if records.u16()? == 1 => shared.epoch = Epoch::Of1904,
-                FONT => read_font(&mut records, &mut fonts, &mut contents.room)?,
+                DATE_1904 if records.u16()? == 1 => shared.epoch = Epoch::Year1904,
+                FONT => read_font(&mut records, &mut fonts, &mut contents.budget)?,
                 FORMAT => {
                     let id = records.u16()?;
                     let len = if records.charset.is_some() { records.u8()?.into() } else { records.u16()? };
                     // Article numbers get no leading zeros, which would give their items other ids.
-                    formats.insert(id, Format { digits: 0, ..Format::of(&records.string(len)?) });
+                    formats.insert(id, Format { digits: 0, ..Format::parse(&records.string(len)?) });
                 }
-                XF => contents.room.push(&mut styles, (records.u16()?, records.u16()?))?,
+                XF => contents.budget.push(&mut styles, (records.u16()?, records.u16()?))?,
                 BOUND_SHEET => {
                     let start = records.u32()?;
                     let [state, kind, len] = records.bytes()?;
@@ -170,7 +170,7 @@ impl Shared {
                     let mut text = RichText::default();
                     while records.has_more()? {
                         records.rich_text(&fonts, &mut text)?;
-                        shared.texts.add(&mut text, &mut contents.room)?;
+                        shared.texts.add(&mut text, &mut contents.budget)?;
                     }
                 }
                 EOF => break,
@@ -179,15 +179,15 @@ impl Shared {
         }
         for (font, id) in styles {
             let format = formats.get(&id).copied().unwrap_or_else(|| Format::built_in(id.into()));
-            let is_struck = fonts.get(usize::from(font)) == Some(&Look::Struck);
-            contents.room.push(&mut shared.styles, Style { format, is_struck })?;
+            let is_struck = fonts.get(usize::from(font)) == Some(&TextStyle::Struck);
+            contents.budget.push(&mut shared.styles, Style { format, is_struck })?;
         }
         Ok(Self { charset: records.charset, ..shared })
     }
 }
 
-impl Sheet {
-    fn read(mut records: Records<impl Read + Seek>, mut room: Room) -> Result<Self, Refusal> {
+impl XlsSheet {
+    fn read(mut records: Records<impl Read + Seek>, mut budget: MemoryBudget) -> Result<Self, Refusal> {
         // A chart in the sheet has its own start and end.
         let mut sheet = Self::default();
         let mut levels = 0_u32;
@@ -197,7 +197,7 @@ impl Sheet {
                 _ if levels == 0 => return Err(Refusal::damaged("a sheet is missing")),
                 EOF if levels == 1 => break,
                 EOF => levels -= 1,
-                kind if levels == 1 => sheet.add(kind, &mut records, &mut room)?,
+                kind if levels == 1 => sheet.add(kind, &mut records, &mut budget)?,
                 _ => {}
             }
         }
@@ -206,22 +206,30 @@ impl Sheet {
         Ok(sheet)
     }
 
-    fn add(&mut self, kind: u16, records: &mut Records<impl Read + Seek>, room: &mut Room) -> Result<(), Refusal> {
+    fn add(
+        &mut self,
+        kind: u16,
+        records: &mut Records<impl Read + Seek>,
+        budget: &mut MemoryBudget,
+    ) -> Result<(), Refusal> {
         match kind {
             NUMBER | RK | LABEL_SST | LABEL | R_STRING | BOOL_ERR | FORMULA => {
-                let place = Place { row: records.u16()?, column: records.u16()?, style: records.u16()? };
-                let value = self.value(kind, records, room)?;
-                value.map_or(Ok(()), |value| room.push(&mut self.cells, (place, value)))?;
+                let place = CellHeader { row: records.u16()?, column: records.u16()?, style: records.u16()? };
+                let value = self.value(kind, records, budget)?;
+                value.map_or(Ok(()), |value| budget.push(&mut self.cells, (place, value)))?;
             }
-            STRING if matches!(self.cells.last(), Some((_, Value::Missing))) => {
-                let text = self.text(records, room)?;
+            STRING if matches!(self.cells.last(), Some((_, CellValue::Missing))) => {
+                let text = self.text(records, budget)?;
                 self.cells.last_mut().into_iter().for_each(|(_, value)| *value = text);
             }
             MUL_RK => {
                 let row = records.u16()?;
                 let first = records.u16()?;
                 for column in (first..=u16::MAX).take(records.left() / 6) {
-                    room.push(&mut self.cells, (Place { row, column, style: records.u16()? }, rk(records.u32()?)))?;
+                    budget.push(
+                        &mut self.cells,
+                        (CellHeader { row, column, style: records.u16()? }, rk(records.u32()?)),
+                    )?;
                 }
             }
             ROW if records.left() >= 13 => {
@@ -235,7 +243,7 @@ impl Sheet {
                 let width = records.u16()?;
                 let [_, _, flags] = records.bytes()?;
                 if width == 0 || flags & 0x01 != 0 {
-                    room.push(&mut self.hidden_columns, first.into()..=last.into())?;
+                    budget.push(&mut self.hidden_columns, first.into()..=last.into())?;
                 }
             }
             MERGE_CELLS => {
@@ -245,7 +253,7 @@ impl Sheet {
                     self.spans.add(
                         CellRef { row: top + 1, column: left },
                         CellRef { row: bottom + 1, column: right },
-                        room,
+                        budget,
                     )?;
                 }
             }
@@ -258,45 +266,49 @@ impl Sheet {
         &mut self,
         kind: u16,
         records: &mut Records<impl Read + Seek>,
-        room: &mut Room,
-    ) -> Result<Option<Value>, Refusal> {
+        budget: &mut MemoryBudget,
+    ) -> Result<Option<CellValue>, Refusal> {
         Ok(Some(match kind {
-            NUMBER => Value::Number(records.bytes()?),
+            NUMBER => CellValue::Number(records.bytes()?),
             RK => rk(records.u32()?),
-            LABEL_SST => Value::SharedText(records.u32()?),
+            LABEL_SST => CellValue::SharedText(records.u32()?),
             BOOL_ERR => match records.bytes()? {
-                [value, 0] => Value::Bool(value != 0),
-                [code, _] => Value::Error(code),
+                [value, 0] => CellValue::Bool(value != 0),
+                [code, _] => CellValue::Error(code),
             },
             FORMULA => match records.bytes::<8>()? {
-                [0, .., 0xff, 0xff] => Value::Missing,
-                [1, _, value, .., 0xff, 0xff] => Value::Bool(value != 0),
-                [2, _, code, .., 0xff, 0xff] => Value::Error(code),
+                [0, .., 0xff, 0xff] => CellValue::Missing,
+                [1, _, value, .., 0xff, 0xff] => CellValue::Bool(value != 0),
+                [2, _, code, .., 0xff, 0xff] => CellValue::Error(code),
                 [.., 0xff, 0xff] => return Ok(None),
-                number => Value::Number(number),
+                number => CellValue::Number(number),
             },
-            _ => self.text(records, room)?,
+            _ => self.text(records, budget)?,
         }))
     }
 
-    fn text(&mut self, records: &mut Records<impl Read + Seek>, room: &mut Room) -> Result<Value, Refusal> {
+    fn text(
+        &mut self,
+        records: &mut Records<impl Read + Seek>,
+        budget: &mut MemoryBudget,
+    ) -> Result<CellValue, Refusal> {
         let len = records.u16()?;
         let mut text = RichText::default();
-        text.push(&records.string(len)?, Look::Inherited)?;
-        self.texts.add(&mut text, room).map(Value::Text)
+        text.push(&records.string(len)?, TextStyle::Inherited)?;
+        self.texts.add(&mut text, budget).map(CellValue::Text)
     }
 
-    fn visit(&self, shared: &Shared, grid: &mut Grid<'_>) -> Step {
+    fn visit(&self, shared: &Globals, grid: &mut Grid<'_>) -> Step {
         self.hidden_columns.iter().for_each(|columns| grid.hide(columns.clone()));
-        for (Place { row, column, style }, value) in &self.cells {
+        for (CellHeader { row, column, style }, value) in &self.cells {
             let style = shared.styles.get(usize::from(*style)).copied().unwrap_or_default();
             let cell = match *value {
-                Value::Number(bytes) => style.number(f64::from_le_bytes(bytes), shared.epoch),
-                Value::SharedText(place) => shared.texts.cell(place, style.is_struck)?,
-                Value::Text(place) => self.texts.cell(place, style.is_struck)?,
-                Value::Bool(value) => style.text(&value.to_string()),
-                Value::Error(code) => style.text(error(code)),
-                Value::Missing => style.no_result(),
+                CellValue::Number(bytes) => style.number(f64::from_le_bytes(bytes), shared.epoch),
+                CellValue::SharedText(place) => shared.texts.cell(place, style.is_struck)?,
+                CellValue::Text(place) => self.texts.cell(place, style.is_struck)?,
+                CellValue::Bool(value) => style.text(&value.to_string()),
+                CellValue::Error(code) => style.text(error(code)),
+                CellValue::Missing => style.no_result(),
             };
             grid.start_row(u32::from(*row) + 1, self.hidden_rows.contains(row))?;
             grid.set(usize::from(*column), cell, self.spans.at(grid.number(), u32::from(*column)))?;
@@ -306,24 +318,28 @@ impl Sheet {
 }
 
 /// Reads a font record, and adds its style to `fonts`.
-fn read_font(records: &mut Records<impl Read + Seek>, fonts: &mut Vec<Look>, room: &mut Room) -> Result<(), Refusal> {
-    let look = match records.bytes::<9>()? {
-        [_, _, flags, ..] if flags & 0x08 != 0 => Look::Struck,
-        [_, _, _, _, _, _, _, _, 1] => Look::Raised,
-        _ => Look::Plain,
+fn read_font(
+    records: &mut Records<impl Read + Seek>,
+    fonts: &mut Vec<TextStyle>,
+    budget: &mut MemoryBudget,
+) -> Result<(), Refusal> {
+    let text_style = match records.bytes::<9>()? {
+        [_, _, flags, ..] if flags & 0x08 != 0 => TextStyle::Struck,
+        [_, _, _, _, _, _, _, _, 1] => TextStyle::Raised,
+        _ => TextStyle::Plain,
     };
     // No font has the number 4.
     for _ in 0..=usize::from(fonts.len() == 4) {
-        room.push(fonts, look)?;
+        budget.push(fonts, text_style)?;
     }
     Ok(())
 }
 
 /// Returns a number from its short form (2.5.217).
-fn rk(bits: u32) -> Value {
+fn rk(bits: u32) -> CellValue {
     let number =
         if bits & 0x02 == 0 { f64::from_bits(u64::from(bits & !0x03) << 32) } else { (bits.cast_signed() >> 2).into() };
-    Value::Number(if bits & 0x01 == 0 { number } else { number / 100.0 }.to_le_bytes())
+    CellValue::Number(if bits & 0x01 == 0 { number } else { number / 100.0 }.to_le_bytes())
 }
 
 fn error(code: u8) -> &'static str {

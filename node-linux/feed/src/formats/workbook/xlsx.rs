@@ -8,13 +8,13 @@ use super::{
     Contents,
     grid::{CellRef, Grid, Spans},
     number::{Epoch, Format, Style},
-    rich_text::{Look, RichText, Texts},
+    rich_text::{RichText, TextStyle, Texts},
 };
 use crate::{
     cell::{Cell, Step},
     formats::{
         archive::Zip,
-        memory_budget::{Room, append},
+        memory_budget::{MemoryBudget, append},
         xml::{self, Tag, Token},
     },
     refusal::Refusal,
@@ -54,7 +54,7 @@ struct Link {
 #[derive(Default)]
 struct Runs {
     text: RichText,
-    look: Look,
+    text_style: TextStyle,
     is_in_text: bool,
     /// Whether this is the pronunciation of a Japanese text.
     is_phonetic: bool,
@@ -76,54 +76,54 @@ struct OpenCell {
 impl Xlsx {
     pub(super) fn open(mut zip: Zip, contents: &mut Contents) -> Result<Self, Refusal> {
         let find = |links: &Links, kind: &str| links.values().find(|it| it.kind == kind).map(|it| it.part.clone());
-        let main = find(&links(&mut zip, "", &mut contents.room)?, "officeDocument");
+        let main = find(&links(&mut zip, "", &mut contents.budget)?, "officeDocument");
         let main = main.unwrap_or_else(|| "xl/workbook.xml".to_owned());
-        let links = links(&mut zip, &main, &mut contents.room)?;
+        let links = links(&mut zip, &main, &mut contents.budget)?;
         let mut parts = Vec::new();
         let mut shared = Shared::default();
-        read(&mut zip, &main, contents.room, |token| {
+        read(&mut zip, &main, contents.budget, |token| {
             match token {
-                Token::Open("workbookPr", tag) if tag.is("date1904") => shared.epoch = Epoch::Of1904,
+                Token::Open("workbookPr", tag) if tag.is("date1904") => shared.epoch = Epoch::Year1904,
                 Token::Open("calcPr", tag) => shared.is_uncomputed = tag.is("fullCalcOnLoad"),
                 Token::Open("sheet", tag) => {
                     let link = tag.get("id").and_then(|id| links.get(&*id)).filter(|link| link.kind == "worksheet");
                     let Some(Link { part, .. }) = link else { return Ok(()) };
                     let is_hidden = tag.get("state").is_some_and(|state| state != "visible");
                     contents.add_sheet(&tag.get("name").unwrap_or_default(), is_hidden)?;
-                    contents.room.take_entry(&[part])?;
+                    contents.budget.take_entry(&[part])?;
                     parts.push(part.clone());
                 }
                 _ => {}
             }
             Ok(())
         })?;
-        if parts.iter().map(|part| zip.size(part)).fold(0, u64::saturating_add) > contents.room.size_max {
-            return Err(contents.room.too_large());
+        if parts.iter().map(|part| zip.size(part)).fold(0, u64::saturating_add) > contents.budget.size_max {
+            return Err(contents.budget.too_large());
         }
         let [styles, texts] = ["styles", "sharedStrings"].map(|kind| {
             find(&links, kind).into_iter().chain([format!("xl/{kind}.xml")]).find(|part| zip.find(part).is_some())
         });
         if let Some(part) = styles {
-            shared.styles = read_styles(&mut zip, &part, &mut contents.room)?;
+            shared.styles = read_styles(&mut zip, &part, &mut contents.budget)?;
         }
         if let Some(part) = texts {
             let mut runs = Runs::default();
-            read(&mut zip, &part, contents.room, |token| match token {
-                Token::Close("si") => Ok(shared.texts.add(&mut runs.text, &mut contents.room).map(drop)?),
+            read(&mut zip, &part, contents.budget, |token| match token {
+                Token::Close("si") => Ok(shared.texts.add(&mut runs.text, &mut contents.budget).map(drop)?),
                 token => runs.add(token),
             })?;
         }
         Ok(Self { zip, parts, shared, spans: None })
     }
 
-    pub(super) fn visit(&mut self, sheet: usize, room: Room, grid: &mut Grid<'_>) -> Result<(), Refusal> {
+    pub(super) fn visit(&mut self, sheet: usize, budget: MemoryBudget, grid: &mut Grid<'_>) -> Result<(), Refusal> {
         let Self { zip, parts, shared, spans } = self;
         let Some(part) = parts.get(sheet) else { return Ok(()) };
         let known = spans.take().filter(|(known, _)| *known == sheet);
-        let (_, spans) = spans.insert(known.map_or_else(|| read_spans(zip, part, room).map(|it| (sheet, it)), Ok)?);
+        let (_, spans) = spans.insert(known.map_or_else(|| read_spans(zip, part, budget).map(|it| (sheet, it)), Ok)?);
         let mut cell = OpenCell::default();
         let mut next_column = 0;
-        read(zip, part, room, |token| {
+        read(zip, part, budget, |token| {
             match token {
                 Token::Open("c", tag) => {
                     if let Some(row) = cell.start(tag, next_column, shared).filter(|row| *row != grid.number()) {
@@ -205,14 +205,15 @@ impl Runs {
     fn add(&mut self, token: Token<'_>) -> Step {
         match token {
             Token::Open("t", _) => self.is_in_text = !self.is_phonetic,
-            Token::Text(text) if self.is_in_text => self.text.push(&unescaped(text), self.look)?,
+            Token::Text(text) if self.is_in_text => self.text.push(&unescaped(text), self.text_style)?,
             Token::Close("t") => self.is_in_text = false,
-            Token::Open("rPr", _) => self.look = Look::Plain,
-            Token::Open("strike", tag) if is_on(tag) => self.look = Look::Struck,
-            Token::Open("vertAlign", tag) if self.look == Look::Plain => {
-                self.look = if tag.get("val").as_deref() == Some("superscript") { Look::Raised } else { Look::Plain };
+            Token::Open("rPr", _) => self.text_style = TextStyle::Plain,
+            Token::Open("strike", tag) if is_on(tag) => self.text_style = TextStyle::Struck,
+            Token::Open("vertAlign", tag) if self.text_style == TextStyle::Plain => {
+                self.text_style =
+                    if tag.get("val").as_deref() == Some("superscript") { TextStyle::Raised } else { TextStyle::Plain };
             }
-            Token::Close("r") => self.look = Look::Inherited,
+            Token::Close("r") => self.text_style = TextStyle::Inherited,
             Token::Open("rPh", _) => self.is_phonetic = true,
             Token::Close("rPh") => self.is_phonetic = false,
             _ => {}
@@ -221,19 +222,19 @@ impl Runs {
     }
 }
 
-fn read(zip: &mut Zip, part: &str, room: Room, visit: impl FnMut(Token<'_>) -> Step) -> Result<(), Refusal> {
-    xml::read(DecodeReaderBytesBuilder::new().utf8_passthru(true).strip_bom(true).build(zip.part(part, room)?), visit)
+fn read(zip: &mut Zip, part: &str, budget: MemoryBudget, visit: impl FnMut(Token<'_>) -> Step) -> Result<(), Refusal> {
+    xml::read(DecodeReaderBytesBuilder::new().utf8_passthru(true).strip_bom(true).build(zip.part(part, budget)?), visit)
 }
 
 /// Returns the parts that a part refers to. The package itself has an empty name.
-fn links(zip: &mut Zip, part: &str, room: &mut Room) -> Result<Links, Refusal> {
+fn links(zip: &mut Zip, part: &str, budget: &mut MemoryBudget) -> Result<Links, Refusal> {
     let (folder, file) = part.split_at(part.rfind('/').map_or(0, |slash| slash + 1));
     let part = format!("{folder}_rels/{file}.rels");
     let mut links = Links::new();
     if zip.find(&part).is_none() {
         return Ok(links);
     }
-    read(zip, &part, *room, |token| {
+    read(zip, &part, *budget, |token| {
         let Token::Open("Relationship", tag) = token else { return Ok(()) };
         let [id, kind, target] = ["Id", "Type", "Target"].map(|name| tag.get(name).unwrap_or_default());
         let target = target.trim_start_matches("./");
@@ -242,7 +243,7 @@ fn links(zip: &mut Zip, part: &str, room: &mut Room) -> Result<Links, Refusal> {
             None if target.starts_with(folder) => target.to_owned(),
             None => format!("{folder}{target}"),
         };
-        room.take_entry(&[&id, &kind, &name])?;
+        budget.take_entry(&[&id, &kind, &name])?;
         let kind = kind.rsplit('/').next().unwrap_or_default().to_owned();
         links.insert(id.into_owned(), Link { kind, part: name });
         Ok(())
@@ -250,22 +251,22 @@ fn links(zip: &mut Zip, part: &str, room: &mut Room) -> Result<Links, Refusal> {
     Ok(links)
 }
 
-fn read_styles(zip: &mut Zip, part: &str, room: &mut Room) -> Result<Vec<Style>, Refusal> {
+fn read_styles(zip: &mut Zip, part: &str, budget: &mut MemoryBudget) -> Result<Vec<Style>, Refusal> {
     let mut formats = BTreeMap::new();
     let mut struck_fonts = Vec::new();
     let mut styles = Vec::new();
     let mut section = "";
-    read(zip, part, *room, |token| {
+    read(zip, part, *budget, |token| {
         match (section, token) {
             ("", Token::Open(name, _)) => {
                 section = ["numFmts", "fonts", "cellXfs"].into_iter().find(|it| *it == name).unwrap_or_default();
             }
             (_, Token::Close(name)) if name == section => section = "",
             ("numFmts", Token::Open("numFmt", tag)) => {
-                room.take_entry(&[])?;
-                formats.insert(tag.number("numFmtId"), Format::of(&tag.get("formatCode").unwrap_or_default()));
+                budget.take_entry(&[])?;
+                formats.insert(tag.number("numFmtId"), Format::parse(&tag.get("formatCode").unwrap_or_default()));
             }
-            ("fonts", Token::Open("font", _)) => room.push(&mut struck_fonts, false)?,
+            ("fonts", Token::Open("font", _)) => budget.push(&mut struck_fonts, false)?,
             ("fonts", Token::Open("strike", tag)) => {
                 struck_fonts.last_mut().into_iter().for_each(|it| *it = is_on(tag));
             }
@@ -273,7 +274,7 @@ fn read_styles(zip: &mut Zip, part: &str, room: &mut Room) -> Result<Vec<Style>,
                 let id = tag.number("numFmtId");
                 let format = formats.get(&id).copied().or_else(|| id.map(Format::built_in)).unwrap_or_default();
                 let is_struck = tag.number::<usize>("fontId").and_then(|font| struck_fonts.get(font)) == Some(&true);
-                room.push(&mut styles, Style { format, is_struck })?;
+                budget.push(&mut styles, Style { format, is_struck })?;
             }
             _ => {}
         }
@@ -282,15 +283,15 @@ fn read_styles(zip: &mut Zip, part: &str, room: &mut Room) -> Result<Vec<Style>,
     Ok(styles)
 }
 
-fn read_spans(zip: &mut Zip, part: &str, mut room: Room) -> Result<Spans, Refusal> {
+fn read_spans(zip: &mut Zip, part: &str, mut budget: MemoryBudget) -> Result<Spans, Refusal> {
     let mut spans = Spans::default();
     // A search takes a fraction of the time of parsing.
-    if contains(zip.part(part, room)?, b"mergeCell")? {
-        read(zip, part, room, |token| {
+    if contains(zip.part(part, budget)?, b"mergeCell")? {
+        read(zip, part, budget, |token| {
             let Token::Open("mergeCell", tag) = token else { return Ok(()) };
             let corners = tag.get("ref").and_then(|it| it.split_once(':').map(|it| (position(it.0), position(it.1))));
             if let Some((Some(first), Some(last))) = corners {
-                spans.add(first, last, &mut room)?;
+                spans.add(first, last, &mut budget)?;
             }
             Ok(())
         })?;

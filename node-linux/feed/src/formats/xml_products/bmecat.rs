@@ -35,7 +35,7 @@ const SEVERAL_PRICES: &str = "it has several prices of one type, such as for two
 
 /// One of the prices of a product.
 #[derive(Default)]
-struct Price {
+struct CataloguePrice {
     kind: usize,
     amount: String,
     currency: String,
@@ -48,22 +48,22 @@ struct Price {
 struct Catalogue {
     row: Row,
     /// The currency and the factor of prices that state none.
-    defaults: Price,
+    defaults: CataloguePrice,
     is_in_product: bool,
-    price: Option<Price>,
-    best: Option<Price>,
+    price: Option<CataloguePrice>,
+    best: Option<CataloguePrice>,
     text: String,
 }
 
 /// Returns whether a document is a catalogue.
-pub(super) fn is_it(text: impl Read) -> Result<bool, Refusal> {
-    let mut is_it = false;
+pub(super) fn is_catalogue(text: impl Read) -> Result<bool, Refusal> {
+    let mut is_catalogue = false;
     xml::read(text, |token| {
         let Token::Open(root, _) = token else { return Ok(()) };
-        is_it = root.eq_ignore_ascii_case("BMECAT");
+        is_catalogue = root.eq_ignore_ascii_case("BMECAT");
         Err(Stop::Enough)
     })?;
-    Ok(is_it)
+    Ok(is_catalogue)
 }
 
 /// Visits the headings, and then the products.
@@ -91,7 +91,7 @@ impl Catalogue {
             Token::Open("ARTICLE_PRICE" | "PRODUCT_PRICE", tag) if self.is_in_product => {
                 let kind = tag.get("price_type").unwrap_or_default();
                 let kind = PRICE_TYPES.iter().position(|known| *known == kind).unwrap_or(PRICE_TYPES.len());
-                self.price = Some(Price { kind, ..Price::default() });
+                self.price = Some(CataloguePrice { kind, ..CataloguePrice::default() });
             }
             Token::Open(..) => {}
             Token::Close("ARTICLE_PRICE" | "PRODUCT_PRICE") => self.end_price(),
@@ -115,7 +115,7 @@ impl Catalogue {
                 let column = COLUMNS.iter().position(|(_, names)| names.contains(&name));
                 if let Some(column) = column.filter(|column| self.is_in_product && self.row.cell(*column).is_none()) {
                     let is_quantity = name == "PRICE_QUANTITY";
-                    self.row.set(column, if is_quantity { decimal(text) } else { Cell::of_text(text) })?;
+                    self.row.set(column, if is_quantity { decimal(text) } else { Cell::from_text(text) })?;
                 }
             }
         }
@@ -131,7 +131,8 @@ impl Catalogue {
         if let Some((amount, factor)) = price.amount.replace(',', ".").parse::<f64>().ok().zip(factor) {
             price.amount = plain_number(amount * factor);
         }
-        let rank = |it: &Price| (it.kind, it.currency != self.defaults.currency, it.lower_bound.unwrap_or(1.0));
+        let rank =
+            |it: &CataloguePrice| (it.kind, it.currency != self.defaults.currency, it.lower_bound.unwrap_or(1.0));
         match &self.best {
             Some(best) if rank(best) < rank(&price) => {}
             Some(best) if rank(best) == rank(&price) => {
@@ -149,7 +150,7 @@ impl Catalogue {
     fn end_product(&mut self, visit: Visitor<'_>) -> Step {
         if let Some(price) = self.best.take() {
             self.row.set(PRICE, decimal(&price.amount))?;
-            self.row.set(CURRENCY, Cell::of_text(&price.currency))?;
+            self.row.set(CURRENCY, Cell::from_text(&price.currency))?;
         }
         self.is_in_product = false;
         self.row.pass_to(visit)

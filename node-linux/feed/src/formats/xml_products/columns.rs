@@ -1,4 +1,4 @@
-//! The columns of the products in an XML document.
+//! Maps the elements and attributes of the products in an XML document to columns.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -6,10 +6,10 @@ use super::{
     names,
     outline::{Outline, Path},
 };
-use crate::{cell::COLUMNS_MAX, refusal::start_of};
+use crate::{cell::COLUMNS_MAX, refusal::excerpt};
 
 /// How the elements of a document become rows.
-pub(super) struct Plan {
+pub(super) struct ColumnMap {
     /// The name of the element of most products.
     pub(super) element: String,
     pub(super) headings: Vec<String>,
@@ -30,10 +30,10 @@ pub(super) enum Target {
     Sign(usize),
 }
 
-impl Plan {
+impl ColumnMap {
     /// Returns the plan for the paths of these products.
     pub(super) fn new(outline: &Outline, products: &[usize]) -> Self {
-        let element = products.first().map(|path| start_of(&outline.path(*path).name)).unwrap_or_default();
+        let element = products.first().map(|path| excerpt(&outline.path(*path).name)).unwrap_or_default();
         let products: BTreeSet<_> = products.iter().copied().collect();
         let is_yandex = outline.path(1).plain == "ymlcatalog";
         let with_text = || outline.paths.iter().enumerate().filter(|(_, own)| own.sample.is_some());
@@ -94,7 +94,7 @@ fn heading(outline: &Outline, products: &BTreeSet<usize>, path: usize) -> Option
     let product = outline.ancestors(path).find(|path| products.contains(path))?;
     let mut steps: Vec<_> = outline.ancestors(path).take_while(|it| *it != product).collect();
     steps.reverse();
-    let Some((last, around)) = steps.split_last() else { return Some(start_of(&outline.path(product).name)) };
+    let Some((last, around)) = steps.split_last() else { return Some(excerpt(&outline.path(product).name)) };
     if around.iter().any(|step| outline.is_other(*step)) {
         return None;
     }

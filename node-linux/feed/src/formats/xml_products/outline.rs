@@ -1,4 +1,4 @@
-//! The paths of an XML document, and a walk along them.
+//! Collects the distinct paths of an XML document, such as `shop/offer/price`, and walks through their values.
 
 use std::{borrow::Cow, collections::BTreeMap, io::Read, iter::successors};
 
@@ -9,7 +9,7 @@ use crate::{
         memory_budget::append,
         xml::{self, Tag, Token},
     },
-    refusal::{Refusal, start_of},
+    refusal::{Refusal, excerpt},
 };
 
 /// Most different paths to the elements and attributes of a document.
@@ -144,7 +144,7 @@ impl Outline {
         let mut path = self.child(parent.path, &key)?;
         // The children of the root may be products, whose names are no labels.
         let labels = if level > 2 { self.path(path).labels } else { &[] };
-        let label = labels.iter().find_map(|name| Some((*name, start_of(tag.get(name)?.trim()))));
+        let label = labels.iter().find_map(|name| Some((*name, excerpt(tag.get(name)?.trim()))));
         let label = label.filter(|(name, value)| !names::is_data_type(name, value));
         if let Some((_, label)) = &label {
             let is_new = !self.path(path).by_label.contains_key(label);
@@ -163,7 +163,7 @@ impl Outline {
         for (name, value) in
             tag.attributes().filter(|(name, value)| !is_label(name) && !names::is_data_type(name, value))
         {
-            let attribute = self.child(path, &format!("@{}", start_of(name)))?;
+            let attribute = self.child(path, &format!("@{}", excerpt(name)))?;
             self.count(attribute, self.serial);
             self.value(attribute, &value, visit)?;
         }
@@ -189,7 +189,7 @@ impl Outline {
     fn value(&mut self, path: usize, text: &str, visit: &mut impl FnMut(Event<'_>) -> Step) -> Step {
         let text = text.trim();
         let Some(own) = self.paths.get_mut(path).filter(|_| !text.is_empty()) else { return Ok(()) };
-        own.sample.get_or_insert_with(|| start_of(text));
+        own.sample.get_or_insert_with(|| excerpt(text));
         own.has_digits = own.has_digits || text.bytes().any(|byte| byte.is_ascii_digit());
         visit(Event::Value(path, text))
     }
