@@ -3,6 +3,10 @@
 //! Structured data comes first: JSON-LD, microdata, OpenGraph. The visible page decides which described product is the
 //! page's own, corrects a price that it contradicts, and supplies what is missing. Where neither has a price, the
 //! state of the page's scripts may. No rule names a shop.
+//!
+//! - `structured`, `scripts`, `visible`, `metadata`: read one source each.
+//! - `entry`: the values that a source gives for one product or variant.
+//! - `evidence`, `reconcile`: hold the results of the sources, and combine them.
 
 mod entry;
 mod evidence;
@@ -88,14 +92,8 @@ pub fn read(html: &Html, url: &Url, locale: &Locale<'_>, deadline: Deadline) -> 
     let metadata = Metadata::of(html);
     let addresses = Addresses::of(url, &metadata);
     let base = &addresses.base;
-    let mut structured = Structured::default();
-    let (values, is_whole) = json_ld::read(&metadata.scripts, deadline)?;
-    structured.add(&values, Source::JsonLd, base, locale, deadline)?;
-    drop(values);
-    let mut omissions = Vec::from_iter((!is_whole).then(|| too_large("the JSON-LD")));
-    if metadata.has_items {
-        structured.add(&microdata::read(html, locale, deadline)?, Source::Microdata, base, locale, deadline)?;
-    }
+    let mut omissions = Vec::new();
+    let structured = read_structured(html, &metadata, base, locale, deadline, &mut omissions)?;
     let page = Page::of(html, &metadata, &addresses, locale, deadline)?;
     let shown = Shown::of(&page);
     let evidence = Evidence {
@@ -108,27 +106,66 @@ pub fn read(html: &Html, url: &Url, locale: &Locale<'_>, deadline: Deadline) -> 
     };
     deadline.check()?;
 
-    let open_graph = metadata.entry(base, locale);
-    let mut guessed = guess(&page, &shown, &addresses);
-    let identifier = page.identifier(html, &addresses);
-    let mut own = variants::of(&evidence.own(deadline)?, &evidence);
-    if own.is_empty() && evidence.shows_product(&open_graph, identifier.as_ref().is_some_and(|it| it.1)) {
+    let own = read_own(html, &evidence, locale, deadline, &mut omissions)?;
+    let listed = if own.is_empty() { merge::listed(&evidence) } else { Vec::new() };
+    let variant_pages = if own.len() == 1 { form_variants::links(&evidence) } else { None };
+    let translations = metadata.translations.iter().filter(|_| !own.is_empty());
+    let translations = translations.filter_map(|link| entry::web_address(link, base)).collect();
+    deadline.check()?;
+    let finish = |entries: Vec<Entry>| entries.into_iter().map(Entry::into_product).collect();
+    Ok(Products { own: finish(own), listed: finish(listed), variant_pages, translations, omissions })
+}
+
+/// Reads the JSON-LD and the microdata of a page.
+fn read_structured(
+    html: &Html,
+    metadata: &Metadata<'_>,
+    base: &Url,
+    locale: &Locale<'_>,
+    deadline: Deadline,
+    omissions: &mut Vec<String>,
+) -> Result<Structured, Unreadable> {
+    let mut structured = Structured::default();
+    let (values, is_whole) = json_ld::read(&metadata.scripts, deadline)?;
+    structured.add(&values, Source::JsonLd, base, locale, deadline)?;
+    drop(values);
+    omissions.extend((!is_whole).then(|| too_large("the JSON-LD")));
+    if metadata.has_items {
+        structured.add(&microdata::read(html, locale, deadline)?, Source::Microdata, base, locale, deadline)?;
+    }
+    Ok(structured)
+}
+
+/// Returns an entry for each variant of the product that the page is about; none if it is about no product.
+fn read_own(
+    html: &Html,
+    evidence: &Evidence<'_>,
+    locale: &Locale<'_>,
+    deadline: Deadline,
+    omissions: &mut Vec<String>,
+) -> Result<Vec<Entry>, Unreadable> {
+    let Evidence { page, shown, metadata, addresses, .. } = *evidence;
+    let open_graph = metadata.entry(&addresses.base, locale);
+    let mut guessed = guess(page, shown, addresses);
+    let identifier = page.identifier(html, addresses);
+    let mut own = variants::of(&evidence.own(deadline)?, evidence);
+    if own.is_empty() && evidence.shows_product(&open_graph, identifier.as_ref().is_some_and(|it| it.is_in_markup)) {
         own.push(Entry::default());
     }
     let has_price = own.iter().chain([&open_graph]).any(|it| it.price.is_some()) && !own.is_empty();
     let needs_state = !has_price && evidence.may_hide_product(&own);
     if needs_state {
-        let state = state::read(&evidence, &["ric"], locale, deadline)?;
+        let state = state::read(evidence, &["ric"], locale, deadline)?;
         omissions.extend(state.is_cut.then(|| too_large("the JSON in a script")));
-        merge::adopt(&mut own, state.entries, &guessed, &evidence);
+        merge::adopt(&mut own, state.entries, &guessed, evidence);
     }
-    guessed.add("sku", identifier.map(|it| it.0), Source::Url);
+    guessed.add("sku", identifier.map(|it| it.text), Source::Url);
     guessed.add("sku", page.stated_sku(), Source::Page);
-    merge::complete(&mut own, &open_graph, &guessed, &evidence);
+    merge::complete(&mut own, &open_graph, &guessed, evidence);
     if let [product] = own.as_slice() {
-        let mut lists = form_variants::lists(product, &evidence, locale, deadline)?;
+        let mut lists = form_variants::lists(product, evidence, locale, deadline)?;
         if !needs_state && product.price.is_some() {
-            let variants = state::read(&evidence, &["\"variants\"", "\"available"], locale, deadline)?.entries;
+            let variants = state::read(evidence, &["\"variants\"", "\"available"], locale, deadline)?.entries;
             lists.insert(0, variants.into_iter().filter(|it| it.get("availability").is_some()).collect());
         }
         lists.into_iter().for_each(|list| form_variants::expand(&mut own, variants::distinct(list)));
@@ -138,13 +175,7 @@ pub fn read(html: &Html, url: &Url, locale: &Locale<'_>, deadline: Deadline) -> 
         own.truncate(VARIANTS_MAX);
         omissions.push(format!("a product has more than {VARIANTS_MAX} variants, and the others are left out"));
     }
-    let listed = if own.is_empty() { merge::listed(&evidence) } else { Vec::new() };
-    let variant_pages = if own.len() == 1 { form_variants::links(&evidence) } else { None };
-    let translations = metadata.translations.iter().filter(|_| !own.is_empty());
-    let translations = translations.filter_map(|link| entry::web_address(link, base)).collect();
-    deadline.check()?;
-    let finish = |entries: Vec<Entry>| entries.into_iter().map(Entry::into_product).collect();
-    Ok(Products { own: finish(own), listed: finish(listed), variant_pages, translations, omissions })
+    Ok(own)
 }
 
 fn too_large(data: &str) -> String {

@@ -48,7 +48,10 @@ pub(crate) fn find(line: &Line, purpose: Purpose) -> Vec<Numeral> {
             let after = line.after(next.end);
             match (Pair { left: last, right: &next, before, between, after, purpose }).join() {
                 Join::No => {}
-                Join::Unlikely => (last.guessed, next.guessed) = (true, true),
+                Join::Unlikely => {
+                    last.guessed = true;
+                    next.guessed = true;
+                }
                 Join::Yes { digits, guessed } => {
                     last.digits = digits;
                     last.end = next.end;

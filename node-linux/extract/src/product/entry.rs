@@ -30,7 +30,15 @@ pub(super) struct Price {
     /// Why it may be misread.
     pub(super) doubt: Option<Doubt>,
     /// Why it may not be the price, and the amount that may be.
-    pub(super) dispute: Option<(Reason, Option<StatedPrice>)>,
+    pub(super) dispute: Option<Dispute<StatedPrice>>,
+}
+
+/// A reason to doubt a price or a stock.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Dispute<T> {
+    pub(super) reason: Reason,
+    /// The value that may be right instead.
+    pub(super) other: Option<T>,
 }
 
 impl Price {
@@ -45,7 +53,7 @@ impl Price {
             Doubt::SeveralPrices => Reason::Rival,
             Doubt::Digits | Doubt::NotShown | Doubt::NoPrice => Reason::Unclear,
         });
-        let (reason, other) = self.dispute.or(misread.map(|reason| (reason, None)))?;
+        let Dispute { reason, other } = self.dispute.or(misread.map(|reason| Dispute { reason, other: None }))?;
         Some(item::Doubt::new(reason, self.money.to_json(), other.map(|it| it.to_json())))
     }
 }
@@ -84,7 +92,7 @@ pub(super) struct Entry {
     pub(super) is_named: bool,
     pub(super) terms: Terms,
     /// Why the stock may be wrong, and the one that may be right.
-    pub(super) stock_dispute: Option<(Reason, Option<Stock>)>,
+    pub(super) stock_dispute: Option<Dispute<Stock>>,
 }
 
 impl Entry {
@@ -118,7 +126,7 @@ impl Entry {
 
     pub(super) fn dispute_price(&mut self, reason: Reason, other: Option<StatedPrice>) {
         if let Some((price, _)) = &mut self.price {
-            price.dispute = Some((reason, other));
+            price.dispute = Some(Dispute { reason, other });
         }
     }
 
@@ -165,7 +173,7 @@ impl Entry {
         let old_price = self.valid_old_price().map(|(money, source)| ("old_price", (money.to_json(), source)));
         let price = self.price.as_ref().map(|(price, source)| ("price", (price.money.to_json(), *source)));
         let refined = self.refined();
-        let stock = self.stock_dispute.zip(self.get("availability")).map(|((reason, other), stock)| {
+        let stock = self.stock_dispute.zip(self.get("availability")).map(|(Dispute { reason, other }, stock)| {
             ("availability", item::Doubt::new(reason, stock.into(), other.map(|it| it.name().into())))
         });
         let texts = self.texts.into_iter().map(|(field, (text, source))| (field, (Value::String(text), source)));

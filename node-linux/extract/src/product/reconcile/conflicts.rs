@@ -9,7 +9,7 @@ use crate::{
     money::{Doubt, StatedPrice},
     product::{
         Source,
-        entry::{Entry, is_same, may_share_currency},
+        entry::{Dispute, Entry, is_same, may_share_currency},
         evidence::Evidence,
         visible::{page::NEAR, price_candidates::Candidate},
     },
@@ -122,32 +122,32 @@ pub(crate) fn stock(entry: &mut Entry, evidence: &Evidence<'_>) {
             // A template may declare "in stock" for every product, also for one that is no longer sold.
             if let Some(stock) = evidence.metadata.stock().filter(|it| *it != declared) {
                 entry.texts.insert("availability", (stock.name().to_owned(), Source::Page));
-                entry.stock_dispute = Some((Reason::Rival, Some(declared)));
+                entry.stock_dispute = Some(Dispute { reason: Reason::Rival, other: Some(declared) });
             } else if !page.can_buy {
-                entry.stock_dispute = Some((Reason::Unconfirmed, None));
+                entry.stock_dispute = Some(Dispute { reason: Reason::Unconfirmed, other: None });
             }
         } else if declared == Stock::OutOfStock
             && page.can_buy
             && evidence.shown.best().is_some_and(Candidate::is_at_button)
         {
-            entry.stock_dispute = Some((Reason::Shown, Some(Stock::InStock)));
+            entry.stock_dispute = Some(Dispute { reason: Reason::Shown, other: Some(Stock::InStock) });
         }
         return;
     };
     let is_close = page.distance(statement.piece) <= NEAR / 3;
     match (declared, statement.stock) {
         (Stock::OutOfStock, Stock::OutOfStock) if is_guess && page.can_buy && entry.price.is_some() => {
-            entry.stock_dispute = Some((Reason::Rival, Some(Stock::InStock)));
+            entry.stock_dispute = Some(Dispute { reason: Reason::Rival, other: Some(Stock::InStock) });
         }
         (declared, shown) if declared == shown => {}
         // Shops that take orders for later still write "out of stock" or "in stock".
         (Stock::Preorder, _) if page.can_buy => {}
         (_, Stock::OutOfStock) if !page.can_buy && !statement.is_button && (statement.is_field || is_close) => {
             entry.texts.insert("availability", (Stock::OutOfStock.name().to_owned(), Source::Page));
-            entry.stock_dispute = Some((Reason::Declared, Some(declared)));
+            entry.stock_dispute = Some(Dispute { reason: Reason::Declared, other: Some(declared) });
         }
         (_, shown) if statement.is_field || statement.is_button || is_close || !page.can_buy => {
-            entry.stock_dispute = Some((Reason::Shown, Some(shown)));
+            entry.stock_dispute = Some(Dispute { reason: Reason::Shown, other: Some(shown) });
         }
         _ => {}
     }

@@ -54,33 +54,35 @@ pub(crate) fn lists(
     Ok(lists)
 }
 
-/// Replaces the only entry of a product by its variants, if one of them has its price. That one continues its item.
+/// Replaces the only entry of a product by its variants, if one of them has its price.
+///
+/// That variant takes over the stored item of the product.
 pub(crate) fn expand(entries: &mut Vec<Entry>, mut variants: Vec<Entry>) {
     let [product] = entries.as_slice() else { return };
     let Some((price, _)) = product.price.as_ref().filter(|_| variants.len() > 1) else { return };
     let has_price = |it: &Entry| it.money().is_some_and(|money| is_same(money, &price.money));
     let has_sku = |it: &Entry| it.get("sku").is_some() && it.get("sku") == product.get("sku");
     let has_stock = |it: &Entry| it.is_sold_out() == product.is_sold_out();
-    let heirs = variants.iter().enumerate().rev().filter(|(_, it)| has_price(it));
-    let Some((at, _)) = heirs.max_by_key(|(_, it)| (has_sku(it), has_stock(it))) else { return };
-    let mut heir = variants.remove(at);
-    if has_sku(&heir) {
-        heir.texts.extend(product.texts.get_key_value("availability").map(|(name, it)| (*name, it.clone())));
-        heir.inherit(product, &["gtin"]);
-        heir.stock_dispute = product.stock_dispute;
+    let successors = variants.iter().enumerate().rev().filter(|(_, it)| has_price(it));
+    let Some((at, _)) = successors.max_by_key(|(_, it)| (has_sku(it), has_stock(it))) else { return };
+    let mut successor = variants.remove(at);
+    if has_sku(&successor) {
+        successor.texts.extend(product.texts.get_key_value("availability").map(|(name, it)| (*name, it.clone())));
+        successor.inherit(product, &["gtin"]);
+        successor.stock_dispute = product.stock_dispute;
     }
-    heir.former = Some(product.variant.clone().unwrap_or_default());
-    heir.price = product.price.clone();
-    heir.old_price = heir.old_price.or_else(|| product.old_price.clone());
+    successor.former = Some(product.variant.clone().unwrap_or_default());
+    successor.price = product.price.clone();
+    successor.old_price = successor.old_price.or_else(|| product.old_price.clone());
     for variant in &mut variants {
         // The known price has confirmed the unit and the currency.
         if let Some((own, _)) = &mut variant.price {
             own.money.currency = price.money.currency;
             own.doubt = price.doubt;
-            own.dispute.take_if(|(reason, _)| *reason == Reason::Rival);
+            own.dispute.take_if(|dispute| dispute.reason == Reason::Rival);
         }
     }
-    variants.insert(0, heir);
+    variants.insert(0, successor);
     for variant in &mut variants {
         // Forms only say whether a variant can be ordered.
         if !variant.is_sold_out() && product.get("availability") == Some(Stock::Preorder.name()) {

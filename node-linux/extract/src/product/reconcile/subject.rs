@@ -66,7 +66,7 @@ impl<'a> Evidence<'a> {
                 let is_single = best.is_clear()
                     && is_apart
                     && page.is_brief()
-                    && self.shown.price(best).dispute.is_none_or(|it| it.0 != Reason::Rival);
+                    && self.shown.price(best).dispute.is_none_or(|it| it.reason != Reason::Rival);
                 let signs = [is_declared, page.statement.is_some(), has_identifier, best.is_clear(), is_single];
                 let is_stocked =
                     page.statement.is_some_and(|it| it.is_field && it.piece.abs_diff(best.amount.piece) <= 2);

@@ -53,13 +53,7 @@ pub(crate) fn of(own: &[&Described], evidence: &Evidence<'_>) -> Vec<Entry> {
         }
     }
 
-    // The SKU of the product may be that of any variant.
-    let common = own.first().and_then(|it| it.common.get("sku"));
-    if entries.iter().filter(|it| it.get("sku") == common).count() > 1 {
-        for entry in entries.iter_mut().filter(|it| it.get("sku") == common && it.variant.as_deref() != common) {
-            entry.texts.remove("sku");
-        }
-    }
+    remove_shared_sku(&mut entries, own);
 
     let url = &evidence.addresses.requested;
     let sku = evidence.page.sku.as_deref();
@@ -107,6 +101,17 @@ pub(crate) fn finish(entries: &mut Vec<Entry>, url: &Url) {
         }
     }
     entries.sort_by_key(|entry| !is_selected(entry, url));
+}
+
+/// Removes the SKU of the whole product from variants that only inherited it.
+fn remove_shared_sku(entries: &mut [Entry], own: &[&Described]) {
+    // The SKU of the product may be that of any variant.
+    let common = own.first().and_then(|it| it.common.get("sku"));
+    if entries.iter().filter(|it| it.get("sku") == common).count() > 1 {
+        for entry in entries.iter_mut().filter(|it| it.get("sku") == common && it.variant.as_deref() != common) {
+            entry.texts.remove("sku");
+        }
+    }
 }
 
 /// Returns whether the parameters of an address select a variant.

@@ -12,7 +12,7 @@ use crate::{
     money::{has_currency, of_data, of_text},
     product::{
         Source, VARIANTS_MAX,
-        entry::{Entry, Price, clean, gtin, positive, web_address},
+        entry::{Dispute, Entry, Price, clean, gtin, positive, web_address},
     },
 };
 
@@ -221,7 +221,7 @@ impl<'a, 'b> Reader<'a, 'b> {
         let scaled = |digits| read(&(f64::from(whole) / 10_f64.powi(digits)).to_string());
         let mut price = scaled(outer.digits.unwrap_or(0))?;
         if outer.digits.is_none() && whole >= 500 && !price.money.currency.has_whole_prices() {
-            price.dispute = Some((Reason::Rival, scaled(2).map(|it| it.money)));
+            price.dispute = Some(Dispute { reason: Reason::Rival, other: scaled(2).map(|it| it.money) });
         }
         Some(price)
     }

@@ -190,7 +190,7 @@ impl<'a, 'b> Search<'a, 'b> {
         let mut best = matches.next().unwrap_or_default();
         let is_known = |entry: &Entry| {
             let Some((price, _)) = &entry.price else { return false };
-            let amounts = [Some(&price.money), price.dispute.as_ref().and_then(|it| it.1.as_ref())];
+            let amounts = [Some(&price.money), price.dispute.as_ref().and_then(|it| it.other.as_ref())];
             amounts
                 .into_iter()
                 .flatten()

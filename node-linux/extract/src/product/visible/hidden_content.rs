@@ -19,7 +19,7 @@ const HEADINGS_MAX: usize = 10;
 /// The hidden content of a page that is meant to be seen.
 pub(crate) struct Revealed<'a> {
     /// The hidden elements around the main heading.
-    gates: Vec<ElementRef<'a>>,
+    hidden_wrappers: Vec<ElementRef<'a>>,
     /// React's streamed segments by their numbers.
     segments: HashMap<&'a str, ElementRef<'a>>,
     /// The numbers of the segments that have a place in the outline.
@@ -29,7 +29,7 @@ pub(crate) struct Revealed<'a> {
 impl<'a> Revealed<'a> {
     pub(crate) fn of(metadata: &Metadata<'a>) -> Self {
         let segments = metadata.segments.iter().filter_map(|it| Some((segment_number(*it, "S:")?, *it))).collect();
-        Self { gates: gates(metadata), segments, placed: HashSet::new() }
+        Self { hidden_wrappers: hidden_wrappers(metadata), segments, placed: HashSet::new() }
     }
 
     /// Returns the element that a visitor sees in the place of this one, if any. A segment stands for its placeholder.
@@ -45,13 +45,22 @@ impl<'a> Revealed<'a> {
             | "iframe" => None,
             // Some pages hide their body until a script has run.
             "body" => Some(element),
-            _ => Some(element).filter(|it| !is_hidden(*it) || self.gates.contains(it)),
+            _ => Some(element).filter(|it| !is_hidden(*it) || self.hidden_wrappers.contains(it)),
         }
     }
 }
 
+/// A main heading inside hidden elements.
+struct HiddenHeading<'a> {
+    /// Whether the heading resembles the title of the page.
+    is_titled: bool,
+    text: String,
+    /// The hidden ancestors.
+    hidden: Vec<ElementRef<'a>>,
+}
+
 /// Returns the hidden elements around a main heading that fits the page, unless such a heading is shown.
-fn gates<'a>(metadata: &Metadata<'a>) -> Vec<ElementRef<'a>> {
+fn hidden_wrappers<'a>(metadata: &Metadata<'a>) -> Vec<ElementRef<'a>> {
     let titles = metadata.titles();
     let titles = titles.each_ref().map(|title| word_set(title));
     let mut found = Vec::new();
@@ -63,10 +72,10 @@ fn gates<'a>(metadata: &Metadata<'a>) -> Vec<ElementRef<'a>> {
             .iter()
             .any(|title| likeness(&words, title) >= 0.5 || (words.len() > 1 && shared(&words, title) == words.len()));
         let around = heading.ancestors().filter_map(ElementRef::wrap);
-        let is_gate = |it: &ElementRef<'_>| {
+        let is_hidden_wrapper = |it: &ElementRef<'_>| {
             !matches!(it.value().name(), "html" | "body") && is_hidden(*it) && segment_number(*it, "S:").is_none()
         };
-        let hidden: Vec<_> = around.filter(is_gate).collect();
+        let hidden: Vec<_> = around.filter(is_hidden_wrapper).collect();
         // The name of the shop is a part of the title, too.
         if hidden.is_empty() && titles.iter().any(|title| likeness(&words, title) >= 0.6) {
             return Vec::new();
@@ -76,11 +85,10 @@ fn gates<'a>(metadata: &Metadata<'a>) -> Vec<ElementRef<'a>> {
         }
         let is_content = heading.ancestors().filter_map(ElementRef::wrap).any(|it| it.value().name() == "main");
         if !hidden.is_empty() && (is_titled || is_content) {
-            found.push((is_titled, text, hidden));
+            found.push(HiddenHeading { is_titled, text, hidden });
         }
     }
-    found.sort_by_key(|(is_titled, ..)| !is_titled);
-    let is_missed =
-        |(is_titled, text, _): &(bool, String, _)| shown.is_empty() || (*is_titled && !shown.contains(text));
-    found.into_iter().find(is_missed).map(|(.., hidden)| hidden).unwrap_or_default()
+    found.sort_by_key(|heading| !heading.is_titled);
+    let is_missed = |it: &HiddenHeading<'_>| shown.is_empty() || (it.is_titled && !shown.contains(&it.text));
+    found.into_iter().find(is_missed).map(|heading| heading.hidden).unwrap_or_default()
 }

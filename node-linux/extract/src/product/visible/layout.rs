@@ -121,7 +121,8 @@ impl Layout {
         let site = metadata.get("og:site_name").unwrap_or_default().to_lowercase();
         // Some pages use `h1` for every entry of a menu.
         let h1_bonus = if outline.parts.iter().filter(|part| part.tag() == "h1").count() > 5 { 0.2 } else { 0.5 };
-        let mut best = (0.0, None);
+        let mut best = None;
+        let mut best_score = 0.0;
         let mut priced = Vec::new();
         for part in &outline.parts {
             let text = outline.lower(&part.pieces);
@@ -155,12 +156,13 @@ impl Layout {
                     || LOGO_NAME.occur_in(&it.names) && it.pieces.len() < 4
             };
             let score = if outline.lineage(part.index).take(4).any(is_aside) { score / 4.0 } else { score };
-            if score > best.0 {
-                best = (score, Some((part.index, likeness)));
+            if score > best_score {
+                best = Some((part.index, likeness));
+                best_score = score;
             }
         }
         // Where every page has the title of the shop, the only heading before an amount stands in.
-        best.1.or(priced.first().copied().filter(|_| priced.len() == 1))
+        best.or(priced.first().copied().filter(|_| priced.len() == 1))
     }
 
     /// Marks the boxes whose name or title announces other offers.
@@ -192,14 +194,13 @@ impl Layout {
         }
     }
 
-    /// Returns for each part whether it is a teaser: a box with an amount that is titled by a link or has twins.
+    /// Returns for each part whether it is a teaser: a box with an amount that has a linked title or similar siblings.
     fn find_teasers(&self, outline: &Outline<'_>, contents: &[Content]) -> Vec<bool> {
         let boxes = outline.parts.iter().zip(contents);
         let boxes: Vec<_> = boxes
             .filter(|(part, it)| it.amount && part.pieces.len() <= TEASER_PIECES_MAX && !self.holds_heading(part))
             .collect();
-        let starts_with_link =
-            |part: &Part<'_>| outline.around(part.pieces.start).next().is_some_and(|it| self.is_linked(it.index));
+        let starts_with_link = |part: &Part<'_>| self.starts_with_link(outline, part);
         let starts_with_image = |part: &Part<'_>| {
             let inside = contents.iter().take(part.end).skip(part.index).take(50);
             let link = (part.index..).zip(inside).find(|(index, _)| self.is_linked(*index));
@@ -238,17 +239,28 @@ impl Layout {
                 next_teaser = part.index;
             }
         }
+
+        self.mark_unboxed_lists(outline, contents, &mut is_teaser);
+        is_teaser
+    }
+
+    /// Marks the entries of a list that has no boxes as teasers.
+    fn mark_unboxed_lists(&self, outline: &Outline<'_>, contents: &[Content], is_teaser: &mut [bool]) {
         // A list without boxes is a row of linked headings. All that follows the first belongs to the list.
-        let is_entry = |part: &Part<'_>| part.is_heading() && starts_with_link(part) && !part.pieces.is_empty();
+        let is_entry =
+            |part: &Part<'_>| part.is_heading() && self.starts_with_link(outline, part) && !part.pieces.is_empty();
         let mut rows: HashMap<_, (usize, usize)> = HashMap::new();
         for part in outline.parts.iter().filter(|part| is_entry(part)) {
             rows.entry(part.parent).or_insert((part.index, 0)).1 += 1;
         }
-        for ((part, content), flag) in outline.parts.iter().zip(contents).zip(&mut is_teaser) {
+        for ((part, content), flag) in outline.parts.iter().zip(contents).zip(is_teaser) {
             let is_in_row = || rows.get(&part.parent).is_some_and(|(first, count)| *count >= 3 && part.index >= *first);
             *flag |= (content.amount || content.button) && is_in_row() && !self.holds_heading(part);
         }
-        is_teaser
+    }
+
+    fn starts_with_link(&self, outline: &Outline<'_>, part: &Part<'_>) -> bool {
+        outline.around(part.pieces.start).next().is_some_and(|it| self.is_linked(it.index))
     }
 
     fn contents(&self, outline: &Outline<'_>, amounts: &[Amount]) -> Vec<Content> {

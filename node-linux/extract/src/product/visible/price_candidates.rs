@@ -13,7 +13,7 @@ use super::{
 };
 use crate::{
     money::{StatedPrice, is_crossed_out},
-    product::entry::{Price, is_same},
+    product::entry::{Dispute, Price, is_same},
 };
 
 /// The least score of a price.
@@ -114,9 +114,9 @@ impl<'a> Shown<'a> {
     pub(crate) fn price(&self, chosen: &Candidate<'_>) -> Price {
         let rivals = self.current().filter(|it| it.score > chosen.score - 0.25 && !is_same(it.money(), chosen.money()));
         let rival = rivals.max_by(|a, b| a.score.total_cmp(&b.score));
-        let dispute = rival.map(|it| (Reason::Rival, Some(it.money().clone())));
+        let dispute = rival.map(|it| Dispute { reason: Reason::Rival, other: Some(it.money().clone()) });
         Price {
-            dispute: dispute.or(chosen.is_conditional.then_some((Reason::Unclear, None))),
+            dispute: dispute.or(chosen.is_conditional.then_some(Dispute { reason: Reason::Unclear, other: None })),
             ..chosen.amount.price.clone()
         }
     }

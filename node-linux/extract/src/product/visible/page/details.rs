@@ -16,6 +16,13 @@ use crate::{
     text::prefix,
 };
 
+/// A word of the page's URL that may identify its product, such as `48213` in `/lamps/48213`.
+pub(crate) struct UrlIdentifier {
+    pub(crate) text: String,
+    /// Whether an attribute of the page has the same value.
+    pub(crate) is_in_markup: bool,
+}
+
 impl Page<'_> {
     /// Returns the SKU that attributes state, if they all agree.
     pub(crate) fn stated_sku(&self) -> Option<String> {
@@ -76,7 +83,7 @@ impl Page<'_> {
     }
 
     /// Returns an identifier from the address, and whether an attribute of the page repeats it.
-    pub(crate) fn identifier(&self, html: &Html, addresses: &Addresses) -> Option<(String, bool)> {
+    pub(crate) fn identifier(&self, html: &Html, addresses: &Addresses) -> Option<UrlIdentifier> {
         let identifiers = addresses.identifiers();
         let name = self.heading().map_or("", |heading| prefix(self.outline.lower(&heading.pieces), 400));
         // Words of the name, such as a model or a size, do not identify the product in the shop.
@@ -87,7 +94,8 @@ impl Page<'_> {
         let attributes = html.root_element().descendent_elements().flat_map(|element| element.value().attrs());
         let repeated = attributes.filter_map(|(_, value)| forms.iter().position(|form| *form == value)).min();
         let repeated = repeated.and_then(|at| forms.get(at));
-        Some((repeated.map_or(first.as_str(), |it| it).to_owned(), repeated.is_some()))
+        let text = repeated.map_or(first.as_str(), |it| it).to_owned();
+        Some(UrlIdentifier { text, is_in_markup: repeated.is_some() })
     }
 
     /// Returns the text after a label that starts a piece or follows a mark. The text may be the next piece.
