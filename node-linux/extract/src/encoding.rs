@@ -26,23 +26,23 @@ pub struct Decoded<'a> {
 /// XML declaration, valid UTF-8, and a guess from the bytes and the top-level domain.
 pub fn decode<'a>(body: &'a [u8], content_type: Option<&str>, url: &Url) -> Decoded<'a> {
     let (encoding, mark) = Encoding::for_bom(body).unwrap_or_else(|| {
-        let declared = content_type.and_then(of_header).or_else(|| of_markup(body, content_type));
+        let declared = content_type.and_then(from_header).or_else(|| from_markup(body, content_type));
         (declared.unwrap_or_else(|| guess(body, url.domain())), 0)
     });
     let (text, _) = encoding.decode_without_bom_handling(body.get(mark..).unwrap_or_default());
     Decoded { text, encoding }
 }
 
-fn of_header(content_type: &str) -> Option<&'static Encoding> {
+fn from_header(content_type: &str) -> Option<&'static Encoding> {
     content_type.split([';', ',']).find_map(|parameter| {
         let (_, label) = parameter.split_once('=').filter(|(name, _)| name.trim().eq_ignore_ascii_case("charset"))?;
         Encoding::for_label(label.trim().trim_matches(['"', '\'']).as_bytes())
     })
 }
 
-fn of_markup(body: &[u8], content_type: Option<&str>) -> Option<&'static Encoding> {
+fn from_markup(body: &[u8], content_type: Option<&str>) -> Option<&'static Encoding> {
     let media_type = content_type.and_then(|it| it.split(';').next()).unwrap_or_default().trim().to_ascii_lowercase();
-    // Markup in the strings of JSON says nothing about the answer.
+    // Markup in the strings of JSON says nothing about the response.
     if media_type.ends_with("json") {
         return None;
     }
@@ -53,9 +53,9 @@ fn of_markup(body: &[u8], content_type: Option<&str>) -> Option<&'static Encodin
         return Some(UTF_16BE);
     }
     let declared = if media_type.ends_with("xml") {
-        of_xml_declaration(body).or_else(|| of_meta(body))
+        from_xml_declaration(body).or_else(|| from_meta(body))
     } else {
-        of_meta(body).or_else(|| of_xml_declaration(body))
+        from_meta(body).or_else(|| from_xml_declaration(body))
     }?;
     // The declaration was readable as ASCII, so the page is not UTF-16.
     Some(if declared == UTF_16LE || declared == UTF_16BE {
@@ -67,13 +67,13 @@ fn of_markup(body: &[u8], content_type: Option<&str>) -> Option<&'static Encodin
     })
 }
 
-fn of_xml_declaration(body: &[u8]) -> Option<&'static Encoding> {
+fn from_xml_declaration(body: &[u8]) -> Option<&'static Encoding> {
     let declaration = body.trim_ascii_start().strip_prefix(b"<?xml")?;
     label_after(declaration.get(..memchr(b'>', declaration)?)?, "encoding")
 }
 
 /// Returns the encoding of the first `meta` element that names one, anywhere in the page.
-fn of_meta(mut rest: &[u8]) -> Option<&'static Encoding> {
+fn from_meta(mut rest: &[u8]) -> Option<&'static Encoding> {
     loop {
         rest = rest.get(memchr(b'<', rest)? + 1..)?;
         if rest.starts_with(b"!--") {
@@ -97,8 +97,8 @@ fn of_meta(mut rest: &[u8]) -> Option<&'static Encoding> {
             }
         }
         if tag.eq_ignore_ascii_case(b"meta") {
-            let of_content = || label_after(content.filter(|_| is_content_type)?, "charset");
-            if let Some(encoding) = charset.and_then(Encoding::for_label).or_else(of_content) {
+            let from_content = || label_after(content.filter(|_| is_content_type)?, "charset");
+            if let Some(encoding) = charset.and_then(Encoding::for_label).or_else(from_content) {
                 return Some(encoding);
             }
         } else if RAW_TEXT.iter().any(|name| tag.eq_ignore_ascii_case(name.as_bytes())) {

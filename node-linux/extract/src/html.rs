@@ -18,7 +18,7 @@ const NODES_MAX: usize = 250_000;
 /// Deepest nesting of elements, as in browsers. With deeper trees, `:has()` overflows the stack.
 const DEPTH_MAX: usize = 512;
 
-/// Steps between two looks at the clock, and elements between two checks of the depth.
+/// Steps between two checks of the deadline, and elements between two checks of the depth.
 const CHECK_INTERVAL: usize = 8;
 
 /// A node of the tree.

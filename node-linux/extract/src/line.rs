@@ -1,4 +1,4 @@
-//! Flattens an element into one line of text that keeps the edges and looks of its parts.
+//! Flattens an element into one line of text that keeps the edges and styles of its parts.
 //!
 //! Digits and punctuation become ASCII, and invisible characters go. Each gap is folded to `\n` between blocks, and
 //! otherwise to at most one [`EDGE`] and one space.
@@ -7,7 +7,7 @@ use scraper::{ElementRef, Node};
 
 use crate::{
     html::NodeRef,
-    style::{Look, has_no_text, is_hidden},
+    style::{Style, has_no_text, is_hidden},
     text::{TEXT_MAX, is_block},
 };
 
@@ -32,8 +32,8 @@ pub(crate) struct Line {
     pub(crate) text: String,
     /// Whether the text comes from hidden elements, because nothing else is shown.
     pub(crate) hidden: bool,
-    /// Each look, and the offset at which it starts.
-    looks: Vec<(usize, Look)>,
+    /// Each style, and the offset at which it starts.
+    styles: Vec<(usize, Style)>,
     /// The gap before the next character.
     edge: Option<char>,
     space: Option<char>,
@@ -42,24 +42,24 @@ pub(crate) struct Line {
 impl Line {
     pub(crate) fn of_text(text: &str) -> Self {
         let mut line = Self::default();
-        line.push_text(text, Look::default());
+        line.push_text(text, Style::default());
         line
     }
 
-    /// Flattens the content of an element. The element's own look does not count.
+    /// Flattens the content of an element. The element's own style does not count.
     pub(crate) fn of_element(element: ElementRef<'_>) -> Self {
         let mut line = Self::default();
-        line.push_children(*element, Look::default());
+        line.push_children(*element, Style::default());
         if line.text.is_empty() {
             line.hidden = true;
-            line.push_children(*element, Look::default());
+            line.push_children(*element, Style::default());
         }
         line
     }
 
-    pub(crate) fn look_at(&self, offset: usize) -> Look {
-        let started = self.looks.partition_point(|&(start, _)| start <= offset);
-        self.looks.get(started.wrapping_sub(1)).map(|&(_, look)| look).unwrap_or_default()
+    pub(crate) fn style_at(&self, offset: usize) -> Style {
+        let started = self.styles.partition_point(|&(start, _)| start <= offset);
+        self.styles.get(started.wrapping_sub(1)).map(|&(_, style)| style).unwrap_or_default()
     }
 
     pub(crate) fn between(&self, start: usize, end: usize) -> &str {
@@ -77,19 +77,19 @@ impl Line {
     }
 
     /// The parser limits the depth of this recursion.
-    fn push_children(&mut self, parent: NodeRef<'_>, look: Look) {
+    fn push_children(&mut self, parent: NodeRef<'_>, style: Style) {
         for node in parent.children() {
             if self.text.len() >= TEXT_MAX {
                 break;
             }
             if let Node::Text(text) = node.value() {
-                self.push_text(text, look);
+                self.push_text(text, style);
             } else if let Some(child) = ElementRef::wrap(node).filter(|it| it.value().name() != "wbr") {
                 let shown = !has_no_text(child) && (self.hidden || !is_hidden(child));
                 let edge = if shown && is_block(node) { '\n' } else { EDGE };
                 self.push_edge(edge);
                 if shown {
-                    self.push_children(node, look.of_child(child));
+                    self.push_children(node, style.for_child(child));
                     self.push_edge(edge);
                 }
             }
@@ -100,7 +100,7 @@ impl Line {
         self.edge = self.edge.filter(|&it| it == '\n').or(Some(edge));
     }
 
-    fn push_text(&mut self, text: &str, look: Look) {
+    fn push_text(&mut self, text: &str, style: Style) {
         let superscript = |c: char| SUPERSCRIPTS.iter().zip('0'..).find_map(|(&it, digit)| (it == c).then_some(digit));
         let mut chars = text.chars().filter_map(plain).peekable();
         while let Some(c) = chars.next().filter(|_| self.text.len() < TEXT_MAX) {
@@ -111,26 +111,26 @@ impl Line {
                 // Two raised digits may be cents. One is a footnote mark or an exponent.
                 if let Some(ones) = chars.next_if(|c| SUPERSCRIPTS.contains(c)).and_then(superscript) {
                     self.push_edge(EDGE);
-                    self.push(tens, Look { raised: true, ..look });
-                    self.push(ones, Look { raised: true, ..look });
+                    self.push(tens, Style { raised: true, ..style });
+                    self.push(ones, Style { raised: true, ..style });
                     self.push_edge(EDGE);
                 } else {
-                    self.push('*', look);
+                    self.push('*', style);
                 }
             } else {
-                self.push(c, look);
+                self.push(c, style);
             }
         }
     }
 
-    fn push(&mut self, c: char, look: Look) {
+    fn push(&mut self, c: char, style: Style) {
         let edge = self.edge.take();
         let space = self.space.take();
         if !self.text.is_empty() {
             self.text.extend(edge.into_iter().chain(space.filter(|_| edge != Some('\n'))));
         }
-        if self.looks.last().is_none_or(|&(_, last)| last != look) {
-            self.looks.push((self.text.len(), look));
+        if self.styles.last().is_none_or(|&(_, last)| last != style) {
+            self.styles.push((self.text.len(), style));
         }
         self.text.push(c);
     }

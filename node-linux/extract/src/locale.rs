@@ -1,4 +1,4 @@
-//! What a site's settings, a page and its address say about currency and decimal separator.
+//! Infers the currency and the decimal separator from a site's settings, a page and its URL.
 
 mod currency;
 pub(crate) mod sign;
@@ -78,7 +78,7 @@ impl<'a> Locale<'a> {
         Self { page: Some(page), ..Self::of_url(url, settings) }
     }
 
-    /// Returns the locale of an answer that is not HTML.
+    /// Returns the locale of a response that is not HTML.
     pub fn of_url(url: &Url, settings: Settings) -> Self {
         Self { settings, domain: currency_of_domain(url), page: None, hints: OnceCell::new() }
     }
@@ -95,7 +95,7 @@ impl<'a> Locale<'a> {
         }
         let hints = self.hints();
         let declared: Vec<Currency> = hints.declared.iter().copied().filter(fits).collect();
-        let region = hints.region.as_deref().and_then(Currency::of_country).filter(fits);
+        let region = hints.region.as_deref().and_then(Currency::from_country).filter(fits);
         let domain = self.domain.or(hints.canonical).filter(fits);
         let local = region.or(domain);
         match (declared.as_slice(), local) {
@@ -106,7 +106,7 @@ impl<'a> Locale<'a> {
             ([], Some(local)) => (local, domain.is_none_or(|domain| domain == local)),
             ([], None) => {
                 let home = HOME_COUNTRIES.iter().find(|(language, _)| Some(*language) == hints.language.as_deref());
-                let home = home.and_then(|(_, country)| Currency::of_country(country)).filter(fits);
+                let home = home.and_then(|(_, country)| Currency::from_country(country)).filter(fits);
                 let currency = sign.map_or(Currency::UNKNOWN, |sign| home.unwrap_or(sign.usual_currency()));
                 // Most countries that speak Spanish write `$` for a peso of their own.
                 let is_peso = hints.language.as_deref() == Some("es") && currency.code() == "USD";
@@ -124,14 +124,14 @@ impl<'a> Locale<'a> {
     }
 
     fn hints(&self) -> &PageHints {
-        self.hints.get_or_init(|| self.page.map(PageHints::of).unwrap_or_default())
+        self.hints.get_or_init(|| self.page.map(PageHints::from_page).unwrap_or_default())
     }
 }
 
 fn currency_of_domain(url: &Url) -> Option<Currency> {
     let mut labels = url.domain()?.trim_end_matches('.').rsplit('.');
     let country = labels.next().filter(|top| !GENERIC_DOMAINS.contains(top) || labels.next() == Some("com"));
-    country.and_then(Currency::of_country)
+    country.and_then(Currency::from_country)
 }
 
 #[derive(Debug, Default)]
@@ -147,7 +147,7 @@ struct PageHints {
 }
 
 impl PageHints {
-    fn of(page: &Html) -> Self {
+    fn from_page(page: &Html) -> Self {
         let mut hints = Self::default();
         for element in page.tree.root().descendants().filter_map(ElementRef::wrap) {
             let is_json_ld = element.value().name() == "script"

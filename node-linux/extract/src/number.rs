@@ -32,7 +32,7 @@ pub fn of_text(text: &str, locale: &Locale<'_>) -> Option<Value> {
 fn first(line: &Line, locale: &Locale<'_>) -> Option<Value> {
     let separator = locale.settings().decimal.unwrap_or(Separator::Point);
     let mut numerals = numeral::find(line, Purpose::Number);
-    numerals.sort_by_key(|it| it.look.role == Role::CrossedOut);
+    numerals.sort_by_key(|it| it.style.role == Role::CrossedOut);
     let decimal = numerals.iter().find_map(|it| {
         let decimal = Decimal::read(&it.digits, ambiguous_separator(&it.digits) == Some(separator))?;
         Some(Decimal { negative: ends_in_minus(line.before(it.start)), ..decimal })

@@ -33,11 +33,11 @@ use self::{
     entry::Entry,
     evidence::Evidence,
     metadata::Metadata,
-    page_urls::Addresses,
+    page_urls::PageUrls,
     reconcile::{form_variants, merge, variants},
     scripts::state,
-    structured::{json_ld, microdata, schema_org::Structured},
-    visible::{page::Page, price_candidates::Shown},
+    structured::{json_ld, microdata, schema_org::StructuredData},
+    visible::{page::Page, price_candidates::PriceCandidates},
 };
 pub use self::{entry::gtin, visible::selectors::shown_amounts};
 use crate::{
@@ -54,14 +54,14 @@ pub const VARIANTS_MAX: usize = 200;
 /// The products of a page. At most one of `own` and `listed` has entries.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Products {
-    /// The product that the page is about, with one entry for each variant. The variant that the address selects or
+    /// The product that the page is about, with one entry for each variant. The variant that the URL selects or
     /// the page shows is the first.
     pub own: Vec<Product>,
-    /// The products that the structured data of a list describes, each with a name, a price and an address.
+    /// The products that the structured data of a list describes, each with a name, a price and a URL.
     pub listed: Vec<Product>,
     /// The pages of further variants of the page's product, if it has a place for such links. They may be on any host.
     pub variant_pages: Option<Vec<Url>>,
-    /// The addresses of the page in all of its languages, if it has a product. They may be on any host.
+    /// The URLs of the page in all of its languages, if it has a product. They may be on any host.
     pub translations: Vec<Url>,
     /// What a limit has left out, as sentences.
     pub omissions: Vec<String>,
@@ -72,7 +72,7 @@ pub struct Products {
 pub struct Product {
     /// The values of those [`FIELDS`] that the page states.
     pub fields: BTreeMap<&'static str, (Value, Source)>,
-    /// The address that the structured data gives. It may be on any host.
+    /// The URL that the structured data gives. It may be on any host.
     pub url: Option<Url>,
     /// What distinguishes a variant from the others, in every run.
     pub variant: Option<String>,
@@ -81,7 +81,7 @@ pub struct Product {
     pub former: Option<String>,
     /// The `variant` that it has while other variants share its identifier.
     pub refined: Option<String>,
-    /// Whether the address of the page selects this variant.
+    /// Whether the URL of the page selects this variant.
     pub is_named: bool,
     /// Why values may be wrong, by the names of their fields.
     pub doubts: BTreeMap<&'static str, Doubt>,
@@ -89,18 +89,18 @@ pub struct Product {
 
 /// Reads the products of the page at `url`.
 pub fn read(html: &Html, url: &Url, locale: &Locale<'_>, deadline: Deadline) -> Result<Products, Unreadable> {
-    let metadata = Metadata::of(html);
-    let addresses = Addresses::of(url, &metadata);
-    let base = &addresses.base;
+    let metadata = Metadata::new(html);
+    let page_urls = PageUrls::new(url, &metadata);
+    let base = &page_urls.base;
     let mut omissions = Vec::new();
     let structured = read_structured(html, &metadata, base, locale, deadline, &mut omissions)?;
-    let page = Page::of(html, &metadata, &addresses, locale, deadline)?;
-    let shown = Shown::of(&page);
+    let page = Page::new(html, &metadata, &page_urls, locale, deadline)?;
+    let shown = PriceCandidates::new(&page);
     let evidence = Evidence {
         page: &page,
         shown: &shown,
         metadata: &metadata,
-        addresses: &addresses,
+        page_urls: &page_urls,
         structured: &structured,
         link_texts: OnceCell::new(),
     };
@@ -110,7 +110,7 @@ pub fn read(html: &Html, url: &Url, locale: &Locale<'_>, deadline: Deadline) -> 
     let listed = if own.is_empty() { merge::listed(&evidence) } else { Vec::new() };
     let variant_pages = if own.len() == 1 { form_variants::links(&evidence) } else { None };
     let translations = metadata.translations.iter().filter(|_| !own.is_empty());
-    let translations = translations.filter_map(|link| entry::web_address(link, base)).collect();
+    let translations = translations.filter_map(|link| entry::resolve_url(link, base)).collect();
     deadline.check()?;
     let finish = |entries: Vec<Entry>| entries.into_iter().map(Entry::into_product).collect();
     Ok(Products { own: finish(own), listed: finish(listed), variant_pages, translations, omissions })
@@ -124,8 +124,8 @@ fn read_structured(
     locale: &Locale<'_>,
     deadline: Deadline,
     omissions: &mut Vec<String>,
-) -> Result<Structured, Unreadable> {
-    let mut structured = Structured::default();
+) -> Result<StructuredData, Unreadable> {
+    let mut structured = StructuredData::default();
     let (values, is_whole) = json_ld::read(&metadata.scripts, deadline)?;
     structured.add(&values, Source::JsonLd, base, locale, deadline)?;
     drop(values);
@@ -144,11 +144,11 @@ fn read_own(
     deadline: Deadline,
     omissions: &mut Vec<String>,
 ) -> Result<Vec<Entry>, Unreadable> {
-    let Evidence { page, shown, metadata, addresses, .. } = *evidence;
-    let open_graph = metadata.entry(&addresses.base, locale);
-    let mut guessed = guess(page, shown, addresses);
-    let identifier = page.identifier(html, addresses);
-    let mut own = variants::of(&evidence.own(deadline)?, evidence);
+    let Evidence { page, shown, metadata, page_urls, .. } = *evidence;
+    let open_graph = metadata.entry(&page_urls.base, locale);
+    let mut guessed = guess(page, shown, page_urls);
+    let identifier = page.identifier(html, page_urls);
+    let mut own = variants::from_offers(&evidence.own(deadline)?, evidence);
     if own.is_empty() && evidence.shows_product(&open_graph, identifier.as_ref().is_some_and(|it| it.is_in_markup)) {
         own.push(Entry::default());
     }
@@ -157,7 +157,7 @@ fn read_own(
     if needs_state {
         let state = state::read(evidence, &["ric"], locale, deadline)?;
         omissions.extend(state.is_cut.then(|| too_large("the JSON in a script")));
-        merge::adopt(&mut own, state.entries, &guessed, evidence);
+        merge::add_script_data(&mut own, state.entries, &guessed, evidence);
     }
     guessed.add("sku", identifier.map(|it| it.text), Source::Url);
     guessed.add("sku", page.stated_sku(), Source::Page);
@@ -170,7 +170,7 @@ fn read_own(
         }
         lists.into_iter().for_each(|list| form_variants::expand(&mut own, variants::distinct(list)));
     }
-    variants::finish(&mut own, &addresses.requested);
+    variants::finish(&mut own, &page_urls.requested);
     if own.len() > VARIANTS_MAX {
         own.truncate(VARIANTS_MAX);
         omissions.push(format!("a product has more than {VARIANTS_MAX} variants, and the others are left out"));
@@ -183,7 +183,7 @@ fn too_large(data: &str) -> String {
 }
 
 /// Returns what the visible page says about its subject.
-fn guess(page: &Page<'_>, shown: &Shown<'_>, addresses: &Addresses) -> Entry {
+fn guess(page: &Page<'_>, shown: &PriceCandidates<'_>, page_urls: &PageUrls) -> Entry {
     let mut entry = Entry::default();
     // A sold-out product often has no price, so the best amount may be that of something else.
     let best = shown.best().filter(|best| !page.is_sold_out() || best.may_be_sold_out(page));
@@ -193,6 +193,6 @@ fn guess(page: &Page<'_>, shown: &Shown<'_>, addresses: &Addresses) -> Entry {
     entry.add("sku", page.sku.as_ref(), Source::Page);
     entry.add("gtin", page.gtin(), Source::Page);
     entry.add("brand", page.brand(), Source::Page);
-    entry.add("image", page.image(addresses), Source::Page);
+    entry.add("image", page.image(page_urls), Source::Page);
     entry
 }

@@ -1,4 +1,6 @@
-//! What the tag, classes and inline style of an element say about its look. Style sheets are not read.
+//! Infers the style of an element from its tag, classes and `style` attribute: hidden, crossed out, raised.
+//!
+//! Style sheets are not read.
 
 use scraper::ElementRef;
 
@@ -7,12 +9,12 @@ const ATTRIBUTE_MAX: usize = 1024;
 
 /// How a part of a text is shown.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Look {
+pub(crate) struct Style {
     pub(crate) role: Role,
     /// Raised or small, like cents and footnote marks.
     pub(crate) raised: bool,
     /// Only for screen readers.
-    pub(crate) spoken: bool,
+    pub(crate) for_screen_readers: bool,
 }
 
 /// What an amount stands for. Earlier roles are more likely the price to pay.
@@ -35,24 +37,24 @@ pub(crate) enum Role {
     Saving,
 }
 
-impl Look {
-    /// Returns the look of a child of an element that has this look.
-    pub(crate) fn of_child(self, child: ElementRef<'_>) -> Self {
-        let classes = Classes::of(child);
+impl Style {
+    /// Returns the style of a child of an element that has this style.
+    pub(crate) fn for_child(self, child: ElementRef<'_>) -> Self {
+        let classes = Classes::from_element(child);
         let role =
             if self.role == Role::CrossedOut { self.role } else { role_of(child, &classes).unwrap_or(self.role) };
         let raised = matches!(child.value().name(), "sup" | "sub" | "small")
             || has_style(child, "vertical-align", &["super", "top", "text-top"])
             || classes.iter().any(|class| has(class, CENTS));
-        let spoken = classes.iter().any(is_spoken);
-        Self { role, raised: self.raised || raised, spoken: self.spoken || spoken }
+        let for_screen_readers = classes.iter().any(is_for_screen_readers);
+        Self { role, raised: self.raised || raised, for_screen_readers: self.for_screen_readers || for_screen_readers }
     }
 }
 
 /// Returns whether the element itself is crossed out: by its tag, by its inline style, or by a class such as
 /// `old-price`.
 pub fn is_crossed_out(element: ElementRef<'_>) -> bool {
-    role_of(element, &Classes::of(element)) == Some(Role::CrossedOut)
+    role_of(element, &Classes::from_element(element)) == Some(Role::CrossedOut)
 }
 
 /// Returns whether the element itself is hidden: by the `hidden` attribute, by its inline style, or by a class such as
@@ -96,7 +98,7 @@ pub(crate) fn has_no_text(element: ElementRef<'_>) -> bool {
 
 /// Returns whether the element's tag, classes or id announce something else than the price to pay.
 pub(crate) fn announces_other_amount(element: ElementRef<'_>) -> bool {
-    let names = Classes::of_names(&format!("{} {}", attribute(element, "class"), attribute(element, "id")));
+    let names = Classes::from_names(&format!("{} {}", attribute(element, "class"), attribute(element, "id")));
     role_of(element, &names).is_some_and(|role| role > Role::Plain)
         || names.iter().any(|name| has(name, &["discount", "coupon", "rabatt", "fee", "tax"]))
 }
@@ -145,7 +147,7 @@ fn role_of_class(class: &str, has_price: bool) -> Option<Role> {
     }
 }
 
-fn is_spoken(class: &str) -> bool {
+fn is_for_screen_readers(class: &str) -> bool {
     let names =
         ["sr-only", "screen-reader", "screenreader", "visually-hidden", "visuallyhidden", "offscreen", "for-sr"];
     names.iter().any(|name| class.contains(name)) || has(class, &["a11y", "assistive"])
@@ -221,11 +223,11 @@ const SECONDARY: &[&str] = &[
 struct Classes(String);
 
 impl Classes {
-    fn of(element: ElementRef<'_>) -> Self {
-        Self::of_names(attribute(element, "class"))
+    fn from_element(element: ElementRef<'_>) -> Self {
+        Self::from_names(attribute(element, "class"))
     }
 
-    fn of_names(names: &str) -> Self {
+    fn from_names(names: &str) -> Self {
         let mut classes = String::with_capacity(names.len());
         let mut previous = ' ';
         for c in names.chars() {

@@ -7,14 +7,14 @@ const NAME_SLOTS: usize = 512;
 
 /// A text that is being read. It stays a range of the page until a character reference or a line ending differs.
 #[derive(Default)]
-pub(super) struct Piece {
+pub(super) struct PendingText {
     start: usize,
     end: usize,
     /// All of the text, once it differs from the page.
     copy: Vec<u8>,
 }
 
-impl Piece {
+impl PendingText {
     pub(super) fn is_empty(&self) -> bool {
         self.start == self.end && self.copy.is_empty()
     }

@@ -14,7 +14,7 @@ use html5gum::{Emitter, State, Tokenizer};
 
 use super::{
     Builder, NODES_MAX, Unreadable,
-    strings::{Names, Piece, tendril},
+    strings::{Names, PendingText, tendril},
 };
 
 /// Passes all tokens of a page to the builder, until it refuses one.
@@ -38,7 +38,7 @@ struct Tokens<'a> {
 /// The parts of the next tokens. The tokenizer delivers bytes, and may split a character.
 #[derive(Default)]
 struct Parts {
-    text: Piece,
+    text: PendingText,
     /// The name of a tag or doctype, or the text of a comment.
     name: Vec<u8>,
     last_start_tag: Vec<u8>,
@@ -46,7 +46,7 @@ struct Parts {
     self_closing: bool,
     attributes: Vec<Attribute>,
     attribute_name: Vec<u8>,
-    attribute_value: Piece,
+    attribute_value: PendingText,
     public_id: Option<Vec<u8>>,
     system_id: Option<Vec<u8>>,
     force_quirks: bool,

@@ -25,7 +25,7 @@ impl Currency {
     }
 
     /// Returns the currency of a country of ISO 3166, such as `ca`.
-    pub(super) fn of_country(country: &str) -> Option<Self> {
+    pub(super) fn from_country(country: &str) -> Option<Self> {
         let country = Some(country.to_ascii_uppercase()).filter(|it| it.len() == 2 && !it.starts_with('X'))?;
         let shared = SHARED.iter().find(|(_, countries)| countries.split(' ').any(|it| it == country));
         // Every other code starts with its country.

@@ -28,10 +28,10 @@ impl Sign {
 
     /// Returns the sign at the start of a text, and the rest.
     pub(crate) fn starting(text: &str) -> Option<(Self, &str)> {
-        let (sign, rest) = spelling_starting(text)?;
+        let (sign, rest) = symbol_at_start(text)?;
         // `$ CA`, `$ (CAD)` and `CAD $`
         let next = rest.trim_start_matches(|c| is_gap(c) || c == '(');
-        let longer = spelling_starting(next)
+        let longer = symbol_at_start(next)
             .and_then(|(other, rest)| Some((sign.with(other)?, rest)))
             .or_else(|| sign.before_country(next));
         let starts_amount = |rest: &str| rest.trim_start_matches(is_gap).starts_with(|c: char| c.is_ascii_digit());
@@ -40,20 +40,19 @@ impl Sign {
 
     /// Returns the sign at the end of a text, and the text before it.
     pub(crate) fn ending(text: &str) -> Option<(Self, &str)> {
-        let (sign, rest) = spelling_ending(text)?;
+        let (sign, rest) = symbol_at_end(text)?;
         // `CAD $`, `$CAD` and `AU $`
         let previous = rest.trim_end_matches(is_gap);
-        let longer =
-            spelling_ending(previous).and_then(|(other, rest)| Some((sign.with(other)?, rest))).or_else(|| {
-                let (rest, country) = previous.split_at_checked(previous.len().checked_sub(2)?)?;
-                Some((sign.in_country(country).filter(|_| !rest.ends_with(is_letter))?, rest))
-            });
+        let longer = symbol_at_end(previous).and_then(|(other, rest)| Some((sign.with(other)?, rest))).or_else(|| {
+            let (rest, country) = previous.split_at_checked(previous.len().checked_sub(2)?)?;
+            Some((sign.in_country(country).filter(|_| !rest.ends_with(is_letter))?, rest))
+        });
         // `C $5` is Canadian, but not in `Vitamin C $5`.
         let letter = || {
             let rest =
                 previous.strip_suffix(['C', 'R']).filter(|rest| !rest.trim_end().ends_with(char::is_alphanumeric))?;
-            let spelling = if previous.ends_with('C') { "c$" } else { "r$" };
-            Some((spelling_ending(spelling).filter(|_| text.ends_with('$'))?.0, rest))
+            let symbol = if previous.ends_with('C') { "c$" } else { "r$" };
+            Some((symbol_at_end(symbol).filter(|_| text.ends_with('$'))?.0, rest))
         };
         longer.or_else(letter).or(Some((sign, rest)))
     }
@@ -108,7 +107,7 @@ pub fn has_currency(text: &str) -> bool {
         let (before, rest) = text.split_at(at);
         // Lines have the narrow forms of these signs.
         matches!(c, '￥' | '＄' | '￡' | '￦')
-            || spelling_starting(rest).is_some_and(|(sign, after)| {
+            || symbol_at_start(rest).is_some_and(|(sign, after)| {
                 !sign.weak
                     || before.trim_end().ends_with(char::is_numeric)
                     || after.trim_start().starts_with(char::is_numeric)
@@ -116,37 +115,37 @@ pub fn has_currency(text: &str) -> bool {
     })
 }
 
-fn spelling_starting(text: &str) -> Option<(Sign, &str)> {
-    INDEX.by_first.get(&lower(text.chars().next()?))?.iter().find_map(|&(spelling, sign)| {
-        let (_, rest) = text.split_at_checked(spelling.len()).filter(|(start, _)| is_spelled(start, spelling))?;
-        if !spelling.ends_with(is_letter) {
+fn symbol_at_start(text: &str) -> Option<(Sign, &str)> {
+    INDEX.by_first.get(&lower(text.chars().next()?))?.iter().find_map(|&(symbol, sign)| {
+        let (_, rest) = text.split_at_checked(symbol.len()).filter(|(start, _)| matches_symbol(start, symbol))?;
+        if !symbol.ends_with(is_letter) {
             return Some((sign, rest));
         }
         (!rest.starts_with(is_letter)).then(|| (sign, rest.strip_prefix('.').unwrap_or(rest)))
     })
 }
 
-fn spelling_ending(text: &str) -> Option<(Sign, &str)> {
+fn symbol_at_end(text: &str) -> Option<(Sign, &str)> {
     let text = text.strip_suffix('.').map_or(text, |it| it.trim_end_matches(is_gap));
-    INDEX.by_last.get(&lower(text.chars().next_back()?))?.iter().find_map(|&(spelling, sign)| {
-        let (rest, end) = text.split_at_checked(text.len().checked_sub(spelling.len())?)?;
-        let in_word = spelling.starts_with(is_letter) && rest.ends_with(is_letter);
+    INDEX.by_last.get(&lower(text.chars().next_back()?))?.iter().find_map(|&(symbol, sign)| {
+        let (rest, end) = text.split_at_checked(text.len().checked_sub(symbol.len())?)?;
+        let in_word = symbol.starts_with(is_letter) && rest.ends_with(is_letter);
         // These also end other words, and always follow their amount.
-        let follows = matches!(spelling, "円" | "元" | "원" | "块" | "圓");
-        (is_spelled(end, spelling) && !in_word && !follows).then_some((sign, rest))
+        let follows = matches!(symbol, "円" | "元" | "원" | "块" | "圓");
+        (matches_symbol(end, symbol) && !in_word && !follows).then_some((sign, rest))
     })
 }
 
-/// A spelling in lower case matches in any case.
-fn is_spelled(text: &str, spelling: &str) -> bool {
-    text == spelling || text.chars().map(lower).eq(spelling.chars())
+/// A symbol in lower case matches in any case.
+fn matches_symbol(text: &str, symbol: &str) -> bool {
+    text == symbol || text.chars().map(lower).eq(symbol.chars())
 }
 
 fn lower(c: char) -> char {
     c.to_lowercase().next().unwrap_or(c)
 }
 
-/// All spellings by their first and their last character, the longest first.
+/// All symbols by their first and their last character, the longest first.
 #[derive(Default)]
 struct Index {
     by_first: HashMap<char, Vec<(&'static str, Sign)>>,
@@ -160,15 +159,14 @@ static INDEX: LazyLock<Index> = LazyLock::new(|| {
         all.extend(code.parse().map(|currency| (code, Sign::of_currency(currency))));
     }
     for (table, weak) in [(SIGNS, false), (WEAK_SIGNS, true)] {
-        for &(spellings, codes) in table {
-            all.extend(spellings.split('|').map(|spelling| (spelling, Sign { codes, weak })));
+        for &(symbols, codes) in table {
+            all.extend(symbols.split('|').map(|symbol| (symbol, Sign { codes, weak })));
         }
     }
-    all.sort_by_key(|(spelling, _)| Reverse(spelling.len()));
+    all.sort_by_key(|(symbol, _)| Reverse(symbol.len()));
     let mut index = Index::default();
-    for entry @ (spelling, _) in all {
-        for (map, c) in [(&mut index.by_first, spelling.chars().next()), (&mut index.by_last, spelling.chars().last())]
-        {
+    for entry @ (symbol, _) in all {
+        for (map, c) in [(&mut index.by_first, symbol.chars().next()), (&mut index.by_last, symbol.chars().last())] {
             map.entry(c.map(lower).unwrap_or_default()).or_default().push(entry);
         }
     }
@@ -186,7 +184,7 @@ const WORD_CODES: &[&str] =
 const LOWER_CASE_CODES: &str = "aed ars aud bdt bgn brl cad chf clp cny czk dkk egp eur gbp hkd huf idr ils inr isk jpy kes \
     krw kwd kzt lkr mdl mxn myr ngn nok nzd pkr pln qar ron rsd sar sek sgd thb twd uah usd vnd zar";
 
-/// Spellings, and the currencies that use them. `XXX` comes first if none of them is the usual one.
+/// Symbols, and the currencies that use them. `XXX` comes first if none of them is the usual one.
 const SIGNS: &[(&str, &str)] = &[
     (
         "$|dollar|dollars|dólares|dólar",
@@ -288,7 +286,7 @@ const SIGNS: &[(&str, &str)] = &[
     ("₲", "PYG"),
 ];
 
-/// Spellings that have other meanings, too.
+/// Symbols that have other meanings, too.
 const WEAK_SIGNS: &[(&str, &str)] = &[
     ("R|rand", "ZAR"),
     ("Ft|FT", "HUF"),

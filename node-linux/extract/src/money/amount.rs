@@ -106,7 +106,7 @@ impl Amount {
             sign_follows: sign.is_some() && prefix.is_none(),
             negative: ends_in_minus(line.before(start)) || ends_in_minus(inside) && prefix.is_some(),
             exponent,
-            role: numeral.look.role,
+            role: numeral.style.role,
             per_unit: false,
             ends_range: false,
             strange: false,

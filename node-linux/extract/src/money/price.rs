@@ -31,7 +31,7 @@ pub(super) fn read(line: &Line, locale: &Locale<'_>, stated: Option<Sign>, any_r
         // Other roles are only believed if they are above the price.
         _ => rival.money.value() > 0.0 && rival.money.value() < value && role != Role::Secondary,
     });
-    let is_old = |it: &&Price| {
+    let is_old = |it: &&PricedAmount| {
         !matches!(it.amount.role, Role::Secondary | Role::Fee | Role::Saving)
             && it.amount.role > role
             && it.amount.per_unit == first.amount.per_unit
@@ -42,7 +42,7 @@ pub(super) fn read(line: &Line, locale: &Locale<'_>, stated: Option<Sign>, any_r
     let has_remark = || {
         line.text.get(first.amount.end..).is_some_and(|rest| {
             let mut letters = rest.char_indices().filter(|(_, c)| c.is_alphabetic());
-            letters.any(|(at, _)| line.look_at(first.amount.end + at).role != Role::CrossedOut)
+            letters.any(|(at, _)| line.style_at(first.amount.end + at).role != Role::CrossedOut)
         })
     };
     let doubt = match role {
@@ -70,14 +70,14 @@ pub(super) fn money(mut decimal: Decimal, currency: Currency) -> Option<StatedPr
         .then(|| StatedPrice { amount: decimal.to_string(), currency })
 }
 
-struct Price {
+struct PricedAmount {
     amount: Amount,
     money: StatedPrice,
     doubt: Option<Doubt>,
 }
 
 /// Returns the amounts that compete for being the price or the old price.
-fn candidates(line: &Line, locale: &Locale<'_>, stated: Option<Sign>) -> Vec<Price> {
+fn candidates(line: &Line, locale: &Locale<'_>, stated: Option<Sign>) -> Vec<PricedAmount> {
     let mut amounts = amount::find(line);
     amounts.retain(|it| !it.ends_range);
     let is_strong = |it: &Amount| it.sign.is_some_and(|sign| !sign.weak);
@@ -99,17 +99,17 @@ fn candidates(line: &Line, locale: &Locale<'_>, stated: Option<Sign>) -> Vec<Pri
     if amounts.iter().any(|it| !it.negative) {
         amounts.iter_mut().filter(|it| it.negative).for_each(|it| it.role = Role::Saving);
     }
-    let mut prices: Vec<Price> = amounts.into_iter().filter_map(|it| price(it, locale, stated)).collect();
+    let mut prices: Vec<PricedAmount> = amounts.into_iter().filter_map(|it| price(it, locale, stated)).collect();
     // A copy for screen readers counts if it has the point that a style sheet draws: `$27.30` and `$2730`.
-    let is_spoken = |it: &Price| it.amount.numeral.look.spoken;
-    if let Some(shown) = prices.iter().find(|it| !is_spoken(it) && it.amount.role < Role::Secondary) {
+    let is_for_screen_readers = |it: &PricedAmount| it.amount.numeral.style.for_screen_readers;
+    if let Some(shown) = prices.iter().find(|it| !is_for_screen_readers(it) && it.amount.role < Role::Secondary) {
         let digits = shown.amount.numeral.digits.replace(['.', ',', ' '], "");
-        let copy = prices.iter().find(|it| is_spoken(it) && it.money.amount.replace('.', "") == digits);
+        let copy = prices.iter().find(|it| is_for_screen_readers(it) && it.money.amount.replace('.', "") == digits);
         let wrong = shown.money.clone();
         let right = copy.map(|it| (it.money.clone(), it.doubt));
         let shown: HashSet<StatedPrice> =
-            prices.iter().filter(|it| !is_spoken(it)).map(|it| it.money.clone()).collect();
-        prices.retain(|it| !is_spoken(it) || it.amount.role > Role::Plain || shown.contains(&it.money));
+            prices.iter().filter(|it| !is_for_screen_readers(it)).map(|it| it.money.clone()).collect();
+        prices.retain(|it| !is_for_screen_readers(it) || it.amount.role > Role::Plain || shown.contains(&it.money));
         if let Some(right) = right {
             prices.iter_mut().filter(|it| it.money == wrong).for_each(|it| (it.money, it.doubt) = right.clone());
         }
@@ -117,7 +117,7 @@ fn candidates(line: &Line, locale: &Locale<'_>, stated: Option<Sign>) -> Vec<Pri
     prices
 }
 
-fn price(amount: Amount, locale: &Locale<'_>, stated: Option<Sign>) -> Option<Price> {
+fn price(amount: Amount, locale: &Locale<'_>, stated: Option<Sign>) -> Option<PricedAmount> {
     let both = amount.sign.zip(stated).and_then(|(own, stated)| own.with(stated));
     let sign = both.or(amount.sign).or(stated);
     let (currency, is_certain) = locale.currency(sign);
@@ -135,7 +135,7 @@ fn price(amount: Amount, locale: &Locale<'_>, stated: Option<Sign>) -> Option<Pr
         (!is_clear, Doubt::Separator),
     ];
     let doubt = doubts.into_iter().find_map(|(applies, doubt)| applies.then_some(doubt));
-    Some(Price { money: money(decimal, currency)?, amount, doubt })
+    Some(PricedAmount { money: money(decimal, currency)?, amount, doubt })
 }
 
 /// Returns whether the separator in an amount like `1.234` is decimal, and whether that is clear.
@@ -147,11 +147,11 @@ fn is_decimal(separator: Separator, amount: &Amount, currency: Currency, locale:
         return (false, true);
     }
     let language = locale.language_separator();
-    let of_euro = match amount.sign {
+    let euro_separator = match amount.sign {
         Some(_) => amount.sign_follows.then_some(Separator::Comma),
         None => language,
     };
-    let usual = currency.separator().or(of_euro);
+    let usual = currency.separator().or(euro_separator);
     if currency.minor_digits() == 3 {
         return (true, separator == Separator::Point || usual == Some(separator) || language == Some(separator));
     }

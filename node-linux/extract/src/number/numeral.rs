@@ -4,7 +4,7 @@ use super::decimal::{Decimal, ungroup};
 use crate::{
     line::{EDGE, FIXED_SPACE, Line, is_edge, is_gap},
     locale::sign::Sign,
-    style::{Look, Role},
+    style::{Role, Style},
     words::{EACH, first_word, is_label, is_quantity, words},
 };
 
@@ -22,7 +22,7 @@ pub(crate) struct Numeral {
     pub(crate) end: usize,
     /// Digits, points and commas. Spaces stand for the other separators of thousands.
     pub(crate) digits: String,
-    pub(crate) look: Look,
+    pub(crate) style: Style,
     /// The sign between its whole part and its cents, as in `24€90`.
     pub(crate) sign: Option<Sign>,
     /// Whether it is a guess which digits belong to it.
@@ -100,7 +100,7 @@ fn next_numeral(line: &Line, offset: usize) -> Option<Numeral> {
         start,
         end,
         digits: line.between(start, end).to_owned(),
-        look: line.look_at(start),
+        style: line.style_at(start),
         sign: None,
         guessed: false,
     })
@@ -129,10 +129,12 @@ struct Pair<'a> {
 impl Pair<'_> {
     fn join(&self) -> Join {
         let sure = |digits| Join::Yes { digits, guessed: false };
-        let left = self.left.look;
-        let right = self.right.look;
+        let left = self.left.style;
+        let right = self.right.style;
         let differs = |role| (left.role == role) != (right.role == role);
-        let apart = differs(Role::CrossedOut) || differs(Role::Secondary) || left.spoken != right.spoken;
+        let apart = differs(Role::CrossedOut)
+            || differs(Role::Secondary)
+            || left.for_screen_readers != right.for_screen_readers;
         if apart && (!self.is_raised() || self.is_spaced() || right.role == Role::Secondary) {
             return Join::No;
         }
@@ -171,7 +173,7 @@ impl Pair<'_> {
         let fits = self.between.chars().eq([EDGE])
             && is_single
             && self.right.digits.len() == 1
-            && !self.right.look.raised
+            && !self.right.style.raised
             && alone(self.before, self.before.ends_with(is_edge))
             && alone(self.after, self.after.starts_with(is_edge))
             && !is_quantity(self.after)
@@ -289,7 +291,7 @@ impl Pair<'_> {
     }
 
     fn is_raised(&self) -> bool {
-        self.right.look.raised && !self.left.look.raised
+        self.right.style.raised && !self.left.style.raised
     }
 
     fn is_spaced(&self) -> bool {

@@ -1,4 +1,4 @@
-//! What one source says about one product, and the checks that each value passes.
+//! The values that one source gives for one product or variant, and the functions that validate them.
 
 use std::collections::BTreeMap;
 
@@ -20,8 +20,8 @@ use crate::{
 /// Longest text of a field, in bytes.
 const TEXT_MAX: usize = 500;
 
-/// Longest address, in bytes.
-const ADDRESS_MAX: usize = 2048;
+/// Longest URL, in bytes.
+const URL_SIZE_MAX: usize = 2048;
 
 /// A price above zero.
 #[derive(Clone, Debug)]
@@ -256,8 +256,8 @@ pub(super) fn availability(text: &str) -> Option<&'static str> {
     Stock::of_term(&letters.to_ascii_lowercase()).map(Stock::name)
 }
 
-/// Resolves a link to an HTTP or HTTPS address.
-pub(super) fn web_address(link: &str, base: &Url) -> Option<Url> {
-    let link = Some(link.trim()).filter(|link| (1..=ADDRESS_MAX).contains(&link.len()))?;
+/// Resolves a link to an HTTP or HTTPS URL.
+pub(super) fn resolve_url(link: &str, base: &Url) -> Option<Url> {
+    let link = Some(link.trim()).filter(|link| (1..=URL_SIZE_MAX).contains(&link.len()))?;
     base.join(&link.replace("&amp;", "&")).ok().filter(|url| matches!(url.scheme(), "http" | "https"))
 }

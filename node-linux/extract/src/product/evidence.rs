@@ -4,18 +4,18 @@ use std::{cell::OnceCell, collections::HashSet};
 
 use super::{
     metadata::Metadata,
-    page_urls::Addresses,
-    structured::schema_org::Structured,
-    visible::{page::Page, price_candidates::Shown},
+    page_urls::PageUrls,
+    structured::schema_org::StructuredData,
+    visible::{page::Page, price_candidates::PriceCandidates},
 };
 
 /// Everything that is known about a page.
 pub(super) struct Evidence<'a> {
     pub(super) page: &'a Page<'a>,
-    pub(super) shown: &'a Shown<'a>,
+    pub(super) shown: &'a PriceCandidates<'a>,
     pub(super) metadata: &'a Metadata<'a>,
-    pub(super) addresses: &'a Addresses,
-    pub(super) structured: &'a Structured,
+    pub(super) page_urls: &'a PageUrls,
+    pub(super) structured: &'a StructuredData,
     /// The texts of the links to other pages, collected when first needed.
     pub(super) link_texts: OnceCell<HashSet<String>>,
 }

@@ -1,4 +1,4 @@
-//! What a page says about itself outside its visible content: titles, OpenGraph, and where its structured data is.
+//! Collects the metadata of a page: titles, OpenGraph, canonical link, and the scripts that hold data.
 
 use std::collections::HashMap;
 
@@ -8,12 +8,12 @@ use url::Url;
 
 use super::{
     Source,
-    entry::{Entry, availability, clean, gtin, positive, web_address},
+    entry::{Entry, availability, clean, gtin, positive, resolve_url},
     react,
 };
 use crate::{locale::Locale, money::of_data, text::prefix};
 
-/// Most addresses of a page in other languages.
+/// Most URLs of a page in other languages.
 const TRANSLATIONS_MAX: usize = 100;
 
 /// The declarations of a page.
@@ -40,7 +40,7 @@ pub(super) struct Metadata<'a> {
 }
 
 impl<'a> Metadata<'a> {
-    pub(super) fn of(html: &'a Html) -> Self {
+    pub(super) fn new(html: &'a Html) -> Self {
         let mut it = Self::default();
         for element in html.root_element().descendent_elements() {
             let has = |name, value: &str| element.attr(name).is_some_and(|it| it.to_ascii_lowercase().contains(value));
@@ -119,7 +119,7 @@ impl<'a> Metadata<'a> {
         entry.add("sku", get("retailer_item_id").and_then(clean), source);
         entry.add("gtin", ["ean", "upc", "gtin", "isbn"].into_iter().find_map(|name| gtin(get(name)?)), source);
         entry.add("brand", get("brand").and_then(clean), source);
-        entry.add("image", get("image").and_then(|it| web_address(it, base)), source);
+        entry.add("image", get("image").and_then(|it| resolve_url(it, base)), source);
         entry
     }
 }

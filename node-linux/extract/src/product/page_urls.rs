@@ -1,28 +1,28 @@
-//! The addresses of a page: whether a link leads back to it, and which identifiers they hold.
+//! The URLs of a page: whether a link leads back to it, and which identifiers they hold.
 
 use url::Url;
 
-use super::{entry::web_address, metadata::Metadata};
+use super::{entry::resolve_url, metadata::Metadata};
 
-/// The addresses under which a page is known.
-pub(super) struct Addresses {
-    /// The address that was requested.
+/// The URLs under which a page is known.
+pub(super) struct PageUrls {
+    /// The URL that was requested.
     pub(super) requested: Url,
     /// The canonical link and `og:url`.
     pub(super) declared: Vec<Url>,
-    /// The address against which links are resolved.
+    /// The URL against which links are resolved.
     pub(super) base: Url,
 }
 
-impl Addresses {
-    pub(super) fn of(url: &Url, metadata: &Metadata<'_>) -> Self {
-        let base = metadata.base.and_then(|it| web_address(it, url)).unwrap_or_else(|| url.clone());
+impl PageUrls {
+    pub(super) fn new(url: &Url, metadata: &Metadata<'_>) -> Self {
+        let base = metadata.base.and_then(|it| resolve_url(it, url)).unwrap_or_else(|| url.clone());
         let declared =
-            [metadata.canonical, metadata.get("og:url")].into_iter().filter_map(|it| web_address(it?, &base));
+            [metadata.canonical, metadata.get("og:url")].into_iter().filter_map(|it| resolve_url(it?, &base));
         Self { requested: url.clone(), declared: declared.collect(), base }
     }
 
-    /// Returns whether an address is that of the page. Hosts are ignored, and so are parameters that only one side has.
+    /// Returns whether a URL is that of the page. Hosts are ignored, and so are parameters that only one side has.
     pub(super) fn include(&self, other: &Url) -> bool {
         let differs = |url: &Url| {
             let mut pairs = other.query_pairs().take(20).filter(|(key, _)| key != "variant");
@@ -32,7 +32,7 @@ impl Addresses {
     }
 
     /// Returns whether a link leads to another page.
-    pub(super) fn is_left_by(&self, link: &str) -> bool {
+    pub(super) fn leads_elsewhere(&self, link: &str) -> bool {
         let path = link.split(['?', '#']).next().unwrap_or_default();
         if link.starts_with('#')
             || [".jpg", ".jpeg", ".png", ".webp", ".gif", ".JPG"].iter().any(|it| path.ends_with(it))
@@ -45,7 +45,7 @@ impl Addresses {
             .rsplit_once('/')
             .filter(|(start, last)| !start.ends_with('/') && last.is_ascii());
         let differs = last.is_some_and(|(_, last)| self.all().all(|url| !url.path().contains(last)));
-        differs || web_address(link, &self.base).is_some_and(|url| !self.include(&url))
+        differs || resolve_url(link, &self.base).is_some_and(|url| !self.include(&url))
     }
 
     /// Returns whether the page is the front page of its site.
@@ -53,7 +53,7 @@ impl Addresses {
         self.all().all(|url| url.path() == "/" && url.query().is_none())
     }
 
-    /// Returns the words of the addresses that may identify a product, the likeliest first.
+    /// Returns the words of the URLs that may identify a product, the likeliest first.
     pub(super) fn identifiers(&self) -> Vec<String> {
         let mut found = Vec::new();
         for url in self.all() {
@@ -76,7 +76,7 @@ impl Addresses {
         found
     }
 
-    /// Returns the last segment of each address, without the ending of a file.
+    /// Returns the last segment of each URL, without the ending of a file.
     pub(super) fn slugs(&self) -> impl Iterator<Item = &str> {
         let last = self.all().filter_map(|url| url.path().trim_end_matches('/').rsplit('/').next());
         last.map(|it| it.trim_end_matches(".html")).filter(|it| it.len() > 3)

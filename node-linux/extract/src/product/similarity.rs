@@ -17,6 +17,6 @@ pub(super) fn shared(words: &[&str], others: &[&str]) -> usize {
 }
 
 /// Returns the share of words that two sets have in common, from 0 to 1 (Dice's coefficient).
-pub(super) fn likeness(words: &[&str], others: &[&str]) -> f64 {
+pub(super) fn similarity(words: &[&str], others: &[&str]) -> f64 {
     2.0 * shared(words, others) as f64 / (words.len() + others.len()).max(1) as f64
 }

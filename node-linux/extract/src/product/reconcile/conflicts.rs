@@ -1,4 +1,4 @@
-//! Settles what the data and the visible page say about price and stock, and notes where they disagree.
+//! Decides on price and stock where structured data and the visible page disagree, and records the doubt.
 
 use std::ops::RangeInclusive;
 

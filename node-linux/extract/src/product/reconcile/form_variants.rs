@@ -10,7 +10,7 @@ use crate::{
     money::{has_currency, of_data, of_text},
     product::{
         Source, VARIANTS_MAX,
-        entry::{Entry, clean, is_same, positive, web_address},
+        entry::{Entry, clean, is_same, positive, resolve_url},
         evidence::Evidence,
         scripts::{literal, magento, product_object},
         visible::{
@@ -30,7 +30,7 @@ pub(crate) fn lists(
     deadline: Deadline,
 ) -> Result<Vec<Vec<Entry>>, Unreadable> {
     let page = evidence.page;
-    let base = &evidence.addresses.base;
+    let base = &evidence.page_urls.base;
     let mut lists = Vec::new();
     let mut own = page.outline.parts.iter().filter(|part| part.tag() == "form" && !page.layout.is_foreign(part.index));
     if let Some(json) = own.clone().find_map(|part| part.element.attr("data-product_variations")) {
@@ -98,7 +98,7 @@ pub(crate) fn expand(entries: &mut Vec<Entry>, mut variants: Vec<Entry>) {
 /// Returns none if there is neither such a link nor such a label.
 pub(crate) fn links(evidence: &Evidence<'_>) -> Option<Vec<Url>> {
     let page = evidence.page;
-    let addresses = evidence.addresses;
+    let page_urls = evidence.page_urls;
     let outline = &page.outline;
     let layout = &page.layout;
     let is_label = |text| VARIANT_LABEL.strip(text).is_some_and(|rest| !rest.contains(char::is_alphanumeric));
@@ -109,28 +109,31 @@ pub(crate) fn links(evidence: &Evidence<'_>) -> Option<Vec<Url>> {
         let is_in_row = row_end == Some(start) || (start > 0 && is_label(outline.lower(&only(start - 1))));
         let is_in_row = is_in_row
             && outline
-                .lineage(part.index)
+                .ancestors(part.index)
                 .take(4)
                 .any(|it| it.pieces.start < start && (layout.holds_heading(it) || !layout.is_foreign(it.index)));
         let is_named = || {
-            outline.lineage(part.index).take(4).any(|it| !layout.holds_heading(it) && VARIANT_NAME.occur_in(&it.names))
+            outline
+                .ancestors(part.index)
+                .take(4)
+                .any(|it| !layout.holds_heading(it) && VARIANT_NAME.occur_in(&it.names))
         };
         if !layout.is_foreign(part.index) && (is_in_row || (page.distance(start) <= NEAR && is_named())) {
             row_end = is_in_row.then_some(part.pieces.end);
-            urls.extend(part.element.attr("href").and_then(|it| web_address(it, &addresses.base)));
+            urls.extend(part.element.attr("href").and_then(|it| resolve_url(it, &page_urls.base)));
         }
     }
-    // The form of django-oscar has only the ids of the variants. Their addresses end in `_ID/`, whatever is before it.
-    let parent = addresses.requested.path().rsplit_once('_').map(|(start, _)| start);
+    // The form of django-oscar has only the ids of the variants. Their URLs end in `_ID/`, whatever is before it.
+    let parent = page_urls.requested.path().rsplit_once('_').map(|(start, _)| start);
     for select in selects(evidence).filter(|it| it.attr("name") == Some("child_id")).take(1) {
         let ids = options(select).filter_map(|it| it.attr("value")?.parse::<u64>().ok());
-        urls.extend(ids.filter_map(|id| addresses.requested.join(&format!("{}_{id}/", parent?)).ok()));
+        urls.extend(ids.filter_map(|id| page_urls.requested.join(&format!("{}_{id}/", parent?)).ok()));
     }
-    // A variant's address resembles that of its product, unlike the size guide beside it.
+    // A variant's URL resembles that of its product, unlike the size guide beside it.
     let depth = |url: &Url| url.path().trim_end_matches('/').matches('/').count();
     let top = |url: &Url| url.path().split('/').nth(1).filter(|_| depth(url) > 1).map(str::to_owned);
     urls.retain(|url| {
-        url.path() != addresses.requested.path() && url.path() != "/" && top(url) == top(&addresses.requested)
+        url.path() != page_urls.requested.path() && url.path() != "/" && top(url) == top(&page_urls.requested)
     });
     urls.truncate(VARIANTS_MAX);
     let mut near = page.own.iter().take_while(|it| page.distance(**it) <= NEAR);

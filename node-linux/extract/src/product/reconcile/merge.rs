@@ -14,7 +14,7 @@ use crate::product::{
 };
 
 /// Adds what the state of the scripts says about a product for which nothing else declares a price.
-pub(crate) fn adopt(own: &mut Vec<Entry>, state: Vec<Entry>, guessed: &Entry, evidence: &Evidence<'_>) {
+pub(crate) fn add_script_data(own: &mut Vec<Entry>, state: Vec<Entry>, guessed: &Entry, evidence: &Evidence<'_>) {
     let mut state = variants::distinct(state);
     let is_shown = |it: &&Entry| it.money().is_some_and(|money| evidence.shown.find(money).is_some());
     let Some(first) = state.iter().find(is_shown).or(state.first()).cloned() else { return };
@@ -70,10 +70,9 @@ pub(crate) fn complete(entries: &mut [Entry], open_graph: &Entry, guessed: &Entr
             conflicts::stock(first, evidence);
         }
     }
-    // Variants that only have a barcode share the number of their product, which is that in its address.
-    let is_in_address =
-        guessed.get("sku").is_some_and(|sku| evidence.addresses.identifiers().iter().any(|it| it == sku));
-    let shares_number = is_in_address && entries.iter().all(|it| it.get("sku").is_none());
+    // Variants that only have a barcode share the number of their product, which is that in its URL.
+    let is_in_url = guessed.get("sku").is_some_and(|sku| evidence.page_urls.identifiers().iter().any(|it| it == sku));
+    let shares_number = is_in_url && entries.iter().all(|it| it.get("sku").is_none());
     for entry in entries.iter_mut() {
         if shares_number && entry.variant.as_deref() == entry.get("gtin") {
             entry.inherit(guessed, &["sku"]);
@@ -89,11 +88,11 @@ pub(crate) fn complete(entries: &mut [Entry], open_graph: &Entry, guessed: &Entr
     }
 }
 
-/// Returns the products that a page without a product of its own describes with a name, a price and an address.
+/// Returns the products that a page without a product of its own describes with a name, a price and a URL.
 pub(crate) fn listed(evidence: &Evidence<'_>) -> Vec<Entry> {
     let mut seen = HashSet::new();
     let entries = evidence.structured.products.iter().filter_map(|product| {
-        let url = product.common.url.clone().filter(|url| !evidence.addresses.include(url))?;
+        let url = product.common.url.clone().filter(|url| !evidence.page_urls.include(url))?;
         let entry = cheapest(product.offers.iter()).filter(|it| it.price.is_some() && it.get("name").is_some())?;
         // The product's own page tells whether a date has merely not been renewed.
         let price = entry.price.clone().map(|(price, source)| (Price { dispute: None, ..price }, source));

@@ -7,8 +7,8 @@ use crate::{
     product::{
         entry::{Entry, is_same},
         evidence::Evidence,
-        similarity::{likeness, shared, word_set},
-        structured::schema_org::Described,
+        similarity::{shared, similarity, word_set},
+        structured::schema_org::DeclaredProduct,
         visible::{
             outline::Part,
             page::NEAR,
@@ -19,7 +19,7 @@ use crate::{
 
 impl<'a> Evidence<'a> {
     /// Returns the descriptions of the page's own product, the best first.
-    pub(crate) fn own(&self, deadline: Deadline) -> Result<Vec<&'a Described>, Unreadable> {
+    pub(crate) fn own(&self, deadline: Deadline) -> Result<Vec<&'a DeclaredProduct>, Unreadable> {
         let title = self.page.name().or_else(|| self.metadata.title.clone()).unwrap_or_default().to_lowercase();
         let title = word_set(&title);
         let products = || self.structured.products.iter().filter(|it| it.common.get("name").is_some() || has_price(it));
@@ -33,7 +33,7 @@ impl<'a> Evidence<'a> {
         ranked.sort_by(|a, b| b.0.total_cmp(&a.0));
         let Some(&(_, best)) = ranked.first() else { return Ok(Vec::new()) };
         // Pages repeat their product in several formats, and plugins add fragments with its rating.
-        let is_same_product = |it: &Described| {
+        let is_same_product = |it: &DeclaredProduct| {
             let agrees = |field| it.common.get(field).is_some() && it.common.get(field) == best.common.get(field);
             std::ptr::eq(it, best) || agrees("name") || agrees("sku") || ranked.len() == 2 && it.source != best.source
         };
@@ -77,7 +77,7 @@ impl<'a> Evidence<'a> {
             }
             None if page.layout.has_stray_heading => has_sku && has_button && page.is_sold_out(),
             None if page.is_sold_out() => {
-                let is_named = page.outline.lineage(heading.index).take(3).any(|it| it.names.starts_with("product "));
+                let is_named = page.outline.ancestors(heading.index).take(3).any(|it| it.names.starts_with("product "));
                 let is_placed = page.statement.is_some_and(|it| {
                     let distance = page.distance(it.piece);
                     (is_named || (it.is_field && distance <= NEAR / 3)) && (is_apart || distance == 0)
@@ -92,23 +92,23 @@ impl<'a> Evidence<'a> {
     pub(crate) fn may_hide_product(&self, own: &[Entry]) -> bool {
         let is_shown = self.shown.best().is_some_and(|best| best.is_clear() || best.is_at_button());
         if own.is_empty() {
-            return !(self.page.is_notice || self.is_list() || self.is_article() || self.addresses.is_front_page());
+            return !(self.page.is_notice || self.is_list() || self.is_article() || self.page_urls.is_front_page());
         }
         !is_shown && !self.page.is_sold_out() && !own.iter().all(Entry::is_sold_out)
     }
 
     /// Returns how well a description fits the page, unless it is that of another product.
-    fn rank(&self, product: &Described, title: &[&str], is_lone: bool) -> Option<f64> {
+    fn rank(&self, product: &DeclaredProduct, title: &[&str], is_lone: bool) -> Option<f64> {
         let page = self.page;
         let best = self.shown.best();
         let name = product.common.get("name").unwrap_or_default().to_lowercase();
         let words = word_set(&name);
-        let is_titled = likeness(&words, title) >= 0.9;
+        let is_titled = similarity(&words, title) >= 0.9;
         let resembles = |title: &[&str]| {
-            likeness(&words, title) >= 0.5 || (!words.is_empty() && shared(&words, title) == words.len())
+            similarity(&words, title) >= 0.5 || (!words.is_empty() && shared(&words, title) == words.len())
         };
         let is_alike = resembles(title) || self.metadata.titles().iter().any(|title| resembles(&word_set(title)));
-        let is_here = product.common.url.as_ref().is_some_and(|url| self.addresses.include(url));
+        let is_here = product.common.url.as_ref().is_some_and(|url| self.page_urls.include(url));
         let is_away = product.common.url.is_some() && !is_here;
         let is_priced =
             best.is_some_and(|best| product.offers.iter().filter_map(Entry::money).any(|it| is_same(it, best.money())));
@@ -121,8 +121,8 @@ impl<'a> Evidence<'a> {
         } else if !is_lone || self.is_linked(product) {
             false
         } else if is_away {
-            // Without a canonical link, the page may be a copy at another address.
-            (is_alike || (is_alone && self.addresses.declared.is_empty())) && (is_priced || best.is_none())
+            // Without a canonical link, the page may be a copy at another URL.
+            (is_alike || (is_alone && self.page_urls.declared.is_empty())) && (is_priced || best.is_none())
         } else {
             is_alike || is_priced || (is_alone && best.is_none_or(|it| !it.is_clear()))
         };
@@ -131,13 +131,13 @@ impl<'a> Evidence<'a> {
         let is_category = (!is_priced || self.has_featured_offer())
             && self.is_list()
             && (is_vague || !is_titled || (is_away && self.is_linked(product)));
-        let is_featured = is_away && self.addresses.is_front_page() && !self.addresses.declared.is_empty();
+        let is_featured = is_away && self.page_urls.is_front_page() && !self.page_urls.declared.is_empty();
         let is_reviewed = self.structured.has_article && !page.has_own_button && !is_titled && !title.is_empty();
         let is_offered = best.is_some()
             || !page.buttons.is_empty()
             || product.offers.iter().any(|it| it.price.is_some() || it.get("availability").or(it.get("sku")).is_some());
         let is_gone = page.is_notice && !resembles(title);
-        let rank = likeness(&words, title) + f64::from(u8::from(is_here)) + f64::from(u8::from(is_priced)) / 2.0;
+        let rank = similarity(&words, title) + f64::from(u8::from(is_here)) + f64::from(u8::from(is_priced)) / 2.0;
         (fits && is_offered && !(is_category || is_featured || is_reviewed || is_gone)).then_some(rank)
     }
 
@@ -145,7 +145,7 @@ impl<'a> Evidence<'a> {
     fn is_list(&self) -> bool {
         let page = self.page;
         let teasers = &self.page.layout.teasers;
-        if self.addresses.is_front_page() && !(teasers.is_empty() && self.addresses.declared.is_empty()) {
+        if self.page_urls.is_front_page() && !(teasers.is_empty() && self.page_urls.declared.is_empty()) {
             return true;
         }
         let start = page.heading().map_or(0, |heading| heading.pieces.start);
@@ -182,7 +182,7 @@ impl<'a> Evidence<'a> {
             let is_other = |it: &Part<'_>| {
                 let has_link =
                     outline.parts.iter().take(it.end).skip(it.index).any(|it| page.layout.is_linked(it.index));
-                it.is_heading() && has_link && likeness(&word_set(outline.lower(&it.pieces)), &words) < 0.7
+                it.is_heading() && has_link && similarity(&word_set(outline.lower(&it.pieces)), &words) < 0.7
             };
             is_named || title.is_some_and(is_other)
         };
@@ -195,7 +195,7 @@ impl<'a> Evidence<'a> {
     }
 
     /// Returns whether the page shows the name of a product as a link to another page.
-    fn is_linked(&self, product: &Described) -> bool {
+    fn is_linked(&self, product: &DeclaredProduct) -> bool {
         let texts = self.link_texts.get_or_init(|| {
             let outline = &self.page.outline;
             let layout = &self.page.layout;
@@ -206,6 +206,6 @@ impl<'a> Evidence<'a> {
     }
 }
 
-fn has_price(product: &Described) -> bool {
+fn has_price(product: &DeclaredProduct) -> bool {
     product.offers.iter().any(|offer| offer.price.is_some())
 }

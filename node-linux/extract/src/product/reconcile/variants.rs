@@ -11,12 +11,12 @@ use crate::{
         Source,
         entry::{Entry, Terms, is_same},
         evidence::Evidence,
-        structured::schema_org::Described,
+        structured::schema_org::DeclaredProduct,
     },
 };
 
 /// Returns the variants in the descriptions of the page's product, the selected one first.
-pub(crate) fn of(own: &[&Described], evidence: &Evidence<'_>) -> Vec<Entry> {
+pub(crate) fn from_offers(own: &[&DeclaredProduct], evidence: &Evidence<'_>) -> Vec<Entry> {
     let offers = offers(own);
     let best = evidence.shown.best();
     let is_shown = |entry: &Entry| entry.money().zip(best).is_some_and(|(money, best)| is_same(money, best.money()));
@@ -55,7 +55,7 @@ pub(crate) fn of(own: &[&Described], evidence: &Evidence<'_>) -> Vec<Entry> {
 
     remove_shared_sku(&mut entries, own);
 
-    let url = &evidence.addresses.requested;
+    let url = &evidence.page_urls.requested;
     let sku = evidence.page.sku.as_deref();
     let selection = |entry: &Entry| {
         let is_here = entry.url.as_ref().is_some_and(|it| it.path() == url.path());
@@ -87,7 +87,7 @@ pub(crate) fn distinct(mut entries: Vec<Entry>) -> Vec<Entry> {
     entries
 }
 
-/// Puts the variants first that the address selects, and removes the barcodes that are not a variant's own.
+/// Puts the variants first that the URL selects, and removes the barcodes that are not a variant's own.
 pub(crate) fn finish(entries: &mut Vec<Entry>, url: &Url) {
     let mut seen = HashSet::new();
     entries.retain(|entry| seen.insert(entry.variant.clone()));
@@ -104,7 +104,7 @@ pub(crate) fn finish(entries: &mut Vec<Entry>, url: &Url) {
 }
 
 /// Removes the SKU of the whole product from variants that only inherited it.
-fn remove_shared_sku(entries: &mut [Entry], own: &[&Described]) {
+fn remove_shared_sku(entries: &mut [Entry], own: &[&DeclaredProduct]) {
     // The SKU of the product may be that of any variant.
     let common = own.first().and_then(|it| it.common.get("sku"));
     if entries.iter().filter(|it| it.get("sku") == common).count() > 1 {
@@ -114,7 +114,7 @@ fn remove_shared_sku(entries: &mut [Entry], own: &[&Described]) {
     }
 }
 
-/// Returns whether the parameters of an address select a variant.
+/// Returns whether the parameters of a URL select a variant.
 fn is_selected(entry: &Entry, url: &Url) -> bool {
     let parameters: Vec<_> = url.query_pairs().take(50).collect();
     let is_value = |id: &str| parameters.iter().any(|(_, value)| value == id);
@@ -141,7 +141,7 @@ pub(crate) fn cheapest<'a>(offers: impl Iterator<Item = &'a Entry>) -> Option<&'
 }
 
 /// Returns the offers of the best description, or of all if they describe each variant as a product of the same name.
-fn offers(own: &[&Described]) -> Vec<Entry> {
+fn offers(own: &[&DeclaredProduct]) -> Vec<Entry> {
     let Some(first) = own.first() else { return Vec::new() };
     let siblings = || own.iter().filter(|it| it.source == first.source).filter_map(|it| Some((it.common.id()?, it)));
     if siblings().map(|(id, _)| id).collect::<HashSet<_>>().len() <= 1 {

@@ -13,21 +13,21 @@ const REFERENCES_MAX: usize = 4;
 const DEPTH_MAX: usize = 16;
 
 /// Returns `node` with the objects of `cache` in place of its references. Returns none if it is no object of such a
-/// cache, or if the values exceed `room`, which is reduced by them.
-pub(crate) fn restore(node: &Value, cache: &Map<String, Value>, room: &mut usize) -> Option<Value> {
-    Restorer { cache, types: vec![node.get(TYPE)?], room }.value(node, 0)
+/// cache, or if the values exceed `budget`, which is reduced by them.
+pub(crate) fn restore(node: &Value, cache: &Map<String, Value>, budget: &mut usize) -> Option<Value> {
+    Restorer { cache, types: vec![node.get(TYPE)?], budget }.value(node, 0)
 }
 
 struct Restorer<'a> {
     cache: &'a Map<String, Value>,
     /// The types on the way. A reference to one of them leads back, or to another product.
     types: Vec<&'a Value>,
-    room: &'a mut usize,
+    budget: &'a mut usize,
 }
 
 impl<'a> Restorer<'a> {
     fn value(&mut self, value: &'a Value, depth: usize) -> Option<Value> {
-        *self.room = self.room.checked_sub(match value {
+        *self.budget = self.budget.checked_sub(match value {
             Value::Object(map) => WEIGHT_OF_OBJECT + map.keys().map(|key| key.len() / 64).sum::<usize>(),
             other => 1 + other.as_str().map_or(0, |text| text.len() / 64),
         })?;

@@ -30,15 +30,15 @@ pub(crate) fn string(text: &str) -> Option<String> {
 
 /// Restores the tree that Nuxt 3 writes as a flat list, in which numbers refer to other entries.
 pub(crate) fn unflatten(entries: &[Value]) -> Value {
-    fn entry(entries: &[Value], at: &Value, path: &mut Vec<u64>, room: &mut usize) -> Option<Value> {
+    fn entry(entries: &[Value], at: &Value, path: &mut Vec<u64>, budget: &mut usize) -> Option<Value> {
         let index = at.as_u64().filter(|index| path.len() < DEPTH_MAX && !path.contains(index))?;
         let flat = entries.get(usize::try_from(index).ok()?)?;
         let keys =
             flat.as_object().map_or(0, |map| WEIGHT_OF_OBJECT + map.keys().map(|it| 1 + it.len() / 64).sum::<usize>());
         let length = flat.as_array().map_or(0, Vec::len) + flat.as_str().map_or(0, |it| it.len() / 64);
-        *room = room.checked_sub(1 + keys + length)?;
+        *budget = budget.checked_sub(1 + keys + length)?;
         path.push(index);
-        let mut inner = |at| entry(entries, at, path, room).unwrap_or_default();
+        let mut inner = |at| entry(entries, at, path, budget).unwrap_or_default();
         let value = match flat {
             Value::Object(map) => Value::Object(map.iter().map(|(key, at)| (key.clone(), inner(at))).collect()),
             Value::Array(list) => match list.as_slice() {
@@ -61,7 +61,7 @@ fn scan_level(text: &str, level: usize, deadline: Deadline, take: &mut dyn FnMut
     while let Some(at) = parser.rest.bytes().position(|byte| matches!(byte, b'{' | b'[' | b'(' | b'=')) {
         deadline.check()?;
         parser.skip(at);
-        parser.room = WEIGHT_MAX;
+        parser.budget = WEIGHT_MAX;
         parser.is_broken = false;
         if parser.eat('(') || parser.eat('=') {
             // `JSON.parse("…")`
@@ -72,7 +72,7 @@ fn scan_level(text: &str, level: usize, deadline: Deadline, take: &mut dyn FnMut
         } else if let Some(value) = parser.value(0) {
             take(value);
         }
-        is_whole &= parser.room > 0;
+        is_whole &= parser.budget > 0;
         for inner in parser.inner.drain(..).filter(|_| level < LEVELS_MAX) {
             is_whole &= scan_level(&inner, level + 1, deadline, take)?;
         }
@@ -97,7 +97,7 @@ fn arguments(script: &str) -> Option<HashMap<&str, Value>> {
 struct Parser<'a> {
     rest: &'a str,
     /// The weight that further values may have.
-    room: usize,
+    budget: usize,
     /// Whether code has interrupted the data. The open objects and lists end there.
     is_broken: bool,
     variables: HashMap<&'a str, Value>,
@@ -107,7 +107,7 @@ struct Parser<'a> {
 
 impl<'a> Parser<'a> {
     fn new(text: &'a str) -> Self {
-        Self { rest: text, room: WEIGHT_MAX, is_broken: false, variables: HashMap::new(), inner: Vec::new() }
+        Self { rest: text, budget: WEIGHT_MAX, is_broken: false, variables: HashMap::new(), inner: Vec::new() }
     }
 
     /// Reads a value, or stops at the first thing that is none. A name without a known value is null.
@@ -198,8 +198,8 @@ impl<'a> Parser<'a> {
     }
 
     fn spend(&mut self, weight: usize) -> Option<()> {
-        self.room = self.room.saturating_sub(weight);
-        (self.room > 0).then_some(())
+        self.budget = self.budget.saturating_sub(weight);
+        (self.budget > 0).then_some(())
     }
 
     /// Skips white space, and a character if it is next.

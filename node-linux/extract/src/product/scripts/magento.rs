@@ -41,7 +41,7 @@ pub(crate) fn variants(
     let mut entries = Vec::new();
     for (id, prices) in data.get(PRICES).and_then(Value::as_object).into_iter().flatten().take(5 * VARIANTS_MAX) {
         deadline.check()?;
-        entries.extend(variant(id, prices, &data, product, &evidence.addresses.base, locale));
+        entries.extend(variant(id, prices, &data, product, &evidence.page_urls.base, locale));
     }
     Ok(entries)
 }

@@ -12,7 +12,7 @@ use crate::{
     money::{has_currency, of_data, of_text},
     product::{
         Source, VARIANTS_MAX,
-        entry::{Dispute, Entry, Price, clean, gtin, positive, web_address},
+        entry::{Dispute, Entry, Price, clean, gtin, positive, resolve_url},
     },
 };
 
@@ -150,7 +150,7 @@ impl<'a, 'b> Reader<'a, 'b> {
         let label = attributes.iter().map(|(_, value)| value.as_str()).collect::<Vec<_>>().join(", ");
         entry.name_variant(product.get("name"), name(node).and_then(clean).or_else(|| clean(&label)), Source::Script);
         entry.inherit(product, &["name", "brand", "image"]);
-        // The address that selects it. Only its parameters are compared.
+        // The URL that selects it. Only its parameters are compared.
         let mut url = self.base.clone();
         if attributes.is_empty() {
             url.query_pairs_mut().clear().extend_pairs(id.iter().map(|id| ("variant", id)));
@@ -170,7 +170,7 @@ impl<'a, 'b> Reader<'a, 'b> {
         entry.add("gtin", members(node, GTINS).find_map(|it| gtin(&text(it)?)), source);
         let image =
             members(node, &["featuredimage", "image"]).map(|it| members(it, &["url", "src"]).next().unwrap_or(it));
-        entry.add("image", image.filter_map(Value::as_str).find_map(|it| web_address(it, self.base)), source);
+        entry.add("image", image.filter_map(Value::as_str).find_map(|it| resolve_url(it, self.base)), source);
         entry.add("availability", stock(node).map(Stock::name), source);
         entry.set_price(self.price(node, &[], unit, 0), source);
         let old_price = members(node, OLD_PRICES).find_map(|it| self.amount(it, unit, 1));

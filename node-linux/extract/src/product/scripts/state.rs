@@ -1,6 +1,6 @@
 //! Finds the page's own product in the state that its scripts embed, as Next.js, Nuxt and Shopify do.
 //!
-//! A state also holds recommendations, the cart and menus. Only an object that has the name or the address of the page
+//! A state also holds recommendations, the cart and menus. Only an object that has the name or the URL of the page
 //! counts.
 
 use memchr::memmem;
@@ -15,9 +15,9 @@ use crate::{
     html::{Deadline, Unreadable},
     locale::Locale,
     product::{
-        entry::{Entry, web_address},
+        entry::{Entry, resolve_url},
         evidence::Evidence,
-        similarity::{likeness, word_set},
+        similarity::{similarity, word_set},
         structured::json_ld::WEIGHT_MAX,
         visible::outline::push_words,
     },
@@ -37,7 +37,7 @@ static ASIDE: Phrases = Phrases::new(
      selling plan*|hits|search results",
 );
 
-const ADDRESS_KEYS: &[&str] = &["handle", "slug", "urlkey", "url", "canonicalurl", "producturl", "path"];
+const URL_KEYS: &[&str] = &["handle", "slug", "urlkey", "url", "canonicalurl", "producturl", "path"];
 
 /// What the scripts say about the page's product.
 #[derive(Default)]
@@ -82,13 +82,13 @@ struct Search<'a, 'b> {
     locale: &'a Locale<'b>,
     /// The heading, and the titles with and without the name of the shop, in lower case.
     names: Vec<String>,
-    /// The last segment of the address, and the identifiers in it.
+    /// The last segment of the URL, and the identifiers in it.
     codes: Vec<String>,
     matches: Vec<Match>,
     /// The entries of the first other product that has nearly the name of the page.
-    namesake: Vec<Entry>,
+    similar_product: Vec<Entry>,
     /// Values that may still be restored from references.
-    room: usize,
+    budget: usize,
 }
 
 /// An object that describes the page's product.
@@ -106,13 +106,21 @@ impl<'a, 'b> Search<'a, 'b> {
             names.extend(end.map(|end| prefix(&title, end).to_owned()));
             names.push(title);
         }
-        let mut codes = evidence.addresses.identifiers();
-        codes.extend(evidence.addresses.slugs().map(str::to_owned));
-        Self { evidence, locale, names, codes, matches: Vec::new(), namesake: Vec::new(), room: WEIGHT_MAX / 4 }
+        let mut codes = evidence.page_urls.identifiers();
+        codes.extend(evidence.page_urls.slugs().map(str::to_owned));
+        Self {
+            evidence,
+            locale,
+            names,
+            codes,
+            matches: Vec::new(),
+            similar_product: Vec::new(),
+            budget: WEIGHT_MAX / 4,
+        }
     }
 
     fn take(&mut self, root: &Value) {
-        self.visit(root, None, &Reader::new(self.locale, &self.evidence.addresses.base, root));
+        self.visit(root, None, &Reader::new(self.locale, &self.evidence.page_urls.base, root));
     }
 
     /// The parser limits the depth of this recursion.
@@ -127,7 +135,7 @@ impl<'a, 'b> Search<'a, 'b> {
                 for (key, inner) in map.iter().filter(|(_, it)| it.is_object() || it.is_array()) {
                     let mut words = String::new();
                     push_words(&mut words, key);
-                    // A key may also be the address of a product, or a whole query.
+                    // A key may also be the URL of a product, or a whole query.
                     if key.contains(['-', '(', '/']) || !ASIDE.occur_in(&words) {
                         self.visit(inner, Some(map), reader);
                     }
@@ -149,25 +157,24 @@ impl<'a, 'b> Search<'a, 'b> {
         let name = product_object::name(node).unwrap_or_default().to_lowercase();
         let words = word_set(&name);
         let titles = self.names.iter().filter(|title| words.iter().any(|word| title.contains(word)));
-        let likeness = titles.map(|title| likeness(&words, &word_set(title))).fold(0.0, f64::max);
-        let is_named = likeness >= 0.9;
-        let addresses = self.evidence.addresses;
+        let similarity = titles.map(|title| similarity(&words, &word_set(title))).fold(0.0, f64::max);
+        let is_named = similarity >= 0.9;
+        let page_urls = self.evidence.page_urls;
         let is_here = node.as_object()?.iter().any(|(key, value)| {
-            let is_address = product_object::is_one_of(key, ADDRESS_KEYS);
-            let text =
-                (is_address || product_object::is_identifier(key)).then(|| product_object::text(value)).flatten();
+            let is_url = product_object::is_one_of(key, URL_KEYS);
+            let text = (is_url || product_object::is_identifier(key)).then(|| product_object::text(value)).flatten();
             let Some(text) = text else { return false };
-            let is_link = is_address && text.contains('/');
+            let is_link = is_url && text.contains('/');
             self.codes.contains(&text)
-                || (is_link && web_address(&text, &addresses.base).is_some_and(|url| addresses.include(&url)))
+                || (is_link && resolve_url(&text, &page_urls.base).is_some_and(|url| page_urls.include(&url)))
         });
         let mut read = || {
-            let restored = outer.and_then(|cache| apollo::restore(node, cache, &mut self.room));
+            let restored = outer.and_then(|cache| apollo::restore(node, cache, &mut self.budget));
             reader.product(restored.as_ref().unwrap_or(node))
         };
         if !is_named && !is_here {
-            if likeness >= 0.85 && self.namesake.is_empty() {
-                self.namesake = read();
+            if similarity >= 0.85 && self.similar_product.is_empty() {
+                self.similar_product = read();
             }
             return None;
         }
@@ -197,7 +204,7 @@ impl<'a, 'b> Search<'a, 'b> {
                 .any(|money| best.iter().filter_map(Entry::money).any(|it| it.cmp_amount(money).is_eq()))
         };
         let rival = matches.find(|other| !other.iter().any(is_known)).and_then(|it| it.first()?.money().cloned());
-        let rival = rival.or_else(|| self.namesake.first().filter(|it| !is_known(it))?.money().cloned());
+        let rival = rival.or_else(|| self.similar_product.first().filter(|it| !is_known(it))?.money().cloned());
         if let Some((entry, rival)) = best.first_mut().zip(rival) {
             entry.dispute_price(Reason::Rival, Some(rival));
         }

@@ -16,10 +16,10 @@ pub(crate) const WEIGHT_MAX: usize = 400_000;
 /// The number of plain values that take as much memory as an object.
 pub(crate) const WEIGHT_OF_OBJECT: usize = 8;
 
-/// Returns the values of the scripts, with keys as [`term`] returns them, and whether there was room for all.
+/// Returns the values of the scripts, with keys as [`term`] returns them, and whether all fitted the budget.
 pub(crate) fn read(scripts: &[ElementRef<'_>], deadline: Deadline) -> Result<(Vec<Value>, bool), Unreadable> {
     let mut values = Vec::new();
-    let mut room = WEIGHT_MAX;
+    let mut budget = WEIGHT_MAX;
     let mut is_whole = true;
     for text in scripts.iter().filter_map(|script| script.text().next()) {
         deadline.check()?;
@@ -30,11 +30,11 @@ pub(crate) fn read(scripts: &[ElementRef<'_>], deadline: Deadline) -> Result<(Ve
             b'"' | b'&' => 1,
             _ => 0,
         };
-        let Some(left) = room.checked_sub(text.bytes().map(weight).sum::<usize>() / 2) else {
+        let Some(left) = budget.checked_sub(text.bytes().map(weight).sum::<usize>() / 2) else {
             is_whole = false;
             continue;
         };
-        room = left;
+        budget = left;
         let parsed = serde_json::from_str(text).map(|value| vec![value]).unwrap_or_else(|_| {
             let is_escaped = !text.contains('"');
             let text =
@@ -62,7 +62,7 @@ fn normalize(value: Value) -> Value {
     }
 }
 
-/// Removes comments, surplus commas and all text between the outermost values, and mends strings.
+/// Removes comments, surplus commas and all text between the outermost values, and repairs strings.
 fn repair(text: &str) -> String {
     let text = text.replace("<![CDATA[", "");
     let mut json = String::new();
@@ -100,7 +100,7 @@ fn repair(text: &str) -> String {
     json
 }
 
-/// Copies the rest of a string. Mends raw line breaks, unknown escapes, and quotes that cannot be its end.
+/// Copies the rest of a string. Repairs raw line breaks, unknown escapes, and quotes that cannot be its end.
 fn repair_string(chars: &mut Peekable<Chars<'_>>, json: &mut String) {
     json.push('"');
     while let Some(char) = chars.next() {

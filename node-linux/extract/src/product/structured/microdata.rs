@@ -27,30 +27,30 @@ const TEXTS: &str = "name sku productid mpn gtin gtin8 gtin12 gtin13 gtin14 isbn
 
 /// Returns the outermost items of a page.
 pub(crate) fn read(html: &Html, locale: &Locale<'_>, deadline: Deadline) -> Result<Vec<Value>, Unreadable> {
-    let mut reader = Reader { items: Vec::new(), room: VALUES_MAX, locale, deadline };
+    let mut reader = ItemReader { items: Vec::new(), budget: VALUES_MAX, locale, deadline };
     reader.visit(html.root_element(), &mut Map::new(), 0)?;
     Ok(reader.items)
 }
 
-struct Reader<'a, 'b> {
+struct ItemReader<'a, 'b> {
     items: Vec<Value>,
-    room: usize,
+    budget: usize,
     locale: &'a Locale<'b>,
     deadline: Deadline,
 }
 
-impl Reader<'_, '_> {
+impl ItemReader<'_, '_> {
     /// Adds the properties in `root` to `item`. Only nested items recurse.
     fn visit(&mut self, root: ElementRef<'_>, item: &mut Map<String, Value>, depth: usize) -> Result<(), Unreadable> {
         let mut open: Vec<_> = vec![root];
-        while let Some(element) = open.pop().filter(|_| self.room > 0) {
+        while let Some(element) = open.pop().filter(|_| self.budget > 0) {
             let is_read = element == root && depth > 0;
             let names = element.attr("itemprop").or(element.attr("property")).filter(|_| depth > 0 && !is_read);
             let mut names = prefix(names.unwrap_or_default(), 100).split_whitespace().map(term);
             if let Some(types) =
                 element.attr("itemtype").or(element.attr("typeof")).or(element.attr("itemscope")).filter(|_| !is_read)
             {
-                self.room -= 1;
+                self.budget -= 1;
                 let mut inner = Map::new();
                 inner.insert("@type".into(), prefix(types, 200).split_whitespace().collect());
                 if depth < DEPTH_MAX {
@@ -66,7 +66,7 @@ impl Reader<'_, '_> {
             for name in names {
                 self.deadline.check()?;
                 if let Some(value) = self.value(element, &name) {
-                    self.room = self.room.saturating_sub(1);
+                    self.budget = self.budget.saturating_sub(1);
                     push(item, name, value);
                 }
             }

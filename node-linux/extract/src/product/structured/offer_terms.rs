@@ -8,7 +8,7 @@ use crate::product::entry::Terms;
 
 impl Terms {
     /// Returns the terms of an offer or a price specification.
-    pub(crate) fn of(node: &Value) -> Self {
+    pub(crate) fn from_offer(node: &Value) -> Self {
         let says =
             |key, words: &[&str]| text(node, key).is_some_and(|it| words.iter().any(|word| term(it).contains(word)));
         let quantity = first(node, "referencequantity").filter(|it| !is_one_piece(it));

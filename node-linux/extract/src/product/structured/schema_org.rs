@@ -16,7 +16,7 @@ use crate::{
     money::of_data,
     product::{
         Source,
-        entry::{Entry, Price, Terms, availability, clean, gtin, positive, web_address},
+        entry::{Entry, Price, Terms, availability, clean, gtin, positive, resolve_url},
     },
     text::prefix,
 };
@@ -38,7 +38,7 @@ const ASIDE: &[&str] =
     &["isrelatedto", "issimilarto", "isaccessoryorsparepartfor", "isconsumablefor", "itemreviewed", "mentions"];
 
 /// A product as structured data describes it.
-pub(crate) struct Described {
+pub(crate) struct DeclaredProduct {
     /// The values that all offers share.
     pub(crate) common: Entry,
     /// One entry for each offer or variant, and at least one. Sellers of the same thing have the same `variant`.
@@ -52,13 +52,13 @@ pub(crate) struct Described {
 
 /// The structured data of a page.
 #[derive(Default)]
-pub(crate) struct Structured {
-    pub(crate) products: Vec<Described>,
+pub(crate) struct StructuredData {
+    pub(crate) products: Vec<DeclaredProduct>,
     /// Whether the page declares an article.
     pub(crate) has_article: bool,
 }
 
-impl Structured {
+impl StructuredData {
     /// Adds what some values describe.
     pub(crate) fn add(
         &mut self,
@@ -88,10 +88,10 @@ impl Structured {
                 }
             }
         }
-        let mut room = OFFERS_MAX;
+        let mut budget = OFFERS_MAX;
         for found in graph.found.iter().filter(|found| seen.insert(found.node)) {
             let variants = members.remove(&std::ptr::from_ref(found.node)).unwrap_or_default();
-            self.products.push(graph.describe(found, &variants, &mut room, deadline)?);
+            self.products.push(graph.describe(found, &variants, &mut budget, deadline)?);
         }
         Ok(())
     }
@@ -157,11 +157,11 @@ impl<'a> Graph<'a, '_> {
         &self,
         found: &Found<'a>,
         variants: &[&'a Value],
-        room: &mut usize,
+        budget: &mut usize,
         deadline: Deadline,
-    ) -> Result<Described, Unreadable> {
+    ) -> Result<DeclaredProduct, Unreadable> {
         let mut common = self.entry(found.node);
-        common.url = common.url.or_else(|| found.holder.and_then(|holder| self.address(holder, "url")));
+        common.url = common.url.or_else(|| found.holder.and_then(|holder| self.url(holder, "url")));
         if let Some(group) = self.first(found.node, "isvariantof") {
             common.inherit(&self.entry(group), &["name", "brand", "image"]);
             common.variant = common.id();
@@ -172,17 +172,18 @@ impl<'a> Graph<'a, '_> {
             let traits = ["name", "color", "size"].into_iter().filter_map(|key| self.text(variant, key));
             let id = entry.id().or_else(|| self.text(variant, "mpn"));
             entry.variant = id.or_else(|| clean(&traits.collect::<Vec<_>>().join(" ")));
-            let looks = ["color", "size", "material", "pattern"].into_iter().filter_map(|key| self.text(variant, key));
-            entry.detail = entry.detail.or_else(|| clean(&looks.collect::<Vec<_>>().join(" ")));
+            let options =
+                ["color", "size", "material", "pattern"].into_iter().filter_map(|key| self.text(variant, key));
+            entry.detail = entry.detail.or_else(|| clean(&options.collect::<Vec<_>>().join(" ")));
             entry.inherit(&common, &["name", "brand", "image"]);
-            entries.extend(self.offers(self.all(variant, "offers"), &entry, room, deadline)?);
+            entries.extend(self.offers(self.all(variant, "offers"), &entry, budget, deadline)?);
         }
         if entries.iter().all(|entry| entry.price.is_none()) {
             let holder = found.holder.filter(|holder| holder.get("price").is_some());
             // Microdata often has the price on the product itself.
             let offers =
                 self.all(found.node, "offers").chain(holder).chain(found.node.get("price").map(|_| found.node));
-            let offers = self.offers(offers, &common, room, deadline)?;
+            let offers = self.offers(offers, &common, budget, deadline)?;
             if !offers.is_empty() {
                 entries = offers;
             }
@@ -192,7 +193,7 @@ impl<'a> Graph<'a, '_> {
         }
         common.url = common.url.or_else(|| entries.first()?.url.clone());
         let is_aggregate = self.first(found.node, "offers").is_some_and(|offer| offer.get("lowprice").is_some());
-        Ok(Described { common, offers: entries, source: self.source, is_listed: found.is_listed, is_aggregate })
+        Ok(DeclaredProduct { common, offers: entries, source: self.source, is_listed: found.is_listed, is_aggregate })
     }
 
     /// Returns an entry for each offer of a product. An aggregate stands for its offers if they have prices.
@@ -200,7 +201,7 @@ impl<'a> Graph<'a, '_> {
         &self,
         offers: impl Iterator<Item = &'a Value>,
         product: &Entry,
-        room: &mut usize,
+        budget: &mut usize,
         deadline: Deadline,
     ) -> Result<Vec<Entry>, Unreadable> {
         let mut entries = Vec::new();
@@ -209,8 +210,8 @@ impl<'a> Graph<'a, '_> {
             let inner: Vec<_> = self.all(outer, "offers").take(PRODUCTS_MAX).filter(is_priced).collect();
             for offer in if inner.is_empty() { vec![outer] } else { inner } {
                 deadline.check()?;
-                let Some(left) = room.checked_sub(1) else { break 'offers };
-                *room = left;
+                let Some(left) = budget.checked_sub(1) else { break 'offers };
+                *budget = left;
                 entries.push((least_quantity(offer), self.offer(offer, outer, product)));
             }
         }
@@ -236,7 +237,7 @@ impl<'a> Graph<'a, '_> {
             entry.complete(&self.entry(item));
         }
         let own_id = entry.id();
-        // Variants without an identifier still have a parameter of their own in the address.
+        // Variants without an identifier still have a parameter of their own in the URL.
         let parameter =
             || entry.url.as_ref()?.query_pairs().find(|(key, _)| key == "variant").and_then(|(_, it)| clean(&it));
         let parameter = parameter();
@@ -255,7 +256,7 @@ impl<'a> Graph<'a, '_> {
         entry.add("availability", stock, self.source);
 
         let currency = self.raw(offer, "pricecurrency").or_else(|| self.raw(outer, "pricecurrency"));
-        entry.terms = Terms::of(offer);
+        entry.terms = Terms::from_offer(offer);
         if entry.terms != Terms::Other {
             self.set_prices(&mut entry, offer, currency.as_deref());
         }
@@ -273,7 +274,7 @@ impl<'a> Graph<'a, '_> {
                 ["price", "minprice"].into_iter().find_map(|key| self.price(node, key, stated.as_deref().or(currency)));
             let Some(amount) = amount else { continue };
             let kind = self.raw(node, "pricetype").map(|it| term(&it));
-            let terms = Terms::of(node);
+            let terms = Terms::from_offer(node);
             let rank = match kind.as_deref() {
                 Some("listprice" | "strikethroughprice" | "msrp" | "srp") => {
                     entry.old_price = Some((amount.money, self.source));
@@ -316,15 +317,14 @@ impl<'a> Graph<'a, '_> {
     }
 
     fn entry(&self, node: &'a Value) -> Entry {
-        let mut entry = Entry { url: self.address(node, "url"), ..Entry::default() };
+        let mut entry = Entry { url: self.url(node, "url"), ..Entry::default() };
         let code = ["gtin13", "gtin", "gtin12", "gtin14", "gtin8", "isbn", "ean"]
             .into_iter()
             .find_map(|key| gtin(&self.raw(node, key)?));
         let brand = ["brand", "manufacturer"]
             .into_iter()
             .find_map(|key| self.text(node, key).or_else(|| self.text(self.first(node, key)?, "name")));
-        let image =
-            self.first(node, "image").and_then(|it| self.address(it, "contenturl").or_else(|| self.address(it, "url")));
+        let image = self.first(node, "image").and_then(|it| self.url(it, "contenturl").or_else(|| self.url(it, "url")));
         let sku = self.text(node, "sku").or_else(|| clean(self.text(node, "productid")?.trim_start_matches("sku:")));
         entry.add("name", self.text(node, "name"), self.source);
         entry.add("sku", sku, self.source);
@@ -332,7 +332,7 @@ impl<'a> Graph<'a, '_> {
         entry.add("gtin", code, self.source);
         entry.add("mpn", self.text(node, "mpn"), self.source);
         entry.add("brand", brand.filter(|it| !it.starts_with("http")), self.source);
-        entry.add("image", image.or_else(|| self.address(node, "image")), self.source);
+        entry.add("image", image.or_else(|| self.url(node, "image")), self.source);
         entry
     }
 
@@ -343,8 +343,8 @@ impl<'a> Graph<'a, '_> {
         positive(of_data(&amount, currency.or(inner.as_deref()), self.locale))
     }
 
-    fn address(&self, node: &'a Value, key: &str) -> Option<Url> {
-        web_address(&self.raw(node, key)?, self.base)
+    fn url(&self, node: &'a Value, key: &str) -> Option<Url> {
+        resolve_url(&self.raw(node, key)?, self.base)
     }
 
     fn text(&self, node: &'a Value, key: &str) -> Option<String> {

@@ -24,7 +24,7 @@ const AMOUNTS_MAX: usize = 3000;
 static CENTS_NAME: Phrases = Phrases::new("cent*|decimal*|fraction");
 
 /// An amount that the page shows.
-pub(crate) struct Amount {
+pub(crate) struct VisibleAmount {
     /// The piece with its first digit.
     pub(crate) piece: usize,
     /// All pieces that it is written in.
@@ -36,8 +36,12 @@ pub(crate) struct Amount {
 }
 
 /// Returns the amounts in the order of the page.
-pub(crate) fn find(outline: &Outline<'_>, locale: &Locale<'_>, deadline: Deadline) -> Result<Vec<Amount>, Unreadable> {
-    let mut amounts: Vec<Amount> = Vec::new();
+pub(crate) fn find(
+    outline: &Outline<'_>,
+    locale: &Locale<'_>,
+    deadline: Deadline,
+) -> Result<Vec<VisibleAmount>, Unreadable> {
+    let mut amounts: Vec<VisibleAmount> = Vec::new();
     for piece in 0..outline.pieces.len() {
         let text = outline.text(&only(piece));
         if is_short(text) && digits(text) > 0 && amounts.last().is_none_or(|last| last.pieces.end <= piece) {
@@ -53,7 +57,7 @@ pub(crate) fn find(outline: &Outline<'_>, locale: &Locale<'_>, deadline: Deadlin
 }
 
 /// Reads the amount that starts in a piece. Its currency and its cents may be in other elements.
-fn read(outline: &Outline<'_>, piece: usize, follows_amount: bool, locale: &Locale<'_>) -> Option<Amount> {
+fn read(outline: &Outline<'_>, piece: usize, follows_amount: bool, locale: &Locale<'_>) -> Option<VisibleAmount> {
     let text = outline.text(&only(piece));
     let letters = |text: &str| text.chars().filter(|char| char.is_alphabetic() || matches!(char, '%' | '(')).count();
     let is_bare = letters(text) == 0;
@@ -112,7 +116,7 @@ fn read(outline: &Outline<'_>, piece: usize, follows_amount: bool, locale: &Loca
     let reading = if reading.price.is_none() { of_text(outline.text(&pieces), locale) } else { reading };
     let old_price = reading.old_price.clone();
     let has_currency = has_currency(outline.text(&pieces));
-    Some(Amount { piece, pieces, price: positive(reading)?, old_price, has_currency })
+    Some(VisibleAmount { piece, pieces, price: positive(reading)?, old_price, has_currency })
 }
 
 fn is_short(text: &str) -> bool {

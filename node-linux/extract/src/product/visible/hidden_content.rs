@@ -8,7 +8,7 @@ use crate::{
     product::{
         metadata::Metadata,
         react::segment_number,
-        similarity::{likeness, shared, word_set},
+        similarity::{shared, similarity, word_set},
     },
     text::{is_hidden, text_of},
 };
@@ -27,7 +27,7 @@ pub(crate) struct Revealed<'a> {
 }
 
 impl<'a> Revealed<'a> {
-    pub(crate) fn of(metadata: &Metadata<'a>) -> Self {
+    pub(crate) fn new(metadata: &Metadata<'a>) -> Self {
         let segments = metadata.segments.iter().filter_map(|it| Some((segment_number(*it, "S:")?, *it))).collect();
         Self { hidden_wrappers: hidden_wrappers(metadata), segments, placed: HashSet::new() }
     }
@@ -70,14 +70,14 @@ fn hidden_wrappers<'a>(metadata: &Metadata<'a>) -> Vec<ElementRef<'a>> {
         let words = word_set(&text);
         let is_titled = titles
             .iter()
-            .any(|title| likeness(&words, title) >= 0.5 || (words.len() > 1 && shared(&words, title) == words.len()));
+            .any(|title| similarity(&words, title) >= 0.5 || (words.len() > 1 && shared(&words, title) == words.len()));
         let around = heading.ancestors().filter_map(ElementRef::wrap);
         let is_hidden_wrapper = |it: &ElementRef<'_>| {
             !matches!(it.value().name(), "html" | "body") && is_hidden(*it) && segment_number(*it, "S:").is_none()
         };
         let hidden: Vec<_> = around.filter(is_hidden_wrapper).collect();
         // The name of the shop is a part of the title, too.
-        if hidden.is_empty() && titles.iter().any(|title| likeness(&words, title) >= 0.6) {
+        if hidden.is_empty() && titles.iter().any(|title| similarity(&words, title) >= 0.6) {
             return Vec::new();
         }
         if hidden.is_empty() && !words.is_empty() {

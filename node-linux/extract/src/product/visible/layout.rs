@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use symphony_model::text::Phrases;
 
 use super::{
-    amounts::Amount,
+    amounts::VisibleAmount,
     outline::{Outline, Part, Piece, only},
     vocabulary::{BUY, CARD_NAME, FOREIGN_NAME, OTHER_OFFERS, UPSELL_NAME},
 };
@@ -13,8 +13,8 @@ use crate::{
     html::{Deadline, Unreadable},
     product::{
         metadata::Metadata,
-        page_urls::Addresses,
-        similarity::{likeness, word_set},
+        page_urls::PageUrls,
+        similarity::{similarity, word_set},
     },
 };
 
@@ -55,11 +55,11 @@ struct Content {
 }
 
 impl Layout {
-    pub(crate) fn of(
+    pub(crate) fn new(
         outline: &Outline<'_>,
-        amounts: &[Amount],
+        amounts: &[VisibleAmount],
         metadata: &Metadata<'_>,
-        addresses: &Addresses,
+        page_urls: &PageUrls,
         deadline: Deadline,
     ) -> Result<Self, Unreadable> {
         let mut linked: Vec<bool> = Vec::new();
@@ -68,15 +68,16 @@ impl Layout {
             if part.index.is_multiple_of(256) {
                 deadline.check()?;
             }
-            let leaves = || part.tag() == "a" && part.element.attr("href").is_some_and(|it| addresses.is_left_by(it));
+            let leaves =
+                || part.tag() == "a" && part.element.attr("href").is_some_and(|it| page_urls.leads_elsewhere(it));
             linked.push(is_set(&linked, part.parent) || leaves());
             marked.push(matches!(part.tag(), "nav" | "footer" | "dialog") || FOREIGN_NAME.occur_in(&part.names));
         }
         let mut layout =
             Self { heading: None, has_stray_heading: false, teasers: Vec::new(), foreign: Vec::new(), linked };
-        if let Some((heading, likeness)) = layout.find_heading(outline, amounts, metadata, &marked) {
+        if let Some((heading, similarity)) = layout.find_heading(outline, amounts, metadata, &marked) {
             layout.heading = Some(heading);
-            layout.has_stray_heading = likeness < 0.15 && metadata.title.is_some();
+            layout.has_stray_heading = similarity < 0.15 && metadata.title.is_some();
         }
         deadline.check()?;
         let contents = layout.contents(outline, amounts);
@@ -108,11 +109,11 @@ impl Layout {
         self.heading.is_some_and(|heading| part.contains(heading))
     }
 
-    /// Returns the part that is most like the title of the page, with a preference for headings, and its likeness.
+    /// Returns the part that is most like the title of the page, with a preference for headings, and its similarity.
     fn find_heading(
         &self,
         outline: &Outline<'_>,
-        amounts: &[Amount],
+        amounts: &[VisibleAmount],
         metadata: &Metadata<'_>,
         marked: &[bool],
     ) -> Option<(usize, f64)> {
@@ -137,27 +138,27 @@ impl Layout {
                 continue;
             }
             let words = word_set(text);
-            let likeness = titles.iter().map(|title| likeness(&words, title)).fold(0.0, f64::max);
+            let similarity = titles.iter().map(|title| similarity(&words, title)).fold(0.0, f64::max);
             let next = amounts.get(amounts.partition_point(|it| it.piece < part.pieces.end));
             let is_priced = next.is_some_and(|it| it.piece < part.pieces.end + 10);
             if is_priced && (part.tag() == "h2" || (is_titled && part.names.contains("product"))) {
-                priced.push((part.index, likeness));
+                priced.push((part.index, similarity));
             }
             let score = match part.tag() {
-                "h1" => likeness + h1_bonus,
-                "h2" | "h3" if likeness >= 0.3 => likeness + 0.15,
-                _ if is_titled && part.names.contains("product") && likeness >= 0.3 => likeness + 0.15,
-                _ if is_titled && likeness >= 0.4 => likeness,
-                _ if likeness >= 0.5 => likeness - 0.2,
+                "h1" => similarity + h1_bonus,
+                "h2" | "h3" if similarity >= 0.3 => similarity + 0.15,
+                _ if is_titled && part.names.contains("product") && similarity >= 0.3 => similarity + 0.15,
+                _ if is_titled && similarity >= 0.4 => similarity,
+                _ if similarity >= 0.5 => similarity - 0.2,
                 _ => continue,
             } + if is_priced { 0.15 } else { 0.0 };
             let is_aside = |it: &Part<'_>| {
                 is_set(marked, Some(it.index)) && it.tag() != "body"
                     || LOGO_NAME.occur_in(&it.names) && it.pieces.len() < 4
             };
-            let score = if outline.lineage(part.index).take(4).any(is_aside) { score / 4.0 } else { score };
+            let score = if outline.ancestors(part.index).take(4).any(is_aside) { score / 4.0 } else { score };
             if score > best_score {
-                best = Some((part.index, likeness));
+                best = Some((part.index, similarity));
                 best_score = score;
             }
         }
@@ -166,7 +167,13 @@ impl Layout {
     }
 
     /// Marks the boxes whose name or title announces other offers.
-    fn mark_other_offers(&self, outline: &Outline<'_>, amounts: &[Amount], contents: &[Content], marked: &mut [bool]) {
+    fn mark_other_offers(
+        &self,
+        outline: &Outline<'_>,
+        amounts: &[VisibleAmount],
+        contents: &[Content],
+        marked: &mut [bool],
+    ) {
         let heading = self.heading.and_then(|it| outline.parts.get(it)).map_or(0..0, |it| it.pieces.clone());
         // The product's own price may stand in a box that also advertises a membership.
         let first = amounts.iter().map(|it| it.piece).find(|it| (heading.end..heading.end + 20).contains(it));
@@ -212,16 +219,16 @@ impl Layout {
             (part.parent, part.tag().to_owned(), names.to_owned())
         };
         // For each kind of box: how many have a title, and how many a title, an image or a button.
-        let mut twins: HashMap<_, (usize, usize)> = HashMap::new();
+        let mut siblings: HashMap<_, (usize, usize)> = HashMap::new();
         for (part, content) in &boxes {
-            let (titled, pictured) = twins.entry(kind(part)).or_default();
+            let (titled, pictured) = siblings.entry(kind(part)).or_default();
             *titled += usize::from(is_titled(part, content));
             *pictured += usize::from(is_titled(part, content) || content.image || content.button);
         }
         let mut is_teaser = vec![false; contents.len()];
         let mut next_teaser = usize::MAX;
         for (part, content) in boxes.into_iter().rev() {
-            let (titled, pictured) = twins.get(&kind(part)).copied().unwrap_or_default();
+            let (titled, pictured) = siblings.get(&kind(part)).copied().unwrap_or_default();
             let is_card = is_element_of_list(part) || part.names == "product " || CARD_NAME.occur_in(&part.names);
             let is_in_grid = pictured >= 3
                 && (content.image || content.button || is_titled(part, content))
@@ -263,7 +270,7 @@ impl Layout {
         outline.around(part.pieces.start).next().is_some_and(|it| self.is_linked(it.index))
     }
 
-    fn contents(&self, outline: &Outline<'_>, amounts: &[Amount]) -> Vec<Content> {
+    fn contents(&self, outline: &Outline<'_>, amounts: &[VisibleAmount]) -> Vec<Content> {
         let mut contents = vec![Content::default(); outline.parts.len()];
         for piece in amounts.iter().filter_map(|amount| outline.pieces.get(amount.piece)) {
             if let Some(content) = contents.get_mut(piece.owner) {

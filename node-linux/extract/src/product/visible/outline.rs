@@ -1,4 +1,6 @@
-//! The visible elements and texts of a page as flat lists, so that "contains" and "how far" cost nothing.
+//! Flattens the visible page into two lists: *parts* (elements) and *pieces* (text nodes).
+//!
+//! Both are in document order, so containment and distance are comparisons of indexes.
 
 use std::ops::Range;
 
@@ -63,7 +65,7 @@ impl Part<'_> {
 }
 
 impl<'a> Outline<'a> {
-    pub(crate) fn of(html: &'a Html, mut revealed: Revealed<'a>, deadline: Deadline) -> Result<Self, Unreadable> {
+    pub(crate) fn new(html: &'a Html, mut revealed: Revealed<'a>, deadline: Deadline) -> Result<Self, Unreadable> {
         let mut outline = Self::default();
         let mut open = vec![(outline.open(html.root_element(), None), html.root_element().children())];
         while let Some((index, children)) = open.last_mut() {
@@ -101,13 +103,13 @@ impl<'a> Outline<'a> {
     }
 
     /// Returns a part and its ancestors, from the inside.
-    pub(crate) fn lineage(&self, part: usize) -> impl Iterator<Item = &Part<'a>> {
+    pub(crate) fn ancestors(&self, part: usize) -> impl Iterator<Item = &Part<'a>> {
         std::iter::successors(self.parts.get(part), |part| self.parts.get(part.parent?))
     }
 
     /// Returns the parts around a piece, from the inside.
     pub(crate) fn around(&self, piece: usize) -> impl Iterator<Item = &Part<'a>> {
-        self.lineage(self.pieces.get(piece).map_or(usize::MAX, |piece| piece.owner))
+        self.ancestors(self.pieces.get(piece).map_or(usize::MAX, |piece| piece.owner))
     }
 
     fn bytes(&self, pieces: &Range<usize>) -> Range<usize> {

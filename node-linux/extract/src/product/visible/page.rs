@@ -8,7 +8,7 @@ use symphony_model::stock::Stock;
 
 use self::stock::Statement;
 use super::{
-    amounts::{self, Amount},
+    amounts::{self, VisibleAmount},
     hidden_content::Revealed,
     layout::Layout,
     outline::{Outline, Part, only},
@@ -17,7 +17,7 @@ use super::{
 use crate::{
     html::{Deadline, Unreadable},
     locale::Locale,
-    product::{entry::clean, metadata::Metadata, page_urls::Addresses},
+    product::{entry::clean, metadata::Metadata, page_urls::PageUrls},
     text::{prefix, text_of},
 };
 
@@ -28,14 +28,14 @@ pub(crate) const NEAR: usize = 60;
 pub(crate) struct Page<'a> {
     pub(crate) outline: Outline<'a>,
     pub(crate) layout: Layout,
-    pub(crate) amounts: Vec<Amount>,
+    pub(crate) amounts: Vec<VisibleAmount>,
     /// The pieces at which the buttons stand that buy the subject of the page.
     pub(crate) buttons: Vec<usize>,
     /// Whether one of the buttons is not a link to another page.
     pub(crate) has_own_button: bool,
     /// Whether one of the buttons is not disabled.
     pub(crate) can_buy: bool,
-    /// The shop's identifier, as the page shows it. One that is also in the address is preferred to a nearer one.
+    /// The shop's identifier, as the page shows it. One that is also in the URL is preferred to a nearer one.
     pub(crate) sku: Option<String>,
     /// Whether the heading announces the cart, or an error, a login or the like where nothing can be bought.
     pub(crate) is_notice: bool,
@@ -46,20 +46,20 @@ pub(crate) struct Page<'a> {
 }
 
 impl<'a> Page<'a> {
-    pub(crate) fn of(
+    pub(crate) fn new(
         html: &'a Html,
         metadata: &Metadata<'a>,
-        addresses: &Addresses,
+        page_urls: &PageUrls,
         locale: &Locale<'_>,
         deadline: Deadline,
     ) -> Result<Self, Unreadable> {
-        let outline = Outline::of(html, Revealed::of(metadata), deadline)?;
+        let outline = Outline::new(html, Revealed::new(metadata), deadline)?;
         let amounts = amounts::find(&outline, locale, deadline)?;
-        let layout = Layout::of(&outline, &amounts, metadata, addresses, deadline)?;
+        let layout = Layout::new(&outline, &amounts, metadata, page_urls, deadline)?;
         let buttons = outline.parts.iter().filter(|part| !layout.is_foreign(part.index) && buys(&outline, part));
         let buttons: Vec<_> = buttons.take(100).collect();
         let has_own_button = buttons.iter().any(|part| !layout.is_linked(part.index));
-        let can_buy = buttons.iter().any(|part| !outline.lineage(part.index).take(3).any(is_disabled));
+        let can_buy = buttons.iter().any(|part| !outline.ancestors(part.index).take(3).any(is_disabled));
         let buttons = buttons.iter().map(|part| part.pieces.start).collect();
         let own = outline.pieces.iter().enumerate().filter(|(_, piece)| !layout.is_foreign(piece.owner));
         let mut own: Vec<_> = own.map(|(index, _)| index).collect();
@@ -78,7 +78,7 @@ impl<'a> Page<'a> {
         own.sort_by_key(|piece| page.distance(*piece));
         own.truncate(3000);
         page.own = own;
-        let identifiers = addresses.identifiers();
+        let identifiers = page_urls.identifiers();
         let skus = page.find_skus().take(10).collect::<Vec<_>>();
         page.sku = skus.iter().find(|sku| identifiers.contains(sku)).or(skus.first()).cloned();
         page.statement = page.find_statement();
@@ -126,7 +126,7 @@ impl<'a> Page<'a> {
     }
 
     /// Returns the amounts in teasers and navigation.
-    pub(crate) fn foreign_amounts(&self) -> impl Iterator<Item = &Amount> {
+    pub(crate) fn foreign_amounts(&self) -> impl Iterator<Item = &VisibleAmount> {
         self.amounts
             .iter()
             .filter(|it| self.outline.around(it.piece).next().is_some_and(|part| self.layout.is_foreign(part.index)))

@@ -1,9 +1,9 @@
-//! Judges which of the visible amounts is the price of the page's subject.
+//! Scores each visible amount by how likely it is the price of the page's product.
 
 use symphony_model::{item::Reason, text::Phrases};
 
 use super::{
-    amounts::Amount,
+    amounts::VisibleAmount,
     outline::{Part, only},
     page::{NEAR, Page},
     vocabulary::{
@@ -24,7 +24,7 @@ const BESIDE: usize = 6;
 
 /// An amount that is not foreign.
 pub(crate) struct Candidate<'a> {
-    pub(crate) amount: &'a Amount,
+    pub(crate) amount: &'a VisibleAmount,
     /// Whether an element's name or a label calls it a price.
     pub(crate) is_named: bool,
     pub(crate) distance: usize,
@@ -43,7 +43,7 @@ pub(crate) struct Candidate<'a> {
 }
 
 /// The amounts that may belong to the subject of a page.
-pub(crate) struct Shown<'a> {
+pub(crate) struct PriceCandidates<'a> {
     candidates: Vec<Candidate<'a>>,
 }
 
@@ -79,9 +79,9 @@ impl Candidate<'_> {
     }
 }
 
-impl<'a> Shown<'a> {
-    pub(crate) fn of(page: &'a Page<'_>) -> Self {
-        let mut candidates: Vec<_> = page.amounts.iter().filter_map(|amount| judge(page, amount)).collect();
+impl<'a> PriceCandidates<'a> {
+    pub(crate) fn new(page: &'a Page<'_>) -> Self {
+        let mut candidates: Vec<_> = page.amounts.iter().filter_map(|amount| score_amount(page, amount)).collect();
         // A former price vouches for the lower amount that follows it.
         for at in 1..candidates.len() {
             if let Some([higher, lower]) = candidates.get_mut(at - 1..=at)
@@ -166,7 +166,7 @@ struct Context<'a> {
 
 impl<'a> Context<'a> {
     /// Takes neighbouring texts as labels if a small element holds them together with the amount.
-    fn of(page: &'a Page<'_>, amount: &Amount, close: &[&Part<'_>]) -> Self {
+    fn new(page: &'a Page<'_>, amount: &VisibleAmount, close: &[&Part<'_>]) -> Self {
         let outline = &page.outline;
         let pieces = &amount.pieces;
         let holder = |extra| close.iter().rev().find(|it| it.pieces.len() <= pieces.len() + extra).map(|it| &it.pieces);
@@ -225,7 +225,7 @@ impl<'a> Context<'a> {
 }
 
 /// Scores an amount: names and a button count for it, other words and the distance from the heading against it.
-fn judge<'a>(page: &Page<'_>, amount: &'a Amount) -> Option<Candidate<'a>> {
+fn score_amount<'a>(page: &Page<'_>, amount: &'a VisibleAmount) -> Option<Candidate<'a>> {
     let outline = &page.outline;
     let layout = &page.layout;
     let owner = outline.around(amount.piece).next().filter(|part| !layout.is_foreign(part.index))?;
@@ -242,7 +242,7 @@ fn judge<'a>(page: &Page<'_>, amount: &'a Amount) -> Option<Candidate<'a>> {
         inside.all(|it| is_same(&it.price.money, &amount.price.money))
     };
     let is_called = |words: &Phrases| close.iter().take(3).any(|part| is_alone(part) && words.occur_in(&part.names));
-    let context = Context::of(page, amount, &close);
+    let context = Context::new(page, amount, &close);
 
     let is_crossed = close.iter().any(|it| is_crossed_out(it.element));
     let is_former =

@@ -4,19 +4,19 @@ use scraper::{ElementRef, Html, Selector};
 use symphony_model::{item::Money, steering::preview::ShownAmount};
 use url::Url;
 
-use super::{amounts::Amount, outline::Part, page::Page};
+use super::{amounts::VisibleAmount, outline::Part, page::Page};
 use crate::{
     html::{Deadline, Unreadable},
     locale::Locale,
     money::{self, is_crossed_out},
-    product::{metadata::Metadata, page_urls::Addresses},
+    product::{metadata::Metadata, page_urls::PageUrls},
 };
 
 /// Most amounts that are offered, and most that are tried for that.
 const CHOICES_MAX: usize = 20;
 const TRIED_MAX: usize = 60;
 
-/// Ancestors whose names may tell an element from its likes.
+/// Ancestors whose names may tell an element from similar ones.
 const ANCESTORS_MAX: usize = 6;
 
 /// Classes of an element that are used.
@@ -32,8 +32,8 @@ pub fn shown_amounts(
     locale: &Locale<'_>,
     deadline: Deadline,
 ) -> Result<Vec<ShownAmount>, Unreadable> {
-    let metadata = Metadata::of(html);
-    let page = Page::of(html, &metadata, &Addresses::of(url, &metadata), locale, deadline)?;
+    let metadata = Metadata::new(html);
+    let page = Page::new(html, &metadata, &PageUrls::new(url, &metadata), locale, deadline)?;
     let mut amounts: Vec<_> = page.amounts.iter().collect();
     amounts.sort_by_cached_key(|it| page.own.iter().position(|piece| *piece == it.piece).unwrap_or(usize::MAX));
     let mut choices = Vec::new();
@@ -48,7 +48,7 @@ pub fn shown_amounts(
 }
 
 /// Returns none if a field with the selector would read anything but this amount.
-fn choice(html: &Html, page: &Page<'_>, amount: &Amount, locale: &Locale<'_>) -> Option<ShownAmount> {
+fn choice(html: &Html, page: &Page<'_>, amount: &VisibleAmount, locale: &Locale<'_>) -> Option<ShownAmount> {
     let outline = &page.outline;
     let pieces = &amount.pieces;
     let holds_it = |part: &&Part<'_>| part.pieces.start <= pieces.start && pieces.end <= part.pieces.end;

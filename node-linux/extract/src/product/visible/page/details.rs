@@ -1,4 +1,4 @@
-//! What the visible page states about its subject besides name and price: stock, identifiers, brand and image.
+//! Reads the SKU, GTIN, brand and image of the page's product from the visible page.
 
 use scraper::Html;
 use symphony_model::text::Phrases;
@@ -6,8 +6,8 @@ use symphony_model::text::Phrases;
 use super::Page;
 use crate::{
     product::{
-        entry::{clean, gtin, web_address},
-        page_urls::Addresses,
+        entry::{clean, gtin, resolve_url},
+        page_urls::PageUrls,
         visible::{
             outline::only,
             vocabulary::{BRAND, GTIN, SKU},
@@ -73,18 +73,18 @@ impl Page<'_> {
     }
 
     /// Returns the first image that is described with the words of the heading.
-    pub(crate) fn image(&self, addresses: &Addresses) -> Option<url::Url> {
+    pub(crate) fn image(&self, page_urls: &PageUrls) -> Option<url::Url> {
         let name = prefix(self.outline.text(&self.heading()?.pieces), 30);
         let images = self.outline.parts.iter().filter(|it| it.tag() == "img" && !self.layout.is_foreign(it.index));
         let mut images = images.filter(|it| it.element.attr("alt").is_some_and(|alt| alt.contains(name)));
         images.find_map(|it| {
-            ["data-src", "src"].into_iter().find_map(|name| web_address(it.element.attr(name)?, &addresses.base))
+            ["data-src", "src"].into_iter().find_map(|name| resolve_url(it.element.attr(name)?, &page_urls.base))
         })
     }
 
-    /// Returns an identifier from the address, and whether an attribute of the page repeats it.
-    pub(crate) fn identifier(&self, html: &Html, addresses: &Addresses) -> Option<UrlIdentifier> {
-        let identifiers = addresses.identifiers();
+    /// Returns an identifier from the URL, and whether an attribute of the page repeats it.
+    pub(crate) fn identifier(&self, html: &Html, page_urls: &PageUrls) -> Option<UrlIdentifier> {
+        let identifiers = page_urls.identifiers();
         let name = self.heading().map_or("", |heading| prefix(self.outline.lower(&heading.pieces), 400));
         // Words of the name, such as a model or a size, do not identify the product in the shop.
         let identifiers: Vec<_> =
