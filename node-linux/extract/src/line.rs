@@ -40,14 +40,14 @@ pub(crate) struct Line {
 }
 
 impl Line {
-    pub(crate) fn of_text(text: &str) -> Self {
+    pub(crate) fn from_text(text: &str) -> Self {
         let mut line = Self::default();
         line.push_text(text, Style::default());
         line
     }
 
     /// Flattens the content of an element. The element's own style does not count.
-    pub(crate) fn of_element(element: ElementRef<'_>) -> Self {
+    pub(crate) fn from_element(element: ElementRef<'_>) -> Self {
         let mut line = Self::default();
         line.push_children(*element, Style::default());
         if line.text.is_empty() {

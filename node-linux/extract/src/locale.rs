@@ -74,12 +74,12 @@ pub struct Locale<'a> {
 
 impl<'a> Locale<'a> {
     /// Returns the locale of a page.
-    pub fn of_page(page: &'a Html, url: &Url, settings: Settings) -> Self {
-        Self { page: Some(page), ..Self::of_url(url, settings) }
+    pub fn from_page(page: &'a Html, url: &Url, settings: Settings) -> Self {
+        Self { page: Some(page), ..Self::from_url(url, settings) }
     }
 
     /// Returns the locale of a response that is not HTML.
-    pub fn of_url(url: &Url, settings: Settings) -> Self {
+    pub fn from_url(url: &Url, settings: Settings) -> Self {
         Self { settings, domain: currency_of_domain(url), page: None, hints: OnceCell::new() }
     }
 

@@ -93,17 +93,17 @@ impl fmt::Display for Doubt {
 }
 
 /// Reads the price that an element shows. It does not matter whether the element itself is crossed out or hidden.
-pub fn of_element(element: ElementRef<'_>, locale: &Locale<'_>) -> Reading {
-    price::read(&Line::of_element(element), locale, None, announces_other_amount(element))
+pub fn from_element(element: ElementRef<'_>, locale: &Locale<'_>) -> Reading {
+    price::read(&Line::from_element(element), locale, None, announces_other_amount(element))
 }
 
 /// Reads the first price among the matches of a selector. It prefers the matches that the fewest elements cross out or
 /// hide, counting the match and its ancestors.
-pub fn of_matches<'a>(matches: impl Iterator<Item = ElementRef<'a>>, locale: &Locale<'_>) -> Reading {
+pub fn from_matches<'a>(matches: impl Iterator<Item = ElementRef<'a>>, locale: &Locale<'_>) -> Reading {
     let mut passed = Vec::new();
     let mut without_price = Reading::default();
     for element in matches {
-        let reading = of_element(element, locale);
+        let reading = from_element(element, locale);
         if reading.price.is_none() {
             if without_price.doubt.is_none() {
                 without_price = reading;
@@ -122,21 +122,21 @@ pub fn of_matches<'a>(matches: impl Iterator<Item = ElementRef<'a>>, locale: &Lo
 }
 
 /// Reads the price in a text for people.
-pub fn of_text(text: &str, locale: &Locale<'_>) -> Reading {
-    price::read(&Line::of_text(text), locale, None, false)
+pub fn from_text(text: &str, locale: &Locale<'_>) -> Reading {
+    price::read(&Line::from_text(text), locale, None, false)
 }
 
 /// Reads a value for machines, with the code or sign that the data gives as its currency.
 ///
-/// In a plain number, a point is decimal, as schema.org says. Anything else is read like [`of_text`].
-pub fn of_data(amount: &str, currency: Option<&str>, locale: &Locale<'_>) -> Reading {
+/// In a plain number, a point is decimal, as schema.org says. Anything else is read like [`from_text`].
+pub fn from_data(amount: &str, currency: Option<&str>, locale: &Locale<'_>) -> Reading {
     let stated = currency.map(str::trim).filter(|it| !it.is_empty()).map(|name| {
         let spelled = || Sign::starting(name).filter(|(_, rest)| rest.is_empty()).map(|(sign, _)| sign);
-        name.parse().map(Sign::of_currency).ok().or_else(spelled).unwrap_or(Sign::of_currency(Currency::UNKNOWN))
+        name.parse().map(Sign::from_currency).ok().or_else(spelled).unwrap_or(Sign::from_currency(Currency::UNKNOWN))
     });
     let amount = amount.trim();
     let Some(mut decimal) = plain_number(amount) else {
-        return price::read(&Line::of_text(amount), locale, stated, false);
+        return price::read(&Line::from_text(amount), locale, stated, false);
     };
     let (currency, is_certain) = locale.currency(stated);
     let mut doubt = (!is_certain).then_some(Doubt::Currency);

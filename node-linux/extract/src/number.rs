@@ -16,17 +16,17 @@ use crate::{
     style::Role,
 };
 
-/// Returns the first number that an element shows, like [`of_text`]. Digits of different elements are different
+/// Returns the first number that an element shows, like [`from_text`]. Digits of different elements are different
 /// numbers, and crossed-out numbers come last.
-pub fn of_element(element: ElementRef<'_>, locale: &Locale<'_>) -> Option<Value> {
-    first(&Line::of_element(element), locale)
+pub fn from_element(element: ElementRef<'_>, locale: &Locale<'_>) -> Option<Value> {
+    first(&Line::from_element(element), locale)
 }
 
 /// Returns the first number in a text as JSON, as an integer if possible.
 ///
 /// Unless the site sets its decimal separator, `1,234` is 1234 and `1.234` is 1.234.
-pub fn of_text(text: &str, locale: &Locale<'_>) -> Option<Value> {
-    first(&Line::of_text(text), locale)
+pub fn from_text(text: &str, locale: &Locale<'_>) -> Option<Value> {
+    first(&Line::from_text(text), locale)
 }
 
 fn first(line: &Line, locale: &Locale<'_>) -> Option<Value> {

@@ -25,7 +25,7 @@ fn on_page(availability: &str, text: &str) -> Option<Stock> {
     let page = format!("<script type=application/ld+json>{data}</script><h1>Kettle</h1><p>€30</p><p>{text}</p>");
     let (url, deadline) = ("https://shop.example/kettle".parse().unwrap(), Deadline::after(Duration::from_secs(600)));
     let html = parse(&page, deadline).unwrap();
-    let products = product::read(&html, &url, &Locale::of_page(&html, &url, Settings::default()), deadline).unwrap();
+    let products = product::read(&html, &url, &Locale::from_page(&html, &url, Settings::default()), deadline).unwrap();
     Stock::from_name(products.own[0].fields.get("availability")?.0.as_str()?)
 }
 

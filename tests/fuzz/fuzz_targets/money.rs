@@ -28,18 +28,18 @@ fuzz_target!(|body: &[u8]| {
     check_tree(page, &html);
 
     let decimal = [None, Some(Separator::Point), Some(Separator::Comma)][body.len() % 3];
-    let locale = Locale::of_page(&html, &url, Settings { currency: None, decimal });
-    check(&money::of_text(page, &locale), &locale);
-    check(&money::of_data(page, None, &locale), &locale);
-    check(&money::of_data("1.500", Some(page), &locale), &locale);
+    let locale = Locale::from_page(&html, &url, Settings { currency: None, decimal });
+    check(&money::from_text(page, &locale), &locale);
+    check(&money::from_data(page, None, &locale), &locale);
+    check(&money::from_data("1.500", Some(page), &locale), &locale);
     money::has_currency(page);
-    assert!(number::of_text(page, &locale).is_none_or(|it| it.is_number()));
+    assert!(number::from_text(page, &locale).is_none_or(|it| it.is_number()));
 
     let elements = || html.root_element().descendent_elements().take(12);
-    check(&money::of_matches(elements().skip(3), &locale), &locale);
+    check(&money::from_matches(elements().skip(3), &locale), &locale);
     for element in elements() {
-        check(&money::of_element(element, &locale), &locale);
-        assert!(number::of_element(element, &locale).is_none_or(|it| it.is_number()));
+        check(&money::from_element(element, &locale), &locale);
+        assert!(number::from_element(element, &locale).is_none_or(|it| it.is_number()));
         let shown = text::text_of(element);
         assert_eq!(text::fold(&shown), shown);
         assert!(shown.len() <= text::released_text_of(element).len());
@@ -75,6 +75,6 @@ fn check_amount(money: &StatedPrice, locale: &Locale<'_>) {
     assert!(whole == "0" || !whole.starts_with('0'), "{money:?}");
     // Data rounds long fractions, and the `decimal` setting may apply to three digits.
     if fraction.len() <= 10 && fraction.len() != 3 {
-        assert_eq!(money::of_data(&money.amount, Some(money.currency.code()), locale).price.as_ref(), Some(money));
+        assert_eq!(money::from_data(&money.amount, Some(money.currency.code()), locale).price.as_ref(), Some(money));
     }
 }

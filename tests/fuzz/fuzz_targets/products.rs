@@ -24,7 +24,7 @@ fn check_page(page: &str) {
     let url = Url::parse("https://shop.example/p/kettle-471100?variant=2").unwrap();
     let deadline = Deadline::after(Duration::from_secs(3600));
     let Ok(html) = parse(page, deadline) else { return };
-    let locale = Locale::of_page(&html, &url, Settings::default());
+    let locale = Locale::from_page(&html, &url, Settings::default());
     let products = read(&html, &url, &locale, deadline).unwrap();
     assert_eq!(read(&html, &url, &locale, deadline).unwrap(), products, "a second reading differs");
 

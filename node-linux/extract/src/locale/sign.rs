@@ -64,14 +64,14 @@ impl Sign {
     }
 
     /// Returns the code of a currency as a sign.
-    pub fn of_currency(currency: Currency) -> Self {
+    pub fn from_currency(currency: Currency) -> Self {
         Self { codes: currency.0, weak: false }
     }
 
     /// Returns the sign of the one currency that two signs name together, as in `$5 CAD`.
     pub(crate) fn with(self, other: Self) -> Option<Self> {
         let narrow = |wide: Self, exact: Self| exact.only_currency().filter(|it| wide.stands_for(*it));
-        narrow(self, other).or_else(|| narrow(other, self)).map(Self::of_currency)
+        narrow(self, other).or_else(|| narrow(other, self)).map(Self::from_currency)
     }
 
     /// Returns whether a currency uses this sign.
@@ -91,7 +91,7 @@ impl Sign {
 
     fn in_country(self, country: &str) -> Option<Self> {
         let code = self.codes.split(' ').find(|code| code.starts_with(country) && COUNTRIES.contains(&country))?;
-        Some(Self::of_currency(Currency(code)))
+        Some(Self::from_currency(Currency(code)))
     }
 }
 
@@ -156,7 +156,7 @@ static INDEX: LazyLock<Index> = LazyLock::new(|| {
     let mut all: Vec<_> =
         CODES.iter().map(|&code| (code, Sign { codes: code, weak: WORD_CODES.contains(&code) })).collect();
     for code in LOWER_CASE_CODES.split(' ') {
-        all.extend(code.parse().map(|currency| (code, Sign::of_currency(currency))));
+        all.extend(code.parse().map(|currency| (code, Sign::from_currency(currency))));
     }
     for (table, weak) in [(SIGNS, false), (WEAK_SIGNS, true)] {
         for &(symbols, codes) in table {

@@ -11,7 +11,7 @@ use super::{
     entry::{Entry, availability, clean, gtin, positive, resolve_url},
     react,
 };
-use crate::{locale::Locale, money::of_data, text::prefix};
+use crate::{locale::Locale, money, text::prefix};
 
 /// Most URLs of a page in other languages.
 const TRANSLATIONS_MAX: usize = 100;
@@ -107,7 +107,7 @@ impl<'a> Metadata<'a> {
         let money = |name: &str| {
             let amount = get(&format!("{name}:amount")).or_else(|| get(name))?;
             let currency = get(&format!("{name}:currency")).or_else(|| get("price:currency"));
-            positive(of_data(amount, currency, locale))
+            positive(money::from_data(amount, currency, locale))
         };
         let source = Source::OpenGraph;
         let mut entry = Entry::default();

@@ -18,7 +18,7 @@ fn read_at(url: &str, page: &str) -> Products {
     let url = Url::parse(url).unwrap();
     let deadline = Deadline::after(Duration::from_secs(600));
     let html = parse(page, deadline).unwrap();
-    read(&html, &url, &Locale::of_page(&html, &url, Settings::default()), deadline).unwrap()
+    read(&html, &url, &Locale::from_page(&html, &url, Settings::default()), deadline).unwrap()
 }
 
 fn own(page: &str) -> Vec<Product> {

@@ -14,7 +14,7 @@ use scraper::{ElementRef, Html, Selector};
 use symphony_extract::{
     html::{Deadline, parse},
     locale::{Locale, Settings},
-    money::{Reading, of_matches},
+    money::{Reading, from_matches},
 };
 use url::Url;
 
@@ -36,7 +36,7 @@ impl Page {
     }
 
     fn locale(&self) -> Locale<'_> {
-        Locale::of_page(&self.html, &self.url, self.settings)
+        Locale::from_page(&self.html, &self.url, self.settings)
     }
 
     fn matches(&self) -> Vec<ElementRef<'_>> {
@@ -44,7 +44,7 @@ impl Page {
     }
 
     fn price(&self) -> String {
-        show(&of_matches(self.matches().into_iter(), &self.locale()))
+        show(&from_matches(self.matches().into_iter(), &self.locale()))
     }
 }
 

@@ -397,7 +397,7 @@ fn a_point_in_data_is_decimal() {
     ];
     compare(&cases, |data| {
         let (amount, currency) = data.split_once('|').unwrap();
-        show(&money::of_data(amount, Some(currency), &page.locale()))
+        show(&money::from_data(amount, Some(currency), &page.locale()))
     });
 }
 

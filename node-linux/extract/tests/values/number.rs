@@ -9,13 +9,13 @@ use symphony_extract::{
 use crate::{Page, compare};
 
 fn number(text: &str) -> Option<Value> {
-    number::of_text(text, &Page::new("").locale())
+    number::from_text(text, &Page::new("").locale())
 }
 
 fn check(cases: &[(&str, &str)]) {
     compare(cases, |markup| {
         let page = Page::around(markup);
-        number::of_element(page.matches()[0], &page.locale()).unwrap_or_default().to_string()
+        number::from_element(page.matches()[0], &page.locale()).unwrap_or_default().to_string()
     });
 }
 
@@ -92,6 +92,6 @@ fn markup_and_words_do_not_change_a_number() {
 fn the_decimal_setting_decides_about_three_digits() {
     let page = Page { settings: Settings { decimal: Some(Separator::Comma), currency: None }, ..Page::new("") };
     for (text, expected) in [("1,234", json!(1.234)), ("1.234", json!(1234)), ("4.5", json!(4.5))] {
-        assert_eq!(number::of_text(text, &page.locale()), Some(expected), "{text}");
+        assert_eq!(number::from_text(text, &page.locale()), Some(expected), "{text}");
     }
 }

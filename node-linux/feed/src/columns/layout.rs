@@ -178,7 +178,7 @@ impl Layout {
                 "the list has more than the limit of 2,000,000 rows: split it into several feeds".to_owned(),
             ));
         }
-        let currency = settings.currency.as_deref().and_then(|code| code.parse().ok()).map(Sign::of_currency);
+        let currency = settings.currency.as_deref().and_then(|code| code.parse().ok()).map(Sign::from_currency);
         let separator =
             settings.decimal.as_deref().map(|it| if it == "," { Separator::Comma } else { Separator::Point });
         let signs = [self.price.as_ref().and_then(|it| it.sign), currency, headings.title_sign, note_sign];

@@ -140,7 +140,7 @@ impl PriceColumn {
 pub(crate) fn sign_of(cell: &Cell) -> Option<Sign> {
     // Yandex keeps the rouble's former code.
     let code = if cell.text == "RUR" { "RUB" } else { &cell.text };
-    code.parse().map(Sign::of_currency).ok().or_else(|| Sign::whole(code))
+    code.parse().map(Sign::from_currency).ok().or_else(|| Sign::whole(code))
 }
 
 /// Returns whether a cell says that there is no price, as "on request" or a dash does.

@@ -22,7 +22,7 @@ pub(super) fn released_keys<'a>(reader: &FieldReader<'a>, field: &'a FieldPlan, 
         match field.kind {
             FieldKind::Text => Some(text),
             FieldKind::Url => document.base.join(&text).ok().map(String::from),
-            FieldKind::Number => number::of_text(&text, reader.locale).as_ref().map(as_text),
+            FieldKind::Number => number::from_text(&text, reader.locale).as_ref().map(as_text),
             FieldKind::Money => None,
         }
     });

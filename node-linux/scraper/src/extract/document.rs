@@ -141,8 +141,8 @@ impl Document {
     /// Returns how the page writes numbers and currencies.
     pub(super) fn locale(&self, request: &Request<'_>) -> Locale<'_> {
         match &self.html {
-            Some(html) => Locale::of_page(html, request.url, request.plan.locale),
-            None => Locale::of_url(request.url, request.plan.locale),
+            Some(html) => Locale::from_page(html, request.url, request.plan.locale),
+            None => Locale::from_url(request.url, request.plan.locale),
         }
     }
 

@@ -39,7 +39,7 @@ impl<'a> FieldReader<'a> {
         } else if field.kind == FieldKind::Money && reads_markup && matches!(matches.peek(), Some(Part::Element(_))) {
             let elements =
                 matches.filter_map(|part| if let Part::Element(element) = part { Some(element) } else { None });
-            self.price(field, money::of_matches(elements, self.locale))
+            self.price(field, money::from_matches(elements, self.locale))
         } else {
             matches.find_map(|part| self.value(field, part))
         };
@@ -84,16 +84,16 @@ impl<'a> FieldReader<'a> {
         let is_whole = field.regex.is_none();
         match (field.kind, part) {
             (FieldKind::Money, Part::Element(element)) if is_whole && field.attribute.is_none() => {
-                self.price(field, money::of_element(element, self.locale))
+                self.price(field, money::from_element(element, self.locale))
             }
             (FieldKind::Number, Part::Element(element)) if is_whole && field.attribute.is_none() => {
-                number::of_element(element, self.locale)
+                number::from_element(element, self.locale)
             }
             (FieldKind::Number, Part::Json(number @ Value::Number(_))) if is_whole => Some(number.clone()),
             (FieldKind::Money, Part::Json(value)) if is_whole => self.price(field, price_in(value, self.locale)?),
             // The attribute `content` holds the value for machines, in which a point is decimal.
             (FieldKind::Money, Part::Element(_)) if is_whole && field.attribute.as_deref() == Some("content") => {
-                self.price(field, money::of_data(&raw(field, part)?, None, self.locale))
+                self.price(field, money::from_data(&raw(field, part)?, None, self.locale))
             }
             _ => {
                 let text = raw(field, part)?;
@@ -106,8 +106,8 @@ impl<'a> FieldReader<'a> {
         let text = Some(fold(text)).filter(|text| !text.is_empty())?;
         match field.kind {
             FieldKind::Text => Some(Value::String(text)),
-            FieldKind::Number => number::of_text(&text, self.locale),
-            FieldKind::Money => self.price(field, money::of_text(&text, self.locale)),
+            FieldKind::Number => number::from_text(&text, self.locale),
+            FieldKind::Money => self.price(field, money::from_text(&text, self.locale)),
             FieldKind::Url => self.document.base.join(&text).ok().as_ref().map(url_value),
         }
     }
@@ -168,5 +168,5 @@ fn scalar(value: &Value) -> Option<String> {
 fn price_in(value: &Value, locale: &Locale<'_>) -> Option<Reading> {
     let member = |names: [&str; 3]| names.into_iter().find_map(|name| scalar(value.get(name)?));
     let amount = scalar(value).or_else(|| member(["amount", "value", "price"]))?;
-    Some(money::of_data(&amount, member(["currency", "currencyCode", "priceCurrency"]).as_deref(), locale))
+    Some(money::from_data(&amount, member(["currency", "currencyCode", "priceCurrency"]).as_deref(), locale))
 }

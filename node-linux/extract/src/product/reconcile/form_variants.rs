@@ -7,7 +7,7 @@ use url::Url;
 use crate::{
     html::{Deadline, Unreadable},
     locale::Locale,
-    money::{has_currency, of_data, of_text},
+    money::{self, has_currency},
     product::{
         Source, VARIANTS_MAX,
         entry::{Entry, clean, is_same, positive, resolve_url},
@@ -163,8 +163,8 @@ fn priced_option(
     let written = [" - ", " – ", " — ", " (", ": "].iter().filter_map(|mark| text.rsplit_once(mark));
     let written = written.into_iter().find(|(_, amount)| has_currency(amount) && !amount.contains('+'));
     let price = match written {
-        Some((_, amount)) => of_text(amount, locale),
-        None => of_data(option.attr("data-price").filter(|_| !text.contains('+'))?, None, locale),
+        Some((_, amount)) => money::from_text(amount, locale),
+        None => money::from_data(option.attr("data-price").filter(|_| !text.contains('+'))?, None, locale),
     };
     let mut entry = Entry::default();
     entry.set_price(Some(positive(price)?), Source::Page);

@@ -8,7 +8,7 @@ use super::{literal, product_object::text};
 use crate::{
     html::{Deadline, Unreadable},
     locale::Locale,
-    money::of_data,
+    money,
     product::{
         Source, VARIANTS_MAX,
         entry::{Entry, clean, positive},
@@ -55,7 +55,7 @@ fn take_data(value: &mut Value, parent: &str) -> Option<Value> {
 }
 
 fn variant(id: &str, prices: &Value, data: &Value, product: &Entry, base: &Url, locale: &Locale<'_>) -> Option<Entry> {
-    let price = |name: &str| positive(of_data(&text(prices.get(name)?.get("amount")?)?, None, locale));
+    let price = |name: &str| positive(money::from_data(&text(prices.get(name)?.get("amount")?)?, None, locale));
     let has_variant = |ids: Option<&Value>| {
         ids.and_then(Value::as_array).is_some_and(|ids| ids.iter().filter_map(text).any(|it| it == id))
     };

@@ -9,7 +9,7 @@ use url::Url;
 
 use crate::{
     locale::{Currency, Locale},
-    money::{has_currency, of_data, of_text},
+    money::{self, has_currency},
     product::{
         Source, VARIANTS_MAX,
         entry::{Dispute, Entry, Price, clean, gtin, positive, resolve_url},
@@ -199,7 +199,7 @@ impl<'a, 'b> Reader<'a, 'b> {
                     [1.0, 100.0].iter().any(|scale| (written.money.value() * scale - price.money.value()).abs() < 1e-6)
                 };
                 if !price.is_sure()
-                    && let Some(written) = texts.filter_map(|it| positive(of_text(it, self.locale))).find(fits)
+                    && let Some(written) = texts.filter_map(|it| positive(money::from_text(it, self.locale))).find(fits)
                 {
                     price = written;
                 }
@@ -216,7 +216,7 @@ impl<'a, 'b> Reader<'a, 'b> {
             .currency
             .or_else(|| self.currency.get_or_init(|| only_currency(self.root).map(str::to_owned)).as_deref());
         let text = text(value)?;
-        let read = |text: &str| positive(of_data(text, currency, self.locale));
+        let read = |text: &str| positive(money::from_data(text, currency, self.locale));
         let Ok(whole) = text.parse::<u32>() else { return read(&text) };
         let scaled = |digits| read(&(f64::from(whole) / 10_f64.powi(digits)).to_string());
         let mut price = scaled(outer.digits.unwrap_or(0))?;

@@ -7,7 +7,7 @@ use super::json_ld::term;
 use crate::{
     html::{Deadline, Unreadable},
     locale::{Currency, Locale},
-    money::{Doubt, is_crossed_out, of_element},
+    money::{self, Doubt, is_crossed_out},
     text::{prefix, text_of},
 };
 
@@ -93,7 +93,7 @@ impl ItemReader<'_, '_> {
             return Some(prefix(&text_of(element), 1024).into()).filter(|_| name != "image");
         }
         // The text is written for people, so a point in it may separate thousands.
-        let reading = of_element(element, self.locale);
+        let reading = money::from_element(element, self.locale);
         let money = reading.price?;
         let currency = Some(money.currency).filter(|it| *it != Currency::UNKNOWN).map(Currency::code);
         let is_doubted = reading.doubt.is_some_and(|doubt| doubt != Doubt::Currency);

@@ -13,7 +13,7 @@ use super::{
 use crate::{
     html::{Deadline, Unreadable},
     locale::Locale,
-    money::of_data,
+    money,
     product::{
         Source,
         entry::{Entry, Price, Terms, availability, clean, gtin, positive, resolve_url},
@@ -340,7 +340,7 @@ impl<'a> Graph<'a, '_> {
         let value = self.first(node, key)?;
         let amount = self.raw(node, key).or_else(|| self.raw(value, "value"))?;
         let inner = self.raw(value, "currency");
-        positive(of_data(&amount, currency.or(inner.as_deref()), self.locale))
+        positive(money::from_data(&amount, currency.or(inner.as_deref()), self.locale))
     }
 
     fn url(&self, node: &'a Value, key: &str) -> Option<Url> {

@@ -6,7 +6,7 @@ use super::*;
 fn reading_stops_at_the_deadline() {
     let url = Url::parse(ADDRESS).unwrap();
     let html = parse("<h1>Kettle</h1>", Deadline::after(Duration::from_secs(600))).unwrap();
-    let locale = Locale::of_page(&html, &url, Settings::default());
+    let locale = Locale::from_page(&html, &url, Settings::default());
     assert_eq!(read(&html, &url, &locale, Deadline::after(Duration::ZERO)), Err(Unreadable::Time));
 }
 

@@ -11,7 +11,7 @@ use super::{
 use crate::{
     html::{Deadline, Unreadable},
     locale::Locale,
-    money::{StatedPrice, has_currency, of_element, of_text},
+    money::{self, StatedPrice, has_currency},
     product::entry::{Price, positive},
 };
 
@@ -94,12 +94,14 @@ fn read(outline: &Outline<'_>, piece: usize, follows_amount: bool, locale: &Loca
     };
     let (pieces, reading) = match whole {
         // The price of a crossed-out element is reported as the old price.
-        Some((part, _)) => (part.pieces.clone(), of_element(part.element, locale)),
-        None if has_currency(text) => (only(piece), of_text(text, locale)),
+        Some((part, _)) => (part.pieces.clone(), money::from_element(part.element, locale)),
+        None if has_currency(text) => (only(piece), money::from_text(text, locale)),
         None if is_bare && piece > 0 && !follows_amount && is_sign(piece - 1) => {
-            (piece - 1..piece + 1, of_text(outline.text(&(piece - 1..piece + 1)), locale))
+            (piece - 1..piece + 1, money::from_text(outline.text(&(piece - 1..piece + 1)), locale))
         }
-        None if is_bare && is_sign(piece + 1) => (piece..piece + 2, of_text(outline.text(&(piece..piece + 2)), locale)),
+        None if is_bare && is_sign(piece + 1) => {
+            (piece..piece + 2, money::from_text(outline.text(&(piece..piece + 2)), locale))
+        }
         None => {
             let is_number = |pieces| {
                 is_short(outline.text(pieces))
@@ -110,10 +112,10 @@ fn read(outline: &Outline<'_>, piece: usize, follows_amount: bool, locale: &Loca
                 .around(piece)
                 .take(2)
                 .find(|part| is_number(&part.pieces) && PRICE_NAME.occur_in(&part.names))?;
-            (part.pieces.clone(), of_element(part.element, locale))
+            (part.pieces.clone(), money::from_element(part.element, locale))
         }
     };
-    let reading = if reading.price.is_none() { of_text(outline.text(&pieces), locale) } else { reading };
+    let reading = if reading.price.is_none() { money::from_text(outline.text(&pieces), locale) } else { reading };
     let old_price = reading.old_price.clone();
     let has_currency = has_currency(outline.text(&pieces));
     Some(VisibleAmount { piece, pieces, price: positive(reading)?, old_price, has_currency })

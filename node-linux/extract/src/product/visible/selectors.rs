@@ -53,7 +53,8 @@ fn choice(html: &Html, page: &Page<'_>, amount: &VisibleAmount, locale: &Locale<
     let pieces = &amount.pieces;
     let holds_it = |part: &&Part<'_>| part.pieces.start <= pieces.start && pieces.end <= part.pieces.end;
     let element = outline.around(amount.piece).find(holds_it)?.element;
-    let price = money::of_matches([element].into_iter(), locale).price.filter(|price| *price == amount.price.money)?;
+    let price =
+        money::from_matches([element].into_iter(), locale).price.filter(|price| *price == amount.price.money)?;
     let is_only_match = |text: &String| {
         Selector::parse(text).is_ok_and(|selector| html.select(&selector).take(2).map(|it| it.id()).eq([element.id()]))
     };
@@ -129,7 +130,8 @@ mod tests {
         let deadline = Deadline::after(Duration::from_secs(600));
         let url = Url::parse("https://a.example/p").unwrap();
         let html = crate::html::parse(body, deadline).unwrap();
-        let amounts = shown_amounts(&html, &url, &Locale::of_page(&html, &url, Settings::default()), deadline).unwrap();
+        let amounts =
+            shown_amounts(&html, &url, &Locale::from_page(&html, &url, Settings::default()), deadline).unwrap();
         amounts.into_iter().map(|it| (it.price.amount, it.selector, it.is_positional)).collect()
     }
 

@@ -186,7 +186,7 @@ impl OdsSheet<'_, '_> {
         let own = own.map(|name| self.styles.cell_style(&name));
         let mut style = own.or(self.row_style).or(self.column_styles.get(self.column).copied()).unwrap_or_default();
         if kind.as_deref() == Some("currency") {
-            let currency = tag.get("currency").and_then(|code| code.parse().ok()).map(Sign::of_currency);
+            let currency = tag.get("currency").and_then(|code| code.parse().ok()).map(Sign::from_currency);
             style.format.sign = currency.or(style.format.sign);
         }
         style.format.is_percent |= kind.as_deref() == Some("percentage");
