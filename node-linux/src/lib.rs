@@ -31,7 +31,7 @@ pub mod election {
     #[deprecated(since = "0.2.0", note = "use `symphony_adapters::driver::Driver::start`, or the role `node`")]
     pub async fn start(node: &config::Node) -> Result<(Driver, LiveKeys), ElectionError> {
         let node = &symphony_config::Node::from(node.clone());
-        let book = AddressBook::new(node, ("http", node.operations.port()), None);
+        let book = AddressBook::new(node, "http", node.operations.port(), None);
         let tls =
             Tls::new(None).map_err(|error| ElectionError::Join(ClientError::Unavailable(error.to_string()).into()))?;
         let Started { driver, keys, .. } = launch(prepare(node).await?, &book, &Default::default(), &tls).await?;

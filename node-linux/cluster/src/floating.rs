@@ -35,14 +35,15 @@ use crate::{
     job::{Condition, FloatingReport},
 };
 
-/// Time between two looks of a node without the addresses. A leader that has failed tries again after it.
+/// Time between two polls of the interfaces, while this node lacks the addresses. A failed leader retries as often.
 const LOOK_EVERY: Duration = Duration::from_millis(500);
-/// How long a node that has failed stays reluctant. A look does not show whether it would fail again.
+/// How long a node that has failed stays reluctant. A poll does not show whether it would fail again.
 const FAILURE_COUNTS_FOR: Duration = Duration::from_secs(60);
 /// Time for which renewals of the lease may all be too short, before that is a failure.
 const SHORT_LEASE_MAX: Duration = Duration::from_secs(2);
 /// Backoff between announcements.
-const ANNOUNCE_BACKOFF: (Duration, Duration) = (Duration::from_millis(100), Duration::from_secs(60));
+const ANNOUNCE_INTERVAL_MIN: Duration = Duration::from_millis(100);
+const ANNOUNCE_INTERVAL_MAX: Duration = Duration::from_secs(60);
 
 /// Starts to keep the addresses, until the election ends. Returns the leases for program and hook.
 ///
@@ -76,7 +77,12 @@ struct Keeper {
     /// The lifetime of the addresses, while this node has them.
     offered: watch::Sender<Weak<Holders>>,
     /// The latest failure as a leader, unless an attempt has succeeded since.
-    failure: Option<(Instant, String)>,
+    failure: Option<FailedAttempt>,
+}
+
+struct FailedAttempt {
+    at: Instant,
+    error: String,
 }
 
 impl Keeper {
@@ -92,7 +98,7 @@ impl Keeper {
                 let problem = self.addresses.place().err();
                 self.report(problem.as_ref());
                 let may_try =
-                    problem.is_none() && self.failure.as_ref().is_none_or(|(at, _)| at.elapsed() > LOOK_EVERY);
+                    problem.is_none() && self.failure.as_ref().is_none_or(|failure| failure.at.elapsed() > LOOK_EVERY);
                 if has_lease
                     && may_try
                     && let Ok(Some(hold)) = self.commander.hold_lease().await
@@ -131,7 +137,8 @@ impl Keeper {
                 (None, _) => {}
             }
             if let Err(error) = &result {
-                self.failure = (!error.shows_in_a_look()).then(|| (Instant::now(), error.to_string()));
+                self.failure =
+                    (!error.shows_in_a_look()).then(|| FailedAttempt { at: Instant::now(), error: error.to_string() });
                 is_ending = true;
             }
             self.report(result.as_ref().err());
@@ -151,8 +158,8 @@ impl Keeper {
     }
 
     fn report(&mut self, problem: Option<&AddressError>) {
-        self.failure.take_if(|(at, _)| at.elapsed() > FAILURE_COUNTS_FOR);
-        let problem = problem.map(ToString::to_string).or_else(|| Some(self.failure.as_ref()?.1.clone()));
+        self.failure.take_if(|failure| failure.at.elapsed() > FAILURE_COUNTS_FOR);
+        let problem = problem.map(ToString::to_string).or_else(|| Some(self.failure.as_ref()?.error.clone()));
         match &problem {
             Some(problem) => self.dependency.down(problem),
             None => self.dependency.up(),
@@ -171,12 +178,12 @@ struct Tenancy {
     heartbeat: Duration,
     /// The latest lease, and since when all were too short.
     short: Option<(Lease, Instant)>,
-    announcements: (Instant, Backoff),
+    announcements: Announcements,
 }
 
 impl Tenancy {
     fn new(settings: &config::Node) -> Self {
-        Self { seconds: 1, heartbeat: settings.heartbeat, short: None, announcements: first_announcement() }
+        Self { seconds: 1, heartbeat: settings.heartbeat, short: None, announcements: Announcements::start() }
     }
 
     fn renew(&mut self, addresses: &mut Addresses, hold: &LeaseHold) -> Result<(), AddressError> {
@@ -188,16 +195,16 @@ impl Tenancy {
         if Duration::from_secs(seconds.into()) > lasts + REMOVAL_LEAD_MAX + RENEW_EVERY * seconds / 2 {
             self.short = None;
             if addresses.set(seconds, left)? {
-                self.announcements = first_announcement();
+                self.announcements = Announcements::start();
             }
         } else if lasts.is_zero() {
             addresses.remove()?;
             self.check_length(hold)?;
         }
-        let (at, backoff) = &mut self.announcements;
-        if addresses.lease().is_some() && *at <= Instant::now() {
+        let Announcements { next_at, backoff } = &mut self.announcements;
+        if addresses.lease().is_some() && *next_at <= Instant::now() {
             addresses.announce();
-            *at = Instant::now() + backoff.next_wait_without_jitter();
+            *next_at = Instant::now() + backoff.next_wait_without_jitter();
         }
         addresses.check_links()
     }
@@ -213,6 +220,14 @@ impl Tenancy {
     }
 }
 
-fn first_announcement() -> (Instant, Backoff) {
-    (Instant::now(), Backoff::new(ANNOUNCE_BACKOFF.0, ANNOUNCE_BACKOFF.1))
+/// When the addresses are announced to the network: at once, and then ever more rarely.
+struct Announcements {
+    next_at: Instant,
+    backoff: Backoff,
+}
+
+impl Announcements {
+    fn start() -> Self {
+        Self { next_at: Instant::now(), backoff: Backoff::new(ANNOUNCE_INTERVAL_MIN, ANNOUNCE_INTERVAL_MAX) }
+    }
 }

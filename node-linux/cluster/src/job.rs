@@ -23,12 +23,29 @@ pub(crate) use state::RunEnd;
 use state::State;
 
 /// Why a node hands over, as a code and in the words of the history.
-pub(crate) type Motive = (EndCode, &'static str);
-pub(crate) const PROGRAM_FAILED: Motive = (EndCode::ProgramFailed, "handed over, because its program failed");
-pub(crate) const CHECK_FAILED: Motive = (EndCode::Unhealthy, "handed over, because its check failed");
-const CHECK_PENDING: Motive = (EndCode::Unhealthy, "handed over, because its check had no result yet");
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Motive {
+    pub(crate) code: EndCode,
+    pub(crate) text: &'static str,
+}
+
+pub(crate) const PROGRAM_FAILED: Motive =
+    Motive { code: EndCode::ProgramFailed, text: "handed over, because its program failed" };
+pub(crate) const CHECK_FAILED: Motive =
+    Motive { code: EndCode::Unhealthy, text: "handed over, because its check failed" };
+const CHECK_PENDING: Motive =
+    Motive { code: EndCode::Unhealthy, text: "handed over, because its check had no result yet" };
 pub(crate) const ADDRESS_FAILED: Motive =
-    (EndCode::AddressFailed, "handed over, because it could not have the floating address");
+    Motive { code: EndCode::AddressFailed, text: "handed over, because it could not have the floating address" };
+
+/// The times at which a run of the program stopped.
+#[derive(Clone, Copy)]
+pub(crate) struct StopTimes {
+    /// When the program was asked to stop.
+    pub(crate) asked_at: Instant,
+    /// When its last process had ended.
+    pub(crate) ended_at: Instant,
+}
 
 /// The state of a node's job. Cheap to clone.
 #[derive(Clone)]
@@ -99,7 +116,7 @@ impl Condition {
     }
 
     /// Returns when the program's latest run was asked to stop, and when its last process had ended.
-    pub(crate) fn latest_stop(&self) -> Option<(Instant, Instant)> {
+    pub(crate) fn latest_stop(&self) -> Option<StopTimes> {
         self.state.borrow().latest_stop
     }
 
@@ -147,7 +164,7 @@ impl Condition {
     /// Tells the election whether this node is reluctant, until the election ends.
     pub(crate) async fn steer(self, mut status: watch::Receiver<Status>, commander: Commander) {
         let mut state = self.state.subscribe();
-        let mut told = None;
+        let mut reported = None;
         loop {
             let now = Instant::now();
             let led_term = Some(status.borrow_and_update()).and_then(|status| status.lease.and(Some(status.term)));
@@ -158,11 +175,11 @@ impl Condition {
             };
             // The core's own attempts become rare when successors have not lasted. The check has thresholds instead.
             if reluctance.is_some() && is_unhealthy && led_term.is_some() {
-                commander.explain_as(CHECK_FAILED.0, CHECK_FAILED.1).await;
+                commander.explain_as(CHECK_FAILED.code, CHECK_FAILED.text).await;
                 let _ = commander.command(Command::Transfer(None)).await;
             }
-            if std::mem::replace(&mut told, reluctance) != reluctance {
-                commander.set_reluctant(reluctance).await;
+            if std::mem::replace(&mut reported, reluctance) != reluctance {
+                commander.set_reluctant(reluctance.map(|reason| (reason.code, reason.text))).await;
             }
             tokio::select! {
                 _ = state.changed() => {}
@@ -174,10 +191,10 @@ impl Condition {
         }
     }
 
-    async fn wait_for<T>(&self, look: impl Fn(&State) -> Option<T>) -> T {
+    async fn wait_for<T>(&self, find: impl Fn(&State) -> Option<T>) -> T {
         let mut state = self.state.subscribe();
         loop {
-            if let Some(found) = look(&state.borrow_and_update()) {
+            if let Some(found) = find(&state.borrow_and_update()) {
                 return found;
             }
             // It cannot fail, because `self` is a sender.

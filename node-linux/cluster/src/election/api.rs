@@ -175,7 +175,7 @@ mod tests {
             let driver = Driver::start(config, store, socket, udp::resolve(names.clone())).unwrap();
             let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
             let url = format!("http://{}", listener.local_addr().unwrap());
-            let book = AddressBook::new(&symphony_config::Node::default(), ("http", 0), None);
+            let book = AddressBook::new(&symphony_config::Node::default(), "http", 0, None);
             let router = routes(driver.commander(), driver.status(), book, Bearer::new(TOKEN).ok());
             tokio::spawn(http::serve(listener, router, CancellationToken::new()));
             // Installs the provider of TLS that every client needs.

@@ -118,7 +118,7 @@ impl Address {
 
 impl AddressBook {
     /// Returns the book of a node that serves HTTP with this scheme and port, and is known by `url` if there is one.
-    pub fn new(node: &config::Node, (scheme, port): (&str, u16), url: Option<&str>) -> Self {
+    pub fn new(node: &config::Node, scheme: &str, port: u16, url: Option<&str>) -> Self {
         Self { node: node.clone(), usual: Http::SameHost { tls: scheme == "https", port }, url: url.map(str::to_owned) }
     }
 

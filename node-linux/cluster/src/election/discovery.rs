@@ -32,7 +32,7 @@ pub async fn may_found(config: &config::Config, listen: SocketAddr) -> bool {
     else {
         return false;
     };
-    let book = AddressBook::new(node, (config.tls.scheme(), listen.port()), None);
+    let book = AddressBook::new(node, config.tls.scheme(), listen.port(), None);
     let mut survey = Survey::new(&book, &client);
     survey.ask().await;
     survey.founder_id().is_some()

@@ -234,12 +234,7 @@ async fn commit(
             let before = directory(&view, &election.book);
             let mut after = before.clone();
             let member = plan(&members, &mut after).map_err(conflict)?;
-            let writes_value = match (Directory::decode(&view.status.value), purpose) {
-                (Ok(_), _) => member.is_some() || after != before,
-                (Err(_), Purpose::Read | Purpose::RemoveMember) => false,
-                (Err(ValueError::Damaged), Purpose::SetValue { .. }) => true,
-                (Err(error), Purpose::SetMember | Purpose::SetValue { .. }) => return Err(unreadable(error)),
-            };
+            let writes_value = must_write_value(&view, purpose, member.is_some() || after != before)?;
             let is_late = Instant::now() + CHANGE_TIME_MAX / 2 >= deadline;
             let clears_value = purpose.may_undo()
                 && member.is_none()
@@ -255,29 +250,12 @@ async fn commit(
                 let value = if writes_value { encode(&after, member)? } else { clears_value.then(Vec::new) };
                 match election.commander.change(version, member, value.clone()).await {
                     Ok(version) => written = is_change.then_some(version),
-                    Err(DriverError::Change(
-                        error @ (ChangeError::InProgress { .. }
-                        | ChangeError::HandingOver { .. }
-                        | ChangeError::NotLeader),
-                    )) => obstacle = Some(error.to_string()),
                     // The first change writes all addresses. If it takes the leader's vote, they go ahead of it.
                     Err(DriverError::Change(ChangeError::GrowsWhileLeaving)) if is_voter(&view) => {
                         let result = election.commander.change(version, None, value).await;
                         obstacle = result.err().map(|error| error.to_string());
                     }
-                    // The next leader can make the change, unless it is only for this term.
-                    Err(DriverError::Change(error @ ChangeError::GrowsWhileLeaving))
-                        if !matches!(purpose, Purpose::SetValue { is_fenced: true }) =>
-                    {
-                        obstacle = Some(error.to_string());
-                    }
-                    // The member may only have a slow disk.
-                    Err(DriverError::Change(ChangeError::MayLackRoom(_))) if Instant::now() < deadline => {}
-                    // A new leader has not heard from all voters yet.
-                    Err(DriverError::Change(ChangeError::NoQuorum))
-                        if Instant::now() + CHANGE_TIME_MAX / 2 < deadline => {}
-                    Err(DriverError::Change(error)) => return Err(conflict(error.to_string())),
-                    Err(error) => return Err(unavailable(&error)),
+                    Err(error) => obstacle = retry_or_refuse(error, purpose, deadline)?,
                 }
             }
         } else {
@@ -289,6 +267,35 @@ async fn commit(
             return Err(unavailable(&obstacle.as_deref().unwrap_or(UNCONFIRMED)));
         }
         sleep(CHANGE_INTERVAL).await;
+    }
+}
+
+/// Returns whether a request writes the shared value. Refuses a request that would overwrite an unreadable value.
+fn must_write_value(view: &ClusterView, purpose: Purpose, has_changes: bool) -> Result<bool, Problem> {
+    Ok(match (Directory::decode(&view.status.value), purpose) {
+        (Ok(_), _) => has_changes,
+        (Err(_), Purpose::Read | Purpose::RemoveMember) => false,
+        (Err(ValueError::Damaged), Purpose::SetValue { .. }) => true,
+        (Err(error), Purpose::SetMember | Purpose::SetValue { .. }) => return Err(unreadable(error)),
+    })
+}
+
+/// Returns an error if a failed change must not be retried. Otherwise returns what to tell the client at the deadline.
+fn retry_or_refuse(error: DriverError, purpose: Purpose, deadline: Instant) -> Result<Option<String>, Problem> {
+    let DriverError::Change(error) = error else { return Err(unavailable(&error)) };
+    match error {
+        ChangeError::InProgress { .. } | ChangeError::HandingOver { .. } | ChangeError::NotLeader => {
+            Ok(Some(error.to_string()))
+        }
+        // The next leader can make the change, unless it is only for this term.
+        ChangeError::GrowsWhileLeaving if !matches!(purpose, Purpose::SetValue { is_fenced: true }) => {
+            Ok(Some(error.to_string()))
+        }
+        // The member may only have a slow disk.
+        ChangeError::MayLackRoom(_) if Instant::now() < deadline => Ok(None),
+        // A new leader has not heard from all voters yet.
+        ChangeError::NoQuorum if Instant::now() + CHANGE_TIME_MAX / 2 < deadline => Ok(None),
+        _ => Err(conflict(error.to_string())),
     }
 }
 

@@ -107,7 +107,7 @@ impl Addresses {
 
     /// Finds the interface of each address, and checks that this node could have it.
     pub(super) fn place(&mut self) -> Result<(), AddressError> {
-        let kernel = Kernel::of(&mut self.kernel)?;
+        let kernel = Kernel::get_or_open(&mut self.kernel)?;
         let present = kernel.interfaces.addresses()?;
         self.places.clear();
         for wanted in &self.wanted {
@@ -120,7 +120,7 @@ impl Addresses {
 
     /// Checks that the links of the addresses are still up.
     pub(super) fn check_links(&mut self) -> Result<(), AddressError> {
-        let kernel = Kernel::of(&mut self.kernel)?;
+        let kernel = Kernel::get_or_open(&mut self.kernel)?;
         for Place { link, .. } in &mut self.places {
             *link = kernel.interfaces.link(link.index)?;
             require_up(link)?;
@@ -131,7 +131,7 @@ impl Addresses {
     /// Gives all addresses a lifetime of `seconds`, if the lease, of which `left` tells the rest, allows it. Returns
     /// whether one was not there.
     pub(super) fn set(&mut self, seconds: u32, left: impl Fn() -> Duration) -> Result<bool, AddressError> {
-        let interfaces = &mut Kernel::of(&mut self.kernel)?.interfaces;
+        let interfaces = &mut Kernel::get_or_open(&mut self.kernel)?.interfaces;
         let present = interfaces.addresses()?;
         let began = BootTime::now();
         let mut is_new = false;
@@ -207,7 +207,7 @@ impl Kernel {
         }
     }
 
-    fn of(slot: &mut Option<Self>) -> Result<&mut Self, AddressError> {
+    fn get_or_open(slot: &mut Option<Self>) -> Result<&mut Self, AddressError> {
         let kernel = slot.take().map_or_else(Self::open, Ok)?;
         Ok(slot.insert(kernel))
     }

@@ -26,12 +26,12 @@ struct Candidate {
 
 impl Cluster {
     /// Begins a transfer to the best successor. Returns false if there is none.
-    pub(crate) async fn hand_over_after_failure(&self, (code, motive): Motive) -> bool {
+    pub(crate) async fn hand_over_after_failure(&self, reason: Motive) -> bool {
         for Candidate { member, is_reluctant } in self.candidates().await {
             let is_called = is_reluctant && self.call(&member, false).await;
             let deadline = Instant::now() + self.book.node.heartbeat * if is_called { CALL_HEARTBEATS } else { 0 };
             loop {
-                self.commander.explain_as(code, motive).await;
+                self.commander.explain_as(reason.code, reason.text).await;
                 match self.commander.command(Command::Transfer(Some(NodeId(member.id)))).await {
                     Ok(()) | Err(DriverError::Command(CommandError::HandingOver { .. })) => return true,
                     Err(_) if Instant::now() < deadline => sleep(self.book.node.heartbeat / 4).await,

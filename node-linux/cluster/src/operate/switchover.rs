@@ -52,7 +52,7 @@ pub struct Switchover {
 }
 
 /// The successor, once it works.
-struct Arrival {
+struct WorkingLeader {
     at: Instant,
     program: Option<ProgramState>,
 }
@@ -107,7 +107,7 @@ impl Cluster {
             if restarted {
                 self.accept_call(true);
             }
-            let Arrival { program, .. } = self.until_working(from, old_term, deadline, &resume).await?;
+            let WorkingLeader { program, .. } = self.until_working(from, old_term, deadline, &resume).await?;
             return Ok(Switchover {
                 from,
                 to: from,
@@ -124,11 +124,11 @@ impl Cluster {
         if leader == from || to.is_some_and(|to| to != leader) {
             return Err(conflict(format!("the successor did not take over in time, and node {leader} was elected")));
         }
-        // The successor's program may fail and come back, so look before it can.
-        let stop = self.condition.latest_stop().filter(|(_, ended)| began_at.is_none_or(|began| *ended >= began));
-        let Arrival { at, program } = self.until_working(leader, term, deadline, &resume).await?;
-        let gap_from = stop.map(|(_, ended)| ended).or(began_at).unwrap_or(deadline - HANDOVER_TIMEOUT);
-        let stop_ms = stop.map(|(asked, ended)| millis(ended - asked));
+        // The successor's program may fail and come back, so read the times of the stop first.
+        let stop = self.condition.latest_stop().filter(|stop| began_at.is_none_or(|began| stop.ended_at >= began));
+        let WorkingLeader { at, program } = self.until_working(leader, term, deadline, &resume).await?;
+        let gap_from = stop.map(|stop| stop.ended_at).or(began_at).unwrap_or(deadline - HANDOVER_TIMEOUT);
+        let stop_ms = stop.map(|stop| millis(stop.ended_at - stop.asked_at));
         Ok(Switchover {
             from,
             to: leader,
@@ -198,7 +198,13 @@ impl Cluster {
     }
 
     /// Waits until the new leader accepts writes and, if it has a program, until that runs.
-    async fn until_working(&self, leader: u16, term: u64, deadline: Instant, resume: &str) -> Result<Arrival, Problem> {
+    async fn until_working(
+        &self,
+        leader: u16,
+        term: u64,
+        deadline: Instant,
+        resume: &str,
+    ) -> Result<WorkingLeader, Problem> {
         let member = self.member(leader).await?;
         let start = Instant::now();
         let works = |node: &NodeReport| {
@@ -216,11 +222,11 @@ impl Cluster {
                     )));
                 }
                 (Ok(node), None) if works(node) => {
-                    return Ok(Arrival { at: now, program: None });
+                    return Ok(WorkingLeader { at: now, program: None });
                 }
                 (Ok(node), Some(program)) if works(node) && has_started(program) => {
                     let at = now.checked_sub(Duration::from_millis(program.for_ms)).unwrap_or(now);
-                    return Ok(Arrival { at, program: Some(program.state) });
+                    return Ok(WorkingLeader { at, program: Some(program.state) });
                 }
                 _ if now < deadline.min(start + SUCCESSOR_TIMEOUT) => {}
                 (_, Some(program)) if program.state == ProgramState::Starting => {

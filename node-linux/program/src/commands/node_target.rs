@@ -139,7 +139,7 @@ fn other_members(config: &Config) -> BTreeSet<String> {
     let value = Store::peek(&config.node.state).map(|state| state.document().value().to_vec()).unwrap_or_default();
     // The id may have come from the node's command line, so no entry of the list is known to be this machine.
     let node = symphony_config::Node { id: 0, ..config.node.clone() };
-    let books = http_ports(config).map(|port| AddressBook::new(&node, (usual_scheme(config), port), None));
+    let books = http_ports(config).map(|port| AddressBook::new(&node, usual_scheme(config), port, None));
     books.iter().flat_map(|book| book.contacts(&value)).collect()
 }
 
