@@ -1,4 +1,4 @@
-//! Runs `node.check`, and gives its results to the [`Condition`].
+//! Runs `node.check`, and gives its results to the [`JobMonitor`].
 
 use std::{process::Stdio, time::Duration};
 
@@ -12,7 +12,7 @@ use tokio::{
     time::{sleep, timeout},
 };
 
-use crate::{job::Condition, process_tree::ProcessTree};
+use crate::{job::JobMonitor, process_tree::ProcessTree};
 
 /// How much of a command's standard error explains its failure, in bytes.
 const EXPLANATION_SIZE_MAX: usize = 200;
@@ -20,13 +20,13 @@ const EXPLANATION_SIZE_MAX: usize = 200;
 /// Runs the check again and again. Returns at once if there is none.
 ///
 /// `client` must open a new connection each time. A server may answer on an old one, and accept no more.
-pub(crate) async fn repeat(condition: Condition, client: WebClient, status: watch::Receiver<Status>) {
-    let settings = condition.settings();
+pub(crate) async fn repeat(monitor: JobMonitor, client: WebClient, status: watch::Receiver<Status>) {
+    let settings = monitor.settings();
     let Some(check) = &settings.check else { return };
     loop {
-        let run = condition.current_run();
+        let run = monitor.current_run();
         if run.is_none() && settings.check_scope == CheckScope::Program {
-            condition.run_changed(run).await;
+            monitor.run_changed(run).await;
             continue;
         }
         let result = match settings.check_url() {
@@ -36,10 +36,10 @@ pub(crate) async fn repeat(condition: Condition, client: WebClient, status: watc
                 execute(command, settings).await
             }
         };
-        condition.record_check(run, result);
+        monitor.record_check(run, result);
         tokio::select! {
             () = sleep(settings.check_interval) => {}
-            () = condition.run_changed(run) => {}
+            () = monitor.run_changed(run) => {}
         }
     }
 }

@@ -15,9 +15,9 @@ pub(crate) const RENEW_EVERY: Duration = Duration::from_millis(100);
 #[derive(Clone)]
 pub(crate) enum Leases {
     /// The election, with its heartbeat.
-    OfElection(watch::Receiver<Status>, Commander, Duration),
+    Election(watch::Receiver<Status>, Commander, Duration),
     /// The lifetime of the floating addresses, which lies within the election's lease.
-    OfAddresses(watch::Receiver<Weak<Holders>>),
+    Addresses(watch::Receiver<Weak<Holders>>),
 }
 
 /// Keeps other nodes from getting a lease until it is dropped, or until the lease runs out.
@@ -52,26 +52,26 @@ impl Leases {
     /// Returns the usual time between two renewals of a short lease.
     pub(crate) fn renewal(&self) -> Duration {
         match self {
-            Self::OfElection(.., heartbeat) => *heartbeat,
-            Self::OfAddresses(_) => RENEW_EVERY,
+            Self::Election(.., heartbeat) => *heartbeat,
+            Self::Addresses(_) => RENEW_EVERY,
         }
     }
 
     async fn hold(&mut self) -> Option<LeaseHold> {
         match self {
-            Self::OfElection(status, commander, _) => {
+            Self::Election(status, commander, _) => {
                 status.borrow_and_update().lease?;
                 commander.hold_lease().await.ok()?
             }
-            Self::OfAddresses(holders) => holders.borrow_and_update().upgrade()?.add(),
+            Self::Addresses(holders) => holders.borrow_and_update().upgrade()?.add(),
         }
     }
 
     /// Waits until there may be a new lease. Returns none if the election has ended.
     async fn changed(&mut self) -> Option<()> {
         match self {
-            Self::OfElection(status, ..) => status.changed().await.ok(),
-            Self::OfAddresses(holders) => holders.changed().await.ok(),
+            Self::Election(status, ..) => status.changed().await.ok(),
+            Self::Addresses(holders) => holders.changed().await.ok(),
         }
     }
 }

@@ -28,7 +28,7 @@ use crate::{
     NodeError,
     claim::{Claimant, Leases},
     executable,
-    job::{CHECK_FAILED, Condition, PROGRAM_FAILED, RunEnd},
+    job::{CHECK_FAILED, JobMonitor, PROGRAM_FAILED, RunEnd},
     operate::Cluster,
 };
 use run::Run;
@@ -77,7 +77,7 @@ impl Program {
         status: watch::Receiver<Status>,
         leases: Leases,
         cluster: &Cluster,
-        condition: &Condition,
+        monitor: &JobMonitor,
         shutdown: &CancellationToken,
     ) {
         let running = metrics::gauge!("symphony_program_running");
@@ -87,20 +87,20 @@ impl Program {
         let mut claimant = Claimant::new(leases, length_min);
         let mut backoff = Backoff::new(RESTART_MIN, RESTART_MAX);
         loop {
-            let finished_term = condition.finished_term();
+            let finished_term = monitor.finished_term();
             let claim = tokio::select! {
                 biased;
                 () = shutdown.cancelled() => return,
-                () = condition.restart_requested(), if finished_term.is_some() => continue,
+                () = monitor.restart_requested(), if finished_term.is_some() => continue,
                 claim = claimant.claim(finished_term) => claim,
             };
             let Some(mut claim) = claim else { return };
             let term = claim.hold.term();
             let started = Instant::now();
             tracing::info!(term, "starting the program");
-            condition.record_launch(term);
+            monitor.record_launch(term);
             running.set(1);
-            let end = Run { job: &self.job, status: &status, condition, shutdown }.complete(&mut claim).await;
+            let end = Run { job: &self.job, status: &status, monitor, shutdown }.complete(&mut claim).await;
             running.set(0);
             if started.elapsed() > RESTART_MAX {
                 backoff.reset();
@@ -118,18 +118,18 @@ impl Program {
                 RunEnd::Unhealthy(error) => Some((error, CHECK_FAILED)),
             };
             let has_failed = failure.is_some();
-            if let Some((error, motive)) = failure {
+            if let Some((error, reason)) = failure {
                 tracing::error!(term, error, "the program has failed, so this node hands the leadership over");
                 failures.increment(1);
                 // This comes before the node is reluctant, which would let the core choose the successor.
-                if !claim.hold.is_release_requested() && !cluster.hand_over_after_failure(motive).await {
+                if !claim.hold.is_release_requested() && !cluster.hand_over_after_failure(reason).await {
                     tracing::warn!("no other node can take over; the program starts again if this node still leads");
                 }
             }
-            condition.record_end(end);
+            monitor.record_end(end);
             claimant.release(claim);
             if has_failed {
-                shutdown.run_until_cancelled(timeout(backoff.next_wait(), condition.repaired())).await;
+                shutdown.run_until_cancelled(timeout(backoff.next_wait(), monitor.repaired())).await;
             }
         }
     }

@@ -32,11 +32,11 @@ use self::addresses::Addresses;
 pub use self::addresses::{AddressError, check};
 use crate::{
     claim::{Leases, RENEW_EVERY},
-    job::{Condition, FloatingReport},
+    job::{FloatingReport, JobMonitor},
 };
 
 /// Time between two polls of the interfaces, while this node lacks the addresses. A failed leader retries as often.
-const LOOK_EVERY: Duration = Duration::from_millis(500);
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// How long a node that has failed stays reluctant. A poll does not show whether it would fail again.
 const FAILURE_COUNTS_FOR: Duration = Duration::from_secs(60);
 /// Time for which renewals of the lease may all be too short, before that is a failure.
@@ -50,29 +50,29 @@ const ANNOUNCE_INTERVAL_MAX: Duration = Duration::from_secs(60);
 /// It has a thread of its own, because calls to the kernel block, and nothing must delay a renewal.
 pub(crate) fn start(
     driver: &Driver,
-    condition: Condition,
+    monitor: JobMonitor,
     health: &Health,
 ) -> io::Result<(Leases, thread::JoinHandle<()>)> {
     let (offered, leases) = watch::channel(Weak::new());
     let keeper = Keeper {
-        addresses: Addresses::new(&condition.settings().floating),
+        addresses: Addresses::new(&monitor.settings().floating),
         status: driver.status(),
         commander: driver.commander(),
         dependency: health.side_task("floating"),
         failure: None,
-        condition,
+        monitor,
         offered,
     };
     let runtime = tokio::runtime::Builder::new_current_thread().enable_time().build()?;
     let thread = thread::Builder::new().name("floating".into()).spawn(move || runtime.block_on(keeper.run()))?;
-    Ok((Leases::OfAddresses(leases), thread))
+    Ok((Leases::Addresses(leases), thread))
 }
 
 struct Keeper {
     addresses: Addresses,
     status: watch::Receiver<Status>,
     commander: Commander,
-    condition: Condition,
+    monitor: JobMonitor,
     dependency: Dependency,
     /// The lifetime of the addresses, while this node has them.
     offered: watch::Sender<Weak<Holders>>,
@@ -97,8 +97,8 @@ impl Keeper {
             if is_voter || has_lease {
                 let problem = self.addresses.place().err();
                 self.report(problem.as_ref());
-                let may_try =
-                    problem.is_none() && self.failure.as_ref().is_none_or(|failure| failure.at.elapsed() > LOOK_EVERY);
+                let may_try = problem.is_none()
+                    && self.failure.as_ref().is_none_or(|failure| failure.at.elapsed() > POLL_INTERVAL);
                 if has_lease
                     && may_try
                     && let Ok(Some(hold)) = self.commander.hold_lease().await
@@ -108,9 +108,9 @@ impl Keeper {
                 }
             } else {
                 self.dependency.up();
-                self.condition.set_floating(None);
+                self.monitor.set_floating(None);
             }
-            if let Ok(Err(_)) = timeout(LOOK_EVERY, self.status.changed()).await {
+            if let Ok(Err(_)) = timeout(POLL_INTERVAL, self.status.changed()).await {
                 return;
             }
         }
@@ -118,7 +118,7 @@ impl Keeper {
 
     /// Keeps the addresses for the time of one claim, and drops it when they are gone.
     async fn keep(&mut self, mut hold: LeaseHold) {
-        let mut tenancy = Tenancy::new(self.condition.settings());
+        let mut schedule = RenewalSchedule::new(self.monitor.settings());
         let mut holders = None::<Arc<Holders>>;
         let mut is_ending = false;
         while hold.lease().is_some() {
@@ -126,7 +126,7 @@ impl Keeper {
             if is_ending && holders.is_none() {
                 break;
             }
-            let result = tenancy.renew(&mut self.addresses, &hold);
+            let result = schedule.renew(&mut self.addresses, &hold);
             match (&holders, self.addresses.lease()) {
                 (Some(holders), lease) => holders.renew(lease.unwrap_or(Lease::new(BootTime::now(), Duration::ZERO))),
                 (None, Some(lease)) if result.is_ok() => {
@@ -137,8 +137,8 @@ impl Keeper {
                 (None, _) => {}
             }
             if let Err(error) = &result {
-                self.failure =
-                    (!error.shows_in_a_look()).then(|| FailedAttempt { at: Instant::now(), error: error.to_string() });
+                self.failure = (!error.is_found_by_polling())
+                    .then(|| FailedAttempt { at: Instant::now(), error: error.to_string() });
                 is_ending = true;
             }
             self.report(result.as_ref().err());
@@ -147,7 +147,7 @@ impl Keeper {
                 biased;
                 () = Holders::released(holders.as_deref()) => break,
                 () = hold.changed() => {}
-                () = sleep(RENEW_EVERY * tenancy.seconds) => {}
+                () = sleep(RENEW_EVERY * schedule.seconds) => {}
             }
         }
         drop(holders);
@@ -164,15 +164,15 @@ impl Keeper {
             Some(problem) => self.dependency.down(problem),
             None => self.dependency.up(),
         }
-        let addresses = self.condition.settings().floating.iter().map(|it| it.net.to_string()).collect();
+        let addresses = self.monitor.settings().floating.iter().map(|it| it.net.to_string()).collect();
         let active = self.addresses.lease().is_some();
         metrics::gauge!("symphony_floating_active").set(u8::from(active));
-        self.condition.set_floating(Some(FloatingReport { addresses, active, problem }));
+        self.monitor.set_floating(Some(FloatingReport { addresses, active, problem }));
     }
 }
 
 /// The timing of renewals and announcements during one claim.
-struct Tenancy {
+struct RenewalSchedule {
     /// The usual lifetime. It fits into the lease even if a heartbeat is lost, so that it does not vary.
     seconds: u32,
     heartbeat: Duration,
@@ -181,7 +181,7 @@ struct Tenancy {
     announcements: Announcements,
 }
 
-impl Tenancy {
+impl RenewalSchedule {
     fn new(settings: &config::Node) -> Self {
         Self { seconds: 1, heartbeat: settings.heartbeat, short: None, announcements: Announcements::start() }
     }

@@ -36,7 +36,7 @@ struct Leadership {
 
 impl Leadership {
     /// Returns the leadership as a node without a lease sees it.
-    fn of_follower(status: &Status) -> Self {
+    fn without_lease(status: &Status) -> Self {
         Self { term: status.term, leader: status.leader.filter(|leader| *leader != status.id) }
     }
 }
@@ -56,7 +56,7 @@ impl Hook {
         let mut told = None;
         loop {
             let now = status.borrow_and_update().clone();
-            let leadership = Leadership::of_follower(&now);
+            let leadership = Leadership::without_lease(&now);
             if told.replace(leadership) != Some(leadership) {
                 self.run(leadership, &now, std::future::pending()).await;
             }
@@ -81,7 +81,7 @@ impl Hook {
             self.lease_ending(claim).await;
         }
         let now = status.borrow().clone();
-        let leadership = Leadership::of_follower(&now);
+        let leadership = Leadership::without_lease(&now);
         self.run(leadership, &now, std::future::pending()).await;
         leadership
     }

@@ -24,19 +24,21 @@ use state::State;
 
 /// Why a node hands over, as a code and in the words of the history.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Motive {
+pub(crate) struct HandoverReason {
     pub(crate) code: EndCode,
     pub(crate) text: &'static str,
 }
 
-pub(crate) const PROGRAM_FAILED: Motive =
-    Motive { code: EndCode::ProgramFailed, text: "handed over, because its program failed" };
-pub(crate) const CHECK_FAILED: Motive =
-    Motive { code: EndCode::Unhealthy, text: "handed over, because its check failed" };
-const CHECK_PENDING: Motive =
-    Motive { code: EndCode::Unhealthy, text: "handed over, because its check had no result yet" };
-pub(crate) const ADDRESS_FAILED: Motive =
-    Motive { code: EndCode::AddressFailed, text: "handed over, because it could not have the floating address" };
+pub(crate) const PROGRAM_FAILED: HandoverReason =
+    HandoverReason { code: EndCode::ProgramFailed, text: "handed over, because its program failed" };
+pub(crate) const CHECK_FAILED: HandoverReason =
+    HandoverReason { code: EndCode::Unhealthy, text: "handed over, because its check failed" };
+const CHECK_PENDING: HandoverReason =
+    HandoverReason { code: EndCode::Unhealthy, text: "handed over, because its check had no result yet" };
+pub(crate) const ADDRESS_FAILED: HandoverReason = HandoverReason {
+    code: EndCode::AddressFailed,
+    text: "handed over, because it could not have the floating address",
+};
 
 /// The times at which a run of the program stopped.
 #[derive(Clone, Copy)]
@@ -49,12 +51,12 @@ pub(crate) struct StopTimes {
 
 /// The state of a node's job. Cheap to clone.
 #[derive(Clone)]
-pub(crate) struct Condition {
+pub(crate) struct JobMonitor {
     settings: Arc<config::Node>,
     state: watch::Sender<State>,
 }
 
-impl Condition {
+impl JobMonitor {
     pub(crate) fn new(settings: config::Node) -> Self {
         let settings = Arc::new(settings);
         Self { state: watch::Sender::new(State::new(Arc::clone(&settings))), settings }
@@ -162,7 +164,7 @@ impl Condition {
     }
 
     /// Tells the election whether this node is reluctant, until the election ends.
-    pub(crate) async fn steer(self, mut status: watch::Receiver<Status>, commander: Commander) {
+    pub(crate) async fn report_reluctance(self, mut status: watch::Receiver<Status>, commander: Commander) {
         let mut state = self.state.subscribe();
         let mut reported = None;
         loop {

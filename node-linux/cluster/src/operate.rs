@@ -45,7 +45,7 @@ pub use self::{
 use self::{history_file::HistoryFile, records::Records};
 use crate::{
     election::{directory::AddressBook, members},
-    job::Condition,
+    job::JobMonitor,
 };
 
 /// The version of this program.
@@ -61,7 +61,7 @@ pub struct Cluster {
     client: WebClient,
     health: Health,
     expiries: Arc<[Expiry]>,
-    condition: Condition,
+    monitor: JobMonitor,
     /// Returns whether this node would accept writes if it had the lease.
     is_promoted: Arc<dyn Fn() -> bool + Send + Sync>,
     election_timeout_max: Duration,
@@ -84,7 +84,7 @@ impl Cluster {
         client: WebClient,
         health: Health,
         expiries: &[Expiry],
-        condition: Condition,
+        monitor: JobMonitor,
         is_promoted: impl Fn() -> bool + Send + Sync + 'static,
     ) -> Self {
         let (history_file, tenures) = HistoryFile::open(book.node.state.with_added_extension("history")).unzip();
@@ -101,7 +101,7 @@ impl Cluster {
             client,
             health,
             expiries: expiries.into(),
-            condition,
+            monitor,
             is_promoted: Arc::new(is_promoted),
             history_file: history_file.map(Arc::new),
             saved: Arc::new(Mutex::new(records.clone())),

@@ -37,10 +37,10 @@ pub async fn run(config: &Config, job: Option<Job>, shutdown: CancellationToken)
     let started = RunningNode::start(prepared, config, None, &tls, &health, listener, &shutdown).await?;
     let Some((node, listener)) = started else { return Ok(()) };
     let mut node = node.with_release_time(if hook.is_some() { HOOK_TIME_MAX } else { Duration::ZERO });
-    let condition = node.condition.clone();
+    let monitor = node.monitor.clone();
     let leases = node.leases.clone();
     if program.is_some() {
-        condition.add_program();
+        monitor.add_program();
     }
     // Without this dependency, the node would be ready before it knows a leader.
     health.dependency("leader").down("no leader yet");
@@ -50,7 +50,7 @@ pub async fn run(config: &Config, job: Option<Job>, shutdown: CancellationToken)
     let routes = routes.merge(operations(&health)).merge(election::probes::routes(status.clone()));
     let stopped = CancellationToken::new();
     let server = task::spawn(serve(listener, routes, stopped.clone()));
-    let checks = task::spawn(check::repeat(condition.clone(), check_client, status.clone()));
+    let checks = task::spawn(check::repeat(monitor.clone(), check_client, status.clone()));
     let watchers = [
         Some(task::spawn(report_leadership(status.clone(), health))),
         hook.map(|hook| task::spawn(hook.follow(status.clone(), leases.clone()))),
@@ -61,7 +61,7 @@ pub async fn run(config: &Config, job: Option<Job>, shutdown: CancellationToken)
             shutdown.cancelled().await;
             cluster.prepare_successor().await;
         };
-        tokio::join!(program.supervise(status, leases, &cluster, &condition, &shutdown), prepare_successor);
+        tokio::join!(program.supervise(status, leases, &cluster, &monitor, &shutdown), prepare_successor);
     };
     node.run(&cluster, hangups, Box::pin(supervise), &shutdown).await;
     checks.abort();

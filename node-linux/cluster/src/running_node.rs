@@ -20,7 +20,7 @@ use crate::{
     claim::Leases,
     election::{self, Prepared, Started, directory::AddressBook},
     floating,
-    job::Condition,
+    job::JobMonitor,
     keys::{Hangups, LiveKeys, reload_until},
     operate::Cluster,
     orphans,
@@ -43,7 +43,7 @@ pub struct RunningNode {
     health: Health,
     expiries: Vec<Expiry>,
     membership: JoinHandle<()>,
-    pub(crate) condition: Condition,
+    pub(crate) monitor: JobMonitor,
     /// For the program and the hook.
     pub(crate) leases: Leases,
     /// The thread that keeps the floating addresses.
@@ -76,7 +76,7 @@ impl RunningNode {
         let asks_members = prepared.asks_members();
         let launch = Box::pin(election::launch(prepared, &book, &config.api, tls));
         let launched = if asks_members {
-            let routes = operations(health).merge(election::probes::routes(election::probes::Outside));
+            let routes = operations(health).merge(election::probes::routes(election::probes::NotJoined));
             listen::serve_routes_meanwhile(launch, routes, listener, shutdown).await?
         } else {
             Some((launch.await, listener))
@@ -87,13 +87,13 @@ impl RunningNode {
         election::split_brain::watch(&driver, &book, &client, health);
         let health = health.clone();
         let expiries = tls.expiries();
-        let condition = Condition::new(config.node.clone());
+        let monitor = JobMonitor::new(config.node.clone());
         let release_time = Duration::ZERO;
-        task::spawn(condition.clone().steer(driver.status(), driver.commander()));
-        let floating = has_addresses.then(|| floating::start(&driver, condition.clone(), &health));
+        task::spawn(monitor.clone().report_reluctance(driver.status(), driver.commander()));
+        let floating = has_addresses.then(|| floating::start(&driver, monitor.clone(), &health));
         let (leases, floating) = floating.transpose().map_err(ServiceError::system("start a thread"))?.unzip();
         let leases =
-            leases.unwrap_or_else(|| Leases::OfElection(driver.status(), driver.commander(), config.node.heartbeat));
+            leases.unwrap_or_else(|| Leases::Election(driver.status(), driver.commander(), config.node.heartbeat));
         let node = Self {
             driver,
             keys,
@@ -104,7 +104,7 @@ impl RunningNode {
             health,
             expiries,
             membership,
-            condition,
+            monitor,
             leases,
             floating,
             release_time,
@@ -136,14 +136,14 @@ impl RunningNode {
     ///
     /// `is_promoted` tells whether this node would accept writes if it had the lease.
     pub fn operate(&self, is_promoted: impl Fn() -> bool + Send + Sync + 'static) -> (Cluster, Router) {
-        let Self { driver, book, bearer, client, health, expiries, condition, .. } = self;
+        let Self { driver, book, bearer, client, health, expiries, monitor, .. } = self;
         let cluster = Cluster::start(
             driver,
             book.clone(),
             client.clone(),
             health.clone(),
             expiries,
-            condition.clone(),
+            monitor.clone(),
             is_promoted,
         );
         let election = election::api::routes(driver.commander(), driver.status(), book.clone(), bearer.clone());
@@ -164,7 +164,7 @@ impl RunningNode {
         self.health.set_draining();
         self.driver.resign(self.release_time + HANDOVER_MAX).await;
         cluster.finish().await;
-        cluster.outlast_program().await;
+        cluster.wait_for_leaders_program().await;
     }
 
     /// Leaves the election.

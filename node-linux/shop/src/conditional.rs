@@ -29,8 +29,8 @@ impl Document {
         Self::new("text/html; charset=utf-8", body, modified_at)
     }
 
-    pub(crate) fn answer(self, request: &HeaderMap) -> Response {
-        let fresh = self.is_held_by(request);
+    pub(crate) fn respond_to(self, request: &HeaderMap) -> Response {
+        let fresh = self.is_cached_by(request);
         let mut headers = HeaderMap::new();
         headers.insert(header::CACHE_CONTROL, HeaderValue::from_static("no-cache"));
         let modified = httpdate::fmt_http_date(SystemTime::from(self.modified_at));
@@ -47,7 +47,7 @@ impl Document {
     }
 
     /// Returns whether the client has this version. `If-None-Match` takes precedence over dates, which are coarse.
-    fn is_held_by(&self, request: &HeaderMap) -> bool {
+    fn is_cached_by(&self, request: &HeaderMap) -> bool {
         if request.contains_key(header::IF_NONE_MATCH) {
             return request.get_all(header::IF_NONE_MATCH).iter().filter_map(|value| value.to_str().ok()).any(|list| {
                 list.split(',').map(str::trim).any(|tag| tag == "*" || tag.trim_start_matches("W/") == self.etag)
@@ -70,7 +70,7 @@ mod tests {
             request.append(name, HeaderValue::from_str(value).unwrap());
         }
         let modified_at = OffsetDateTime::from_unix_timestamp(784_111_777).unwrap();
-        Document::html("hello".to_owned(), modified_at).answer(&request).status()
+        Document::html("hello".to_owned(), modified_at).respond_to(&request).status()
     }
 
     #[test]

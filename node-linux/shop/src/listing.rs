@@ -34,7 +34,7 @@ pub(crate) fn home(catalogue: &Catalogue, now: Moment) -> String {
     main.push_str("</section>\n");
     let on_sale = |product: &Product<'_>| {
         let is_available = supply::is_offered(*product, now.season) && supply::stock(*product, now.season) > 0;
-        is_available && Price::of(*product, now.period).old_cents.is_some()
+        is_available && Price::new(*product, now.period).old_cents.is_some()
     };
     let sales: Vec<_> =
         catalogue.shelves().iter().filter_map(|shelf| shelf.range(0..shelf.len).find(on_sale)).collect();

@@ -42,7 +42,7 @@ pub(crate) fn frame(title: &str, head: &str, current: Option<&str>, main: &str) 
 pub(crate) fn grid(products: &[Product<'_>], now: Moment) -> String {
     let mut html = String::from("<ul class=\"grid\">\n");
     for &product in products.iter().filter(|product| supply::is_offered(**product, now.season)) {
-        let price = Price::of(product, now.period);
+        let price = Price::new(product, now.period);
         let badge = match (price.percent_off(), supply::stock(product, now.season)) {
             (_, 0) => "<span class=\"badge sold\">Sold out</span>".to_owned(),
             (Some(percent), _) => format!("<span class=\"badge\">−{percent}%</span>"),

@@ -14,7 +14,7 @@ pub(crate) struct Price {
 }
 
 impl Price {
-    pub(crate) fn of(product: Product<'_>, now: Period) -> Self {
+    pub(crate) fn new(product: Product<'_>, now: Period) -> Self {
         // Regular prices and sales alternate, so that every revision changes the price.
         let revision = revision(product, now) + u64::from(product.seed.is_multiple_of(5));
         let regular = regular_cents(product, revision / 2);
@@ -22,7 +22,7 @@ impl Price {
             return Self { cents: regular, old_cents: None };
         }
         let percent_off = 10 + 5 * (mix(product.seed, revision) % 5);
-        Self { cents: neat(regular * (100 - percent_off) / 100), old_cents: Some(regular) }
+        Self { cents: round_down(regular * (100 - percent_off) / 100), old_cents: Some(regular) }
     }
 
     /// Returns the discount in percent, if the product is on sale.
@@ -62,11 +62,11 @@ pub(crate) fn last_change(product: Product<'_>, now: Period) -> Period {
 
 fn regular_cents(product: Product<'_>, step: u64) -> u64 {
     let percent = if step == 0 { 100 } else { 98 + mix(product.seed, step.wrapping_add(1000)) % 9 };
-    neat(product.base_cents() * percent / 100)
+    round_down(product.base_cents() * percent / 100)
 }
 
 /// Rounds down to 5 cents.
-fn neat(cents: u64) -> u64 {
+fn round_down(cents: u64) -> u64 {
     cents / 5 * 5
 }
 
@@ -83,7 +83,7 @@ mod tests {
             let changed = catalogue
                 .products()
                 .filter(|&product| {
-                    let changed = Price::of(product, now) != Price::of(product, now - 1);
+                    let changed = Price::new(product, now) != Price::new(product, now - 1);
                     assert_eq!(changed, last_change(product, now) == now, "{} at {now}", product.sku());
                     changed
                 })
@@ -97,7 +97,7 @@ mod tests {
     fn a_sale_is_cheaper_than_the_old_price() {
         for product in Catalogue::new(500).products() {
             for now in 0..100 {
-                let price = Price::of(product, now);
+                let price = Price::new(product, now);
                 assert!(price.cents >= 100, "{} {price:?}", product.sku());
                 assert!(price.old_cents.is_none_or(|old| old > price.cents), "{} {price:?}", product.sku());
             }

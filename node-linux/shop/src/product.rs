@@ -14,7 +14,7 @@ pub(crate) fn page(product: Product<'_>, now: Moment, base: &str) -> String {
     let department = product.shelf.department;
     let name = product.name();
     let description = escape(&product.description());
-    let price = Price::of(product, now.period);
+    let price = Price::new(product, now.period);
     let stock_count = supply::stock(product, now.season);
     let saving = price.percent_off().map(|percent| format!("<span class=\"badge\">−{percent}%</span>"));
     let (stock_class, stock) = match stock_count {

@@ -117,7 +117,7 @@ struct SitemapQuery {
 async fn home(State(shop): State<Arc<ShopState>>, headers: HeaderMap) -> Response {
     let now = shop.clock.now();
     Document::html(listing::home(&shop.catalogue, now), shop.clock.changed_at(shop.catalogue.products(), now))
-        .answer(&headers)
+        .respond_to(&headers)
 }
 
 async fn category(
@@ -129,7 +129,7 @@ async fn category(
     let now = shop.clock.now();
     let number = position.page.unwrap_or(1);
     match listing::category(&shop.catalogue, &slug, number, now) {
-        Some((html, products)) => Document::html(html, shop.clock.changed_at(products, now)).answer(&headers),
+        Some((html, products)) => Document::html(html, shop.clock.changed_at(products, now)).respond_to(&headers),
         None => not_found(&shop.catalogue),
     }
 }
@@ -139,7 +139,7 @@ async fn product_page(State(shop): State<Arc<ShopState>>, Path(slug): Path<Strin
     match shop.catalogue.by_slug(&slug).filter(|product| supply::is_offered(*product, now.season)) {
         Some(product) => {
             let html = product::page(product, now, &shop.base(&headers));
-            Document::html(html, shop.clock.changed_at([product], now)).answer(&headers)
+            Document::html(html, shop.clock.changed_at([product], now)).respond_to(&headers)
         }
         None => not_found(&shop.catalogue),
     }
@@ -147,7 +147,9 @@ async fn product_page(State(shop): State<Arc<ShopState>>, Path(slug): Path<Strin
 
 async fn product_image(State(shop): State<Arc<ShopState>>, Path(name): Path<String>, headers: HeaderMap) -> Response {
     match name.strip_suffix(".svg").and_then(|slug| shop.catalogue.by_slug(slug)) {
-        Some(product) => Document::new("image/svg+xml", image::svg(product), shop.clock.opened_at()).answer(&headers),
+        Some(product) => {
+            Document::new("image/svg+xml", image::svg(product), shop.clock.opened_at()).respond_to(&headers)
+        }
         None => not_found(&shop.catalogue),
     }
 }
@@ -158,12 +160,12 @@ async fn cart(State(shop): State<Arc<ShopState>>) -> Response {
 
 async fn style(State(shop): State<Arc<ShopState>>, headers: HeaderMap) -> Response {
     let css = include_str!("style.css").to_owned();
-    Document::new("text/css; charset=utf-8", css, shop.clock.opened_at()).answer(&headers)
+    Document::new("text/css; charset=utf-8", css, shop.clock.opened_at()).respond_to(&headers)
 }
 
 async fn robots(State(shop): State<Arc<ShopState>>, request: Request) -> Response {
     let text = format!("User-agent: *\nDisallow: /cart\n\nSitemap: {}/sitemap.xml\n", shop.base(request.headers()));
-    Document::new("text/plain; charset=utf-8", text, shop.clock.opened_at()).answer(request.headers())
+    Document::new("text/plain; charset=utf-8", text, shop.clock.opened_at()).respond_to(request.headers())
 }
 
 async fn sitemap(
@@ -175,7 +177,8 @@ async fn sitemap(
     let now = clock.now();
     let base = &shop.base(&headers);
     let Some(xml) = (Sitemap { catalogue, clock, now, base }).file(query.part) else { return not_found(catalogue) };
-    Document::new("application/xml; charset=utf-8", xml, clock.changed_at(catalogue.products(), now)).answer(&headers)
+    Document::new("application/xml; charset=utf-8", xml, clock.changed_at(catalogue.products(), now))
+        .respond_to(&headers)
 }
 
 async fn missing(State(shop): State<Arc<ShopState>>) -> Response {

@@ -1,4 +1,4 @@
-//! Stock and range. Each depends on the product and on the season. The shop opens with all its products.
+//! Computes the stock of a product in a season, and whether the shop offers it at all. At first it offers all.
 
 use crate::{
     catalogue::{Product, mix},

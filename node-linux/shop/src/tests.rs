@@ -27,13 +27,13 @@ impl Shop {
     }
 
     /// Takes a path, or a URL of the shop.
-    async fn get(&self, address: &str) -> reqwest::Response {
-        let path = address.strip_prefix(&self.url).unwrap_or(address);
+    async fn get(&self, target: &str) -> reqwest::Response {
+        let path = target.strip_prefix(&self.url).unwrap_or(target);
         self.client.get(format!("{}{path}", self.url)).send().await.unwrap()
     }
 
-    async fn text(&self, address: &str) -> String {
-        self.get(address).await.error_for_status().unwrap().text().await.unwrap()
+    async fn text(&self, target: &str) -> String {
+        self.get(target).await.error_for_status().unwrap().text().await.unwrap()
     }
 }
 

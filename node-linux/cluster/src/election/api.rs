@@ -51,8 +51,8 @@ pub(crate) fn routes(
         .route("/v1/members/{id}", put(members::set).delete(members::remove))
         .route("/v1/value", get(members::value).put(members::set_value))
         .route("/v1/election/transfer", post(transfer))
-        .route("/v1/election/pause", post(async |state| obey(state, Command::Pause).await))
-        .route("/v1/election/resume", post(async |state| obey(state, Command::Resume).await));
+        .route("/v1/election/pause", post(async |state| send_command(state, Command::Pause).await))
+        .route("/v1/election/resume", post(async |state| send_command(state, Command::Resume).await));
     let routes = match bearer {
         Some(bearer) => require_token_to_change(routes, bearer),
         None => routes.route_layer(middleware::from_fn(refuse_changes)),
@@ -81,11 +81,11 @@ async fn show(State(election): State<Election>) -> Json<View> {
 }
 
 async fn transfer(state: State<Election>, Query(Successor { to }): Query<Successor>) -> Result<StatusCode, Problem> {
-    obey(state, Command::Transfer(to.map(NodeId))).await
+    send_command(state, Command::Transfer(to.map(NodeId))).await
 }
 
 /// Passes a command to the node, and answers 202 without waiting for the outcome. `GET /v1/election` shows that.
-async fn obey(State(election): State<Election>, command: Command) -> Result<StatusCode, Problem> {
+async fn send_command(State(election): State<Election>, command: Command) -> Result<StatusCode, Problem> {
     let result = match command {
         Command::Pause | Command::Resume => election.commander.set_paused(command == Command::Pause).await,
         _ => election.commander.command(command).await,

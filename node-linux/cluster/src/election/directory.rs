@@ -49,7 +49,7 @@ pub struct Address {
     http: Http,
 }
 
-/// The HTTP interface of a member. Room is scarce, so the host is not repeated.
+/// The HTTP interface of a member. The value is small, so the host is not repeated.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 enum Http {
     SameHost { tls: bool, port: u16 },

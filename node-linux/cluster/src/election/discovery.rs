@@ -11,13 +11,13 @@ use symphony_protocols::http::ClientError;
 use super::{directory::AddressBook, first_members, origin_of};
 
 /// Longest wait for a member. A first start takes this long if a firewall drops the request, or a machine is off.
-const ANSWER_TIMEOUT: Duration = Duration::from_secs(1);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(1);
 /// The same with `node.address`. Such a node runs in a container, whose network may be slow to come up.
-const ANSWER_TIMEOUT_WITH_ADDRESS: Duration = Duration::from_secs(3);
+const RESPONSE_TIMEOUT_WITH_ADDRESS: Duration = Duration::from_secs(3);
 
 /// Asks the other members, and returns whether a node that will serve HTTP at `listen` may found its cluster.
 ///
-/// Call it before that socket is open: then nodes that start together do not wait for each other's answers. If it
+/// Call it before that socket is open: then nodes that start together do not wait for each other's responses. If it
 /// returns false, [`super::launch`] decides.
 pub async fn may_found(config: &config::Config, listen: SocketAddr) -> bool {
     let node = &config.node;
@@ -33,43 +33,44 @@ pub async fn may_found(config: &config::Config, listen: SocketAddr) -> bool {
         return false;
     };
     let book = AddressBook::new(node, config.tls.scheme(), listen.port(), None);
-    let mut survey = Survey::new(&book, &client);
-    survey.ask().await;
-    survey.founder_id().is_some()
+    let mut discovery = Discovery::new(&book, &client);
+    discovery.ask().await;
+    discovery.founder_id().is_some()
 }
 
-/// The latest answer of each member.
-pub(super) struct Survey<'a> {
+/// The latest response of each member.
+pub(super) struct Discovery<'a> {
     book: &'a AddressBook,
     client: WebClient,
     /// The origin of a cluster that is founded with `node.members`.
     origin: Option<u32>,
     /// By base URL.
-    answers: BTreeMap<String, Members>,
+    responses: BTreeMap<String, Members>,
 }
 
-impl<'a> Survey<'a> {
+impl<'a> Discovery<'a> {
     pub(super) fn new(book: &'a AddressBook, client: &WebClient) -> Self {
         let origin = origin_of(&first_members(&book.node));
-        Self { book, client: client.clone(), origin, answers: BTreeMap::new() }
+        Self { book, client: client.clone(), origin, responses: BTreeMap::new() }
     }
 
-    /// Asks all others. One that does not answer may be down, still starting, or a board. Its earlier answer stays.
+    /// Asks all others. One that does not answer may be down, still starting, or a board. Its earlier response stays.
     pub(super) async fn ask(&mut self) {
         let book = self.book;
         let client = &self.client;
         let has_address = book.node.address.is_some();
-        let timeout = if has_address { ANSWER_TIMEOUT_WITH_ADDRESS } else { ANSWER_TIMEOUT };
+        let timeout = if has_address { RESPONSE_TIMEOUT_WITH_ADDRESS } else { RESPONSE_TIMEOUT };
         let asked = book.listed_others().map(|(member, url)| async move {
-            let mut answer = client.without_token().get_json::<Members>(&url, "/v1/members", timeout).await;
+            let mut response = client.without_token().get_json::<Members>(&url, "/v1/members", timeout).await;
             // A node that is private, or does not know its host name, answers only with the token.
-            if matches!(answer, Err(ClientError::Refused { status: 401 | 403, .. })) {
-                answer = client.get_json(&url, "/v1/members", timeout).await;
+            if matches!(response, Err(ClientError::Refused { status: 401 | 403, .. })) {
+                response = client.get_json(&url, "/v1/members", timeout).await;
             }
-            match answer {
-                Ok(answer) => {
-                    let counts = has_address || is_from(&answer, &book.node.cluster, member.id, Some(&member.address));
-                    return counts.then_some((url, answer));
+            match response {
+                Ok(response) => {
+                    let counts =
+                        has_address || is_from(&response, &book.node.cluster, member.id, Some(&member.address));
+                    return counts.then_some((url, response));
                 }
                 Err(error @ ClientError::Refused { status: 401 | 403, .. }) => {
                     tracing::warn!(url, "cannot ask a member whether its cluster runs already: {error}");
@@ -78,7 +79,7 @@ impl<'a> Survey<'a> {
             }
             None
         });
-        self.answers.extend(join_all(asked).await.into_iter().flatten());
+        self.responses.extend(join_all(asked).await.into_iter().flatten());
     }
 
     /// Returns this node's id if it is one of the first members of its cluster, or none if it must join.
@@ -88,26 +89,26 @@ impl<'a> Survey<'a> {
         self.objections().is_empty().then_some(id)
     }
 
-    /// Returns the base URL and the answer of each member that keeps this node from founding, the latest term first.
+    /// Returns the base URL and the response of each member that keeps this node from founding, the latest term first.
     ///
     /// A first member that has lost its state file looks like one that has never run. With `node.address`, it replaces
     /// its former self if another has met that. Otherwise the handshake finds out, and the node retires.
     pub(super) fn objections(&self) -> Vec<(&String, &Members)> {
         let replaces_itself = self.book.node.address.is_some();
-        let objects = |answer: &Members| {
-            let own = self.book.node.listed_self().and_then(|own| answer.member(own.id));
-            let has_other_origin = answer.origin != 0 && self.origin.is_some_and(|origin| origin != answer.origin);
+        let objects = |response: &Members| {
+            let own = self.book.node.listed_self().and_then(|own| response.member(own.id));
+            let has_other_origin = response.origin != 0 && self.origin.is_some_and(|origin| origin != response.origin);
             has_other_origin || own.is_none_or(|own| own.met && replaces_itself)
         };
-        let mut objections: Vec<_> = self.answers.iter().filter(|(_, answer)| objects(answer)).collect();
-        objections.sort_by_key(|(_, answer)| std::cmp::Reverse(answer.term));
+        let mut objections: Vec<_> = self.responses.iter().filter(|(_, response)| objects(response)).collect();
+        objections.sort_by_key(|(_, response)| std::cmp::Reverse(response.term));
         objections
     }
 }
 
-/// Returns whether an answer comes from the machine of the member with this id and address. Its URL may be only a
+/// Returns whether a response comes from the machine of the member with this id and address. Its URL may be only a
 /// guess, and the node there may have a new id.
-pub(super) fn is_from(answer: &Members, cluster: &str, id: u16, address: Option<&str>) -> bool {
-    let theirs = answer.member(answer.node).and_then(|member| member.address.as_deref());
-    answer.cluster == cluster && (answer.node == id || theirs.is_none() || theirs == address)
+pub(super) fn is_from(response: &Members, cluster: &str, id: u16, address: Option<&str>) -> bool {
+    let theirs = response.member(response.node).and_then(|member| member.address.as_deref());
+    response.cluster == cluster && (response.node == id || theirs.is_none() || theirs == address)
 }

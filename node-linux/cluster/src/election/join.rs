@@ -11,7 +11,7 @@ use tokio::time::sleep;
 
 use super::{
     directory::{Address, AddressBook},
-    discovery::Survey,
+    discovery::Discovery,
     leader_search::LeaderSearch,
 };
 
@@ -65,21 +65,21 @@ impl Newcomer<'_> {
     /// Decides whether this node founds its cluster. If not, waits until it is a member.
     pub(super) async fn enter(&self) -> Result<Entry, JoinError> {
         let may_found = self.book.node.join.is_none() && self.saved_id.is_none();
-        let mut survey = Survey::new(self.book, &self.client);
+        let mut discovery = Discovery::new(self.book, &self.client);
         if may_found {
-            survey.ask().await;
-            if let Some(id) = survey.founder_id() {
+            discovery.ask().await;
+            if let Some(id) = discovery.founder_id() {
                 return Ok(Entry::Found(id));
             }
         }
-        let objections = survey.objections();
+        let objections = discovery.objections();
         if let Some((url, _)) = objections.first() {
             tracing::info!("a cluster runs already at {url}, so this node joins it and founds none");
         }
         let urls = objections.iter().map(|(url, _)| (*url).clone()).chain(self.book.contacts(&[]));
         let mut search = LeaderSearch::new(&self.client, urls).expecting_origin(self.saved_origin);
-        for (_, answer) in objections {
-            search.note_recovery(answer);
+        for (_, response) in objections {
+            search.note_recovery(response);
         }
         let own = self.book.joining_address().filter(|_| self.saved_id.is_none());
         let mut logged = BTreeSet::new();
@@ -88,8 +88,8 @@ impl Newcomer<'_> {
             let found = search.find().await;
             if may_found && found.is_err() {
                 // The members that have objected may have been set up anew, and wait for this node's vote.
-                survey.ask().await;
-                if let Some(id) = survey.founder_id() {
+                discovery.ask().await;
+                if let Some(id) = discovery.founder_id() {
                     return Ok(Entry::Found(id));
                 }
             }

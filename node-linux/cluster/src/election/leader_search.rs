@@ -7,7 +7,7 @@ use symphony_model::api::Members;
 use symphony_protocols::http::ClientError;
 use symphony_raft::Term;
 
-/// Remembers the members of every answer, because the first node may stop or be removed.
+/// Remembers the members of every response, because the first node may stop or be removed.
 pub struct LeaderSearch<'a> {
     client: &'a WebClient,
     /// Base URLs. The first one is asked next.
@@ -29,10 +29,10 @@ impl<'a> LeaderSearch<'a> {
         Self { origin, ..self }
     }
 
-    /// Remembers an answer if its cluster was recovered.
-    pub(super) fn note_recovery(&mut self, answer: &Members) {
-        if Term(answer.term).recoveries() > 0 {
-            self.recovery = self.recovery.max(Some((answer.term, answer.origin)));
+    /// Remembers a response if its cluster was recovered.
+    pub(super) fn note_recovery(&mut self, response: &Members) {
+        if Term(response.term).recoveries() > 0 {
+            self.recovery = self.recovery.max(Some((response.term, response.origin)));
         }
     }
 

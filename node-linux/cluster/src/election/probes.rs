@@ -37,9 +37,9 @@ impl Standings for watch::Receiver<Status> {
 
 /// A node that has not entered its cluster yet, and has no id.
 #[derive(Clone)]
-pub(crate) struct Outside;
+pub(crate) struct NotJoined;
 
-impl Standings for Outside {
+impl Standings for NotJoined {
     fn standing(&self) -> Standing {
         Standing { node: 0, term: 0, leader: None, lease: None, elected_at: None }
     }

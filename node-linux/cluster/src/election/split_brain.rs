@@ -1,7 +1,7 @@
 //! The alarms about a member that runs in a second cluster, and about two leases at once.
 //!
 //! The election cannot see either: a recovered node does not answer its former members. So a node that leads, or knows
-//! no leader, asks the silent members over HTTP. Their answers are not authenticated, and only raise alarms.
+//! no leader, asks the silent members over HTTP. Their responses are not authenticated, and only raise alarms.
 
 use std::time::Duration;
 
@@ -85,7 +85,7 @@ impl Search {
         if is_this_node || !is_from(&theirs, &own.cluster, member.id, member.address.as_deref()) {
             return None;
         }
-        // One lease before and after the answer rules out that the leadership has only moved in between.
+        // One lease before and after the response rules out that the leadership has only moved in between.
         let leased_term = self.leased_term();
         let has_lease_too = leased_term.is_some()
             && self.client.leader(url).await.is_ok_and(|leader| leader.is_some())

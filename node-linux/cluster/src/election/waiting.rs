@@ -88,8 +88,8 @@ struct LeaderEvent {
 /// Answers `/leader`: 200 as soon as the node leads, or 503 when the wait is over or the server stops.
 pub async fn leader(mut source: impl Standings, query: LeaderQuery, stopping: Stopping) -> Response {
     let deadline = Instant::now() + query.wait.min(LEADER_WAIT_MAX);
-    let stopping = token(stopping);
-    let mut place = None;
+    let stopping = cancellation(stopping);
+    let mut permit = None;
     let mut is_running = true;
     loop {
         let Standing { term, leader, lease, elected_at, .. } = source.standing();
@@ -99,8 +99,8 @@ pub async fn leader(mut source: impl Standings, query: LeaderQuery, stopping: St
         if leads || left.is_zero() || !is_running {
             return answer(leads, term, leader);
         }
-        place = place.or_else(take_place);
-        if place.is_none() {
+        permit = permit.or_else(try_acquire_permit);
+        if permit.is_none() {
             return too_many();
         }
         let next_check = lease.map_or(EVENT_INTERVAL_MAX, |_| query.tenure.saturating_sub(led_for));
@@ -112,8 +112,8 @@ pub async fn leader(mut source: impl Standings, query: LeaderQuery, stopping: St
 ///
 /// Each event is made when the connection can take it, so a reader that does not read costs no memory.
 pub fn events(source: impl Standings, stopping: Stopping) -> Response {
-    let Some(place) = take_place() else { return too_many() };
-    let events = stream::unfold((source, place, None), |(mut source, place, interval)| async move {
+    let Some(permit) = try_acquire_permit() else { return too_many() };
+    let events = stream::unfold((source, permit, None), |(mut source, permit, interval)| async move {
         if let Some(interval) = interval {
             pause(&mut source, interval).await.then_some(())?;
         }
@@ -125,9 +125,12 @@ pub fn events(source: impl Standings, stopping: Stopping) -> Response {
         let event = LeaderEvent { node, term, leader, leads: lease.is_some(), lease_ms, at_ms };
         let text = format!("data: {}\n\n", serde_json::to_string(&event).ok()?);
         let interval = lease.map_or(EVENT_INTERVAL_MAX, |lease| lease / EVENTS_PER_LEASE);
-        Some((Ok::<_, Infallible>(text), (source, place, Some(interval.clamp(EVENT_INTERVAL_MIN, EVENT_INTERVAL_MAX)))))
+        Some((
+            Ok::<_, Infallible>(text),
+            (source, permit, Some(interval.clamp(EVENT_INTERVAL_MIN, EVENT_INTERVAL_MAX))),
+        ))
     });
-    let events = events.take_until(token(stopping).cancelled_owned()).take_until(sleep(LEADER_STREAM_TIME_MAX));
+    let events = events.take_until(cancellation(stopping).cancelled_owned()).take_until(sleep(LEADER_STREAM_TIME_MAX));
     let headers = [
         (header::CONTENT_TYPE, "text/event-stream"),
         (header::CACHE_CONTROL, "no-store"),
@@ -154,11 +157,11 @@ async fn pause(source: &mut impl Standings, time: Duration) -> bool {
     timeout(time, source.changed()).await.unwrap_or(true)
 }
 
-fn token(stopping: Stopping) -> CancellationToken {
-    stopping.map(|Extension(token)| token).unwrap_or_default()
+fn cancellation(stopping: Stopping) -> CancellationToken {
+    stopping.map(|Extension(cancellation)| cancellation).unwrap_or_default()
 }
 
-fn take_place() -> Option<SemaphorePermit<'static>> {
+fn try_acquire_permit() -> Option<SemaphorePermit<'static>> {
     WAITERS.try_acquire().ok()
 }
 

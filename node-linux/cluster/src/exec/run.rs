@@ -25,7 +25,7 @@ use super::{
 };
 use crate::{
     claim::Claim,
-    job::{Condition, RunEnd},
+    job::{JobMonitor, RunEnd},
     orphans::OwnChild,
     processes,
 };
@@ -38,7 +38,7 @@ const KILL_INTERVAL_MAX: Duration = Duration::from_secs(1);
 pub(super) struct Run<'a> {
     pub(super) job: &'a Job,
     pub(super) status: &'a watch::Receiver<Status>,
-    pub(super) condition: &'a Condition,
+    pub(super) monitor: &'a JobMonitor,
     pub(super) shutdown: &'a CancellationToken,
 }
 
@@ -68,7 +68,7 @@ impl Run<'_> {
             never = self.renew(to_guard, claim, &mut failed_check) => never,
         };
         if !reports.is_gone {
-            self.condition.record_stopping("its guard has died");
+            self.monitor.record_stopping("its guard has died");
             kill_leftovers(session, reports.cgroup.map(Cgroup::at)).await;
         }
         match (guard.child.wait().await, failed_check, reports.error) {
@@ -84,7 +84,7 @@ impl Run<'_> {
 
     fn start_guard(&self, term: u64) -> io::Result<(OwnChild, UnixStream)> {
         let (socket, guards_socket) = UnixStream::pair()?;
-        let mut command = guard::command(self.condition.settings().stop_timeout, self.job);
+        let mut command = guard::command(self.monitor.settings().stop_timeout, self.job);
         command.env("SYMPHONY_TERM", term.to_string()).env("SYMPHONY_ID", self.status.borrow().id.0.to_string());
         crate::election::export_value(&self.status.borrow(), &mut command);
         for variable in systemd::VARIABLES {
@@ -119,14 +119,14 @@ impl Run<'_> {
             if let Some(why) = why.filter(|_| !is_stopping) {
                 is_stopping = true;
                 tracing::info!(term = claim.hold.term(), "asking the program to stop, because {why}");
-                self.condition.record_stopping(why);
+                self.monitor.record_stopping(why);
             }
             // An error means that the guard has ended, which `listen` notices.
             let _ = guard.write_all(format!("{deadlines}\n").as_bytes()).await;
             tokio::select! {
                 () = claim.hold.changed() => {}
                 () = self.shutdown.cancelled(), if !is_stopping => {}
-                result = self.condition.check_failed(), if !is_stopping => *failed_check = Some(result),
+                result = self.monitor.check_failed(), if !is_stopping => *failed_check = Some(result),
             }
         }
     }
@@ -138,15 +138,15 @@ impl Run<'_> {
         while let Ok(Some(line)) = lines.next_line().await {
             match GuardReport::parse(&line) {
                 GuardReport::Cgroup(path) => reports.cgroup = Some(path.into()),
-                GuardReport::Started => self.condition.record_start(),
+                GuardReport::Started => self.monitor.record_start(),
                 GuardReport::Stopping => reports.was_stopped = true,
                 GuardReport::LeaseRunsOut => {
                     let why = "no majority has renewed the lease in time";
                     tracing::warn!(term, "asking the program to stop, because {why}");
-                    self.condition.record_stopping(why);
+                    self.monitor.record_stopping(why);
                     reports.was_stopped = true;
                 }
-                GuardReport::Exited => self.condition.record_stopping("its first process has ended"),
+                GuardReport::Exited => self.monitor.record_stopping("its first process has ended"),
                 GuardReport::Gone => reports.is_gone = true,
                 GuardReport::Error(error) => reports.error = Some(error.to_owned()),
                 GuardReport::Warning(warning) => tracing::warn!(term, "{warning}"),

@@ -54,7 +54,7 @@ pub enum AddressError {
 
 impl AddressError {
     /// Returns whether a node notices this without an attempt to set the addresses.
-    pub(super) fn shows_in_a_look(&self) -> bool {
+    pub(super) fn is_found_by_polling(&self) -> bool {
         !matches!(self, Self::ShortLease(_) | Self::Refused(..) | Self::System(_))
     }
 }

@@ -1,4 +1,6 @@
-//! The rules by which runs of the program and results of the check change a node's condition. Time is an argument.
+//! The state machine of a node's job: how runs of the program and results of the check make the node reluctant.
+//!
+//! The caller passes the time in.
 
 use std::{collections::VecDeque, sync::Arc, time::Duration};
 
@@ -7,8 +9,8 @@ use symphony_protocols::unix_time::now_ms;
 use tokio::time::Instant;
 
 use super::{
-    ADDRESS_FAILED, CHECK_FAILED, CHECK_PENDING, CheckReport, CheckState, FloatingReport, JobEvent, JobEventKind,
-    Motive, PROGRAM_FAILED, ProgramReport, ProgramState, StopTimes,
+    ADDRESS_FAILED, CHECK_FAILED, CHECK_PENDING, CheckReport, CheckState, FloatingReport, HandoverReason, JobEvent,
+    JobEventKind, PROGRAM_FAILED, ProgramReport, ProgramState, StopTimes,
 };
 use crate::duration::millis;
 
@@ -125,7 +127,7 @@ impl State {
     }
 
     /// Returns why the node is reluctant.
-    pub(super) fn reluctance(&self, now: Instant) -> Option<Motive> {
+    pub(super) fn reluctance(&self, now: Instant) -> Option<HandoverReason> {
         if self.lacks_address() {
             return Some(ADDRESS_FAILED);
         }

@@ -79,8 +79,8 @@ impl Cluster {
         if id != self.id {
             let member = self.member(id).await?;
             let path = format!("/v1/cluster/nodes/{id}/recording?node={id}");
-            let answer = self.client.get_json(url_of(&member)?, &path, RECORDING_TIMEOUT).await;
-            return answer.map_err(|error| relayed(&member, error));
+            let response = self.client.get_json(url_of(&member)?, &path, RECORDING_TIMEOUT).await;
+            return response.map_err(|error| relayed(&member, error));
         }
         let recording = self.commander.recording().await.map_err(unavailable)?;
         Ok(NodeRecording {
@@ -91,10 +91,10 @@ impl Cluster {
         })
     }
 
-    /// Returns the answer to a request that has run out of time, if this node's program or hook is the cause.
+    /// Returns the response to a request that has run out of time, if this node's program or hook is the cause.
     pub(super) fn still_stopping(&self, resume: &str) -> Option<Problem> {
         self.status.borrow().lease?;
-        let what = match self.condition.program() {
+        let what = match self.monitor.program() {
             Some(program) if program.state == ProgramState::Stopping => "program is still stopping",
             _ => self.book.node.hook.as_ref().map(|_| "hook still runs")?,
         };
@@ -107,7 +107,7 @@ impl Cluster {
     }
 }
 
-/// Returns the answer to a request whose action goes on: see [`RESUME`].
+/// Returns the response to a request whose action goes on: see [`RESUME`].
 pub(super) fn unfinished(why: String, resume: &str) -> Problem {
     conflict(why).with(RESUME, resume)
 }

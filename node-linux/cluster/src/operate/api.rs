@@ -35,7 +35,7 @@ struct Parameters {
     force: bool,
 }
 
-type Answer<T> = Result<Json<T>, Problem>;
+type JsonResult<T> = Result<Json<T>, Problem>;
 
 impl Cluster {
     /// Returns the routes. Without a token, a node only reports.
@@ -82,7 +82,7 @@ async fn refuse(_: Request, _: Next) -> Problem {
     Problem::new(StatusCode::FORBIDDEN).with_detail("this node has no api.token; give all nodes the same one")
 }
 
-async fn switchover(State(cluster): State<Cluster>, Query(parameters): Query<Parameters>) -> Answer<Switchover> {
+async fn switchover(State(cluster): State<Cluster>, Query(parameters): Query<Parameters>) -> JsonResult<Switchover> {
     let Parameters { node, to, from, term, .. } = parameters;
     match (node, from.zip(term)) {
         (Some(_), _) => cluster.hand_over(to, term).await.map(Json),
@@ -100,18 +100,18 @@ async fn pause(
     State(cluster): State<Cluster>,
     Path(id): Path<u16>,
     Query(parameters): Query<Parameters>,
-) -> Answer<Pause> {
+) -> JsonResult<Pause> {
     if !parameters.force && parameters.node.is_none() {
         cluster.check_that_another_can_lead(id).await?;
     }
     cluster.set_paused(id, true).await.map(Json)
 }
 
-async fn resume(State(cluster): State<Cluster>, Path(id): Path<u16>) -> Answer<Pause> {
+async fn resume(State(cluster): State<Cluster>, Path(id): Path<u16>) -> JsonResult<Pause> {
     cluster.set_paused(id, false).await.map(Json)
 }
 
-async fn recording(State(cluster): State<Cluster>, Path(id): Path<u16>) -> Answer<NodeRecording> {
+async fn recording(State(cluster): State<Cluster>, Path(id): Path<u16>) -> JsonResult<NodeRecording> {
     cluster.recording(id).await.map(Json)
 }
 
@@ -125,7 +125,7 @@ pub fn describe() -> Vec<Operation> {
     let refusal = "The cluster refuses it, for the reason in the response. If it is only not over yet, `resume` has a \
                    path to wait at.";
     let refusable = |operation: Operation| operation.fails(409, refusal);
-    let of_node = |operation| refusable(operation).segment::<u16>("id", "Id of the node.");
+    let for_node = |operation| refusable(operation).segment::<u16>("id", "Id of the node.");
     vec![
         Operation::get::<ClusterReport>("/v1/cluster", "Report on the leader and all members"),
         Operation::get::<History>("/v1/cluster/history", "List the changes of leadership"),
@@ -134,10 +134,10 @@ pub fn describe() -> Vec<Operation> {
             .parameter::<u16>("query", "from", "With `term`: only wait for the switchover that this node has begun.")
             .parameter::<u64>("query", "term", "The term in which that switchover began.")
             .fails(404, "There is no such node."),
-        of_node(Operation::change::<Pause>("post", "/v1/cluster/nodes/{id}/pause", "Keep a node from leading"))
+        for_node(Operation::change::<Pause>("post", "/v1/cluster/nodes/{id}/pause", "Keep a node from leading"))
             .parameter::<bool>("query", "force", "Pause even the last node that can lead."),
-        of_node(Operation::change::<Pause>("post", "/v1/cluster/nodes/{id}/resume", "Let a node lead again")),
-        of_node(Operation::get::<NodeRecording>("/v1/cluster/nodes/{id}/recording", "Get a node's latest inputs"))
+        for_node(Operation::change::<Pause>("post", "/v1/cluster/nodes/{id}/resume", "Let a node lead again")),
+        for_node(Operation::get::<NodeRecording>("/v1/cluster/nodes/{id}/recording", "Get a node's latest inputs"))
             .needs_token(),
         Operation::get::<NodeReport>("/v1/node", "Between members: report on this node"),
         Operation::get::<Vec<TenureReport>>("/v1/node/history", "Between members: list the known tenures"),

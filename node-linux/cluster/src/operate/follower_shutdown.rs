@@ -1,4 +1,6 @@
-//! A follower that stops keeps answering heartbeats while the leader's program stops, which needs the lease.
+//! Delays the shutdown of a follower while the leader's program stops.
+//!
+//! The program needs the lease until it has stopped, and the lease needs the followers' replies to heartbeats.
 
 use std::time::Duration;
 
@@ -9,12 +11,12 @@ use crate::job::ProgramState;
 
 /// How long a running program is watched. When all nodes are stopped, the leader's signal may come last.
 const SIGNAL_SPREAD_MAX: Duration = Duration::from_secs(1);
-/// Time between two looks at the leader.
-const LOOK_EVERY: Duration = Duration::from_millis(100);
+/// Time between two polls of the leader.
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 impl Cluster {
     /// Returns when no program on another node needs this one's vote to stop in peace.
-    pub(crate) async fn outlast_program(&self) {
+    pub(crate) async fn wait_for_leaders_program(&self) {
         let began = Instant::now();
         let mut has_seen_stop = false;
         let leader = self.status.borrow().leader.map(|leader| leader.0).filter(|leader| *leader != self.id);
@@ -37,13 +39,13 @@ impl Cluster {
                 },
                 // A program that stops may keep its machine busy.
                 Err(_) => {
-                    (has_seen_stop || is_early && self.condition.program().is_some()) && self.hears(leader.id).await
+                    (has_seen_stop || is_early && self.monitor.program().is_some()) && self.hears(leader.id).await
                 }
             };
             if !stays {
                 return;
             }
-            sleep(LOOK_EVERY).await;
+            sleep(POLL_INTERVAL).await;
         }
     }
 

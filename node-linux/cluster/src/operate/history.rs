@@ -102,12 +102,12 @@ impl Cluster {
     async fn gather_history(&self) -> Result<History, Problem> {
         let members = self.members().await?;
         let others = members.iter().filter(|member| member.id != self.id);
-        let answers = others
+        let responses = others
             .map(|member| async move { (member.id, self.fetch(member, "/v1/node/history", EXCHANGE_TIMEOUT).await) });
-        let (answers, events) = tokio::join!(join_all(answers), self.gather_events(&members));
+        let (responses, events) = tokio::join!(join_all(responses), self.gather_events(&members));
         let mut missing = Vec::new();
-        for (id, answer) in answers {
-            match answer {
+        for (id, response) in responses {
+            match response {
                 Ok(tenures) => self.learn(tenures),
                 Err(_) => missing.push(id),
             }
@@ -117,15 +117,15 @@ impl Cluster {
     }
 
     pub(super) fn own_events(&self) -> Vec<JobEvent> {
-        self.condition.events(self.id)
+        self.monitor.events(self.id)
     }
 
     /// Leaves out members that do not answer, and those of earlier releases, which have no events.
     async fn gather_events(&self, members: &[MemberInfo]) -> Vec<JobEvent> {
         let others = members.iter().filter(|member| member.id != self.id);
-        let answers = others.map(|member| self.fetch::<Vec<JobEvent>>(member, "/v1/node/events", EXCHANGE_TIMEOUT));
+        let responses = others.map(|member| self.fetch::<Vec<JobEvent>>(member, "/v1/node/events", EXCHANGE_TIMEOUT));
         let mut events = self.own_events();
-        events.extend(join_all(answers).await.into_iter().flatten().flatten());
+        events.extend(join_all(responses).await.into_iter().flatten().flatten());
         events.sort_by_key(|event| event.at_ms);
         events
     }

@@ -1,4 +1,4 @@
-//! What the reports of all members say about the job.
+//! Summarizes the reports of all members: where the program runs, and where the floating addresses are.
 
 use super::{ClusterReport, MemberReport, format_span};
 use crate::job::{CheckState, ProgramState};

@@ -49,20 +49,20 @@ impl Records {
                 std::cmp::Reverse(tenure.began_ms),
             )
         };
-        let mut has_news = false;
+        let mut has_changed = false;
         for mut tenure in tenures {
             if let Some(end) = &mut tenure.end {
                 end.reason.truncate(end.reason.floor_char_boundary(REASON_SIZE_MAX));
             }
             if self.0.get(&tenure.term).is_none_or(|known| rank(known) < rank(&tenure)) {
                 self.0.insert(tenure.term, tenure);
-                has_news = true;
+                has_changed = true;
             }
             if self.0.len() > TENURES_MAX {
                 self.0.pop_first();
             }
         }
-        has_news
+        has_changed
     }
 
     /// Returns the latest tenures, the oldest first.

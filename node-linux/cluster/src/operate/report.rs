@@ -23,7 +23,7 @@ use crate::{
     job::{CheckReport, FloatingReport, ProgramReport, ProgramState},
 };
 
-/// Longest wait for a member. It is short, because a dead host must not hold up the news of the next leader.
+/// Longest wait for a member. It is short, because a dead host must not hold up the report of the next leader.
 const REPORT_TIMEOUT: Duration = Duration::from_millis(500);
 /// Heartbeats without which a leader counts as silent, if it does not answer over HTTP either.
 const SILENT_HEARTBEATS: u32 = 3;
@@ -161,7 +161,7 @@ struct Contact {
 }
 
 impl Cluster {
-    /// Asks all members, and combines their answers.
+    /// Asks all members, and combines their responses.
     pub async fn report(&self) -> Result<ClusterReport, Problem> {
         self.reports.get(self.gather_report()).await
     }
@@ -186,8 +186,8 @@ impl Cluster {
             ago_ms: millis(peer.ago),
             round_trip_us: peer.round_trip.map(micros),
         };
-        let mut program = self.condition.program();
-        if status.is_leader() && self.condition.finished_term().is_some_and(|term| term != status.term) {
+        let mut program = self.monitor.program();
+        if status.is_leader() && self.monitor.finished_term().is_some_and(|term| term != status.term) {
             // It has finished in an earlier leadership, and is about to start again.
             program.iter_mut().for_each(|program| program.state = ProgramState::Standby);
         }
@@ -210,9 +210,9 @@ impl Cluster {
             contacts: inspection.contacts.iter().map(contact).collect(),
             tenures: self.records.borrow().latest(2),
             program,
-            floating: self.condition.floating(),
-            check: self.condition.check(),
-            reluctant: self.condition.is_reluctant(),
+            floating: self.monitor.floating(),
+            check: self.monitor.check(),
+            reluctant: self.monitor.is_reluctant(),
             election_timeout_ms: Some(millis(self.book.node.election_timeout_min)),
         })
     }
@@ -227,8 +227,8 @@ impl Cluster {
 
     async fn gather_report(&self) -> Result<ClusterReport, Problem> {
         let members = self.members().await?;
-        let answers = self.ask_all(&members).await;
-        let nodes: Vec<_> = answers.iter().flatten().collect();
+        let responses = self.ask_all(&members).await;
+        let nodes: Vec<_> = responses.iter().flatten().collect();
         self.learn(nodes.iter().flat_map(|node| node.tenures.clone()).collect());
         let node = |id| nodes.iter().find(|node| node.id == id);
         // Followers believe in a leader for a while after it has stepped down.
@@ -247,8 +247,8 @@ impl Cluster {
                 accepts_writes: node(id).map(|node| node.accepts_writes),
             }
         });
-        let row = |(member, answer)| self.member_report(member, answer, &nodes, claim.map(|(_, id)| id));
-        let mut members: Vec<_> = members.into_iter().zip(&answers).map(row).collect();
+        let row = |(member, response)| self.member_report(member, response, &nodes, claim.map(|(_, id)| id));
+        let mut members: Vec<_> = members.into_iter().zip(&responses).map(row).collect();
         for member in members.iter_mut().filter(|member| silent.is_some_and(|(id, _)| id == member.id)) {
             member.state = MemberState::Unreachable;
         }
@@ -270,9 +270,9 @@ impl Cluster {
     async fn ask_all(&self, members: &[MemberInfo]) -> Vec<Result<NodeReport, Problem>> {
         let began = Instant::now();
         let mut asked_after = Duration::ZERO;
-        let mut answers = join_all(members.iter().map(|member| self.report_of(member))).await;
+        let mut responses = join_all(members.iter().map(|member| self.report_of(member))).await;
         let heartbeat = self.book.node.heartbeat;
-        while let Some((_, ago)) = unanswering_leader(&answers.iter().flatten().collect::<Vec<_>>())
+        while let Some((_, ago)) = unanswering_leader(&responses.iter().flatten().collect::<Vec<_>>())
             // A heartbeat may have been on its way when the leader died.
             && asked_after < ago + heartbeat / 2
             && ago < self.silence_max()
@@ -280,13 +280,13 @@ impl Cluster {
         {
             sleep(heartbeat.min(SILENCE_WAIT_MAX / 4)).await;
             asked_after = began.elapsed();
-            let again = members.iter().zip(answers).map(|(member, answer)| async move {
-                answer?;
+            let again = members.iter().zip(responses).map(|(member, response)| async move {
+                response?;
                 self.report_of(member).await
             });
-            answers = join_all(again).await;
+            responses = join_all(again).await;
         }
-        answers
+        responses
     }
 
     /// Allows for a leader with a slower heartbeat than this node's: up to half of an election timeout.
@@ -299,14 +299,14 @@ impl Cluster {
     fn member_report(
         &self,
         member: MemberInfo,
-        answer: &Result<NodeReport, Problem>,
+        response: &Result<NodeReport, Problem>,
         nodes: &[&NodeReport],
         leader: Option<u16>,
     ) -> MemberReport {
         let contacts = nodes.iter().flat_map(|node| &node.contacts).filter(|contact| contact.id == member.id);
         let contact = contacts.min_by_key(|contact| contact.ago_ms);
         let recent = contact.filter(|contact| contact.ago_ms < millis(self.election_timeout_max));
-        let node = answer.as_ref().ok();
+        let node = response.as_ref().ok();
         MemberReport {
             state: match node {
                 None if recent.is_none() => MemberState::Unreachable,
@@ -326,7 +326,7 @@ impl Cluster {
             lease_ms: node.and_then(|node| node.lease_ms),
             version: node.map(|node| node.version.clone()),
             alarms: node.map(|node| node.alarms.clone()).unwrap_or_default(),
-            error: answer.as_ref().err().and_then(|problem| problem.detail.clone()),
+            error: response.as_ref().err().and_then(|problem| problem.detail.clone()),
             program: node.and_then(|node| node.program.clone()),
             check: node.and_then(|node| node.check.clone()),
             floating: node.and_then(|node| node.floating.clone()),

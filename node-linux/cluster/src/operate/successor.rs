@@ -9,10 +9,10 @@ use symphony_raft::{Command, CommandError, NodeId};
 use tokio::time::{Instant, sleep};
 
 use super::{Cluster, MemberState, report::NodeReport};
-use crate::job::{ADDRESS_FAILED, CheckReport, CheckState, Motive};
+use crate::job::{ADDRESS_FAILED, CheckReport, CheckState, HandoverReason};
 
-/// Longest wait for a member. The job runs nowhere meanwhile, and the choice can do without the answer.
-const ANSWER_TIMEOUT: Duration = Duration::from_millis(250);
+/// Longest wait for a member. The job runs nowhere meanwhile, and the choice can do without the response.
+const RESPONSE_TIMEOUT: Duration = Duration::from_millis(250);
 /// Heartbeats after which a leader knows that a called member is available.
 const CALL_HEARTBEATS: u32 = 3;
 /// Time between two searches of a leader that cannot have the floating addresses.
@@ -26,7 +26,7 @@ struct Candidate {
 
 impl Cluster {
     /// Begins a transfer to the best successor. Returns false if there is none.
-    pub(crate) async fn hand_over_after_failure(&self, reason: Motive) -> bool {
+    pub(crate) async fn hand_over_after_failure(&self, reason: HandoverReason) -> bool {
         for Candidate { member, is_reluctant } in self.candidates().await {
             let is_called = is_reluctant && self.call(&member, false).await;
             let deadline = Instant::now() + self.book.node.heartbeat * if is_called { CALL_HEARTBEATS } else { 0 };
@@ -52,7 +52,7 @@ impl Cluster {
                 changed = status.changed() => if changed.is_err() {
                     return;
                 },
-                () = self.condition.address_failed() => {
+                () = self.monitor.address_failed() => {
                     self.hand_over_after_failure(ADDRESS_FAILED).await;
                     sleep(SEARCH_EVERY).await;
                 }
@@ -62,7 +62,7 @@ impl Cluster {
 
     /// Calls the best successor if it is reluctant, so that a planned hand-over needs no election timeout.
     pub(crate) async fn prepare_successor(&self) {
-        if self.condition.program().is_none() || !self.status.borrow().is_leader() {
+        if self.monitor.program().is_none() || !self.status.borrow().is_leader() {
             return;
         }
         let candidates = self.candidates().await;
@@ -77,20 +77,20 @@ impl Cluster {
     pub(super) async fn call(&self, member: &MemberInfo, is_repaired: bool) -> bool {
         let Some(url) = &member.url else { return false };
         let path = format!("/v1/node/call?node={}&repaired={is_repaired}", member.id);
-        self.client.post_json::<()>(url, &path, &(), ANSWER_TIMEOUT).await.is_ok()
+        self.client.post_json::<()>(url, &path, &(), RESPONSE_TIMEOUT).await.is_ok()
     }
 
     /// Answers a call. It lasts until the leader's program has stopped and the election is over.
     pub(super) fn accept_call(&self, is_repaired: bool) {
-        self.condition.call(self.condition.settings().stop_timeout + 4 * self.election_timeout_max, is_repaired);
+        self.monitor.call(self.monitor.settings().stop_timeout + 4 * self.election_timeout_max, is_repaired);
     }
 
     /// Returns the members that could take over, the best first.
     async fn candidates(&self) -> Vec<Candidate> {
         let mut members = self.members().await.unwrap_or_default();
         members.retain(|member| member.id != self.id && member.kind == "voter" && !member.joining);
-        let reports = join_all(members.iter().map(|member| self.fetch(member, "/v1/node", ANSWER_TIMEOUT))).await;
-        let own_check = self.condition.check();
+        let reports = join_all(members.iter().map(|member| self.fetch(member, "/v1/node", RESPONSE_TIMEOUT))).await;
+        let own_check = self.monitor.check();
         let mut ranked: Vec<_> = members
             .into_iter()
             .zip(reports.into_iter().map(Result::<NodeReport, _>::ok))

@@ -1,6 +1,6 @@
 //! A switchover: the leader hands over, and waits until its successor works.
 //!
-//! A program may take longer to stop or to start than a request may last. The answer is then a refusal with the member
+//! A program may take longer to stop or to start than a request may last. The response is then a refusal with the member
 //! `resume`: the path at which the client goes on waiting.
 
 use std::time::Duration;
@@ -23,7 +23,7 @@ use crate::{
 
 /// Longest wait for the successor, once it is elected.
 const SUCCESSOR_TIMEOUT: Duration = Duration::from_secs(30);
-/// Time between two looks at a switchover that has not begun, or whose program is stopping.
+/// Time between two polls of a switchover that has not begun, or whose program is stopping.
 const RETRY_INTERVAL: Duration = Duration::from_millis(50);
 /// How long the successor's program must run to count as started.
 const PROGRAM_PROOF_MS: u64 = 500;
@@ -103,7 +103,7 @@ impl Cluster {
         let resume = format!("/v1/cluster/switchover?from={from}{}", query(to, Some(old_term)));
         if to == Some(from) {
             let ended = [ProgramState::Failed, ProgramState::Finished, ProgramState::Stopping];
-            let restarted = begun_in.is_none() && self.condition.program().is_some_and(|it| ended.contains(&it.state));
+            let restarted = begun_in.is_none() && self.monitor.program().is_some_and(|it| ended.contains(&it.state));
             if restarted {
                 self.accept_call(true);
             }
@@ -125,7 +125,7 @@ impl Cluster {
             return Err(conflict(format!("the successor did not take over in time, and node {leader} was elected")));
         }
         // The successor's program may fail and come back, so read the times of the stop first.
-        let stop = self.condition.latest_stop().filter(|stop| began_at.is_none_or(|began| stop.ended_at >= began));
+        let stop = self.monitor.latest_stop().filter(|stop| began_at.is_none_or(|began| stop.ended_at >= began));
         let WorkingLeader { at, program } = self.until_working(leader, term, deadline, &resume).await?;
         let gap_from = stop.map(|stop| stop.ended_at).or(began_at).unwrap_or(deadline - HANDOVER_TIMEOUT);
         let stop_ms = stop.map(|stop| millis(stop.ended_at - stop.asked_at));
@@ -144,7 +144,7 @@ impl Cluster {
     /// Returns a time just before this node began to hand over. A successor that has just started, or is reluctant,
     /// gets time to become ready.
     async fn begin_transfer(&self, to: Option<u16>, deadline: Instant) -> Result<Instant, Problem> {
-        if let Some(to) = to.filter(|_| self.condition.program().is_some()) {
+        if let Some(to) = to.filter(|_| self.monitor.program().is_some()) {
             // The operator vouches for this node. If it does not hear that, it may still be willing.
             self.call(&self.member(to).await?, true).await;
         }
