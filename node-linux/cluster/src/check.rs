@@ -29,6 +29,7 @@ pub(crate) async fn repeat(monitor: JobMonitor, client: WebClient, status: watch
             monitor.run_changed(run).await;
             continue;
         }
+
         let result = match settings.check_url() {
             Some(url) => get(&client, url, settings.check_timeout).await,
             None => {

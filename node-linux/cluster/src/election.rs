@@ -128,6 +128,7 @@ pub async fn launch(
     if state.document().version() >= DocumentVersion::FIRST {
         warn_of_differences(book, &state);
     }
+
     let mut joined = None;
     let config = if let Some(config) = config {
         config
@@ -157,6 +158,7 @@ pub async fn launch(
     let driver = Driver::start_with_names(config, (store, state), socket, latest)?;
     task::spawn(follow_names(driver.status(), book.clone(), names));
     symphony_service::systemd::watch_election(driver.commander());
+
     let origin = match joined {
         Some(list) => list.origin,
         None => driver.commander().view().await?.origin,

@@ -100,11 +100,13 @@ impl Program {
             tracing::info!(term, "starting the program");
             monitor.record_launch(term);
             running.set(1);
+
             let end = Run { job: &self.job, status: &status, monitor, shutdown }.complete(&mut claim).await;
             running.set(0);
             if started.elapsed() > RESTART_MAX {
                 backoff.reset();
             }
+
             let failure = match &end {
                 RunEnd::Stopped => {
                     tracing::info!(term, "the program has stopped");
@@ -126,6 +128,7 @@ impl Program {
                     tracing::warn!("no other node can take over; the program starts again if this node still leads");
                 }
             }
+
             monitor.record_end(end);
             claimant.release(claim);
             if has_failed {

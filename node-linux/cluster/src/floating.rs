@@ -126,6 +126,7 @@ impl Keeper {
             if is_ending && holders.is_none() {
                 break;
             }
+
             let result = schedule.renew(&mut self.addresses, &hold);
             match (&holders, self.addresses.lease()) {
                 (Some(holders), lease) => holders.renew(lease.unwrap_or(Lease::new(BootTime::now(), Duration::ZERO))),
@@ -136,6 +137,7 @@ impl Keeper {
                 }
                 (None, _) => {}
             }
+
             if let Err(error) = &result {
                 self.failure = (!error.is_found_by_polling())
                     .then(|| FailedAttempt { at: Instant::now(), error: error.to_string() });
@@ -201,6 +203,7 @@ impl RenewalSchedule {
             addresses.remove()?;
             self.check_length(hold)?;
         }
+
         let Announcements { next_at, backoff } = &mut self.announcements;
         if addresses.lease().is_some() && *next_at <= Instant::now() {
             addresses.announce();

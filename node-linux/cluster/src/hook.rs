@@ -112,10 +112,12 @@ impl Hook {
             tracing::warn!(%hook, "the hook's standard output is dropped, because it is not read");
             command.stdout(Stdio::null());
         }
+
         if is_full(libc::STDERR_FILENO) {
             tracing::warn!(%hook, "the hook's standard error is dropped, because it is not read");
             command.stderr(Stdio::null());
         }
+
         let spawned = ProcessTree::spawn(&mut command);
         let Ok(mut tree) = spawned.inspect_err(|error| tracing::warn!(%hook, %error, "the hook could not be run"))
         else {

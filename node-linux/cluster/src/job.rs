@@ -180,6 +180,7 @@ impl JobMonitor {
                 commander.explain_as(CHECK_FAILED.code, CHECK_FAILED.text).await;
                 let _ = commander.command(Command::Transfer(None)).await;
             }
+
             if std::mem::replace(&mut reported, reluctance) != reluctance {
                 commander.set_reluctant(reluctance.map(|reason| (reason.code, reason.text))).await;
             }

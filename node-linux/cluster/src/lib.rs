@@ -2,7 +2,8 @@
 //!
 //! - `running_node`: starts and stops a node, for the roles `web`, `node` and `exec`.
 //! - `election`: founding or joining a cluster; addresses in the shared value; `/leader`; changes of members over HTTP.
-//! - `election::discovery`, `election::split_brain`: asks the members before a first start; the alarm about a second cluster.
+//! - `election::discovery`, `election::split_brain`: asks the members before a first start; the alarm about a second
+//!   cluster.
 //! - `election::waiting`: `/leader?wait` and `/leader/events`.
 //! - `operate`: the node's side of `status` (`report.rs`), `history`, `switchover`, `pause` and `record`: it asks the
 //!   other members.

@@ -27,6 +27,7 @@ pub async fn run(config: &Config, job: Option<Job>, shutdown: CancellationToken)
     if program.is_none() && config.node.check.is_some() && config.node.check_scope == CheckScope::Program {
         tracing::warn!("node.check never runs: node.check_scope is \"program\", and only `symphony exec` has one");
     }
+
     let may_found = election::may_found(config, config.node.operations).await;
     let (listener, tls) = listen::open(config.node.operations, config).await?;
     let check_client = WebClient::without_pool(&tls)?;
@@ -34,6 +35,7 @@ pub async fn run(config: &Config, job: Option<Job>, shutdown: CancellationToken)
     let health = Health::new();
     let mut prepared = election::prepare(&config.node).await?.founding_if(may_found);
     prepared.has_exclusive_leases = true;
+
     let started = RunningNode::start(prepared, config, None, &tls, &health, listener, &shutdown).await?;
     let Some((node, listener)) = started else { return Ok(()) };
     let mut node = node.with_release_time(if hook.is_some() { HOOK_TIME_MAX } else { Duration::ZERO });
@@ -44,6 +46,7 @@ pub async fn run(config: &Config, job: Option<Job>, shutdown: CancellationToken)
     }
     // Without this dependency, the node would be ready before it knows a leader.
     health.dependency("leader").down("no leader yet");
+
     let status = node.driver().status();
     // There is no fence to raise, so a leader accepts writes as soon as it has its lease.
     let (cluster, routes) = node.operate(|| true);
@@ -66,6 +69,7 @@ pub async fn run(config: &Config, job: Option<Job>, shutdown: CancellationToken)
     node.run(&cluster, hangups, Box::pin(supervise), &shutdown).await;
     checks.abort();
     node.stop().await?;
+
     // The driver is gone, so each of these ends after the last change.
     for watcher in watchers.into_iter().flatten() {
         watcher.await.map_err(ServiceError::Part)?;

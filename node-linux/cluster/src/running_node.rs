@@ -73,6 +73,7 @@ impl RunningNode {
         let client = WebClient::with_tls(tls, bearer.clone())?.private_if(config.api.private);
         let book = AddressBook::new(&config.node, listener.scheme(), listen::address(&listener)?.port(), url);
         health.dependency("membership").down("this node has not joined its cluster yet; its log says why");
+
         let asks_members = prepared.asks_members();
         let launch = Box::pin(election::launch(prepared, &book, &config.api, tls));
         let launched = if asks_members {
@@ -85,11 +86,13 @@ impl RunningNode {
         let Started { driver, keys, origin } = started?;
         let membership = election::report_membership(driver.status(), health);
         election::split_brain::watch(&driver, &book, &client, health);
+
         let health = health.clone();
         let expiries = tls.expiries();
         let monitor = JobMonitor::new(config.node.clone());
         let release_time = Duration::ZERO;
         task::spawn(monitor.clone().report_reluctance(driver.status(), driver.commander()));
+
         let floating = has_addresses.then(|| floating::start(&driver, monitor.clone(), &health));
         let (leases, floating) = floating.transpose().map_err(ServiceError::system("start a thread"))?.unzip();
         let leases =

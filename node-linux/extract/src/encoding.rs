@@ -52,6 +52,7 @@ fn from_markup(body: &[u8], content_type: Option<&str>) -> Option<&'static Encod
     if body.starts_with(b"\0<\0?\0x") {
         return Some(UTF_16BE);
     }
+
     let declared = if media_type.ends_with("xml") {
         from_xml_declaration(body).or_else(|| from_meta(body))
     } else {
@@ -83,6 +84,7 @@ fn from_meta(mut rest: &[u8]) -> Option<&'static Encoding> {
         if !rest.first()?.is_ascii_alphabetic() {
             continue;
         }
+
         let tag = take_until(&mut rest, |byte| byte.is_ascii_whitespace() || matches!(byte, b'/' | b'>'));
         let mut charset = None;
         let mut content = None;

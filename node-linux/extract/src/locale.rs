@@ -93,6 +93,7 @@ impl<'a> Locale<'a> {
         if let Some(currency) = sign.and_then(Sign::only_currency).or(self.settings.currency.filter(fits)) {
             return (currency, currency != Currency::UNKNOWN);
         }
+
         let hints = self.hints();
         let declared: Vec<Currency> = hints.declared.iter().copied().filter(fits).collect();
         let region = hints.region.as_deref().and_then(Currency::from_country).filter(fits);
@@ -159,6 +160,7 @@ impl PageHints {
                     hints.declare(value.split(|c: char| !c.is_ascii_alphabetic()).next());
                 }
             }
+
             let is_root = element.value().name() == "html";
             for attribute in element.value().attrs() {
                 match attribute {

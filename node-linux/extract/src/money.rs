@@ -1,7 +1,7 @@
 //! Reads prices: `€ 1.234,50`, `$49<sup>95</sup>`, `<del>£12</del> £9`, `CHF 12.–`.
 //!
-//! An element is flattened into a line that keeps its edges and styles. `amount` finds the numbers in it with their signs
-//! and labels, and `price` chooses among them.
+//! An element is flattened into a line that keeps its edges and styles. `amount` finds the numbers in it with their
+//! signs and labels, and `price` chooses among them.
 
 mod amount;
 mod price;

@@ -152,6 +152,7 @@ fn read_own(
     if own.is_empty() && evidence.shows_product(&open_graph, identifier.as_ref().is_some_and(|it| it.is_in_markup)) {
         own.push(Entry::default());
     }
+
     let has_price = own.iter().chain([&open_graph]).any(|it| it.price.is_some()) && !own.is_empty();
     let needs_state = !has_price && evidence.may_hide_product(&own);
     if needs_state {
@@ -159,6 +160,7 @@ fn read_own(
         omissions.extend(state.is_cut.then(|| too_large("the JSON in a script")));
         merge::add_script_data(&mut own, state.entries, &guessed, evidence);
     }
+
     guessed.add("sku", identifier.map(|it| it.text), Source::Url);
     guessed.add("sku", page.stated_sku(), Source::Page);
     merge::complete(&mut own, &open_graph, &guessed, evidence);
@@ -170,6 +172,7 @@ fn read_own(
         }
         lists.into_iter().for_each(|list| form_variants::expand(&mut own, variants::distinct(list)));
     }
+
     variants::finish(&mut own, &page_urls.requested);
     if own.len() > VARIANTS_MAX {
         own.truncate(VARIANTS_MAX);

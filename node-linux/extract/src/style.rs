@@ -127,6 +127,7 @@ fn role_of_class(class: &str, has_price: bool) -> Option<Role> {
     if has(class, &["has", "with", "without", "no", "not", "show"]) {
         return None;
     }
+
     let is_price = names_price(class) || (has_price && !class.trim_start_matches("is-").contains('-'));
     let names = |words: &[&str]| is_price && has(class, words);
     if has(class, STRUCK)

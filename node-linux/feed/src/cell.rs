@@ -152,6 +152,7 @@ impl Row {
         if self.cells.is_empty() {
             self.size = 0;
         }
+
         cell.text.truncate(cell.text.floor_char_boundary(CUT_SIZE.saturating_sub(self.size).max(100)));
         if cell.text.capacity() > cell.text.len() + 100 {
             cell.text = cell.text.as_str().to_owned();

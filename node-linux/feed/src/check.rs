@@ -76,8 +76,8 @@ pub fn check_next(
     report_on(|report| read(content, settings, memory, scope, || None, report))
 }
 
-/// Reads a whole list like [`check_next`]. Its [items](CheckedList::items) are only those that differ from the `stored` ones,
-/// which are asked for as late as possible.
+/// Reads a whole list like [`check_next`]. Its [items](CheckedList::items) are only those that differ from the `stored`
+/// ones, which are asked for as late as possible.
 pub fn check_changes(
     content: Bytes,
     settings: &FeedSettings,
@@ -117,6 +117,7 @@ fn read(
     if layout.sample.shapes.are_all_short() {
         remarks.warn("every row has fewer cells than there are headings: check that each is below its own".to_owned());
     }
+
     let keys = Keys::with_capacity(layout.lines);
     let diff = stored().map(|stored| Diff::new(stored, layout.lines)).unwrap_or_default();
     let mut list = CheckedList { table, view, layout, keys, has_damaged_key: false, diff };
@@ -205,6 +206,7 @@ impl CheckedList {
             }
             return Ok(());
         }
+
         lines::visit(table, view, &layout.headings, |line| match (line.row.number > after).then(|| layout.read(line)) {
             Some(Outcome::Item(article, _))
                 if keys.duplicate(&article.id, line.position()).is_none()
@@ -246,6 +248,7 @@ impl CheckedList {
                     report.problems.extend((report.problems.len() < LISTED_ROWS_MAX).then(|| problem.clone()));
                 }
             }
+
             if !matches!(outcome, Outcome::Item(..))
                 && let Ok(Some(id)) = layout.id(line.row)
             {

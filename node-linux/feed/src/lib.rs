@@ -1,7 +1,7 @@
 //! Reads the items of a supplier's price list from the bytes of a file. It does no I/O, and accepts any input.
 //!
-//! A file is read several times, so that its rows need no memory: for the headings, for what holds in a whole column, and
-//! for its faults. It is read once more for its items, unless only a few of them have changed.
+//! A file is read several times, so that its rows need no memory: for the headings, for what holds in a whole column,
+//! and for its faults. It is read once more for its items, unless only a few of them have changed.
 //!
 //! This crate is a part of the program `symphony`. Only that is an interface: names here may change in any release.
 //!

@@ -32,6 +32,7 @@ pub(crate) fn home(catalogue: &Catalogue, now: Moment) -> String {
         );
     }
     main.push_str("</section>\n");
+
     let on_sale = |product: &Product<'_>| {
         let is_available = supply::is_offered(*product, now.season) && supply::stock(*product, now.season) > 0;
         is_available && Price::new(*product, now.period).old_cents.is_some()
@@ -76,6 +77,7 @@ pub(crate) fn category<'a>(
     if number > 1 {
         let _ = write!(main, "<a rel=\"prev\" href=\"{}\">← Previous</a>", link(number - 1));
     }
+
     let nearby = number.saturating_sub(PAGES_NEARBY).max(1)..=(number + PAGES_NEARBY).min(pages);
     let mut previous = 0;
     for page in nearby.chain([1, pages]).collect::<BTreeSet<_>>() {
@@ -89,6 +91,7 @@ pub(crate) fn category<'a>(
             let _ = write!(main, "<a href=\"{}\">{page}</a>", link(page));
         }
     }
+
     if number < pages {
         let _ = write!(main, "<a rel=\"next\" href=\"{}\">Next →</a>", link(number + 1));
     }

@@ -20,6 +20,7 @@ pub(crate) fn frame(title: &str, head: &str, current: Option<&str>, main: &str) 
         let name = escape(department.name);
         let _ = write!(navigation, "<a href=\"/category/{}\"{mark}>{name}</a>", department.slug);
     }
+
     let shop = escape(SHOP_NAME);
     format!(
         "<!doctype html>\n<html lang=\"en\">\n<head>\n<meta charset=\"utf-8\">\n\

@@ -27,6 +27,7 @@ pub async fn may_found(config: &config::Config, listen: SocketAddr) -> bool {
     if node.members.len() < 2 {
         return true;
     }
+
     let Some(client) =
         config.tls.client().ok().and_then(|tls| WebClient::with_tls(&tls, config.api.bearer().ok()).ok())
     else {
@@ -66,6 +67,7 @@ impl<'a> Discovery<'a> {
             if matches!(response, Err(ClientError::Refused { status: 401 | 403, .. })) {
                 response = client.get_json(&url, "/v1/members", timeout).await;
             }
+
             match response {
                 Ok(response) => {
                     let counts =

@@ -72,6 +72,7 @@ impl Newcomer<'_> {
                 return Ok(Entry::Found(id));
             }
         }
+
         let objections = discovery.objections();
         if let Some((url, _)) = objections.first() {
             tracing::info!("a cluster runs already at {url}, so this node joins it and founds none");
@@ -81,6 +82,7 @@ impl Newcomer<'_> {
         for (_, response) in objections {
             search.note_recovery(response);
         }
+
         let own = self.book.joining_address().filter(|_| self.saved_id.is_none());
         let mut logged = BTreeSet::new();
         let mut predecessor = None;
@@ -93,6 +95,7 @@ impl Newcomer<'_> {
                     return Ok(Entry::Found(id));
                 }
             }
+
             let attempt = async {
                 let (leader, members) = found?;
                 check_settings(&self.book.node, &members)?;
@@ -147,6 +150,7 @@ impl Newcomer<'_> {
         if !self.has_token {
             return Err(self.not_added(members.next_id, listed));
         }
+
         if let Some(old) = listed {
             if members.answers(old) {
                 return Err(wait(format!(
@@ -158,6 +162,7 @@ impl Newcomer<'_> {
             self.client.remove_member(leader, old.id).await?;
             tracing::warn!(id = old.id, "removed the member that had this address, because its state file is gone");
         }
+
         let (kind, priority) = predecessor.as_ref().map_or_else(|| self.listed_kind(), |old| (&old.kind, old.priority));
         let address = Some(own.udp.clone());
         let url = Some(own.url());

@@ -176,6 +176,7 @@ async fn put_member(election: &Election, id: Option<u16>, new: &MemberInfo) -> R
     let udp = new.address.as_deref().unwrap_or_default();
     config::host_and_port(udp).map_err(Problem::unprocessable)?;
     new.url.as_deref().map(config::http_url).transpose().map_err(Problem::unprocessable)?;
+
     let view = commit(election, Purpose::SetMember, |members, directory| {
         let id = id.or(directory.highest_id.checked_add(1)).ok_or("the highest id is taken: choose an id yourself")?;
         check_address(members, id, udp)?;
@@ -223,6 +224,7 @@ async fn commit(
         if written.zip(view.committed).is_some_and(|(own, latest)| latest.term == own.term && latest >= own) {
             return Ok(view);
         }
+
         let members = info(&view, &election.book);
         let mut obstacle = None;
         if let Some(written) = written {
@@ -245,6 +247,7 @@ async fn commit(
             if !is_change && view.is_committed() && view.has_lease {
                 return Ok(view);
             }
+
             // An empty change makes a new leader commit the document that it has inherited.
             if is_change || version.term.0 < view.status.term {
                 let value = if writes_value { encode(&after, member)? } else { clears_value.then(Vec::new) };

@@ -62,6 +62,7 @@ impl Search {
                 join_all(silent.map(|member| self.examine(&own, member))).await.into_iter().flatten().collect();
             origins.set(f64::from(u8::from(rivals.iter().any(|rival| rival.has_other_origin))));
             leases.set(f64::from(u8::from(rivals.iter().any(|rival| rival.has_lease_too))));
+
             let alarm = rivals.into_iter().min_by_key(|rival| !rival.has_lease_too).map(|rival| rival.alarm);
             if alarm != raised {
                 let side_task = health.side_task(ALARM_NAME);
@@ -85,6 +86,7 @@ impl Search {
         if is_this_node || !is_from(&theirs, &own.cluster, member.id, member.address.as_deref()) {
             return None;
         }
+
         // One lease before and after the response rules out that the leadership has only moved in between.
         let leased_term = self.leased_term();
         let has_lease_too = leased_term.is_some()

@@ -175,6 +175,7 @@ impl Guard {
                     self.gate.iter().for_each(|gate| gate.send(""));
                 }
             }
+
             if let Some((_, code)) = ended {
                 self.node.send(GuardReport::Exited);
                 return Some(code);

@@ -121,6 +121,7 @@ impl Run<'_> {
                 tracing::info!(term = claim.hold.term(), "asking the program to stop, because {why}");
                 self.monitor.record_stopping(why);
             }
+
             // An error means that the guard has ended, which `listen` notices.
             let _ = guard.write_all(format!("{deadlines}\n").as_bytes()).await;
             tokio::select! {

@@ -25,6 +25,7 @@ impl WakeTimer {
             libc::sigaddset(&raw mut set, libc::SIGCONT);
             libc::sigprocmask(libc::SIG_UNBLOCK, &raw const set, ptr::null_mut());
         }
+
         // SAFETY: this struct of C is valid with all bytes zero.
         let mut event: libc::sigevent = unsafe { mem::zeroed() };
         event.sigev_notify = libc::SIGEV_SIGNAL;

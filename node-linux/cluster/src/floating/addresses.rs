@@ -152,6 +152,7 @@ impl Addresses {
             if lifetime_within(left()) < seconds {
                 return Ok(is_new);
             }
+
             let result = interfaces.set(address, Grant { seconds, is_renewal, has_route });
             result.map_err(|error| AddressError::Refused(ip, error))?;
             self.expiry = Some(Lease::new(BootTime::now(), lifetime + REMOVAL_DELAY_MAX));

@@ -142,6 +142,7 @@ impl State {
                 .filter(|check| check.began_unhealthy && !check.is_excused)
                 .map(|_| CHECK_FAILED);
         }
+
         let failure = self.failure.as_ref().filter(|_| self.reluctant_until().is_some_and(|until| now < until));
         match (failure, self.check.as_ref().map(|check| check.state)) {
             _ if self.is_called(now) => None,
@@ -160,8 +161,8 @@ impl State {
         self.program.as_ref().filter(|program| program.state == ProgramState::Finished)?.term
     }
 
-    /// Notes the term in which this node leads, and returns whether it has changed. Without a program, the check's grace
-    /// begins here, because a hook or another program may start something.
+    /// Notes the term in which this node leads, and returns whether it has changed. Without a program, the check's
+    /// grace begins here, because a hook or another program may start something.
     pub(super) fn lead(&mut self, now: Instant, term: Option<u64>) -> bool {
         let has_no_run = self.program.is_some() || self.settings.check_scope == CheckScope::Program;
         if has_no_run || self.leadership.map(|(term, _)| term) == term {
@@ -204,6 +205,7 @@ impl State {
             program.launched_at = now;
             program.term = Some(term);
         }
+
         if let Some(check) = &mut self.check {
             check.began_unhealthy = check.state == CheckState::Failing;
             check.is_excused = is_called;
@@ -239,6 +241,7 @@ impl State {
         let run_time = now - program.launched_at;
         let asked_at = if program.state == ProgramState::Stopping { program.since } else { now };
         self.latest_stop = Some(StopTimes { asked_at, ended_at: now });
+
         let (state, kind, detail) = match end {
             RunEnd::Stopped => (ProgramState::Standby, JobEventKind::ProgramStopped, why),
             RunEnd::Finished => (ProgramState::Finished, JobEventKind::ProgramFinished, None),
@@ -287,6 +290,7 @@ impl State {
                 }
             }
         }
+
         let after = check.state;
         let detail = check.detail.clone();
         metrics::gauge!("symphony_check_failing").set(u8::from(after == CheckState::Failing));

@@ -65,6 +65,7 @@ impl Cluster {
             self.prepare_successor().await;
         }
         self.commander.set_paused(paused).await.map_err(conflict)?;
+
         let mut status = self.status.clone();
         if paused && timeout(HANDOVER_TIMEOUT, status.wait_for(|status| !status.is_leader())).await.is_err() {
             // A paused leader steps down at the latest when its successor has failed to take over.

@@ -140,6 +140,7 @@ impl Cluster {
         if *announced == own {
             return Ok(());
         }
+
         let members = self.members().await?;
         let tenures = &self.records.borrow().latest(ANNOUNCED_MAX);
         // A member that misses this asks at its next start, and whenever an operator asks it.

@@ -36,6 +36,7 @@ impl ClusterReport {
             };
             return Some(ProgramSummary { is_running: Some(program.state == ProgramState::Running), text });
         }
+
         let why = match self.leader.as_ref().map(|leader| (leader.id, self.leading_member())) {
             None => "there is no leader".to_owned(),
             // The leader has been removed, does not answer over HTTP, or is of release 0.1.
@@ -86,6 +87,7 @@ impl ClusterReport {
                 each.join(", ")
             ));
         }
+
         let states = || self.members.iter().filter_map(|member| Some(member.check.as_ref()?.state));
         if self.check_needs_program() && states().filter(|state| *state == CheckState::Passing).count() == 1 {
             warnings.push(

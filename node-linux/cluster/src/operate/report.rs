@@ -181,6 +181,7 @@ impl Cluster {
                 alarms.extend(dependency.detail.map(|detail| format!("{}: {detail}", dependency.name)));
             }
         }
+
         let contact = |peer: &PeerContact| Contact {
             id: peer.id.0,
             ago_ms: millis(peer.ago),
@@ -230,6 +231,7 @@ impl Cluster {
         let responses = self.ask_all(&members).await;
         let nodes: Vec<_> = responses.iter().flatten().collect();
         self.learn(nodes.iter().flat_map(|node| node.tenures.clone()).collect());
+
         let node = |id| nodes.iter().find(|node| node.id == id);
         // Followers believe in a leader for a while after it has stepped down.
         let claim =
@@ -252,6 +254,7 @@ impl Cluster {
         for member in members.iter_mut().filter(|member| silent.is_some_and(|(id, _)| id == member.id)) {
             member.state = MemberState::Unreachable;
         }
+
         let mut report = ClusterReport {
             node: self.id,
             at_ms: now_ms(),

@@ -1,7 +1,7 @@
 //! A switchover: the leader hands over, and waits until its successor works.
 //!
-//! A program may take longer to stop or to start than a request may last. The response is then a refusal with the member
-//! `resume`: the path at which the client goes on waiting.
+//! A program may take longer to stop or to start than a request may last. The response is then a refusal with the
+//! member `resume`: the path at which the client goes on waiting.
 
 use std::time::Duration;
 
@@ -74,6 +74,7 @@ impl Cluster {
         if let Some(why) = obstacles(successors, obstacle) {
             return Err(conflict(format!("node {leader} stays leader: {why}")));
         }
+
         let done = self.hand_over_at(leader, to, None).await?;
         let able = report.members.iter().filter(|member| member.obstacle().is_none());
         let willing = able.filter(|member| !member.reluctant || member.id == done.to);
@@ -107,6 +108,7 @@ impl Cluster {
             if restarted {
                 self.accept_call(true);
             }
+
             let WorkingLeader { program, .. } = self.until_working(from, old_term, deadline, &resume).await?;
             return Ok(Switchover {
                 from,
@@ -119,11 +121,13 @@ impl Cluster {
                 restarted,
             });
         }
+
         let began_at = if begun_in.is_some() { None } else { Some(self.begin_transfer(to, deadline).await?) };
         let (term, leader) = self.until_elected(old_term, deadline, &resume).await?;
         if leader == from || to.is_some_and(|to| to != leader) {
             return Err(conflict(format!("the successor did not take over in time, and node {leader} was elected")));
         }
+
         // The successor's program may fail and come back, so read the times of the stop first.
         let stop = self.monitor.latest_stop().filter(|stop| began_at.is_none_or(|began| stop.ended_at >= began));
         let WorkingLeader { at, program } = self.until_working(leader, term, deadline, &resume).await?;
@@ -148,6 +152,7 @@ impl Cluster {
             // The operator vouches for this node. If it does not hear that, it may still be willing.
             self.call(&self.member(to).await?, true).await;
         }
+
         let deadline = deadline.min(Instant::now() + 4 * self.election_timeout_max);
         let mut has_called = to.is_some();
         loop {
@@ -179,6 +184,7 @@ impl Cluster {
                 Ok(_) => return Err(conflict(format!("node {from} has stopped"))),
                 Err(_) => {}
             }
+
             // A lease that can be claimed means that the transfer was given up.
             if self.commander.hold_lease().await.is_ok_and(|hold| hold.is_some_and(|hold| hold.term() == old_term)) {
                 return Err(conflict(format!("node {from} stays leader: its successor is no longer available")));

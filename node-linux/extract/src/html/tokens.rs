@@ -167,6 +167,7 @@ impl Emitter for Tokens<'_> {
         if !parts.is_end_tag {
             parts.last_start_tag.clone_from(&parts.name);
         }
+
         let tag = Tag {
             kind: if parts.is_end_tag { TagKind::EndTag } else { TagKind::StartTag },
             name: self.names.get(&parts.name),

@@ -164,6 +164,7 @@ static INDEX: LazyLock<Index> = LazyLock::new(|| {
         }
     }
     all.sort_by_key(|(symbol, _)| Reverse(symbol.len()));
+
     let mut index = Index::default();
     for entry @ (symbol, _) in all {
         for (map, c) in [(&mut index.by_first, symbol.chars().next()), (&mut index.by_last, symbol.chars().last())] {

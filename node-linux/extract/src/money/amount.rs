@@ -64,6 +64,7 @@ pub(super) fn find(line: &Line) -> Vec<Amount> {
         }
         previous = Some(amount);
     }
+
     // `$10 – $20 CAD`, and `$10 (prices in CAD)`
     let code = line.text.split(|c: char| !c.is_alphabetic()).filter(|word| word.len() == 3).find_map(|word| {
         Sign::starting(word).filter(|(sign, rest)| rest.is_empty() && !sign.weak).map(|(sign, _)| sign)
@@ -100,6 +101,7 @@ impl Amount {
             exponent = -2;
             after = rest;
         }
+
         let inside = line.between(start, numeral.start);
         Self {
             sign,
@@ -155,6 +157,7 @@ impl Amount {
         if !(is_dash || TO.has(&link.to_lowercase())) || is_crossed(self) != is_crossed(previous) {
             return;
         }
+
         let size = |amount: &Self| {
             let decimal = Decimal::read(&amount.numeral.digits, false)?.scaled(amount.exponent);
             Some((decimal.whole.len(), decimal.whole, decimal.fraction))
@@ -162,6 +165,7 @@ impl Amount {
         let rises = size(previous) <= size(self);
         // `$20 -$5` is a price and a discount.
         self.negative &= !rises && between.starts_with(is_gap) && previous.sign.is_some();
+
         let shares_sign = match previous.sign {
             Some(_) => true,
             // `Pack of 6 - 20 €` is no range.
@@ -187,6 +191,7 @@ impl Amount {
         if is_percentage || self.sign.is_some() {
             return is_percentage;
         }
+
         let before = line.before(self.start);
         let after = line.after(self.end);
         let is_digit = |c: char| c.is_ascii_digit();
@@ -196,6 +201,7 @@ impl Amount {
         if is_linked || is_quantity(after) || before.ends_with(['%', '#']) {
             return true;
         }
+
         let digits = &self.numeral.digits;
         let is_code = digits.len() > 2 && digits.starts_with('0') && !digits.contains(['.', ',']);
         // `3-5 days`

@@ -84,6 +84,7 @@ fn candidates(line: &Line, locale: &Locale<'_>, stated: Option<Sign>) -> Vec<Pri
     if amounts.iter().any(is_strong) {
         amounts.retain(|it| is_strong(it) || it.sign.is_none());
     }
+
     // Beside an amount with a sign, a bare number is only a price if one of them is old: `€ <s>60</s> 45`.
     if let Some((role, sign)) = amounts.iter().filter_map(|it| Some((it.role, it.sign?))).min_by_key(|it| it.0) {
         amounts.retain(|it| {
@@ -99,6 +100,7 @@ fn candidates(line: &Line, locale: &Locale<'_>, stated: Option<Sign>) -> Vec<Pri
     if amounts.iter().any(|it| !it.negative) {
         amounts.iter_mut().filter(|it| it.negative).for_each(|it| it.role = Role::Saving);
     }
+
     let mut prices: Vec<PricedAmount> = amounts.into_iter().filter_map(|it| price(it, locale, stated)).collect();
     // A copy for screen readers counts if it has the point that a style sheet draws: `$27.30` and `$2730`.
     let is_for_screen_readers = |it: &PricedAmount| it.amount.numeral.style.for_screen_readers;
@@ -146,6 +148,7 @@ fn is_decimal(separator: Separator, amount: &Amount, currency: Currency, locale:
     if currency.has_whole_prices() && amount.exponent == 0 {
         return (false, true);
     }
+
     let language = locale.language_separator();
     let euro_separator = match amount.sign {
         Some(_) => amount.sign_follows.then_some(Separator::Comma),
@@ -155,6 +158,7 @@ fn is_decimal(separator: Separator, amount: &Amount, currency: Currency, locale:
     if currency.minor_digits() == 3 {
         return (true, separator == Separator::Point || usual == Some(separator) || language == Some(separator));
     }
+
     // Fuel has three decimal digits, and so may millions.
     let is_fine = amount.per_unit || amount.exponent > 0;
     match (usual == Some(separator), language.map(|it| it == separator)) {

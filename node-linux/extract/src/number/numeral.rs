@@ -61,6 +61,7 @@ pub(crate) fn find(line: &Line, purpose: Purpose) -> Vec<Numeral> {
                 }
             }
         }
+
         // The point in `$.80` is decimal; those in `No.12` and `S/.25` are not.
         if let Some(rest) = line.before(next.start).trim_end_matches(EDGE).strip_suffix(['.', ','])
             && !rest.trim_end_matches(EDGE).ends_with(|c: char| c.is_alphanumeric() || "./)₹₨৳".contains(c))
@@ -160,6 +161,7 @@ impl Pair<'_> {
         } else if self.purpose == Purpose::Money && self.after.starts_with('%') {
             return None;
         }
+
         if right.len() <= 2 {
             return self.with_cents();
         }
@@ -211,6 +213,7 @@ impl Pair<'_> {
                 || (self.before.is_empty() && self.sign_after().is_some());
             return (is_all && self.purpose == Purpose::Money).then_some(Join::Unlikely);
         }
+
         let sign = self.sign_before().or_else(|| self.sign_after());
         if sign.is_some_and(has_no_cents) || !self.ends_element() {
             return None;
@@ -221,6 +224,7 @@ impl Pair<'_> {
         if self.purpose == Purpose::Number && sign.is_none() {
             return None;
         }
+
         // The left number may be a size or a count: `<b>Size 42</b><b>90 €</b>`.
         if !self.starts_element() {
             return Some(Join::Unlikely);
@@ -243,6 +247,7 @@ impl Pair<'_> {
         if sign.usual_currency().code() != "EUR" || self.purpose == Purpose::Number {
             return None;
         }
+
         if !self.between.contains(is_edge) {
             return (!self.is_spaced()).then_some(Join::Yes { digits, guessed: false });
         }
@@ -262,6 +267,7 @@ impl Pair<'_> {
         if !fits || (self.sign_before().is_some() && is_quantity(self.after)) {
             return None;
         }
+
         let join = |separator: char, guessed| Some(Join::Yes { digits: format!("{left}{separator}{right}"), guessed });
         let is_money = self.purpose == Purpose::Money && self.ends_element() && !is_quantity(self.after);
         let gap = self.between.trim_matches(EDGE);

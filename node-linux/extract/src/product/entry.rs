@@ -235,6 +235,7 @@ pub(super) fn clean(text: &str) -> Option<String> {
             text = Html::parse_fragment(&escaped.replace('<', "&lt;")).root_element().text().collect();
         }
     }
+
     let text = fold(&text.replace(char::is_control, " "));
     let text = prefix(&text, TEXT_MAX).trim_end();
     let is_placeholder = ["null", "undefined", "none", "n/a", "0"].iter().any(|it| text.eq_ignore_ascii_case(it));

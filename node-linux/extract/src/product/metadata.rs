@@ -114,6 +114,7 @@ impl<'a> Metadata<'a> {
         entry.set_price(money("sale_price").or_else(|| money("price")), source);
         entry.old_price =
             money("original_price").or_else(|| money("sale_price").and(money("price"))).map(|it| (it.money, source));
+
         entry.add("name", get("title").and_then(clean), source);
         entry.add("availability", get("availability").and_then(availability), source);
         entry.add("sku", get("retailer_item_id").and_then(clean), source);

@@ -66,6 +66,7 @@ impl PageUrls {
             let words = url.path().rsplit(|char: char| !char.is_ascii_alphanumeric() && char != '%');
             found.extend(words.filter(|word| word.len() >= 5).take(50).map(str::to_owned));
         }
+
         found.retain(|word| {
             let digits = word.bytes().filter(u8::is_ascii_digit).count();
             let is_code = word.len() >= 8 && digits >= 2 && !word.contains(char::is_lowercase);

@@ -59,7 +59,8 @@ const HEADINGS: [(ColumnRole, &[&str]); 6] = [
     (ColumnRole::Url, &["url link producturl productlink deeplink produktlink lien enlace"]),
 ];
 
-/// Returns the columns to which the release gives a role by their headings; none if it finds no key, and refuses the list.
+/// Returns the columns to which the release gives a role by their headings; none if it finds no key, and refuses the
+/// list.
 pub(crate) fn released_columns(headings: &Row, settings: &FeedSettings) -> Option<Vec<usize>> {
     let mut roles = BTreeMap::new();
     for (role, groups) in HEADINGS.iter().filter(|(role, _)| !settings.columns.contains_key(role)) {

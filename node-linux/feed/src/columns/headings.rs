@@ -75,6 +75,7 @@ pub(crate) fn find(rows: &[Row], settings: &FeedSettings) -> (Score, Result<Head
         let mut signs = titles.flat_map(|(_, cell)| split_words(&cell.text).filter_map(currency_of_word));
         headings.title_sign = signs.next().filter(|first| signs.all(|other| other == *first));
     }
+
     let score = match (score, &headings) {
         (Some(score), Ok(_)) => Score { is_plausible: true, ..score },
         (Some(score), Err(_)) => score,
@@ -101,6 +102,7 @@ impl Headings {
         for (role, heading) in settings.columns.iter().filter(|(_, heading)| !heading.is_empty()) {
             set.insert(*role, named(heading, &format!("columns.{}", role.name()))?);
         }
+
         let candidates = Candidates::from_row(&headings.row, settings, &set);
         let has = |role| !candidates.for_role(role).is_empty();
         if !(has(ColumnRole::Price) || settings.changes_only && has(ColumnRole::Availability)) {
@@ -113,6 +115,7 @@ impl Headings {
                 headings.missing_column("is known as that of the article number, the EAN or the name", "columns.sku")
             );
         }
+
         let variants = roles::find_all(&headings.row, VARIANT).chain(headings.key.iter().skip(1).copied());
         headings.variants = variants.filter(|column| !candidates.labels().any(|it| it == *column)).collect();
         headings.candidates = candidates;
@@ -225,6 +228,7 @@ fn with_neighbour(rows: &[Row], row: &Row) -> Vec<Row> {
     if let Some(lower) = at(row.number.saturating_add(1)).filter(|lower| continues(row, lower)) {
         return vec![row.clone(), lower.clone()];
     }
+
     let upper = at(row.number.saturating_sub(1)).map(|upper| {
         let mut kept = upper.clone();
         let left = row.filled().next().map_or(0, |(column, _)| column);

@@ -46,8 +46,8 @@ struct Faults {
 }
 
 impl Key {
-    /// Returns the key that the feed already uses, or else one that is filled and unique. Puts the columns of the article
-    /// number, the EAN and the name into `roles`.
+    /// Returns the key that the feed already uses, or else one that is filled and unique. Puts the columns of the
+    /// article number, the EAN and the name into `roles`.
     pub(crate) fn choose(
         headings: &Headings,
         sample: &Sample,
@@ -199,6 +199,7 @@ impl Key {
         let variants: Vec<_> =
             headings.variants.iter().copied().filter(|it| headings.group.is_some() || is_used(it)).collect();
         let with_variants = |column: usize| key(&[&[column], variants.as_slice()].concat(), None);
+
         let sku = numbers.first().copied();
         let gtin = roles.get(&ColumnRole::Gtin).copied();
         let name = roles.get(&ColumnRole::Name).copied();
@@ -277,6 +278,7 @@ fn assign_labels(headings: &Headings, sample: &Sample, settings: &FeedSettings, 
         numbers.push(column);
         names.retain(|name| *name != column);
     }
+
     for (role, columns) in KEYS.into_iter().zip([numbers.as_slice(), candidates.for_role(ColumnRole::Gtin), &names]) {
         let best = columns.iter().find(|column| sample.counts(**column).filled > 0).or(columns.first());
         roles.extend(best.map(|column| (role, *column)));

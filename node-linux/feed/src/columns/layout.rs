@@ -76,6 +76,7 @@ impl Layout {
         roles.extend(price.as_ref().map(|price| (ColumnRole::Price, price.column)));
         let key = Key::choose(&headings, &sample, settings, memory, &mut roles, remarks);
         stock_choice::choose(&headings, &sample, settings, memory, &mut roles, remarks);
+
         let block_len = lines::blocks(&headings).get(1).copied();
         let mut layout = Self {
             feed: settings.name.clone(),
@@ -173,11 +174,13 @@ impl Layout {
             lines += 1;
             if lines > LIST_ROWS_MAX.min(row_limit) { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
         })?;
+
         if lines > LIST_ROWS_MAX {
             return Err(Refusal(
                 "the list has more than the limit of 2,000,000 rows: split it into several feeds".to_owned(),
             ));
         }
+
         let currency = settings.currency.as_deref().and_then(|code| code.parse().ok()).map(Sign::from_currency);
         let separator =
             settings.decimal.as_deref().map(|it| if it == "," { Separator::Comma } else { Separator::Point });

@@ -116,6 +116,7 @@ pub(crate) fn visit(
         if section != Section::Table {
             return visit(&Line { row, offset: 0, has_more: false, section, follows_gap, width_above });
         }
+
         let whole = match &columns {
             Columns::Moved { sources, width } => Cow::Owned(moved(row, sources, *width, headings)),
             Columns::Same | Columns::Other(_) | Columns::Unchanged => Cow::Borrowed(row),
@@ -134,7 +135,8 @@ pub(crate) fn visit(
     })
 }
 
-/// Returns how far each block is right of the first. Blocks have the same headings, with a price and a label among them.
+/// Returns how far each block is right of the first. Blocks have the same headings, with a price and a label among
+/// them.
 pub(crate) fn blocks(headings: &Headings) -> Vec<usize> {
     let texts: Vec<_> = headings.row.cells.iter().map(|cell| compact(&cell.text)).collect();
     let repeats = |offset: &usize, len: usize| {
@@ -142,6 +144,7 @@ pub(crate) fn blocks(headings: &Headings) -> Vec<usize> {
             texts.get(column).filter(|it| !it.is_empty()).is_none_or(|it| Some(it) == texts.get(column + offset))
         })
     };
+
     let price = headings.candidates.for_role(ColumnRole::Price).iter().min().copied();
     let label = headings.candidates.labels().chain(headings.key.iter().copied()).min();
     let needed = price.zip(label).map_or(usize::MAX, |(price, label)| price.max(label) + 1);
@@ -182,6 +185,7 @@ fn inherit(row: &mut Cow<'_, Row>, product: &mut Row, headings: &Headings) {
     if variants.is_empty() && group.is_none() {
         return;
     }
+
     let names = candidates.for_role(ColumnRole::Name);
     let set = key.first().filter(|column| !variants.contains(column));
     let labels = || candidates.for_role(ColumnRole::Sku).iter().chain(names).chain(set).chain(group).copied();
@@ -222,6 +226,7 @@ fn columns_of(row: &Row, headings: &Headings, starts_section: bool) -> Option<Co
         let has_label = headings.candidates.labels().any(|column| row.cell(column).is_some());
         return Some(if has_label || headings.parts.len() == 1 { Columns::Same } else { Columns::Unchanged });
     }
+
     let labels = || headings.candidates.labels().filter_map(|column| Some((column, row.cell(column)?)));
     // Headings may be numbers, such as years.
     let has_own_headings = labels().filter(|(column, cell)| cell.text == headings.text(*column)).count() > 1;
@@ -231,6 +236,7 @@ fn columns_of(row: &Row, headings: &Headings, starts_section: bool) -> Option<Co
     if price.is_some_and(|cell| is_withheld(cell) || cell.text.starts_with('#')) {
         return None;
     }
+
     let own_prices = headings.candidates.for_role(ColumnRole::Price);
     let has_own_price =
         row.filled().any(|(_, cell)| own_prices.iter().any(|column| headings.text(*column) == cell.text));
@@ -239,6 +245,7 @@ fn columns_of(row: &Row, headings: &Headings, starts_section: bool) -> Option<Co
     if price.is_none() && !starts_section && !has_own_price && !has_label_heading() {
         return None;
     }
+
     let other = Candidates::from_headings(row);
     let has_price = other.prices.iter().any(|it| it.heading.kind != PriceKind::Other || other.has_number());
     // The cells of a product may say "special price" or "EUR".
@@ -261,6 +268,7 @@ fn columns_of(row: &Row, headings: &Headings, starts_section: bool) -> Option<Co
     if !is_known && !is_unknown {
         return None;
     }
+
     let may_be_item = !has_price || other.has_number() || !headings.candidates.has_number();
     Some(match sources(row, &other, headings) {
         Some(sources) if sources.iter().enumerate().all(|(column, it)| *it == Some(column)) => Columns::Same,
@@ -269,8 +277,8 @@ fn columns_of(row: &Row, headings: &Headings, starts_section: bool) -> Option<Co
     })
 }
 
-/// Returns for each column of the list the one that has its meaning below a further `row` of headings. Returns none unless
-/// the prices mean the same, and the items have the same labels.
+/// Returns for each column of the list the one that has its meaning below a further `row` of headings. Returns none
+/// unless the prices mean the same, and the items have the same labels.
 fn sources(row: &Row, other: &Candidates, headings: &Headings) -> Option<Vec<Option<usize>>> {
     let own = &headings.candidates;
     let mut sources = vec![None; headings.row.cells.len().max(row.cells.len())];
@@ -289,6 +297,7 @@ fn sources(row: &Row, other: &Candidates, headings: &Headings) -> Option<Vec<Opt
             sources.get_mut(column)?.get_or_insert(source);
         }
     }
+
     let label = own.labels().next();
     let mut needed = own
         .for_role(ColumnRole::Price)
@@ -318,6 +327,7 @@ fn matching_columns(row: &Row, other: &Candidates, headings: &Headings) -> Vec<(
                 .map(|(source, _)| (column, *source)),
         );
     }
+
     let best = other.best();
     let roles = own.best().into_iter().filter(|(role, _)| *role != ColumnRole::Price);
     pairs.extend(roles.filter_map(|(role, column)| Some((column, *best.get(&role)?))));

@@ -54,7 +54,8 @@ struct Chooser<'a> {
     remarks: &'a mut Remarks,
 }
 
-/// Chooses the price. Returns none for a list without prices, and refuses one with several columns that are equally likely.
+/// Chooses the price. Returns none for a list without prices, and refuses one with several columns that are equally
+/// likely.
 pub(crate) fn choose(
     headings: &Headings,
     sample: &Sample,
@@ -87,10 +88,12 @@ impl Chooser<'_> {
         if filled.is_empty() {
             filled.extend(all.first());
         }
+
         let currency = settings.currency.as_deref().and_then(|code| code.parse().ok());
         let is_foreign = |it: &PriceHeading| it.sign.zip(currency).is_some_and(|(sign, own)| !sign.stands_for(own));
         let rank = |it: &PriceCandidate| (self.is_hidden(it.column), is_foreign(&it.heading), it.heading.rank());
         filled.sort_by_key(rank);
+
         let is_likely = |it: &&PriceCandidate| !filled.iter().any(|other| self.disproves(other, it));
         let best = *filled.iter().find(is_likely).or(filled.first()).ok_or_else(Refusal::empty)?;
         let sale = all
@@ -309,12 +312,14 @@ impl Chooser<'_> {
             self.remarks
                 .note(format!("the prices in column {name} are divided by {divisor}; `price_per = 1` keeps them"));
         }
+
         if is_in_thousands(headings.text(choice.column)) {
             let name = headings.name_of(choice.column);
             self.remarks.warn(format!(
                 "column {name} seems to be in thousands, but is read as it is: confirm it with `price_per = 1`"
             ));
         }
+
         let is_set = settings.columns.contains_key(&ColumnRole::PriceUnit);
         let is_unit = |column: &&usize| is_set || sample.counts(**column).fractions == 0;
         let Some(unit) = headings.candidates.for_role(ColumnRole::PriceUnit).iter().find(is_unit) else {
@@ -330,6 +335,7 @@ impl Chooser<'_> {
             return self.remarks.warn(format!("column {name} may hold codes, so no price is divided by it: {remedy}"));
         }
         choice.unit = Some(*unit);
+
         let text = format!("each price is divided by the pieces in column {name}; `price_per = 1` keeps it");
         if !is_set && counts.amounts > counts.zeros + counts.tens {
             self.remarks.warn(text + ", and `columns.price_unit` confirms it");

@@ -85,6 +85,7 @@ impl Candidates {
         }
         ranked.sort_unstable();
         prices.sort_by_key(|price| price.heading.rank());
+
         let mut by_role: BTreeMap<_, _> = set.iter().map(|(role, column)| (*role, vec![*column])).collect();
         let ranked = ranked.into_iter().map(|(role, _, column)| (role, column));
         for (role, column) in ranked.chain(prices.iter().map(|price| (ColumnRole::Price, price.column))) {
@@ -181,6 +182,7 @@ fn look_up(heading: &str) -> Option<(bool, VocabularyEntry)> {
     if let Some(entry) = look_up_whole(heading) {
         return (entry.role != ColumnRole::PriceUnit || !heading.contains('/')).then_some((false, entry));
     }
+
     let parts: Vec<_> = heading.split(['/', '|', '(', ')', '\\']).filter(|part| !part.trim().is_empty()).collect();
     let known: Vec<_> = parts.iter().filter_map(|part| look_up_whole(part)).collect();
     if let Some(best) = known.iter().min().filter(|best| known.iter().all(|other| other.role == best.role)) {
@@ -189,6 +191,7 @@ fn look_up(heading: &str) -> Option<(bool, VocabularyEntry)> {
         let is_whole = known.len() == parts.len();
         return (is_whole || (is_translated && PriceHeading::parse(heading).is_none())).then_some((!is_whole, *best));
     }
+
     // Two languages on two lines of a cell have only a space between them.
     heading.match_indices(' ').find_map(|(at, _)| {
         let (first, second) = heading.split_at(at);

@@ -127,6 +127,7 @@ impl Sample {
         for (counts, cell) in self.counts.iter_mut().zip(&row.cells).filter(|(_, cell)| !cell.text.is_empty()) {
             counts.add(cell);
         }
+
         for (column, hashes) in &mut self.hashes {
             hashes.push(
                 row.cell(*column).filter(|cell| !is_withheld(cell) && cell.text != "0").map(|cell| hash([&cell.text])),
@@ -154,6 +155,7 @@ impl Counts {
         self.roman_hundreds += usize::from(cell.text == "C");
         self.with_digit += usize::from(has_digit(cell));
         self.with_space += usize::from(cell.text.contains(' '));
+
         let Some(written) = amount_of(cell).filter(|_| !cell.is_struck) else { return };
         let value = written.amount.approximate();
         let may_be_thousands = written.places == 3 && !cell.is_number;

@@ -65,6 +65,7 @@ pub(crate) fn choose(
             best = Some(found);
         }
     }
+
     let mut best = best.ok_or_else(Refusal::empty)?;
     let Some(name) = main_sheet(&sheets, memory)? else { return Ok(best) };
     if !matches!(&best.view, View::Sheet(own) if own == name) {
@@ -75,6 +76,7 @@ pub(crate) fn choose(
         let others = quoted(&best.left_out);
         remarks.warn(format!("only the sheet {name:?} is read, but not {others}: confirm or change that with `sheet`"));
     }
+
     let hidden = if settings.sheet.is_none() { table.hidden_views() } else { Vec::new() };
     let hidden = hidden.into_iter().filter_map(|view| PricedSheet::from_view(&read(table, view, settings)));
     let hidden: Vec<_> = hidden.filter(|sheet| sheet.has_headings).map(|sheet| sheet.name).collect();
@@ -152,6 +154,7 @@ fn main_sheet<'s>(sheets: &'s [PricedSheet], memory: &FeedMemory) -> Result<Opti
             left.retain(|sheet| !gives_way(sheet));
         }
     }
+
     // The goods may be on a sheet whose headings are not known.
     let is_outdone = |sheet: &PricedSheet| {
         let mut unknown = sheets.iter().filter(|other| !other.has_headings);

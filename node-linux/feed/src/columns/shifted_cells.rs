@@ -65,7 +65,8 @@ impl Shapes {
         self.width = usual.min(self.width_max(headings)).max(columns(headings));
     }
 
-    /// Returns the most cells that a row of text may have. More mean that a separator within a cell has moved the others.
+    /// Returns the most cells that a row of text may have. More mean that a separator within a cell has moved the
+    /// others.
     pub(crate) fn width_max(&self, headings: &Headings) -> usize {
         if headings.parts.is_empty() {
             return self.widths.iter().rev().max_by_key(|(_, rows)| **rows).map_or(usize::MAX, |(width, _)| *width);
@@ -100,11 +101,13 @@ impl Shapes {
             }
             return self.lacks_cell(row, price).then(|| format!("{problem}: add the missing cell, or its separator"));
         }
+
         // A spreadsheet fills up a row whose cells have moved. Only a list without other gaps shows that.
         let is_exception = self.full_rows >= 2 && self.padded_rows <= 1 + self.full_rows / 20;
         if !is_exception || row.cells.len().abs_diff(len) != 1 {
             return None;
         }
+
         let misfit = |column, shape| match self.misfit(column, shape, false) {
             1 if shape == Shape::Whole
                 || self.in_full_rows.get(column) != Some(&(Shape::Whole as u8))

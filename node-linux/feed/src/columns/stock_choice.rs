@@ -56,6 +56,7 @@ pub(crate) fn choose(
         let name = headings.name_of(column);
         remarks.note(format!("column {name} is read as the stock; `columns.availability = \"\"` makes it a text"));
     }
+
     if let Some(column) = ordered.first().filter(|_| best.is_none()) {
         let name = headings.name_of(*column);
         let setting = headings.setting(*column);

@@ -125,6 +125,7 @@ fn choose(mut names: Vec<String>, wanted: Option<&str>) -> Result<String, Refusa
             || Refusal(format!("the archive has no file {wanted:?}: set `file` to one of {}", quoted(&names)));
         return found.cloned().ok_or_else(missing);
     }
+
     let with = |endings: &[&str]| -> Vec<_> {
         names.iter().filter(|name| endings.iter().any(|ending| last(name).ends_with(ending))).collect()
     };

@@ -52,6 +52,7 @@ pub(crate) fn visit(mut text: impl Read, separator: u8, visit: Visitor<'_>) -> S
             };
             continue;
         }
+
         let rest = buffer.get(start..).unwrap_or_default();
         let split = quotes::split(rest.get(..=LINE_SIZE_MAX).unwrap_or(rest), separator, row.width);
         row.number = row.number.saturating_add(1);
@@ -67,6 +68,7 @@ pub(crate) fn visit(mut text: impl Read, separator: u8, visit: Visitor<'_>) -> S
             Some(Ok(())) if rest.is_empty() => return Ok(()),
             _ => {}
         }
+
         for (column, text) in &split.cells {
             row.set(*column, Cell::from_text(&String::from_utf8_lossy(text)))?;
         }

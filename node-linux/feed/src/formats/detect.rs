@@ -100,6 +100,7 @@ impl TextFormat {
         if !head.starts_with('<') {
             return Self::Separated;
         }
+
         let mut root = String::new();
         // The head may end anywhere.
         let _ = xml::read(head.as_bytes(), |token| {
@@ -107,6 +108,7 @@ impl TextFormat {
             root = name.to_ascii_lowercase();
             Err(Stop::Enough)
         });
+
         let head = head.to_ascii_lowercase();
         let has_cells = head.contains("<td") || head.contains("<th>") || head.contains("<th ");
         let is_xml = !has_cells && (head.starts_with("<?xml") || root == "table" && head.contains("</"));

@@ -59,6 +59,7 @@ fn detect(source: &mut Source, setting: Option<Charset>) -> Result<Charset, Refu
         (even, odd) if even > head.len() / 8 && even > 4 * odd => return Ok(Charset::Web(UTF_16BE)),
         _ => {}
     }
+
     let sample = sample(source)?;
     if str::from_utf8(&sample).is_ok() {
         return Ok(Charset::Web(UTF_8));
@@ -67,6 +68,7 @@ fn detect(source: &mut Source, setting: Option<Charset>) -> Result<Charset, Refu
     if let Some(encoding) = declared(&head) {
         return Ok(Charset::Web(encoding));
     }
+
     let windows = Charset::Web(WINDOWS_1252).decode(&sample);
     // Excel also offers "CSV (MS-DOS)" and "CSV (Macintosh)". The latter has no line feeds.
     let mut older = [Charset::Dos, Charset::Web(MACINTOSH)];

@@ -47,6 +47,7 @@ impl Table {
             return Workbook::open(content, charset, budget).map(workbook);
         }
         detect::refuse_unsupported(&head)?;
+
         let mut text = Text::open(source, charset)?;
         let head = text.head()?;
         let controls = head.chars().filter(|char| char.is_control() && !char.is_whitespace()).count();

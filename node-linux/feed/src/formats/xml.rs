@@ -52,6 +52,7 @@ fn visit_all(text: Box<dyn Read + '_>, visit: &mut dyn FnMut(Token<'_>) -> Step)
     // Feeds are often put together from strings: "Black & Decker".
     reader.config_mut().allow_dangling_amp = true;
     reader.config_mut().expand_empty_elements = true;
+
     let mut buffer = Vec::new();
     let mut levels = 0;
     let mut line = 1;
@@ -63,6 +64,7 @@ fn visit_all(text: Box<dyn Read + '_>, visit: &mut dyn FnMut(Token<'_>) -> Step)
         if reader.get_ref().limit() == 0 {
             return Err(long_text().into());
         }
+
         let invalid = |cause: &str| Refusal::damaged(format_args!("its XML is not valid in line {line}: {cause}"));
         match event {
             Ok(Event::Start(tag)) => {

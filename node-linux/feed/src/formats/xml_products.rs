@@ -125,6 +125,7 @@ impl Product {
         if self.size > LINE_SIZE_MAX {
             return Err(long_text());
         }
+
         // A variant with a price of its own does not have the sale price of its product.
         if matches!(target, Target::Cell { is_price: true, .. }) {
             self.values.retain(|_, value| value.rank > 0 || !value.is_price);
@@ -155,6 +156,7 @@ impl Product {
             };
             row.set(*column, cell)?;
         }
+
         match &columns.currency {
             Some((column, code)) if !row.cells.is_empty() => row.set(*column, Cell::from_text(code)),
             _ => Ok(()),

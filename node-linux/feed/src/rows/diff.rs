@@ -113,6 +113,7 @@ impl Diff {
             let listed = ListedPrice { item_id, title, price };
             self.sample.push(SampledPrice { id: *id, position: line.position(), listed });
         }
+
         if self.changed.is_some() && !self.is_stored(id, fingerprint) {
             self.changed_size += line.row.cells.iter().map(|cell| CELL_SIZE + cell.text.len()).sum::<usize>();
             self.changed.take_if(|_| self.changed_size > CHANGED_SIZE_MAX);

@@ -193,6 +193,7 @@ impl Layout {
                 struck = Some(column);
                 continue;
             }
+
             let unknown = |cell: &Cell| format!("{:?} is no currency: write a code such as EUR", excerpt(&cell.text));
             let sign = self
                 .cell_with_column(row, ColumnRole::Currency)
@@ -300,10 +301,12 @@ impl Layout {
             doubt(Doubt::CheckDigit, product::gtin(&number).is_none());
             add("gtin", Field::Text(number.into()));
         }
+
         let text = |role| self.cell(row, role).filter(|cell| !cell.lacks_result).map(|cell| cell.text.as_str());
         if let Some(name) = text(ColumnRole::Name) {
             add("name", Field::Text(name.into()));
         }
+
         let price = self.price(row)?;
         doubt(Doubt::NoPrice, price.is_none() && self.price.is_some());
         if let Some((column, price)) = price {

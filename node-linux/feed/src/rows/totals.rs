@@ -51,6 +51,7 @@ impl Sums {
             }
             _ => {}
         }
+
         match &outcome {
             Outcome::Item(article, _) => {
                 let price = article.price().and_then(Money::micros).unwrap_or_default();

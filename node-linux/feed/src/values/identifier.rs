@@ -24,6 +24,7 @@ pub(crate) fn intact(cell: &Cell) -> Result<&str, String> {
     if cell.lacks_result {
         return Err(NOT_COMPUTED.to_owned());
     }
+
     let is_error = text.starts_with('#') && (text.ends_with(['!', '?']) || text.starts_with("###"));
     if is_error || ERRORS.contains(&text) || text.starts_with("Err:5") {
         return Err(format!("{:?} is an error of the spreadsheet: correct the cell", excerpt(text)));
@@ -49,6 +50,7 @@ pub(crate) fn gtin(cell: &Cell) -> Result<Option<String>, String> {
     if !digits.bytes().any(|byte| matches!(byte, b'1'..=b'9')) {
         return Ok(None);
     }
+
     // A spreadsheet drops the zeros at the start of a number.
     let filled = if (9..12).contains(&digits.len()) { format!("{digits:0>12}") } else { digits.clone() };
     match product::gtin(&filled) {

@@ -121,6 +121,7 @@ impl PriceColumn {
         if amount == "0.00" {
             return Ok(None);
         }
+
         let stated = || sign.iter().chain(&currency);
         let fits = |currency: &Currency| stated().all(|sign| sign.stands_for(*currency));
         let exact = stated().chain(&self.hints).filter_map(|sign| sign.only_currency()).find(fits);
@@ -167,6 +168,7 @@ pub(crate) fn amount_of(cell: &Cell) -> Option<CellPrice<'_>> {
         let places = cell.places.map_or_else(|| places(&text), |shown| usize::from(shown).max(places(&text)));
         return Some(CellPrice { amount: Amount::from_number(&text)?, sign: cell.sign, places, unit: None });
     }
+
     // A star points to a footnote.
     let text = cell.text.trim_end_matches(['*', ' ']);
     let digit = text.find(|char: char| char.is_ascii_digit())?;

@@ -54,10 +54,12 @@ pub(crate) fn read(cell: &Cell, separator: Option<Separator>) -> (Option<Stock>,
         let stock = if negative.is_some() || amount.approximate() == 0.0 { Stock::OutOfStock } else { Stock::InStock };
         return (Some(stock), Some(pieces.map_or_else(|| text.into(), Value::from)));
     }
+
     let folded = fold(text);
     if let Some(stock) = parse_bound(&folded) {
         return (stock, Some(text.into()));
     }
+
     // "In stock, ships in 5 days" is in stock.
     let is_there =
         || Stock::of_statement(text).is_some() && (text.contains([',', ';', '(']) || SHIPPING.occur_in(&folded));

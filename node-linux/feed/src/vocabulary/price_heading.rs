@@ -78,7 +78,8 @@ static KINDS: [(PriceKind, Phrases); 10] = [
     (PriceKind::Plain, Phrases::new("tarif|tarifa|tariffa|pu|puht|стоимость|вартість")),
 ];
 
-/// Words that make a heading that of something else than today's price, unless they follow one of [`WITH`] or [`WITHOUT`].
+/// Words that make a heading that of something else than today's price, unless they follow one of [`WITH`] or
+/// [`WITHOUT`].
 static NO_PRICE: Phrases = Phrases::new(
     "old|previous|prev|former|was|last|compare|pseudo|strike*|alt|alter|bisher*|vorher*|vorjahr*|statt|streich|\
      ancien|precedent*|barre|anterior|antiguo|antigo|oud|oude|vorige|vecchio|stara|poprzednia|стара*|попередн*|\
@@ -176,6 +177,7 @@ impl PriceHeading {
         if has_unknown && !has_price {
             return None;
         }
+
         let sign = currency_in(heading);
         let scale = Scale::from_words(&words);
         // "Price incl. 19 % VAT" and "Price without shipping" are prices.
@@ -184,6 +186,7 @@ impl PriceHeading {
         if NO_PRICE.occur_in(&subject.cloned().collect::<Vec<_>>().join(" ")) {
             return None;
         }
+
         let text = words.join(" ");
         let mut kind = KINDS.iter().find(|(_, phrases)| phrases.occur_in(&text)).map(|(kind, _)| *kind);
         if let Some(discount) =
@@ -195,6 +198,7 @@ impl PriceHeading {
                 .then_some(PriceKind::Sale);
             kind?;
         }
+
         let tax = match (has(NET), has(GROSS), has(TAX)) {
             (true, false, _) => Tax::Net,
             (false, true, _) => Tax::Gross,
@@ -203,6 +207,7 @@ impl PriceHeading {
             (.., true) => return None,
             _ => Tax::Unstated,
         };
+
         let is_money = has_price || sign.is_some() || has(SHORT_FOR_PRICE);
         let has_unknown = has_unknown && !has_known_half(heading);
         let is_per_measure = has(MEASURES);
@@ -212,6 +217,7 @@ impl PriceHeading {
         if !has_price && (is_bare || is_flag || (is_per_measure && !is_money)) {
             return None;
         }
+
         let kind = match kind {
             None | Some(PriceKind::Plain) if is_per_measure => PriceKind::Measure,
             None | Some(PriceKind::Plain) if has_unknown || has(OTHER_UNITS) => PriceKind::Other,
@@ -269,7 +275,8 @@ impl Scale {
     }
 }
 
-/// Reads the unit of a price, such as "100", "per 100 pcs" or "m", as a number of pieces. Returns none if it is no unit.
+/// Reads the unit of a price, such as "100", "per 100 pcs" or "m", as a number of pieces. Returns none if it is no
+/// unit.
 pub(crate) fn pieces_of_unit(text: &str) -> Option<u32> {
     let words = words(text);
     let words: Vec<_> = words.iter().map(String::as_str).skip_while(|word| is_in(PER, word)).collect();
@@ -393,6 +400,7 @@ fn words(text: &str) -> Vec<String> {
         }
         last = char;
     }
+
     let mut words = Vec::new();
     for word in spaced.split_whitespace().filter(|word| money_word(word).is_none()).map(fold) {
         if let Some(parts) = COMPOUNDS.iter().find(|(first, second)| word.strip_prefix(first) == Some(second)) {

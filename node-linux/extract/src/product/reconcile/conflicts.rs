@@ -36,6 +36,7 @@ pub(crate) fn price(entry: &mut Entry, guessed: &Entry, evidence: &Evidence<'_>)
         }
         declared.dispute = None;
     }
+
     let Some(best) = shown.best().filter(|best| !is_same(best.money(), &declared.money)) else { return };
     let money = declared.money.clone();
     let is_guess = source.is_guess();
@@ -50,6 +51,7 @@ pub(crate) fn price(entry: &mut Entry, guessed: &Entry, evidence: &Evidence<'_>)
     if page.foreign_amounts().any(|it| page.distance(it.piece) <= best.distance && is_same(&it.price.money, &money)) {
         return;
     }
+
     let ratio = money.value() / best.money().value();
     let is_misscaled = is_in_cents(&money, best.money()) || (ratio - 0.001).abs() < 1e-9;
     let is_readable = best.amount.has_currency && best.amount.price.doubt.is_none_or(|it| it == Doubt::Currency);
@@ -96,6 +98,7 @@ pub(crate) fn prices_of_variants(entries: &mut [Entry], evidence: &Evidence<'_>)
         }
         return;
     }
+
     let stale = entries.iter().position(|it| it.money().is_some_and(|money| was_reduced(best, money, evidence)));
     if stale.is_none() && !best.is_clear() && !best.is_at_button() && !best.is_plain() {
         return;

@@ -40,6 +40,7 @@ pub(crate) fn lists(
             }
         })?;
     }
+
     let form = own.find(|part| part.element.attr("id") == Some("product_addtocart_form"));
     let input = form.and_then(|form| form.element.descendent_elements().find(|it| it.attr("name") == Some("product")));
     if let Some(parent) = input.and_then(|input| input.attr("value")) {
@@ -73,6 +74,7 @@ pub(crate) fn expand(entries: &mut Vec<Entry>, mut variants: Vec<Entry>) {
     }
     successor.former = Some(product.variant.clone().unwrap_or_default());
     successor.price = product.price.clone();
+
     successor.old_price = successor.old_price.or_else(|| product.old_price.clone());
     for variant in &mut variants {
         // The known price has confirmed the unit and the currency.
@@ -82,6 +84,7 @@ pub(crate) fn expand(entries: &mut Vec<Entry>, mut variants: Vec<Entry>) {
             own.dispute.take_if(|dispute| dispute.reason == Reason::Rival);
         }
     }
+
     variants.insert(0, successor);
     for variant in &mut variants {
         // Forms only say whether a variant can be ordered.
@@ -123,12 +126,14 @@ pub(crate) fn links(evidence: &Evidence<'_>) -> Option<Vec<Url>> {
             urls.extend(part.element.attr("href").and_then(|it| resolve_url(it, &page_urls.base)));
         }
     }
+
     // The form of django-oscar has only the ids of the variants. Their URLs end in `_ID/`, whatever is before it.
     let parent = page_urls.requested.path().rsplit_once('_').map(|(start, _)| start);
     for select in selects(evidence).filter(|it| it.attr("name") == Some("child_id")).take(1) {
         let ids = options(select).filter_map(|it| it.attr("value")?.parse::<u64>().ok());
         urls.extend(ids.filter_map(|id| page_urls.requested.join(&format!("{}_{id}/", parent?)).ok()));
     }
+
     // A variant's URL resembles that of its product, unlike the size guide beside it.
     let depth = |url: &Url| url.path().trim_end_matches('/').matches('/').count();
     let top = |url: &Url| url.path().split('/').nth(1).filter(|_| depth(url) > 1).map(str::to_owned);
@@ -170,6 +175,7 @@ fn priced_option(
     entry.set_price(Some(positive(price)?), Source::Page);
     entry.add("sku", option.attr("data-sku").and_then(clean), Source::Page);
     entry.name_variant(product.get("name"), clean(written.map_or(&text, |(label, _)| label)), Source::Page);
+
     let stock = Stock::of_statement(&text).or(option.attr("disabled").map(|_| Stock::OutOfStock)).map(Stock::name);
     entry.add("availability", stock.or(product.get("availability")), Source::Page);
     let mut url = base.clone();

@@ -46,6 +46,7 @@ pub(crate) fn complete(entries: &mut [Entry], open_graph: &Entry, guessed: &Entr
         {
             entry.texts.remove("name");
         }
+
         // The title in OpenGraph often includes the name of the shop.
         entry.inherit(guessed, &["name"]);
         entry.complete(open_graph);
@@ -70,6 +71,7 @@ pub(crate) fn complete(entries: &mut [Entry], open_graph: &Entry, guessed: &Entr
             conflicts::stock(first, evidence);
         }
     }
+
     // Variants that only have a barcode share the number of their product, which is that in its URL.
     let is_in_url = guessed.get("sku").is_some_and(|sku| evidence.page_urls.identifiers().iter().any(|it| it == sku));
     let shares_number = is_in_url && entries.iter().all(|it| it.get("sku").is_none());
@@ -81,6 +83,7 @@ pub(crate) fn complete(entries: &mut [Entry], open_graph: &Entry, guessed: &Entr
         entry.inherit(open_graph, &["name", "brand", "image"]);
         entry.inherit(guessed, &["brand", "image"]);
     }
+
     if let Some(first) = entries.first_mut() {
         let shown = first.money().and_then(|money| evidence.shown.find(money));
         let old_price = shown.and_then(|it| evidence.shown.old_price(it)).map(|money| (money, Source::Page));

@@ -31,6 +31,7 @@ impl<'a> Evidence<'a> {
             ranked.extend(self.rank(product, &title, is_lone).map(|rank| (rank, product)));
         }
         ranked.sort_by(|a, b| b.0.total_cmp(&a.0));
+
         let Some(&(_, best)) = ranked.first() else { return Ok(Vec::new()) };
         // Pages repeat their product in several formats, and plugins add fragments with its rating.
         let is_same_product = |it: &DeclaredProduct| {
@@ -55,6 +56,7 @@ impl<'a> Evidence<'a> {
         if open_graph.price.is_some() && (best.is_some() || page.layout.teasers.is_empty()) {
             return true;
         }
+
         let Some(heading) = page.heading() else { return false };
         let has_button = !page.buttons.is_empty();
         let has_sku = page.sku.is_some();
@@ -126,6 +128,7 @@ impl<'a> Evidence<'a> {
         } else {
             is_alike || is_priced || (is_alone && best.is_none_or(|it| !it.is_clear()))
         };
+
         // Categories describe themselves as a product, to get stars and a range of prices in search results.
         let is_vague = product.common.get("sku").is_none() && (product.is_aggregate || !has_price(product));
         let is_category = (!is_priced || self.has_featured_offer())
@@ -148,6 +151,7 @@ impl<'a> Evidence<'a> {
         if self.page_urls.is_front_page() && !(teasers.is_empty() && self.page_urls.declared.is_empty()) {
             return true;
         }
+
         let start = page.heading().map_or(0, |heading| heading.pieces.start);
         let Some(first) = teasers.iter().find(|it| **it >= start) else { return false };
         let is_bought = |piece: usize| page.buttons.iter().any(|it| it.abs_diff(piece) <= NEAR / 2);
@@ -173,6 +177,7 @@ impl<'a> Evidence<'a> {
         if following.next().is_none_or(|first| first - piece > NEAR / 3) || following.count() < 2 {
             return false;
         }
+
         let words = word_set(name);
         let is_titled = |part: &Part<'_>| {
             let mut inside = outline.parts.iter().take(part.end).skip(part.index).take(100);

@@ -39,6 +39,7 @@ impl<'a> Restorer<'a> {
             self.types.pop();
             return restored;
         }
+
         match value {
             _ if depth > DEPTH_MAX => Some(Value::Null),
             Value::Array(list) => list.iter().map(|it| self.value(it, depth + 1)).collect(),

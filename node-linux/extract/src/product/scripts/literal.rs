@@ -38,6 +38,7 @@ pub(crate) fn unflatten(entries: &[Value]) -> Value {
         let length = flat.as_array().map_or(0, Vec::len) + flat.as_str().map_or(0, |it| it.len() / 64);
         *budget = budget.checked_sub(1 + keys + length)?;
         path.push(index);
+
         let mut inner = |at| entry(entries, at, path, budget).unwrap_or_default();
         let value = match flat {
             Value::Object(map) => Value::Object(map.iter().map(|(key, at)| (key.clone(), inner(at))).collect()),
@@ -72,6 +73,7 @@ fn scan_level(text: &str, level: usize, deadline: Deadline, take: &mut dyn FnMut
         } else if let Some(value) = parser.value(0) {
             take(value);
         }
+
         is_whole &= parser.budget > 0;
         for inner in parser.inner.drain(..).filter(|_| level < LEVELS_MAX) {
             is_whole &= scan_level(&inner, level + 1, deadline, take)?;
@@ -123,6 +125,7 @@ impl<'a> Parser<'a> {
             }
             return Some(map.into());
         }
+
         if self.eat('[') {
             let mut list = Vec::new();
             while !self.is_broken && !self.eat(']') {
@@ -137,6 +140,7 @@ impl<'a> Parser<'a> {
             }
             return Some(if text.len() <= STRING_MAX { text.into() } else { Value::Null });
         }
+
         let value = match self.word()? {
             "true" | "!0" => true.into(),
             "false" | "!1" => false.into(),

@@ -59,6 +59,7 @@ fn variant(id: &str, prices: &Value, data: &Value, product: &Entry, base: &Url, 
     let has_variant = |ids: Option<&Value>| {
         ids.and_then(Value::as_array).is_some_and(|ids| ids.iter().filter_map(text).any(|it| it == id))
     };
+
     // Only a shop that shows sold-out variants fills this.
     let salable = data.get("salable").filter(|it| it.is_object());
     let mut labels = Vec::new();
@@ -74,6 +75,7 @@ fn variant(id: &str, prices: &Value, data: &Value, product: &Entry, base: &Url, 
         url.query_pairs_mut().append_pair(attribute.get("code")?.as_str()?, &choice);
         is_offered &= has_variant(salable.map_or(option.get("products"), |it| it.get(key)?.get(&choice)));
     }
+
     let mut entry = Entry::default();
     let source = Source::Script;
     entry.set_price(Some(price("finalPrice")?), source);

@@ -150,6 +150,7 @@ impl<'a, 'b> Reader<'a, 'b> {
         let label = attributes.iter().map(|(_, value)| value.as_str()).collect::<Vec<_>>().join(", ");
         entry.name_variant(product.get("name"), name(node).and_then(clean).or_else(|| clean(&label)), Source::Script);
         entry.inherit(product, &["name", "brand", "image"]);
+
         // The URL that selects it. Only its parameters are compared.
         let mut url = self.base.clone();
         if attributes.is_empty() {

@@ -106,6 +106,7 @@ impl<'a, 'b> Search<'a, 'b> {
             names.extend(end.map(|end| prefix(&title, end).to_owned()));
             names.push(title);
         }
+
         let mut codes = evidence.page_urls.identifiers();
         codes.extend(evidence.page_urls.slugs().map(str::to_owned));
         Self {
@@ -193,6 +194,7 @@ impl<'a, 'b> Search<'a, 'b> {
             let has_stock = it.entries.iter().all(|entry| entry.get("availability").is_some());
             std::cmp::Reverse((it.is_named, has_stock, is_sure, it.entries.len()))
         });
+
         let mut matches = self.matches.into_iter().map(|it| it.entries);
         let mut best = matches.next().unwrap_or_default();
         let is_known = |entry: &Entry| {

@@ -35,6 +35,7 @@ pub(crate) fn read(scripts: &[ElementRef<'_>], deadline: Deadline) -> Result<(Ve
             continue;
         };
         budget = left;
+
         let parsed = serde_json::from_str(text).map(|value| vec![value]).unwrap_or_else(|_| {
             let is_escaped = !text.contains('"');
             let text =

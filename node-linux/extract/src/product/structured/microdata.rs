@@ -80,6 +80,7 @@ impl ItemReader<'_, '_> {
         if (is_price && is_crossed_out(element)) || (!is_price && !TEXTS.split(' ').any(|it| it == name)) {
             return None;
         }
+
         let is_link = matches!(name, "url" | "image" | "contenturl" | "availability" | "pricetype" | "itemcondition");
         let links = ["href", "data-src", "src", "resource"].into_iter().filter(|_| is_link);
         if let Some(text) = ["content", "value"].into_iter().chain(links).find_map(|it| element.attr(it)) {
@@ -92,6 +93,7 @@ impl ItemReader<'_, '_> {
         if !is_price {
             return Some(prefix(&text_of(element), 1024).into()).filter(|_| name != "image");
         }
+
         // The text is written for people, so a point in it may separate thousands.
         let reading = money::from_element(element, self.locale);
         let money = reading.price?;

@@ -88,6 +88,7 @@ impl StructuredData {
                 }
             }
         }
+
         let mut budget = OFFERS_MAX;
         for found in graph.found.iter().filter(|found| seen.insert(found.node)) {
             let variants = members.remove(&std::ptr::from_ref(found.node)).unwrap_or_default();
@@ -166,6 +167,7 @@ impl<'a> Graph<'a, '_> {
             common.inherit(&self.entry(group), &["name", "brand", "image"]);
             common.variant = common.id();
         }
+
         let mut entries = Vec::new();
         for variant in variants {
             let mut entry = self.entry(variant);
@@ -178,6 +180,7 @@ impl<'a> Graph<'a, '_> {
             entry.inherit(&common, &["name", "brand", "image"]);
             entries.extend(self.offers(self.all(variant, "offers"), &entry, budget, deadline)?);
         }
+
         if entries.iter().all(|entry| entry.price.is_none()) {
             let holder = found.holder.filter(|holder| holder.get("price").is_some());
             // Microdata often has the price on the product itself.
@@ -188,6 +191,7 @@ impl<'a> Graph<'a, '_> {
                 entries = offers;
             }
         }
+
         if entries.is_empty() {
             entries.push(common.clone());
         }
@@ -215,6 +219,7 @@ impl<'a> Graph<'a, '_> {
                 entries.push((least_quantity(offer), self.offer(offer, outer, product)));
             }
         }
+
         // Of the offers for one thing, only those with the most ordinary terms count.
         let mut best = HashMap::new();
         for (quantity, entry) in entries.iter().filter(|(_, it)| it.price.is_some() || it.is_sold_out()) {
@@ -243,6 +248,7 @@ impl<'a> Graph<'a, '_> {
         let parameter = parameter();
         entry.variant = product.variant.clone().or(own_id).or(parameter.clone());
         entry.detail = product.detail.clone().filter(|_| product.variant.is_some()).or(entry.detail).or(parameter);
+
         // The name of an offer is that of a variant, such as "Large", or that of a seller.
         let name = entry.texts.remove("name").map(|(name, _)| name).filter(|_| entry.variant != product.variant);
         entry.name_variant(product.get("name"), name, self.source);
@@ -298,12 +304,14 @@ impl<'a> Graph<'a, '_> {
             }
         }
         specified.sort_by_key(|(rank, _)| *rank);
+
         let regular = specified.iter().find(|((terms, .., rank), _)| *rank > 0 && *terms <= Terms::OtherTime);
         if specified.first().is_some_and(|((.., rank), _)| *rank < 2) && entry.old_price.is_none() {
             let is_sale = specified.first().is_some_and(|((.., rank), _)| *rank == 0);
             let regular = specified.iter().find(|((.., rank), _)| *rank == 2).or(regular.filter(|_| is_sale));
             entry.old_price = regular.map(|(_, it)| (it.money.clone(), self.source));
         }
+
         let best = specified.into_iter().next().map(|((terms, ..), price)| (terms, price));
         let (terms, price) = match (own, best) {
             (Some(_), Some((Terms::Ordinary, best))) if is_own_overruled => (Terms::Ordinary, Some(best)),
@@ -325,6 +333,7 @@ impl<'a> Graph<'a, '_> {
             .into_iter()
             .find_map(|key| self.text(node, key).or_else(|| self.text(self.first(node, key)?, "name")));
         let image = self.first(node, "image").and_then(|it| self.url(it, "contenturl").or_else(|| self.url(it, "url")));
+
         let sku = self.text(node, "sku").or_else(|| clean(self.text(node, "productid")?.trim_start_matches("sku:")));
         entry.add("name", self.text(node, "name"), self.source);
         entry.add("sku", sku, self.source);

@@ -66,6 +66,7 @@ fn read(outline: &Outline<'_>, piece: usize, follows_amount: bool, locale: &Loca
     if letters(text) > 3 && !(has_currency(text) && is_plain()) {
         return None;
     }
+
     // After `899 €`, a number is a discount or a rating unless it is raised.
     let takes_cents = |inner: &str, outer: &Part<'_>| {
         inner.ends_with(|char: char| char.is_numeric() || ".,".contains(char))
@@ -88,6 +89,7 @@ fn read(outline: &Outline<'_>, piece: usize, follows_amount: bool, locale: &Loca
             whole = Some((part, outer));
         }
     }
+
     let is_sign = |piece: usize| {
         let text = outline.text(&only(piece));
         text.chars().count() <= 8 && digits(text) == 0 && has_currency(text)

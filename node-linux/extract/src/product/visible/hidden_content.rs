@@ -83,6 +83,7 @@ fn hidden_wrappers<'a>(metadata: &Metadata<'a>) -> Vec<ElementRef<'a>> {
         if hidden.is_empty() && !words.is_empty() {
             shown.push(text.clone());
         }
+
         let is_content = heading.ancestors().filter_map(ElementRef::wrap).any(|it| it.value().name() == "main");
         if !hidden.is_empty() && (is_titled || is_content) {
             found.push(HiddenHeading { is_titled, text, hidden });

@@ -73,6 +73,7 @@ impl Layout {
             linked.push(is_set(&linked, part.parent) || leaves());
             marked.push(matches!(part.tag(), "nav" | "footer" | "dialog") || FOREIGN_NAME.occur_in(&part.names));
         }
+
         let mut layout =
             Self { heading: None, has_stray_heading: false, teasers: Vec::new(), foreign: Vec::new(), linked };
         if let Some((heading, similarity)) = layout.find_heading(outline, amounts, metadata, &marked) {
@@ -80,6 +81,7 @@ impl Layout {
             layout.has_stray_heading = similarity < 0.15 && metadata.title.is_some();
         }
         deadline.check()?;
+
         let contents = layout.contents(outline, amounts);
         let is_teaser = layout.find_teasers(outline, &contents);
         layout.mark_other_offers(outline, amounts, &contents, &mut marked);
@@ -137,6 +139,7 @@ impl Layout {
             if part.pieces.clone().all(is_link) {
                 continue;
             }
+
             let words = word_set(text);
             let similarity = titles.iter().map(|title| similarity(&words, title)).fold(0.0, f64::max);
             let next = amounts.get(amounts.partition_point(|it| it.piece < part.pieces.end));
@@ -144,6 +147,7 @@ impl Layout {
             if is_priced && (part.tag() == "h2" || (is_titled && part.names.contains("product"))) {
                 priced.push((part.index, similarity));
             }
+
             let score = match part.tag() {
                 "h1" => similarity + h1_bonus,
                 "h2" | "h3" if similarity >= 0.3 => similarity + 0.15,
@@ -185,6 +189,7 @@ impl Layout {
         if OTHER_OFFERS.occur_in(outline.lower(&heading)) {
             return;
         }
+
         let has_amount = |part: &Part<'_>| contents.get(part.index).is_some_and(|it| it.amount);
         for piece in 0..outline.pieces.len() {
             let text = outline.lower(&only(piece));
@@ -225,6 +230,7 @@ impl Layout {
             *titled += usize::from(is_titled(part, content));
             *pictured += usize::from(is_titled(part, content) || content.image || content.button);
         }
+
         let mut is_teaser = vec![false; contents.len()];
         let mut next_teaser = usize::MAX;
         for (part, content) in boxes.into_iter().rev() {
@@ -277,6 +283,7 @@ impl Layout {
                 content.amount = true;
             }
         }
+
         for part in outline.parts.iter().rev() {
             let Some(it) = contents.get_mut(part.index) else { continue };
             let link = self.is_linked(part.index);
@@ -290,6 +297,7 @@ impl Layout {
             it.linked_image |= link && it.image;
             it.linked_title |=
                 it.link && !part.pieces.is_empty() && (part.is_heading() || (link && TITLE_NAME.occur_in(&part.names)));
+
             let inner = *it;
             if let Some(outer) = part.parent.and_then(|parent| contents.get_mut(parent)) {
                 outer.amount |= inner.amount;

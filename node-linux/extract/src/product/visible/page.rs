@@ -78,6 +78,7 @@ impl<'a> Page<'a> {
         own.sort_by_key(|piece| page.distance(*piece));
         own.truncate(3000);
         page.own = own;
+
         let identifiers = page_urls.identifiers();
         let skus = page.find_skus().take(10).collect::<Vec<_>>();
         page.sku = skus.iter().find(|sku| identifiers.contains(sku)).or(skus.first()).cloned();
@@ -144,6 +145,7 @@ fn buys(outline: &Outline<'_>, part: &Part<'_>) -> bool {
     if text.len() > 60 {
         return false;
     }
+
     let says_buy = BUY.find(text);
     let is_button =
         matches!(part.tag(), "button" | "input") || part.names.contains("btn") || part.names.contains("button");

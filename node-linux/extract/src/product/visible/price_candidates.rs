@@ -233,6 +233,7 @@ fn score_amount<'a>(page: &Page<'_>, amount: &'a VisibleAmount) -> Option<Candid
     if heading == Some(amount.piece) {
         return None;
     }
+
     let is_close = |it: &&Part<'_>| it.pieces.len() <= 12 && !layout.holds_heading(it);
     let close: Vec<_> = outline.around(amount.piece).take(5).take_while(is_close).collect();
     // The name of an element with several amounts does not say which of them it means.
@@ -273,6 +274,7 @@ fn score_amount<'a>(page: &Page<'_>, amount: &'a VisibleAmount) -> Option<Candid
     ];
     let sum: f64 = weights.iter().filter(|(holds, _)| *holds).map(|(_, weight)| weight).sum();
     let score = sum - (1.0 + distance as f64 / 5.0).ln();
+
     let is_regular = is_called(&REGULAR) || context.is_labelled(&REGULAR);
     let button = page.buttons.iter().min_by_key(|it| page.distance(**it));
     let is_beside_button = button.is_some_and(|it| it.abs_diff(amount.piece) <= 4);

@@ -62,6 +62,7 @@ fn choice(html: &Html, page: &Page<'_>, amount: &VisibleAmount, locale: &Locale<
         Some(selector) => (selector, false),
         None => (by_position(element).find(is_only_match)?, true),
     };
+
     let before = outline.text(&(pieces.start.saturating_sub(1)..pieces.start));
     let before: String = before.chars().skip(before.chars().count().saturating_sub(CONTEXT_LEN)).collect();
     let after = outline.text(&(pieces.end..outline.pieces.len().min(pieces.end + 1)));

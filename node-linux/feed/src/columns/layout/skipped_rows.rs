@@ -92,6 +92,7 @@ impl Layout {
         } else if !is_in_footer && (!is_number_column || (words == 1 && !is_label)) {
             return false;
         }
+
         let counts = self.sample.counts(column);
         // The sample has the row itself if it has a price.
         let price = self.price_cells(row).find_map(|(_, cell)| amount_of(cell));
@@ -101,6 +102,7 @@ impl Layout {
         if price.is_some() {
             return is_no_number && row.filled().count() == 2 && self.roles.contains_key(&ColumnRole::Name);
         }
+
         let has_cents =
             row.filled().any(|(_, cell)| amount_of(cell).is_some_and(|it| it.places == 2 || it.sign.is_some()));
         let is_unlike_items =

@@ -103,6 +103,7 @@ fn split_with(text: &[u8], separator: u8, escape: Escape) -> Split<'_> {
             row.is_irregular |= memchr(b'"', plain).is_some();
             cell = plain.into();
         }
+
         // One cell beyond the limit is enough to refuse the row.
         if !cell.trim_ascii().is_empty() && row.cells.len() <= COLUMNS_MAX {
             row.cells.push((row.width, cell));

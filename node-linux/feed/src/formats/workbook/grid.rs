@@ -103,6 +103,7 @@ impl<'a> Grid<'a> {
             self.row.number = self.row.number.saturating_add(count.saturating_sub(1));
             return Ok(());
         }
+
         let mut copied = 0;
         for (column, MergedCell { cell, .. }) in &self.merged {
             if self.row.cell(*column).is_none() {

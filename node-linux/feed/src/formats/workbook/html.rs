@@ -103,6 +103,7 @@ pub(crate) fn visit(text: impl Read, budget: MemoryBudget, visit: Visitor<'_>) -
         text: RichText::default(),
         inner: Vec::new(),
     };
+
     let token_size = Counter::new(0);
     let mut tag = StartTag::default();
     let mut has_stopped = false;
@@ -114,6 +115,7 @@ pub(crate) fn visit(text: impl Read, budget: MemoryBudget, visit: Visitor<'_>) -
         page.add(&event, &mut tag).err().inspect(|_| has_stopped = true)
     });
     emitter.naively_switch_states(true);
+
     let reader = IoReader::new(Metered { text, token_size: &token_size });
     let stop = Tokenizer::new_with_emitter(reader, emitter).next().transpose().map_err(Refusal::from)?;
     stop.map_or(Ok(()), Err)?;

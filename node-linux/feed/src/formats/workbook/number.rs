@@ -73,6 +73,7 @@ impl Format {
                 }
             }
         }
+
         let is_digit = |char: char| "0#?".contains(char);
         let sign = Sign::whole(shown.replace(['.', ',', '\'', '-'], "").trim());
         let is_percent = pattern.contains('%') || shown.trim() == "%";
@@ -82,6 +83,7 @@ impl Format {
             !has_condition && !is_percent && !is_scaled && !pattern.contains("e+") && !pattern.contains("/?");
         let fraction = pattern.split_once('.').map_or("", |(_, fraction)| fraction);
         let places = u8::try_from(fraction.matches(is_digit).count()).ok();
+
         // Only seconds have decimal places. "Standard" is the German name of the general format.
         let has_digits = pattern.split("ss.0").next().is_some_and(|start| start.contains(is_digit));
         let is_date = pattern.contains(['d', 'm', 'y', 'h', 's']) && !has_digits && !pattern.contains("standard");

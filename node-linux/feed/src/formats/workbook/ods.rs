@@ -190,6 +190,7 @@ impl OdsSheet<'_, '_> {
             style.format.sign = currency.or(style.format.sign);
         }
         style.format.is_percent |= kind.as_deref() == Some("percentage");
+
         let value = match kind.as_deref() {
             // LibreOffice gives these the type of a number.
             _ if matches!(formula.as_deref(), Some("of:=TRUE()")) => Some(style.text("true")),
@@ -201,6 +202,7 @@ impl OdsSheet<'_, '_> {
             Some("boolean") => tag.get("boolean-value").map(|value| style.text(&value)),
             _ => None,
         };
+
         let fallback = match text {
             Some(text) => style.text(&text),
             // A formula with an empty result has no type either, but LibreOffice gives it an empty paragraph.

@@ -100,6 +100,7 @@ impl Xlsx {
         if parts.iter().map(|part| zip.size(part)).fold(0, u64::saturating_add) > contents.budget.size_max {
             return Err(contents.budget.too_large());
         }
+
         let [styles, texts] = ["styles", "sharedStrings"].map(|kind| {
             find(&links, kind).into_iter().chain([format!("xl/{kind}.xml")]).find(|part| zip.find(part).is_some())
         });
@@ -168,6 +169,7 @@ impl OpenCell {
         self.kind.clear();
         self.value.clear();
         self.runs.text.clear();
+
         for (name, value) in tag.attributes() {
             match name {
                 "r" => {

@@ -131,6 +131,7 @@ impl Catalogue {
         if let Some((amount, factor)) = price.amount.replace(',', ".").parse::<f64>().ok().zip(factor) {
             price.amount = plain_number(amount * factor);
         }
+
         let rank =
             |it: &CataloguePrice| (it.kind, it.currency != self.defaults.currency, it.lower_bound.unwrap_or(1.0));
         match &self.best {

@@ -43,6 +43,7 @@ impl ColumnMap {
             let has_name = named.iter().any(|(_, heading)| heading == "name");
             named.iter_mut().for_each(|(_, heading)| rename_for_yandex(heading, has_name));
         }
+
         let all: BTreeSet<_> = named.iter().map(|(_, heading)| heading.clone()).collect();
         let mut signs = Vec::new();
         named.retain_mut(|(path, heading)| {
@@ -57,6 +58,7 @@ impl ColumnMap {
             }
             true
         });
+
         let mut headings = columns(&named);
         let column = |heading: &str| headings.iter().position(|own| own == heading);
         let cells = named.iter().filter_map(|(path, heading)| {
@@ -70,6 +72,7 @@ impl ColumnMap {
             .chain(signs.iter().filter_map(|(path, amount)| Some((*path, Target::Sign(column(amount)?)))))
             .collect();
         let decimal_column = column("price").filter(|_| is_yandex);
+
         let has_currency =
             !signs.is_empty() || headings.iter().any(|heading| names::is_in(names::CURRENCIES, &names::plain(heading)));
         let is_once = |path: usize| outline.ancestors(path).all(|it| !outline.path(it).is_repeated);
@@ -98,6 +101,7 @@ fn heading(outline: &Outline, products: &BTreeSet<usize>, path: usize) -> Option
     if around.iter().any(|step| outline.is_other(*step)) {
         return None;
     }
+
     let is_value = names::is_value(&outline.path(*last).plain);
     let mut kept: Vec<_> = around.iter().filter(|step| !outline.is_group(**step)).collect();
     if kept.is_empty() && is_value {

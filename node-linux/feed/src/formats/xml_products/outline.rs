@@ -153,6 +153,7 @@ impl Outline {
             }
             path = self.variation(path, label)?;
         }
+
         let occurrence = self.count(path, parent.serial);
         if occurrence > 1 && level > 2 && self.path(path).is_price && !self.has_number(path) {
             path = self.variation(path, &occurrence.min(SAME_PRICES_MAX).to_string())?;
@@ -222,6 +223,7 @@ impl Outline {
         if path > XML_PATHS_MAX {
             return Err(Refusal("the XML has more than the limit of 5,000 different elements: ask for CSV".to_owned()));
         }
+
         let own = names::plain(name);
         let labels = names::labels(&own);
         let is_field = names::is_field(&own) && !label.is_empty();

@@ -22,6 +22,7 @@ impl Outline {
             let missing = || Refusal(format!("the XML has no element {wanted:?}: set `sheet` to one of {names}"));
             return Some(named(wanted)).filter(|paths| !paths.is_empty()).ok_or_else(missing);
         }
+
         let has = |test: fn(&Path) -> bool| -> Vec<_> {
             (0..self.paths.len()).map(|path| self.fields(path).into_iter().any(|it| test(self.path(it)))).collect()
         };
@@ -40,6 +41,7 @@ impl Outline {
         };
         let mut priced = tables.clone();
         priced.retain(|path| has(&has_key, *path) && has(&has_price, *path) && !is_part(*path));
+
         let Some(main) = priced.first().copied() else {
             // The headings of the outermost repeated element then lead to the settings.
             let is_outermost = |path: &&usize| self.ancestors(**path).skip(1).all(|it| !self.path(it).is_repeated);
@@ -58,6 +60,7 @@ impl Outline {
                 || self.path(path).name == self.path(main).name
         };
         priced.retain(|path| is_peer(*path));
+
         // A product without a price of its own still gives its name to its variants.
         let is_owner = |path: &&usize| {
             let is_above = |variant: &usize| self.ancestors(*variant).skip(1).any(|it| it == **path);

@@ -66,6 +66,7 @@ impl Page<'_> {
         {
             return None;
         }
+
         let close =
             || outline.around(piece).take(3).filter(|it| it.pieces.len() <= 4 && !self.layout.holds_heading(it));
         let is_label = |text: &str| STOCK_LABEL.strip(text).is_some_and(|rest| !rest.contains(char::is_alphanumeric));
