@@ -24,14 +24,14 @@ use tokio::{
 };
 use tokio_util::sync::CancellationToken;
 
+use self::run::Run;
 use crate::{
     NodeError,
     claim::{Claimant, Leases},
     executable,
-    job::{CHECK_FAILED, JobMonitor, PROGRAM_FAILED, RunEnd},
+    job::{CHECK_FAILED, HandoverReason, JobMonitor, PROGRAM_FAILED, RunEnd},
     operate::Cluster,
 };
-use run::Run;
 
 /// Backoff before this node starts a program that has failed on it.
 const RESTART_MIN: Duration = Duration::from_secs(1);
@@ -107,18 +107,7 @@ impl Program {
                 backoff.reset();
             }
 
-            let failure = match &end {
-                RunEnd::Stopped => {
-                    tracing::info!(term, "the program has stopped");
-                    None
-                }
-                RunEnd::Finished => {
-                    tracing::info!(term, "the program has finished; it starts again with the next leadership");
-                    None
-                }
-                RunEnd::Failed(error) => Some((error, PROGRAM_FAILED)),
-                RunEnd::Unhealthy(error) => Some((error, CHECK_FAILED)),
-            };
+            let failure = examine_end(&end, term);
             let has_failed = failure.is_some();
             if let Some((error, reason)) = failure {
                 tracing::error!(term, error, "the program has failed, so this node hands the leadership over");
@@ -135,5 +124,21 @@ impl Program {
                 shutdown.run_until_cancelled(timeout(backoff.next_wait(), monitor.repaired())).await;
             }
         }
+    }
+}
+
+/// Logs the end of a run that did not fail. For a failed run, returns the error and the reason for a hand-over.
+fn examine_end(end: &RunEnd, term: u64) -> Option<(&String, HandoverReason)> {
+    match end {
+        RunEnd::Stopped => {
+            tracing::info!(term, "the program has stopped");
+            None
+        }
+        RunEnd::Finished => {
+            tracing::info!(term, "the program has finished; it starts again with the next leadership");
+            None
+        }
+        RunEnd::Failed(error) => Some((error, PROGRAM_FAILED)),
+        RunEnd::Unhealthy(error) => Some((error, CHECK_FAILED)),
     }
 }

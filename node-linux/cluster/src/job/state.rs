@@ -201,7 +201,7 @@ impl State {
         self.called_until = None;
         self.enter(ProgramState::Starting, now);
         if let Some(program) = &mut self.program {
-            program.runs = program.runs + 1;
+            program.runs += 1;
             program.launched_at = now;
             program.term = Some(term);
         }

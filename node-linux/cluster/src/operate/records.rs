@@ -38,7 +38,7 @@ pub struct LeaderChange {
 pub(super) struct Records(BTreeMap<u64, TenureReport>);
 
 impl Records {
-    /// Adds tenures, and returns whether there was news. A leader's own record wins over those of its followers,
+    /// Adds tenures, and returns whether any was new. A leader's own record wins over those of its followers,
     /// and over a copy without the code, which a node of release 0.1 has passed on.
     pub(super) fn merge(&mut self, tenures: impl IntoIterator<Item = TenureReport>) -> bool {
         let rank = |tenure: &TenureReport| {

@@ -269,12 +269,17 @@ fn columns_of(row: &Row, headings: &Headings, starts_section: bool) -> Option<Co
         return None;
     }
 
+    Some(map_columns(row, &other, headings, has_price))
+}
+
+/// Relates a further `row` of headings to the first headings: the same columns, moved ones, or another table.
+fn map_columns(row: &Row, other: &Candidates, headings: &Headings, has_price: bool) -> Columns {
     let may_be_item = !has_price || other.has_number() || !headings.candidates.has_number();
-    Some(match sources(row, &other, headings) {
+    match sources(row, other, headings) {
         Some(sources) if sources.iter().enumerate().all(|(column, it)| *it == Some(column)) => Columns::Same,
         Some(sources) => Columns::Moved { sources, width: row.width },
         None => Columns::Other(Section::OtherTable { headings: row.number, may_be_item }),
-    })
+    }
 }
 
 /// Returns for each column of the list the one that has its meaning below a further `row` of headings. Returns none

@@ -79,7 +79,7 @@ impl Candidates {
                 }
                 Some((is_loose, entry)) => ranked.push((entry.role, (is_loose, entry.group, entry.at), column)),
                 None => {
-                    prices.extend(PriceHeading::parse(&cell.text).map(|heading| PriceCandidate { column, heading }))
+                    prices.extend(PriceHeading::parse(&cell.text).map(|heading| PriceCandidate { column, heading }));
                 }
             }
         }

@@ -199,14 +199,7 @@ impl PriceHeading {
             kind?;
         }
 
-        let tax = match (has(NET), has(GROSS), has(TAX)) {
-            (true, false, _) => Tax::Net,
-            (false, true, _) => Tax::Gross,
-            (.., true) if has(WITHOUT) => Tax::Net,
-            (.., true) if has(WITH) || has_price => Tax::Gross,
-            (.., true) => return None,
-            _ => Tax::Unstated,
-        };
+        let tax = Tax::from_words(&words)?;
 
         let is_money = has_price || sign.is_some() || has(SHORT_FOR_PRICE);
         let has_unknown = has_unknown && !has_known_half(heading);
@@ -239,6 +232,21 @@ impl PriceHeading {
     /// Returns a value by which the buyer's price sorts first.
     pub(crate) fn rank(&self) -> impl Ord + use<> {
         (self.kind, !self.is_new, self.tax, self.step, self.scale.per, self.is_wordy)
+    }
+}
+
+impl Tax {
+    /// Reads the words of a heading. Returns none for the heading of the tax itself, such as "VAT".
+    fn from_words(words: &[String]) -> Option<Self> {
+        let has = |list| words.iter().any(|word| is_in(list, word));
+        Some(match (has(NET), has(GROSS), has(TAX)) {
+            (true, false, _) => Self::Net,
+            (false, true, _) => Self::Gross,
+            (.., true) if has(WITHOUT) => Self::Net,
+            (.., true) if has(WITH) || has(PRICE) => Self::Gross,
+            (.., true) => return None,
+            _ => Self::Unstated,
+        })
     }
 }
 

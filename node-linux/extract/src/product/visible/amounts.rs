@@ -67,28 +67,7 @@ fn read(outline: &Outline<'_>, piece: usize, follows_amount: bool, locale: &Loca
         return None;
     }
 
-    // After `899 €`, a number is a discount or a rating unless it is raised.
-    let takes_cents = |inner: &str, outer: &Part<'_>| {
-        inner.ends_with(|char: char| char.is_numeric() || ".,".contains(char))
-            || outline
-                .around(outer.pieces.end - 1)
-                .next()
-                .is_some_and(|it| it.tag() == "sup" || CENTS_NAME.occur_in(&it.names))
-    };
-    let mut whole: Option<(_, &str)> = None;
-    for part in outline.around(piece).take(4) {
-        let outer = outline.text(&part.pieces);
-        let is_first = digits_before(outline, part.pieces.start..piece) == 0;
-        if !is_short(outer) || !is_first || ![0, 2].contains(&(digits(outer) - digits(text))) {
-            break;
-        }
-        let adds_cents = whole.is_some_and(|(_, inner)| {
-            digits(outer) > digits(inner) && signs(outer) == signs(inner) && takes_cents(inner, part)
-        });
-        if adds_cents || (whole.is_none() && has_currency(outer)) {
-            whole = Some((part, outer));
-        }
-    }
+    let whole = enclosing_part(outline, piece);
 
     let is_sign = |piece: usize| {
         let text = outline.text(&only(piece));
@@ -96,7 +75,7 @@ fn read(outline: &Outline<'_>, piece: usize, follows_amount: bool, locale: &Loca
     };
     let (pieces, reading) = match whole {
         // The price of a crossed-out element is reported as the old price.
-        Some((part, _)) => (part.pieces.clone(), money::from_element(part.element, locale)),
+        Some(part) => (part.pieces.clone(), money::from_element(part.element, locale)),
         None if has_currency(text) => (only(piece), money::from_text(text, locale)),
         None if is_bare && piece > 0 && !follows_amount && is_sign(piece - 1) => {
             (piece - 1..piece + 1, money::from_text(outline.text(&(piece - 1..piece + 1)), locale))
@@ -121,6 +100,34 @@ fn read(outline: &Outline<'_>, piece: usize, follows_amount: bool, locale: &Loca
     let old_price = reading.old_price.clone();
     let has_currency = has_currency(outline.text(&pieces));
     Some(VisibleAmount { piece, pieces, price: positive(reading)?, old_price, has_currency })
+}
+
+/// Returns the element that holds the amount in a piece together with its currency and its cents.
+fn enclosing_part<'o, 'a>(outline: &'o Outline<'a>, piece: usize) -> Option<&'o Part<'a>> {
+    let text = outline.text(&only(piece));
+    // After `899 €`, a number is a discount or a rating unless it is raised.
+    let takes_cents = |inner: &str, outer: &Part<'_>| {
+        inner.ends_with(|char: char| char.is_numeric() || ".,".contains(char))
+            || outline
+                .around(outer.pieces.end - 1)
+                .next()
+                .is_some_and(|it| it.tag() == "sup" || CENTS_NAME.occur_in(&it.names))
+    };
+    let mut whole: Option<(_, &str)> = None;
+    for part in outline.around(piece).take(4) {
+        let outer = outline.text(&part.pieces);
+        let is_first = digits_before(outline, part.pieces.start..piece) == 0;
+        if !is_short(outer) || !is_first || ![0, 2].contains(&(digits(outer) - digits(text))) {
+            break;
+        }
+        let adds_cents = whole.is_some_and(|(_, inner)| {
+            digits(outer) > digits(inner) && signs(outer) == signs(inner) && takes_cents(inner, part)
+        });
+        if adds_cents || (whole.is_none() && has_currency(outer)) {
+            whole = Some((part, outer));
+        }
+    }
+    whole.map(|(part, _)| part)
 }
 
 fn is_short(text: &str) -> bool {

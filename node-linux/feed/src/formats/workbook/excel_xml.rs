@@ -92,7 +92,7 @@ impl XmlSheet {
             (Token::Text(text), Some(text_style)) => self.text.push(text, text_style)?,
             (Token::Open("S", _), Some(_)) => self.text_styles.push(TextStyle::Struck),
             (Token::Open("Sup", _), Some(TextStyle::Inherited | TextStyle::Plain)) => {
-                self.text_styles.push(TextStyle::Raised)
+                self.text_styles.push(TextStyle::Raised);
             }
             (Token::Open(..), Some(TextStyle::Inherited)) => self.text_styles.push(TextStyle::Plain),
             (Token::Open(..), Some(text_style)) => self.text_styles.push(text_style),
