@@ -49,7 +49,7 @@ pub struct Address {
     http: Http,
 }
 
-/// The HTTP interface of a member. Room is scarce, so the host is not repeated.
+/// The HTTP interface of a member. The value is small, so the host is not repeated.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 enum Http {
     SameHost { tls: bool, port: u16 },
@@ -118,7 +118,7 @@ impl Address {
 
 impl AddressBook {
     /// Returns the book of a node that serves HTTP with this scheme and port, and is known by `url` if there is one.
-    pub fn new(node: &config::Node, (scheme, port): (&str, u16), url: Option<&str>) -> Self {
+    pub fn new(node: &config::Node, scheme: &str, port: u16, url: Option<&str>) -> Self {
         Self { node: node.clone(), usual: Http::SameHost { tls: scheme == "https", port }, url: url.map(str::to_owned) }
     }
 

@@ -3,7 +3,7 @@
 use std::{convert::Infallible, time::Duration};
 
 use axum::{
-    Extension,
+    Extension, Json,
     body::Body,
     http::{HeaderName, StatusCode, header},
     response::{IntoResponse as _, Response},
@@ -17,8 +17,6 @@ use tokio::{
     time::{Instant, sleep, timeout},
 };
 use tokio_util::sync::CancellationToken;
-
-use super::probes::answer;
 
 /// Longest wait of a request. The server ends every request a little later.
 const LEADER_WAIT_MAX: Duration = Duration::from_secs(55);
@@ -89,8 +87,10 @@ struct LeaderEvent {
 
 /// Answers `/leader`: 200 as soon as the node leads, or 503 when the wait is over or the server stops.
 pub async fn leader(mut source: impl Standings, query: LeaderQuery, stopping: Stopping) -> Response {
-    let (deadline, stopping) = (Instant::now() + query.wait.min(LEADER_WAIT_MAX), token(stopping));
-    let (mut place, mut is_running) = (None, true);
+    let deadline = Instant::now() + query.wait.min(LEADER_WAIT_MAX);
+    let stopping = cancellation(stopping);
+    let mut permit = None;
+    let mut is_running = true;
     loop {
         let Standing { term, leader, lease, elected_at, .. } = source.standing();
         let led_for = elected_at.map_or(Duration::ZERO, |elected| BootTime::now().saturating_since(elected));
@@ -99,8 +99,8 @@ pub async fn leader(mut source: impl Standings, query: LeaderQuery, stopping: St
         if leads || left.is_zero() || !is_running {
             return answer(leads, term, leader);
         }
-        place = place.or_else(take_place);
-        if place.is_none() {
+        permit = permit.or_else(try_acquire_permit);
+        if permit.is_none() {
             return too_many();
         }
         let next_check = lease.map_or(EVENT_INTERVAL_MAX, |_| query.tenure.saturating_sub(led_for));
@@ -112,20 +112,25 @@ pub async fn leader(mut source: impl Standings, query: LeaderQuery, stopping: St
 ///
 /// Each event is made when the connection can take it, so a reader that does not read costs no memory.
 pub fn events(source: impl Standings, stopping: Stopping) -> Response {
-    let Some(place) = take_place() else { return too_many() };
-    let events = stream::unfold((source, place, None), |(mut source, place, interval)| async move {
+    let Some(permit) = try_acquire_permit() else { return too_many() };
+    let events = stream::unfold((source, permit, None), |(mut source, permit, interval)| async move {
         if let Some(interval) = interval {
             pause(&mut source, interval).await.then_some(())?;
         }
         // The time comes first, so that `at_ms + lease_ms` is never later than the end of the lease.
-        let (at_ms, Standing { node, term, leader, lease, .. }) = (now_ms(), source.standing());
-        let (leader, lease_ms) = (leader.map(|leader| leader.node), lease.unwrap_or_default().as_millis());
+        let at_ms = now_ms();
+        let Standing { node, term, leader, lease, .. } = source.standing();
+        let leader = leader.map(|leader| leader.node);
+        let lease_ms = lease.unwrap_or_default().as_millis();
         let event = LeaderEvent { node, term, leader, leads: lease.is_some(), lease_ms, at_ms };
         let text = format!("data: {}\n\n", serde_json::to_string(&event).ok()?);
         let interval = lease.map_or(EVENT_INTERVAL_MAX, |lease| lease / EVENTS_PER_LEASE);
-        Some((Ok::<_, Infallible>(text), (source, place, Some(interval.clamp(EVENT_INTERVAL_MIN, EVENT_INTERVAL_MAX)))))
+        Some((
+            Ok::<_, Infallible>(text),
+            (source, permit, Some(interval.clamp(EVENT_INTERVAL_MIN, EVENT_INTERVAL_MAX))),
+        ))
     });
-    let events = events.take_until(token(stopping).cancelled_owned()).take_until(sleep(LEADER_STREAM_TIME_MAX));
+    let events = events.take_until(cancellation(stopping).cancelled_owned()).take_until(sleep(LEADER_STREAM_TIME_MAX));
     let headers = [
         (header::CONTENT_TYPE, "text/event-stream"),
         (header::CACHE_CONTROL, "no-store"),
@@ -135,16 +140,28 @@ pub fn events(source: impl Standings, stopping: Stopping) -> Response {
     (headers, Body::from_stream(events)).into_response()
 }
 
+/// Returns 200 or 503, with the leader that this node knows.
+pub fn answer(has_role: bool, term: u64, leader: Option<LeaderInfo>) -> Response {
+    let code = if has_role { StatusCode::OK } else { StatusCode::SERVICE_UNAVAILABLE };
+    match leader {
+        Some(leader) => (code, [(header::CACHE_CONTROL, "no-store")], Json(leader)).into_response(),
+        None => Problem::new(StatusCode::SERVICE_UNAVAILABLE)
+            .with_detail("no leader is known")
+            .with("term", term)
+            .into_response(),
+    }
+}
+
 /// Waits for a change, for at most `time`. Returns false when the election has ended.
 async fn pause(source: &mut impl Standings, time: Duration) -> bool {
     timeout(time, source.changed()).await.unwrap_or(true)
 }
 
-fn token(stopping: Stopping) -> CancellationToken {
-    stopping.map(|Extension(token)| token).unwrap_or_default()
+fn cancellation(stopping: Stopping) -> CancellationToken {
+    stopping.map(|Extension(cancellation)| cancellation).unwrap_or_default()
 }
 
-fn take_place() -> Option<SemaphorePermit<'static>> {
+fn try_acquire_permit() -> Option<SemaphorePermit<'static>> {
     WAITERS.try_acquire().ok()
 }
 

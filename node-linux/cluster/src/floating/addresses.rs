@@ -54,7 +54,7 @@ pub enum AddressError {
 
 impl AddressError {
     /// Returns whether a node notices this without an attempt to set the addresses.
-    pub(super) fn shows_in_a_look(&self) -> bool {
+    pub(super) fn is_found_by_polling(&self) -> bool {
         !matches!(self, Self::ShortLease(_) | Self::Refused(..) | Self::System(_))
     }
 }
@@ -107,7 +107,7 @@ impl Addresses {
 
     /// Finds the interface of each address, and checks that this node could have it.
     pub(super) fn place(&mut self) -> Result<(), AddressError> {
-        let kernel = Kernel::of(&mut self.kernel)?;
+        let kernel = Kernel::get_or_open(&mut self.kernel)?;
         let present = kernel.interfaces.addresses()?;
         self.places.clear();
         for wanted in &self.wanted {
@@ -120,7 +120,7 @@ impl Addresses {
 
     /// Checks that the links of the addresses are still up.
     pub(super) fn check_links(&mut self) -> Result<(), AddressError> {
-        let kernel = Kernel::of(&mut self.kernel)?;
+        let kernel = Kernel::get_or_open(&mut self.kernel)?;
         for Place { link, .. } in &mut self.places {
             *link = kernel.interfaces.link(link.index)?;
             require_up(link)?;
@@ -131,12 +131,15 @@ impl Addresses {
     /// Gives all addresses a lifetime of `seconds`, if the lease, of which `left` tells the rest, allows it. Returns
     /// whether one was not there.
     pub(super) fn set(&mut self, seconds: u32, left: impl Fn() -> Duration) -> Result<bool, AddressError> {
-        let interfaces = &mut Kernel::of(&mut self.kernel)?.interfaces;
-        let (present, began, mut is_new) = (interfaces.addresses()?, BootTime::now(), false);
+        let interfaces = &mut Kernel::get_or_open(&mut self.kernel)?.interfaces;
+        let present = interfaces.addresses()?;
+        let began = BootTime::now();
+        let mut is_new = false;
         self.added.retain(|address| is_own(address, &present));
         let lifetime = Duration::from_secs(seconds.into());
         for &Place { address, .. } in &self.places {
-            let (ip, is_renewal) = (address.net.addr(), self.added.contains(&address));
+            let ip = address.net.addr();
+            let is_renewal = self.added.contains(&address);
             refuse_foreign(ip, &present, &self.added)?;
             let others =
                 present.iter().map(|(it, _)| it).filter(|it| it.link == address.link && !self.added.contains(it));
@@ -149,6 +152,7 @@ impl Addresses {
             if lifetime_within(left()) < seconds {
                 return Ok(is_new);
             }
+
             let result = interfaces.set(address, Grant { seconds, is_renewal, has_route });
             result.map_err(|error| AddressError::Refused(ip, error))?;
             self.expiry = Some(Lease::new(BootTime::now(), lifetime + REMOVAL_DELAY_MAX));
@@ -204,7 +208,7 @@ impl Kernel {
         }
     }
 
-    fn of(slot: &mut Option<Self>) -> Result<&mut Self, AddressError> {
+    fn get_or_open(slot: &mut Option<Self>) -> Result<&mut Self, AddressError> {
         let kernel = slot.take().map_or_else(Self::open, Ok)?;
         Ok(slot.insert(kernel))
     }

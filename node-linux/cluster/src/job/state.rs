@@ -1,4 +1,6 @@
-//! The rules by which runs of the program and results of the check change a node's condition. Time is an argument.
+//! The state machine of a node's job: how runs of the program and results of the check make the node reluctant.
+//!
+//! The caller passes the time in.
 
 use std::{collections::VecDeque, sync::Arc, time::Duration};
 
@@ -7,10 +9,10 @@ use symphony_protocols::unix_time::now_ms;
 use tokio::time::Instant;
 
 use super::{
-    ADDRESS_FAILED, CHECK_FAILED, CHECK_PENDING, CheckReport, CheckState, JobEvent, JobEventKind, Motive,
-    PROGRAM_FAILED, ProgramReport, ProgramState,
+    ADDRESS_FAILED, CHECK_FAILED, CHECK_PENDING, CheckReport, CheckState, FloatingReport, HandoverReason, JobEvent,
+    JobEventKind, PROGRAM_FAILED, ProgramReport, ProgramState, StopTimes,
 };
-use crate::{floating::FloatingReport, operate::millis};
+use crate::duration::millis;
 
 /// How long a node is reluctant after a failure of its program. The time doubles when it fails again afterwards.
 const RELUCTANCE_MIN: Duration = Duration::from_secs(60);
@@ -42,8 +44,15 @@ pub(super) struct State {
     leadership: Option<(u64, Instant)>,
     failure: Option<Failure>,
     called_until: Option<Instant>,
-    pub(super) latest_stop: Option<(Instant, Instant)>,
-    events: VecDeque<(i64, JobEventKind, Option<String>)>,
+    pub(super) latest_stop: Option<StopTimes>,
+    events: VecDeque<EventRecord>,
+}
+
+#[derive(Clone)]
+struct EventRecord {
+    at_ms: i64,
+    kind: JobEventKind,
+    detail: Option<String>,
 }
 
 struct ProgramRecord {
@@ -118,7 +127,7 @@ impl State {
     }
 
     /// Returns why the node is reluctant.
-    pub(super) fn reluctance(&self, now: Instant) -> Option<Motive> {
+    pub(super) fn reluctance(&self, now: Instant) -> Option<HandoverReason> {
         if self.lacks_address() {
             return Some(ADDRESS_FAILED);
         }
@@ -133,6 +142,7 @@ impl State {
                 .filter(|check| check.began_unhealthy && !check.is_excused)
                 .map(|_| CHECK_FAILED);
         }
+
         let failure = self.failure.as_ref().filter(|_| self.reluctant_until().is_some_and(|until| now < until));
         match (failure, self.check.as_ref().map(|check| check.state)) {
             _ if self.is_called(now) => None,
@@ -151,8 +161,8 @@ impl State {
         self.program.as_ref().filter(|program| program.state == ProgramState::Finished)?.term
     }
 
-    /// Notes the term in which this node leads, and returns whether that is news. Without a program, the check's grace
-    /// begins here, because a hook or another program may start something.
+    /// Notes the term in which this node leads, and returns whether it has changed. Without a program, the check's
+    /// grace begins here, because a hook or another program may start something.
     pub(super) fn lead(&mut self, now: Instant, term: Option<u64>) -> bool {
         let has_no_run = self.program.is_some() || self.settings.check_scope == CheckScope::Program;
         if has_no_run || self.leadership.map(|(term, _)| term) == term {
@@ -191,13 +201,18 @@ impl State {
         self.called_until = None;
         self.enter(ProgramState::Starting, now);
         if let Some(program) = &mut self.program {
-            (program.runs, program.launched_at, program.term) = (program.runs + 1, now, Some(term));
+            program.runs += 1;
+            program.launched_at = now;
+            program.term = Some(term);
         }
+
         if let Some(check) = &mut self.check {
-            (check.began_unhealthy, check.is_excused) = (check.state == CheckState::Failing, is_called);
+            check.began_unhealthy = check.state == CheckState::Failing;
+            check.is_excused = is_called;
             check.has_passed_in_run = false;
             if check.state == CheckState::Idle {
-                (check.state, check.detail) = (CheckState::Pending, None);
+                check.state = CheckState::Pending;
+                check.detail = None;
             }
         }
     }
@@ -207,7 +222,8 @@ impl State {
             self.enter(ProgramState::Running, now);
         }
         if let Some(check) = &mut self.check {
-            (check.passes, check.failures) = (0, 0);
+            check.passes = 0;
+            check.failures = 0;
         }
         self.note(JobEventKind::ProgramStarted, None);
     }
@@ -221,8 +237,11 @@ impl State {
 
     pub(super) fn end(&mut self, now: Instant, end: RunEnd) {
         let Some(program) = &mut self.program else { return };
-        let (why, run_time) = (program.detail.take(), now - program.launched_at);
-        self.latest_stop = Some((if program.state == ProgramState::Stopping { program.since } else { now }, now));
+        let why = program.detail.take();
+        let run_time = now - program.launched_at;
+        let asked_at = if program.state == ProgramState::Stopping { program.since } else { now };
+        self.latest_stop = Some(StopTimes { asked_at, ended_at: now });
+
         let (state, kind, detail) = match end {
             RunEnd::Stopped => (ProgramState::Standby, JobEventKind::ProgramStopped, why),
             RunEnd::Finished => (ProgramState::Finished, JobEventKind::ProgramFinished, None),
@@ -235,7 +254,8 @@ impl State {
         self.enter(state, now);
         self.note(kind, detail);
         if let Some(check) = self.check.as_mut().filter(|_| self.settings.check_scope == CheckScope::Program) {
-            (check.state, check.detail) = (CheckState::Idle, None);
+            check.state = CheckState::Idle;
+            check.detail = None;
         }
     }
 
@@ -259,7 +279,8 @@ impl State {
         match result {
             Ok(()) => check.pass(run.is_some(), self.settings.check_passes),
             Err(detail) => {
-                (check.passes, check.detail) = (0, Some(detail));
+                check.passes = 0;
+                check.detail = Some(detail);
                 if !check.has_passed_in_run && in_run_for.is_some_and(|time| time < self.settings.check_grace) {
                     return;
                 }
@@ -269,7 +290,9 @@ impl State {
                 }
             }
         }
-        let (after, detail) = (check.state, check.detail.clone());
+
+        let after = check.state;
+        let detail = check.detail.clone();
         metrics::gauge!("symphony_check_failing").set(u8::from(after == CheckState::Failing));
         if after == CheckState::Failing && before != after {
             tracing::warn!(error = detail, "the check fails, so this node leads only if no healthy one can");
@@ -305,7 +328,11 @@ impl State {
     }
 
     pub(super) fn events(&self, node: u16) -> Vec<JobEvent> {
-        self.events.iter().cloned().map(|(at_ms, kind, detail)| JobEvent { at_ms, node, kind, detail }).collect()
+        self.events
+            .iter()
+            .cloned()
+            .map(|EventRecord { at_ms, kind, detail }| JobEvent { at_ms, node, kind, detail })
+            .collect()
     }
 
     /// Returns the number and the start of the present run.
@@ -325,7 +352,8 @@ impl State {
 
     fn enter(&mut self, state: ProgramState, now: Instant) {
         if let Some(program) = self.program.as_mut().filter(|program| program.state != state) {
-            (program.state, program.since) = (state, now);
+            program.state = state;
+            program.since = now;
         }
     }
 
@@ -333,7 +361,7 @@ impl State {
         if self.events.len() == JOB_EVENTS_MAX {
             self.events.pop_front();
         }
-        self.events.push_back((now_ms(), kind, detail));
+        self.events.push_back(EventRecord { at_ms: now_ms(), kind, detail });
     }
 
     fn is_called(&self, now: Instant) -> bool {
@@ -347,7 +375,8 @@ impl State {
 
 impl CheckRecord {
     fn pass(&mut self, is_in_run: bool, passes_min: u16) {
-        (self.passes, self.failures) = (self.passes.saturating_add(1), 0);
+        self.passes = self.passes.saturating_add(1);
+        self.failures = 0;
         self.has_passed_in_run |= is_in_run;
         if self.state == CheckState::Failing {
             // A program that has just started needs only one pass.
@@ -356,124 +385,11 @@ impl CheckRecord {
             }
             self.needs_program = is_in_run && self.began_unhealthy;
         }
-        (self.state, self.detail, self.began_unhealthy) = (CheckState::Passing, None, false);
+        self.state = CheckState::Passing;
+        self.detail = None;
+        self.began_unhealthy = false;
     }
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    const SECOND: Duration = Duration::from_secs(1);
-
-    fn with_check(scope: CheckScope) -> State {
-        let settings = config::Node { check: Some("true".to_owned()), check_scope: scope, ..config::Node::default() };
-        with_program(settings)
-    }
-
-    fn with_program(settings: config::Node) -> State {
-        let mut state = State::new(Arc::new(settings));
-        state.add_program(Instant::now());
-        state
-    }
-
-    impl State {
-        fn is_reluctant(&self, now: Instant) -> bool {
-            self.reluctance(now).is_some()
-        }
-    }
-
-    fn count(state: &mut State, now: Instant, results: &[bool]) {
-        for passes in results {
-            state.count_check(now, state.current_run(), if *passes { Ok(()) } else { Err("no".to_owned()) });
-        }
-    }
-
-    fn start(state: &mut State, now: Instant) {
-        state.launch(now, 1);
-        state.start(now);
-    }
-
-    #[test]
-    fn only_results_in_a_row_change_the_health() {
-        let (mut state, now) = (with_check(CheckScope::Node), Instant::now());
-        assert!(state.is_reluctant(now));
-        for (results, is_reluctant) in [
-            (&[true][..], false),
-            (&[false, false, true, false, false], false),
-            (&[false], true),
-            (&[true, false, true], true),
-            (&[true], false),
-        ] {
-            count(&mut state, now, results);
-            assert_eq!(state.is_reluctant(now), is_reluctant, "{results:?}");
-        }
-    }
-
-    #[test]
-    fn the_grace_ends_with_its_time_or_with_the_first_pass() {
-        for (later, results) in [(31, &[false; 3][..]), (2, &[true, false, false, false])] {
-            let (mut state, now) = (with_check(CheckScope::Program), Instant::now());
-            assert!(!state.is_reluctant(now));
-            start(&mut state, now);
-            count(&mut state, now + SECOND, &[false; 10]);
-            assert_eq!(state.failure_of_run(), None);
-            count(&mut state, now + later * SECOND, results);
-            assert!(state.failure_of_run().is_some());
-        }
-    }
-
-    #[test]
-    fn without_a_program_the_grace_begins_with_each_leadership() {
-        let settings = config::Node { check: Some("true".to_owned()), ..config::Node::default() };
-        let (mut state, mut now) = (State::new(Arc::new(settings)), Instant::now());
-        for term in [1, 2] {
-            count(&mut state, now, &[true, true]);
-            state.lead(now, Some(term));
-            count(&mut state, now + SECOND, &[false; 10]);
-            assert_eq!(state.reluctance(now), None);
-            now += 31 * SECOND;
-            count(&mut state, now, &[false; 3]);
-            assert_eq!(state.reluctance(now), Some(CHECK_FAILED));
-            state.lead(now, None);
-        }
-    }
-
-    #[test]
-    fn a_repair_starts_a_program_that_has_finished_or_is_about_to() {
-        for is_early in [false, true] {
-            let (mut state, now) = (with_program(config::Node::default()), Instant::now());
-            start(&mut state, now);
-            state.begin_stop(now, "its first process has ended");
-            state.call(now, is_early);
-            state.end(now, RunEnd::Finished);
-            assert_eq!(state.finished_term(), (!is_early).then_some(1));
-            state.call(now, true);
-            assert_eq!(state.finished_term(), None);
-        }
-    }
-
-    #[test]
-    fn a_slow_or_repeated_failure_makes_a_node_reluctant_for_longer() {
-        let (mut state, mut now) = (with_program(config::Node::default()), Instant::now());
-        for (runs_for, reluctant_for) in [(1, 60), (1, 120), (300, 3000), (1, 3600)] {
-            start(&mut state, now);
-            now += runs_for * SECOND;
-            state.end(now, RunEnd::Failed("exit status: 1".to_owned()));
-            now += reluctant_for * SECOND;
-            assert!(state.is_reluctant(now - SECOND) && !state.is_reluctant(now), "{reluctant_for}");
-        }
-    }
-
-    #[test]
-    fn a_call_suspends_the_reluctance_and_a_repair_ends_it() {
-        for is_repaired in [false, true] {
-            let (mut state, now) = (with_program(config::Node::default()), Instant::now());
-            start(&mut state, now);
-            state.end(now, RunEnd::Failed("exit status: 1".to_owned()));
-            state.call(now + SECOND, is_repaired);
-            assert!(!state.is_reluctant(now));
-            assert_eq!(state.is_reluctant(now + SECOND), !is_repaired);
-        }
-    }
-}
+mod tests;

@@ -7,8 +7,8 @@ use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use symphony_protocols::http::Problem;
 use tokio::time::timeout;
 
-use super::{Cluster, MemberReport, VERSION, conflict, micros, relayed, report::obstacles, unavailable, url_of};
-use crate::job::ProgramState;
+use super::{Cluster, MemberReport, VERSION, conflict, relayed, report::obstacles, unavailable, url_of};
+use crate::{duration::micros, job::ProgramState};
 
 /// The member of a refusal that names a path, if the action is not over. A `POST` to it goes on waiting.
 pub const RESUME: &str = "resume";
@@ -65,6 +65,7 @@ impl Cluster {
             self.prepare_successor().await;
         }
         self.commander.set_paused(paused).await.map_err(conflict)?;
+
         let mut status = self.status.clone();
         if paused && timeout(HANDOVER_TIMEOUT, status.wait_for(|status| !status.is_leader())).await.is_err() {
             // A paused leader steps down at the latest when its successor has failed to take over.
@@ -77,9 +78,10 @@ impl Cluster {
 
     pub(super) async fn recording(&self, id: u16) -> Result<NodeRecording, Problem> {
         if id != self.id {
-            let (member, path) = (self.member(id).await?, format!("/v1/cluster/nodes/{id}/recording?node={id}"));
-            let answer = self.client.get_json(url_of(&member)?, &path, RECORDING_TIMEOUT).await;
-            return answer.map_err(|error| relayed(&member, error));
+            let member = self.member(id).await?;
+            let path = format!("/v1/cluster/nodes/{id}/recording?node={id}");
+            let response = self.client.get_json(url_of(&member)?, &path, RECORDING_TIMEOUT).await;
+            return response.map_err(|error| relayed(&member, error));
         }
         let recording = self.commander.recording().await.map_err(unavailable)?;
         Ok(NodeRecording {
@@ -90,10 +92,10 @@ impl Cluster {
         })
     }
 
-    /// Returns the answer to a request that has run out of time, if this node's program or hook is the cause.
+    /// Returns the response to a request that has run out of time, if this node's program or hook is the cause.
     pub(super) fn still_stopping(&self, resume: &str) -> Option<Problem> {
         self.status.borrow().lease?;
-        let what = match self.condition.program() {
+        let what = match self.monitor.program() {
             Some(program) if program.state == ProgramState::Stopping => "program is still stopping",
             _ => self.book.node.hook.as_ref().map(|_| "hook still runs")?,
         };
@@ -106,7 +108,7 @@ impl Cluster {
     }
 }
 
-/// Returns the answer to a request whose action goes on: see [`RESUME`].
+/// Returns the response to a request whose action goes on: see [`RESUME`].
 pub(super) fn unfinished(why: String, resume: &str) -> Problem {
     conflict(why).with(RESUME, resume)
 }

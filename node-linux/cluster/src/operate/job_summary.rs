@@ -1,4 +1,4 @@
-//! What the reports of all members say about the job.
+//! Summarizes the reports of all members: where the program runs, and where the floating addresses are.
 
 use super::{ClusterReport, MemberReport, format_span};
 use crate::job::{CheckState, ProgramState};
@@ -36,6 +36,7 @@ impl ClusterReport {
             };
             return Some(ProgramSummary { is_running: Some(program.state == ProgramState::Running), text });
         }
+
         let why = match self.leader.as_ref().map(|leader| (leader.id, self.leading_member())) {
             None => "there is no leader".to_owned(),
             // The leader has been removed, does not answer over HTTP, or is of release 0.1.
@@ -86,6 +87,7 @@ impl ClusterReport {
                 each.join(", ")
             ));
         }
+
         let states = || self.members.iter().filter_map(|member| Some(member.check.as_ref()?.state));
         if self.check_needs_program() && states().filter(|state| *state == CheckState::Passing).count() == 1 {
             warnings.push(
@@ -107,7 +109,8 @@ impl MemberReport {
     pub fn job_problems(&self) -> Vec<String> {
         let program =
             self.program.as_ref().filter(|program| program.state != ProgramState::Standby).and_then(|program| {
-                let (ago, why) = (format_span(program.failed_ms_ago?), program.last_failure.as_ref()?);
+                let ago = format_span(program.failed_ms_ago?);
+                let why = program.last_failure.as_ref()?;
                 Some(format!(
                     "the program failed {ago} ago: {why} (failures since the node started: {})",
                     program.failures

@@ -3,11 +3,11 @@
 use crate::{
     line::{EDGE, FIXED_SPACE, Line, is_edge, is_gap, is_letter},
     locale::sign::Sign,
-    look::Role,
     number::{
         decimal::Decimal,
         numeral::{self, Numeral, Purpose, ends_in_minus},
     },
+    style::Role,
     words::{self, EACH, FOR, FREE, NO_PRICE, PER, PRICE, TO, first_word, is_label, is_quantity, words},
 };
 
@@ -64,6 +64,7 @@ pub(super) fn find(line: &Line) -> Vec<Amount> {
         }
         previous = Some(amount);
     }
+
     // `$10 – $20 CAD`, and `$10 (prices in CAD)`
     let code = line.text.split(|c: char| !c.is_alphabetic()).filter(|word| word.len() == 3).find_map(|word| {
         Sign::starting(word).filter(|(sign, rest)| rest.is_empty() && !sign.weak).map(|(sign, _)| sign)
@@ -92,18 +93,22 @@ impl Amount {
         if let Some((own, rest)) =
             strip_suffix(after, sign, &numeral, next.filter(|it| !is_quantity(line.after(it.end))))
         {
-            (sign, after) = (Some(own), rest);
+            sign = Some(own);
+            after = rest;
         } else if let Some((whole, rest)) = strip_subunit(after).filter(|_| sign.is_none() && numeral.digits.len() <= 2)
         {
-            (sign, exponent, after) = (Some(whole), -2, rest);
+            sign = Some(whole);
+            exponent = -2;
+            after = rest;
         }
+
         let inside = line.between(start, numeral.start);
         Self {
             sign,
             sign_follows: sign.is_some() && prefix.is_none(),
             negative: ends_in_minus(line.before(start)) || ends_in_minus(inside) && prefix.is_some(),
             exponent,
-            role: numeral.look.role,
+            role: numeral.style.role,
             per_unit: false,
             ends_range: false,
             strange: false,
@@ -115,7 +120,8 @@ impl Amount {
 
     fn read_labels(&mut self, line: &Line, previous: Option<&Self>) {
         let from = previous.map_or(0, |previous| previous.end);
-        let (before, after) = (line.between(from, self.start), line.after(self.end));
+        let before = line.between(from, self.start);
+        let after = line.after(self.end);
         // The dash of `12,-` is no minus.
         self.negative &= line.between(from, self.numeral.start).contains(DASHES);
         self.per_unit = starts_with_unit(after);
@@ -151,6 +157,7 @@ impl Amount {
         if !(is_dash || TO.has(&link.to_lowercase())) || is_crossed(self) != is_crossed(previous) {
             return;
         }
+
         let size = |amount: &Self| {
             let decimal = Decimal::read(&amount.numeral.digits, false)?.scaled(amount.exponent);
             Some((decimal.whole.len(), decimal.whole, decimal.fraction))
@@ -158,6 +165,7 @@ impl Amount {
         let rises = size(previous) <= size(self);
         // `$20 -$5` is a price and a discount.
         self.negative &= !rises && between.starts_with(is_gap) && previous.sign.is_some();
+
         let shares_sign = match previous.sign {
             Some(_) => true,
             // `Pack of 6 - 20 €` is no range.
@@ -173,7 +181,8 @@ impl Amount {
             previous.sign_follows |= previous.sign.is_none() && self.sign_follows;
             previous.sign = sign.or(previous.sign).or(self.sign);
             previous.strange &= self.strange;
-            (self.ends_range, self.role) = (true, previous.role);
+            self.ends_range = true;
+            self.role = previous.role;
         }
     }
 
@@ -182,7 +191,9 @@ impl Amount {
         if is_percentage || self.sign.is_some() {
             return is_percentage;
         }
-        let (before, after) = (line.before(self.start), line.after(self.end));
+
+        let before = line.before(self.start);
+        let after = line.after(self.end);
         let is_digit = |c: char| c.is_ascii_digit();
         // `4.5/5`, `12:30` and `25/03/27`, but not `2.50/100 g`
         let is_linked = before.strip_suffix(['/', ':']).is_some_and(|it| it.ends_with(is_digit))
@@ -190,6 +201,7 @@ impl Amount {
         if is_linked || is_quantity(after) || before.ends_with(['%', '#']) {
             return true;
         }
+
         let digits = &self.numeral.digits;
         let is_code = digits.len() > 2 && digits.starts_with('0') && !digits.contains(['.', ',']);
         // `3-5 days`

@@ -4,7 +4,7 @@ use super::decimal::{Decimal, ungroup};
 use crate::{
     line::{EDGE, FIXED_SPACE, Line, is_edge, is_gap},
     locale::sign::Sign,
-    look::{Look, Role},
+    style::{Role, Style},
     words::{EACH, first_word, is_label, is_quantity, words},
 };
 
@@ -22,7 +22,7 @@ pub(crate) struct Numeral {
     pub(crate) end: usize,
     /// Digits, points and commas. Spaces stand for the other separators of thousands.
     pub(crate) digits: String,
-    pub(crate) look: Look,
+    pub(crate) style: Style,
     /// The sign between its whole part and its cents, as in `24€90`.
     pub(crate) sign: Option<Sign>,
     /// Whether it is a guess which digits belong to it.
@@ -44,18 +44,24 @@ pub(crate) fn find(line: &Line, purpose: Purpose) -> Vec<Numeral> {
         offset = next.end;
         if let Some(last) = found.last_mut().filter(|last| last.digits.len() <= JOINED_MAX) {
             let between = line.between(last.end, next.start);
-            let (before, after) = (line.before(last.start), line.after(next.end));
+            let before = line.before(last.start);
+            let after = line.after(next.end);
             match (Pair { left: last, right: &next, before, between, after, purpose }).join() {
                 Join::No => {}
-                Join::Unlikely => (last.guessed, next.guessed) = (true, true),
+                Join::Unlikely => {
+                    last.guessed = true;
+                    next.guessed = true;
+                }
                 Join::Yes { digits, guessed } => {
-                    (last.digits, last.end) = (digits, next.end);
+                    last.digits = digits;
+                    last.end = next.end;
                     last.guessed |= guessed;
                     last.sign = last.sign.or_else(|| Some(Sign::starting(between.trim_start_matches(is_gap))?.0));
                     continue;
                 }
             }
         }
+
         // The point in `$.80` is decimal; those in `No.12` and `S/.25` are not.
         if let Some(rest) = line.before(next.start).trim_end_matches(EDGE).strip_suffix(['.', ','])
             && !rest.trim_end_matches(EDGE).ends_with(|c: char| c.is_alphanumeric() || "./)₹₨৳".contains(c))
@@ -95,7 +101,7 @@ fn next_numeral(line: &Line, offset: usize) -> Option<Numeral> {
         start,
         end,
         digits: line.between(start, end).to_owned(),
-        look: line.look_at(start),
+        style: line.style_at(start),
         sign: None,
         guessed: false,
     })
@@ -124,9 +130,12 @@ struct Pair<'a> {
 impl Pair<'_> {
     fn join(&self) -> Join {
         let sure = |digits| Join::Yes { digits, guessed: false };
-        let (left, right) = (self.left.look, self.right.look);
+        let left = self.left.style;
+        let right = self.right.style;
         let differs = |role| (left.role == role) != (right.role == role);
-        let apart = differs(Role::CrossedOut) || differs(Role::Secondary) || left.spoken != right.spoken;
+        let apart = differs(Role::CrossedOut)
+            || differs(Role::Secondary)
+            || left.for_screen_readers != right.for_screen_readers;
         if apart && (!self.is_raised() || self.is_spaced() || right.role == Role::Secondary) {
             return Join::No;
         }
@@ -152,6 +161,7 @@ impl Pair<'_> {
         } else if self.purpose == Purpose::Money && self.after.starts_with('%') {
             return None;
         }
+
         if right.len() <= 2 {
             return self.with_cents();
         }
@@ -165,7 +175,7 @@ impl Pair<'_> {
         let fits = self.between.chars().eq([EDGE])
             && is_single
             && self.right.digits.len() == 1
-            && !self.right.look.raised
+            && !self.right.style.raised
             && alone(self.before, self.before.ends_with(is_edge))
             && alone(self.after, self.after.starts_with(is_edge))
             && !is_quantity(self.after)
@@ -203,6 +213,7 @@ impl Pair<'_> {
                 || (self.before.is_empty() && self.sign_after().is_some());
             return (is_all && self.purpose == Purpose::Money).then_some(Join::Unlikely);
         }
+
         let sign = self.sign_before().or_else(|| self.sign_after());
         if sign.is_some_and(has_no_cents) || !self.ends_element() {
             return None;
@@ -213,6 +224,7 @@ impl Pair<'_> {
         if self.purpose == Purpose::Number && sign.is_none() {
             return None;
         }
+
         // The left number may be a size or a count: `<b>Size 42</b><b>90 €</b>`.
         if !self.starts_element() {
             return Some(Join::Unlikely);
@@ -235,6 +247,7 @@ impl Pair<'_> {
         if sign.usual_currency().code() != "EUR" || self.purpose == Purpose::Number {
             return None;
         }
+
         if !self.between.contains(is_edge) {
             return (!self.is_spaced()).then_some(Join::Yes { digits, guessed: false });
         }
@@ -245,7 +258,8 @@ impl Pair<'_> {
 
     /// `1 299`, `1'299` and `<b>1</b> <b>299</b>`
     fn thousands(&self) -> Option<Join> {
-        let (left, right) = (&self.left.digits, &self.right.digits);
+        let left = &self.left.digits;
+        let right = &self.right.digits;
         let fits = !left.contains(['.', ','])
             && left.rsplit(' ').next()?.len() <= 3
             && right.split(['.', ',']).next()?.len() == 3;
@@ -253,6 +267,7 @@ impl Pair<'_> {
         if !fits || (self.sign_before().is_some() && is_quantity(self.after)) {
             return None;
         }
+
         let join = |separator: char, guessed| Some(Join::Yes { digits: format!("{left}{separator}{right}"), guessed });
         let is_money = self.purpose == Purpose::Money && self.ends_element() && !is_quantity(self.after);
         let gap = self.between.trim_matches(EDGE);
@@ -282,7 +297,7 @@ impl Pair<'_> {
     }
 
     fn is_raised(&self) -> bool {
-        self.right.look.raised && !self.left.look.raised
+        self.right.style.raised && !self.left.style.raised
     }
 
     fn is_spaced(&self) -> bool {

@@ -1,4 +1,4 @@
-//! What one source says about one product, and the checks that each value passes.
+//! The values that one source gives for one product or variant, and the functions that validate them.
 
 use std::collections::BTreeMap;
 
@@ -10,18 +10,18 @@ use symphony_model::{
 };
 use url::Url;
 
-use super::{Product, Source, outline::prefix, terms::Terms};
+use super::{Product, Source};
 use crate::{
     locale::Currency,
     money::{Doubt, Reading, StatedPrice},
-    text::fold,
+    text::{fold, prefix},
 };
 
 /// Longest text of a field, in bytes.
 const TEXT_MAX: usize = 500;
 
-/// Longest address, in bytes.
-const ADDRESS_MAX: usize = 2048;
+/// Longest URL, in bytes.
+const URL_SIZE_MAX: usize = 2048;
 
 /// A price above zero.
 #[derive(Clone, Debug)]
@@ -30,7 +30,15 @@ pub(super) struct Price {
     /// Why it may be misread.
     pub(super) doubt: Option<Doubt>,
     /// Why it may not be the price, and the amount that may be.
-    pub(super) dispute: Option<(Reason, Option<StatedPrice>)>,
+    pub(super) dispute: Option<Dispute<StatedPrice>>,
+}
+
+/// A reason to doubt a price or a stock.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Dispute<T> {
+    pub(super) reason: Reason,
+    /// The value that may be right instead.
+    pub(super) other: Option<T>,
 }
 
 impl Price {
@@ -45,9 +53,27 @@ impl Price {
             Doubt::SeveralPrices => Reason::Rival,
             Doubt::Digits | Doubt::NotShown | Doubt::NoPrice => Reason::Unclear,
         });
-        let (reason, other) = self.dispute.or(misread.map(|reason| (reason, None)))?;
+        let Dispute { reason, other } = self.dispute.or(misread.map(|reason| Dispute { reason, other: None }))?;
         Some(item::Doubt::new(reason, self.money.to_json(), other.map(|it| it.to_json())))
     }
+}
+
+/// How well an offer answers "what does it cost now?". Earlier ones are preferred.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Terms {
+    /// One new piece, for everybody, today.
+    #[default]
+    Ordinary,
+    /// It has expired, or is not valid yet. Many shops never renew the date.
+    OtherTime,
+    /// The price of a pack, with its size for the unit price.
+    Pack,
+    /// It needs a minimum quantity.
+    Bulk,
+    /// The product is used, refurbished or damaged.
+    Used,
+    /// It is for members, for one unit of measure, an instalment, a rent or a fee. It is never the price.
+    Other,
 }
 
 /// A product under construction.
@@ -66,7 +92,7 @@ pub(super) struct Entry {
     pub(super) is_named: bool,
     pub(super) terms: Terms,
     /// Why the stock may be wrong, and the one that may be right.
-    pub(super) stock_dispute: Option<(Reason, Option<Stock>)>,
+    pub(super) stock_dispute: Option<Dispute<Stock>>,
 }
 
 impl Entry {
@@ -100,7 +126,7 @@ impl Entry {
 
     pub(super) fn dispute_price(&mut self, reason: Reason, other: Option<StatedPrice>) {
         if let Some((price, _)) = &mut self.price {
-            price.dispute = Some((reason, other));
+            price.dispute = Some(Dispute { reason, other });
         }
     }
 
@@ -118,7 +144,8 @@ impl Entry {
 
     /// Returns the variant with its detail, which tells it from others with the same identifier.
     pub(super) fn refined(&self) -> Option<String> {
-        let (variant, detail) = (self.variant.as_deref().unwrap_or_default(), self.detail.as_ref()?);
+        let variant = self.variant.as_deref().unwrap_or_default();
+        let detail = self.detail.as_ref()?;
         (!variant.ends_with(detail)).then(|| format!("{variant}/{detail}"))
     }
 
@@ -146,7 +173,7 @@ impl Entry {
         let old_price = self.valid_old_price().map(|(money, source)| ("old_price", (money.to_json(), source)));
         let price = self.price.as_ref().map(|(price, source)| ("price", (price.money.to_json(), *source)));
         let refined = self.refined();
-        let stock = self.stock_dispute.zip(self.get("availability")).map(|((reason, other), stock)| {
+        let stock = self.stock_dispute.zip(self.get("availability")).map(|(Dispute { reason, other }, stock)| {
             ("availability", item::Doubt::new(reason, stock.into(), other.map(|it| it.name().into())))
         });
         let texts = self.texts.into_iter().map(|(field, (text, source))| (field, (Value::String(text), source)));
@@ -208,6 +235,7 @@ pub(super) fn clean(text: &str) -> Option<String> {
             text = Html::parse_fragment(&escaped.replace('<', "&lt;")).root_element().text().collect();
         }
     }
+
     let text = fold(&text.replace(char::is_control, " "));
     let text = prefix(&text, TEXT_MAX).trim_end();
     let is_placeholder = ["null", "undefined", "none", "n/a", "0"].iter().any(|it| text.eq_ignore_ascii_case(it));
@@ -229,8 +257,8 @@ pub(super) fn availability(text: &str) -> Option<&'static str> {
     Stock::of_term(&letters.to_ascii_lowercase()).map(Stock::name)
 }
 
-/// Resolves a link to an HTTP or HTTPS address.
-pub(super) fn web_address(link: &str, base: &Url) -> Option<Url> {
-    let link = Some(link.trim()).filter(|link| (1..=ADDRESS_MAX).contains(&link.len()))?;
+/// Resolves a link to an HTTP or HTTPS URL.
+pub(super) fn resolve_url(link: &str, base: &Url) -> Option<Url> {
+    let link = Some(link.trim()).filter(|link| (1..=URL_SIZE_MAX).contains(&link.len()))?;
     base.join(&link.replace("&amp;", "&")).ok().filter(|url| matches!(url.scheme(), "http" | "https"))
 }
