@@ -1,20 +1,20 @@
 //! Suppliers' price lists: how they are read, and what became of them.
 
-mod fate;
 mod fields;
 mod last;
 pub mod link;
 mod reading;
+mod versions;
 
 use std::{collections::BTreeMap, fmt};
 
 use serde::{Deserialize, Serialize};
 
 pub use self::{
-    fate::ListVersion,
     fields::ListFields,
     last::{LastList, PriceMoves},
     reading::{FeedMemory, KeyColumn, ListKey, ListReading},
+    versions::ListVersion,
 };
 use crate::steering::secret::Secret;
 

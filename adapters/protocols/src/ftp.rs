@@ -10,7 +10,6 @@ mod listing;
 mod name;
 mod session;
 mod stream;
-mod transfer;
 
 use std::{fmt, io, path::Path, sync::Arc, time::Duration};
 
@@ -19,11 +18,11 @@ use rustls::ClientConfig;
 use thiserror::Error;
 use tracing::warn;
 
+use self::session::{FtpSession, transfer::Content};
 pub use self::{
     address::FtpAddress,
     folder::{FileFilter, RemoteFolder},
 };
-use self::{session::FtpSession, transfer::Content};
 
 /// Encryption of the connections.
 #[derive(Clone, Debug)]

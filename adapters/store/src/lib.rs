@@ -53,9 +53,9 @@ mod fence {
 
 /// The history of items.
 mod changes {
-    mod feed;
     pub(crate) mod history;
     mod packed;
+    mod stream;
 }
 
 /// Sites, feeds and rules.
@@ -84,7 +84,7 @@ mod alerts {
 /// Writes items, and remembers their messages.
 mod items {
     mod inbox;
-    mod lacking;
+    mod lost_messages;
     pub(crate) mod matching;
     mod messages;
     pub(crate) mod present;
@@ -133,14 +133,14 @@ mod lists {
 /// What scrapers ask for: when each site is due, and what its run compares with.
 mod work {
     mod baseline;
-    mod turns;
+    mod schedule;
 }
 
 mod clock;
 
 mod credentials;
 
-mod letters;
+mod dead_letters;
 
 mod preferences;
 
@@ -160,10 +160,10 @@ pub use symphony_protocols::sql::{DatabaseError, Lock};
 pub use self::{
     alerts::bundle::Bundle,
     credentials::{CredentialKind, ProgramToken},
+    dead_letters::{LetterFilter, NewLetter, StoredLetter},
     definitions::latest::{DefinitionHead, Revised},
     fence::promotion::SERVE_LOCK,
     files::dead::cut_reason,
-    letters::{LetterFilter, NewLetter, StoredLetter},
     lists::{
         links::FailingLink,
         queue::{FetchedFile, NextList},

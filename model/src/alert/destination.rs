@@ -1,7 +1,7 @@
 //! A topic, chat or room of a notification service. Users name it by a URL in the spelling of Apprise.
 
-mod native;
-mod spelling;
+mod apprise_url;
+mod service_url;
 
 use std::{collections::BTreeMap, fmt};
 
@@ -87,7 +87,7 @@ impl Destination {
     /// # Errors
     /// What to write instead. It repeats no part of the URL.
     pub fn of_url(url: &str) -> Result<Vec<Self>, String> {
-        spelling::read(url.trim())
+        apprise_url::read(url.trim())
     }
 }
 
@@ -104,8 +104,8 @@ pub fn service_of(url: &str) -> Option<Service> {
 
 /// Returns whether a URL is meant for a channel, even if it has a mistake.
 pub fn is_of_channel(url: &str) -> bool {
-    let has_scheme = url.split_once("://").is_some_and(|(scheme, _)| spelling::is_scheme(scheme));
-    has_scheme || native::respelt(url).is_some()
+    let has_scheme = url.split_once("://").is_some_and(|(scheme, _)| apprise_url::is_scheme(scheme));
+    has_scheme || service_url::respelt(url).is_some()
 }
 
 /// Returns what stands for a URL in pages and answers, such as `ntfy://[secret]/2` at the `place` 2 of a list.

@@ -14,7 +14,7 @@ use symphony_model::{
 use url::Url;
 
 pub use self::request::checked;
-use crate::{AlertSettings, Config, Field, Secret, Site, known};
+use crate::{AlertSettings, Config, Field, Secret, Site, known_keys};
 
 /// Most characters of a rule's name that identify it. The name is part of an index.
 const RULE_NAME_LEN_MAX: usize = 400;
@@ -86,7 +86,7 @@ impl Config {
 
 /// Returns whether a key such as `api.token` belongs to a section of the configuration. No key of a definition does.
 pub fn is_of_section(key: &str) -> bool {
-    key.split_once('.').is_some_and(|(section, _)| known::sections().contains(&section))
+    key.split_once('.').is_some_and(|(section, _)| known_keys::sections().contains(&section))
 }
 
 /// Replaces the secrets in the settings of a site, a feed or a rule by the placeholder.

@@ -4,7 +4,7 @@ use std::{ffi::OsString, path::PathBuf};
 
 use crate::{
     error::Problem,
-    known,
+    known_keys,
     origin::Origin,
     path::Path,
     tree::{self, Table, TableEntry, Value},
@@ -57,10 +57,10 @@ pub(crate) fn file(variables: &[(OsString, OsString)]) -> Option<PathBuf> {
 /// Returns the variable that `rest` probably means, if only an underscore is missing.
 fn meant(rest: &str) -> Option<String> {
     let name = rest.to_lowercase();
-    known::sections().iter().find_map(|section| {
+    known_keys::sections().iter().find_map(|section| {
         let key = name.strip_prefix(section)?.strip_prefix('_')?;
         let base = key.strip_suffix("_file").unwrap_or(key);
-        let known = known::keys(section).contains(&base);
+        let known = known_keys::keys(section).contains(&base);
         known.then(|| format!("{PREFIX}{}{SEPARATOR}{}", section.to_uppercase(), key.to_uppercase()))
     })
 }

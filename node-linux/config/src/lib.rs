@@ -31,7 +31,7 @@ pub mod duration;
 mod environment;
 mod error;
 mod ftp;
-mod known;
+mod known_keys;
 pub mod limit;
 mod link;
 mod load;
@@ -39,7 +39,7 @@ mod mail;
 mod origin;
 mod path;
 mod pattern;
-mod public;
+mod public_hosts;
 mod public_url;
 mod role;
 mod secrecy;
@@ -51,20 +51,23 @@ mod text_file;
 mod tree;
 mod validate;
 
-pub use account::without_accounts;
-pub use alerts::AlertSettings;
-pub use error::ConfigError;
-pub use ftp::{ftp_client, ftp_server};
-pub use link::list_link;
-pub use load::{Loaded, Setting, Sources};
-pub use mail::{is_sender, mail_client};
-pub use pattern::PathPattern;
-pub use public::{is_listed, is_local, is_public, is_public_host, is_public_without_fields};
-pub use role::Role;
-pub use secrecy::without_secrets;
-pub use section::*;
 pub use symphony_model::steering::secret::Secret;
-pub use validate::{
-    site::{Matcher, decimal_separator, header},
-    text::{host_and_port, http_url, page_url},
+
+pub use self::{
+    account::without_accounts,
+    alerts::AlertSettings,
+    error::ConfigError,
+    ftp::{ftp_client, ftp_server},
+    link::list_link,
+    load::{Loaded, Setting, Sources},
+    mail::{is_sender, mail_client},
+    pattern::PathPattern,
+    public_hosts::{is_listed, is_local, is_public, is_public_host, is_public_without_fields},
+    role::Role,
+    secrecy::without_secrets,
+    section::*,
+    validate::{
+        site::{Matcher, decimal_separator, header},
+        text::{host_and_port, http_url, page_url},
+    },
 };

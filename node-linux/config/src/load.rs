@@ -7,7 +7,7 @@ use toml::de::DeTable;
 use crate::{
     Config, ConfigError, Role, Site, compat, definition, deserialize, environment,
     error::Problem,
-    known,
+    known_keys,
     origin::{Origin, Place, Source},
     path::Path,
     secrecy, secret_file, text_file,
@@ -153,7 +153,7 @@ impl Loaded {
 
 fn convert(tree: Table) -> Result<Config, Problem> {
     let is_table = |entry: &TableEntry| matches!(entry.node.value, Value::Table(_));
-    if let Some((name, list)) = tree.iter().find(|(name, entry)| known::is_list(name) && is_table(entry)) {
+    if let Some((name, list)) = tree.iter().find(|(name, entry)| known_keys::is_list(name) && is_table(entry)) {
         let message = format!("is a list: begin each of its tables with [[{name}]], in the configuration file");
         return Err(Problem { path: Path::default().key(name), message, origin: list.key.clone() });
     }
@@ -214,7 +214,7 @@ fn check_each(layer: &Table, problems: &mut Vec<Problem>) {
             continue;
         }
         for (key, entry) in keys {
-            let known_key = known::keys(name).contains(&key.as_str());
+            let known_key = known_keys::keys(name).contains(&key.as_str());
             if !(known_key && matches!(entry.node.value, Value::Unset)) {
                 check(name, only(Table::from([(key.clone(), entry.clone())])));
             }

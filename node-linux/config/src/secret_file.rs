@@ -4,7 +4,7 @@ use std::path::Path as FilePath;
 
 use crate::{
     error::Problem,
-    known,
+    known_keys,
     path::Path,
     text_file,
     tree::{Table, TableEntry, Value},
@@ -20,7 +20,7 @@ const SUFFIX: &str = "_file";
 pub(crate) fn resolve(layer: &mut Table, problems: &mut Vec<Problem>) {
     for (section, entry) in layer.iter_mut() {
         let Value::Table(keys) = &mut entry.node.value else { continue };
-        for key in known::keys(section) {
+        for key in known_keys::keys(section) {
             resolve_key(keys, key, &Path::default().key(section), problems);
         }
     }

@@ -2,7 +2,8 @@
 
 use proptest::prelude::*;
 
-use super::{known, *};
+use super::*;
+use crate::known_keys;
 
 const EXAMPLE: &str = include_str!("../../program/symphony.example.toml");
 
@@ -102,10 +103,10 @@ fn the_example_is_the_default() {
 
 #[test]
 fn the_example_names_every_key_under_its_section() {
-    for section in known::sections() {
+    for section in known_keys::sections() {
         let (_, rest) = EXAMPLE.split_once(&format!("\n[{section}]\n")).expect(section);
         let body = rest.split("\n[").next().unwrap();
-        for key in known::keys(section) {
+        for key in known_keys::keys(section) {
             let shown = body.lines().any(|line| line.trim_start_matches("# ").starts_with(&format!("{key} = ")));
             assert!(shown, "{section}.{key}");
         }
@@ -212,8 +213,8 @@ fn an_empty_flag_puts_the_default_back() {
 #[test]
 fn every_key_that_may_be_secret_has_a_name_that_hides_its_line() {
     let mut secrets = 0;
-    for section in known::sections() {
-        for key in known::keys(section) {
+    for section in known_keys::sections() {
+        for key in known_keys::keys(section) {
             let error = load_text(&format!("[{section}]\n{key} = 12345")).err().unwrap_or_default();
             if error.contains("expected text in quotes") {
                 secrets += 1;
@@ -411,11 +412,11 @@ proptest! {
 
     #[test]
     fn no_variable_makes_it_panic(
-        section in proptest::sample::select(known::sections()),
+        section in proptest::sample::select(known_keys::sections()),
         key in any::<proptest::sample::Index>(),
         value in prop_oneof![any::<String>(), "[\\[\\]={}\"',.0-9a-z:/-]{0,20}"],
     ) {
-        let keys = known::keys(section);
+        let keys = known_keys::keys(section);
         let name = format!("SYMPHONY_{section}__{}", keys[key.index(keys.len())]).to_uppercase();
         let variables = vec![(name.into(), value.clone().into())];
         let _ = Sources { variables, ..set(&format!("{section}.{value}"), &value) }.load();

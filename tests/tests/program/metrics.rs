@@ -88,5 +88,5 @@ fn after(text: &str, marker: &str) -> impl Iterator<Item = (String, String)> {
 
 /// Returns the Rust source of all crates that may record metrics.
 fn source() -> String {
-    rust_below(&["adapters", "client", "node-linux", "store"], "tests")
+    rust_below(&["adapters", "node-linux"], "tests")
 }

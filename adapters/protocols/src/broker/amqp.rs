@@ -8,8 +8,6 @@
 //! the URL in turn. Without a connection, [`Broker::publish`] fails at once.
 
 mod address;
-mod answer;
-mod ask;
 pub(super) mod check;
 mod confirms;
 mod consumer;
@@ -19,10 +17,12 @@ mod headers;
 mod incoming;
 mod link;
 mod mark;
-mod mend;
 mod publisher;
 mod reactor;
 mod reply;
+mod rpc_client;
+mod rpc_server;
+mod sanitize;
 mod topology;
 mod unsettled;
 mod version;
@@ -38,7 +38,7 @@ use futures_util::future::BoxFuture;
 use lapin::uri::AMQPUri;
 use tokio::time::timeout;
 
-use self::{ask::Asker, consumer::AmqpConsumer, link::Link, publisher::Publisher, topology::Topology};
+use self::{consumer::AmqpConsumer, link::Link, publisher::Publisher, rpc_client::Asker, topology::Topology};
 use super::{
     Broker, BrokerError, BrokerFuture, Consumer, DeadLetter, Delivery, Depth, Message,
     request::{Ask, AskError},
@@ -210,7 +210,7 @@ impl QueueServer for AmqpBroker {
         Box::pin(async move {
             // A connection of its own: during an alarm, RabbitMQ stops reading from one that publishes an answer.
             let link = Link::spawn(self.uris.clone(), self.topology.clone(), self.tls.clone(), "answer");
-            answer::serve(&link, &self.topology, answerer).await
+            rpc_server::serve(&link, &self.topology, answerer).await
         })
     }
 }

@@ -7,9 +7,8 @@ use tokio::time::timeout;
 
 use super::{
     FtpError, FtpSettings, Security, name,
-    session::{FtpSession, len},
+    session::{FtpSession, len, transfer::Content},
     stream::optional,
-    transfer::Content,
 };
 use crate::{finding::Finding, unix_time::now_ms};
 

@@ -1,15 +1,17 @@
 //! A session of the FTP client: login, and the commands for single files.
 
+pub(crate) mod transfer;
+
 use std::time::Duration;
 
 use suppaftp::{FtpError as Suppaftp, Status, tokio::AsyncRustlsFtpStream, types::FileType};
 use tokio::net::TcpStream;
 use tracing::debug;
 
+use self::transfer::{Content, Passive};
 use super::{
     FtpAddress, FtpError, FtpSettings, RemoteFile, Security, name,
     stream::{Connector, EscapedNames, optional, within},
-    transfer::{Content, Passive},
 };
 
 /// A connection that has logged in, and on which the server has replied to every command.

@@ -47,6 +47,16 @@ impl From<sqlx::Error> for DatabaseError {
     }
 }
 
+impl From<Obstacle> for DatabaseError {
+    fn from(obstacle: Obstacle) -> Self {
+        if obstacle.is_temporary {
+            Self::Unavailable(obstacle.to_string())
+        } else {
+            Self::Invalid(obstacle.to_string())
+        }
+    }
+}
+
 impl From<sqlx::Error> for Obstacle {
     fn from(error: sqlx::Error) -> Self {
         on_open(&error)

@@ -2,8 +2,6 @@
 
 use std::fmt;
 
-use super::DatabaseError;
-
 /// A failure to connect or to migrate.
 #[derive(Debug)]
 pub struct Obstacle {
@@ -42,16 +40,6 @@ impl fmt::Display for Obstacle {
         match &self.remedy {
             Some(remedy) => write!(f, "{}; {remedy}", self.problem),
             None => f.write_str(&self.problem),
-        }
-    }
-}
-
-impl From<Obstacle> for DatabaseError {
-    fn from(obstacle: Obstacle) -> Self {
-        if obstacle.is_temporary {
-            Self::Unavailable(obstacle.to_string())
-        } else {
-            Self::Invalid(obstacle.to_string())
         }
     }
 }

@@ -30,7 +30,7 @@ pub(super) const FIRST_DEATH: &str = "x-first-death-reason";
 /// When RabbitMQ did so, among other things.
 pub(super) const DEATHS: &str = "x-death";
 
-/// The headers that reach lapin. [`super::mend`] removes all others.
+/// The headers that reach lapin. [`super::sanitize`] removes all others.
 pub(super) const KNOWN: [&str; 6] = [REASON, REJECTED_AT, PUBLISHED_AT, DELIVERY_COUNT, FIRST_DEATH, DEATHS];
 
 /// Delivery mode of a message that survives a restart of the broker.

@@ -1,4 +1,4 @@
-//! Passes the frames from RabbitMQ to lapin, after mending what lapin cannot read.
+//! Passes the frames from RabbitMQ to lapin, after sanitizing what lapin cannot read.
 //!
 //! RabbitMQ forwards the properties and the routing key of a message as its publisher wrote them. lapin ends the
 //! connection at a short string that is not UTF-8 and at a header frame above `frame_max`, and it reads nested tables
@@ -14,7 +14,7 @@ use std::{
 use bytes::{Buf as _, BufMut as _, BytesMut};
 use futures_util::{AsyncRead, AsyncWrite};
 
-use super::{mend, version::Version};
+use super::{sanitize, version::Version};
 
 /// Types of frames (AMQP 0-9-1, section 4.2.3).
 const METHOD: u8 = 1;
@@ -32,7 +32,7 @@ const CONTENT_HEADER_LEN_MAX: usize = 1024 * 1024;
 /// Longest method that delivers a message, in bytes. It has three short strings.
 const DELIVERY_LEN_MAX: usize = 1024;
 
-/// A stream to RabbitMQ whose incoming frames are mended.
+/// A stream to RabbitMQ whose incoming frames are sanitized.
 pub(super) struct MendedStream<S> {
     stream: S,
     frames: Frames,
@@ -80,7 +80,7 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for MendedStream<S> {
     }
 }
 
-/// Splits bytes into frames, and mends them.
+/// Splits bytes into frames, and sanitizes them.
 #[derive(Default)]
 struct Frames {
     input: BytesMut,
@@ -132,9 +132,9 @@ impl Frames {
         {
             self.version.get_or_init(|| version);
         }
-        let payload = if kind == METHOD { mend::method(payload) } else { mend::content_header(payload) };
+        let payload = if kind == METHOD { sanitize::method(payload) } else { sanitize::content_header(payload) };
         self.output.put_slice(&[kind, channel_high, channel_low]);
-        mend::put_long(&mut self.output, &payload);
+        sanitize::put_long(&mut self.output, &payload);
         self.input.advance(HEAD_LEN + len);
         (self.to_skip, self.to_pass) = (size - len, 1);
         true
@@ -164,7 +164,7 @@ mod tests {
     }
 
     #[test]
-    fn frames_are_mended_wherever_their_bytes_are_split() {
+    fn frames_are_sanitized_wherever_their_bytes_are_split() {
         let header = |properties: &[u8]| frame(CONTENT_HEADER, &[&[0, 60, 0, 0][..], &[0; 8], properties].concat());
         let (method, body) = (frame(METHOD, &[0, 20, 0, 11, 0, 0, 0, 0]), frame(3, &[2; 9]));
         let huge = [&[0x20, 0x80, 0, 0x20, 0, 0][..], &vec![0; 0x20_0000], b"\x01a"].concat();

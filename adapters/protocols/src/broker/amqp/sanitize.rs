@@ -65,12 +65,12 @@ fn delivery(payload: &[u8]) -> Option<Vec<u8>> {
     }
     // The delivery tag, and whether it is a redelivery.
     reader.take(9)?;
-    let mut mended = payload.get(..payload.len() - reader.0.len())?.to_vec();
+    let mut sanitized = payload.get(..payload.len() - reader.0.len())?.to_vec();
     for name in [reader.short()?, reader.short()?] {
-        put_short(&mut mended, &text(name));
+        put_short(&mut sanitized, &text(name));
     }
-    mended.put_slice(reader.0);
-    Some(mended)
+    sanitized.put_slice(reader.0);
+    Some(sanitized)
 }
 
 #[derive(Default)]
@@ -206,9 +206,9 @@ mod tests {
 
     proptest! {
         #[test]
-        fn mended_properties_need_no_more_mending(properties in prop::collection::vec(0..4_u8, 0..64), flags: u16) {
-            let mended = content_header(&[&[0; CONTENT_HEAD_LEN][..], &flags.to_be_bytes(), &properties].concat());
-            prop_assert_eq!(content_header(&mended), mended);
+        fn sanitized_properties_need_no_more_sanitizing(properties in prop::collection::vec(0..4_u8, 0..64), flags: u16) {
+            let sanitized = content_header(&[&[0; CONTENT_HEAD_LEN][..], &flags.to_be_bytes(), &properties].concat());
+            prop_assert_eq!(content_header(&sanitized), sanitized);
         }
     }
 }

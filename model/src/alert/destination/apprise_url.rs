@@ -6,7 +6,7 @@ use percent_encoding::percent_decode_str;
 use serde_json::{Value, json};
 use url::Url;
 
-use super::{Destination, Login, Service, native};
+use super::{Destination, Login, Service, service_url};
 
 /// Longest URL, in bytes. That of a watch is a part of an index.
 const URL_SIZE_MAX: usize = 512;
@@ -68,7 +68,7 @@ pub(super) fn read(url: &str) -> Result<Vec<Destination>, String> {
     if url.len() > URL_SIZE_MAX || url.contains(char::is_whitespace) {
         return Err(format!("expected one URL of at most {URL_SIZE_MAX} bytes, without spaces"));
     }
-    read_parts(url).or_else(|error| native::workflow(url).map(|workflow| vec![workflow]).ok_or(error))
+    read_parts(url).or_else(|error| service_url::workflow(url).map(|workflow| vec![workflow]).ok_or(error))
 }
 
 pub(super) fn is_scheme(scheme: &str) -> bool {
@@ -101,7 +101,7 @@ fn spelling(scheme: &str) -> Result<Spelling, String> {
 }
 
 fn read_parts(url: &str) -> Result<Vec<Destination>, String> {
-    let respelt = native::respelt(url);
+    let respelt = service_url::respelt(url);
     let (scheme, rest) = respelt.as_deref().unwrap_or(url).split_once("://").unwrap_or_default();
     let scheme = scheme.to_ascii_lowercase();
     let Spelling { service, reader, form } = spelling(&scheme)?;

@@ -23,9 +23,9 @@ use tokio::{
 };
 use tracing::debug;
 
-use super::{
+use super::{FtpSession, len};
+use crate::ftp::{
     FtpError,
-    session::{FtpSession, len},
     stream::{code_and_message, optional, within},
 };
 
@@ -37,7 +37,7 @@ const TRANSFER_TIMEOUT: Duration = Duration::from_secs(15 * 60);
 type DataStream = TransferStream<AsyncRustlsStream>;
 
 /// How a session makes its data connections.
-pub(super) struct Passive {
+pub(crate) struct Passive {
     is_extended: bool,
     /// Whether the latest attempt has reached its port. The errors of suppaftp do not tell which command has failed.
     is_connected: Arc<AtomicBool>,
@@ -45,7 +45,7 @@ pub(super) struct Passive {
 
 impl Passive {
     /// Prepares a stream for data connections, with EPSV first if `is_extended`.
-    pub(super) fn install(
+    pub(crate) fn install(
         mut stream: AsyncRustlsFtpStream,
         is_extended: bool,
         timeout: Duration,
@@ -67,7 +67,7 @@ impl Passive {
         (stream, passive)
     }
 
-    pub(super) fn command(&self) -> &'static str {
+    pub(crate) fn command(&self) -> &'static str {
         if self.is_extended { "EPSV" } else { "PASV" }
     }
 
@@ -96,13 +96,13 @@ impl Transfer<'_> {
 
 /// The content of an upload.
 #[derive(Clone, Copy)]
-pub(super) enum Content<'a> {
+pub(crate) enum Content<'a> {
     Memory(&'a [u8]),
     File(&'a Path),
 }
 
 impl<'a> Content<'a> {
-    pub(super) async fn bytes(self) -> io::Result<Cow<'a, [u8]>> {
+    pub(crate) async fn bytes(self) -> io::Result<Cow<'a, [u8]>> {
         match self {
             Self::Memory(bytes) => Ok(bytes.into()),
             Self::File(path) => Ok(fs::read(path).await?.into()),
@@ -119,7 +119,7 @@ impl<'a> Content<'a> {
 
 impl FtpSession {
     /// Sends a file, and returns its size.
-    pub(super) async fn send(&mut self, path: &str, content: Content<'_>) -> Result<u64, FtpError> {
+    pub(crate) async fn send(&mut self, path: &str, content: Content<'_>) -> Result<u64, FtpError> {
         let transfer = Transfer::Store(path);
         let (step, timeout) = (transfer.step(), self.timeout);
         let mut reader =
@@ -150,7 +150,7 @@ impl FtpSession {
     }
 
     /// Receives a file.
-    pub(super) async fn retrieve(&mut self, path: &str, size_max: u64) -> Result<Vec<u8>, FtpError> {
+    pub(crate) async fn retrieve(&mut self, path: &str, size_max: u64) -> Result<Vec<u8>, FtpError> {
         let transfer = Transfer::Retrieve(path);
         let (content, data) = self.receive(transfer, path, size_max).await?;
         within(self.timeout, transfer.step(), data.finish()).await?;
@@ -158,7 +158,7 @@ impl FtpSession {
     }
 
     /// Receives a listing. Also returns the message that ends it, where a server may admit that it is incomplete.
-    pub(super) async fn listing(
+    pub(crate) async fn listing(
         &mut self,
         command: &'static str,
         size_max: u64,
