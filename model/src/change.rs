@@ -204,7 +204,7 @@ impl ChangedValues {
 }
 
 impl Change {
-    /// Returns a number by which the best news come first: falls of prices by their size, then returns to stock.
+    /// Returns a number by which the most important changes come first: falls of prices by their size, then returns to stock.
     pub fn rank(&self) -> i64 {
         let ChangedValues { stock, old_stock, .. } = self.values;
         let has_arrived = stock == Some(Stock::InStock) && old_stock.is_some_and(|old| old != Stock::InStock);

@@ -25,7 +25,8 @@ impl Money {
 
     /// Returns the price with this amount in millionths. It has at least two decimal places.
     pub fn of_micros(micros: i64, currency: String) -> Self {
-        let (sign, size) = (if micros < 0 { "-" } else { "" }, micros.unsigned_abs());
+        let sign = if micros < 0 { "-" } else { "" };
+        let size = micros.unsigned_abs();
         let fraction = format!("{:0PLACES$}", size % 1_000_000);
         Self { amount: format!("{sign}{}.{:0<2}", size / 1_000_000, fraction.trim_end_matches('0')), currency }
     }
@@ -44,21 +45,24 @@ impl Money {
     /// below one hundredth counts as one, so that it keeps its sign. Returns none if the prices cannot be compared, or
     /// `old` is not above zero.
     pub fn change_from(&self, old: &Self) -> Option<i64> {
-        let (whole, order) = (self.whole_change_from(old)?, self.compare(old)?);
+        let whole = self.whole_change_from(old)?;
+        let order = self.compare(old)?;
         Some(if whole == 0 { order as i64 } else { whole })
     }
 
     /// As [`Money::change_from`], but always rounded towards zero.
     pub(crate) fn whole_change_from(&self, old: &Self) -> Option<i64> {
         self.compare(old)?;
-        let (old, new) = (i128::from(old.micros()?), i128::from(self.micros()?));
+        let old = i128::from(old.micros()?);
+        let new = i128::from(self.micros()?);
         (old > 0).then(|| i64::try_from((new - old) * 10_000 / old).ok())?
     }
 }
 
 /// Returns the result of [`Money::change_from`] for people, such as `−20 %` or `+0.4 %`.
 pub fn percent(change: i64) -> String {
-    let (sign, size) = (if change < 0 { '−' } else { '+' }, change.unsigned_abs());
+    let sign = if change < 0 { '−' } else { '+' };
+    let size = change.unsigned_abs();
     match size {
         0 => "0\u{a0}%".to_owned(),
         // The item is not free.
@@ -72,7 +76,8 @@ pub fn percent(change: i64) -> String {
 /// Shows the amount with the sign or the code of its currency.
 impl fmt::Display for Money {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (amount, currency) = (with_separators(&self.amount), &self.currency);
+        let amount = with_separators(&self.amount);
+        let currency = &self.currency;
         match (SIGNS.iter().find(|(code, _)| code == currency), amount.strip_prefix('-')) {
             (Some((_, sign)), Some(amount)) => write!(f, "−{sign}{amount}"),
             (Some((_, sign)), None) => write!(f, "{sign}{amount}"),

@@ -37,16 +37,16 @@ impl Stock {
     /// Reads a number of pieces, a truth value or a phrase.
     pub fn of_value(value: &Value) -> Option<Self> {
         match value {
-            Value::Bool(is_in) => Some(Self::of_truth(*is_in)),
-            Value::Number(pieces) => Some(Self::of_truth(pieces.as_f64()? > 0.0)),
-            Value::String(text) => Self::from_name(text).or_else(|| Self::of_field(text)),
+            Value::Bool(is_in) => Some(Self::from_truth(*is_in)),
+            Value::Number(pieces) => Some(Self::from_truth(pieces.as_f64()? > 0.0)),
+            Value::String(text) => Self::from_name(text).or_else(|| Self::from_field(text)),
             Value::Null | Value::Array(_) | Value::Object(_) => None,
         }
     }
 
     /// Reads a text of a page, which may be about anything. The result is none, or that of [`Stock::of_value`].
     pub fn of_statement(text: &str) -> Option<Self> {
-        Self::of_phrase(&plain(text)).filter(|(_, place)| *place == Place::Anywhere).map(|(stock, _)| stock)
+        Self::from_phrase(&plain(text)).filter(|(_, place)| *place == Place::Anywhere).map(|(stock, _)| stock)
     }
 
     /// Reads one of the [`TERMS`].
@@ -77,28 +77,28 @@ impl Stock {
         }
     }
 
-    fn of_truth(is_in: bool) -> Self {
+    fn from_truth(is_in: bool) -> Self {
         if is_in { Self::InStock } else { Self::OutOfStock }
     }
 
-    fn of_field(text: &str) -> Option<Self> {
+    fn from_field(text: &str) -> Option<Self> {
         let plain = plain(text.rsplit("schema.org/").next()?);
         let words = words(LABELS.strip(&plain).unwrap_or(&plain));
         let short_answer = match words.as_slice() {
             ["yes" | "true" | "ja" | "oui" | "si" | "sofort"] | ["back", "in", "stock"] => Some(Self::InStock),
             ["no" | "false" | "nein" | "non"] => Some(Self::OutOfStock),
             [pieces] | [pieces, "left"] | ["only", pieces, "left", ..] | ["nur", "noch", pieces, ..] => {
-                pieces.parse::<u64>().ok().map(|pieces| Self::of_truth(pieces > 0 && !text.trim().starts_with('-')))
+                pieces.parse::<u64>().ok().map(|pieces| Self::from_truth(pieces > 0 && !text.trim().starts_with('-')))
             }
             _ => None,
         };
-        short_answer.or_else(|| Self::of_term(&words.concat())).or_else(|| Some(Self::of_phrase(&plain)?.0))
+        short_answer.or_else(|| Self::of_term(&words.concat())).or_else(|| Some(Self::from_phrase(&plain)?.0))
     }
 
     /// Reads the phrase in a [`plain`] text. Returns none if the words around it leave a doubt.
-    fn of_phrase(text: &str) -> Option<(Self, Place)> {
+    fn from_phrase(text: &str) -> Option<(Self, Place)> {
         if let ["only", pieces, "left"] = words(text).as_slice() {
-            return Some((Self::of_truth(!is_zero(pieces)), Place::Anywhere));
+            return Some((Self::from_truth(!is_zero(pieces)), Place::Anywhere));
         }
         let (stock, place, (before, after)) =
             PHRASES.iter().find_map(|(stock, place, phrases)| Some((*stock, *place, phrases.find(text)?)))?;
@@ -128,7 +128,8 @@ impl Stock {
 /// Returns the folded words of a text and a [`MARK`] after each clause, separated by spaces. `InStock` is two words, and
 /// `1.5` is one.
 fn plain(text: &str) -> String {
-    let (mut spaced, mut last) = (String::new(), ' ');
+    let mut spaced = String::new();
+    let mut last = ' ';
     let mut chars = text.chars().peekable();
     while let Some(char) = chars.next() {
         let next = chars.peek().copied().unwrap_or(' ');

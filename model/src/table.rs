@@ -49,7 +49,7 @@ impl Cell {
         }
     }
 
-    fn of_value(value: &Value) -> Self {
+    fn from_value(value: &Value) -> Self {
         match value {
             Value::Null => Self::Empty,
             Value::Number(number) => Self::Number(number.to_string()),
@@ -101,8 +101,8 @@ impl FieldColumns {
             let value = item.fields.get(name).unwrap_or(&Value::Null);
             match is_money.then(|| Money::of(value)) {
                 Some(Some(price)) => cells.extend(Cell::money(Some(&price))),
-                Some(None) => cells.extend([Cell::of_value(value), Cell::Empty]),
-                None => cells.push(Cell::of_value(value)),
+                Some(None) => cells.extend([Cell::from_value(value), Cell::Empty]),
+                None => cells.push(Cell::from_value(value)),
             }
         }
         cells

@@ -52,7 +52,8 @@ pub fn is_amount(text: &str) -> bool {
 /// accents follow once more without them. Values that are [amounts](is_amount) come last, after [`AMOUNTS_MARK`], because
 /// they change often.
 pub fn of_item(item: &Item) -> String {
-    let (mut text, mut amounts) = (item.title.to_lowercase(), String::new());
+    let mut text = item.title.to_lowercase();
+    let mut amounts = String::new();
     for (_, value) in item.values() {
         push_text((&mut text, &mut amounts), value);
     }

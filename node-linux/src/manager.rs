@@ -44,7 +44,8 @@ impl ManagerRole {
     /// queue. An unavailable dependency is not an error.
     pub async fn run(self, listener: impl Into<Listener>, shutdown: CancellationToken) -> Result<(), ManagerError> {
         let Self { settings, ftp, broker, database, mailer, bearer, tls, health, retention } = self;
-        let (fetches_files, ftp) = (ftp.is_some(), ftp.unwrap_or_default().into());
+        let fetches_files = ftp.is_some();
+        let ftp = ftp.unwrap_or_default().into();
         let config = Config { manager: settings.into(), ftp, retention: retention.into(), ..Config::default() };
         let role = symphony_manager::ManagerRole {
             config,

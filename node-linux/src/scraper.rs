@@ -46,7 +46,8 @@ pub async fn run_sites(
     shutdown: CancellationToken,
 ) -> Result<(), ScrapeError> {
     let settings = symphony_config::Scraper { sites: sites.to_vec(), run_messages: false, ..settings.clone().into() };
-    let (tls, findings) = (tls.clone(), watch::Sender::default());
+    let tls = tls.clone();
+    let findings = watch::Sender::default();
     symphony_scraper::run(&settings, Connections { tls, broker, leader: None, upload, progress, findings, shutdown })
         .await
 }

@@ -323,7 +323,8 @@ mod tests {
         async fn take(headers: HeaderMap, mut form: Multipart) -> Json<FileResponse> {
             let mut parts = Vec::new();
             while let Some(part) = form.next_field().await.unwrap() {
-                let (name, file) = (part.name().unwrap().to_owned(), part.file_name().map(str::to_owned));
+                let name = part.name().unwrap().to_owned();
+                let file = part.file_name().map(str::to_owned);
                 parts.push((name, file, part.text().await.unwrap()));
             }
             let part = |name: &str, file: Option<&str>, text: &str| (name.into(), file.map(str::to_owned), text.into());

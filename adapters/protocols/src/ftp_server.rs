@@ -143,7 +143,8 @@ impl FtpServer {
     /// Starts to listen, and opens the folder.
     pub async fn bind(settings: FtpServerSettings) -> Result<Self, FtpServerError> {
         let FtpServerSettings { listen, root, user, password, passive_ports, idle_timeout } = settings;
-        let (min, max) = (*passive_ports.start(), *passive_ports.end());
+        let min = *passive_ports.start();
+        let max = *passive_ports.end();
         let passive_ports = PassivePorts::new(passive_ports).ok_or(FtpServerError::PassivePorts { min, max })?;
 
         let unusable = |source| FtpServerError::Root { root: root.clone(), source };
@@ -204,7 +205,8 @@ impl FtpServer {
                     Ok((stream, _)) => {
                         // This only fails if the client has disconnected.
                         let Ok(session) = ClientSession::new(server.clone(), stream) else { continue };
-                        let (abort, shutdown) = (abort.clone(), shutdown.clone());
+                        let abort = abort.clone();
+                        let shutdown = shutdown.clone();
                         task::spawn(sessions.track_future(async move {
                             abort.run_until_cancelled(session.run(shutdown)).await;
                         }));

@@ -91,7 +91,8 @@ impl Interfaces {
         for payload in self.0.ask(Request::GetAddress(AddressMessage::default()), NLM_F_DUMP)? {
             // Other families, such as MCTP, have addresses of other lengths.
             let Ok(AddressMessage { header, attributes, .. }) = AddressMessage::parse(&payload) else { continue };
-            let (mut own, mut seconds) = (None, u32::MAX);
+            let mut own = None;
+            let mut seconds = u32::MAX;
             for attribute in attributes {
                 match attribute {
                     // On a link to one peer, `Address` is that of the peer.
@@ -123,7 +124,9 @@ impl Interfaces {
 
     /// Adds an address, or gives it a new lifetime. It is usable at once.
     pub fn set(&mut self, address: Address, Grant { seconds, is_renewal, has_route }: Grant) -> io::Result<()> {
-        let (mut request, mut times, mut flags) = (message(address), CacheInfo::default(), AddressFlags::empty());
+        let mut request = message(address);
+        let mut times = CacheInfo::default();
+        let mut flags = AddressFlags::empty();
         times.ifa_valid = seconds;
         flags.set(AddressFlags::Noprefixroute, !has_route);
         match address.net {
@@ -151,8 +154,10 @@ impl Interfaces {
 
     /// Sets `promote_secondaries`. Without it, the first IPv4 address of a subnet takes all others along when it goes.
     pub fn promote_secondaries(&mut self, link: u32) -> io::Result<()> {
-        let (mut request, mut settings) = (LinkMessage::default(), InetDevConf::default());
-        (request.header.index, settings.promote_secondaries) = (link, 1);
+        let mut request = LinkMessage::default();
+        let mut settings = InetDevConf::default();
+        request.header.index = link;
+        settings.promote_secondaries = 1;
         let inet = AfSpecUnspec::Inet(vec![AfSpecInet::DevConfRequest(settings)]);
         request.attributes.push(LinkAttribute::AfSpecUnspec(vec![inet]));
         self.0.ask(Request::SetLink(request), 0).map(drop)
@@ -180,7 +185,8 @@ impl Interfaces {
 
 fn message(Address { link, net }: Address) -> AddressMessage {
     let mut message = AddressMessage::default();
-    (message.header.index, message.header.prefix_len) = (link, net.prefix_len());
+    message.header.index = link;
+    message.header.prefix_len = net.prefix_len();
     message.header.family = match net.addr() {
         IpAddr::V4(_) => AddressFamily::Inet,
         IpAddr::V6(_) => AddressFamily::Inet6,

@@ -189,7 +189,8 @@ impl KeyFile {
     }
 
     fn parse(text: &str) -> Result<Self, (usize, String)> {
-        let (mut send, mut receive): (Option<KeyEntry>, Option<KeyEntry>) = (None, None);
+        let mut send: Option<KeyEntry> = None;
+        let mut receive: Option<KeyEntry> = None;
         let mut last = 1;
         for (number, line) in lines(text).enumerate().filter(|(_, line)| format_in(line) != Some(FORMAT)) {
             let line = line.split('#').next().unwrap_or_default();

@@ -73,7 +73,8 @@ mod tests {
 
     #[test]
     fn a_lease_ends_after_its_duration() {
-        let (start, second) = (BootTime::now(), Duration::from_secs(1));
+        let start = BootTime::now();
+        let second = Duration::from_secs(1);
         let lease = Lease::new(start, 3 * second);
         assert_eq!(lease.remaining_at(start + second), Some(2 * second));
         assert_eq!(lease.remaining_at(start + 3 * second), None);

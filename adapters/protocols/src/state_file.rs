@@ -149,7 +149,8 @@ struct Newest {
 }
 
 fn read_newest(file: &mut File, path: &Path) -> Result<Newest, StoreError> {
-    let (mut states, mut has_old_slot) = (Vec::new(), false);
+    let mut states = Vec::new();
+    let mut has_old_slot = false;
     for slot in [0, 1] {
         match read_slot(file, slot) {
             Slot::Valid { sequence, state, is_old } => {

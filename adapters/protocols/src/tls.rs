@@ -221,7 +221,8 @@ mod tests {
         let server = ServerConfig::builder().with_no_client_auth().with_single_cert(vec![certificate.into()], key);
         let mut server = ServerConnection::new(Arc::new(server.unwrap())).unwrap();
         let mut client = ClientConnection::new(tls.client(), "localhost".try_into().unwrap()).unwrap();
-        let (mut hello, mut reply) = (Vec::new(), Vec::new());
+        let mut hello = Vec::new();
+        let mut reply = Vec::new();
         client.write_tls(&mut hello).unwrap();
         server.read_tls(&mut hello.as_slice()).unwrap();
         server.process_new_packets().unwrap();

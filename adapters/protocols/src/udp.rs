@@ -108,7 +108,8 @@ async fn look_up<T: Copy + PartialEq>(
     book: watch::Sender<BTreeMap<NodeId, T>>,
     choose: impl Fn(&[SocketAddr]) -> Result<T, String>,
 ) {
-    let (mut warned_at, mut is_missed) = (None::<Instant>, false);
+    let mut warned_at = None::<Instant>;
+    let mut is_missed = false;
     loop {
         let found = match tokio::time::timeout(LOOKUP_TIMEOUT, lookup_host(&name)).await {
             Ok(Ok(addresses)) => choose(&addresses.collect::<Vec<_>>()),
@@ -124,7 +125,8 @@ async fn look_up<T: Copy + PartialEq>(
                 }
             }
             Err(cause) if warned_at.is_none_or(|at| at.elapsed() >= LOG_INTERVAL) => {
-                (warned_at, is_missed) = (Some(Instant::now()), true);
+                warned_at = Some(Instant::now());
+                is_missed = true;
                 tracing::warn!(member = id.0, name, "cannot find the address of a member: {cause}");
             }
             Err(_) => {}

@@ -69,7 +69,8 @@ impl Store {
         for NewLetter { message_id, item_id, content_type, reason, rejected_at_ms, body } in letters {
             let item_id = item_id.as_deref().filter(|id| value::check_key("id of the item", id).is_ok());
             let head = serde_json::json!([message_id, content_type, reason, rejected_at_ms]).to_string();
-            let (hash, size) = (hex::encode(Sha256::new_with_prefix(head).chain_update(body).finalize()), body.len());
+            let hash = hex::encode(Sha256::new_with_prefix(head).chain_update(body).finalize());
+            let size = body.len();
             let Write { session, term, .. } = &mut write;
             session
                 .run(INSERT, &[&hash, message_id, &item_id, content_type, reason, rejected_at_ms, &size, term, body])

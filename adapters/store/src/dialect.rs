@@ -21,7 +21,7 @@ pub(crate) struct Dialect {
     /// Commits a transaction that has a token.
     pub(crate) commit: &'static str,
     /// Gives a long transaction more memory: for changed pages, or for the merges of the text index.
-    pub(crate) make_room: &'static str,
+    pub(crate) raise_memory: &'static str,
     /// Commits such a transaction, and restores the usual settings.
     pub(crate) commit_long: &'static str,
     /// Locks and returns the oldest `$2` waiting alerts of each channel in the keys `$1`.
@@ -56,12 +56,12 @@ pub(crate) enum TextIndex {
 }
 
 impl Dialect {
-    pub(crate) fn of(connector: &Connector) -> &'static Self {
+    pub(crate) fn new(connector: &Connector) -> &'static Self {
         if connector.is_sqlite() { &SQLITE } else { &POSTGRES }
     }
 
     /// Returns a statement of PostgreSQL in this dialect.
-    pub(crate) fn spell(&self, statement: String) -> String {
+    pub(crate) fn translate(&self, statement: String) -> String {
         self.phrases
             .iter()
             .fold(statement, |text, (old, new)| if text.contains(old) { text.replace(old, new) } else { text })
@@ -91,7 +91,7 @@ static POSTGRES: Dialect = Dialect {
     stop_writes: Some("SELECT 1 FROM pg_advisory_xact_lock('fence'::regclass::oid::int, 0)"),
     own_number: Some("SELECT pg_backend_pid()::bigint"),
     commit: "COMMIT",
-    make_room: "SET LOCAL work_mem = '32MB'",
+    raise_memory: "SET LOCAL work_mem = '32MB'",
     commit_long: "COMMIT",
     waiting_alerts: "
         SELECT channel_hash, channel, change_id, events FROM jsonb_array_elements($1::jsonb) AS wanted
@@ -151,7 +151,7 @@ static SQLITE: Dialect = Dialect {
     commit: "DELETE FROM token; COMMIT",
     // With a checkpoint after 1,000 pages, each long transaction would write its pages twice. The others keep that
     // default, because the log never shrinks.
-    make_room: "PRAGMA cache_size = -24576; PRAGMA wal_autocheckpoint = 10000",
+    raise_memory: "PRAGMA cache_size = -24576; PRAGMA wal_autocheckpoint = 10000",
     commit_long: "DELETE FROM token; COMMIT; PRAGMA cache_size = -2000; PRAGMA wal_autocheckpoint = 1000",
     // SQLite has no LATERAL.
     waiting_alerts: "

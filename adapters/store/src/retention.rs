@@ -136,8 +136,10 @@ impl Store {
     pub async fn expired(&self, retention: &Retention) -> Result<Expired, DatabaseError> {
         let clock = self.clock().await?;
         let before = |age: Option<Duration>| clock.expiry_ms(age);
-        let (mut files, history) = (before(retention.files), before(retention.history));
-        let (mut messages, mut mails) = (history, history);
+        let mut files = before(retention.files);
+        let history = before(retention.history);
+        let mut messages = history;
+        let mut mails = history;
         if retention.history.is_some() {
             messages = history.max(self.read(MESSAGES_BEYOND, &[&HISTORY_ROWS_MAX]).await?.value()?.unwrap_or(0));
             mails = history.max(self.read(MAILS_BEYOND, &[&HISTORY_ROWS_MAX]).await?.value()?.unwrap_or(0));
@@ -153,7 +155,7 @@ impl Store {
     /// Returns the expired files that no feed has taken. Some may wait for one, because it is paused or the leader is busy.
     pub async fn unread_files(&self, expired: &Expired, since_ms: i64) -> Result<Vec<FetchedFile>, DatabaseError> {
         let select = UNREAD.replace("/* is report */", self.dialect.is_report);
-        let values = Values::of(&[&since_ms, &expired.files])?;
+        let values = Values::new(&[&since_ms, &expired.files])?;
         self.session().await?.run_composed(select, values).await?.all()
     }
 

@@ -60,13 +60,15 @@ impl Store {
         let counted: Counts = session.run(COUNTS, &[&(COUNTED_MAX + 1)]).await?.first()?.unwrap_or_default();
         let estimated: EstimatesRow = session.run(self.dialect.estimates, &[]).await?.first()?.unwrap_or_default();
         let sent = estimated.mails.saturating_sub_unsigned(counted.mails_waiting + counted.mails_dead);
-        let (items, files) = (count(counted.items, estimated.items), count(counted.files, estimated.files));
+        let items = count(counted.items, estimated.items);
+        let files = count(counted.files, estimated.files);
         Ok(Counts { items, files, mails_sent: count(counted.mails_sent, sent), ..counted })
     }
 
     /// Returns how many rows were written in the last minute: exact up to 10,000, and extrapolated above.
     pub async fn rates(&self) -> Result<Rates, DatabaseError> {
-        let (now_ms, mut rates) = (self.now_ms().await?, [0; 4]);
+        let now_ms = self.now_ms().await?;
+        let mut rates = [0; 4];
         for (select, rate) in RATES.into_iter().zip(&mut rates) {
             let row = self.read(select, &[&(now_ms - MINUTE_MS), &COUNTED_MAX, &now_ms]).await?.first()?;
             let RateRow { total, oldest_ms } = row.unwrap_or_default();

@@ -125,7 +125,7 @@ impl Store {
     }
 
     pub(crate) fn new(database: Database) -> Self {
-        let dialect = Dialect::of(database.connector());
+        let dialect = Dialect::new(database.connector());
         Self {
             dialect,
             database,

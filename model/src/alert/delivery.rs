@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use super::{Channel, Destination, Envelope};
 use crate::records::MailText;
 
-/// A channel of the page Settings. It belongs to the usual recipients.
+/// A channel of the Settings page. It belongs to the usual recipients.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct UsualChannel {
     /// Its name for people.
@@ -22,7 +22,7 @@ pub struct UsualChannel {
     pub instead_of_mail: bool,
 }
 
-/// News for a notification service. The outbox stores this as JSON, and a manager gives it the service's form.
+/// A message for a notification service. The outbox stores this as JSON, and a manager gives it the service's form.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Message {
@@ -58,7 +58,7 @@ pub struct Notice {
 
 impl Channel {
     /// Returns a channel for the mail or the webhook, and one for each destination. `usual` are those that get this kind
-    /// of news.
+    /// of message.
     ///
     /// The channel of a destination has no name of a rule. So the alerts of all rules with the same `digest` share their
     /// messages there, also if each product has a rule of its own.
@@ -118,7 +118,8 @@ mod tests {
     fn the_usual_channels_get_only_what_has_no_recipient_of_its_own() {
         let receivers = |to: &[&str], notify: &[&str], instead_of_mail| {
             let owned = |texts: &[&str]| texts.iter().map(|text| (*text).to_owned()).collect();
-            let (name, url) = ("phone".into(), "ntfy://usual".into());
+            let name = "phone".into();
+            let url = "ntfy://usual".into();
             let usual = [UsualChannel { name, url, alerts: true, problems: true, instead_of_mail }];
             let channel = Channel { to: owned(to), notify: owned(notify), ..Channel::default() };
             let name = |it: Channel| it.destination.and_then(|it| it.target).unwrap_or_else(|| "mail".into());

@@ -1,4 +1,4 @@
-//! A topic, chat or room of a notification service. Users name it by a URL in the spelling of Apprise.
+//! A topic, chat or room of a notification service. Users name it by a URL in the syntax of Apprise.
 
 mod apprise_url;
 mod service_url;
@@ -105,14 +105,15 @@ pub fn service_of(url: &str) -> Option<Service> {
 /// Returns whether a URL is meant for a channel, even if it has a mistake.
 pub fn is_of_channel(url: &str) -> bool {
     let has_scheme = url.split_once("://").is_some_and(|(scheme, _)| apprise_url::is_scheme(scheme));
-    has_scheme || service_url::respelt(url).is_some()
+    has_scheme || service_url::to_apprise_url(url).is_some()
 }
 
 /// Returns what stands for a URL in pages and answers, such as `ntfy://[secret]/2` at the `place` 2 of a list.
 pub fn hidden(url: &str, place: Option<usize>) -> String {
     let scheme = url.split_once("://").map(|(scheme, _)| scheme.trim());
     let scheme = scheme.filter(|scheme| scheme.len() < 12 && scheme.chars().all(|char| char.is_ascii_alphabetic()));
-    let (scheme, place) = (scheme.map(|it| format!("{it}://")), place.map(|place| format!("/{place}")));
+    let scheme = scheme.map(|it| format!("{it}://"));
+    let place = place.map(|place| format!("/{place}"));
     format!("{}{PLACEHOLDER}{}", scheme.unwrap_or_default(), place.unwrap_or_default())
 }
 

@@ -50,7 +50,8 @@ impl FromIterator<Rule> for Rules {
         let all: Vec<_> = rules.into_iter().collect();
         let mut uses: HashMap<&str, usize> = HashMap::new();
         all.iter().flat_map(|rule| &rule.words).for_each(|word| *uses.entry(word).or_default() += 1);
-        let (mut index, mut by_word) = (Self::default(), HashMap::<&str, Places>::new());
+        let mut index = Self::default();
+        let mut by_word = HashMap::<&str, Places>::new();
         for (place, rule) in all.iter().enumerate() {
             // The word that the fewest rules share brings the fewest candidates.
             let word = rule.words.iter().filter(|word| !word.is_empty()).min_by_key(|word| uses.get(word.as_str()));

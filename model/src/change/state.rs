@@ -115,7 +115,9 @@ impl ItemState {
             // A confirmation from the future would refuse states again when the clock comes near it.
             self.notes.confirmed_at_ms.take_if(|confirmed_ms| *confirmed_ms > at_ms);
             self.revision += i64::from(kind == MessageKind::New);
-            (self.item, self.stored_at_ms, self.dirty) = (item, now_ms, Dirty::All);
+            self.item = item;
+            self.stored_at_ms = now_ms;
+            self.dirty = Dirty::All;
         }
         let kind = if is_back { ChangeKind::Back } else { ChangeKind::Changed };
         (is_back || values.differ()).then(|| self.change(kind, at_ms, values, now_ms))
@@ -144,7 +146,8 @@ impl ItemState {
     }
 
     fn mark_gone(&mut self, at_ms: i64, retired: bool, now_ms: i64) -> Change {
-        (self.notes.gone_at_ms, self.notes.retired_at_ms) = (Some(at_ms), retired.then_some(at_ms));
+        self.notes.gone_at_ms = Some(at_ms);
+        self.notes.retired_at_ms = retired.then_some(at_ms);
         self.dirty = self.dirty.max(Dirty::Notes);
         let values = ChangedValues { stock: None, retired, ..self.compared_with(&self.item) };
         self.change(ChangeKind::Gone, at_ms, values, now_ms)
@@ -213,7 +216,8 @@ impl ItemState {
     fn note(&mut self, values: &ChangedValues, at_ms: i64) {
         if let Some((old, _)) = values.prices() {
             self.notes.old_price = Some(old.clone());
-            (self.notes.price_changed_at_ms, self.notes.price_change) = (Some(at_ms), values.price_change());
+            self.notes.price_changed_at_ms = Some(at_ms);
+            self.notes.price_change = values.price_change();
         }
         let price = values.old_price.clone().filter(|_| values.price.is_none());
         let stock = values.old_stock.filter(|_| values.stock.is_none());
@@ -222,7 +226,8 @@ impl ItemState {
 
     /// Returns a change of this item, which has no id yet.
     fn change(&self, kind: ChangeKind, at_ms: i64, values: ChangedValues, now_ms: i64) -> Change {
-        let (item_id, site) = (self.item.id.clone(), self.item.site.clone());
+        let item_id = self.item.id.clone();
+        let site = self.item.site.clone();
         Change { id: 0, kind, item_id, site, at_ms, stored_at_ms: now_ms, values }
     }
 }

@@ -69,8 +69,16 @@ impl<'a> Update<'a> {
             by_item.entry(watch.item_id.clone()).or_default().push(Rule::from(watch));
         }
         let states = states.into_iter().map(|state| (state.item.id.clone(), state)).collect();
-        let (offers, changes, alerts) = Default::default();
-        Self { states, offers, changes, alerts, rules, watches: by_item, last_id, now_ms }
+        Self {
+            states,
+            offers: Offers::default(),
+            changes: Vec::new(),
+            alerts: Vec::new(),
+            rules,
+            watches: by_item,
+            last_id,
+            now_ms,
+        }
     }
 
     /// Applies the messages about one item in the order in which they were scraped.
@@ -153,7 +161,8 @@ impl<'a> Update<'a> {
 
     /// Applies the messages about an item of a removed site. They only complete its history.
     pub fn apply_late_messages(&mut self, messages: Vec<Arrival>) {
-        let (id, alerts) = (messages.first().map(|message| message.item.id.clone()), self.alerts.len());
+        let id = messages.first().map(|message| message.item.id.clone());
+        let alerts = self.alerts.len();
         self.apply_messages(messages);
         self.alerts.truncate(alerts);
         let state = id.and_then(|id| self.states.get_mut(&id));
@@ -239,7 +248,10 @@ mod tests {
 
     fn lamp(price: Option<&str>, scraped_at_ms: i64) -> Item {
         let fields = price.map(|amount| ("price".into(), json!({"amount": amount, "currency": "EUR"})));
-        let (id, site, url, title) = ("a".into(), "shop".into(), "http://shop/a".into(), "Lamp".into());
+        let id = "a".into();
+        let site = "shop".into();
+        let url = "http://shop/a".into();
+        let title = "Lamp".into();
         Item { id, site, url, title, fields: fields.into_iter().collect(), scraped_at_ms }
     }
 
@@ -313,7 +325,8 @@ mod tests {
 
     #[test]
     fn a_watch_fires_once_although_the_price_vanishes_in_between() {
-        let (rules, price_below) = (Rules::default(), "9 EUR".parse().ok());
+        let rules = Rules::default();
+        let price_below = "9 EUR".parse().ok();
         let watch = Watch { item_id: "a".into(), recipient: String::new(), price_below, back_in_stock: false };
         let mut update = stored(&rules, &[watch]);
         apply(&mut update, &[(Some("8"), 200), (None, 300), (Some("7"), 400)]);

@@ -8,7 +8,7 @@ use crate::{item::Money, text::fold};
 /// A price that is multiplied or divided by this much has jumped. A clearance sale stays below it.
 const JUMP_FACTOR: i64 = 4;
 
-/// Fewest prices that can speak for a list. A single one that jumps is news, and no fault of a column.
+/// Fewest prices that can speak for a list. A single one that jumps is a real change, and no fault of a column.
 const PRICES_MIN: u64 = 2;
 
 /// Most problems of rows that a feed remembers.
@@ -116,7 +116,8 @@ impl PriceMoves {
     /// Counts an item that has a stored price. It also jumps if it loses its price or its currency.
     pub fn add(&mut self, title: &str, stored: &Money, listed: Option<&Money>) {
         let stays_near = |listed: &Money| {
-            let (old, new) = (stored.micros().unwrap_or_default(), listed.micros().unwrap_or_default());
+            let old = stored.micros().unwrap_or_default();
+            let new = listed.micros().unwrap_or_default();
             (listed.currency == stored.currency || stored.currency == "XXX")
                 && old.min(new).saturating_mul(JUMP_FACTOR) > old.max(new)
         };

@@ -108,14 +108,16 @@ pub struct LinkState {
 impl LinkState {
     /// Counts a success. Returns the time until the next request.
     pub fn succeed(&mut self) -> Duration {
-        (self.failures, self.error) = (0, None);
+        self.failures = 0;
+        self.error = None;
         self.link.every
     }
 
     /// Counts a failure. Returns the time until the next request.
     pub fn fail(&mut self, LinkFailure { reason, pause }: LinkFailure) -> Duration {
         let wait = RETRY_FIRST.saturating_mul(4_u32.saturating_pow(self.failures));
-        (self.failures, self.error) = (self.failures.saturating_add(1), Some(reason));
+        self.failures = self.failures.saturating_add(1);
+        self.error = Some(reason);
         wait.min(self.link.every).max(pause)
     }
 
@@ -134,7 +136,7 @@ impl FeedSettings {
     /// Returns the settings by which a list is read. They have no secrets.
     #[must_use]
     pub fn without_link(&self) -> Self {
-        let (url, every, user, password, headers, private_network, upload) = Default::default();
+        let Self { url, every, user, password, headers, private_network, upload, .. } = Self::default();
         Self { url, every, user, password, headers, private_network, upload, ..self.clone() }
     }
 }

@@ -141,18 +141,22 @@ impl ComparedProduct {
         let bid = |(place, listed): (usize, &ListedItem)| {
             let price = price(place);
             let quote = Quote::new(price.as_ref().and_then(|it| Some((&*it.currency, it.micros()?))), listed.stock);
-            Some((quote, selection.place_of(&listed.stored.item.site)?, place)).filter(|_| listed.gone_at_ms.is_none())
+            Some(Bid { quote, source: selection.place_of(&listed.stored.item.site)?, offer: place })
+                .filter(|_| listed.gone_at_ms.is_none())
         };
         let mut best: Vec<Bid> = items.iter().enumerate().filter_map(bid).collect();
         quotes::keep_best(&mut best);
         let compared = quotes::compared(&best, selection.place_of_mine()).and_then(|(own, rival)| {
-            let (high, low) = (price(own.2)?, price(rival.2)?);
-            Some((Money::of_micros(own.0.micros - rival.0.micros, low.currency.clone()), high.change_from(&low)?))
+            let high = price(own.offer)?;
+            let low = price(rival.offer)?;
+            Some((
+                Money::of_micros(own.quote.micros - rival.quote.micros, low.currency.clone()),
+                high.change_from(&low)?,
+            ))
         });
         let mut by_source = best.clone();
-        by_source.sort_by_key(|(quote, source, _)| (*source, quote.micros == 0));
-        let shown: Vec<_> =
-            by_source.iter().filter_map(|(quote, _, place)| Some((*quote, items.get(*place)?))).collect();
+        by_source.sort_by_key(|Bid { quote, source, .. }| (*source, quote.micros == 0));
+        let shown: Vec<_> = by_source.iter().filter_map(|bid| Some((bid.quote, items.get(bid.offer)?))).collect();
         let offer = |(quote, listed): &(Quote, &ListedItem)| ComparedOffer {
             source: listed.stored.item.site.clone(),
             item_id: listed.stored.item.id.clone(),

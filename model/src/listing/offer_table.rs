@@ -91,14 +91,16 @@ impl OfferTable {
     /// Counts the products of a checked selection, and returns up to `limit` of them.
     pub fn rank(&mut self, selection: &ComparisonSelection, after: Option<Position>, limit: usize) -> Ranking {
         self.sort();
-        let (places, mine) = (self.places(selection), selection.place_of_mine());
-        let (mut ranking, mut best) = (Ranking::default(), Vec::new());
+        let places = self.places(selection);
+        let mine = selection.place_of_mine();
+        let mut ranking = Ranking::default();
+        let mut best = Vec::new();
         for offers in self.entries.chunk_by(|one, other| one.product == other.product) {
             fill(&mut best, offers, &places);
             let (Some(first), Some(entry)) = (best.first(), offers.first()) else { continue };
-            let share = quotes::compared(&best, mine).map(|(own, rival)| share(own.0.micros, rival.0.micros));
+            let share = quotes::compared(&best, mine).map(|(own, rival)| share(own.quote.micros, rival.quote.micros));
             let is_undercut = mine.is_some() && share > Some(0);
-            let is_matched = best.iter().any(|bid| bid.1 != first.1);
+            let is_matched = best.iter().any(|bid| bid.source != first.source);
             if (selection.undercut && !is_undercut) || !(is_matched || selection.unmatched) {
                 continue;
             }
@@ -119,13 +121,14 @@ impl OfferTable {
     /// Returns for each product the ids of the best offers of the selected sources.
     pub fn item_ids(&mut self, selection: &ComparisonSelection, positions: &[Position]) -> Vec<Vec<String>> {
         self.sort();
-        let (places, mut best) = (self.places(selection), Vec::new());
+        let places = self.places(selection);
+        let mut best = Vec::new();
         let of_product = |(_, product): &Position| {
             let start = self.entries.partition_point(|entry| entry.product < *product);
             let end = self.entries.partition_point(|entry| entry.product <= *product);
             let offers = self.entries.get(start..end).unwrap_or_default();
             fill(&mut best, offers, &places);
-            let ids = best.iter().filter_map(|(.., place)| offers.get(*place)).map(|entry| entry.id);
+            let ids = best.iter().filter_map(|bid| offers.get(bid.offer)).map(|entry| entry.id);
             ids.map(|id| self.long_ids.get(&id).cloned().unwrap_or_else(|| format!("{:032x}", u128::from_be_bytes(id))))
                 .collect()
         };
@@ -133,7 +136,9 @@ impl OfferTable {
     }
 
     fn entry(&mut self, candidate: Candidate, stock: Option<Stock>) -> Entry {
-        let (marks, id, count) = (candidate.marks(), packed(&candidate.item_id), self.sites.len());
+        let marks = candidate.marks();
+        let id = packed(&candidate.item_id);
+        let count = self.sites.len();
         let Candidate { item_id, site, price, .. } = candidate;
         if !is_hexadecimal(&item_id) {
             self.long_ids.insert(id, item_id);
@@ -168,7 +173,9 @@ impl OfferTable {
 /// Sets `best` to the best bids among the offers of one product.
 fn fill(best: &mut Vec<Bid>, offers: &[Entry], places: &[Option<usize>]) {
     best.clear();
-    let bid = |(place, entry): (usize, &Entry)| Some((entry.quote, (*places.get(entry.site as usize)?)?, place));
+    let bid = |(place, entry): (usize, &Entry)| {
+        Some(Bid { quote: entry.quote, source: (*places.get(entry.site as usize)?)?, offer: place })
+    };
     best.extend(offers.iter().enumerate().filter_map(bid));
     quotes::keep_best(best);
 }

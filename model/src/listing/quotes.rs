@@ -13,8 +13,15 @@ pub(super) struct Quote {
     pub(super) micros: i64,
 }
 
-/// The quote of a source, by its place among the chosen ones, and the place of the offer among others.
-pub(super) type Bid = (Quote, usize, usize);
+/// The quote of one source. Bids sort by their quotes first.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Bid {
+    pub(super) quote: Quote,
+    /// The index of the source among the chosen ones.
+    pub(super) source: usize,
+    /// The index of the offer among those of its product.
+    pub(super) offer: usize,
+}
 
 impl Quote {
     pub(super) fn new(price: Option<(&str, i64)>, stock: Option<Stock>) -> Self {
@@ -32,12 +39,14 @@ impl Quote {
 /// Keeps the best bid of each source in each currency, and sorts those of a currency with the best first.
 pub(super) fn keep_best(bids: &mut Vec<Bid>) {
     bids.sort_unstable();
-    let (mut currency, mut seen) = (0, 0_u64);
-    bids.retain(|(quote, source, _)| {
+    let mut currency = 0;
+    let mut seen = 0_u64;
+    bids.retain(|Bid { quote, source, .. }| {
         if std::mem::replace(&mut currency, quote.currency) != quote.currency {
             seen = 0;
         }
-        let (before, bit) = (seen, 1 << source);
+        let before = seen;
+        let bit = 1 << source;
         seen |= bit;
         before & bit == 0
     });
@@ -45,19 +54,20 @@ pub(super) fn keep_best(bids: &mut Vec<Bid>) {
 
 /// Returns whether a quote is the lowest available one among the best bids, and another has its currency.
 pub(super) fn is_cheapest(best: &[Bid], quote: Quote) -> bool {
-    let mut rivals = best.iter().filter(|(other, ..)| other.currency == quote.currency);
-    !quote.is_unavailable && rivals.next().is_some_and(|(first, ..)| *first == quote) && rivals.next().is_some()
+    let mut rivals = best.iter().filter(|bid| bid.quote.currency == quote.currency);
+    !quote.is_unavailable && rivals.next().is_some_and(|first| first.quote == quote) && rivals.next().is_some()
 }
 
 /// Returns the bid of the source `mine`, and the cheapest available one of the others in its currency. Without `mine`, the
 /// first is the dearest available one.
 pub(super) fn compared(best: &[Bid], mine: Option<usize>) -> Option<(Bid, Bid)> {
     let pair = |bids: &[Bid]| {
-        let mut available = bids.iter().filter(|(quote, source, _)| !quote.is_unavailable && Some(*source) != mine);
+        let mut available =
+            bids.iter().filter(|Bid { quote, source, .. }| !quote.is_unavailable && Some(*source) != mine);
         let cheapest = *available.next()?;
-        let own = if mine.is_some() { bids.iter().find(|bid| Some(bid.1) == mine) } else { available.next_back() };
+        let own = if mine.is_some() { bids.iter().find(|bid| Some(bid.source) == mine) } else { available.next_back() };
         Some((bids.len(), (*own?, cheapest)))
     };
-    let pairs = best.chunk_by(|one, other| one.0.currency == other.0.currency).filter_map(pair);
+    let pairs = best.chunk_by(|one, other| one.quote.currency == other.quote.currency).filter_map(pair);
     pairs.max_by_key(|(bids, _)| *bids).map(|(_, pair)| pair)
 }

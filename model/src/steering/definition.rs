@@ -184,7 +184,8 @@ impl Definition {
         ];
         let parts: Vec<_> = parts.into_iter().flatten().collect();
         let counting = if same.is_empty() { "a scraper that is away".to_owned() } else { labels(&same) };
-        let (kind, name) = (self.kind.name(), &self.name);
+        let kind = self.kind.name();
+        let name = &self.name;
         (!parts.is_empty()).then(|| format!("{kind} {name:?} {}; that of {counting} counts", parts.join(" and ")))
     }
 }

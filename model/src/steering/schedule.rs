@@ -152,7 +152,8 @@ impl Schedule {
         if poll.number <= scraper.last_poll {
             return Some(Orders::default());
         }
-        (scraper.last_poll, scraper.polled_at_ms) = (poll.number, Some(now_ms));
+        scraper.last_poll = poll.number;
+        scraper.polled_at_ms = Some(now_ms);
         scraper.alive_until_ms = if poll.is_leaving { now_ms } else { now_ms + SILENT_AFTER_MS };
         scraper.running.clone_from(&poll.running);
         let mut orders = Orders { stop: std::mem::take(&mut scraper.stop), ..Orders::default() };
@@ -216,7 +217,9 @@ impl Schedule {
         let runs = self.scrapers.values().filter(|it| it.alive_until_ms > now_ms).flat_map(|it| &it.running);
         let in_progress: HashSet<_> = runs.clone().map(|run| &run.site).collect();
         let mut taken: HashSet<_> = runs.flat_map(|run| &run.hosts).collect();
-        let (mut started, mut large_slots, mut next_at_ms) = (Vec::new(), poll.large_slots, i64::MAX);
+        let mut started = Vec::new();
+        let mut large_slots = poll.large_slots;
+        let mut next_at_ms = i64::MAX;
         for (due_at_ms, id) in &self.queue {
             if *due_at_ms > now_ms || started.len() >= poll.slots {
                 next_at_ms = next_at_ms.min(*due_at_ms);
@@ -301,7 +304,8 @@ impl Schedule {
     }
 
     fn due_at_ms(&self, site: &str) -> Option<i64> {
-        let (wish, turn) = (self.wishes.get(site).filter(|wish| wish.is_active)?, self.turns.get(site));
+        let wish = self.wishes.get(site).filter(|wish| wish.is_active)?;
+        let turn = self.turns.get(site);
         let unserved = Some(wish.wanted_at_ms).filter(|at_ms| turn.and_then(|turn| turn.served_at_ms) != Some(*at_ms));
         let unserved = unserved.map(|at_ms| at_ms.min(self.wishes_set_at_ms));
         unserved.into_iter().chain(turn.and_then(|turn| turn.due_at_ms)).min()

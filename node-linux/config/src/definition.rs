@@ -79,7 +79,8 @@ impl Config {
             name: rule.rule(index).channel.rule.chars().take(RULE_NAME_LEN_MAX).collect(),
             settings: rule.settings(),
         });
-        let feed = |feed: &FeedSettings| Entry { kind: Kind::Feed, name: feed.name.clone(), settings: of_feed(feed) };
+        let feed =
+            |feed: &FeedSettings| Entry { kind: Kind::Feed, name: feed.name.clone(), settings: feed_settings(feed) };
         rules.chain(self.feeds.iter().map(feed)).collect()
     }
 }
@@ -143,7 +144,7 @@ fn without_query(address: &str) -> String {
 }
 
 /// Returns the keys that differ from their defaults, with their secrets.
-fn of_feed(feed: &FeedSettings) -> Value {
+fn feed_settings(feed: &FeedSettings) -> Value {
     let mut keys = exposing(differing(feed, &FeedSettings::default()), "url", feed.url.as_ref());
     expose_headers(&mut keys, &feed.headers);
     exposing(keys, "password", feed.password.as_ref()).into()

@@ -60,7 +60,8 @@ impl Sources {
     /// # Errors
     /// All problems, with the source of each.
     pub fn load(&self) -> Result<Loaded, ConfigError> {
-        let (mut problems, mut warnings) = (Vec::new(), Vec::new());
+        let mut problems = Vec::new();
+        let mut warnings = Vec::new();
         let mut tree = Table::new();
         let file = self.file()?.map(|source| parse(&source)).transpose()?.unwrap_or_default();
         let environment = environment::layer(&self.variables, &mut problems);

@@ -31,7 +31,8 @@ impl PathPattern {
         if !pattern.contains('/') {
             return matches_name(pattern, path.rsplit('/').next().unwrap_or(path));
         }
-        let (patterns, names) = (pattern.trim_start_matches('/').split('/'), path.split('/'));
+        let patterns = pattern.trim_start_matches('/').split('/');
+        let names = path.split('/');
         patterns.clone().count() == names.clone().count()
             && patterns.zip(names).all(|(pattern, name)| matches_name(pattern, name))
     }
@@ -56,7 +57,8 @@ impl From<PathPattern> for String {
 
 /// Compares from the left. After a mismatch, the latest `*` takes one more character.
 fn matches_name(pattern: &str, name: &str) -> bool {
-    let (mut pattern, mut name) = (pattern.chars(), name.chars());
+    let mut pattern = pattern.chars();
+    let mut name = name.chars();
     let mut after_star = None;
     loop {
         let wanted = pattern.next();
@@ -72,7 +74,8 @@ fn matches_name(pattern: &str, name: &str) -> bool {
                 if rest_of_name.next().is_none() {
                     return false;
                 }
-                (pattern, name) = (rest_of_pattern.clone(), rest_of_name.clone());
+                pattern = rest_of_pattern.clone();
+                name = rest_of_name.clone();
             }
         }
     }

@@ -38,7 +38,9 @@ fn with_certificates_nothing_leaves_the_machine_unencrypted_by_default() {
     let load = |database: &str, ftp: &str, tls: &str| {
         load_text(&format!("[database]\nurl = \"postgres://u:hunter2@{database}\"\n[ftp]\n{ftp}\n[tls]\n{tls}"))
     };
-    let (ca, verified, encrypted) = ("ca = \"/ca.pem\"", "db/s?sslmode=verify-full", "tls = \"required\"");
+    let ca = "ca = \"/ca.pem\"";
+    let verified = "db/s?sslmode=verify-full";
+    let encrypted = "tls = \"required\"";
     let elsewhere = "address = \"files:21\"";
     for (database, ftp) in [
         (verified, encrypted),

@@ -151,7 +151,8 @@ fn web_and_manager(check: &mut Check<'_>, config: &Config) {
 }
 
 fn ftp(check: &mut Check<'_>, config: &Config, role: Option<Role>) {
-    let (address, path) = (FtpAddress::new(&config.ftp.address), Path::new("ftp", "address"));
+    let address = FtpAddress::new(&config.ftp.address);
+    let path = Path::new("ftp", "address");
     if address.host_and_port.contains('@') {
         check.secret_problem(&path, "must name no account: set ftp.user and ftp.password");
     } else if text::host_and_port(&address.host_and_port).is_err() {
@@ -161,7 +162,8 @@ fn ftp(check: &mut Check<'_>, config: &Config, role: Option<Role>) {
     check.require(!config.ftp.folder.is_empty(), &Path::new("ftp", "folder"), "must not be empty");
     let server = &config.ftp_server;
     check.require(!server.user.is_empty(), &Path::new("ftp_server", "user"), "must not be empty");
-    let (min, max) = (Path::new("ftp_server", "passive_port_min"), Path::new("ftp_server", "passive_port_max"));
+    let min = Path::new("ftp_server", "passive_port_min");
+    let max = Path::new("ftp_server", "passive_port_max");
     check.require(server.passive_port_min > 0, &min, "must be above 0");
     if server.passive_port_min > server.passive_port_max {
         let message = format!(

@@ -91,7 +91,8 @@ impl Webhooks {
         if let Some(pause) = wait.max(target.destination().map(|it| services::pause(it.service))) {
             settle(*id, || self.database.pause_receiver(*id, pause)).await;
         }
-        let (key, subject) = (&mail.key, &mail.subject);
+        let key = &mail.key;
+        let subject = &mail.subject;
         let label = match &outcome {
             MailOutcome::Sent => {
                 tracing::info!(key, subject, "alerts posted");

@@ -65,8 +65,8 @@ impl Draft {
 
     /// Returns the message about `total` changes. A single item gives it its title.
     pub(crate) fn message(self, total: u64) -> Message {
-        let (unlisted, page) =
-            (total.saturating_sub(self.entries.len() as u64), self.notes.into_iter().find_map(|note| note.url));
+        let unlisted = total.saturating_sub(self.entries.len() as u64);
+        let page = self.notes.into_iter().find_map(|note| note.url);
         match self.entries.as_slice() {
             [entry] if unlisted == 0 => {
                 let lines =

@@ -15,7 +15,8 @@ const URL_SIZE_MAX: usize = 500;
 pub(crate) fn text(line: &str) -> String {
     let chars: Vec<_> = line.chars().filter(|char| !is_mark(*char)).collect();
     let twin = |(place, char): (usize, &char)| {
-        let (before, after) = (place.checked_sub(1).and_then(|place| chars.get(place)), chars.get(place + 1));
+        let before = place.checked_sub(1).and_then(|place| chars.get(place));
+        let after = chars.get(place + 1);
         let is_in_word = [before, after].iter().all(|it| it.is_some_and(|char| char.is_alphanumeric()));
         match char {
             '<' => '‹',

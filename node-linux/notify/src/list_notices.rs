@@ -46,7 +46,8 @@ pub fn standing(list: &PriceList) -> String {
 
 fn why_held(list: &PriceList) -> String {
     let ListEffect { before, missing, .. } = list.effect;
-    let (items, doubts) = (many(before, "item"), list.doubts.join("; "));
+    let items = many(before, "item");
+    let doubts = list.doubts.join("; ");
     if doubts.is_empty() {
         return format!(
             "The list lacks {missing} of the feed's {items}. Nothing has changed. If they are gone, accept the list under \

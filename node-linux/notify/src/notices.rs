@@ -137,7 +137,8 @@ impl Notices {
 
     /// Returns a draft with the most important change first. `all` is the page that has the others.
     fn list(&self, changes: &ChangeSummary, rival: Option<&str>, listed_max: usize, all: &str) -> Draft {
-        let (total, mut lines) = (changes.total(), Line::ranked(&changes.first, rival));
+        let total = changes.total();
+        let mut lines = Line::ranked(&changes.first, rival);
         let subject = match (lines.first(), total) {
             (Some(line), 1) => line.to_string(),
             (Some(line), _) if !is_all_new(changes) => {

@@ -33,7 +33,8 @@ pub async fn send(
     let mut alert = alert.cloned().map_or_else(invented, Ok).map_err(|error| error.to_string())?;
     // A receiver must not take the sample for a change that it has to act on.
     alert.change.id = 0;
-    let (mut sent, mut failures) = (Vec::new(), Vec::new());
+    let mut sent = Vec::new();
+    let mut failures = Vec::new();
     for outcome in
         join_all(channels.iter().map(|channel| send_one(ways.clone(), notices, channel, alert.clone()))).await
     {
@@ -69,7 +70,8 @@ async fn send_one(
         WebhookClient::new(tls)?.post(&destination.into(), &id, text.body).await?;
         return Ok(format!("sent to {}", destination.service.name()));
     }
-    let (settings, mail) = (mail?, OutgoingMail { id, subject: format!("Sample: {}", text.subject), text: text.body });
+    let settings = mail?;
+    let mail = OutgoingMail { id, subject: format!("Sample: {}", text.subject), text: text.body };
     Mailer::with_tls(&settings, tls)?
         .send_except(&mail, &envelope.to, envelope.html.as_deref(), &[])
         .await?

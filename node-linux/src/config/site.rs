@@ -102,11 +102,19 @@ impl Site {
 impl From<Site> for SiteSettings {
     fn from(site: Site) -> Self {
         let mut all = Self::new(site.name, site.start);
-        (all.follow, all.next, all.item, all.items_on) = (site.follow, site.next, site.item, site.items_on);
-        (all.key, all.title, all.delay) = (site.key, site.title, Some(site.delay));
+        all.follow = site.follow;
+        all.next = site.next;
+        all.item = site.item;
+        all.items_on = site.items_on;
+        all.key = site.key;
+        all.title = site.title;
+        all.delay = Some(site.delay);
         all.fields = Some(site.fields.into_iter().map(|(name, field)| (name, field.into())).collect());
-        (all.pages_max, all.items_max, all.concurrency) = (site.pages_max, site.items_max, site.concurrency);
-        (all.retries, all.private_network) = (site.retries, site.private_network);
+        all.pages_max = site.pages_max;
+        all.items_max = site.items_max;
+        all.concurrency = site.concurrency;
+        all.retries = site.retries;
+        all.private_network = site.private_network;
         all
     }
 }
@@ -114,7 +122,10 @@ impl From<Site> for SiteSettings {
 impl From<Field> for FieldSettings {
     fn from(Field { selector, attribute, kind, required }: Field) -> Self {
         let mut all = Self::default();
-        (all.selector, all.attribute, all.kind, all.required) = (selector, attribute, kind, required);
+        all.selector = selector;
+        all.attribute = attribute;
+        all.kind = kind;
+        all.required = required;
         all
     }
 }

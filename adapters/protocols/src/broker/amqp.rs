@@ -168,7 +168,9 @@ impl QueueServer for AmqpBroker {
     }
 
     fn consume_alone(&self, prefetch: u16, dead: u32) -> BrokerFuture<'_, SoleConsumer> {
-        let (link, topology, publisher) = (self.consuming().clone(), self.topology.clone(), self.publisher.clone());
+        let link = self.consuming().clone();
+        let topology = self.topology.clone();
+        let publisher = self.publisher.clone();
         Box::pin(consumer::sole::consume(link, topology, publisher, prefetch.max(1), dead))
     }
 

@@ -218,7 +218,8 @@ mod tests {
             broker.publish(message).await.unwrap();
         }
         for _ in 0..20 {
-            let (mut consumer, mut held) = (broker.consume(20).await.unwrap(), Vec::new());
+            let mut consumer = broker.consume(20).await.unwrap();
+            let mut held = Vec::new();
             for message in &messages[..10] {
                 held.push(consumer.next().await);
                 assert_eq!(held.last().unwrap().message, *message);

@@ -66,7 +66,8 @@ impl Disk {
 
     /// Takes a state to save. It replaces one that still waits.
     pub(super) fn save(&mut self, state: State) {
-        (self.latest, self.is_unsaved) = (Some(state), true);
+        self.latest = Some(state);
+        self.is_unsaved = true;
     }
 
     /// Returns when the next write is due; [`Instant::MAX`] if none is, or while one is running.

@@ -82,7 +82,8 @@ impl EventLoop {
         status: watch::Sender<Status>,
         requests: mpsc::Receiver<Request>,
     ) -> Self {
-        let (mut tally, reported) = (Tally::new(node.id()), node.stats().latest);
+        let mut tally = Tally::new(node.id());
+        let reported = node.stats().latest;
         tally.update(clock.now(), &status.borrow());
         Self {
             parts: Parts::begin(&mut node),
@@ -217,7 +218,8 @@ impl EventLoop {
         let mut buffer = [0; DATAGRAM_SIZE_MAX + 1];
         for _ in 0..DATAGRAMS_PER_TURN {
             let Ok((length, from)) = self.socket.try_recv_from(&mut buffer) else { return };
-            let (now, from) = (self.clock.now(), dual_stack::canonical(from));
+            let now = self.clock.now();
+            let from = dual_stack::canonical(from);
             let Some(datagram) = buffer.get_mut(..length) else { return };
             let sender = Envelope::read(datagram).ok().map(|envelope| envelope.header.from);
             match self.node.handle_datagram(now, datagram) {
@@ -394,7 +396,8 @@ impl EventLoop {
     }
 
     fn publish_status(&mut self) {
-        let (now, node) = (self.clock.now(), &self.node);
+        let now = self.clock.now();
+        let node = &self.node;
         let lease = node.lease(now).map(|left| self.clock.lease(now, left));
         let stats = node.stats();
         let has_new_reason = std::mem::replace(&mut self.reported, stats.latest) != stats.latest;
@@ -414,7 +417,9 @@ impl EventLoop {
                 status.elected_at = (node.role() == Role::Leader).then(BootTime::now);
             }
             if changed {
-                (status.term, status.role, status.leader) = (node.term().0, node.role(), node.leader());
+                status.term = node.term().0;
+                status.role = node.role();
+                status.leader = node.leader();
                 status.reason = reason(&stats);
                 status.store_error.clone_from(&self.store_error);
                 status.alarms = node.alarms().collect();
@@ -430,6 +435,7 @@ impl EventLoop {
 
 /// Returns why the node has its role, and what hinders it.
 pub(super) fn reason(stats: &Stats) -> String {
-    let ((_, change), (_, latest)) = (stats.change, stats.latest);
+    let (_, change) = stats.change;
+    let (_, latest) = stats.latest;
     if change == latest { change.to_string() } else { format!("{change}; {latest}") }
 }

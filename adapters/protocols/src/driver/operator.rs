@@ -111,7 +111,8 @@ impl Commander {
 pub(super) fn load_pause(store: &Store, state: &State) -> Result<(PathBuf, bool), DriverError> {
     let path = store.path().with_added_extension("paused");
     let failed = |error| DriverError::PauseFile(path.clone(), error);
-    let (exists, is_new) = (path.try_exists().map_err(failed)?, state.boot().0 == 0);
+    let exists = path.try_exists().map_err(failed)?;
+    let is_new = state.boot().0 == 0;
     if exists && is_new {
         // The pause was meant for the node that had this folder before.
         save_pause(&path, false).map_err(failed)?;

@@ -45,7 +45,8 @@ impl Routes {
 
     /// Sends a datagram, or drops it: the election repeats what matters.
     pub(super) fn send(&mut self, now: Instant, socket: &UdpSocket, to: NodeId, datagram: &[u8]) {
-        let (mut failure, mut is_sent) = (None, false);
+        let mut failure = None;
+        let mut is_sent = false;
         for address in self.targets(now, to).into_iter().flatten() {
             match socket.try_send_to(datagram, address) {
                 Ok(_) => is_sent = true,
@@ -88,7 +89,8 @@ mod tests {
     #[test]
     fn a_member_with_two_addresses_gets_both_until_it_is_heard_and_again_when_it_falls_silent() {
         let [v4, v6] = ["192.0.2.1:7400", "[2001:db8::1]:7400"].map(|address| address.parse().ok());
-        let (id, start) = (NodeId(2), Instant::from_micros(0));
+        let id = NodeId(2);
+        let start = Instant::from_micros(0);
         let mut routes = Routes::new(Addresses::Resolved(watch::channel([(id, [v4, v6])].into()).1));
         assert_eq!(routes.targets(start, id), [v4, v6]);
         routes.heard(start, id, "[2001:db8::99]:1".parse().unwrap());

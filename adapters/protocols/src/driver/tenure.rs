@@ -114,7 +114,8 @@ impl Tenures {
 
     /// Notes the cause of a hand-over now, because others may arise while the program stops.
     pub(super) fn release_requested(&mut self, node: &Node<PEERS_MAX, VALUE_MAX>) {
-        (self.motive, self.awaits_release) = (Some(self.motive_of_handover(node)), true);
+        self.motive = Some(self.motive_of_handover(node));
+        self.awaits_release = true;
     }
 
     /// Forgets the motive of a hand-over that was given up.
@@ -135,7 +136,8 @@ impl Tenures {
         self.note_end(node);
         self.note_leader(now, node);
         if let Some(lease) = node.lease(now) {
-            (self.led_at, self.standstill) = (Some(now), Duration::ZERO);
+            self.led_at = Some(now);
+            self.standstill = Duration::ZERO;
             self.longest_lease = self.longest_lease.max(lease);
         }
     }
@@ -186,18 +188,22 @@ impl Tenures {
             }
             (_, other) => (EndCode::Other, format!("stepped down ({other})")),
         };
-        (own.end, own.end_code) = (Some(TenureEnd { at_ms: now_ms(), reason }), Some(code));
+        own.end = Some(TenureEnd { at_ms: now_ms(), reason });
+        own.end_code = Some(code);
     }
 
     fn note_leader(&mut self, now: Instant, node: &Node<PEERS_MAX, VALUE_MAX>) {
-        let (term, previous_term) = (node.term().0, self.latest.back().map(|last| last.term));
+        let term = node.term().0;
+        let previous_term = self.latest.back().map(|last| last.term);
         let Some(NodeId(leader)) = node.leader().filter(|_| previous_term != Some(term)) else { return };
         let takeover = Takeover {
             previous_term,
             silent_ms: self.silence.take().map(Duration::as_millis),
             gap_ms: self.led_at.take().map(|led_at| (now - led_at).as_millis()),
         };
-        (self.motive, self.awaits_release, self.standstill) = (None, false, Duration::ZERO);
+        self.motive = None;
+        self.awaits_release = false;
+        self.standstill = Duration::ZERO;
         if self.latest.len() == TENURES_MAX {
             self.latest.pop_front();
         }

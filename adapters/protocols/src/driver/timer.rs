@@ -56,7 +56,8 @@ mod tests {
     async fn it_waits_as_long_as_told_and_no_earlier_wait_ends_a_later_one() {
         let timer = Timer::new().unwrap();
         for micros in [0, 1, 300, 5_000, 20_000] {
-            let (wait, began) = (Duration::from_micros(micros), Instant::now());
+            let wait = Duration::from_micros(micros);
+            let began = Instant::now();
             timer.wait(wait).await;
             assert!(began.elapsed() >= wait, "{wait:?}");
         }

@@ -64,7 +64,9 @@ impl FtpSession {
     /// Lists the current folder. If a line cannot be read, NLST supplies the names: it needs no parser.
     async fn entries(&mut self, gap: &mut Option<String>) -> Result<Vec<ListedEntry>, FtpError> {
         let (is_mlsd, lines) = self.long_listing(gap).await?;
-        let (mut entries, mut unread, now) = (Vec::new(), None, UtcDateTime::now());
+        let mut entries = Vec::new();
+        let mut unread = None;
+        let now = UtcDateTime::now();
         for line in lines.iter().filter(|line| !listing::is_total(line)) {
             match if is_mlsd { listing::mlsd(line) } else { listing::list(line, now) } {
                 Some(entry) => entries.push(entry),

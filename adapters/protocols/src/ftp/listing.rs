@@ -101,7 +101,8 @@ fn unix(line: &str, now: UtcDateTime) -> Option<ListedEntry> {
         _ => (EntryKind::Special, name.split_once(" -> ").map_or(name, |(name, _)| name)),
     };
     // More spaces may align the column, or belong to the name.
-    let (size, modified_at_ms) = (Some(size), Some(modified_at_ms));
+    let size = Some(size);
+    let modified_at_ms = Some(modified_at_ms);
     (!name.starts_with(' ')).then(|| ListedEntry { kind, size, modified_at_ms, ..ListedEntry::named(name) })
 }
 
@@ -137,7 +138,8 @@ fn dos(line: &str) -> Option<ListedEntry> {
         _ => return None,
     };
     let mut numbers = date.splitn(3, ['-', '/']);
-    let (month, day) = (numbers.next()?.parse().ok()?, numbers.next()?.parse().ok()?);
+    let month = numbers.next()?.parse().ok()?;
+    let day = numbers.next()?.parse().ok()?;
     let year = match numbers.next()?.parse().ok()? {
         year @ 0..70 => year + 2000,
         year @ 70..100 => year + 1900,

@@ -28,7 +28,8 @@ pub(super) struct FtpSession {
 
 impl FtpSession {
     pub(super) async fn connect(settings: &FtpSettings) -> Result<Self, FtpError> {
-        let (address, timeout) = (FtpAddress::new(&settings.address), settings.timeout);
+        let address = FtpAddress::new(&settings.address);
+        let timeout = settings.timeout;
         let mut stream = Box::pin(greet(&address, settings)).await?;
         let peer = {
             let socket = stream.get_ref().await;
@@ -56,7 +57,8 @@ impl FtpSession {
         let home = optional(within(timeout, "PWD", stream.pwd()).await)?.unwrap_or_else(|| "/".to_owned());
 
         let (stream, passive) = Passive::install(stream, peer.is_ipv6() || has("EPSV"), timeout);
-        let (has_mlsd, has_mdtm) = (has("MLSD") || has("MLST"), has("MDTM"));
+        let has_mlsd = has("MLSD") || has("MLST");
+        let has_mdtm = has("MDTM");
         debug!(address = settings.address, has_mlsd, has_mdtm, home, "logged in to FTP");
         Ok(Self { stream, timeout, passive, is_local: peer.ip().is_loopback(), home, has_mlsd, has_mdtm })
     }
@@ -87,7 +89,8 @@ impl FtpSession {
         let content = self.retrieve(&path, size_max).await?;
         if let Some(size_before) = size_before {
             // Compare with the size after the transfer, too: the file may have grown meanwhile.
-            let (actual, expected) = (len(&content), size_before.max(self.size(&path).await?));
+            let actual = len(&content);
+            let expected = size_before.max(self.size(&path).await?);
             if actual != expected {
                 return Err(FtpError::Incomplete { path, expected, actual });
             }
@@ -196,7 +199,8 @@ impl FtpSession {
     }
 
     async fn store_and_rename(&mut self, part: &str, path: &str, content: Content<'_>) -> Result<(), FtpError> {
-        let (expected, actual) = (self.send(part, content).await?, self.size(part).await?);
+        let expected = self.send(part, content).await?;
+        let actual = self.size(part).await?;
         if actual != expected {
             return Err(FtpError::Incomplete { path: part.to_owned(), expected, actual });
         }
@@ -210,7 +214,8 @@ pub(super) fn len(content: &[u8]) -> u64 {
 
 /// Connects, reads the greeting, and encrypts the connection before or after that.
 async fn greet(address: &FtpAddress, settings: &FtpSettings) -> Result<AsyncRustlsFtpStream, FtpError> {
-    let (timeout, server) = (settings.timeout, address.host_and_port.as_str());
+    let timeout = settings.timeout;
+    let server = address.host_and_port.as_str();
     let connector = match &settings.security {
         Security::Explicit(config) => Some(Connector::new(config)),
         Security::Plain => None,

@@ -112,7 +112,8 @@ mod tests {
 
     #[test]
     fn only_an_address_with_a_wrong_password_is_delayed() {
-        let (account, now) = (Account::new("symphony", "secret"), Instant::now());
+        let account = Account::new("symphony", "secret");
+        let now = Instant::now();
         assert_eq!(account.delay(STRANGER, now), Duration::ZERO);
         account.remember(STRANGER, now);
         assert_eq!(account.delay(STRANGER, now), GUESS_DELAY);
@@ -130,7 +131,8 @@ mod tests {
 
     #[test]
     fn the_oldest_address_is_forgotten_at_the_limit() {
-        let (account, now) = (Account::new("symphony", "secret"), Instant::now());
+        let account = Account::new("symphony", "secret");
+        let now = Instant::now();
         for host in 0..=GUESSERS_MAX as u32 {
             account.remember(IpAddr::from(host.to_be_bytes()), now + Duration::from_millis(host.into()));
         }

@@ -161,7 +161,8 @@ impl Control {
 /// Undoes Telnet's doubling of the byte 0xFF (RFC 854). A single one stays, because many clients do not double it.
 fn without_doubled_iac(line: &[u8]) -> Vec<u8> {
     const IAC: u8 = 0xFF;
-    let (mut bytes, mut result) = (line.iter().copied().peekable(), Vec::with_capacity(line.len()));
+    let mut bytes = line.iter().copied().peekable();
+    let mut result = Vec::with_capacity(line.len());
     while let Some(byte) = bytes.next() {
         if byte == IAC {
             bytes.next_if_eq(&IAC);

@@ -66,7 +66,8 @@ pub(super) async fn encrypt(stream: TcpStream, tls: Option<TlsAcceptor>) -> Resu
 
 /// Sends a file from its current position and returns the number of bytes.
 pub(super) async fn send_file(mut stream: ClientStream, mut file: File) -> Result<u64, TransferError> {
-    let (mut chunk, mut sent) = (Vec::with_capacity(CHUNK_LEN), 0);
+    let mut chunk = Vec::with_capacity(CHUNK_LEN);
+    let mut sent = 0;
     loop {
         (file, chunk) = on_disk(move || {
             chunk.clear();
@@ -107,7 +108,8 @@ pub(super) async fn send_listing(mut stream: ClientStream, mut listing: Listing)
 /// With TLS, a connection that ends without `close_notify` is an error, because an attacker on the network may have cut
 /// it.
 pub(super) async fn receive_file(mut stream: ClientStream, mut file: File) -> Result<u64, TransferError> {
-    let (mut chunk, mut received) = (Vec::with_capacity(CHUNK_LEN), 0);
+    let mut chunk = Vec::with_capacity(CHUNK_LEN);
+    let mut received = 0;
     loop {
         while chunk.len() < CHUNK_LEN {
             let mut room = (&mut stream).take(len(CHUNK_LEN - chunk.len()));

@@ -92,7 +92,8 @@ impl Folder {
     pub(super) fn rename(&self, from: &FtpPath, to: &FtpPath) -> io::Result<()> {
         let _names = self.names.read().unwrap_or_else(PoisonError::into_inner);
         self.status(from)?;
-        let ((from_folder, from), (to_folder, to)) = (self.parent(from)?, self.parent(to)?);
+        let (from_folder, from) = self.parent(from)?;
+        let (to_folder, to) = self.parent(to)?;
         fs::renameat(from_folder, from, &to_folder, to)?;
         Ok(fs::fsync(to_folder)?)
     }

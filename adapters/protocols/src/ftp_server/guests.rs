@@ -43,7 +43,8 @@ pub(super) struct GuestPlace {
 
 impl Guests {
     pub(super) fn enter(self: &Arc<Self>, address: IpAddr) -> GuestPlace {
-        let (id, displaced) = (self.next_id.fetch_add(1, Ordering::Relaxed), CancellationToken::new());
+        let id = self.next_id.fetch_add(1, Ordering::Relaxed);
+        let displaced = CancellationToken::new();
         let address = subscriber(address);
         let mut guests = self.lock();
         let count = |address| guests.iter().filter(|guest| guest.address == address).count();

@@ -52,7 +52,7 @@ impl Facts {
     }
 
     /// Returns the wanted facts of one file (RFC 3659, section 7.5).
-    pub(super) fn of(self, status: FileStatus) -> String {
+    pub(super) fn format(self, status: FileStatus) -> String {
         let mut facts = String::new();
         if self.kind {
             facts.push_str(if status.is_folder { "type=dir;" } else { "type=file;" });
@@ -118,15 +118,19 @@ impl Listing {
 /// Formats a time for MDTM and MLSD: `YYYYMMDDHHMMSS` in UTC.
 pub(super) fn timestamp(seconds: i64) -> String {
     let time = utc(seconds);
-    let (year, month, day) = (time.year(), u8::from(time.month()), time.day());
-    let (hour, minute, second) = (time.hour(), time.minute(), time.second());
+    let year = time.year();
+    let month = u8::from(time.month());
+    let day = time.day();
+    let hour = time.hour();
+    let minute = time.minute();
+    let second = time.second();
     format!("{year:04}{month:02}{day:02}{hour:02}{minute:02}{second:02}")
 }
 
 // Writing to memory never fails.
 fn write_entry(line: &mut Vec<u8>, format: Format, name: &[u8], status: FileStatus, now: i64) {
     match format {
-        Format::Mlsd(facts) => drop(write!(line, "{} ", facts.of(status))),
+        Format::Mlsd(facts) => drop(write!(line, "{} ", facts.format(status))),
         Format::List => {
             let mode = if status.is_folder { "drwxr-xr-x" } else { "-rw-r--r--" };
             let time = utc(status.modified_at);

@@ -41,7 +41,8 @@ impl PassivePorts {
 
     /// Returns each port of the range once. Starts with a random one, so that attackers cannot guess the next port.
     fn candidates(&self) -> impl Iterator<Item = u16> + use<> {
-        let (first, count) = (u32::from(*self.range.start()), u32::try_from(self.range.len()).unwrap_or(1));
+        let first = u32::from(*self.range.start());
+        let count = u32::try_from(self.range.len()).unwrap_or(1);
         let from = getrandom::u32().unwrap_or(0) % count;
         (0..count).filter_map(move |step| u16::try_from(first + (from + step) % count).ok())
     }

@@ -76,7 +76,8 @@ impl ClientSession {
     pub(super) fn new(server: Arc<ServerContext>, stream: TcpStream) -> io::Result<Self> {
         // Replies are small, so waiting for more data would only delay them.
         stream.set_nodelay(true)?;
-        let (client, local) = (stream.peer_addr()?.ip().to_canonical(), stream.local_addr()?.ip().to_canonical());
+        let client = stream.peer_addr()?.ip().to_canonical();
+        let local = stream.local_addr()?.ip().to_canonical();
         Ok(Self {
             server,
             control: Control::new(stream),
@@ -212,7 +213,8 @@ impl ClientSession {
 
     fn features(&self) -> Reply {
         let facts = self.facts.names().map(|(name, is_wanted)| format!("{name}{};", if is_wanted { "*" } else { "" }));
-        let (before, after) = ("AUTH TLS\n EPSV\n MDTM\n MLSD", "PBSZ\n PROT\n REST STREAM\n SIZE\n TVFS\n UTF8");
+        let before = "AUTH TLS\n EPSV\n MDTM\n MLSD";
+        let after = "PBSZ\n PROT\n REST STREAM\n SIZE\n TVFS\n UTF8";
         Reply::new(211, format!("Features:\n {before}\n MLST {}\n {after}\nEnd", facts.concat()))
     }
 

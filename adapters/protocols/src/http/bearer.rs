@@ -212,7 +212,8 @@ mod tests {
         let router = require_token_to_change(routes, bearer.clone())
             .merge(secrets)
             .route("/open", get(|| async { "" }).post(|| async { "open" }));
-        let (url, client) = (start(router).await.url, client());
+        let url = start(router).await.url;
+        let client = client();
         let thing = format!("{url}/thing");
         assert_eq!(client.get(&thing).send().await.unwrap().text().await.unwrap(), "read");
         for method in [Method::POST, Method::PUT, Method::DELETE, Method::PATCH] {

@@ -73,7 +73,8 @@ impl Connections {
             let (count, oldest, victim) = by_client.entry(activity.client).or_insert((0, progress, *task));
             *count += 1;
             if progress < *oldest {
-                (*oldest, *victim) = (progress, *task);
+                *oldest = progress;
+                *victim = *task;
             }
         }
         let most = by_client.into_values().max_by(|one, other| one.0.cmp(&other.0).then(other.1.cmp(&one.1)));
@@ -138,7 +139,8 @@ struct ActivityState {
 impl ActivityState {
     /// Records progress, and what the server waits for now.
     fn set(&mut self, wait: Wait) {
-        (self.progress, self.wait) = (Instant::now(), wait);
+        self.progress = Instant::now();
+        self.wait = wait;
     }
 }
 
@@ -212,7 +214,8 @@ impl Activity {
     /// Records that the response is an event stream, of which the server buffers up to `buffer_size` bytes.
     pub(super) fn streams_events(&self, buffer_size: u64) {
         let mut state = self.state();
-        (state.is_event_stream, state.response_size) = (true, buffer_size);
+        state.is_event_stream = true;
+        state.response_size = buffer_size;
     }
 
     fn close(&self, reason: &'static str) {
@@ -335,7 +338,8 @@ mod tests {
 
     /// Opens a connection from each address, one second after the other.
     fn open(clients: &[&str]) -> (Connections, Vec<Arc<Activity>>) {
-        let (mut connections, mut activities) = (Connections::default(), Vec::new());
+        let mut connections = Connections::default();
+        let mut activities = Vec::new();
         for client in clients {
             activities.iter().for_each(|activity| wait(activity, 1));
             let activity = Activity::new(SocketAddr::new(client.parse().unwrap(), 1));

@@ -83,7 +83,8 @@ impl Feed {
 
     /// Passes on the events of another server's feed, until it ends or is silent.
     pub async fn relay(&self, body: Body) {
-        let (mut chunks, mut buffer) = (body.into_data_stream(), BytesMut::new());
+        let mut chunks = body.into_data_stream();
+        let mut buffer = BytesMut::new();
         while buffer.len() <= EVENT_SIZE_MAX
             && let Ok(Some(Ok(chunk))) = timeout(SILENCE_MAX, chunks.next()).await
         {

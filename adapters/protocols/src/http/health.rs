@@ -225,7 +225,8 @@ mod tests {
     #[test]
     fn ready_only_while_every_dependency_is_up() {
         let health = Health::new();
-        let (database, broker) = (health.dependency("database"), health.dependency("broker"));
+        let database = health.dependency("database");
+        let broker = health.dependency("broker");
         assert!(!health.is_ready());
         database.up();
         assert!(!health.is_ready());

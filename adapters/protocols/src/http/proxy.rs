@@ -180,7 +180,8 @@ mod tests {
     async fn proxy_to(origin: String) -> (String, AbortOnDropHandle<()>) {
         let proxy = Proxy::new().unwrap();
         let forward = move |request: Request| {
-            let (proxy, origin) = (proxy.clone(), origin.clone());
+            let proxy = proxy.clone();
+            let origin = origin.clone();
             async move {
                 match proxy.forward(&origin, request).await {
                     Ok(response) => response,

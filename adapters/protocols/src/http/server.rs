@@ -77,7 +77,8 @@ const ACCEPT_PAUSE: Duration = Duration::from_millis(200);
 
 /// Returns the routes `/healthz` (always 200), `/readyz` (200 or 503, with all dependencies) and `/metrics`.
 pub fn operations(health: &Health) -> Router {
-    let (health, measured) = (health.clone(), health.clone());
+    let measured = health.clone();
+    let health = health.clone();
     let metrics = metrics::install();
     Router::new()
         .route("/healthz", get(|| async { ([(header::CACHE_CONTROL, "no-store")], "alive\n") }))

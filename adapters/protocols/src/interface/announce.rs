@@ -35,7 +35,8 @@ impl Announcer {
     /// Sends a request (RFC 5227, section 2.3) and a reply (RFC 5944, section 4.6). Some devices heed only one.
     fn send_arp(&self, link: u32, hardware: [u8; 6], address: Ipv4Addr) -> io::Result<()> {
         const ETHERNET_AND_IPV4: [u8; 6] = [0, 1, 8, 0, 6, 4];
-        let (address, everybody) = (address.octets(), arp_broadcast(link));
+        let address = address.octets();
+        let everybody = arp_broadcast(link);
         for (operation, target) in [([0, 1], [0; 6]), ([0, 2], hardware)] {
             let packet = [&ETHERNET_AND_IPV4[..], &operation, &hardware, &address, &target, &address].concat();
             self.0.send_to(&packet, &everybody)?;
@@ -65,7 +66,8 @@ fn arp_broadcast(link: u32) -> SockAddr {
     address.sll_family = libc::AF_PACKET as u16;
     address.sll_protocol = ETHER_TYPE_ARP.to_be();
     address.sll_ifindex = link.cast_signed();
-    (address.sll_halen, address.sll_addr) = (6, [0xff; 8]);
+    address.sll_halen = 6;
+    address.sll_addr = [0xff; 8];
     // SAFETY: family and length are those of the address in the storage.
     unsafe { SockAddr::new(storage, size_of::<libc::sockaddr_ll>() as libc::socklen_t) }
 }

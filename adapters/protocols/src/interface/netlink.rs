@@ -36,7 +36,8 @@ impl Netlink {
         let mut message = NetlinkMessage::from(request);
         for _ in 0..ATTEMPTS {
             self.sequence = self.sequence.wrapping_add(1);
-            (message.header.flags, message.header.sequence_number) = (NLM_F_REQUEST | NLM_F_ACK | flags, self.sequence);
+            message.header.flags = NLM_F_REQUEST | NLM_F_ACK | flags;
+            message.header.sequence_number = self.sequence;
             message.finalize();
             let mut bytes = vec![0; message.buffer_len()];
             message.serialize(&mut bytes);
@@ -50,7 +51,8 @@ impl Netlink {
 
     /// Reads the answers to the latest request. Returns none for a list that may have gaps.
     fn receive(&mut self) -> io::Result<Option<Vec<Vec<u8>>>> {
-        let (mut payloads, mut is_whole) = (Vec::new(), true);
+        let mut payloads = Vec::new();
+        let mut is_whole = true;
         loop {
             let length = match self.socket.read(&mut self.buffer) {
                 Err(error) if error.kind() == io::ErrorKind::Interrupted => continue,

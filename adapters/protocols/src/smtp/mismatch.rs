@@ -1,4 +1,4 @@
-//! Explains why the settings do not fit a mail server. The words serve both `mail.url` and the page Settings.
+//! Explains why the settings do not fit a mail server. The words serve both `mail.url` and the Settings page.
 
 use super::MailError;
 

@@ -106,12 +106,12 @@ impl SmtpServer {
                 Box::new(BoundedReplies::new(stream, peer))
             }
         };
-        let mut connection = AsyncSmtpConnection::connect_with_transport(stream, &name).await.map_err(of_session)?;
+        let mut connection = AsyncSmtpConnection::connect_with_transport(stream, &name).await.map_err(session_error)?;
         if let TlsMode::StartTls(parameters) = &self.tls {
             if !connection.can_starttls() {
                 return Err(self.failure(mismatch::NO_STARTTLS));
             }
-            connection.starttls(parameters.clone(), &name).await.map_err(of_session)?;
+            connection.starttls(parameters.clone(), &name).await.map_err(session_error)?;
         }
         Ok((connection, name))
     }
@@ -129,7 +129,7 @@ impl SmtpServer {
             }));
         }
         let reply = connection.auth(DEFAULT_MECHANISMS, credentials).await;
-        reply.map(drop).map_err(|error| mismatch::explained(of_session(error), self.is_encrypted()))
+        reply.map(drop).map_err(|error| mismatch::explained(session_error(error), self.is_encrypted()))
     }
 
     /// Names sender and recipients. lettre's own `send` gives up at the first recipient that is refused.
@@ -148,13 +148,14 @@ impl SmtpServer {
                 .then_some(MailParameter::Body(MailBodyParameter::EightBitMime)),
         ];
         let sender = Mail::new(envelope.from().cloned(), parameters.into_iter().flatten().collect());
-        connection.command(sender).await.map_err(of_session)?;
+        connection.command(sender).await.map_err(session_error)?;
         let mut receipt = Receipt::default();
         for to in envelope.to() {
             match connection.command(Rcpt::new(to.clone(), Vec::new())).await {
                 Ok(_) => receipt.accepted.push(to.to_string()),
                 Err(error) => {
-                    let (status, error) = (error.status().map(u16::from), classify(Step::Recipient, &error));
+                    let status = error.status().map(u16::from);
+                    let error = classify(Step::Recipient, &error);
                     // Without a reply, and after 421, the connection is gone.
                     let Some(code) = status.filter(|code| *code != 421) else { return Err(error) };
                     receipt.refused.push(RefusedRecipient { address: to.to_string(), code, error });
@@ -208,7 +209,7 @@ fn own_name(host: ClientId, local: IpAddr) -> ClientId {
     }
 }
 
-fn of_session(error: SmtpError) -> MailError {
+fn session_error(error: SmtpError) -> MailError {
     classify(Step::Session, &error)
 }
 

@@ -78,7 +78,9 @@ pub(super) struct Pooled {
 impl Pool {
     pub(super) fn new(connector: Connector) -> Arc<Self> {
         let permits = || Arc::new(Semaphore::new(connector.connections_max() as usize));
-        let (turns, slots, closed) = (permits(), permits(), CancellationToken::new());
+        let turns = permits();
+        let slots = permits();
+        let closed = CancellationToken::new();
         Arc::new(Self { connector, turns, slots, state: Mutex::default(), returned: Notify::new(), closed })
     }
 

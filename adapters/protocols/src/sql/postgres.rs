@@ -95,7 +95,8 @@ impl Servers {
 
     /// Tries each server once, from position `first` on.
     async fn search(&self, first: usize) -> Result<Found, Obstacle> {
-        let (mut read_only, mut obstacles) = (None, Vec::new());
+        let mut read_only = None;
+        let mut obstacles = Vec::new();
         for (position, server) in self.all.iter().enumerate().cycle().skip(first).take(self.all.len()) {
             match self.connect_to(server).await {
                 Ok((connection, None)) => return Ok(Found { connection, position, is_writable: true }),

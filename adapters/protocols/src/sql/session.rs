@@ -53,7 +53,8 @@ impl Database {
                 turn = Some(timeout(TURN_TIMEOUT, Arc::clone(&self.write_turn).lock_owned()).await.map_err(late)?);
             }
             let mut session = self.session().await?;
-            (session.write_turn, session.in_transaction) = (turn, true);
+            session.write_turn = turn;
+            session.in_transaction = true;
             session.raw(self.connector().begin()).await?;
             Ok(session)
         })

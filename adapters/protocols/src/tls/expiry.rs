@@ -57,7 +57,9 @@ impl Expiry {
             days @ ..=ALARM_DAYS => format!("expires within {days} days"),
             _ => return None,
         };
-        let (subject, file, at) = (&self.subject, self.file.display(), moment(self.at));
+        let subject = &self.subject;
+        let file = self.file.display();
+        let at = moment(self.at);
         Some(format!("the certificate {subject:?} in {file} {when}, at {at}; renew it, and restart this process"))
     }
 
@@ -132,7 +134,8 @@ mod tests {
 
     #[test]
     fn the_whole_chain_and_its_authority_count() {
-        let (folder, key) = (tempfile::tempdir().unwrap(), KeyPair::generate().unwrap());
+        let folder = tempfile::tempdir().unwrap();
+        let key = KeyPair::generate().unwrap();
         let [ca, chain, key_file] = ["ca.pem", "web.pem", "web.key"].map(|name| folder.path().join(name));
         fs::write(&ca, pem("stranger", 2020, &key, "stranger") + &pem("root", 2050, &key, "root")).unwrap();
         fs::write(&chain, pem("web", 2040, &key, "middle") + &pem("middle", 2030, &key, "root")).unwrap();

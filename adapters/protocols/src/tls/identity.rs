@@ -107,7 +107,8 @@ mod tests {
     #[test]
     fn a_key_that_other_users_can_read_is_refused_with_advice() {
         let folder = files(&["web1"]);
-        let (certificate, key) = (folder.path().join("web1.pem"), folder.path().join("web1.key"));
+        let certificate = folder.path().join("web1.pem");
+        let key = folder.path().join("web1.key");
         Identity::read(&certificate, &key).unwrap();
         fs::set_permissions(&key, fs::Permissions::from_mode(0o644)).unwrap();
         let error = Identity::read(&certificate, &key).unwrap_err();

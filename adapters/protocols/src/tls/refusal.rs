@@ -47,7 +47,7 @@ impl Refusal {
         let mut cause = Some(error);
         while let Some(error) = cause {
             if let Some(error) = error.downcast_ref::<RustlsError>() {
-                return Self::of(error);
+                return Self::from_rustls(error);
             }
             // `io::Error::source` skips the error that it wraps.
             let inner = error.downcast_ref::<io::Error>().and_then(io::Error::get_ref);
@@ -59,7 +59,7 @@ impl Refusal {
         None
     }
 
-    fn of(error: &RustlsError) -> Option<Self> {
+    fn from_rustls(error: &RustlsError) -> Option<Self> {
         let error = match error {
             RustlsError::InvalidCertificate(error) => error,
             RustlsError::InvalidMessage(_) => return Some(Self::Plain),

@@ -21,7 +21,8 @@ use crate::write::Write;
 const MAIL_ALERTS_MAX: u32 = 250_000;
 
 /// Channels, and alerts, after which a transaction bundles no more. It keeps a promotion waiting.
-const STEP_MAX: (usize, u64) = (50, 1_000);
+const STEP_CHANNELS_MAX: usize = 50;
+const STEP_ALERTS_MAX: u64 = 1_000;
 
 /// Most alerts of a channel that share their statements with those of other channels.
 const FEW: usize = Bundle::WEBHOOK_ALERTS_MAX as usize;
@@ -94,7 +95,9 @@ impl Store {
         let ids: Vec<_> = step.iter().flatten().flat_map(Waiting::taken).map(|(_, id)| id).collect();
         let changes = history::with_ids(&mut write, &ids).await?;
         let changes: HashMap<_, _> = changes.into_iter().map(|change| (change.id, change)).collect();
-        let (mut bundled, mut taken, mut alerts) = (Vec::new(), Vec::new(), 0);
+        let mut bundled = Vec::new();
+        let mut taken = Vec::new();
+        let mut alerts = 0;
         for waiting in step {
             let Some(waiting) = waiting else {
                 bundled.push(None);
@@ -106,7 +109,7 @@ impl Store {
             outbox::insert(&mut write, &text.with_key(waiting.key), &envelope).await?;
             bundled.push(Some((waiting.channel, count)));
             alerts += count;
-            if alerts >= STEP_MAX.1 {
+            if alerts >= STEP_ALERTS_MAX {
                 break;
             }
         }
@@ -129,14 +132,15 @@ struct Waiting<'a> {
 impl<'a> Waiting<'a> {
     /// Reads and locks the alerts of as many of the first channels as one transaction may bundle.
     async fn read(write: &mut Write, hashes: &'a [String]) -> Result<Vec<Option<Self>>, DatabaseError> {
-        let hashes = hashes.iter().take(STEP_MAX.0);
+        let hashes = hashes.iter().take(STEP_CHANNELS_MAX);
         let select = write.session.dialect.waiting_alerts;
         let rows = write.session.run(select, &[&value::keys(hashes.clone())?, &(FEW + 1)]).await?;
         let mut by_hash: HashMap<String, (String, i64, Vec<_>)> = HashMap::new();
         for AlertRow { channel_hash, channel, change_id, events } in rows.all()? {
             by_hash.entry(channel_hash).or_insert((channel, change_id, Vec::new())).2.push((change_id, events));
         }
-        let (mut step, mut count) = (Vec::new(), 0);
+        let mut step = Vec::new();
+        let mut count = 0;
         for hash in hashes {
             let Some((channel, first, mut alerts)) = by_hash.remove(hash) else {
                 step.push(None);
@@ -148,7 +152,7 @@ impl<'a> Waiting<'a> {
             alerts.truncate(FEW);
             count += alerts.len() as u64;
             step.push(Some(Self { hash, channel: row::parse(&channel)?, key, alerts, next }));
-            if count >= STEP_MAX.1 {
+            if count >= STEP_ALERTS_MAX {
                 break;
             }
         }

@@ -46,7 +46,8 @@ pub(crate) async fn insert(write: &mut Write, alerts: &[Raised]) -> Result<(), D
         }
     }
     let usual = channels::read(&mut write.session).await?;
-    let (mut rows, mut receivers) = (Vec::new(), HashMap::new());
+    let mut rows = Vec::new();
+    let mut receivers = HashMap::new();
     for alert in alerts {
         let receivers = match receivers.entry((value::json(&alert.channel)?, alert.digest)) {
             Entry::Occupied(known) => known.into_mut(),

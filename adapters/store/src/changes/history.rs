@@ -129,7 +129,8 @@ pub(crate) async fn bounds(session: &mut Session) -> Result<Bounds, DatabaseErro
 pub(crate) async fn between(
     session: &mut Session,
     ChangeQuery { site, kind, item, .. }: &ChangeQuery,
-    (after, last): (i64, i64),
+    after: i64,
+    last: i64,
     first: First,
     limit: u32,
 ) -> Result<Vec<Change>, DatabaseError> {
@@ -142,8 +143,9 @@ pub(crate) async fn between(
         (None, None, None) => OF_ALL,
     };
     let select = if first == First::Latest { select.replace(" ASC", " DESC") } else { select.to_owned() };
-    let (site, kind) = (site.as_deref().unwrap_or_default(), kind.map(ChangeKind::name).unwrap_or_default());
-    let values = Values::of(&[&after, &last, &limit, &site, &kind, &item.as_deref()])?;
+    let site = site.as_deref().unwrap_or_default();
+    let kind = kind.map(ChangeKind::name).unwrap_or_default();
+    let values = Values::new(&[&after, &last, &limit, &site, &kind, &item.as_deref()])?;
     changes(session.run_composed(select, values).await?)
 }
 

@@ -102,7 +102,8 @@ fn pack(
         correction,
         retired,
     } = values;
-    let (price, same_stock) = (price.as_ref(), stock.filter(|_| stock == old_stock));
+    let price = price.as_ref();
+    let same_stock = stock.filter(|_| stock == old_stock);
     let old = old_price.as_ref().filter(|old| price.is_some_and(|price| price.currency == old.currency));
     let is = |value: &Option<Value>, money: Option<&Money>| value.as_ref().map(Money::of) == money.cloned().map(Some);
     let is_price = |field: &FieldChange| price.is_some() && is(&field.new, price) && is(&field.old, old);

@@ -1,4 +1,4 @@
-//! The feed of changes for programs, their lists for people, and their retention.
+//! The stream of changes for programs, their lists for people, and their retention.
 
 use serde::Deserialize;
 use symphony_model::{
@@ -59,7 +59,7 @@ impl Store {
         if found.map_or(after > deleted, |found| mark.is_some_and(|mark| mark != found)) {
             return Ok(None);
         }
-        let mut rows = history::between(&mut session, query, (after, last), First::Oldest, limit + 1).await?;
+        let mut rows = history::between(&mut session, query, after, last, First::Oldest, limit + 1).await?;
         // Retention may have run meanwhile.
         if after > last || after < history::bounds(&mut session).await?.deleted {
             return Ok(None);
@@ -80,7 +80,7 @@ impl Store {
     pub async fn latest_changes(&self, query: &ChangeQuery) -> Result<Page<Change>, DatabaseError> {
         let limit = cursor::limit(query.limit)?;
         let last = query.cursor.as_deref().map_or(Ok(i64::MAX), parse_cursor)?;
-        let mut rows = history::between(&mut self.session().await?, query, (0, last), First::Latest, limit + 1).await?;
+        let mut rows = history::between(&mut self.session().await?, query, 0, last, First::Latest, limit + 1).await?;
         let next = rows.get(limit as usize).map(|change| change.id.to_string());
         rows.truncate(limit as usize);
         Ok(Page { rows, next })

@@ -16,7 +16,7 @@ const IS_SPECIAL: &str = "
 
 /// Returns what has become of the sites of some messages, each of which has a site and a time. The transaction must hold
 /// the lock of the changes.
-pub(crate) async fn of_messages(write: &mut Write, messages: &[(&str, i64)]) -> Result<Names, DatabaseError> {
+pub(crate) async fn for_messages(write: &mut Write, messages: &[(&str, i64)]) -> Result<Names, DatabaseError> {
     let sites: BTreeSet<_> = messages.iter().map(|(site, _)| *site).collect();
     let former = value::keys(sites.iter().map(|site| Names::key(site)))?;
     if write.session.run(IS_SPECIAL, &[&former]).await?.is_empty() {

@@ -92,12 +92,16 @@ pub(crate) async fn save(write: &mut Write, changed: &[(Option<&Row>, &Definitio
     // A revision from the clock is not used again after a restore.
     let mut revision = (revision + 1).max(write.now_ms * 1000);
     for batch in changed.chunks(BATCH_LEN) {
-        let (mut rows, mut added, mut deleted) = (Vec::new(), Vec::new(), Vec::new());
+        let mut rows = Vec::new();
+        let mut added = Vec::new();
+        let mut deleted = Vec::new();
         for (before, definition) in batch {
             revision += 1;
             checksum ^= before.map_or(0, |row| mark(row.revision)) ^ mark(revision);
             let Definition { kind, id, name, state, .. } = definition;
-            let (kind, is_busy, body) = (kind.name(), definition.is_busy().into(), value::json(definition)?);
+            let kind = kind.name();
+            let is_busy = definition.is_busy().into();
+            let body = value::json(definition)?;
             rows.push(NewDefinition { kind, id, name, state: state.name(), is_busy, revision, body });
             let old: BTreeSet<_> = before.iter().flat_map(|row| row.body.keys()).collect();
             let new: BTreeSet<_> = definition.keys().into_iter().collect();

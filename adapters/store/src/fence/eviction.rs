@@ -30,7 +30,7 @@ pub(crate) struct Waiter<'a> {
 
 impl<'a> Waiter<'a> {
     /// Identifies `session`, if it `evicts` others.
-    pub(crate) async fn of(store: &'a Store, session: &mut Session, evicts: bool) -> Result<Self, DatabaseError> {
+    pub(crate) async fn new(store: &'a Store, session: &mut Session, evicts: bool) -> Result<Self, DatabaseError> {
         let Some(own_number) = store.dialect.own_number.filter(|_| evicts) else {
             return Ok(Self { store, number: None });
         };

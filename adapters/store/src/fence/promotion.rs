@@ -101,7 +101,7 @@ impl Store {
             succeeds_serve && owner.cluster == SERVE_OWNER || owner.yields_to(&self.cluster, Term(token.term))
         };
         let may_own = predecessor.as_ref().is_none_or(yields);
-        let waiter = Waiter::of(self, &mut session, evicts && may_own).await?;
+        let waiter = Waiter::new(self, &mut session, evicts && may_own).await?;
         // A promotion that will be refused must not hold the leader's writes up.
         if let Some(stop_writes) = self.dialect.stop_writes
             && may_own

@@ -56,7 +56,7 @@ impl Store {
         for select in [FIRSTS, COPIES] {
             // Older copies belong to later pages, so the ledger is not searched for them.
             let since_ms = rows.get(limit as usize).map_or(i64::MIN, |oldest| oldest.file.stored_at_ms);
-            let values = Values::of(&[&end.stored_at_ms, &end.key, &(limit + 1), &since_ms])?;
+            let values = Values::new(&[&end.stored_at_ms, &end.key, &(limit + 1), &since_ms])?;
             rows.extend(session.run_composed(select.replace("/* kind */", &kind), values).await?.all::<FileRow>()?);
         }
         let mut files: Vec<_> = rows.into_iter().map(|row| (row.file, row.first_path)).collect();

@@ -55,9 +55,11 @@ impl<'a> Message<'a> {
         value::check_key("message id", message_id)?;
         value::check_key("id of the item", &item.id)?;
         value::check_key("site of the item", &item.site)?;
-        let (message_id, body_hash, price) =
-            (value::text(message_id), body_hash(item)?, item.price().map(|(_, price)| price));
-        let (item_id, scraped_at_ms) = (item.id.as_str(), item.scraped_at_ms);
+        let message_id = value::text(message_id);
+        let body_hash = body_hash(item)?;
+        let price = item.price().map(|(_, price)| price);
+        let item_id = item.id.as_str();
+        let scraped_at_ms = item.scraped_at_ms;
         Ok(Self(NewMessage { message_id, body_hash, item_id, scraped_at_ms, queued_at_ms, delivered_at_ms, price }))
     }
 }

@@ -56,10 +56,14 @@ pub(crate) struct CandidateRow {
 }
 
 /// The columns of a [`CandidateRow`] after its id.
-type Unnamed = (String, Option<String>, Option<String>, Option<String>, Option<String>, Option<i64>, Option<Stock>);
+type OfferColumns =
+    (String, Option<String>, Option<String>, Option<String>, Option<String>, Option<i64>, Option<Stock>);
 
 impl CandidateRow {
-    pub(crate) fn of_list(id: String, (site, gtin, mpn, joined, price_currency, price_micros, stock): Unnamed) -> Self {
+    pub(crate) fn from_columns(
+        id: String,
+        (site, gtin, mpn, joined, price_currency, price_micros, stock): OfferColumns,
+    ) -> Self {
         Self { id, site, gtin, mpn, joined, price_currency, price_micros, stock }
     }
 
@@ -116,17 +120,18 @@ pub(crate) async fn candidates<'a>(
 ) -> Result<BTreeMap<String, Candidate>, DatabaseError> {
     let keys_of = |numbers: &Numbers| [numbers.key(), numbers.link()].map(|key| key.map(str::to_owned));
     let mut wanted: BTreeSet<_> = numbers.flat_map(keys_of).flatten().collect();
-    let (mut asked, mut found) = (BTreeSet::new(), BTreeMap::new());
+    let mut asked = BTreeSet::new();
+    let mut found = BTreeMap::new();
     for _ in 0..ROUNDS_MAX {
         if wanted.is_empty() {
             break;
         }
-        let of_users = Values::of(&[&value::keys(wanted.iter())?])?;
+        let of_users = Values::new(&[&value::keys(wanted.iter())?])?;
         let mut rows: Vec<CandidateRow> =
             session.run_composed(format!("SELECT {COLUMNS} {WITH_JOINED_KEY}"), of_users).await?.all()?;
         let (mpns, gtins): (Vec<_>, Vec<_>) = wanted.iter().partition(|key| product::is_mpn(key));
         for (keys, some) in [(gtins, WITH_GTIN), (mpns, WITH_MPN)].into_iter().filter(|(keys, _)| !keys.is_empty()) {
-            let values = Values::of(&[&value::keys(keys.iter())?, &OFFERS_MAX, &own_site])?;
+            let values = Values::new(&[&value::keys(keys.iter())?, &OFFERS_MAX, &own_site])?;
             rows.extend(session.run_composed(session.dialect.for_each(EACH_KEY, COLUMNS, some), values).await?.all()?);
         }
         asked.append(&mut wanted);

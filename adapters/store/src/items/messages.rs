@@ -62,7 +62,7 @@ impl Store {
             update.offers = matching::offers(&mut write.session, &coming, &update.states).await?;
             let sites: Vec<_> =
                 by_item.values().flatten().map(|Arrival { item, .. }| (&*item.site, item.scraped_at_ms)).collect();
-            let names = names::of_messages(&mut write, &sites).await?;
+            let names = names::for_messages(&mut write, &sites).await?;
             update.follow_renames(&names);
             for mut messages in by_item.into_values() {
                 // The inbox has the hash of the message as it was sent.
@@ -93,7 +93,7 @@ impl Store {
         let mut write = self.write(token).await?;
         // This also locks out other messages about runs.
         let mut update = update::read(&mut write, value::keys(message.gone.iter())?, rules).await?;
-        let names = names::of_messages(&mut write, &[(&site, message.started_at_ms)]).await?;
+        let names = names::for_messages(&mut write, &[(&site, message.started_at_ms)]).await?;
         let site = names.present(&site);
         if names.is_late(site, message.started_at_ms) {
             return write.commit().await.map(|()| 0);

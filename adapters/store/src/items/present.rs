@@ -28,7 +28,7 @@ pub(crate) async fn visit<T: DeserializeOwned>(
     );
     let mut after = Some((i64::MIN, String::new()));
     while let Some((stored_at_ms, id)) = after {
-        let values = Values::of(&[&site, &stored_at_ms, &id, &PAGE_LEN])?;
+        let values = Values::new(&[&site, &stored_at_ms, &id, &PAGE_LEN])?;
         let page = store.session().await?.run_composed(select.clone(), values).await?;
         let rows: Vec<(i64, String, T)> = page.value()?.unwrap_or_default();
         let last = rows.iter().map(|(stored_at_ms, id, _)| (*stored_at_ms, id)).max();

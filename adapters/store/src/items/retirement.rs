@@ -41,7 +41,7 @@ impl Store {
         for ids in ids.chunks(STEP_ITEMS) {
             let mut write = self.write(token).await?;
             history::lock(&mut write).await?;
-            let names = names::of_messages(&mut write, &[(site, at_ms)]).await?;
+            let names = names::for_messages(&mut write, &[(site, at_ms)]).await?;
             count += retire(&mut write, &names, site, ids, Some(at_ms)).await?;
             write.commit().await?;
         }

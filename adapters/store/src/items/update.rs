@@ -36,7 +36,8 @@ impl Store {
         if rows.is_empty() {
             return Ok(0);
         }
-        let (ids, rules) = (value::keys(rows.iter().map(|row| &row.id))?, Rules::default());
+        let ids = value::keys(rows.iter().map(|row| &row.id))?;
+        let rules = Rules::default();
         let mut write = self.write(token).await?;
         let outdated = || rows.iter().filter(|row| row.has_old_notes);
         let latest: Vec<_> = outdated().filter_map(|row| row.change_id).collect();

@@ -62,7 +62,8 @@ impl Store {
         }
         for (feed, link) in links {
             write.session.run(LIMIT_WAIT, &[&feed.name, &value::after(write.now_ms, link.every)]).await?;
-            let (link, settings) = (value::json(link)?, value::json(&feed.without_link())?);
+            let link = value::json(link)?;
+            let settings = value::json(&feed.without_link())?;
             write.session.run(DEFINE, &[&feed.name, &link, &settings, &write.now_ms]).await?;
         }
         write.commit().await
@@ -83,7 +84,9 @@ impl Store {
         mail: Option<MailText>,
     ) -> Result<(), DatabaseError> {
         let LinkState { feed, defined_at_ms, validators, sha256, failures, error, .. } = state;
-        let (validators, sha256, error) = (value::json(validators)?, sha256.as_deref(), error.as_deref());
+        let validators = value::json(validators)?;
+        let sha256 = sha256.as_deref();
+        let error = error.as_deref();
         let mut write = self.write_for_current_leader().await?;
         let due_at_ms = value::after(write.now_ms, wait);
         let noted =

@@ -95,7 +95,7 @@ impl Store {
     pub async fn next_price_list(&self) -> Result<Option<NextList>, DatabaseError> {
         let mut session = self.session().await?;
         let Some(mut list) = session.run(NEXT, &[]).await?.first::<PriceList>()? else { return Ok(None) };
-        let feed = versions::of_feed(&mut session, &list.settings.name).await?;
+        let feed = versions::list_all(&mut session, &list.settings.name).await?;
 
         // After a step of a clock, the earliest modification time is not that of the oldest list.
         let waiting = feed.iter().filter(|version| matches!(version.state, ListState::Accepted | ListState::Waiting));
@@ -123,7 +123,7 @@ impl Store {
     /// Returns the newest list of a feed.
     pub async fn latest_price_list(&self, feed: &str) -> Result<Option<PriceList>, DatabaseError> {
         let mut session = self.session().await?;
-        let lists = versions::of_feed(&mut session, feed).await?;
+        let lists = versions::list_all(&mut session, feed).await?;
         match lists.iter().reduce(|newest, list| if list.is_newer_than(newest) { list } else { newest }) {
             Some(newest) => session.run(BY_ID, &[&newest.id]).await?.first(),
             None => Ok(None),

@@ -50,7 +50,7 @@ impl Store {
             let mut write = self.write(token).await?;
             let mut update = update::read(&mut write, ids, &rules).await?;
             // The feed may have been removed once more.
-            if names::of_messages(&mut write, &[(name, i64::MIN)]).await?.is_late(name, i64::MIN) {
+            if names::for_messages(&mut write, &[(name, i64::MIN)]).await?.is_late(name, i64::MIN) {
                 return write.commit().await;
             }
             update.resume();

@@ -61,55 +61,32 @@ impl Store {
     ) -> Result<(), DatabaseError> {
         let mut write = self.write(token).await?;
         history::lock(&mut write).await?;
-        let (feed, now_ms) = (list.settings.name.as_str(), write.now_ms);
-        if names::of_messages(&mut write, &[(feed, now_ms)]).await?.is_late(feed, now_ms) {
+        let feed = list.settings.name.as_str();
+        let now_ms = write.now_ms;
+        if names::for_messages(&mut write, &[(feed, now_ms)]).await?.is_late(feed, now_ms) {
             list.state = ListState::Outdated;
             return write.finish("DELETE FROM price_lists WHERE id = $1", &[&list.id]).await.map(drop);
         }
-        write.session.run(self.dialect.make_room, &[]).await?;
+        write.session.run(self.dialect.raise_memory, &[]).await?;
         let is_first = list.state != ListState::Storing;
         if is_first {
-            (list.state, list.stored_row, list.doubts) = (ListState::Storing, 0, Vec::new());
+            list.state = ListState::Storing;
+            list.stored_row = 0;
+            list.doubts = Vec::new();
             start(&mut write, list).await?;
         }
-        list.stored_row = rows.last().map_or(list.stored_row, |(row, _)| (*row).into());
-        let items: Vec<_> =
-            rows.into_iter().map(|(_, item)| Item { scraped_at_ms: list.started_at_ms, ..item }).collect();
-        let ids = value::keys(items.iter().map(|item| &item.id))?;
-        let mut update = update::read(&mut write, ids, rules).await?;
+
         // The clock may have been set back since.
         let reader_since_ms = reader_since_ms.map(|since_ms| since_ms.min(list.started_at_ms));
         // A list of changes leaves most items as the other version has read them.
         let reader_since_ms =
             former.map(|_| list.started_at_ms).or(reader_since_ms).filter(|_| list.settings.changes_only);
-        let news_of = |mut item: Item| {
-            let stored = update.states.get(&item.id);
-            let has_other_reader = stored.is_some_and(|stored| Some(stored.item.scraped_at_ms) < reader_since_ms);
-            let cause = match former {
-                Some(former) => former.cause_of_row(&item, stored.is_some()),
-                None => has_other_reader.then_some(Cause::Unknown),
-            };
-            let fields = fields.map(|fields| fields.trim(&mut item));
-            let is_news = update.complete_row(&mut item, fields.as_deref());
-            let reading = ItemReading { cause, ..ItemReading::default() };
-            // The time of an unchanged row records that this version has read it.
-            (is_news || has_other_reader).then_some(Arrival { item, kind: MessageKind::New, reading })
-        };
-        let news: Vec<_> = items.into_iter().filter_map(news_of).collect();
-        let coming: Vec<_> = news.iter().map(|row| &row.item).collect();
-        update.offers = matching::offers(&mut write.session, &coming, &update.states).await?;
-        news.into_iter().for_each(|row| update.receive(row));
-        list.effect.new += update.count(&[ChangeKind::New]);
-        list.effect.changed += update.count(&[ChangeKind::Changed, ChangeKind::Back]);
-        update::save(&mut write, update).await?;
+        let reading = ListReading { rules, fields, former, reader_since_ms };
+        reading.store_rows(&mut write, list, rows).await?;
         if !gone.is_empty() {
-            let mut update = update::read(&mut write, value::keys(gone.iter())?, rules).await?;
-            let times = update.states.values().map(|state| state.time_after(list.started_at_ms, now_ms));
-            let gone_at_ms = times.fold(list.started_at_ms, i64::max);
-            let cause = |id: &str| former?.cause_of_absence(id);
-            list.effect.gone += update.leave_because(&list.settings.name, gone_at_ms, cause);
-            update::save(&mut write, update).await?;
+            reading.mark_gone(&mut write, list, &gone).await?;
         }
+
         if let Some(remembered) = end {
             list.state = ListState::Stored;
             let remembered = LastList { reader: Some(LIST_READER), reader_since_ms, ..remembered };
@@ -147,6 +124,63 @@ impl Store {
     }
 }
 
+/// The settings and the past by which the rows of a list become changes.
+struct ListReading<'a> {
+    rules: &'a Rules,
+    fields: Option<&'a ListFields>,
+    former: Option<&'a FormerList>,
+    reader_since_ms: Option<i64>,
+}
+
+impl ListReading<'_> {
+    /// Stores the rows that differ from their items, and counts them in `list`.
+    async fn store_rows(
+        &self,
+        write: &mut Write,
+        list: &mut PriceList,
+        rows: Vec<(u32, Item)>,
+    ) -> Result<(), DatabaseError> {
+        let &Self { rules, fields, former, reader_since_ms } = self;
+        list.stored_row = rows.last().map_or(list.stored_row, |(row, _)| (*row).into());
+        let items: Vec<_> =
+            rows.into_iter().map(|(_, item)| Item { scraped_at_ms: list.started_at_ms, ..item }).collect();
+        let ids = value::keys(items.iter().map(|item| &item.id))?;
+        let mut update = update::read(write, ids, rules).await?;
+
+        let to_arrival = |mut item: Item| {
+            let stored = update.states.get(&item.id);
+            let has_other_reader = stored.is_some_and(|stored| Some(stored.item.scraped_at_ms) < reader_since_ms);
+            let cause = match former {
+                Some(former) => former.cause_of_row(&item, stored.is_some()),
+                None => has_other_reader.then_some(Cause::Unknown),
+            };
+            let fields = fields.map(|fields| fields.trim(&mut item));
+            let differs = update.complete_row(&mut item, fields.as_deref());
+            let reading = ItemReading { cause, ..ItemReading::default() };
+            // The time of an unchanged row records that this version has read it.
+            (differs || has_other_reader).then_some(Arrival { item, kind: MessageKind::New, reading })
+        };
+
+        let arrivals: Vec<_> = items.into_iter().filter_map(to_arrival).collect();
+        let coming: Vec<_> = arrivals.iter().map(|row| &row.item).collect();
+        update.offers = matching::offers(&mut write.session, &coming, &update.states).await?;
+        arrivals.into_iter().for_each(|row| update.receive(row));
+        list.effect.new += update.count(&[ChangeKind::New]);
+        list.effect.changed += update.count(&[ChangeKind::Changed, ChangeKind::Back]);
+        update::save(write, update).await
+    }
+
+    /// Marks the items that the list lacks as gone, and counts them in `list`.
+    async fn mark_gone(&self, write: &mut Write, list: &mut PriceList, gone: &[String]) -> Result<(), DatabaseError> {
+        let mut update = update::read(write, value::keys(gone.iter())?, self.rules).await?;
+        let times = update.states.values().map(|state| state.time_after(list.started_at_ms, write.now_ms));
+        let gone_at_ms = times.fold(list.started_at_ms, i64::max);
+        let cause = |id: &str| self.former?.cause_of_absence(id);
+        list.effect.gone += update.leave_because(&list.settings.name, gone_at_ms, cause);
+        update::save(write, update).await
+    }
+}
+
 /// Begins a run of the feed.
 async fn start(write: &mut Write, list: &mut PriceList) -> Result<(), DatabaseError> {
     history::lock(write).await?;
@@ -170,7 +204,8 @@ async fn insert_mail(write: &mut Write, list: &PriceList, mail: Option<Notice>) 
 /// Writes the row. The report is large, and is written only `with_report`.
 async fn save(write: &mut Write, list: &PriceList, with_report: bool) -> Result<(), DatabaseError> {
     let PriceList { id, state, started_at_ms, stored_row, effect, report, doubts, .. } = list;
-    let (effect, report) = (value::json(effect)?, with_report.then(|| value::json(report)).transpose()?);
+    let effect = value::json(effect)?;
+    let report = with_report.then(|| value::json(report)).transpose()?;
     write
         .session
         .run(SAVE, &[id, &state.name(), started_at_ms, stored_row, &effect, &report.as_deref(), &value::json(doubts)?])

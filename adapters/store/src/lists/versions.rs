@@ -34,7 +34,8 @@ const FORGET: &str = "DELETE FROM price_lists WHERE id = $1 AND state = $2";
 impl Store {
     /// Lets those lists of a feed be read again that are not outdated, and that were read with other settings.
     pub async fn renew_price_lists(&self, token: &Token, feed: &FeedSettings) -> Result<(), DatabaseError> {
-        let (settings, mut write) = (value::json(&feed.without_link())?, self.write(token).await?);
+        let settings = value::json(&feed.without_link())?;
+        let mut write = self.write(token).await?;
         for (id, state) in chosen(&mut write.session, &feed.name, ListVersion::follows_settings).await? {
             write.session.run(RENEW, &[&id, &state.name(), &settings]).await?;
         }
@@ -68,7 +69,7 @@ pub(crate) async fn outdate(write: &mut Write, feed: &str) -> Result<(), Databas
 
 /// Returns whether the list before this one has the same state. That one is outdated, unless it has changes of its own.
 pub(crate) async fn replace_repeated(write: &mut Write, list: &PriceList) -> Result<bool, DatabaseError> {
-    let lists = of_feed(&mut write.session, &list.settings.name).await?;
+    let lists = list_all(&mut write.session, &list.settings.name).await?;
     let before = lists.iter().find(|other| other.id < list.id).filter(|before| before.state == list.state);
     if let Some(before) = before.filter(|before| !before.changes_only) {
         write.session.run(OUTDATE, &[&before.id, &before.state.name()]).await?;
@@ -82,11 +83,11 @@ pub(crate) async fn chosen(
     feed: &str,
     rule: impl Fn(&ListVersion, &[ListVersion]) -> bool,
 ) -> Result<Vec<(i64, ListState)>, DatabaseError> {
-    let lists = of_feed(session, feed).await?;
+    let lists = list_all(session, feed).await?;
     Ok(lists.iter().filter(|list| rule(list, &lists)).map(|list| (list.id, list.state)).collect())
 }
 
 /// Returns all lists of a feed.
-pub(crate) async fn of_feed(session: &mut Session, feed: &str) -> Result<Vec<ListVersion>, DatabaseError> {
+pub(crate) async fn list_all(session: &mut Session, feed: &str) -> Result<Vec<ListVersion>, DatabaseError> {
     session.run(VERSIONS, &[&feed]).await?.all()
 }

@@ -1,4 +1,4 @@
-//! The channels of the page Settings, which belong to the usual recipients.
+//! The channels of the Settings page, which belong to the usual recipients.
 
 use symphony_model::{alert::UsualChannel, records::Token};
 use symphony_protocols::sql::DatabaseError;

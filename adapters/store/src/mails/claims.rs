@@ -120,7 +120,7 @@ impl Store {
 
     /// Lets no request go to the receiver of a claimed row for some time. Call it before the row is settled.
     pub async fn pause_receiver(&self, id: i64, pause: Duration) -> Result<(), DatabaseError> {
-        self.record(PAUSE, false, |now_ms| Values::of(&[&id, &value::after(now_ms, pause)])).await.map(drop)
+        self.record(PAUSE, false, |now_ms| Values::new(&[&id, &value::after(now_ms, pause)])).await.map(drop)
     }
 
     /// Returns whether there is a mail to claim. Unlike a claim, this writes nothing.
@@ -145,7 +145,8 @@ impl Store {
         claim_for: Duration,
     ) -> Result<Option<ClaimedDigest>, DatabaseError> {
         let mut write = self.write(token).await?;
-        let (now_ms, claim) = (write.now_ms, value::after(write.now_ms, claim_for));
+        let now_ms = write.now_ms;
+        let claim = value::after(write.now_ms, claim_for);
         let mut rows: Vec<ClaimedRow> = write.session.run(CLAIM_OLD_DIGEST, &[&now_ms, &claim]).await?.all()?;
         if rows.is_empty() {
             rows = write.session.run(CLAIM_NEW_DIGEST, &[&now_ms, &claim, &mails_max, &mails_min]).await?.all()?;
@@ -170,7 +171,7 @@ impl Store {
         as_digest: bool,
         addresses: &[String],
     ) -> Result<(), DatabaseError> {
-        self.record(ACCEPTED, as_digest, |_| Values::of(&[&id, &addresses.join("\n")])).await.map(drop)
+        self.record(ACCEPTED, as_digest, |_| Values::new(&[&id, &addresses.join("\n")])).await.map(drop)
     }
 
     /// Records the outcome of sending a claimed mail.
@@ -209,13 +210,15 @@ impl Store {
 
     async fn settle(&self, id: i64, is_digest: bool, claim: i64, outcome: &MailOutcome) -> Result<(), DatabaseError> {
         let settled = match outcome {
-            MailOutcome::Sent => self.record(SENT, is_digest, |now_ms| Values::of(&[&id, &now_ms])).await?,
+            MailOutcome::Sent => self.record(SENT, is_digest, |now_ms| Values::new(&[&id, &now_ms])).await?,
             MailOutcome::Retry { delay, error } => {
-                self.record(RETRY, is_digest, |now_ms| Values::of(&[&id, &value::after(now_ms, *delay), error, &claim]))
-                    .await?
+                self.record(RETRY, is_digest, |now_ms| {
+                    Values::new(&[&id, &value::after(now_ms, *delay), error, &claim])
+                })
+                .await?
             }
             MailOutcome::Dead { error } => {
-                self.record(DEAD, is_digest, |now_ms| Values::of(&[&id, &now_ms, error, &claim])).await?
+                self.record(DEAD, is_digest, |now_ms| Values::new(&[&id, &now_ms, error, &claim])).await?
             }
         };
         if settled == 0 {

@@ -52,7 +52,8 @@ impl Store {
         cursor: Option<&str>,
         limit: Option<u32>,
     ) -> Result<Comparison, DatabaseError> {
-        let (limit, after) = (cursor::limit(limit)? as usize, cursor.map(decode).transpose()?);
+        let limit = cursor::limit(limit)? as usize;
+        let after = cursor.map(decode).transpose()?;
         let selection = self.checked_comparison(selection).await?;
         let rank = move |table: &mut OfferTable, selection: &_| {
             let mut ranking = table.rank(selection, after, limit + 1);
@@ -142,7 +143,7 @@ impl Store {
         };
         for site in sources {
             if !held.sites.contains(site) {
-                let add = |id, columns| add(&mut held.table, CandidateRow::of_list(id, columns));
+                let add = |id, columns| add(&mut held.table, CandidateRow::from_columns(id, columns));
                 present::visit(self, site, UNNAMED, add).await?;
                 held.sites.push(site.clone());
             }
@@ -155,9 +156,10 @@ impl Store {
             let changed =
                 self.read("SELECT item_id FROM changes WHERE id > $1 AND id <= $2", &[&held.last, &last]).await?;
             let changed: Vec<String> = changed.column()?;
-            let (select, ids) = (format!("SELECT {} {WITH_IDS}", matching::COLUMNS), value::keys(changed.iter())?);
+            let select = format!("SELECT {} {WITH_IDS}", matching::COLUMNS);
+            let ids = value::keys(changed.iter())?;
             let rows: Vec<CandidateRow> =
-                self.session().await?.run_composed(select, Values::of(&[&ids])?).await?.all()?;
+                self.session().await?.run_composed(select, Values::new(&[&ids])?).await?.all()?;
             let offers = rows.into_iter().map(CandidateRow::into_offer);
             let offers =
                 offers.filter(|(it, _)| held.sites.contains(&it.site) || it.numbers.link().is_some()).collect();
@@ -169,10 +171,12 @@ impl Store {
 
     /// Reads the offers of other sites through which those of the sources may match.
     async fn linking_offers(&self, sources: &[String]) -> Result<OfferTable, DatabaseError> {
-        let (select, sources) = (format!("SELECT {} {LINKING}", matching::COLUMNS), value::keys(sources.iter())?);
-        let (mut table, mut after) = (OfferTable::default(), Some((String::new(), String::new())));
+        let select = format!("SELECT {} {LINKING}", matching::COLUMNS);
+        let sources = value::keys(sources.iter())?;
+        let mut table = OfferTable::default();
+        let mut after = Some((String::new(), String::new()));
         while let Some((mpn, id)) = after {
-            let values = Values::of(&[&sources, &mpn, &id, &PAGE_LEN])?;
+            let values = Values::new(&[&sources, &mpn, &id, &PAGE_LEN])?;
             let rows: Vec<CandidateRow> = self.session().await?.run_composed(select.clone(), values).await?.all()?;
             after = rows.get(PAGE_LEN - 1).and_then(|last| Some((last.mpn.clone()?, last.id.clone())));
             rows.into_iter().try_for_each(|row| add(&mut table, row))?;

@@ -86,7 +86,7 @@ fn united<'a>(one: &'a Product, other: &'a Product) -> impl Iterator<Item = &'a 
 
 async fn read(session: &mut Session, item_id: &str) -> Result<Option<Product>, DatabaseError> {
     let select = format!("SELECT {} FROM items WHERE id = $1", matching::COLUMNS);
-    let row: Option<CandidateRow> = session.run_composed(select, Values::of(&[&item_id])?).await?.first()?;
+    let row: Option<CandidateRow> = session.run_composed(select, Values::new(&[&item_id])?).await?.first()?;
     let Some((own, _)) = row.map(CandidateRow::into_offer) else { return Ok(None) };
     let mut found = matching::candidates(session, [&own.numbers].into_iter(), "").await?;
     found.insert(own.item_id.clone(), own.clone());

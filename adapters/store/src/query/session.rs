@@ -28,13 +28,13 @@ impl Session {
         statement: &'static str,
         parameters: Parameters<'_>,
     ) -> BoxFuture<'_, Result<Rows, DatabaseError>> {
-        let values = Values::of(parameters);
+        let values = Values::new(parameters);
         Box::pin(async move { self.run_composed(statement.to_owned(), values?).await })
     }
 
     /// Runs a statement that is composed of constants. Input from outside belongs in `values`.
     pub(crate) async fn run_composed(&mut self, statement: String, values: Values) -> Result<Rows, DatabaseError> {
-        let query = sqlx::query_with(AssertSqlSafe(self.dialect.spell(statement)), values.0);
+        let query = sqlx::query_with(AssertSqlSafe(self.dialect.translate(statement)), values.0);
         self.connection.query(query).await.map(Rows)
     }
 }

@@ -27,7 +27,7 @@ pub(crate) trait Parameter: Sync {
 }
 
 impl Values {
-    pub(crate) fn of(parameters: &[&dyn Parameter]) -> Result<Self, DatabaseError> {
+    pub(crate) fn new(parameters: &[&dyn Parameter]) -> Result<Self, DatabaseError> {
         let mut values = Self::default();
         parameters.iter().try_for_each(|parameter| parameter.add_to(&mut values))?;
         Ok(values)

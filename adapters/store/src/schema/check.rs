@@ -16,9 +16,9 @@ use crate::schema::requirements;
 pub async fn check(url: &str, tls: &Tls) -> Vec<Finding> {
     let mut findings = Vec::new();
     let tried = match Connector::new(url, tls.ca()) {
-        Ok(ref connector @ Connector::Sqlite(ref file)) => in_time(of_sqlite(connector, file, &mut findings)).await,
+        Ok(ref connector @ Connector::Sqlite(ref file)) => in_time(check_sqlite(connector, file, &mut findings)).await,
         Ok(ref connector @ Connector::Postgres(ref servers)) => {
-            Box::pin(of_postgres(connector, servers, &mut findings)).await
+            Box::pin(check_postgres(connector, servers, &mut findings)).await
         }
         Err(obstacle) => Err(obstacle),
     };
@@ -26,7 +26,7 @@ pub async fn check(url: &str, tls: &Tls) -> Vec<Finding> {
     findings
 }
 
-async fn of_sqlite(connector: &Connector, file: &SqliteFile, findings: &mut Vec<Finding>) -> Result<(), Obstacle> {
+async fn check_sqlite(connector: &Connector, file: &SqliteFile, findings: &mut Vec<Finding>) -> Result<(), Obstacle> {
     let Some(mut connection) = sqlite::connect(file, findings).await? else { return Ok(()) };
     let plan = Plan::read(&mut connection, connector).await;
     connection.close().await;
@@ -35,7 +35,7 @@ async fn of_sqlite(connector: &Connector, file: &SqliteFile, findings: &mut Vec<
     Ok(())
 }
 
-async fn of_postgres(connector: &Connector, servers: &Servers, findings: &mut Vec<Finding>) -> Result<(), Obstacle> {
+async fn check_postgres(connector: &Connector, servers: &Servers, findings: &mut Vec<Finding>) -> Result<(), Obstacle> {
     let Some(mut connection) = postgres::connect(servers, findings).await? else { return Ok(()) };
     in_time(async {
         let tried = tables(&mut connection, connector, findings).await;

@@ -76,7 +76,8 @@ async fn prepare(store: &Store, connection: &mut Connection) -> Result<(), Obsta
 /// Logs that the migrations are running. Returns when they take too long, or PostgreSQL's `process` is gone: a lost
 /// connection looks like a slow statement.
 async fn until_abandoned(store: &Store, process: Option<i64>) -> Obstacle {
-    let (begun, mut seen) = (Instant::now(), Instant::now());
+    let begun = Instant::now();
+    let mut seen = Instant::now();
     while begun.elapsed() < MIGRATE_TIMEOUT {
         sleep(PROGRESS_EVERY).await;
         tracing::info!(seconds = begun.elapsed().as_secs(), "the schema of the database is still being updated");

@@ -29,8 +29,8 @@ impl Plan {
     /// Compares the database with the embedded migrations. It only reads, unlike sqlx's `Migrator`, which needs the
     /// right to create tables even if there is nothing to do.
     pub(crate) async fn read(connection: &mut Connection, connector: &Connector) -> Result<Self, Obstacle> {
-        let (dialect, embedded) =
-            (Dialect::of(connector), migrations::embedded(connector.is_sqlite()).collect::<Vec<_>>());
+        let dialect = Dialect::new(connector);
+        let embedded = migrations::embedded(connector.is_sqlite()).collect::<Vec<_>>();
         let base = applied(connection, dialect, BASE_TABLE).await?;
         let additions = applied(connection, dialect, ADDITIONS_TABLE).await?;
         let is_known = |version| version <= BASE_LAST && embedded.iter().any(|known| known.version == version);
@@ -72,7 +72,7 @@ impl Plan {
 /// Begins a transaction, and runs the missing migrations in it. Only one process does so at a time: on PostgreSQL by
 /// sqlx's advisory lock, which ends with the connection, and on SQLite by the transaction.
 pub(crate) async fn run_uncommitted(connection: &mut Connection, connector: &Connector) -> Result<(), Obstacle> {
-    let dialect = Dialect::of(connector);
+    let dialect = Dialect::new(connector);
     connection.script(dialect.migration_setup).await?;
     connection.migrator()?.lock().await?;
     connection.begin(connector.begin()).await?;
@@ -82,7 +82,7 @@ pub(crate) async fn run_uncommitted(connection: &mut Connection, connector: &Con
         apply(connection, migration).await?;
     }
     if plan.base_last.is_some_and(|last| last < RETENTION) {
-        connection.query(sqlx::query(AssertSqlSafe(dialect.spell(NOTE_RETENTION_START.into())))).await?;
+        connection.query(sqlx::query(AssertSqlSafe(dialect.translate(NOTE_RETENTION_START.into())))).await?;
     }
     Ok(())
 }

@@ -114,7 +114,8 @@ async fn sampled(session: &mut Session, filter: &Filter) -> Result<Estimate, Dat
 
 /// Returns PostgreSQL's query for the ids of the candidates.
 fn ids(values: &mut Values, filter: &Filter, common: &[Term]) -> Result<String, DatabaseError> {
-    let (mut plain, mut amounts) = (vec!["true".to_owned()], Vec::new());
+    let mut plain = vec!["true".to_owned()];
+    let mut amounts = Vec::new();
     for term in terms(filter).filter(|term| !common.contains(term)) {
         let text = match term {
             Term::Word(word) => Some(word),
@@ -145,8 +146,8 @@ fn numbers(values: &mut Values, filter: &Filter) -> Result<String, DatabaseError
     let (amounts, words): (Vec<_>, Vec<_>) = filter.indexed_texts().partition(|text| is_amount(text));
     let mut parts = Vec::new();
     for amount in amounts {
-        let (word, amount) =
-            (select("words", phrase("search_text", &amount))?, select("amounts", phrase("amounts", &amount))?);
+        let word = select("words", phrase("search_text", &amount))?;
+        let amount = select("amounts", phrase("amounts", &amount))?;
         // SQLite reads a compound from the left.
         parts.push(if parts.is_empty() {
             format!("{word} UNION {amount}")

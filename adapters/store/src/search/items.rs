@@ -34,7 +34,7 @@ impl Store {
     /// Returns an item by its id.
     pub async fn item(&self, id: &str) -> Result<Option<ListedItem>, DatabaseError> {
         let select = format!("{} WHERE id = $1", row::select(Order::ID));
-        Ok(row::items(self.session().await?.run_composed(select, Values::of(&[&id])?).await?)?.pop())
+        Ok(row::items(self.session().await?.run_composed(select, Values::new(&[&id])?).await?)?.pop())
     }
 
     /// Returns the items with these ids, in their order.
@@ -45,6 +45,6 @@ impl Store {
     /// Returns up to [`OFFERS_MAX`] items with this [`symphony_model::gtin`] that are not gone.
     pub async fn items_with_gtin(&self, gtin: &str) -> Result<Vec<ListedItem>, DatabaseError> {
         let select = format!("{} WHERE gtin = $1 AND gone_at_ms IS NULL LIMIT $2", row::select(Order::ID));
-        row::items(self.session().await?.run_composed(select, Values::of(&[&gtin, &OFFERS_MAX])?).await?)
+        row::items(self.session().await?.run_composed(select, Values::new(&[&gtin, &OFFERS_MAX])?).await?)
     }
 }

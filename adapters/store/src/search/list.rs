@@ -65,7 +65,7 @@ struct Ranges {
 
 impl<'a> ItemList<'a> {
     pub(crate) fn new(store: &'a Store, selection: &ItemSelection) -> Result<Self, DatabaseError> {
-        let order = Order::of(selection.sort);
+        let order = Order::new(selection.sort);
         Ok(Self { store, filter: Filter::new(selection)?, hides_gone: selection.hide_gone, sort: order, order })
     }
 
@@ -73,7 +73,8 @@ impl<'a> ItemList<'a> {
     pub(crate) async fn page(&self, after: Option<&Position>, limit: usize) -> Result<Found, DatabaseError> {
         let mut session = self.store.session().await?;
         let Estimate { matches, common } = Estimate::new(&mut session, &self.filter, MATCHES_MAX + 1).await?;
-        let (mut values, mut windows) = (Values::default(), None);
+        let mut values = Values::default();
+        let mut windows = None;
         let candidates = if matches <= MATCHES_MAX {
             self.by_text_index(&mut values, after, &common)?
         } else {
@@ -85,7 +86,8 @@ impl<'a> ItemList<'a> {
             if self.order == Order::ID {
                 conditions.extend(self.scope(&mut values)?);
             }
-            let (by, window_len) = (self.order.by(), ranges.window_len());
+            let by = self.order.by();
+            let window_len = ranges.window_len();
             let merged = self.merged(&mut values, &ranges, after, |range| match conditions.as_slice() {
                 [] => format!("{range} LIMIT {limit} + 1"),
                 conditions => format!(
@@ -96,11 +98,13 @@ impl<'a> ItemList<'a> {
             windows = Some(ranges).filter(|_| !conditions.is_empty());
             merged
         };
-        let (select, by) = (row::select(self.sort), self.order.by());
+        let select = row::select(self.sort);
+        let by = self.order.by();
         let first = format!("SELECT id FROM ({candidates}) AS candidates {by} LIMIT {limit} + 1");
         let rows: Vec<ListedRow> =
             session.run_composed(format!("{select} WHERE id IN ({first}) {by}"), values).await?.all()?;
-        let (has_more, size_max) = (rows.len() > limit, row::size_max(&rows));
+        let has_more = rows.len() > limit;
+        let size_max = row::size_max(&rows);
         let mut rows: Vec<_> = rows.into_iter().take(limit).map(row::read).collect::<Result<_, _>>()?;
         let mut next = rows.last().filter(|_| has_more).map(|(_, position)| position.clone());
         // A full page from a single range lies within its window.
@@ -161,7 +165,8 @@ impl<'a> ItemList<'a> {
         ranges: &Ranges,
         after: Option<&Position>,
     ) -> Result<Option<Position>, DatabaseError> {
-        let (mut values, len) = (Values::default(), ranges.window_len());
+        let mut values = Values::default();
+        let len = ranges.window_len();
         let ends = self.merged(&mut values, ranges, after, |range| format!("{range} LIMIT 1 OFFSET {len} - 1"))?;
         let first = format!("SELECT {}, id FROM ({ends}) AS ends {} LIMIT 1", self.order.position(), self.order.by());
         session.run_composed(first, values).await?.first()

@@ -35,7 +35,7 @@ impl Order {
     /// The only order in which an item never moves.
     pub(crate) const ID: Self = Self { list: "ids", text: None, number: None, is_descending: false };
 
-    pub(crate) fn of(sort: ItemSort) -> Self {
+    pub(crate) fn new(sort: ItemSort) -> Self {
         let (text, number) = match sort {
             ItemSort::Latest => return Self::LATEST,
             ItemSort::Title => (Some("sort_title"), None),
@@ -57,7 +57,8 @@ impl Order {
 
     /// Returns the expressions for text and number of a [`Position`].
     pub(crate) fn position(self) -> String {
-        let (text, number) = (self.text.unwrap_or("''"), self.number.unwrap_or("0"));
+        let text = self.text.unwrap_or("''");
+        let number = self.number.unwrap_or("0");
         format!(
             "CAST(COALESCE({text}, '') AS TEXT) AS order_text, CAST(COALESCE({number}, 0) AS BIGINT) AS order_number"
         )

@@ -42,14 +42,14 @@ enum Rest {
 }
 
 impl Store {
-    /// Begins to read a whole list. `look` sees each item of a short list, and the first ones of a long list.
+    /// Begins to read a whole list. `inspect` sees each item of a short list, and the first ones of a long list.
     ///
     /// # Errors
     /// [`DatabaseError::Invalid`] for an invalid filter.
     pub async fn scan_items(
         &self,
         selection: &ItemSelection,
-        mut look: impl FnMut(&ListedItem),
+        mut inspect: impl FnMut(&ListedItem),
     ) -> Result<ItemScan<'_>, DatabaseError> {
         let mut list = ItemList::new(self, selection)?;
         list.order = Order::ID;
@@ -57,7 +57,7 @@ impl Store {
         let mut positions = Vec::new();
         while let Some(rows) = scan.read().await? {
             for (item, position) in rows {
-                look(&item);
+                inspect(&item);
                 positions.push(position);
             }
             if positions.len() > SORTED_MAX {
@@ -108,7 +108,7 @@ pub(crate) async fn by_ids(
         "{} WHERE id = ANY (ARRAY(SELECT value ->> 0 FROM jsonb_array_elements($1::jsonb)))",
         row::select(Order::ID)
     );
-    let values = Values::of(&[&value::keys(ids.iter())?])?;
+    let values = Values::new(&[&value::keys(ids.iter())?])?;
     let rows: Vec<ListedRow> = store.session().await?.run_composed(select, values).await?.all()?;
     let size_max = row::size_max(&rows);
     let mut rows: HashMap<_, _> = rows.into_iter().map(|found| (found.id.clone(), found)).collect();

@@ -64,7 +64,8 @@ impl Store {
         kind: Kind,
         query: &DefinitionQuery,
     ) -> Result<Page<DefinitionView>, DatabaseError> {
-        let (limit, after) = (cursor::limit(query.limit)? as usize, query.cursor.as_deref().unwrap_or_default());
+        let limit = cursor::limit(query.limit)? as usize;
+        let after = query.cursor.as_deref().unwrap_or_default();
         let rows: Vec<Row> = self.read(BY_NAME, &[&kind.name(), &after, &(limit + 1)]).await?.all()?;
         let mut found: Vec<_> = rows.into_iter().map(|row| row.body).collect();
         // The page ends where one of its two parts does.

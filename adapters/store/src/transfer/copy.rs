@@ -100,7 +100,7 @@ pub(crate) async fn export(from: &str, to: &str, tls: Option<&Tls>) -> Result<()
     // Migration 15 derives the start of retention from these times.
     for (version, time) in from.connection.script(MIGRATION_TIMES).await?.all::<(i64, String)>()? {
         let update = "UPDATE _sqlx_migrations SET installed_on = $2 WHERE version = $1";
-        to.run(update, Values::of(&[&version, &time])?).await?;
+        to.run(update, Values::new(&[&version, &time])?).await?;
     }
     to.connection.commit().await?;
 
@@ -118,12 +118,12 @@ async fn copy_rows(mut from: End, mut to: End) -> Result<u64, DatabaseError> {
         return Err(DatabaseError::Invalid("the target has data already; create an empty database".into()));
     }
     let (term, holder) = from.fence().await?.ok_or_else(no_data)?;
-    to.run(RAISE, Values::of(&[&term, &holder])?).await?;
-    to.run(to.dialect.take_token, Values::of(&[&term, &holder])?).await?;
+    to.run(RAISE, Values::new(&[&term, &holder])?).await?;
+    to.run(to.dialect.take_token, Values::new(&[&term, &holder])?).await?;
     let mut rows = 0;
     for table in migrations::tables().filter(|table| !OWN_TABLES.contains(table) && *table != DERIVED_TABLE) {
         // The schema of an earlier release lacks some tables, and a renamed table has left a view.
-        if !to.run(to.dialect.has_table, Values::of(&[&table])?).await?.is_empty() {
+        if !to.run(to.dialect.has_table, Values::new(&[&table])?).await?.is_empty() {
             rows += Box::pin(copy_table(&mut from, &mut to, table)).await?;
         }
     }
@@ -134,7 +134,7 @@ async fn copy_rows(mut from: End, mut to: End) -> Result<u64, DatabaseError> {
 }
 
 async fn copy_table(from: &mut End, to: &mut End, table: &str) -> Result<u64, DatabaseError> {
-    let columns = to.run(to.dialect.columns, Values::of(&[&table])?).await?;
+    let columns = to.run(to.dialect.columns, Values::new(&[&table])?).await?;
     let columns: Vec<Column> = columns.iter().map(row::named).collect::<Result<_, _>>()?;
     let read = |Column { name, kind }: &Column| match kind {
         ColumnKind::Text | ColumnKind::Json => format!("CAST({name} AS TEXT)"),
@@ -172,7 +172,7 @@ async fn copy_table(from: &mut End, to: &mut End, table: &str) -> Result<u64, Da
 impl End {
     async fn connect(url: &str, tls: Option<&Tls>) -> Result<Self, DatabaseError> {
         let (database, mut connection) = Database::connect(url, tls.and_then(Tls::ca)).await?;
-        let dialect = Dialect::of(database.connector());
+        let dialect = Dialect::new(database.connector());
         connection.script(dialect.migration_setup).await?;
         if !database.connector().is_sqlite() {
             connection.script(SETUP_POSTGRES).await?;
@@ -196,7 +196,7 @@ impl End {
     }
 
     async fn run(&mut self, statement: &str, values: Values) -> Result<Vec<AnyRow>, DatabaseError> {
-        let query = sqlx::query_with(AssertSqlSafe(self.dialect.spell(statement.to_owned())), values.0);
+        let query = sqlx::query_with(AssertSqlSafe(self.dialect.translate(statement.to_owned())), values.0);
         Ok(self.connection.query(query).await?.rows)
     }
 
@@ -206,7 +206,8 @@ impl End {
     }
 
     async fn insert(&mut self, table: &str, columns: &[Column], rows: &[AnyRow]) -> Result<u64, DatabaseError> {
-        let (mut values, mut tuples) = (Values::default(), Vec::new());
+        let mut values = Values::default();
+        let mut tuples = Vec::new();
         for row in rows {
             let cells = columns.iter().enumerate().map(|(place, column)| bind(&mut values, row, place, column.kind));
             tuples.push(format!("({})", cells.collect::<Result<Vec<_>, _>>()?.join(", ")));

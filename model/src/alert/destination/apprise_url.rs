@@ -101,8 +101,8 @@ fn spelling(scheme: &str) -> Result<Spelling, String> {
 }
 
 fn read_parts(url: &str) -> Result<Vec<Destination>, String> {
-    let respelt = service_url::respelt(url);
-    let (scheme, rest) = respelt.as_deref().unwrap_or(url).split_once("://").unwrap_or_default();
+    let to_apprise_url = service_url::to_apprise_url(url);
+    let (scheme, rest) = to_apprise_url.as_deref().unwrap_or(url).split_once("://").unwrap_or_default();
     let scheme = scheme.to_ascii_lowercase();
     let Spelling { service, reader, form } = spelling(&scheme)?;
     let mut parts = Parts::new(service, scheme.ends_with('s'), rest);
@@ -212,8 +212,11 @@ fn is_token(text: &str) -> bool {
 }
 
 fn ntfy(parts: &mut Parts) -> Option<Vec<Destination>> {
-    let (token, auth, mode) = (parts.option(&["token"]), parts.option(&["auth"]), parts.option(&["mode"]));
-    let (tags, priority) = (parts.option(&["tags", "xtags"]), parts.priority(OF_NTFY)?);
+    let token = parts.option(&["token"]);
+    let auth = parts.option(&["auth"]);
+    let mode = parts.option(&["mode"]);
+    let tags = parts.option(&["tags", "xtags"]);
+    let priority = parts.priority(OF_NTFY)?;
     let is_token_login = auth.map_or(parts.user.as_ref().is_some_and(|it| it.starts_with("tk_")), |it| it == "token");
     let token = token.or_else(|| parts.password.clone().or(parts.user.clone()).filter(|_| is_token_login));
     let has_only_topic = parts.path.is_empty() && parts.account().is_none() && !parts.host.contains(['.', ':']);
@@ -226,7 +229,8 @@ fn ntfy(parts: &mut Parts) -> Option<Vec<Destination>> {
         topics.insert(0, std::mem::replace(&mut parts.host, "ntfy.sh".to_owned()));
     }
     parts.is_secure |= parts.host == "ntfy.sh";
-    let (server, login) = (parts.server()?, token.map(Login::Token).or_else(|| parts.account()));
+    let server = parts.server()?;
+    let login = token.map(Login::Token).or_else(|| parts.account());
     let of_topic = |topic: &String| {
         let tags = tags.as_ref().map(|tags| tags.split(',').collect::<Vec<_>>());
         let destination =
@@ -238,8 +242,9 @@ fn ntfy(parts: &mut Parts) -> Option<Vec<Destination>> {
 }
 
 fn telegram(parts: &mut Parts) -> Option<Vec<Destination>> {
-    let (thread, is_silent, chats) =
-        (parts.option(&["topic", "thread", "message_thread_id"]), parts.is_on(&["silent"]), parts.targets());
+    let thread = parts.option(&["topic", "thread", "message_thread_id"]);
+    let is_silent = parts.is_on(&["silent"]);
+    let chats = parts.targets();
     let (bot, key) =
         parts.host.trim_start_matches("bot").split_once(':').filter(|it| is_token(it.0) && is_token(it.1))?;
     let endpoint = format!("https://api.telegram.org/bot{bot}:{key}/sendMessage");
@@ -291,7 +296,9 @@ fn slack(parts: &mut Parts) -> Option<Vec<Destination>> {
     let common = if is_bot {
         parts.destination("https://slack.com/api/chat.postMessage".into(), Some(Login::Token(parts.host.clone())), &[])
     } else {
-        let (team, hook, key) = (&parts.host, targets.next()?, targets.next()?);
+        let team = &parts.host;
+        let hook = targets.next()?;
+        let key = targets.next()?;
         [team, &hook, &key].into_iter().all(|it| is_token(it)).then_some(())?;
         parts.destination(format!("https://{server}/services/{team}/{hook}/{key}"), None, &[&hook, &key])
     };
@@ -313,10 +320,12 @@ fn slack_workflow(parts: &Parts, kind: &str) -> Option<Vec<Destination>> {
 }
 
 fn teams(parts: &mut Parts) -> Option<Vec<Destination>> {
-    let (is_automate, route) = (parts.is_on(&["pa", "powerautomate"]), parts.option(&["route", "routeid"]));
+    let is_automate = parts.is_on(&["pa", "powerautomate"]);
+    let route = parts.option(&["route", "routeid"]);
     let usual = if is_automate { "2022-03-01-preview" } else { "2016-06-01" };
     let version = parts.option(&["api-version", "ver"]).unwrap_or_else(|| usual.to_owned());
-    let (signature, mut path) = (parts.option(&["sig", "signature"]), std::mem::take(&mut parts.path).into_iter());
+    let signature = parts.option(&["sig", "signature"]);
+    let mut path = std::mem::take(&mut parts.path).into_iter();
     let workflow = parts.option(&["workflow", "id"]).or_else(|| path.next())?;
     let signature = signature.or_else(|| path.next())?;
     [&workflow, &signature, &version].into_iter().chain(&route).all(|it| is_token(it)).then_some(())?;
@@ -338,11 +347,14 @@ fn gotify(parts: &mut Parts) -> Option<Vec<Destination>> {
 }
 
 fn pushover(parts: &mut Parts) -> Option<Vec<Destination>> {
-    let (sound, devices, priority) = (parts.option(&["sound"]), parts.targets(), parts.priority(OF_PUSHOVER)?);
+    let sound = parts.option(&["sound"]);
+    let devices = parts.targets();
+    let priority = parts.priority(OF_PUSHOVER)?;
     let mut seconds = |name, usual| parts.option(&[name]).map_or(Some(usual), |text| text.parse::<u32>().ok());
     let interval = Some(seconds("interval", EMERGENCY_INTERVAL)?).filter(|_| priority == Some(2));
     let expiry = Some(seconds("expire", EMERGENCY_EXPIRY)?).filter(|_| priority == Some(2));
-    let (user, token) = (parts.user.as_ref()?, Some(&parts.host).filter(|token| is_token(token))?);
+    let user = parts.user.as_ref()?;
+    let token = Some(&parts.host).filter(|token| is_token(token))?;
     let destination = parts.destination("https://api.pushover.net/1/messages.json".into(), None, &[user, token]);
     let destination = destination.with("token", Some(token.clone())).with("sound", sound).with("priority", priority);
     let destination = destination.with("retry", interval).with("expire", expiry);
@@ -350,7 +362,8 @@ fn pushover(parts: &mut Parts) -> Option<Vec<Destination>> {
 }
 
 fn matrix(parts: &mut Parts) -> Option<Vec<Destination>> {
-    let (token, rooms) = (parts.option(&["token"]), parts.targets());
+    let token = parts.option(&["token"]);
+    let rooms = parts.targets();
     let login = match (token, parts.user.clone(), parts.password.clone()) {
         (None, Some(user), Some(password)) => Login::Password(user, password),
         (token, user, password) => Login::Token(token.or(password).or(user)?),

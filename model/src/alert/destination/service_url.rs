@@ -7,7 +7,7 @@ use url::Url;
 use super::{Destination, Service};
 
 /// Returns such a URL in Apprise's spelling.
-pub(super) fn respelt(url: &str) -> Option<String> {
+pub(super) fn to_apprise_url(url: &str) -> Option<String> {
     let (scheme, rest) = url.split_once("://")?;
     let secure = match scheme.to_ascii_lowercase().as_str() {
         "https" => "s",

@@ -88,7 +88,9 @@ impl Definition {
         if owners.is_empty() {
             return Ok(());
         }
-        let (kind, name, owners) = (self.kind.name(), &self.name, owners.join(", "));
+        let kind = self.kind.name();
+        let name = &self.name;
+        let owners = owners.join(", ");
         Err(Refusal::Conflict(format!(
             "the {kind} {name:?} comes from the file of {owners}: {verb} it there, and restart"
         )))
@@ -97,7 +99,9 @@ impl Definition {
     /// Notes that a removed site gets items again, although nobody has defined it.
     pub fn lift_removal(&mut self) {
         if self.state == State::Removed {
-            (self.state, self.is_retiring, self.settings) = (State::Undefined, false, Value::Null);
+            self.state = State::Undefined;
+            self.is_retiring = false;
+            self.settings = Value::Null;
         }
     }
 
@@ -106,7 +110,8 @@ impl Definition {
     }
 
     pub(super) fn remove(&mut self, now_ms: i64) {
-        (self.state, self.is_retiring) = (State::Removed, self.kind.has_items());
+        self.state = State::Removed;
+        self.is_retiring = self.kind.has_items();
         self.want(now_ms);
         self.declarations.clear();
         // A removed row keeps no secret.
@@ -161,7 +166,8 @@ impl Catalog {
         if place.is_none() || new_name != name {
             self.check_free(kind, &new_name, place)?;
         }
-        let (is_new, now_ms) = (place.is_none(), self.now_ms);
+        let is_new = place.is_none();
+        let now_ms = self.now_ms;
         let place = place.unwrap_or_else(|| self.vacancy(kind, name));
         self.rows.get_mut(place).filter(|_| is_new).into_iter().for_each(|row| row.place = now_ms);
         self.set(place, &new_name, settings)?;
@@ -203,13 +209,13 @@ impl Catalog {
                 row.want(self.now_ms);
             }
         }
-        self.steerable(kind, name).map(|row| row.clone())
+        self.existing_mut(kind, name).map(|row| row.clone())
     }
 
     /// Asks for a run of a site now.
     pub fn check_now(&mut self, name: &str) -> Result<Definition, Refusal> {
         let now_ms = self.now_ms;
-        let row = self.steerable(Kind::Site, name)?;
+        let row = self.existing_mut(Kind::Site, name)?;
         if row.state == State::Paused {
             return Err(Refusal::Conflict(format!("the site {name:?} is paused; resume it, and it runs at once")));
         }
@@ -217,7 +223,7 @@ impl Catalog {
         Ok(row.clone())
     }
 
-    fn steerable(&mut self, kind: Kind, name: &str) -> Result<&mut Definition, Refusal> {
+    fn existing_mut(&mut self, kind: Kind, name: &str) -> Result<&mut Definition, Refusal> {
         if kind == Kind::Site && self.undefined(name).is_some() {
             let text =
                 format!("only the items of {name:?} are known, so it can only be removed, or added with its address");
@@ -329,9 +335,11 @@ impl Catalog {
             row.moving_from = Some(row.name.clone());
         }
         if !row.exists() {
-            (row.state, row.is_retiring) = (State::Active, false);
+            row.state = State::Active;
+            row.is_retiring = false;
         }
-        (row.name, row.settings) = (name.to_owned(), settings);
+        row.name = name.to_owned();
+        row.settings = settings;
         // A version from the clock is not used again after a restore.
         row.version = (row.version + 1).max(self.now_ms.unsigned_abs());
         row.want(self.now_ms);

@@ -108,7 +108,8 @@ impl Catalog {
                 new.push(declared);
             }
         }
-        let (mut places, mut names) = (HashSet::new(), HashSet::new());
+        let mut places = HashSet::new();
+        let mut names = HashSet::new();
         for (old, new) in alike.values() {
             let ([place], [declared]) = (old.as_slice(), new.as_slice()) else { continue };
             let name = &declared.entry.name;

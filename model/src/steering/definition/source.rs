@@ -71,7 +71,8 @@ impl Source {
         if !self.id.starts_with(SCRAPER) || !is_plain(&self.id) || !is_plain(&self.label) {
             return Err(format!("a scraper needs an id \"{SCRAPER}…\" and a label, of up to {TEXT_SIZE_MAX} bytes"));
         }
-        let (mut names, mut size) = (HashSet::new(), 0);
+        let mut names = HashSet::new();
+        let mut size = 0;
         for Entry { kind, name, settings } in &self.entries {
             let own_size = settings.to_string().len();
             size += own_size;
@@ -93,13 +94,13 @@ impl Source {
     /// Returns what identifies each entry in every file: its name, or else its content. The place of a rule without a
     /// name changes whenever one above it is added.
     pub(super) fn identities(&self) -> Vec<String> {
-        let mut twins: HashMap<u64, usize> = HashMap::new();
+        let mut duplicates: HashMap<u64, usize> = HashMap::new();
         let identity = |entry: &Entry| {
             if is_named(&entry.settings) {
                 return entry.name.clone();
             }
             let content = fingerprint(&entry.settings);
-            format!("unnamed-{content:016x}-{}", twins.entry(content).and_modify(|count| *count += 1).or_default())
+            format!("unnamed-{content:016x}-{}", duplicates.entry(content).and_modify(|count| *count += 1).or_default())
         };
         self.entries.iter().map(identity).collect()
     }

@@ -20,8 +20,8 @@ impl World {
     }
 
     fn declare(&mut self, id: &str, entries: &[Entry]) {
-        let (source, silent) =
-            (Source { id: id.into(), label: id.into(), entries: entries.into() }, self.silent.clone());
+        let source = Source { id: id.into(), label: id.into(), entries: entries.into() };
+        let silent = self.silent.clone();
         self.decide(|catalog| catalog.declare(&source, &silent)).unwrap();
     }
 

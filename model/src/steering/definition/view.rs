@@ -75,10 +75,22 @@ impl From<Definition> for DefinitionView {
             label: file.label.clone(),
             counts: definition.counts(file),
         });
-        let (declared_by, busy) = (declared_by.collect(), definition.is_busy());
+        let declared_by = declared_by.collect();
+        let busy = definition.is_busy();
         let Definition { kind, id, name, state, settings, version, .. } = definition;
         let id = Some(id).filter(|_| kind == Kind::Site);
-        let (running_since_ms, progress, last_run) = Default::default();
-        Self { kind, name, id, state, busy, version, settings, declared_by, running_since_ms, progress, last_run }
+        Self {
+            kind,
+            name,
+            id,
+            state,
+            busy,
+            version,
+            settings,
+            declared_by,
+            running_since_ms: None,
+            progress: None,
+            last_run: None,
+        }
     }
 }

@@ -8,7 +8,7 @@ use symphony_model::{
 };
 use url::Url;
 
-use super::{of_feed, without_account, without_query};
+use super::{feed_settings, without_account, without_query};
 use crate::{
     AlertSettings, Config, Site, deserialize,
     error::Problem,
@@ -54,7 +54,8 @@ pub fn checked(kind: Kind, mut keys: Map<String, Value>, before: &Value, config:
     own.scraper.sites.iter().try_for_each(|site| check_reach(site, config))?;
     own.feeds.iter().try_for_each(|feed| check_reach_of_link(feed, config))?;
     let sites = own.scraper.sites.iter().map(Site::settings);
-    let mut all = sites.chain(own.feeds.iter().map(of_feed)).chain(own.alerts.iter().map(AlertSettings::settings));
+    let mut all =
+        sites.chain(own.feeds.iter().map(feed_settings)).chain(own.alerts.iter().map(AlertSettings::settings));
     Ok(all.next().unwrap_or_default())
 }
 

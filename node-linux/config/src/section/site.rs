@@ -17,7 +17,7 @@ pub struct Site {
     pub name: String,
     /// Start pages.
     pub start: Vec<String>,
-    /// Words by which the page Sites groups and filters.
+    /// Words by which the Sites page groups and filters.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub tags: Vec<String>,
     /// Whether each start page is that of a product. If one shows none, the shop is not searched for others.

@@ -13,7 +13,8 @@ const CHANNELS_MAX: usize = 20;
 pub(super) fn check(check: &mut Check<'_>, alerts: &[AlertSettings]) {
     let mut names = BTreeSet::new();
     for (index, settings) in alerts.iter().enumerate() {
-        let (path, rule) = (Path::default().key("alerts").index(index), settings.rule(index));
+        let path = Path::default().key("alerts").index(index);
+        let rule = settings.rule(index);
         let name = &rule.channel.rule;
         check.require(
             names.insert(name.clone()),

@@ -86,7 +86,8 @@ fn job(check: &mut Check<'_>, node: &Node, role: Option<Role>) {
 fn timers(check: &mut Check<'_>, node: &Node) {
     let path = |key| Path::new("node", key);
     check.require(!node.heartbeat.is_zero(), &path("heartbeat"), "must be above 0");
-    let (min, max) = (node.election_timeout_min, node.election_timeout_max);
+    let min = node.election_timeout_min;
+    let max = node.election_timeout_max;
     if min / 2 < node.heartbeat {
         let message = format!(
             "the shortest election timeout ({}) must be at least twice the heartbeat ({})",
@@ -113,7 +114,8 @@ fn members(check: &mut Check<'_>, node: &Node, role: Option<Role>) {
     if node.members.is_empty() {
         return;
     }
-    let (mut ids, mut addresses) = (BTreeSet::new(), BTreeSet::new());
+    let mut ids = BTreeSet::new();
+    let mut addresses = BTreeSet::new();
     for (index, member) in node.members.iter().enumerate() {
         let path = path.index(index);
         check.require(member.id > 0, &path.key("id"), "ids begin at 1");

@@ -55,7 +55,8 @@ pub fn http_url(text: &str) -> Result<(), String> {
 
 /// Checks the URL of a page.
 pub fn page_url(text: &str) -> Result<Url, String> {
-    let (url, text) = (Url::parse(text), crate::without_accounts(text));
+    let url = Url::parse(text);
+    let text = crate::without_accounts(text);
     let url = url.map_err(|error| match error {
         url::ParseError::RelativeUrlWithoutBase => {
             format!("{text:?} is not a URL: it must start with http:// or https://")

@@ -23,7 +23,8 @@ pub(super) fn parse(url: &str) -> Result<Vec<AMQPUri>, BrokerError> {
 
 /// Returns `HOST:PORT`, with brackets around an IPv6 address.
 pub(super) fn host_and_port(uri: &AMQPUri) -> String {
-    let (host, port) = (&uri.authority.host, uri.authority.port);
+    let host = &uri.authority.host;
+    let port = uri.authority.port;
     if host.contains(':') { format!("[{host}]:{port}") } else { format!("{host}:{port}") }
 }
 

@@ -48,7 +48,8 @@ pub(in crate::broker) async fn check(
     tls: &Tls,
     consumes: bool,
 ) -> Result<Vec<Finding>, BrokerError> {
-    let (uris, topology) = (address::parse(url)?, Topology::new(queue)?);
+    let uris = address::parse(url)?;
+    let topology = Topology::new(queue)?;
     let attempts = join_all(uris.iter().map(|uri| dial::connect(uri, "symphony check", tls))).await;
     let first = attempts.iter().flatten().next();
     let mut findings: Vec<_> =
@@ -74,7 +75,8 @@ pub(in crate::broker) async fn check(
 
 /// Returns the finding about one host. A role needs only one host that works.
 fn login(uri: &AMQPUri, error: Option<&lapin::Error>, any_works: bool) -> Finding {
-    let (host, user) = (address::host_and_port(uri), &uri.authority.userinfo.username);
+    let host = address::host_and_port(uri);
+    let user = &uri.authority.userinfo.username;
     let Some(error) = error else {
         let way = if uri.scheme == AMQPScheme::AMQPS { "with TLS" } else { "without TLS" };
         return Finding::works(format!("logged in to {host} as {user}, {way}"));

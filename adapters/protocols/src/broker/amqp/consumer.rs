@@ -116,7 +116,8 @@ impl AmqpSettler {
     fn start_rejection(self, message: &Message, reason: &str) -> JoinHandle<Result<(), BrokerError>> {
         let letter = self.publisher.letter(&message.id, message.body.clone(), &self.properties, reason);
         task::spawn(async move {
-            let (mut backoff, mut is_first) = (Backoff::new(BACKOFF_MIN, BACKOFF_MAX), true);
+            let mut backoff = Backoff::new(BACKOFF_MIN, BACKOFF_MAX);
+            let mut is_first = true;
             while let Err(error) = self.publisher.publish_dead_letter(&letter).await {
                 if std::mem::take(&mut is_first) {
                     tracing::warn!(message_id = letter.id, %error, "cannot reject a message yet: keeping it");

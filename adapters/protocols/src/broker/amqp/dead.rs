@@ -43,7 +43,8 @@ pub(super) async fn list(
     let work = async {
         let _guard = publisher.reading_dead_letters.lock().await;
         let mut reader = Reader::open(publisher, topology).await?;
-        let (mut letters, mut size) = (Vec::new(), 0);
+        let mut letters = Vec::new();
+        let mut size = 0;
         while letters.len() < limit
             && size <= DeadLetter::SIZE_MAX
             && let Some((letter, _)) = reader.next().await?
@@ -81,7 +82,8 @@ pub(super) async fn expire(
     before_ms: i64,
     letters_max: u64,
 ) -> Result<u64, BrokerError> {
-    let (mut deleted, mut kept) = (0, 0);
+    let mut deleted = 0;
+    let mut kept = 0;
     process(publisher, topology, |letter, behind| {
         let is_old = letter.rejected_at_ms.is_some_and(|rejected_at_ms| rejected_at_ms < before_ms);
         let may_go = letter.rejected_at_ms.unwrap_or(i64::MIN) >= since_ms;
@@ -98,11 +100,14 @@ pub(super) async fn expire(
 /// See [`crate::broker::server::QueueServer::take_dead_letters`].
 pub(super) async fn take(link: &Link, topology: &Topology) -> Result<TakenLetters, BrokerError> {
     let channel = in_time(async { link.connected().await.open_channel().await.map_err(lost) }).await?;
-    let (mut letters, mut size, mut last_tag) = (Vec::new(), 0, None);
+    let mut letters = Vec::new();
+    let mut size = 0;
+    let mut last_tag = None;
     while letters.len() < TAKEN_MAX && size < TAKEN_SIZE_MAX {
         let get = channel.basic_get(topology.dead().clone(), BasicGetOptions { no_ack: false });
         let Some(got) = in_time(async { get.await.map_err(lost) }).await? else { break };
-        let (properties, body) = (&got.delivery.properties, got.delivery.data);
+        let properties = &got.delivery.properties;
+        let body = got.delivery.data;
         let is_over_delivery_limit = headers::get(properties, headers::REASON).is_none()
             && headers::text(properties, headers::FIRST_DEATH).is_some_and(|reason| reason == "delivery_limit");
         size += body.len();

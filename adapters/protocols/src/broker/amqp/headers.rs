@@ -40,7 +40,7 @@ const PERSISTENT: u8 = 2;
 ///
 /// # Errors
 /// [`BrokerError::Unfit`] if id or content type are too long for AMQP.
-pub(super) fn of_message(message: &Message) -> Result<BasicProperties, BrokerError> {
+pub(super) fn for_message(message: &Message) -> Result<BasicProperties, BrokerError> {
     let mut headers = FieldTable::default();
     headers.insert(PUBLISHED_AT.into(), AMQPValue::LongLongInt(now_ms()));
     Ok(identity(message)?.with_headers(headers).with_delivery_mode(PERSISTENT))
@@ -60,7 +60,7 @@ pub(super) fn identity(message: &Message) -> Result<BasicProperties, BrokerError
 /// Of the original properties, only id, content type and time of publication are kept. The others would take effect
 /// again: an expiration deletes the dead letter, a `CC` sends copies elsewhere, and RabbitMQ refuses the user id of
 /// another account.
-pub(super) fn of_dead_letter(original: &BasicProperties, reason: &str) -> BasicProperties {
+pub(super) fn for_dead_letter(original: &BasicProperties, reason: &str) -> BasicProperties {
     let mut headers = FieldTable::default();
     if let Some(published_at_ms) = milliseconds(original, PUBLISHED_AT) {
         headers.insert(PUBLISHED_AT.into(), AMQPValue::LongLongInt(published_at_ms));

@@ -136,7 +136,8 @@ impl Frames {
         self.output.put_slice(&[kind, channel_high, channel_low]);
         sanitize::put_long(&mut self.output, &payload);
         self.input.advance(HEAD_LEN + len);
-        (self.to_skip, self.to_pass) = (size - len, 1);
+        self.to_skip = size - len;
+        self.to_pass = 1;
         true
     }
 }
@@ -157,7 +158,8 @@ mod tests {
         for (kind, payload, is_reported) in
             [(METHOD, CLOSE_OK, false), (METHOD, channel_close_ok, true), (3, CLOSE_OK, true)]
         {
-            let (input, mut output) = (frame(kind, &payload), Vec::new());
+            let input = frame(kind, &payload);
+            let mut output = Vec::new();
             let end = MendedStream::new(input.as_slice()).read_to_end(&mut output).now_or_never();
             assert_eq!((end.is_some(), output), (is_reported, input), "{kind} {payload:?}");
         }
@@ -166,7 +168,8 @@ mod tests {
     #[test]
     fn frames_are_sanitized_wherever_their_bytes_are_split() {
         let header = |properties: &[u8]| frame(CONTENT_HEADER, &[&[0, 60, 0, 0][..], &[0; 8], properties].concat());
-        let (method, body) = (frame(METHOD, &[0, 20, 0, 11, 0, 0, 0, 0]), frame(3, &[2; 9]));
+        let method = frame(METHOD, &[0, 20, 0, 11, 0, 0, 0, 0]);
+        let body = frame(3, &[2; 9]);
         let huge = [&[0x20, 0x80, 0, 0x20, 0, 0][..], &vec![0; 0x20_0000], b"\x01a"].concat();
         let input = [method.clone(), header(b"\x40\x80\x01\xff\x01a"), body.clone(), header(&huge), body.clone()];
         let expected = [method, header(b"\x00\x80\x01a"), body.clone(), header(&[0, 0]), body].concat();

@@ -130,7 +130,8 @@ struct Supervisor {
 impl Supervisor {
     async fn run(self) {
         let mut backoff = Backoff::new(BACKOFF_MIN, BACKOFF_MAX);
-        let (mut is_first, mut turn) = (true, 0);
+        let mut is_first = true;
+        let mut turn = 0;
         while let Some(attempt) = self.stop.run_until_cancelled(self.connect_to_any(&mut turn)).await {
             let reason = match attempt {
                 Ok(connection) => {

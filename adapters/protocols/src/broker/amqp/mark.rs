@@ -23,7 +23,8 @@ pub(super) async fn set(connection: &OpenConnection, topology: &Topology, mark: 
     let options = ExchangeDeclareOptions { durable: true, auto_delete: true, internal: true, ..Default::default() };
     let declared = channel.exchange_declare(name.clone(), ExchangeKind::Fanout, options, FieldTable::default());
     declared.await.map_err(failed)?;
-    let (queue, options) = (topology.queue().clone(), QueueBindOptions::default());
+    let queue = topology.queue().clone();
+    let options = QueueBindOptions::default();
     let bound = channel.queue_bind(queue, name.clone(), "".into(), options, FieldTable::default()).await;
     if bound.is_err()
         && let Ok(channel) = connection.open_channel().await

@@ -42,8 +42,10 @@ impl Publisher {
     /// Publishes a message without a check of its size. Dead letters may exceed today's limits.
     pub(super) async fn publish_unchecked(&self, message: &Message) -> Result<(), BrokerError> {
         let connection = self.link.connection()?;
-        let properties = headers::of_message(message)?;
-        let (queue, id, body) = (self.topology.queue().clone(), message.id.clone(), message.body.clone());
+        let properties = headers::for_message(message)?;
+        let queue = self.topology.queue().clone();
+        let id = message.id.clone();
+        let body = message.body.clone();
         self.send(&connection, Publication { queue, id, body, properties }).await?;
         telemetry::published(NAME);
         Ok(())
@@ -59,7 +61,7 @@ impl Publisher {
 
     /// Returns the dead letter of a message that is rejected now.
     pub(super) fn letter(&self, id: &str, body: Bytes, original: &BasicProperties, reason: &str) -> Publication {
-        let properties = headers::of_dead_letter(original, reason);
+        let properties = headers::for_dead_letter(original, reason);
         Publication { queue: self.topology.dead().clone(), id: id.to_owned(), body, properties }
     }
 

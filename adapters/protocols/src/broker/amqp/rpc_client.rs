@@ -67,7 +67,9 @@ impl Asker {
         let connection = link.connection().map_err(disconnected)?;
         let answered = async {
             let permit = self.in_flight.clone().acquire_owned().await;
-            let (asker, connection, queue) = (self.clone(), connection.clone(), topology.requests().clone());
+            let asker = self.clone();
+            let connection = connection.clone();
+            let queue = topology.requests().clone();
             let (mut caller, answer) = oneshot::channel();
             task::spawn(async move {
                 let asked = async {

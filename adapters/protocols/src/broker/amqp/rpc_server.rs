@@ -33,7 +33,8 @@ const REFUSED_WAIT: Duration = Duration::from_secs(60);
 
 /// See [`crate::broker::server::QueueServer::answer`].
 pub(super) async fn serve(link: &Link, topology: &Topology, answerer: &dyn Ask) -> Infallible {
-    let (mut backoff, mut was_refused) = (Backoff::new(BACKOFF_MIN, BACKOFF_MAX), false);
+    let mut backoff = Backoff::new(BACKOFF_MIN, BACKOFF_MAX);
+    let mut was_refused = false;
     let queue = topology.requests();
     loop {
         let connection = link.connected().await;
@@ -62,7 +63,8 @@ async fn answer_all(connection: &OpenConnection, topology: &Topology, answerer: 
     let subscribed = async {
         match subscribe(connection, topology).await {
             Err(error) if code(&error) == Some(NOT_FOUND) => {
-                let (options, arguments) = (QueueDeclareOptions::durable(), Topology::request_arguments());
+                let options = QueueDeclareOptions::durable();
+                let arguments = Topology::request_arguments();
                 declare_one(&connection.connection, topology.requests(), options, arguments).await?;
                 subscribe(connection, topology).await
             }
@@ -79,7 +81,8 @@ async fn answer_all(connection: &OpenConnection, topology: &Topology, answerer: 
 async fn subscribe(connection: &OpenConnection, topology: &Topology) -> lapin::Result<(Channel, lapin::Consumer)> {
     let channel = connection.open_channel().await?;
     channel.basic_qos(CONCURRENCY, BasicQosOptions { global: false }).await?;
-    let (queue, options) = (topology.requests().clone(), BasicConsumeOptions::default());
+    let queue = topology.requests().clone();
+    let options = BasicConsumeOptions::default();
     let requests = channel.basic_consume(queue, "".into(), options, FieldTable::default()).await?;
     Ok((channel, requests))
 }

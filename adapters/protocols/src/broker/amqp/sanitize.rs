@@ -127,7 +127,8 @@ fn id(bytes: &[u8]) -> Vec<u8> {
 
 /// Returns the entries of a table that are among [`headers::KNOWN`], if lapin can read them.
 fn known_headers(table: &[u8]) -> Vec<u8> {
-    let (mut reader, mut kept) = (Reader(table), Vec::new());
+    let mut reader = Reader(table);
+    let mut kept = Vec::new();
     loop {
         let start = reader.0;
         let (Some(name), Some(value)) = (reader.short(), reader.value()) else { return kept };

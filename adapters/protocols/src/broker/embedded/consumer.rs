@@ -110,7 +110,8 @@ impl Claimer {
             let deliveries: Vec<Delivery> = claimed
                 .into_iter()
                 .map(|claimed| {
-                    let (redeliveries, file) = (claimed.redeliveries(), self.file.clone());
+                    let redeliveries = claimed.redeliveries();
+                    let file = self.file.clone();
                     let ClaimedMessage { claim, message, published_at_ms } = claimed;
                     let settler = EmbeddedSettler { file, claim: Some(claim), _permit: permits.split(1) };
                     Delivery::new(message, redeliveries, Box::new(settler)).published_at(published_at_ms)

@@ -63,7 +63,8 @@ async fn concurrent_publishes_share_a_commit_and_so_do_acks() {
 #[tokio::test(flavor = "multi_thread")]
 async fn more_messages_than_one_commit_takes_stay_in_order() {
     let folder = tempdir().unwrap();
-    let (broker, messages) = (open(&folder).await, messages(1300));
+    let broker = open(&folder).await;
+    let messages = messages(1300);
     let mut publishes: Vec<_> = messages.iter().map(|message| broker.publish(message)).collect();
     publishes.retain_mut(|publish| publish.now_or_never().map(Result::unwrap).is_none());
     assert!(join_all(publishes).await.iter().all(Result::is_ok));
@@ -73,7 +74,8 @@ async fn more_messages_than_one_commit_takes_stay_in_order() {
 #[tokio::test]
 async fn a_cancelled_publish_does_not_hold_up_the_others() {
     let folder = tempdir().unwrap();
-    let (broker, messages) = (open(&folder).await, messages(3));
+    let broker = open(&folder).await;
+    let messages = messages(3);
     assert!(broker.publish(&messages[0]).now_or_never().is_none());
     assert!(publish(&broker, &messages[1..]).await.iter().all(Result::is_ok));
     assert_eq!(broker.depth().await.unwrap().ready, 2);
@@ -84,7 +86,8 @@ async fn a_failed_commit_reaches_every_caller_and_the_next_one_works() {
     // A full disk ends the whole transaction, and other errors only the statement.
     for end in ["ROLLBACK", "ABORT"] {
         let folder = tempdir().unwrap();
-        let (broker, messages) = (open(&folder).await, messages(5));
+        let broker = open(&folder).await;
+        let messages = messages(5);
         let other = sqlx::SqlitePool::connect(&url(&folder)).await.unwrap();
         let fail = format!(
             "CREATE TRIGGER fail BEFORE INSERT ON broker_message WHEN NEW.id = '4' \
@@ -102,7 +105,8 @@ async fn a_failed_commit_reaches_every_caller_and_the_next_one_works() {
 #[tokio::test]
 async fn a_late_ack_is_refused_beside_the_valid_one_for_the_same_message() {
     let folder = tempdir().unwrap();
-    let (first, second) = (open(&folder).await, open(&folder).await);
+    let first = open(&folder).await;
+    let second = open(&folder).await;
     publish(&first, &messages(1)).await;
     let late = receive(&first, 1).await.remove(0);
     first.close().await;

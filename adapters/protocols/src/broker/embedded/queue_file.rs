@@ -291,7 +291,8 @@ impl QueueFile {
         .bind(id)
         .bind(i64::try_from(limit).unwrap_or(i64::MAX))
         .fetch(&self.pool);
-        let (mut letters, mut size) = (Vec::new(), 0);
+        let mut letters = Vec::new();
+        let mut size = 0;
         while size <= DeadLetter::SIZE_MAX
             && let Some((id, content_type, body, reason, rejected_at_ms)) = rows.try_next().await?
         {

@@ -121,12 +121,14 @@ impl FtpSession {
     /// Sends a file, and returns its size.
     pub(crate) async fn send(&mut self, path: &str, content: Content<'_>) -> Result<u64, FtpError> {
         let transfer = Transfer::Store(path);
-        let (step, timeout) = (transfer.step(), self.timeout);
+        let step = transfer.step();
+        let timeout = self.timeout;
         let mut reader =
             within(timeout, step, async { content.reader().await.map_err(Suppaftp::ConnectionError) }).await?;
         let mut data = self.open(transfer).await?;
         let sent = within_transfer_timeout(step, async {
-            let (mut chunk, mut size) = (Vec::with_capacity(CHUNK_SIZE), 0);
+            let mut chunk = Vec::with_capacity(CHUNK_SIZE);
+            let mut size = 0;
             loop {
                 let pass_on = async {
                     reader.read_buf(&mut chunk).await?;
@@ -164,7 +166,8 @@ impl FtpSession {
         size_max: u64,
     ) -> Result<(Vec<u8>, String), FtpError> {
         let transfer = Transfer::List(command);
-        let (step, timeout) = (transfer.step(), self.timeout);
+        let step = transfer.step();
+        let timeout = self.timeout;
         let (content, mut data) = self.receive(transfer, "listing", size_max).await?;
         // vsftpd replies only after the client's `close_notify`. Other servers have closed the connection already.
         let _ = time::timeout(timeout, data.shutdown()).await;
@@ -191,10 +194,12 @@ impl FtpSession {
         what: &str,
         size_max: u64,
     ) -> Result<(Vec<u8>, DataStream), FtpError> {
-        let (step, timeout) = (transfer.step(), self.timeout);
+        let step = transfer.step();
+        let timeout = self.timeout;
         let mut data = self.open(transfer).await?;
         let content = within_transfer_timeout(step, async {
-            let (mut content, mut chunk) = (Vec::new(), vec![0; CHUNK_SIZE]);
+            let mut content = Vec::new();
+            let mut chunk = vec![0; CHUNK_SIZE];
             loop {
                 let read = async { data.read(&mut chunk).await.map_err(Suppaftp::ConnectionError) };
                 let count = within(timeout, step, read).await?;

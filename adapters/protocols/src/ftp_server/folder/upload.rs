@@ -84,7 +84,7 @@ impl Folder {
             return Err(Errno::ISDIR.into());
         }
         let replaced = (placement == Placement::Replace).then(|| open_file(&target, name)?.metadata());
-        let replaced = replaced.and_then(Result::ok).as_ref().map(FileVersion::of);
+        let replaced = replaced.and_then(Result::ok).as_ref().map(FileVersion::new);
         let (part, file) = Part::create(self)?;
         let upload = Upload { part, target, name: name.to_owned(), placement, replaced };
         // Refuse before the client sends its data.
@@ -144,7 +144,7 @@ impl Upload {
         let metadata = file.metadata()?;
         let outdated = self.part.folder.outdated.lock().unwrap_or_else(PoisonError::into_inner);
         match self.placement {
-            _ if outdated.contains(&FileVersion::of(&metadata)) => Err(io::Error::other(NoResume::Outdated)),
+            _ if outdated.contains(&FileVersion::new(&metadata)) => Err(io::Error::other(NoResume::Outdated)),
             Placement::From(position) if position > metadata.len() => Err(io::Error::other(NoResume::Short)),
             Placement::From(position) => Ok(Some(file.take(position))),
             _ => Ok(Some(file.take(metadata.len()))),
@@ -162,7 +162,7 @@ impl Upload {
 }
 
 impl FileVersion {
-    fn of(metadata: &Metadata) -> Self {
+    fn new(metadata: &Metadata) -> Self {
         Self { inode: metadata.ino(), modified_at: (metadata.mtime(), metadata.mtime_nsec()) }
     }
 }

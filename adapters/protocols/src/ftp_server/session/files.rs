@@ -34,7 +34,7 @@ impl ClientSession {
         };
         match (verb, status) {
             ("MLST", _) => {
-                let facts = format!("Facts:\n {} ", self.facts.of(status));
+                let facts = format!("Facts:\n {} ", self.facts.format(status));
                 Reply::new(250, [facts.as_bytes(), &path.to_bytes(), b"\nEnd"].concat())
             }
             ("MDTM", _) => Reply::new(213, listing::timestamp(status.modified_at)),

@@ -13,7 +13,8 @@ const ROUNDS: usize = 4;
 
 /// Checks that two connections have different sessions, and that each keeps its own. Changes nothing on the server.
 pub(super) async fn require_sessions(one: &mut Connection, other: &mut Connection) -> Result<(), Obstacle> {
-    let (ones, others) = (session(one).await?, session(other).await?);
+    let ones = session(one).await?;
+    let others = session(other).await?;
     for _ in 0..ROUNDS {
         if ones == others || session(other).await? != others || session(one).await? != ones {
             let problem = "a pooler in transaction or statement mode shares the server's sessions among its clients, \

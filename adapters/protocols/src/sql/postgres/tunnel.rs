@@ -54,7 +54,8 @@ async fn handshake(options: &PgConnectOptions, address: &str, tls: ClientConfig)
 
 /// Copies in both directions, until one side closes its connection.
 async fn forward(mut driver: UnixStream, server: TlsStream<TcpStream>) {
-    let ((mut from_driver, mut to_driver), (mut from_server, mut to_server)) = (driver.split(), split(server));
+    let (mut from_driver, mut to_driver) = driver.split();
+    let (mut from_server, mut to_server) = split(server);
     let send = async {
         copy(&mut from_driver, &mut to_server).await?;
         to_server.shutdown().await

@@ -148,7 +148,8 @@ fn parameters(text: &str) -> Result<BTreeMap<String, String>, String> {
     let (authority, database) = rest.split_once('/').unwrap_or((rest, ""));
     let (user, password) = account.split_once(':').unwrap_or((account, ""));
     let (names, ports): (Vec<_>, Vec<_>) = authority.split(',').map(split_port).collect::<Result<_, _>>()?;
-    let (names, ports) = (names.join(","), ports.join(","));
+    let names = names.join(",");
+    let ports = ports.join(",");
     let mut parameters = BTreeMap::new();
     for (name, value) in
         [("user", user), ("password", password), ("host", &names), ("port", &ports), ("dbname", database)]

@@ -26,7 +26,8 @@ use crate::{
 const STANDARD: &str = "-";
 
 pub(super) async fn write(config: &Config, file: &Path, replaces: bool) -> Result<String, DataError> {
-    let (url, is_piped) = (config.database.url.expose(), file == Path::new(STANDARD));
+    let url = config.database.url.expose();
+    let is_piped = file == Path::new(STANDARD);
     check_exists(url)?;
     let refuse = |reason| Err(DataError::Refused(format!("{} {reason}", file.display())));
     if is_piped {

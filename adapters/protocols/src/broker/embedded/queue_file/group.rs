@@ -69,7 +69,8 @@ impl QueueFile {
             None => request,
         };
         let (requests, others) = mpsc::channel(CHANGES_MAX - 1);
-        let (file, previous) = (self.clone(), latest.take());
+        let file = self.clone();
+        let previous = latest.take();
         let committed = task::spawn(async move {
             if let Some(previous) = previous {
                 // Its callers learn how it ended. Here only the order matters.
